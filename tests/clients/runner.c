@@ -164,6 +164,17 @@ static const struct {
     {"watch", NULL, call_watch},
     {"changes", call_changes, NULL},
     {"unwatch", call_unwatch, NULL},
+    {"topic_add", NULL, call_topic_set},
+    {"topic_set", NULL, call_topic_set},
+    {"topic_get", NULL, call_topic_get},
+    {"topic_list", NULL, call_topic_list},
+    {"topic_trim", NULL, call_topic_trim},
+    {"topic_remove", NULL, call_topic_remove},
+    {"position_set", NULL, call_position_set},
+    {"position_remove", NULL, call_position_set},
+    {"publish", NULL, call_publish},
+    {"publisher", NULL, call_publisher},
+    {"read", NULL, call_read},
 };
 
 static int s_call (call_t *self)

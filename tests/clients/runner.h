@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 
+#include "dtkv/client/dt_client_queue.h"
 #include "dtkv/client/dt_client_range.h"
 
 // One call on its way.
@@ -49,6 +50,17 @@ int runner_end (call_t *self, dt_result_t **result, int code);
 // The client that the call names; NULL: it is not open.
 dt_client_t *runner_client (const call_t *self);
 
+typedef struct {
+    dt_reader_t *reader; // NULL until the client's first read.
+    bool follows;
+} runner_reader_t;
+
+// The reader of the client that the call names, which must be open.
+runner_reader_t *runner_reader (const call_t *self);
+
+// Add a condition or an operation to a transaction. False: the item is not about topics.
+bool runner_add_topic_item (dt_txn_t *txn, dt_bytes_t path, const json_t *item);
+
 // What `do` may be. Each returns a code, and fills self->gives.
 int call_open (call_t *self);
 int call_close (call_t *self);
@@ -78,5 +90,14 @@ int call_unlock (call_t *self);
 int call_watch (call_t *self, dt_bytes_t path);
 int call_changes (call_t *self);
 int call_unwatch (call_t *self);
+int call_topic_set (call_t *self, dt_bytes_t path);
+int call_topic_get (call_t *self, dt_bytes_t path);
+int call_topic_list (call_t *self, dt_bytes_t path);
+int call_topic_trim (call_t *self, dt_bytes_t path);
+int call_topic_remove (call_t *self, dt_bytes_t path);
+int call_position_set (call_t *self, dt_bytes_t path);
+int call_publish (call_t *self, dt_bytes_t path);
+int call_publisher (call_t *self, dt_bytes_t path);
+int call_read (call_t *self, dt_bytes_t path);
 
 #endif // RUNNER_H

@@ -99,7 +99,9 @@ static void s_add (dt_txn_t *txn, const json_t *list,
     for (size_t i = 0; i < json_array_size (list); i++) {
         const json_t *item = json_array_get (list, i);
         dt_bytes_t path = runner_bytes (json_array_get (item, 1));
-        add (txn, path, item);
+        if (!runner_add_topic_item (txn, path, item)) {
+            add (txn, path, item);
+        }
         runner_free (path);
     }
 }
@@ -129,6 +131,13 @@ static json_t *s_result (const json_t *item, const dt_result_t *result)
     dt_iterator_t items;
     int64_t number;
     uint64_t count;
+    dt_topic_t topic;
+    if (s_is (item, "topic_get") && dt_result_topic (result, &topic)) {
+        return runner_digits (topic.end);
+    }
+    if (s_is (item, "publish") && dt_result_offset (result, &count)) {
+        return runner_digits (count);
+    }
     if (s_is (item, "get") && dt_result_node (result, &node)) {
         return runner_value (&node);
     }

@@ -220,6 +220,8 @@ class Case:
     def _step(self, step: dict[str, Any]) -> None:
         if "wait" in step:
             self._wait(step["wait"], step.get("answers", 0))
+        elif "dtctl" in step:
+            self.arena.ctl(*step["dtctl"])
         elif "host" in step:
             self.runner.names.answer(step["host"], step["addresses"], step.get("ms", 0))
         elif "key_file" in step:

@@ -325,6 +325,14 @@ def test_an_aborted_wait_takes_nothing_and_leaves_nothing(workspace: lib.Workspa
     )
 
 
+def test_topics_keep_their_order_when_the_leader_is_killed(workspace: lib.Workspace) -> None:
+    npm("--version", cwd=PACKAGE)
+    cluster = lib.Cluster(workspace, 3).start()
+    cluster.leader()
+    pids = {number: node.process.pid for number, node in cluster.nodes.items()}
+    lib.run(["node", f"{PACKAGE}/test/live/topics.js", cluster.endpoints, json.dumps(pids)])
+
+
 def test_a_worker_thread_may_end_in_any_way(workspace: lib.Workspace) -> None:
     cluster, alice = key_files(workspace)
     program = program_file(

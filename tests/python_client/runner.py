@@ -12,6 +12,7 @@ import json
 import os
 import sys
 import threading
+from datetime import datetime, timezone
 from typing import Any, Awaitable, Callable, Dict, List, Optional, Union
 
 sys.path.insert(
@@ -48,7 +49,33 @@ def past(call: Json) -> Optional[int]:
     return int(call["at"]) if "at" in call else None
 
 
+def given(call: Json, *names: str) -> Json:
+    return {name: call[name] for name in names if name in call}
+
+
+def settings(call: Json) -> Json:
+    keep = {"keep": call["keep_ms"] / 1000} if "keep_ms" in call else {}
+    return keep | given(call, "max_bytes", "max_messages", "until_consumed", "refuse_when_full")
+
+
+def message(item: Any) -> Json:
+    value, key, headers = item if isinstance(item, list) else (item, None, [])
+    return {
+        "value": data(value),
+        "key": data(key),
+        "headers": [[*map(data, pair)] for pair in headers],
+    }
+
+
+def shown_message(read: dongting.Message) -> Any:
+    if read.key is None and not read.headers:
+        return text(read.value)
+    return [text(read.value), text(read.key), [[*map(text, pair)] for pair in read.headers]]
+
+
 def condition(kind: str, path: str, *operands: Any) -> If:
+    if kind in ("topic_end", "position"):
+        return getattr(If, kind)(data(path), *operands)
     if kind in ("exists", "absent"):
         return If.exists(data(path)) if kind == "exists" else If.absent(data(path))
     if kind == "compare":
@@ -67,18 +94,19 @@ def condition(kind: str, path: str, *operands: Any) -> If:
     )
 
 
-def operation(
-    kind: str, subject: Any, operand: Any = None, session: Optional[str] = None
-) -> "do.Request[Any]":
+def operation(kind: str, subject: Any, operand: Any = None, extra: Any = None) -> "do.Request[Any]":
     makers: Dict[str, Callable[[], do.Request[Any]]] = {
         "get": lambda: do.get(data(subject)),
         "put": lambda: do.put(
-            data(subject), data(operand), session=int(session) if session else None, parents=False
+            data(subject), data(operand), session=int(extra) if extra else None, parents=False
         ),
         "remove": lambda: do.remove(data(subject), missing_ok=bool(operand)),
         "remove_range": lambda: do.remove_range(data(subject), within(operand)),
         "list": lambda: do.page(data(subject), within=within(operand)),
         "increment": lambda: do.increment(data(subject), int(operand)),
+        "publish": lambda: do.publish(data(subject), data(operand)),
+        "position_set": lambda: do.position_set(data(subject), operand, extra),
+        "topic_get": lambda: do.topic_get(data(subject)),
         "transaction": lambda: transaction(subject),
     }
     return makers[kind]()
@@ -95,13 +123,15 @@ def outcome(asked: Json, done: dongting.Outcome) -> Json:
     def shown(kind: str, subject: Any, result: Any) -> Any:
         if kind == "transaction":
             return outcome(subject, result)
+        if kind == "topic_get":
+            return str(result.end)
         if kind == "list":
             return [text(node.name) for node in result.nodes]
         return (
             text(result)
             if kind == "get"
             else str(result)
-            if kind in ("increment", "remove_range")
+            if kind in ("increment", "remove_range", "publish")
             else None
         )
 
@@ -118,6 +148,7 @@ class Client:
     def __init__(self, store: Any) -> None:
         self.store = store
         self.locks: Dict[str, Any] = {}
+        self.reader: Any = None
         self.watches: Dict[str, Any] = {}
 
     def options(self, call: Json) -> Any:
@@ -327,6 +358,76 @@ class Client:
                     [change.kind, text(change.path)] + [text(change.value)] * (change.kind == "put")
                 )
         return {"changes": found}
+
+    async def topic_add(self, call: Json) -> None:
+        await got(self.options(call).topic_add(data(call["path"]), parents=False, **settings(call)))
+
+    async def topic_set(self, call: Json) -> None:
+        await got(self.options(call).topic_set(data(call["path"]), **settings(call)))
+
+    async def topic_get(self, call: Json) -> Json:
+        topic = await got(self.options(call).topic_get(data(call["path"])))
+        consumers = [[name, each.position] for name, each in topic.consumers.items()]
+        return {**topic._asdict(), "keep_ms": topic.keep * 1000, "consumers": consumers}
+
+    async def topic_list(self, call: Json) -> Json:
+        topics = await got(self.options(call).topic_list(data(call["path"])))
+        return {"paths": [text(topic.path) for topic in topics]}
+
+    async def topic_trim(self, call: Json) -> Json:
+        arguments = given(call, "offset", "topic_id")
+        return {"count": await got(self.options(call).topic_trim(data(call["path"]), **arguments))}
+
+    async def topic_remove(self, call: Json) -> None:
+        await got(self.options(call).topic_remove(data(call["path"]), **given(call, "topic_id")))
+
+    async def position_set(self, call: Json) -> None:
+        arguments = given(call, "consumer", "offset", "topic_id")
+        await got(self.options(call).position_set(data(call["path"]), **arguments))
+
+    async def position_remove(self, call: Json) -> None:
+        arguments = given(call, "consumer", "topic_id")
+        await got(self.options(call).position_remove(data(call["path"]), **arguments))
+
+    async def publish(self, call: Json) -> Json:
+        store, path, items = self.options(call), data(call["path"]), call["messages"]
+        if len(items) == 1:
+            return {"offset": await got(store.publish(path, **message(items[0])))}
+        messages = [dongting.Message(**message(item)) for item in items]
+        return {"offset": await got(store.publish_many(path, messages))}
+
+    async def publisher(self, call: Json) -> Json:
+        publisher, failure = self.options(call).publisher(data(call["path"])), None
+        try:
+            for item in call["messages"]:
+                await got(publisher.publish(**message(item)))
+            await got(publisher.close())
+        except dongting.DongtingError as error:
+            failure = error.name
+        return {
+            "published": publisher.published,
+            "uncertain": publisher.uncertain,
+            "error": failure,
+        }
+
+    async def read(self, call: Json) -> Json:
+        if "path" in call:
+            arguments = given(call, "start", "consumer", "follow", "topic_id")
+            if "time_ms" in call:
+                arguments["start"] = datetime.fromtimestamp(call["time_ms"] / 1000, timezone.utc)
+            self.reader = self.options(call).read(data(call["path"]), **arguments)
+        if call.get("skip"):
+            self.reader.skip()
+        gives: Json = {"messages": [], "missed": 0}
+        try:
+            while len(gives["messages"]) != call.get("count") and (
+                read := await got(self.reader.next())
+            ):
+                gives["messages"].append(shown_message(read))
+                gives.update(offset=read.offset, time_ms=read.time_ms)
+        except dongting.Trimmed as error:
+            gives["missed"] = error.missed
+        return {**gives, "position": self.reader.position}
 
     async def unwatch(self, call: Json) -> None:
         self.watches.pop(call["name"]).close()

@@ -118,6 +118,18 @@ def test_a_cancelled_reader_of_a_watch_takes_no_change(workspace: lib.Workspace)
     run(workspace, work)
 
 
+def test_a_cancelled_reader_of_a_topic_takes_no_message(workspace: lib.Workspace) -> None:
+    async def work(store: aio.Store, _: str) -> None:
+        await store.topic_add("t")
+        async with store.read("t", follow=True) as reader:
+            for cancellation in everywhere():
+                write = asyncio.ensure_future(store.publish("t", "x"))
+                message = await cancellation.run(reader.next()) or await reader.next(lib.WAIT_S)
+                lib.check_equal(message and message.offset, await write, "the next message")
+
+    run(workspace, work)
+
+
 def test_a_watch_that_is_cancelled_while_it_begins_is_removed(workspace: lib.Workspace) -> None:
     async def work(store: aio.Store, _: str) -> None:
         for cancellation in everywhere():

@@ -105,6 +105,23 @@ def test_an_interrupted_reader_of_a_watch_takes_no_change(workspace: lib.Workspa
                 )
 
 
+def test_interruptions_lose_no_message_of_a_topic(workspace: lib.Workspace) -> None:
+    with dongting.connect(workspace.node().endpoint, **leaks.PATIENT) as store:
+        store.topic_add("t")
+        reader, publisher = store.read("t", follow=True), store.publisher("t")
+        for interruption in everywhere():
+            offset = store.publish("t", "x")
+            message = interruption.run(reader.next) or reader.next(lib.WAIT_S)
+            lib.check_equal(message and message.offset, offset, interruption.where)
+        for interruption in everywhere():
+            start = store.topic_get("t").end
+            interruption.run(lambda: publisher.publish("maybe"))
+            publisher.publish("sure")
+            publisher.flush()
+            values = [message.value for message in store.read("t", start=start)]
+            lib.check(values in ([b"sure"], [b"maybe", b"sure"]), f"{interruption.where}: {values}")
+
+
 def test_a_watch_that_is_interrupted_while_it_begins_is_removed(workspace: lib.Workspace) -> None:
     with dongting.connect(workspace.node().endpoint, **leaks.PATIENT) as store:
         for interruption in everywhere():

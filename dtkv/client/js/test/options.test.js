@@ -25,6 +25,18 @@ const calls = {
   count: ['k'],
   diff: ['k', 1, 2],
   put: ['k', 'v'],
+  topicAdd: ['t'],
+  topicSet: ['t'],
+  topicGet: ['t'],
+  topicList: ['t'],
+  topicTrim: ['t', 1],
+  topicRemove: ['t'],
+  publish: ['t', 'v'],
+  publishMany: ['t', ['v']],
+  publisher: ['t'],
+  read: ['t'],
+  positionSet: ['t', 'c', 1],
+  positionRemove: ['t', 'c'],
   putMany: [{ k: 'v' }],
   mkdir: ['k'],
   remove: ['k'],
@@ -187,7 +199,7 @@ test('a call with one argument may be the callback of map or forEach', async () 
   for (const [name, [first]] of Object.entries(calls).filter(([, before]) => before.length === 1)) {
     const asked = waitsForEver.includes(name) ? closed : store;
     const outcome = (/** @type {any} */ result) =>
-      (Symbol.asyncIterator in result ? result.next() : result).catch(
+      Promise.resolve(Symbol.asyncIterator in result ? result.next() : result).catch(
         (/** @type {any} */ error) => error.code,
       );
     const direct = await outcome(asked[name](first));

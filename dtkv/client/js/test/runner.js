@@ -2,14 +2,15 @@
 
 import { Buffer } from 'node:buffer';
 import { createInterface } from 'node:readline';
-import { DongtingError, connect, op } from '../src/index.js';
+import { DongtingError, TrimmedError, connect, op } from '../src/index.js';
 import { toBytes } from '../src/wire.js';
 
-/** @import { Changes, Condition, Lock, Operation, Outcome, Range, Store } from '../index.js' */
+/** @import { Changes, Condition, Lock, Message, Operation, Outcome, Range, Reader, Store } from '../index.js' */
 
 /** @type {Map<string, Store>} */ const stores = new Map();
 /** @type {Map<string, Lock>} */ const locks = new Map(); // by client and path
 /** @type {Map<string, Changes<Buffer>>} */ const watches = new Map();
+/** @type {Map<string, Reader<Buffer>>} */ const readers = new Map(); // by client
 
 /** @param {string} text */
 const bytes = (text) => Buffer.from(text, 'latin1');
@@ -35,6 +36,31 @@ const which = ({ range, at }) => ({
 /** @param {string | undefined} digits */
 const id = (digits) => (digits === undefined ? undefined : BigInt(digits));
 
+/** The options of a call about a topic. Those that it lacks are undefined. @param {any} call */
+const ofTopic = (call) => ({
+  ...call.options,
+  ...(call.guard && { guard: { path: bytes(call.guard[0]), token: Number(call.guard[1]) } }),
+  keep: call.keep_ms,
+  maxBytes: call.max_bytes,
+  maxMessages: call.max_messages,
+  untilConsumed: call.until_consumed,
+  refuseWhenFull: call.refuse_when_full,
+  topicId: call.topic_id,
+});
+
+/** @param {any} item */
+function message(item) {
+  const [value, key, pairs] = Array.isArray(item) ? item : [item, null, []];
+  const headers = pairs.map((/** @type {string[]} */ pair) => pair.map(maybe));
+  return { value: maybe(value), key: maybe(key), headers };
+}
+
+/** @param {Message<Buffer>} message */
+function shownMessage({ value, key, headers }) {
+  const pairs = headers.map(([name, each]) => [text(toBytes(name)), text(each)]);
+  return key || pairs.length ? [text(value), text(key), pairs] : text(value);
+}
+
 /** @type {Record<string, (...asked: any[]) => Operation<any>>} */
 const operations = {
   get: (path) => op.get(bytes(path)),
@@ -45,6 +71,9 @@ const operations = {
   list: (path, range) => op.list(bytes(path), { range: within(range) }),
   transaction: (asked) => op.transaction(/** @type {any} */ (branches(asked))),
   increment: (path, by) => op.increment(bytes(path), BigInt(by)),
+  publish: (path, value) => op.publish(bytes(path), bytes(value)),
+  position_set: (path, consumer, offset) => op.positionSet(bytes(path), consumer, offset),
+  topic_get: (path) => op.topicGet(bytes(path)),
 };
 
 /** The cases' words in comparisons that are others here. @type {Record<string, string>} */
@@ -69,6 +98,8 @@ function condition([kind, path, operand, relation, given, range]) {
       ...(range && { range: within(range) }),
     });
   }
+  if (kind === 'topic_end') return { ...at, topicEnd: operand };
+  if (kind === 'position') return { ...at, consumer: operand, position: relation };
   if (kind === 'value') return { ...at, value: bytes(operand) };
   return kind === 'version'
     ? { ...at, version: Number(operand) }
@@ -86,8 +117,9 @@ function branches(asked) {
 function outcome({ succeeded, results }) {
   /** @param {any} result */
   const shown = (result) => {
-    if (typeof result === 'bigint') return String(result);
+    if (typeof result === 'bigint' || typeof result === 'number') return String(result);
     if (!result || Buffer.isBuffer(result)) return text(result);
+    if (result.consumers) return String(result.end);
     if (result.items) return result.items.map((/** @type {any} */ { name }) => text(toBytes(name)));
     return result.results ? outcome(result) : 'count' in result ? String(result.count) : null;
   };
@@ -257,6 +289,87 @@ const calls = {
     }
     return { changes };
   },
+  async topic_add(call, store) {
+    await store.topicAdd(call.path, { ...ofTopic(call), parents: false });
+  },
+  async topic_set(call, store) {
+    await store.topicSet(call.path, ofTopic(call));
+  },
+  async topic_get({ path, options }, store) {
+    const topic = await store.topicGet(path, options);
+    return {
+      ...topic,
+      keep_ms: topic.keep,
+      max_bytes: topic.maxBytes,
+      max_messages: topic.maxMessages,
+      until_consumed: topic.untilConsumed,
+      refuse_when_full: topic.refuseWhenFull,
+      consumers: [...topic.consumers].map(([name, { position }]) => [name, position]),
+    };
+  },
+  async topic_list({ path, options }, store) {
+    return {
+      paths: (await store.topicList(path, options)).map((each) => text(toBytes(each.path))),
+    };
+  },
+  async topic_trim(call, store) {
+    return { count: await store.topicTrim(call.path, call.offset, ofTopic(call)) };
+  },
+  async topic_remove(call, store) {
+    await store.topicRemove(call.path, ofTopic(call));
+  },
+  async position_set(call, store) {
+    await store.positionSet(call.path, call.consumer, call.offset, ofTopic(call));
+  },
+  async position_remove(call, store) {
+    await store.positionRemove(call.path, call.consumer, ofTopic(call));
+  },
+  async publish(call, store) {
+    const messages = call.messages.map(message);
+    if (messages.length !== 1) {
+      return { offset: await store.publishMany(call.path, messages, ofTopic(call)) };
+    }
+    const [{ value, ...rest }] = messages;
+    return { offset: await store.publish(call.path, value, { ...rest, ...ofTopic(call) }) };
+  },
+  async publisher(call, store) {
+    const publisher = store.publisher(call.path, ofTopic(call));
+    let failure = null;
+    try {
+      for (const { value, ...rest } of call.messages.map(message)) {
+        await publisher.publish(value, rest);
+      }
+      await publisher.close();
+    } catch (error) {
+      if (!(error instanceof DongtingError)) throw error;
+      failure = error.code;
+    }
+    return { published: publisher.published, uncertain: publisher.uncertain, error: failure };
+  },
+  async read({ client, path, consumer, follow, skip, count, ...call }, store) {
+    const start = 'time_ms' in call ? new Date(call.time_ms) : call.start;
+    if (path) readers.set(client, store.read(path, { ...ofTopic(call), start, consumer, follow }));
+    const reader = /** @type {Reader<Buffer>} */ (readers.get(client));
+    if (skip) reader.skip();
+    const messages = [];
+    let missed = 0;
+    try {
+      for (let step; messages.length !== count && !(step = await reader.next()).done;) {
+        messages.push(step.value);
+      }
+    } catch (error) {
+      if (!(error instanceof TrimmedError)) throw error;
+      missed = error.missed;
+    }
+    const last = messages.at(-1);
+    return {
+      messages: messages.map(shownMessage),
+      offset: last?.offset,
+      time_ms: last?.time.getTime(),
+      position: reader.position,
+      missed,
+    };
+  },
   async unwatch({ client, name }) {
     watches.get(client + name)?.close();
   },
@@ -277,7 +390,10 @@ async function answer(line) {
     said = { gives: gives ?? {} };
   } catch (error) {
     if (error instanceof DongtingError) said = { fails: error.code, says: error.message };
-    else if (name === 'open' && error instanceof TypeError) {
+    else if (
+      (name === 'open' || 'consumer' in call || call.messages) &&
+      error instanceof TypeError
+    ) {
       said = { fails: 'INVALID', says: error.message };
     } else throw error;
   }

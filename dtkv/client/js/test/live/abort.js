@@ -183,6 +183,16 @@ function isRefused(code, call) {
 /** A write that was given up has happened, or never will, once a later one is answered. */
 const settled = () => store.put('k', '0');
 
+test('an aborted reader of a topic takes no message', async () => {
+  await store.topicAdd('topic');
+  const reader = store.read('topic', { follow: true });
+  await atEveryPoint([BEFORE, 0, 2, 4, 6, 8], async (attempt) => {
+    const written = other.publish('topic', 'x');
+    const { value } = await attempt((signal) => reader.next({ signal }));
+    assert.equal((value ?? (await reader.next())).value?.offset, await written);
+  });
+});
+
 test('an aborted move leaves the value in one place', async () => {
   await atEveryPoint(EVERY_STEP, async (attempt) => {
     await store.put('from', '1');
