@@ -132,7 +132,6 @@ int raft_files_fetch (raft_files_t *self, const raft_files_fetch_t *fetch)
         s_remove_obsolete (self, fetch->index);
     }
     if (transfer.rc != 0) {
-        raft_files_tidy (self, false);
         return transfer.rc;
     }
     s_report (&transfer);

@@ -58,7 +58,6 @@ struct raft_files {
 
     uint64_t base;            // The index of the snapshot that was loaded or saved last.
     uint64_t base_bytes;      // The size of the one that was saved last.
-    bool is_base_incomplete;  // It names a dropped file that is gone or damaged.
     int64_t unnamed_until_ns; // Files that no snapshot names stay until then.
     uint64_t saving;          // The index of the snapshot that is being saved, or 0.
     files_pin_t *pins;        // Owned: FILES_PINS_MAX of them, or NULL.
@@ -70,6 +69,8 @@ struct raft_files {
     bool is_low;               // So little space is left that publishes are refused.
     bool is_tidy_due;          // Something has changed since the tidy task began its round.
     bool is_scrub_due;         // Likewise for the scrub task.
+    bool is_base_incomplete;   // The snapshot `base` names a dropped file that is gone or damaged.
+    bool is_pacing;            // The next answer to another node waits for the pace.
 
     raft_turns_t *reads[2]; // Owned: the hot and the cold reads; NULL while there are none.
     uint32_t
@@ -81,7 +82,6 @@ struct raft_files {
     files_job_t *jobs;         // The requests that are queued in `served` or being served.
     files_ask_t *asks;         // Requests to other nodes that wait for their answers.
     raft_turns_t *served;      // Owned: requests of other nodes and of backups, or NULL.
-    bool is_pacing;            // The next answer waits for the pace.
     uint64_t credit_blocks; // So many may be sent beyond the pace, because the topics have grown.
 };
 

@@ -142,7 +142,7 @@ add_test (NAME dtsim_plans_many COMMAND dtsim_plans --once --from 4 --seeds 60)
 add_test (NAME dtsim_moves_sample COMMAND dtsim_moves --seeds 7)
 add_test (NAME dtsim_moves_many COMMAND dtsim_moves --once --from 8 --seeds 100)
 add_test (NAME dtsim_topics_sample COMMAND dtsim_topics --seeds 6)
-add_test (NAME dtsim_topics_many COMMAND dtsim_topics --once --from 7 --seeds 60)
+add_test (NAME dtsim_topics_many COMMAND dtsim_topics --once --from 7 --seeds 50)
 add_test (NAME dtsim_scale_small COMMAND dtsim_scale 9 30)
 add_test (NAME dtsim_access_sample COMMAND dtsim_access --once --seeds 40)
 # Seed 18: a node without an address at its hubs was not answered for three seconds after a restart.

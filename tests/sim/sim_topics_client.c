@@ -80,6 +80,7 @@ static void s_trim (sim_topics_t *self, const sim_topics_call_t *call, dt_buffer
 {
     const uint64_t offset =
         sim_topics_below (self, 4) ? sim_topics_below (self, call->end + 1) : call->end;
+    dt_assert (call->topic);
     call->topic->trimmed = offset > call->topic->trimmed ? offset : call->topic->trimmed;
     s_open (body, 3, sim_topics_name (call->path));
     msgpack_write_uint (body, offset);
