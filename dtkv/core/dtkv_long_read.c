@@ -68,11 +68,7 @@ static int s_suspend (s_read_t *self)
     dtkv_store_t *store = self->store;
     self->index = store->applied_index;
     self->topic_changes = store->topics.changes;
-    const uint64_t awake_ms = store->cluster_time_ms + HISTORY_AWAKE_MS;
-    if (awake_ms > store->history_awake_ms) {
-        store->history_awake_ms = awake_ms;
-    }
-    dtkv_store_let_history_rest (store, false);
+    dtkv_store_keep_history_awake (store, HISTORY_AWAKE_MS);
     return RAFT_READ_SUSPENDED;
 }
 

@@ -25,7 +25,8 @@
 enum {
     FORESEEN_MAX = 32, // requests at once
     PACE_MS = 1000,    // the history is to reach back so far
-    AWAKE_MS = 5000,   // the history does not rest for so long after a subtree has moved
+    AWAKE_MS = 5000,   // the history does not rest for so long after a move or a long page
+    LONG_PAGE_BYTES = 64 * 1024,
     EVENT_BYTES = 300, // what a change takes beside its values
 };
 
@@ -412,6 +413,24 @@ void dtkv_store_let_history_rest (dtkv_store_t *self, bool may)
     }
 }
 
+void dtkv_store_keep_history_awake (dtkv_store_t *self, uint64_t duration_ms)
+{
+    const uint64_t awake_ms = self->cluster_time_ms + duration_ms;
+    if (awake_ms > self->history_awake_ms) {
+        self->history_awake_ms = awake_ms;
+    }
+    dtkv_store_let_history_rest (self, false);
+}
+
+// A client that gets a long page of a range is likely to ask for the next one at the same index.
+static int s_expect_next_page (const dtkv_store_t *self, const dt_buffer_t *reply, int code)
+{
+    if (reply->bytes >= LONG_PAGE_BYTES) {
+        dtkv_store_keep_history_awake ((dtkv_store_t *) self, AWAKE_MS); // It changes no result.
+    }
+    return code;
+}
+
 static void s_tell_audit (const dtkv_store_t *self, const dt_entry_t *entry,
                           const dtkv_outcome_t *outcome, msgpack_slice_t reply)
 {
@@ -525,7 +544,8 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         }
         dtkv_pasts_forget (self->pasts, dtkv_history_oldest (&self->history));
     }
-    return outcome->code;
+    return entry->operation == PROTOCOL_TRANSACTION ? s_expect_next_page (self, body, outcome->code)
+                                                    : outcome->code;
 }
 
 void dtkv_store_foresee (const dtkv_store_t *self, const dt_coming_t *coming, size_t count)
@@ -621,7 +641,7 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         return elsewhere;
     }
     if (operation == PROTOCOL_TRANSACTION) {
-        return s_read_transaction (self, &request, reply);
+        return s_expect_next_page (self, reply, s_read_transaction (self, &request, reply));
     }
     if (__builtin_expect (self->switches.count > 0, 0) && !s_look_back (self, operation, &request)) {
         msgpack_write_nil (reply);
@@ -641,7 +661,8 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         .own_access = &self->access,
         .why = self->why,
     };
-    return dtkv_run_read (&view, operation, &request, reply);
+    code = dtkv_run_read (&view, operation, &request, reply);
+    return operation == PROTOCOL_RANGE_LIST ? s_expect_next_page (self, reply, code) : code;
 }
 
 uint64_t dtkv_store_applied_index (const dtkv_store_t *self)

@@ -64,6 +64,9 @@ struct dtkv_store {
 // Record changes from this entry on and for a while, because watches are about to continue here.
 void dtkv_store_wake_history (dtkv_store_t *self);
 
+// Record the changes after the applied index for at least this long, because a read depends on them.
+void dtkv_store_keep_history_awake (dtkv_store_t *self, uint64_t duration_ms);
+
 static inline void dtkv_store_tell_migrator (const dtkv_store_t *self, int change)
 {
     if (self->on_migration) {

@@ -468,6 +468,34 @@ START_TEST (history_rests_while_it_would_not_reach_back_a_second)
 }
 END_TEST
 
+START_TEST (a_long_page_keeps_the_history_recording_for_the_next_one)
+{
+    static char large[70000];
+    memset (large, 'v', sizeof large - 1);
+    kv_fixture_t kv;
+    s_begin (&kv, &(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT, .history_bytes_max = 200000});
+    kv_put (&kv, "d.k", large, PROTOCOL_FLAG_PARENTS);
+    const dtkv_history_t *history = dtkv_store_history (kv.store);
+    for (uint64_t ms = 1000; ms < 11000; ms++) {
+        dtkv_store_let_history_rest (kv.store, true);
+        kv.context.cluster_time_ms = ms;
+        kv_put (&kv, "a", "1", 0);
+        if (ms == 3500 || ms == 3501 || ms == 8000 || ms == 10000) {
+            ck_assert_int_eq (history->rests, ms == 3500 || ms == 10000);
+        }
+        if (ms == 3500) {
+            const char *list = "[[] [[108 ['d' nil nil]]]]";
+            ck_assert_int_eq (_i == 0   ? kv_read_text (&kv, PROTOCOL_RANGE_LIST, "['d' nil nil]")
+                              : _i == 1 ? kv_read_text (&kv, PROTOCOL_TRANSACTION, list)
+                                        : kv_apply_text (&kv, PROTOCOL_TRANSACTION, list),
+                              0);
+            ck_assert_uint_eq (history->floor, dtkv_store_applied_index (kv.store));
+        }
+    }
+    kv_fixture_deinit (&kv);
+}
+END_TEST
+
 START_TEST (the_first_change_after_a_busy_time_is_kept)
 {
     dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT, .history_bytes_max = 100000};
@@ -528,6 +556,7 @@ int main (void)
     tcase_add_test (facts, what_is_taken_back_is_no_event);
     tcase_add_test (facts, history_keeps_a_new_bound_from_then_on);
     tcase_add_test (facts, histories_that_are_not_small_share_the_memory_of_their_node);
+    tcase_add_loop_test (facts, a_long_page_keeps_the_history_recording_for_the_next_one, 0, 3);
     tcase_add_test (facts, history_rests_while_it_would_not_reach_back_a_second);
     tcase_add_test (facts, the_first_change_after_a_busy_time_is_kept);
     tcase_add_test (facts, histories_that_rest_make_no_room_for_each_other);
