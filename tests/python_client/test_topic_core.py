@@ -111,6 +111,7 @@ class Arguments(unittest.TestCase):
             lambda: do.publish_many("t", dongting.Message(b"x")),
             lambda: do.position_set("t", "c", None),
             lambda: do.topic_add("t", keep=True),
+            lambda: do.topic_add("t", keep=0.0001),
             lambda: do.topic_set("t", until_consumed="false"),
             lambda: Reader(engine, Options(), "t", start="5"),
             lambda: Reader(engine, Options(), "t", start=-1),

@@ -80,6 +80,33 @@ def test_closing_ends_readers_and_flushes_publishers(workspace: lib.Workspace) -
         lib.check_equal([each.value for each in store.read("t", start=6000)], [b"asyncio", b"exit"])
 
 
+def test_exist_ok_leaves_an_existing_topic_unchanged(workspace: lib.Workspace) -> None:
+    with dongting.connect(workspace.node().endpoint, **leaks.PATIENT) as store:
+        lib.check_equal(store.topic_add("t", max_messages=9, exist_ok=True), True)
+        store.publish_many("t", ["a", "b"])
+        store.position_set("t", "c", 0)
+        lib.check_equal(store.topic_add("t", max_messages=1, exist_ok=True), False)
+        topic = store.topic_get("t")
+        lib.check_equal((topic.first, topic.max_messages), (0, 9))
+        for path in "t.inner", "t.a.b":
+            raises(dongting.IsTopic, store.topic_add, path, exist_ok=True)
+        raises(dongting.ValueExists, store.topic_add, "t.c", exist_ok=True)
+
+
+def test_invalid_messages_leave_no_hole(workspace: lib.Workspace) -> None:
+    with dongting.connect(workspace.node().endpoint, **leaks.PATIENT) as store:
+        store.topic_add("t")
+        with raises(dongting.TooBig) as caught:
+            store.publish_many("t", [bytes(1 << 20)] * 9)
+        lib.check("8388608 bytes" in str(caught.exception), "the error names the limit")
+        publisher = store.publisher("t")
+        publisher.publish("a")
+        raises(TypeError, publisher.publish, 5)
+        raises(dongting.Closed, publisher.publish, "b")
+        raises(dongting.Closed, publisher.close)
+        lib.check_equal([each.value for each in store.read("t")], [b"a"])
+
+
 def test_a_listing_has_more_topics_than_one_page(workspace: lib.Workspace) -> None:
     paths = [f"many.{number:0200}" for number in range(700)]
 

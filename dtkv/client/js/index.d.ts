@@ -471,7 +471,7 @@ export interface Store<V = Buffer> {
 
   watch(path: Path, options?: WatchOptions): Changes<V>;
 
-  /** Create a topic. If it exists, the call fails with IS_TOPIC; with `existOk`, it applies the given settings. */
+  /** Create a topic. If it exists, the call fails with IS_TOPIC; with `existOk`, it leaves the topic unchanged. */
   topicAdd(
     path: Path,
     options?: TopicSettings & GuardOptions & { existOk?: boolean; parents?: boolean },

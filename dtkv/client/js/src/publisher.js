@@ -11,7 +11,7 @@ import { toFields } from './topics.js';
 /**
  * What the publishers of a store share with it.
  * @typedef {object} Publishers
- * @property {Set<Publisher>} unsettled those that are sending, or have failed unnoticed
+ * @property {Set<() => Promise<void>>} unsettled a flush for each one that is sending, or has failed unnoticed
  * @property {boolean} closing no more messages are accepted
  */
 
@@ -43,6 +43,8 @@ export class Publisher {
   #bytes = 0; // of the queue
   #batchMax = Infinity; // in messages
   /** @type {{ error: unknown } | undefined} */ #failure;
+  /** @type {{ error: unknown } | undefined} */ #invalid; // a message was not accepted; those before it are still sent
+  #settle = () => this.#drain(undefined);
   #closed = false;
   #waiters = new Waiters();
 
@@ -54,10 +56,17 @@ export class Publisher {
 
   /** The message is queued before the wait, so that calls keep their order. @param {unknown} value */
   async publish(value) {
-    const fields = toFields(value, optionsAt(arguments, 1));
     this.#check();
+    if (this.#invalid) throw this.#invalid.error;
     if (this.#store.closing) throw new DongtingError(codes.CLOSED);
     if (this.#closed) throw new DongtingError(codes.CLOSED, 'the publisher is closed');
+    let fields;
+    try {
+      fields = toFields(value, optionsAt(arguments, 1));
+    } catch (error) {
+      this.#invalid = { error };
+      throw error;
+    }
     this.#bytes += sizeOf(fields);
     if (this.#queue.push(fields) === 1) void this.#send();
     while (this.#bytes >= QUEUE_BYTES && !this.#failure) await this.#waiters.wait();
@@ -67,6 +76,7 @@ export class Publisher {
   /** Takes `{ signal }`. */
   async flush() {
     await this.#drain(signalOfWait('flush', arguments));
+    if (this.#invalid) throw this.#invalid.error;
   }
 
   /** Takes `{ signal }`. */
@@ -74,6 +84,7 @@ export class Publisher {
     const signal = signalOfWait('close', arguments);
     this.#closed = true;
     await this.#drain(signal);
+    if (this.#invalid) throw this.#invalid.error;
   }
 
   [Symbol.asyncDispose]() {
@@ -90,12 +101,12 @@ export class Publisher {
   /** Throw the error that has stopped the publisher. Closing the store then need not report it. */
   #check() {
     if (!this.#failure) return;
-    this.#store.unsettled.delete(this);
+    this.#store.unsettled.delete(this.#settle);
     throw this.#failure.error;
   }
 
   async #send() {
-    this.#store.unsettled.add(this);
+    this.#store.unsettled.add(this.#settle);
     await nextTurn(); // the messages of one turn of the event loop share a request
     while (this.#queue.length) {
       const { count, bytes } = this.#batch();
@@ -110,7 +121,7 @@ export class Publisher {
       }
       this.#waiters.wake();
     }
-    if (!this.#failure) this.#store.unsettled.delete(this);
+    if (!this.#failure) this.#store.unsettled.delete(this.#settle);
   }
 
   #batch() {

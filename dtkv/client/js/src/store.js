@@ -76,7 +76,7 @@ export class Store extends EventEmitter {
   /** @returns {Promise<void>} */
   async close() {
     this.#publishers.closing = true;
-    const flushes = [...this.#publishers.unsettled].map((publisher) => publisher.close());
+    const flushes = [...this.#publishers.unsettled].map((settle) => settle());
     if (flushes.length) await Promise.allSettled(flushes);
     await this.#client.close();
     await Promise.all(flushes);
@@ -379,8 +379,18 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['topicAdd']} */
-  topicAdd(path) {
-    return this.#run((own) => topics.topicAdd(path, own), arguments, 1);
+  async topicAdd(path) {
+    try {
+      return await this.#run((own) => topics.topicAdd(path, own), arguments, 1);
+    } catch (/** @type {any} */ error) {
+      if (error?.number !== codes.IS_TOPIC || !optionsAt(arguments, 1).existOk) throw error;
+      // The path may also be inside a topic. An empty change tells which, and needs no other permission.
+      const change = this.#run(() => topics.topicSet(path, {}), arguments, 1);
+      const { index } = await change.catch((other) => {
+        throw [codes.NOT_FOUND, codes.NOT_TOPIC].includes(other?.number) ? error : other;
+      });
+      return { index, created: false };
+    }
   }
 
   /** @type {Interface<any>['topicSet']} */

@@ -1,7 +1,6 @@
 // The operations on topics, in the form of operations.js.
 
 import { Buffer } from 'node:buffer';
-import { codes } from './errors.js';
 import { consumerName, text, value, whole } from './operations.js';
 import { checkOptions, checkSurplus, itemsOf, know, unlessIndex } from './options.js';
 import { exact, toBytes, toText } from './wire.js';
@@ -19,7 +18,7 @@ const TOPIC_LIST = 136;
 const PUBLISH = 137;
 const POSITION_SET = 139;
 
-const [ADD_OR_CHANGE, ADD, CHANGE] = [0, 1, 2];
+const [ADD, CHANGE] = [1, 2];
 const PARENTS = 1;
 const SETTINGS = ['keep', 'maxBytes', 'maxMessages', 'untilConsumed', 'refuseWhenFull'];
 
@@ -122,11 +121,11 @@ function idOf(call, options) {
 /** @param {Path} path @param {TopicSettings & { existOk?: boolean, parents?: boolean }} options */
 export function topicAdd(path, options) {
   checkOptions('topicAdd', options, [...SETTINGS, 'existOk', 'parents']);
-  const { existOk, parents = true } = options;
+  const { parents = true } = options;
   return operation(
     TOPIC_SET,
-    [text(path), existOk ? ADD_OR_CHANGE : ADD, settings(options), parents ? PARENTS : 0],
-    (body, code, index) => ({ index, created: code === codes.SUCCESS }),
+    [text(path), ADD, settings(options), parents ? PARENTS : 0],
+    (body, code, index) => ({ index, created: true }),
   );
 }
 

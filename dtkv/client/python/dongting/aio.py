@@ -399,7 +399,7 @@ class Reader(Cursor):
 
 
 class Publisher(Progress):
-    """Sends messages in order. It stops at the first failure, and every later call raises that error."""
+    """Sends messages in order. It stops at the first failure, and every later call reports it."""
 
     def __init__(self, store: Store, core: PublisherCore) -> None:
         super().__init__(core)
@@ -409,7 +409,7 @@ class Publisher(Progress):
         self, value: Optional[do.Text], *, key: Optional[do.Text] = None, headers: do.Headers = ()
     ) -> None:
         """Queue a message. This waits only while about 2 MiB are unacknowledged."""
-        runner, fields = self._store._runner, do.to_fields(value, key, headers)
+        runner, fields = self._store._runner, self._core.to_fields(value, key, headers)
         runner.check()
         while not self._core.add(fields):
             await runner.wait(self._core.space())

@@ -1,6 +1,7 @@
 """The core of a store: whatever shell runs it gives it time and messages, and awaits what it returns. Pure."""
 
 from collections import Counter
+from contextlib import suppress
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -19,7 +20,7 @@ from .arguments import to_ms, to_number, to_seconds
 from .call import PASSING, Call
 from .codes import DENIED, SPANS_GROUPS, TIMEOUT
 from .endpoints import to_address
-from .errors import error_of
+from .errors import IsTopic, NotFound, NotTopic, error_of
 from .kernel import Gate, Kernel, Promise
 from .links import Links, Network
 from .operations import PING, SESSION_CLOSE, Reply, Request, Text, to_text
@@ -196,6 +197,12 @@ class Engine:
             )
         try:
             return await self._do(request, options._replace(timeout=deadline - self.kernel.now))
+        except IsTopic:
+            if request.existing is not None:
+                with suppress(NotFound, NotTopic):
+                    left = deadline - self.kernel.now
+                    return await self._do(request.existing, options._replace(timeout=left))
+            raise
         finally:
             self._gate.leave()
 

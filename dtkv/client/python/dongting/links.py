@@ -362,7 +362,9 @@ class Links:
         """Send a request and wait for its answer. None: none came in time (wait_s), or the connection ended."""
         number = self.post(link, operation, body, group, limit_s, options, lane)
         if not number:
-            return Reply(TOO_BIG, 0, None, {})
+            return Reply(
+                TOO_BIG, 0, None, {3: f"a request may have at most {FRAME_BYTES_MAX} bytes (8 MiB)"}
+            )
         promise = link.waiting[number] = Promise(self.kernel)
         self.kernel.at(self.kernel.now + (wait_s or limit_s), promise, None)
         try:

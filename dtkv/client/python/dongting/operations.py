@@ -118,6 +118,7 @@ class Request(Generic[T]):
         "numbered",
         "apart",
         "owns",
+        "existing",
     )
 
     def __init__(
@@ -132,6 +133,7 @@ class Request(Generic[T]):
         numbered: bool = True,
         apart: "Optional[Callable[[], List[Request[Any]]]]" = None,
         owns: bool = False,
+        existing: "Optional[Request[T]]" = None,
     ) -> None:
         self.operation = operation
         self.body = body
@@ -146,6 +148,7 @@ class Request(Generic[T]):
             apart  # requests whose results make the same list, for paths in different groups
         )
         self.owns = owns  # it may create a key that the store's session owns
+        self.existing = existing  # sent after IS_TOPIC; if it finds the topic, its result counts
 
     def __bool__(self) -> bool:
         return _warn_of_truth_test("operation")
@@ -749,7 +752,8 @@ Fields = List[
     Optional[bytes]
 ]  # a message as it is sent: value, key, and the names and values of headers
 
-_ADD_OR_CHANGE, _ADD, _CHANGE = range(3)
+_ADD, _CHANGE = 1, 2
+_KEEP_S_MAX = 100 * 365 * 86400
 
 
 def _to_field(name: str, value: Optional[Text]) -> Optional[bytes]:
@@ -806,6 +810,8 @@ def _settings(
 ) -> List[Optional[int]]:
     if isinstance(keep, bool):  # True would delete messages after one second
         raise TypeError(f"keep must be a number of seconds, not {keep}")
+    if keep and not 1000 <= to_ms(keep, "keep") <= 1000 * _KEEP_S_MAX:
+        raise ValueError(f"keep must be from 1 second to 100 years, or 0 for no limit, not {keep}")
     return [
         None if keep is None else 0 if keep == 0 else to_ms(keep, "keep"),
         None if max_bytes is None else to_number("max_bytes", max_bytes),
@@ -833,15 +839,18 @@ def topic_add(
     max_messages: the limit on the number of messages.
     until_consumed: delete the messages that all consumers have passed.
     refuse_when_full: at a limit, refuse new messages with TopicFull instead of deleting old ones.
-    exist_ok: if the topic exists, apply the given settings to it instead of raising IsTopic.
+    exist_ok: if the topic exists, leave it unchanged and return False instead of raising IsTopic.
     """
-    key, mode = to_path(path), _ADD_OR_CHANGE if to_flag("exist_ok", exist_ok) else _ADD
+    key = to_path(path)
+    # IS_TOPIC may also mean a path inside a topic. An empty change tells which, and needs no other permission.
+    existing = Request(TOPIC_SET, [key, _CHANGE, []], lambda _: False, places=[key])
     settings = _settings(keep, max_bytes, max_messages, until_consumed, refuse_when_full)
     return Request(
         TOPIC_SET,
-        [key, mode, settings, _parents(parents)],
-        lambda reply: reply.code == 0,
+        [key, _ADD, settings, _parents(parents)],
+        lambda _: True,
         places=[key],
+        existing=existing if to_flag("exist_ok", exist_ok) else None,
     )
 
 

@@ -19,7 +19,7 @@ from .codes import (
 from .engine import Engine, Options
 from .errors import Closed, DongtingError, error_of
 from .kernel import FOREVER, Promise, log
-from .operations import Fields, Text, publishing, to_path, to_text
+from .operations import Fields, Headers, Text, publishing, to_fields, to_path, to_text
 
 BATCH_BYTES = 1 << 20
 QUEUE_BYTES = 2 * BATCH_BYTES  # the request in flight, and the next one
@@ -47,6 +47,7 @@ class Publisher:
         )
         self._batch_max = BATCH_BYTES // FIELD_BYTES  # in messages
         self._error: Optional[DongtingError] = None
+        self._invalid = ""  # why a message was not accepted; those before it are still sent
         self._progress: Promise[None] = Promise(engine.kernel)
 
     def check(self) -> None:
@@ -54,6 +55,16 @@ class Publisher:
         if self._error:
             self._engine.publishers.discard(self)
             raise error_of(self._error.code, str(self._error))
+        if self._invalid:
+            raise Closed(f"the publisher has stopped at an invalid message: {self._invalid}")
+
+    def to_fields(self, value: Optional[Text], key: Optional[Text], headers: Headers) -> Fields:
+        """Check a message for `add`. An invalid one stops the publisher, so that the stream has no hole."""
+        try:
+            return to_fields(value, key, headers)
+        except Exception as error:
+            self._invalid = self._invalid or f"{type(error).__name__}: {error}"
+            raise
 
     def has_pending(self) -> bool:
         return bool(self._queue) and not self._error

@@ -33,6 +33,30 @@ test('input that would be ignored or misread is refused', async () => {
   }
 });
 
+test('existOk leaves an existing topic unchanged', async () => {
+  assert.equal((await store.topicAdd('kept', { maxMessages: 9, existOk: true })).created, true);
+  await store.publishMany('kept', ['a', 'b']);
+  await store.positionSet('kept', 'c', 0);
+  assert.equal((await store.topicAdd('kept', { maxMessages: 1, existOk: true })).created, false);
+  const { first, maxMessages } = await store.topicGet('kept');
+  assert.deepEqual([first, maxMessages], [0, 9]);
+  for (const path of ['kept.inner', 'kept.a.b']) {
+    await assert.rejects(store.topicAdd(path, { existOk: true }), { code: 'IS_TOPIC' });
+  }
+  await assert.rejects(store.topicAdd('kept.c', { existOk: true }), { code: 'VALUE_EXISTS' });
+});
+
+test('an invalid message stops a publisher after the earlier ones', async () => {
+  await store.topicAdd('holes');
+  const publisher = store.publisher('holes');
+  const values = /** @type {any[]} */ (['a', 5n, 'b']);
+  const calls = await Promise.allSettled(values.map((value) => publisher.publish(value)));
+  assert.equal(calls.map(({ status }) => status).join(), 'fulfilled,rejected,rejected');
+  await assert.rejects(publisher.flush(), TypeError);
+  await assert.rejects(publisher.close(), TypeError);
+  assert.deepEqual([publisher.published, (await store.topicGet('holes')).end], [1, 1]);
+});
+
 test('a listing has more topics than one page, and marks them', async () => {
   const paths = Array.from({ length: 700 }, (_, i) => `many.${String(i).padStart(200, '0')}`);
   await Promise.all(paths.map((path) => store.topicAdd(path)));
