@@ -16,9 +16,17 @@ enum { BATCH_BYTES_MAX = 960 * 1024 }; // A request fits into the lowest in_flig
 
 typedef struct {
     dt_buffer_t encoded;
-    uint32_t count;   // Of messages.
+    uint32_t count;   // Of unacknowledged messages.
     uint32_t headers; // Of all messages. They count towards batch_items_max.
 } s_batch_t;
+
+// A batch that a full topic has refused is sent in parts, so that packing does not decide where the
+// publisher stops.
+typedef struct {
+    size_t start; // The bytes before it have been acknowledged.
+    size_t bytes;
+    uint32_t count;
+} s_part_t;
 
 struct dt_publisher {
     dt_client_t *client;
@@ -31,6 +39,7 @@ struct dt_publisher {
     pthread_cond_t changed; // A request has ended.
     s_batch_t next;         // Empty unless a request is in flight or the publisher has stopped.
     s_batch_t sent;         // Empty unless a request is in flight.
+    s_part_t part;          // What the request in flight has of `sent`.
     dt_result_t *failure;   // Once it is set, nothing more is sent.
     dt_publisher_progress_t progress;
 };
@@ -64,6 +73,31 @@ dt_publisher_t *dt_publisher_open (dt_client_t *client, dt_bytes_t path,
 
 static void s_answered (void *user, const dt_result_t *result);
 
+// Send up to `count` messages of `sent`. Called with the lock, which it releases for a while.
+static void s_send_part (dt_publisher_t *self, size_t start, uint32_t count)
+{
+    const uint8_t *data = self->sent.encoded.data + start;
+    s_part_t part = {start, self->sent.encoded.bytes - start, self->sent.count};
+    if (count < part.count) {
+        msgpack_cursor_t cursor;
+        msgpack_cursor_init (&cursor, data, part.bytes);
+        for (part.count = 0; part.count < count; part.count++) {
+            msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX);
+        }
+        part.bytes = (size_t) (cursor.place - data);
+    }
+    self->part = part;
+    pthread_mutex_unlock (&self->lock);
+    const int rc = client_publish_encoded (
+        self->client, dt_bytes (self->path.data, self->path.bytes), dt_bytes (data, part.bytes),
+        part.count, &self->options, s_answered, self);
+    pthread_mutex_lock (&self->lock);
+    if (rc) {
+        self->sent.count = 0;
+        s_stop (self, rc, rc == DT_INVALID || rc == DT_TOO_BIG ? dt_client_why () : NULL);
+    }
+}
+
 // Send the next batch if it is its turn. Called with the lock, which it releases for a while.
 static void s_send (dt_publisher_t *self)
 {
@@ -74,16 +108,7 @@ static void s_send (dt_publisher_t *self)
     self->next = (s_batch_t){.encoded = self->sent.encoded};
     dt_buffer_clear (&self->next.encoded);
     self->sent = batch;
-    pthread_mutex_unlock (&self->lock);
-    const int rc =
-        client_publish_encoded (self->client, dt_bytes (self->path.data, self->path.bytes),
-                                dt_bytes (batch.encoded.data, batch.encoded.bytes), batch.count,
-                                &self->options, s_answered, self);
-    pthread_mutex_lock (&self->lock);
-    if (rc) {
-        self->sent.count = 0;
-        s_stop (self, rc, rc == DT_INVALID || rc == DT_TOO_BIG ? dt_client_why () : NULL);
-    }
+    s_send_part (self, 0, batch.count);
 }
 
 static void s_answered (void *user, const dt_result_t *result)
@@ -92,17 +117,26 @@ static void s_answered (void *user, const dt_result_t *result)
     dt_publisher_progress_t *progress = &self->progress;
     uint64_t offset;
     pthread_mutex_lock (&self->lock);
+    const s_part_t part = self->part;
     if (result->code == DT_SUCCESS && dt_result_offset (result, &offset)) {
         progress->first = progress->published ? progress->first : offset;
-        progress->last = offset + self->sent.count - 1;
-        progress->published += self->sent.count;
+        progress->last = offset + part.count - 1;
+        progress->published += part.count;
+        self->sent.count -= part.count;
+        if (self->sent.count > 0) {
+            s_send_part (self, part.start + part.bytes, part.count + part.count / 8 + 1);
+        } else {
+            s_send (self);
+        }
+    } else if (result->code == DT_TOPIC_FULL && result->outcome == DT_OUTCOME_NOT_DONE &&
+               part.count > 1) {
+        s_send_part (self, part.start, part.count / 2);
     } else {
         self->failure = client_result_copy (result);
         self->failure->code = result->code ? result->code : DT_OUTCOME_UNKNOWN;
-        progress->uncertain = result->outcome == DT_OUTCOME_NOT_DONE ? 0 : self->sent.count;
+        progress->uncertain = result->outcome == DT_OUTCOME_NOT_DONE ? 0 : part.count;
+        self->sent.count = 0;
     }
-    self->sent.count = 0;
-    s_send (self);
     pthread_cond_signal (&self->changed);
     pthread_mutex_unlock (&self->lock);
 }
