@@ -9,6 +9,8 @@
 #include "transport/protocol/protocol_topic.h"
 
 enum {
+    PAGE_ITEMS = 100,
+    PAGE_ITEMS_MAX = 1000,
     WAITING_MAX = 32,
     LOOK_MS = 1000, // A wait checks this often whether its client has left or the node is stopping.
     PAGE_BYTES = 256 * 1024,
@@ -175,11 +177,15 @@ void console_messages_get (console_call_t *call)
     static const char *const parameters[] = {"from",  "last",    "time_ms",  "consumer",
                                              "limit", "wait_ms", "topic_id", NULL};
     s_reading_t self = {.read.bytes_max = PAGE_BYTES};
-    uint64_t limit, wait_ms = 0;
+    uint64_t limit = PAGE_ITEMS, wait_ms = 0;
     if (!console_call_allows (call, parameters) || !console_call_is_unconditional (call) ||
-        !console_call_limit (call, &limit) ||
+        !console_call_number (call, "limit", PAGE_ITEMS_MAX, &limit) ||
         !console_call_number (call, "wait_ms", PROTOCOL_TOPIC_WAIT_MS_MAX, &wait_ms) ||
         !console_call_topic_id (call, &self.read.topic_id) || !s_read_start (call, &self.read)) {
+        return;
+    }
+    if (limit == 0) {
+        console_refuse (call, 400, DT_INVALID, "limit must be at least 1");
         return;
     }
     self.read.items_max = (uint32_t) limit;

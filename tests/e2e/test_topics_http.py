@@ -151,6 +151,7 @@ def test_bad_input_changes_nothing(workspace: Workspace) -> None:
     api.fill("t", 2, c=1)
     before = api(200, "GET topics/")
     queries = "from=1&last=1 time_ms=1&consumer=c from=1&from=0 from=new from=1x from= last=-1"
+    queries += " limit=0"
     for query in f"{queries} wait_ms=60001 consumer= consumer=a.b topic_id=0 limit=1001".split():
         api(400, f"GET messages/t?{query}")
     good = {"value": "x"}
