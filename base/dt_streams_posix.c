@@ -7,14 +7,22 @@
 #include <string.h>
 #include <unistd.h>
 
+static bool s_output_was_closed;
+
 void dt_streams_open (void)
 {
+    s_output_was_closed = fcntl (STDOUT_FILENO, F_GETFD) < 0;
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
         // The lowest number that is free is this one.
         if (fcntl (fd, F_GETFD) < 0 && open ("/dev/null", O_RDWR | O_NOCTTY) != fd) {
             _exit (EXIT_FAILURE); // there is nowhere to say it
         }
     }
+}
+
+bool dt_streams_output_was_closed (void)
+{
+    return s_output_was_closed;
 }
 
 bool dt_streams_finish (const char *program)

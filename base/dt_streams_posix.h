@@ -9,6 +9,9 @@
 // to be opened gets the number, and whatever is printed goes into that file. First thing in main.
 void dt_streams_open (void);
 
+// Whether dt_streams_open found standard output closed, so that what is printed is discarded.
+bool dt_streams_output_was_closed (void);
+
 // Write out what was printed. False, after saying so, if not all of it is where it should be: on a
 // full disk a file that looks complete may not be.
 bool dt_streams_finish (const char *program);

@@ -165,8 +165,8 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     case DT_NOT_TOPIC:
         return "dtctl topic list shows the topics";
     case DT_TRIMMED:
-        return "to continue after the gap, read with --from first, or move the consumer with dtctl "
-               "position set PATH NAME first";
+        return "to continue after the gap, move a consumer with dtctl position set PATH NAME "
+               "first; without a consumer, read with --from first";
     case DT_COMPACTED:
         return "the node settings history-bytes-max and history-bytes-total limit how much history "
                "is kept, and a moved subtree does not bring its history along";

@@ -85,7 +85,7 @@ def test_bad_input_changes_nothing(workspace: Workspace) -> None:
         "topic trim a.t --before 2099-02-30",
         "topic trim a.t --before 0.0",
         "publish a.t v --nil",
-        "publish a.t v -H a=1,2",
+        "publish a.t v -H a=1 -H 2",
         "publish a.t --input xml",
         "read a.t --consumer=",
         "read a.t --consumer c -o table",
@@ -151,8 +151,30 @@ def test_json_copies_every_part_of_a_message(workspace: Workspace) -> None:
     )
     for copy, flags in ("base64", []), ("hex", ["--hex"]):
         node.ctl("topic", "add", copy)
-        node.ctl("publish", copy, stdin=node.ctl("read", "a.t", "-o", "json", *flags).out)
+        lines = node.ctl("read", "a.t", "-o", "json", *flags).out
+        node.ctl("publish", copy, "--input", "json", stdin=lines)
         check(messages(copy) == messages("a.t"), f"the {copy} copy differs")
+
+
+def test_json_lines_and_commas_are_only_data(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 1)
+    line = node.ctl("read", "a.t", "-o", "json").out
+    node.ctl("publish", "a.t", "-H", "accept=x,q=1", "-H", "b=,", stdin=line)
+    check_equal(node.ctl("read", "a.t", "--from", "1").out, line)
+    headers = node.ctl("read", "a.t", "--from", "1", "-o", "json").record()["headers"]
+    check_equal([header["value"]["text"] for header in headers], ["x,q=1", ","])
+
+
+def test_publish_fills_a_topic_that_refuses_when_full(workspace: Workspace) -> None:
+    node = workspace.node()
+    node.ctl("publish", "a.t", stdin=b"", code=3)
+    refuse = ("a.t", "--refuse-when-full", "yes")
+    for action in "add", "set":
+        says(node.ctl("topic", action, *refuse), "has no effect")
+    node.ctl("topic", "set", "a.t", "--max-messages", "777")
+    check_equal(node.ctl("topic", "set", *refuse).err, "")
+    says(node.ctl("publish", "a.t", stdin=numbers(0, 30_000), code=8), "stopped before line 778")
+    check_equal(node.ctl("read", "a.t").out, numbers(0, 777))
 
 
 def test_a_message_cannot_steer_a_terminal(workspace: Workspace) -> None:
@@ -201,7 +223,11 @@ def test_a_consumer_moves_only_past_what_was_written(workspace: Workspace) -> No
             os.close(output[0])
         check_equal(start(node, *read, "--follow", stdout=output[1]).wait(lib.WAIT_S), code)
         check_equal(positions(node), [3])
+    dtctl = [workspace.program("dtctl"), "-e", node.endpoint]
+    says(lib.run(["sh", "-c", 'exec "$0" "$@" >&-', *dtctl, *read], code=1), "output is closed")
+    check_equal(positions(node), [3])
     node.ctl("topic", "trim", "a.t", "--before", "5")
+    says(node.ctl(*read, code=12), "after the gap, move a consumer with dtctl position set")
     says(node.ctl(*read, code=12), "2 missed")
     check(
         "position 3, lag 5, missed 2" in node.ctl("topic", "show", "a.t").text, "show has the lag"
@@ -300,6 +326,7 @@ def test_producers_and_consumers_need_only_their_own_permissions(workspace: Work
     producer = guarded.add("producer", "write a.t")
     consumer = guarded.add("consumer", "read a.t", "write a.t.own")
     guarded.ask(producer, "publish", "a.t", "v")
+    guarded.ask(producer, "publish", "a.t")  # The input is empty.
     guarded.ask(producer, "topic", "rm", "a.t", "-y", code=5)
     guarded.ask(consumer, "publish", "a.t", "w", code=5)
     check_equal(guarded.ask(consumer, "read", "a.t", "--consumer", "other", code=5).out, b"")

@@ -10,9 +10,6 @@
 
 #include "dtkv/cli/dtctl_topics.h"
 
-// How each line of `read -o json` begins.
-#define DTCTL_MESSAGE_JSON_START "{\"schema\":1,\"offset\":"
-
 // The forms of a message in the simple output format.
 typedef enum {
     DTCTL_MESSAGE_RAW,     // The value as it is.

@@ -16,7 +16,7 @@ enum {
     S_JSON_FACTOR = 8, // In JSON, a byte may take six characters as text, and two more as hex.
 };
 
-typedef enum { S_TEXT, S_RAW, S_JSON, S_DETECT } s_input_t;
+typedef enum { S_TEXT, S_RAW, S_JSON, S_INPUTS } s_input_t;
 
 typedef struct {
     dtctl_t *dtctl;
@@ -33,18 +33,15 @@ static int s_take_headers (s_publish_t *self)
 {
     dt_message_t *message = &self->draft.message;
     message->headers = self->draft.headers;
-    for (const char *text = dtctl_args_value (&self->dtctl->args, "header"); text;) {
-        const size_t bytes = strcspn (text, ",");
-        const size_t name = strcspn (text, "=,");
+    for (const char *text = NULL; (text = dtctl_args_next (&self->dtctl->args, "header", text));) {
+        const size_t bytes = strlen (text);
+        const size_t name = strcspn (text, "=");
         if (name == 0 || name == bytes || message->header_count == DT_HEADERS_MAX) {
-            return dtctl_usage (self->dtctl,
-                                "--header: give NAME=VALUE, at most %d times; for a value with a "
-                                "comma, use --input json",
+            return dtctl_usage (self->dtctl, "--header: give NAME=VALUE, at most %d times",
                                 DT_HEADERS_MAX);
         }
         self->draft.headers[message->header_count++] = (dt_header_t){
             .name = dt_bytes (text, name), .value = dt_bytes (text + name + 1, bytes - name - 1)};
-        text = text[bytes] ? text + bytes + 1 : NULL;
     }
     return 0;
 }
@@ -62,10 +59,10 @@ static int s_take_flags (s_publish_t *self)
         return dtctl_usage (self->dtctl, "give only one of VALUE, --file, --nil and --input");
     }
     self->has_lines = values == 0;
-    while (self->input < S_DETECT && !(input && strcmp (input, inputs[self->input]) == 0)) {
+    while (input && self->input < S_INPUTS && strcmp (input, inputs[self->input]) != 0) {
         self->input++;
     }
-    if (input && self->input == S_DETECT) {
+    if (self->input == S_INPUTS) {
         return dtctl_usage (self->dtctl, "--input %s: give text, raw or json", input);
     }
     // The shell's own lines would be published.
@@ -80,7 +77,7 @@ static bool s_begins (dt_bytes_t line, const char *start)
     return line.bytes >= strlen (start) && memcmp (line.data, start, strlen (start)) == 0;
 }
 
-// The first line may have a byte order mark, and decides the format unless --input has done so.
+// The first line may have a byte order mark.
 static int s_begin_text (s_publish_t *self, dt_bytes_t *line)
 {
     if (s_begins (*line, "\xff\xfe") || s_begins (*line, "\xfe\xff")) {
@@ -89,9 +86,6 @@ static int s_begin_text (s_publish_t *self, dt_bytes_t *line)
     }
     if (s_begins (*line, "\xef\xbb\xbf")) {
         *line = dt_bytes ((const char *) line->data + 3, line->bytes - 3);
-    }
-    if (self->input == S_DETECT) {
-        self->input = s_begins (*line, DTCTL_MESSAGE_JSON_START) ? S_JSON : S_TEXT;
     }
     if (self->input == S_JSON &&
         (self->draft.message.key.data || self->draft.message.header_count)) {
@@ -173,6 +167,18 @@ static int s_wait (s_publish_t *self)
     return 0;
 }
 
+// Empty input sends nothing that would reveal a wrong path. A producer need not be allowed to look.
+static int s_check_topic (s_publish_t *self)
+{
+    dt_call_options_t options = dtctl_call_options (self->dtctl, 0);
+    options.timeout_ms = self->dtctl->timeout_ms;
+    dt_result_t *result;
+    const int code = dt_client_topic_get (self->dtctl->client, self->path, &options, &result);
+    const int rc = code && code != DT_DENIED ? dtctl_fail ("publish", self->path, code, result) : 0;
+    dt_result_free (&result);
+    return rc;
+}
+
 static int s_stream (s_publish_t *self)
 {
     if (isatty (STDIN_FILENO)) {
@@ -184,8 +190,11 @@ static int s_stream (s_publish_t *self)
     while (rc == 0) {
         const ssize_t got =
             read (STDIN_FILENO, dt_buffer_reserve (pending, S_READ_BYTES), S_READ_BYTES);
+        if (got == 0 && pending->bytes == 0) {
+            return self->lines ? 0 : s_check_topic (self);
+        }
         if (got == 0) {
-            return pending->bytes ? s_add_line (self, dt_bytes (pending->data, pending->bytes)) : 0;
+            return s_add_line (self, dt_bytes (pending->data, pending->bytes));
         }
         if (got > 0) {
             pending->bytes += (size_t) got;

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/dt_streams_posix.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/queue/dtctl_start.h"
@@ -170,6 +171,10 @@ static int s_run (s_read_t *self)
 
 int dtctl_read (dtctl_t *dtctl)
 {
+    if (dt_streams_output_was_closed ()) {
+        dtctl_complain ("read: standard output is closed");
+        return DTCTL_EXIT_ERROR;
+    }
     s_read_t self = {.dtctl = dtctl, .what.read.wait_ms = S_WAIT_MS, .left = UINT64_MAX};
     int rc = s_take_flags (&self);
     dtctl->session_ttl_ms =

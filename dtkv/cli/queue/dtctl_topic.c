@@ -90,6 +90,27 @@ static int s_report (dtctl_t *self, dt_bytes_t path, const char *done, int code,
     return 0;
 }
 
+static void s_warn_if_never_full (const dt_topic_settings_t *settings)
+{
+    if (settings->refuse_when_full && !settings->max_bytes && !settings->max_messages) {
+        dtctl_complain (
+            "warning: --refuse-when-full has no effect without --max-bytes or --max-messages");
+    }
+}
+
+// The other settings count too. A user who may not read them gets no warning.
+static void s_review (dtctl_t *self, dt_bytes_t path)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result;
+    dt_topic_t topic;
+    if (dt_client_topic_get (self->client, path, &options, &result) == 0 &&
+        dt_result_topic (result, &topic)) {
+        s_warn_if_never_full (&topic.settings);
+    }
+    dt_result_free (&result);
+}
+
 static int s_add (dtctl_t *self, dt_bytes_t path)
 {
     dt_topic_settings_t settings = {0};
@@ -102,6 +123,7 @@ static int s_add (dtctl_t *self, dt_bytes_t path)
     const int code = dt_client_topic_add (self->client, path, &settings, &options, &result);
     if (code == DT_SUCCESS) {
         dtctl_note_slashes (path);
+        s_warn_if_never_full (&settings);
     }
     return s_report (self, path, "created", code, &result);
 }
@@ -116,6 +138,10 @@ static int s_set (dtctl_t *self, dt_bytes_t path)
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;
     const int code = dt_client_topic_set (self->client, path, &settings, &options, &result);
+    if (dt_code_is_success (code) &&
+        (settings.refuse_when_full == 1 || !settings.max_bytes || !settings.max_messages)) {
+        s_review (self, path);
+    }
     return s_report (self, path, "changed", code, &result);
 }
 

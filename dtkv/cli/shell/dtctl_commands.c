@@ -238,14 +238,14 @@ const dtctl_command_t dtctl_commands[] = {
      "raw     lines end with LF, and every other byte is kept\n"
      "json    each line is like {\"value\": \"v\", \"key\": \"k\", \"headers\": [{\"name\": \"n\", \"value\": \"v\"}]}.\n"
      "        Only \"value\" is required. Write nil as null, and binary data as {\"base64\": \"AA==\"}\n"
-     "The default is text, or json if the first line comes from dtctl read -o json.\n"
+     "Choose the format with --input. The default is text.\n"
      "\n"
      "A change of leader neither repeats nor reorders messages. At the first failure, publish stops and\n"
      "reports how many lines were published.\n"
      "\n"
      "  seq 1000 | dtctl publish jobs.resize\n"
      "  dtctl publish jobs.resize --file photo.jpg -k user-17 -H type=image/jpeg\n"
-     "  dtctl read -o json jobs.resize | dtctl publish jobs.copy\n",
+     "  dtctl read -o json jobs.resize | dtctl publish jobs.copy --input json\n",
      dtctl_publish_flags, 1, 2, dtctl_publish},
     {"read", s_topics, "PATH",
      "print the messages of a topic",

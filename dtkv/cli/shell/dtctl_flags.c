@@ -233,7 +233,7 @@ const dtctl_flag_t dtctl_publish_flags[] = {
     S_FLAG_FILE,
     {"nil", 0, NULL, "publish one message that has no value", false},
     {"message-key", 'k', "TEXT", "the key of each message", false},
-    {"header", 'H', "NAME=VALUE", "a header of each message; commas separate several", true},
+    {"header", 'H', "NAME=VALUE", "a header of each message; repeat the flag for more", true},
     {"input", 0, "FORMAT", "format of the lines: text, raw or json", false},
     {0},
 };

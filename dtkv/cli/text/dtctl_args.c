@@ -18,6 +18,7 @@ void dtctl_args_init (dtctl_args_t *self)
 void dtctl_args_deinit (dtctl_args_t *self)
 {
     for (size_t i = 0; i < self->flags_count; i++) {
+        dt_buffer_deinit (&self->each[i]);
         free (self->values[i]);
     }
     memset (self, 0, sizeof *self);
@@ -128,6 +129,9 @@ static void s_unknown (const dtctl_args_t *self, const char *argument, size_t by
 // Take a flag's value. DT_ERR_USAGE: it was given already.
 static int s_set (dtctl_args_t *self, size_t flag, const char *value, dt_buffer_t *problem)
 {
+    if (self->flags[flag]->repeats) {
+        dt_buffer_append (&self->each[flag], value, strlen (value) + 1);
+    }
     if (!self->values[flag]) {
         self->values[flag] = dt_strdup (value);
         return 0;
@@ -293,6 +297,14 @@ static size_t s_flag (const dtctl_args_t *self, const char *name)
 const char *dtctl_args_value (const dtctl_args_t *self, const char *name)
 {
     return self->values[s_flag (self, name)];
+}
+
+const char *dtctl_args_next (const dtctl_args_t *self, const char *name, const char *previous)
+{
+    const dt_buffer_t *each = &self->each[s_flag (self, name)];
+    const char *first = (const char *) each->data;
+    const size_t start = previous ? (size_t) (previous - first) + strlen (previous) + 1 : 0;
+    return start < each->bytes ? first + start : NULL;
 }
 
 void dtctl_args_default (dtctl_args_t *self, const char *name, const char *value)

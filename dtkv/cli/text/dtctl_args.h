@@ -29,6 +29,7 @@ enum {
 typedef struct {
     const dtctl_flag_t *flags[DTCTL_FLAGS_MAX]; // those that may be given
     char *values[DTCTL_FLAGS_MAX];              // NULL: not given; "" for a switch; owned
+    dt_buffer_t each[DTCTL_FLAGS_MAX]; // of a flag that repeats: each value and a NUL
     size_t flags_count;
     const char *arguments[DTCTL_ARGUMENTS_MAX];
     size_t arguments_count;
@@ -56,6 +57,10 @@ const dtctl_flag_t *dtctl_args_open_flag (const dtctl_args_t *self, const char *
 // The value of a flag, NULL if it was not given. A name that is not allowed is an error of the
 // program.
 const char *dtctl_args_value (const dtctl_args_t *self, const char *name);
+
+// The values of a flag that repeats, one at a time, for values that may contain commas. `previous` is
+// NULL at first, and then the last result. Returns NULL at the end.
+const char *dtctl_args_next (const dtctl_args_t *self, const char *name, const char *previous);
 
 // Give a flag a value unless the command line did.
 void dtctl_args_default (dtctl_args_t *self, const char *name, const char *value);
