@@ -400,6 +400,12 @@ static void s_confirm (raft_core_t *self)
     s_ask_quorum (self, confirmed);
 }
 
+// Whether this node has left the group and has no committed entry left to apply. No more will come.
+static bool s_is_abandoned (const raft_core_t *self)
+{
+    return self->leader == 0 && raft_retire_is_left (self) && s_is_served (self, self->commit);
+}
+
 // 0: the read goes on waiting; 1: it is served; else the error to answer with.
 static int s_judge (const raft_core_t *self, const raft_pending_read_t *read)
 {
@@ -408,6 +414,9 @@ static int s_judge (const raft_core_t *self, const raft_pending_read_t *read)
                                   : s_is_served (self, raft_read_needed (self, read));
     if (confirmed && served) {
         return 1;
+    }
+    if (s_is_abandoned (self)) {
+        return DT_ERR_NOT_LEADER;
     }
     return read->deadline_ns <= self->now_ns ? DT_ERR_TIMEOUT : 0;
 }
@@ -422,7 +431,7 @@ void raft_read_settle (raft_core_t *self, raft_effects_t *effects)
     s_ask_leader (self, effects);
     bool peers_wait = self->role == RAFT_LEADER && reads->lowest_index <= self->commit;
     if (!s_is_served (self, reads->lowest_index) && !peers_wait &&
-        reads->nearest_deadline_ns > self->now_ns) {
+        reads->nearest_deadline_ns > self->now_ns && !s_is_abandoned (self)) {
         return;
     }
     uint32_t count = s_sort_out (reads);

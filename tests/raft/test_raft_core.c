@@ -248,6 +248,32 @@ START_TEST (node_left_over_from_a_group_sends_readers_on)
 }
 END_TEST
 
+START_TEST (node_left_over_from_a_group_ends_the_reads_that_wait_for_entries)
+{
+    s_follow_beyond_the_disk ();
+    one_core_step_at (
+        2, (raft_event_t){.kind = RAFT_EVENT_APPENDED, .appended = {.index = 3, .term = 1}});
+    one_core_step_at (2, (raft_event_t){.kind = RAFT_EVENT_APPLIED, .applied = {.index = 3}});
+    one_core_step_at (2, (raft_event_t){.kind = RAFT_EVENT_READ,
+                                        .read = {.request = &effects,
+                                                 .mode = RAFT_READ_STALE,
+                                                 .min_index = 9,
+                                                 .deadline_ns = INT64_MAX}});
+    ck_assert_ptr_null (one_core_find (RAFT_EFFECT_READ));
+    one_core_step_at (3000, (raft_event_t){.kind = RAFT_EVENT_TICK});
+    ck_assert_ptr_null (one_core_find (RAFT_EFFECT_READ));
+    raft_message_t *message = raft_message_new (RAFT_MESSAGE_GONE);
+    message->from = 2;
+    message->to = 1;
+    message->gone.config_index = 8;
+    one_core_step_at (3001, (raft_event_t){.kind = RAFT_EVENT_MESSAGE, .message = message});
+    const raft_effect_t *read = one_core_find (RAFT_EFFECT_READ);
+    ck_assert_ptr_nonnull (read);
+    ck_assert_int_eq (read->read.rc, DT_ERR_NOT_LEADER);
+    one_core_end ();
+}
+END_TEST
+
 START_TEST (node_that_is_taken_out_says_where_it_is_until_that_is_decided) // [RAFT-27]
 {
     raft_config_at_t configs[2] = {{.index = 1}, {.index = 2}};
@@ -571,6 +597,7 @@ int main (void)
     tcase_add_test (tcase, several_steps_may_share_one_list_of_effects);
     tcase_add_test (tcase, retained_entries_stay_in_memory_after_they_were_applied);
     tcase_add_test (tcase, node_left_over_from_a_group_sends_readers_on);
+    tcase_add_test (tcase, node_left_over_from_a_group_ends_the_reads_that_wait_for_entries);
     tcase_add_test (tcase, node_that_is_taken_out_says_where_it_is_until_that_is_decided);
     tcase_add_test (tcase, failed_disk_drains_without_what_only_others_have);
     tcase_add_test (tcase, candidates_and_leaders_not_heard_of_say_where_they_are);
