@@ -192,7 +192,9 @@ static bool s_continues_download (node_acts_t *self, const net_act_t *request)
 {
     uint64_t index;
     uint64_t offset;
-    if (request->operation != PROTOCOL_SNAPSHOT_READ || !dtkv_act_is_done (request->code) ||
+    const bool is_messages = request->operation == PROTOCOL_TOPIC_FILE_READ;
+    if ((request->operation != PROTOCOL_SNAPSHOT_READ && !is_messages) ||
+        !dtkv_act_is_done (request->code) ||
         protocol_piece_read (request->body, &index, &offset) != 0) {
         return false;
     }
@@ -208,7 +210,7 @@ static bool s_continues_download (node_acts_t *self, const net_act_t *request)
             (s_download_t){request->who, index, request->group_id};
     }
     pthread_mutex_unlock (&self->lock);
-    return known && offset > 0;
+    return known && (is_messages || offset > 0);
 }
 
 // `dtctl group add` first asks each node whether anything is in the way.

@@ -112,6 +112,14 @@ START_TEST (a_backup_has_one_line_wherever_it_begins)
     ck_assert_int_eq (s_answer (request), 1);
     request.body.data = first; // the same client saves it again
     ck_assert_int_eq (s_answer (request), 1);
+
+    static const uint8_t blocks[] = {0x95, 17, 4, 0, 0, 1};
+    request.operation = PROTOCOL_TOPIC_FILE_READ;
+    request.body = (msgpack_slice_t){blocks, sizeof blocks};
+    ck_assert_int_eq (s_answer (request), 0);
+    request.who = 4; // This client takes messages without the snapshot.
+    ck_assert_int_eq (s_answer (request), 1);
+    ck_assert_int_eq (s_answer (request), 0);
 }
 END_TEST
 

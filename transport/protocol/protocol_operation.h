@@ -150,8 +150,8 @@ typedef enum {
        "[ [ name, number or nil ] ... ]") \
     X (SNAPSHOT_READ,      99, snapshot_read,     ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ index, offset ]") \
-    X (TOPIC_FILE_READ,   140, topic_file_read,   ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       "[ index, topic-id, first-offset, block, blocks ]; at most 128 blocks") \
+    X (TOPIC_FILE_READ,   140, topic_file_read,   ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ index, create-index, first-offset, block, blocks ]; at most 128 blocks") \
     X (SNAPSHOT_TAKE,     100, snapshot_take,     ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "nil")
 

@@ -30,6 +30,7 @@ static const char *const s_labels[PROTOCOL_ROWS][LABELS_MAX] = {
     [PROTOCOL_CONFIG_COMMIT] = {"joint index"},
     [PROTOCOL_CONFIG_ABORT] = {"joint index"},
     [PROTOCOL_SNAPSHOT_READ] = {"index", "offset"},
+    [PROTOCOL_TOPIC_FILE_READ] = {"index", "topic", "first offset", "block"},
     [PROTOCOL_MOUNT] = {"path", "group", "flags"},
     [PROTOCOL_UNMOUNT] = {"path", "group"},
     [PROTOCOL_SUBTREE_MOVE] = {"path", "to group", "mounted by group", "token"},
