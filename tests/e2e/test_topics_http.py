@@ -344,6 +344,7 @@ def test_a_damaged_file_raises_an_alarm(workspace: Workspace) -> None:
     start = len(node.log())
     node.start().wait_log("console at", start)
     node.wait_log("metrics at", start)
+    until(lambda: Http(node).ask("GET", "/v1/messages/t").status != 503, "the repair gives up")
     check_equal(Api(node)(500, "GET messages/t")["error"], "CORRUPT")
     check_alarm(node, "topic_damaged_files", "damaged messages")
 
