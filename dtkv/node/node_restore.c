@@ -12,7 +12,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_exchange.h"
 #include "dtkv/core/ops/dtkv_rules.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_backup.h"
@@ -129,6 +129,9 @@ static int s_raise_index (restore_t *self)
         return DT_ERR_TOO_BIG;
     }
     backup->index += step;
+    if (dtkv_machine_is (backup->machine)) {
+        dtkv_topics_raise_ids (dtkv_store_tree (dtkv_machine_store (backup->machine))->topics, step);
+    }
     s_forget_other_groups (backup, backup->index - 1);
     dt_entry_t entry = {
         .type = DT_ENTRY_NOOP,

@@ -172,6 +172,17 @@ START_TEST (retention_by_size_keeps_most_of_the_limit_and_the_newest_message)
 }
 END_TEST
 
+START_TEST (a_lower_size_limit_leaves_half_of_the_limit)
+{
+    ck_assert_int_eq (s_publish (1000, 984), 0);
+    APPLY (TOPIC_SET, "['d.t' 2 [nil 800000]]", SUCCESS_OVERWRITE);
+    ck_assert_int_eq (s_publish (399, 984), 0);
+    ck_assert_uint_eq (s_topic ()->first, 0);
+    ck_assert_int_eq (s_publish (1, 984), 0);
+    ck_assert_uint_eq (s_topic ()->first, 1000);
+}
+END_TEST
+
 START_TEST (retention_by_age_ignores_the_wall_clock)
 {
     APPLY (TOPIC_SET, "['d.t' 2 [8000]]", SUCCESS_OVERWRITE);
@@ -342,6 +353,7 @@ int main (void)
                          sizeof s_refusals / sizeof *s_refusals);
     tcase_add_test (tcase, the_limits_are_exact);
     tcase_add_test (tcase, retention_by_size_keeps_most_of_the_limit_and_the_newest_message);
+    tcase_add_test (tcase, a_lower_size_limit_leaves_half_of_the_limit);
     tcase_add_test (tcase, retention_by_age_ignores_the_wall_clock);
     tcase_add_test (tcase, one_entry_expires_a_bounded_number_of_topics);
     tcase_add_test (tcase, a_full_topic_refuses_until_its_slowest_consumer_moves);

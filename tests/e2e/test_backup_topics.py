@@ -15,7 +15,20 @@ from lib import Cluster, Node, Workspace, check, check_equal, until
 from test_access import DENIED, Guarded
 from test_backup_cluster import _offline, _restore
 from test_backup_schedule import _backups
-from test_topics import CORRUPT, GET, POSITION, PUBLISH, READ, SET, TRIM, Topic, files, flip, value
+from test_topics import (
+    CORRUPT,
+    GET,
+    NOT_FOUND,
+    POSITION,
+    PUBLISH,
+    READ,
+    SET,
+    TRIM,
+    Topic,
+    files,
+    flip,
+    value,
+)
 
 PUT, TRANSACTION, IF_TOPIC_END = 6, 89, 10
 
@@ -63,6 +76,24 @@ def _dtutl(node: Node, *words: str, code: int = 0) -> list[dict[str, Any]]:
         "json",
     ]
     return list(lib.run(command, code=code).records())
+
+
+def test_a_reader_from_before_a_restore_is_refused(workspace: Workspace) -> None:
+    node = _filled(workspace)
+    for generation in range(2):
+        folder = Path(workspace.path, f"backup{generation}")
+        node.ctl("backup", "save", str(folder))
+        old_id = Topic(node).call(GET, ["t"])[0]
+        node, _ = _restored(workspace, folder)
+        topic = Topic(node)
+        check_equal(topic.ask(READ, ["t", 0, 20, 1, 0, 0, old_id]).code, NOT_FOUND, "a read")
+        check_equal(topic.ask(POSITION, ["t.c", 20, old_id]).code, NOT_FOUND, "a position")
+
+        new_id, _, end, *_ = topic.call(GET, ["t"])
+        waiting = topic.client.send(READ, ["t", 0, end, 1, 0, 60000, new_id])
+        Topic(node).publish(end, end + 5)
+        check_equal(topic.client.wait(waiting).body[4][0][1], [value(end)], "a waiting read")
+        topic.verify(0, end + 5)
 
 
 def test_a_backup_under_load_has_keys_positions_and_messages_of_one_moment(

@@ -29,9 +29,10 @@ int dtkv_topic_lookup (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_
                                         "the topic does not exist (see dtctl topic add)");
     }
     if (id != 0 && id != (*topic)->id) {
-        return dtkv_topic_refuse (why, DTKV_NOT_FOUND,
-                                  "the topic was removed; the one that has its path now is a new "
-                                  "topic, whose offsets began at 0");
+        return dtkv_topic_refuse (
+            why, DTKV_NOT_FOUND,
+            "the topic was removed and added again, or restored from a backup, "
+            "so its offsets may now belong to other messages");
     }
     return 0;
 }

@@ -12,10 +12,10 @@ enum {
     DUE_STEP_MS = 1000, // Files expire at whole seconds, so that many share a CLOCK entry.
 };
 
-dtkv_topic_t *dtkv_topic_new (uint64_t id, const uint8_t *path, size_t path_bytes)
+dtkv_topic_t *dtkv_topic_new (uint64_t create_index, const uint8_t *path, size_t path_bytes)
 {
     dtkv_topic_t *self = dt_zalloc (1, sizeof *self);
-    self->id = id;
+    self->id = self->create_index = create_index;
     self->path = dt_memdup (path, path_bytes);
     self->path_bytes = path_bytes;
     self->references = 1;
@@ -119,8 +119,9 @@ void dtkv_topic_append (dtkv_topic_t *self, const uint8_t *message, size_t bytes
         topic_append_padding (&appender);
     }
     if (is_full || self->file_count == 0) {
-        dtkv_topic_add_file (self, &(dtkv_topic_file_t){.extent.id = {self->id, self->end},
-                                                        .opened_ms = now.cluster_ms});
+        dtkv_topic_add_file (self,
+                             &(dtkv_topic_file_t){.extent.id = {self->create_index, self->end},
+                                                  .opened_ms = now.cluster_ms});
     }
     dtkv_topic_file_t *file = s_last (self);
     appender.file = &file->extent;
@@ -181,9 +182,11 @@ void dtkv_topic_retain (dtkv_topic_t *self, uint64_t cluster_ms, raft_topic_outb
     uint64_t first = self->first;
     uint64_t bytes = self->bytes;
     for (size_t i = 0; i < self->file_count; i++) {
-        // The newest file stays even if it exceeds the limit alone, because it has the newest message.
+        // A file can be large for the limit, if the limit was lowered or a message is large. It then
+        // stays until newer files hold half of the limit, so one step never empties the topic.
         const dtkv_topic_file_t *file = &self->files[i];
-        const bool is_surplus = bytes_max && bytes > bytes_max && file != s_last (self);
+        const bool is_surplus =
+            bytes_max && bytes > bytes_max && bytes - file->bytes >= bytes_max / 2;
         if (!is_surplus && cluster_ms < s_file_due_ms (self, file)) {
             break;
         }

@@ -19,8 +19,9 @@ typedef struct {
 } dtkv_topic_file_t;
 
 typedef struct {
-    uint64_t id;   // The create index of its directory in the tree.
-    uint8_t *path; // Owned.
+    uint64_t create_index; // Of its directory in the tree. Its files are named after it.
+    uint64_t id;           // What clients see: the create index, raised by each restore.
+    uint8_t *path;         // Owned.
     size_t path_bytes;
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
     uint64_t first;   // The offset of the oldest message. It lies in the first file.
@@ -48,7 +49,7 @@ typedef struct {
 } dtkv_topic_now_t;
 
 // Each returns a topic with one reference.
-dtkv_topic_t *dtkv_topic_new (uint64_t id, const uint8_t *path, size_t path_bytes);
+dtkv_topic_t *dtkv_topic_new (uint64_t create_index, const uint8_t *path, size_t path_bytes);
 dtkv_topic_t *dtkv_topic_copy (const dtkv_topic_t *self);
 
 // Drop a reference and null the pointer.

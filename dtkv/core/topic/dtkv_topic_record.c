@@ -5,7 +5,7 @@
 #include "storage/storage_bytes.h"
 #include "storage/topic/topic_manifest.h"
 
-enum { HEAD_WORDS = 6, FILE_WORDS = 8, HEAD_BYTES = 8 * (HEAD_WORDS + PROTOCOL_TOPIC_SETTINGS) };
+enum { HEAD_WORDS = 7, FILE_WORDS = 8, HEAD_BYTES = 8 * (HEAD_WORDS + PROTOCOL_TOPIC_SETTINGS) };
 
 static const uint8_t s_preface[TOPIC_MANIFEST_AT] = {
     'D', 'T', 'K', 'V', 'S', 'N', 'A', 'P', DTKV_SNAPSHOT_TOPICS};
@@ -62,10 +62,11 @@ void dtkv_topic_record_write (const dtkv_topic_t *topic, dt_buffer_t *out)
     const size_t tail_bytes = topic_tail_bytes (&topic->tail);
     const uint64_t head[HEAD_WORDS] = {DTKV_RECORD_TOPIC | (uint64_t) topic->path_bytes << 32,
                                        tail_bytes | (uint64_t) topic->file_count << 32,
-                                       topic->id,
+                                       topic->create_index,
                                        topic->first,
                                        topic->end,
-                                       topic->time_ms};
+                                       topic->time_ms,
+                                       topic->id};
     s_write_words (head, HEAD_WORDS, out);
     s_write_words (topic->settings, PROTOCOL_TOPIC_SETTINGS, out);
     dt_buffer_append (out, topic->path, topic->path_bytes);
@@ -88,7 +89,7 @@ static bool s_read_files (dtkv_topic_t *topic, const uint8_t *from, size_t count
             return false;
         }
         const topic_extent_t extent = {
-            {topic->id, words[0]}, (uint32_t) words[1], (uint32_t) words[2]};
+            {topic->create_index, words[0]}, (uint32_t) words[1], (uint32_t) words[2]};
         dtkv_topic_add_file (
             topic, &(dtkv_topic_file_t){extent, words[3], words[4], words[5], words[6], words[7]});
     }
@@ -118,6 +119,7 @@ int64_t dtkv_topic_record_read (const uint8_t *data, size_t bytes, dtkv_topic_t 
     topic->first = head[3];
     topic->end = head[4];
     topic->time_ms = head[5];
+    topic->id = head[6];
     const uint8_t *tail =
         s_read_words (settings, topic->settings, PROTOCOL_TOPIC_SETTINGS) + path_bytes;
     if (!topic_tail_init (&topic->tail, tail, tail_bytes) ||

@@ -5,8 +5,8 @@
 //     preface  "DTKVSNAP", u32 7, u32 0, and the list of message files (topic_manifest.h)
 //     the header, nodes and sessions of that stream
 //     topic    for each topic, in the order of paths: u32 4, u32 x 3: path bytes, tail bytes, files;
-//              u64 x 4: id, first, end, time; u64 x 5: the settings; the path; the tail; and for each
-//              file u64 x 8: first, blocks, checksum, end, bytes, time, opened, last
+//              u64 x 5: create index, first, end, time, id; u64 x 5: the settings; the path; the tail;
+//              and for each file u64 x 8: first, blocks, checksum, end, bytes, time, opened, last
 //     the end of that stream
 
 #ifndef DTKV_TOPIC_RECORD_H
@@ -14,7 +14,10 @@
 
 #include "dtkv/core/topic/dtkv_topic.h"
 
-enum { DTKV_RECORD_TOPIC = 4, DTKV_SNAPSHOT_TOPICS = 7 };
+enum {
+    DTKV_RECORD_TOPIC = 4,
+    DTKV_SNAPSHOT_TOPICS = 7,
+};
 
 void dtkv_topic_record_write_preface (dtkv_topic_t *const *topics, size_t count, dt_buffer_t *out);
 

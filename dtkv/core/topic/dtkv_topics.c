@@ -109,6 +109,15 @@ void dtkv_topics_remove (dtkv_topics_t *self, const dtkv_topic_t *topic)
     memmove (self->items + at, self->items + at + 1, (--self->count - at) * sizeof *self->items);
 }
 
+void dtkv_topics_raise_ids (dtkv_topics_t *self, uint64_t step)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        (void) s_withdraw (self, self->items[i]);
+        self->items[i]->id += step;
+        s_sum (&self->sums, self->items[i], 1);
+    }
+}
+
 dtkv_topic_t *dtkv_topics_open (dtkv_topics_t *self, const dtkv_topic_t *topic)
 {
     if (topic->is_open) {
@@ -249,7 +258,7 @@ bool dtkv_topic_is_in_tree (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
 {
     const dtkv_node_t *node = dtkv_tree_find (tree, topic->path, topic->path_bytes);
     if (!node || node->flags != (DTKV_NODE_DIRECTORY | DTKV_NODE_TOPIC) ||
-        node->create_index != topic->id || dtkv_tree_temporary_above (node->parent)) {
+        node->create_index != topic->create_index || dtkv_tree_temporary_above (node->parent)) {
         return false;
     }
     uint64_t lowest, highest;

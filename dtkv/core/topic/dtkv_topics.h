@@ -50,6 +50,10 @@ void dtkv_topics_add (dtkv_topics_t *self, dtkv_topic_t *topic);
 // Remove a topic that is not open, and drop its files.
 void dtkv_topics_remove (dtkv_topics_t *self, const dtkv_topic_t *topic);
 
+// For a restore, which gives offsets out again: make the ids that readers hold invalid. The log's index
+// must rise by the same step, so that later topics get other ids.
+void dtkv_topics_raise_ids (dtkv_topics_t *self, uint64_t step);
+
 // Let the current entry change a topic. Use the result from then on: it is a copy if a snapshot has the
 // original.
 dtkv_topic_t *dtkv_topics_open (dtkv_topics_t *self, const dtkv_topic_t *topic);
