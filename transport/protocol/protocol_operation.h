@@ -248,7 +248,7 @@ typedef enum {
        "[ path, source, target, holder ]") \
     X (TOPIC_SET,         132, topic_set,         WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
        "[ path, mode, [ keep-ms ?, bytes-max ?, messages-max ?, until-consumed ?, refuse-when-full ? ], flags ? ]; " \
-       "mode 0 to 2, keep-ms 0 or from 1 s to 100 years, bytes-max 0 or at least 65536") \
+       "mode 0 to 3, keep-ms 0 or from 1 s to 100 years, bytes-max 0 or at least 65536") \
     X (TOPIC_REMOVE,      133, topic_remove,      WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
        "[ path, topic-id ? ]") \
     X (TOPIC_TRIM,        134, topic_trim,        WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
@@ -263,7 +263,27 @@ typedef enum {
     X (TOPIC_READ,        138, topic_read,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, start, number, items-max ?, bytes-max ?, wait-ms ?, topic-id ? ]; start 0 to 3, wait-ms at most 60000") \
     X (POSITION_SET,      139, position_set,      WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, SMALL,   \
-       "[ path, offset or nil, topic-id ? ]")
+       "[ path, offset or nil, topic-id ? ]") \
+    X (QUEUE_SET,         142, queue_set,         WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
+       "[ path, mode, [ lease-ms ?, max-attempts ?, backoff-ms ?, max-backoff-ms ?, max-open ?, paused ? ], offset ? ]; " \
+       "mode 0 to 3") \
+    X (QUEUE_REMOVE,      143, queue_remove,      WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
+       "[ path, queue-id ? ]") \
+    X (TAKE,              144, take,              WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, SMALL,   \
+       "[ path, count, wait-ms ?, lease-ms ?, queue-id ? ]; count 1 to 1000, lease-ms 0 or from 100 ms to 7 days") \
+    X (TAKE_READ,         145, take_read,         READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, token, offset ?, wait-ms ? ]; wait-ms at most 60000") \
+    X (TAKE_EXTEND,       146, take_extend,       WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, NONE,    \
+       "[ path, token, lease-ms ? ]; lease-ms 0 or from 100 ms to 7 days") \
+    X (TAKE_END,          147, take_end,          WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, NONE,    \
+       "[ path, token ]") \
+    X (SETTLE,            148, settle,            WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, NONE,    \
+       "[ path, token, action, offset, count ?, delay-ms ?, reason ? ]; action 0 to 3, count at most 1000, delay-ms at " \
+       "most 7 days and only with action 1 or 3, reason at most 256 bytes and only with action 1 or 2") \
+    X (JOB_LIST,          149, job_list,          READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, states ?, offset ?, items-max ? ]; states at most 15") \
+    X (DEAD_SETTLE,       150, dead_settle,       WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
+       "[ path, action, offset ?, count ? ]; action 0 or 1")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \

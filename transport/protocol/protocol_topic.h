@@ -17,11 +17,12 @@ enum {
     PROTOCOL_TOPIC_WAIT_MS_MAX = 60000,             // A read waits no longer.
 };
 
-// The modes of topic_set.
+// The modes of topic_set and queue_set.
 typedef enum {
     PROTOCOL_TOPIC_CREATE_OR_CHANGE = 0,
     PROTOCOL_TOPIC_CREATE = 1,
     PROTOCOL_TOPIC_CHANGE = 2,
+    PROTOCOL_TOPIC_CREATE_OR_KEEP = 3,
 } protocol_topic_mode_t;
 
 // A topic's settings, in their order on the wire and in snapshots. Each is 0 by default.
@@ -42,7 +43,7 @@ typedef enum {
     PROTOCOL_START_TIME = 3,   // At the first message that has at least that time.
 } protocol_start_t;
 
-// What the reply to topic_read says before its messages.
+// What the reply to topic_read says before its messages. The reply to take_read has the same form.
 typedef struct {
     uint64_t topic;  // The topic's id.
     uint64_t first;  // The offset of its oldest message.

@@ -56,6 +56,8 @@ export const table = [
   [50, "TRIMMED", "the message at that offset has been deleted"],
   [51, "BEYOND_END", "the offset is beyond the end of the topic"],
   [52, "TOPIC_FULL", "the topic is full"],
+  [53, "NOT_HELD", "the worker no longer holds the job"],
+  [54, "WRONG_CONSUMER", "a work queue was used as a position, or the other way round"],
   [64, "MALFORMED", "malformed message"],
   [65, "PROTOCOL_VERSION", "protocol version not supported"],
   [66, "UNKNOWN_OPERATION", "unknown operation"],

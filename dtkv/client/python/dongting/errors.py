@@ -89,6 +89,8 @@ NotTopic = _error(49, "NOT_TOPIC", "not a topic")
 Trimmed = _error(50, "TRIMMED", "the message at that offset has been deleted")
 BeyondEnd = _error(51, "BEYOND_END", "the offset is beyond the end of the topic")
 TopicFull = _error(52, "TOPIC_FULL", "the topic is full")
+NotHeld = _error(53, "NOT_HELD", "the worker no longer holds the job")
+WrongConsumer = _error(54, "WRONG_CONSUMER", "a work queue was used as a position, or the other way round")
 Malformed = _error(64, "MALFORMED", "malformed message")
 ProtocolVersion = _error(65, "PROTOCOL_VERSION", "protocol version not supported")
 UnknownOperation = _error(66, "UNKNOWN_OPERATION", "unknown operation")
@@ -166,6 +168,8 @@ __all__ = [
     "Trimmed",
     "BeyondEnd",
     "TopicFull",
+    "NotHeld",
+    "WrongConsumer",
     "Malformed",
     "ProtocolVersion",
     "UnknownOperation",
