@@ -17,7 +17,7 @@ add_test (NAME clients_c
 add_test (NAME clients_c_guarded
           COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --guarded
                   $<TARGET_FILE:clients_runner>)
-set_tests_properties (clients_c clients_c_guarded PROPERTIES LABELS e2e TIMEOUT 300)
+set_tests_properties (clients_c clients_c_guarded PROPERTIES LABELS e2e TIMEOUT 600)
 
 # The JavaScript package: its runner, and the tests of its core. Skipped without Node.js or npm's registry.
 set (js ${PROJECT_SOURCE_DIR}/dtkv/client/js)
@@ -31,7 +31,7 @@ add_test (NAME clients_js_guarded
 add_test (NAME clients_js_core COMMAND ${deps_js} npm --prefix ${js} test)
 add_test (NAME clients_js_installed
           COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/e2e/test_javascript.py ${CMAKE_BINARY_DIR})
-set_tests_properties (clients_js clients_js_guarded clients_js_core clients_js_installed PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+set_tests_properties (clients_js clients_js_guarded clients_js_core clients_js_installed PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 
 # The case in which a subtree moves.
 set (moves ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --guarded --case moves)

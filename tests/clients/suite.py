@@ -31,6 +31,7 @@ OF_STEP = (
     "times",
     "in_turn",
     "later",
+    "until",
     "within_ms",
 )  # what the runner does not see
 
@@ -108,6 +109,11 @@ def written(value: Any, kept: dict[str, Any], number: int = 0) -> Any:
     return value
 
 
+def call_of(step: dict[str, Any]) -> dict[str, Any]:
+    """The part of a step that the runner sees."""
+    return {"client": "a"} | {key: value for key, value in step.items() if key not in OF_STEP}
+
+
 def holds(found: Any, expected: Any) -> bool:
     """Does an answer say what is expected, and perhaps more?"""
     if isinstance(expected, dict):
@@ -178,8 +184,7 @@ class Case:
 
     def _calls(self, step: dict[str, Any], answers: list[Any]) -> None:
         """Make the calls of a step; answers grows as they come, at last perhaps by what is wrong."""
-        call = {key: value for key, value in step.items() if key not in OF_STEP}
-        call.setdefault("client", "a")
+        call = call_of(step)
         waiting = []
         start = time.monotonic()
         try:
@@ -207,6 +212,12 @@ class Case:
         answer = waiting.pop(0).result(ANSWER_S)
         judge(step, answer, self.kept, len(answers) + 1 if "times" in step else 0)
         answers.append(answer)
+
+    def _until(self, step: dict[str, Any]) -> None:
+        call, expected = written([call_of(step), step["gives"]], self.kept)
+        lib.until(
+            lambda: holds(self._ask(**call).get("gives"), expected), json.dumps(step), ANSWER_S
+        )
 
     def _wait(self, name: str, count: int = 0) -> None:
         thread, answers = self.later[name]
@@ -238,6 +249,8 @@ class Case:
             time.sleep(step["ms"] / 1000)
         elif "fault" in step:
             self.arena.fault(step["fault"])
+        elif step.get("until"):
+            self._until(step)
         else:
             if step["do"] == "open":
                 step = {**step, **self._options(step.get("client", "a"))}

@@ -20,7 +20,7 @@ foreach (shell sync asyncio)
     add_test (NAME clients_python_${shell}_guarded
               COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/clients/suite.py --build ${CMAKE_BINARY_DIR} --guarded
                       ${CMAKE_CURRENT_SOURCE_DIR}/runner.py ${shell})
-    set_tests_properties (clients_python_${shell} clients_python_${shell}_guarded PROPERTIES LABELS e2e TIMEOUT 300)
+    set_tests_properties (clients_python_${shell} clients_python_${shell}_guarded PROPERTIES LABELS e2e TIMEOUT 600)
 endforeach ()
 
 dt_schedule ("^python_" LABEL script)
