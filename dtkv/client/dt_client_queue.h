@@ -47,16 +47,64 @@ typedef struct {
     dt_iterator_t consumers; // For dt_consumer_next. It points into the result.
 } dt_topic_t;
 
+#define DT_QUEUE_UNCHANGED                                                                         \
+    {                                                                                              \
+        DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED         \
+    }
+
+// The settings of a work queue (dt_client_work.h). Initialize them with DT_QUEUE_UNCHANGED, which
+// gives a new queue the defaults.
+typedef struct {
+    uint64_t lease_ms;       // How long a silent worker keeps its jobs.
+    uint64_t max_attempts;   // After so many, a job is a dead letter. 0: no limit.
+    uint64_t backoff_ms;     // The delay after the first failure. It doubles with each further one.
+    uint64_t max_backoff_ms; // The longest such delay.
+    uint64_t max_open;       // No new job starts while so many are held or wait for a retry.
+    uint64_t paused;         // 1: hand out no jobs.
+} dt_queue_settings_t;
+
+// Why a queue starts no new jobs.
+typedef enum {
+    DT_BLOCKED_NOT = 0,
+    DT_BLOCKED_PAUSED = 1,
+    DT_BLOCKED_OPEN = 2,  // It has reached max_open.
+    DT_BLOCKED_DEAD = 3,  // It has too many dead letters.
+    DT_BLOCKED_GROUP = 4, // Its group has too many jobs.
+} dt_blocked_t;
+
+typedef struct {
+    uint64_t id;   // A queue that is removed and added again has a new id.
+    uint64_t next; // The first offset that has never been handed out.
+    uint64_t held; // The numbers of jobs in each state.
+    uint64_t delayed;
+    uint64_t ready;
+    uint64_t dead;
+    uint64_t acknowledged; // This counter and the next two only grow.
+    uint64_t failures;
+    uint64_t missed;        // Messages that were deleted unfinished.
+    uint64_t waiting_takes; // Idle workers.
+    uint64_t copied_bytes;  // Of the messages of which the queue has its own copy.
+    dt_blocked_t blocked;
+    dt_queue_settings_t settings;
+} dt_queue_t;
+
 typedef struct {
     dt_bytes_t name;
     uint64_t position; // The offset of the next message to read. It may be below the topic's first.
     uint64_t time_ms;  // When the position was last set, since 1970.
+    bool is_queue;     // The position is then that of the oldest unfinished message.
+    dt_queue_t queue;  // Zeroed unless is_queue.
 } dt_consumer_t;
 
 // Create a topic. `settings` may be NULL. The flag DT_PARENTS applies. DT_IS_TOPIC: it exists.
 DT_PUBLIC int dt_client_topic_add (dt_client_t *self, dt_bytes_t path,
                                    const dt_topic_settings_t *settings,
                                    const dt_call_options_t *options, dt_result_t **result_p);
+
+// The same, but an existing topic is left as it is; the code is then DT_SUCCESS_OVERWRITE.
+DT_PUBLIC int dt_client_topic_ensure (dt_client_t *self, dt_bytes_t path,
+                                      const dt_topic_settings_t *settings,
+                                      const dt_call_options_t *options, dt_result_t **result_p);
 
 // Change the settings of an existing topic; the code is then DT_SUCCESS_OVERWRITE. To change only
 // some, initialize `settings` with DT_TOPIC_UNCHANGED.
@@ -242,6 +290,7 @@ DT_PUBLIC dt_reader_t *dt_reader_open (dt_client_t *client, dt_bytes_t path,
 //   DT_NO_MESSAGE  This is the end. With `follow`, nothing has arrived yet: call again.
 //   DT_TRIMMED     The next message has been deleted. Only dt_reader_skip gets past the gap.
 //   DT_NOT_FOUND   The topic does not exist, or has been removed since the reader started.
+//   DT_WRONG_CONSUMER  The consumer is a work queue.
 // Any other code is that of a request that failed. Calling again retries at the same position.
 DT_PUBLIC int dt_reader_next (dt_reader_t *self, dt_message_t *message);
 
