@@ -45,7 +45,7 @@ typedef struct {
 } dt_job_t;
 
 typedef enum {
-    DT_NOTICE_MISSED,    // Retention has deleted `number` more unfinished messages.
+    DT_NOTICE_MISSED,    // Retention has deleted unfinished messages, now `number` in all.
     DT_NOTICE_BLOCKED,   // `number` is DT_BLOCKED_DEAD or DT_BLOCKED_GROUP.
     DT_NOTICE_RETRYING,  // Requests fail with the code `number`. It is repeated once a minute.
     DT_NOTICE_UNSETTLED, // The worker has failed `number` jobs that were left unsettled.
@@ -115,8 +115,8 @@ DT_PUBLIC int dt_job_extend (const dt_job_t *job, dt_result_t **result_p);
 // node, so a loss shows only after the next extension.
 DT_PUBLIC bool dt_job_held (const dt_job_t *job);
 
-// Make dt_worker_next return DT_NO_MESSAGE, now and from now on. Jobs that it has given stay held.
-// Any thread may call this, and so may a signal handler.
+// Make dt_worker_next return DT_NO_MESSAGE from now on, within about a second if it is waiting.
+// Jobs that it has given stay held. Any thread may call this, and so may a signal handler.
 DT_PUBLIC void dt_worker_stop (dt_worker_t *self);
 
 // Fail the jobs that were given and are unsettled, release those that were not given, free the
@@ -162,7 +162,8 @@ DT_PUBLIC int dt_client_queue_set_async (dt_client_t *self, const dt_queue_name_
                                          uint64_t offset, const dt_call_options_t *options,
                                          dt_callback_t *callback, void *user);
 
-// Describe a queue. consumer->name is queue->consumer. The result is that of dt_client_topic_get.
+// Describe a queue. consumer->name is queue->consumer. The result is that of dt_client_topic_get,
+// or NULL if the topic exists and has no such queue.
 DT_PUBLIC int dt_client_queue_get (dt_client_t *self, const dt_queue_name_t *queue,
                                    const dt_call_options_t *options, dt_consumer_t *consumer,
                                    dt_result_t **result_p);

@@ -80,15 +80,16 @@ static int s_find_consumer (dt_reader_t *self)
     if (code || !dt_result_topic (self->result, &topic)) {
         return code ? code : DT_MALFORMED;
     }
-    for (dt_consumer_t consumer; dt_consumer_next (&topic.consumers, &consumer);) {
-        if (consumer.name.bytes == self->consumer.bytes &&
-            memcmp (consumer.name.data, self->consumer.data, consumer.name.bytes) == 0) {
-            self->read.from = DT_FROM_OFFSET;
-            self->read.number = consumer.position;
-        }
+    dt_consumer_t consumer;
+    const int found = client_find_consumer (
+        topic.consumers, dt_bytes (self->consumer.data, self->consumer.bytes), &consumer);
+    if (found == DT_MALFORMED || (found == DT_SUCCESS && consumer.is_queue)) {
+        dt_result_free (&self->result);
+        return found ? found : DT_WRONG_CONSUMER;
     }
-    if (topic.consumers.malformed) {
-        return DT_MALFORMED;
+    if (found == DT_SUCCESS) {
+        self->read.from = DT_FROM_OFFSET;
+        self->read.number = consumer.position;
     }
     self->read.topic_id = self->read.topic_id ? self->read.topic_id : topic.id;
     dt_buffer_clear (&self->consumer);

@@ -76,6 +76,21 @@ static int s_send_numbers (dt_client_t *self, dt_operation_t operation, dt_bytes
     return s_end (&body);
 }
 
+int client_topic_send (dt_client_t *self, dt_operation_t operation, dt_bytes_t path,
+                       dt_bytes_t elements, uint32_t count, const dt_call_options_t *options,
+                       dt_callback_t *callback, void *user)
+{
+    s_body_t body = {.call = s_call (operation, options, callback, user),
+                     .elements = 1 + count,
+                     .room = elements.bytes};
+    const int rc = s_begin (&body, self, path);
+    if (rc) {
+        return rc;
+    }
+    body.place = mempcpy (body.place, elements.data, elements.bytes);
+    return s_end (&body);
+}
+
 static int s_topic_set (dt_client_t *self, dt_bytes_t path, protocol_topic_mode_t mode,
                         const dt_topic_settings_t *settings, const dt_call_options_t *options,
                         dt_callback_t *callback, void *user)
@@ -105,6 +120,12 @@ int dt_client_topic_add (dt_client_t *self, dt_bytes_t path, const dt_topic_sett
                          const dt_call_options_t *options, dt_result_t **result_p)
 {
     WAIT_FOR (self, result_p, s_topic_set, path, PROTOCOL_TOPIC_CREATE, settings, options);
+}
+
+int dt_client_topic_ensure (dt_client_t *self, dt_bytes_t path, const dt_topic_settings_t *settings,
+                            const dt_call_options_t *options, dt_result_t **result_p)
+{
+    WAIT_FOR (self, result_p, s_topic_set, path, PROTOCOL_TOPIC_CREATE_OR_KEEP, settings, options);
 }
 
 int dt_client_topic_set (dt_client_t *self, dt_bytes_t path, const dt_topic_settings_t *settings,
@@ -228,6 +249,14 @@ int dt_client_publish (dt_client_t *self, dt_bytes_t path, const dt_message_t *m
     return dt_client_publish_many (self, path, message, 1, options, offset, result_p);
 }
 
+uint64_t client_topic_wait_ms (const dt_client_t *self, uint32_t wanted_ms)
+{
+    // After attempt_timeout_ms of silence, the client would take all its reads to another node.
+    uint64_t wait_ms = ((uint64_t) self->options.attempt_timeout_ms + 1) / 2;
+    wait_ms = wait_ms < PROTOCOL_TOPIC_WAIT_MS_MAX ? wait_ms : PROTOCOL_TOPIC_WAIT_MS_MAX;
+    return wait_ms < wanted_ms ? wait_ms : wanted_ms;
+}
+
 int dt_client_topic_read_async (dt_client_t *self, dt_bytes_t path, const dt_topic_read_t *read,
                                 const dt_call_options_t *options, dt_callback_t *callback,
                                 void *user)
@@ -243,10 +272,7 @@ int dt_client_topic_read_async (dt_client_t *self, dt_bytes_t path, const dt_top
     if ((unsigned) read->from > DT_FROM_TIME) {
         return client_refuse (DT_INVALID, CLIENT_NO_BYTES);
     }
-    // After attempt_timeout_ms of silence, the client would take all its reads to another node.
-    uint64_t wait_ms = ((uint64_t) self->options.attempt_timeout_ms + 1) / 2;
-    wait_ms = wait_ms < PROTOCOL_TOPIC_WAIT_MS_MAX ? wait_ms : PROTOCOL_TOPIC_WAIT_MS_MAX;
-    wait_ms = wait_ms < read->wait_ms ? wait_ms : read->wait_ms;
+    const uint64_t wait_ms = client_topic_wait_ms (self, read->wait_ms);
     const uint64_t numbers[] = {starts[read->from], read->number, read->items_max,
                                 read->bytes_max,    wait_ms,      read->topic_id};
     return s_send_numbers (self, DT_OPERATION_TOPIC_READ, path, numbers, 6, options, callback,

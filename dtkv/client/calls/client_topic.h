@@ -1,4 +1,4 @@
-// client_topic - the requests about topics that the publisher and the listing build on.
+// client_topic - the requests about topics that the publisher, the listing and queues build on.
 
 #ifndef CLIENT_TOPIC_H
 #define CLIENT_TOPIC_H
@@ -12,5 +12,13 @@ int client_publish_encoded (dt_client_t *self, dt_bytes_t path, dt_bytes_t messa
 // Get one page of topic_list from one group.
 int client_topic_list_page (dt_client_t *self, dt_bytes_t path, dt_bytes_t after,
                             const dt_call_options_t *options, dt_result_t **result_p);
+
+// Send a body that consists of the path and `count` encoded elements.
+int client_topic_send (dt_client_t *self, dt_operation_t operation, dt_bytes_t path,
+                       dt_bytes_t elements, uint32_t count, const dt_call_options_t *options,
+                       dt_callback_t *callback, void *user);
+
+// How long a read of this client may wait at a node.
+uint64_t client_topic_wait_ms (const dt_client_t *self, uint32_t wanted_ms);
 
 #endif // CLIENT_TOPIC_H

@@ -3,13 +3,14 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_txn.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_range.h"
 #include "dtkv/client/dt_client_txn.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
-#include "dtkv/client/wire/client_topic_body.h"
+#include "dtkv/client/wire/client_work_body.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // Kinds of conditions, docs/PROTOCOL.md section 4.
@@ -347,6 +348,39 @@ void dt_txn_topic_get (dt_txn_t *self, dt_bytes_t path)
     (void) s_operation (self, DT_OPERATION_TOPIC_GET, 1, path, 0);
 }
 
+void dt_txn_settle (dt_txn_t *self, const dt_queue_name_t *queue, const dt_settle_t *settle)
+{
+    uint8_t elements[CLIENT_SETTLE_BYTES_MAX];
+    const uint8_t *end = client_put_settle (elements, settle);
+    dt_buffer_t path = {0};
+    if (!end || !queue || !client_consumer_path (&path, queue->topic, queue->consumer)) {
+        self->invalid = true;
+        return;
+    }
+    dt_buffer_t *packed = s_operation (self, DT_OPERATION_SETTLE, 1 + CLIENT_SETTLE_ELEMENTS,
+                                       dt_bytes (path.data, path.bytes), 0);
+    dt_buffer_append (packed, elements, (size_t) (end - elements));
+    dt_buffer_deinit (&path);
+}
+
+static dt_buffer_t s_copy (const dt_buffer_t *buffer)
+{
+    dt_buffer_t copy = {0};
+    dt_buffer_append (&copy, buffer->data, buffer->bytes);
+    return copy;
+}
+
+dt_txn_t *client_txn_reopen (const dt_txn_t *txn)
+{
+    dt_txn_t *self = dt_memdup (txn, sizeof *txn);
+    self->conditions.packed = s_copy (&txn->conditions.packed);
+    self->branches[0].packed = s_copy (&txn->branches[0].packed);
+    self->branches[1].packed = s_copy (&txn->branches[1].packed);
+    self->paths = s_copy (&txn->paths);
+    self->branch = 0;
+    return self;
+}
+
 void dt_txn_else (dt_txn_t *self)
 {
     self->invalid |= self->branch != 0;
@@ -370,10 +404,11 @@ static size_t s_room (const dt_txn_t *self)
 
 static uint8_t *s_put_body (uint8_t *place, const dt_txn_t *self)
 {
-    place = msgpack_put_array (place, self->branch ? 3 : 2);
+    const bool has_else = self->branch || self->branches[1].count > 0;
+    place = msgpack_put_array (place, has_else ? 3 : 2);
     place = s_put_list (place, &self->conditions);
     place = s_put_list (place, &self->branches[0]);
-    return self->branch ? s_put_list (place, &self->branches[1]) : place;
+    return has_else ? s_put_list (place, &self->branches[1]) : place;
 }
 
 void dt_txn_nested (dt_txn_t *self, const dt_txn_t *nested)

@@ -1,5 +1,6 @@
 #include "dtkv/client/wire/client_topic_body.h"
 
+#include "dtkv/client/wire/client_cursor.h"
 #include "transport/protocol/protocol_topic.h"
 
 _Static_assert(DT_HEADERS_MAX == PROTOCOL_HEADERS_MAX, "the public header repeats the limit");
@@ -69,77 +70,24 @@ bool client_consumer_path (dt_buffer_t *path, dt_bytes_t topic, dt_bytes_t consu
     return true;
 }
 
-// Enter an array of at least `known` elements. Returns how many more it has, for s_skip.
-static uint32_t s_enter (msgpack_cursor_t *cursor, uint32_t known)
-{
-    const uint32_t elements = msgpack_cursor_array (cursor);
-    if (elements < known) {
-        msgpack_cursor_fail (cursor);
-        return 0;
-    }
-    return elements - known;
-}
-
-static void s_skip (msgpack_cursor_t *cursor, uint32_t elements)
-{
-    for (; elements && !cursor->rc; elements--) {
-        msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX);
-    }
-}
-
-static dt_bytes_t s_bytes (msgpack_cursor_t *cursor)
-{
-    const msgpack_slice_t slice = msgpack_cursor_bytes (cursor);
-    return dt_bytes (slice.data, slice.bytes);
-}
-
-// The data is NULL for nil.
-static dt_bytes_t s_value (msgpack_cursor_t *cursor)
-{
-    return msgpack_cursor_take_nil (cursor) ? dt_bytes (NULL, 0) : s_bytes (cursor);
-}
-
-static dt_iterator_t s_items (msgpack_cursor_t *cursor)
-{
-    const uint32_t count = msgpack_cursor_array (cursor);
-    return (dt_iterator_t){.place = cursor->place, .end = cursor->end, .left = count};
-}
-
-static bool s_resume (const dt_iterator_t *iterator, msgpack_cursor_t *cursor)
-{
-    if (iterator->left == 0) {
-        return false;
-    }
-    msgpack_cursor_init (cursor, iterator->place, (size_t) (iterator->end - iterator->place));
-    return true;
-}
-
-static bool s_suspend (dt_iterator_t *iterator, const msgpack_cursor_t *cursor)
-{
-    iterator->place = cursor->place;
-    iterator->malformed = cursor->rc != 0;
-    iterator->left = iterator->malformed ? 0 : iterator->left - 1;
-    return !iterator->malformed;
-}
-
 bool client_read_topic (msgpack_cursor_t *cursor, dt_topic_t *topic)
 {
-    const uint32_t more = s_enter (cursor, 7);
+    const uint32_t more = client_cursor_enter (cursor, 7);
     topic->id = msgpack_cursor_uint (cursor);
     topic->first = msgpack_cursor_uint (cursor);
     topic->end = msgpack_cursor_uint (cursor);
     topic->bytes = msgpack_cursor_uint (cursor);
     topic->time_ms = msgpack_cursor_uint (cursor);
-    const uint32_t more_settings = s_enter (cursor, 5);
+    const uint32_t more_settings = client_cursor_enter (cursor, 5);
     topic->settings.keep_ms = msgpack_cursor_uint (cursor);
     topic->settings.max_bytes = msgpack_cursor_uint (cursor);
     topic->settings.max_messages = msgpack_cursor_uint (cursor);
     topic->settings.until_consumed = msgpack_cursor_uint (cursor);
     topic->settings.refuse_when_full = msgpack_cursor_uint (cursor);
-    s_skip (cursor, more_settings);
-    topic->consumers = s_items (cursor);
-    s_skip (cursor, topic->consumers.left);
-    s_skip (cursor, more);
+    client_cursor_skip (cursor, more_settings);
+    topic->consumers = client_cursor_items (cursor);
+    client_cursor_skip (cursor, topic->consumers.left);
+    client_cursor_skip (cursor, more);
     return cursor->rc == 0;
 }
 
@@ -150,18 +98,60 @@ bool dt_result_topic (const dt_result_t *result, dt_topic_t *topic)
     return client_read_topic (&cursor, topic);
 }
 
+static void s_read_queue (msgpack_cursor_t *cursor, dt_queue_t *queue)
+{
+    const uint32_t more = client_cursor_enter (cursor, 13);
+    queue->id = msgpack_cursor_uint (cursor);
+    queue->next = msgpack_cursor_uint (cursor);
+    queue->held = msgpack_cursor_uint (cursor);
+    queue->delayed = msgpack_cursor_uint (cursor);
+    queue->ready = msgpack_cursor_uint (cursor);
+    queue->dead = msgpack_cursor_uint (cursor);
+    queue->acknowledged = msgpack_cursor_uint (cursor);
+    queue->failures = msgpack_cursor_uint (cursor);
+    queue->missed = msgpack_cursor_uint (cursor);
+    queue->waiting_takes = msgpack_cursor_uint (cursor);
+    queue->blocked = (dt_blocked_t) msgpack_cursor_uint (cursor);
+    queue->copied_bytes = msgpack_cursor_uint (cursor);
+    const uint32_t more_settings = client_cursor_enter (cursor, 6);
+    queue->settings.lease_ms = msgpack_cursor_uint (cursor);
+    queue->settings.max_attempts = msgpack_cursor_uint (cursor);
+    queue->settings.backoff_ms = msgpack_cursor_uint (cursor);
+    queue->settings.max_backoff_ms = msgpack_cursor_uint (cursor);
+    queue->settings.max_open = msgpack_cursor_uint (cursor);
+    queue->settings.paused = msgpack_cursor_uint (cursor);
+    client_cursor_skip (cursor, more_settings);
+    client_cursor_skip (cursor, more);
+}
+
 bool dt_consumer_next (dt_iterator_t *iterator, dt_consumer_t *consumer)
 {
     msgpack_cursor_t cursor;
-    if (!s_resume (iterator, &cursor)) {
+    if (!client_cursor_resume (iterator, &cursor)) {
         return false;
     }
-    const uint32_t more = s_enter (&cursor, 3);
-    consumer->name = s_bytes (&cursor);
+    const uint32_t more = client_cursor_enter (&cursor, 3);
+    consumer->name = client_cursor_bytes (&cursor);
     consumer->position = msgpack_cursor_uint (&cursor);
     consumer->time_ms = msgpack_cursor_uint (&cursor);
-    s_skip (&cursor, more);
-    return s_suspend (iterator, &cursor);
+    consumer->is_queue = more > 0 && !msgpack_cursor_take_nil (&cursor);
+    consumer->queue = (dt_queue_t){0};
+    if (consumer->is_queue) {
+        s_read_queue (&cursor, &consumer->queue);
+    }
+    client_cursor_skip (&cursor, more ? more - 1 : 0);
+    return client_cursor_suspend (iterator, &cursor);
+}
+
+int client_find_consumer (dt_iterator_t consumers, dt_bytes_t name, dt_consumer_t *consumer)
+{
+    while (dt_consumer_next (&consumers, consumer)) {
+        if (consumer->name.bytes == name.bytes &&
+            memcmp (consumer->name.data, name.data, name.bytes) == 0) {
+            return DT_SUCCESS;
+        }
+    }
+    return consumers.malformed ? DT_MALFORMED : DT_NOT_FOUND;
 }
 
 bool dt_result_offset (const dt_result_t *result, uint64_t *offset)
@@ -179,40 +169,40 @@ bool dt_result_topic_page (const dt_result_t *result, dt_topic_page_t *page)
 {
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
-    (void) s_enter (&cursor, 5);
+    (void) client_cursor_enter (&cursor, 5);
     page->topic_id = msgpack_cursor_uint (&cursor);
     page->first = msgpack_cursor_uint (&cursor);
     page->end = msgpack_cursor_uint (&cursor);
     page->offset = msgpack_cursor_uint (&cursor);
-    page->messages = s_items (&cursor);
+    page->messages = client_cursor_items (&cursor);
     return cursor.rc == 0;
 }
 
 bool dt_message_next (dt_topic_page_t *page, dt_message_t *message)
 {
     msgpack_cursor_t cursor;
-    if (!s_resume (&page->messages, &cursor)) {
+    if (!client_cursor_resume (&page->messages, &cursor)) {
         return false;
     }
-    const uint32_t more = s_enter (&cursor, 2);
+    const uint32_t more = client_cursor_enter (&cursor, 2);
     *message = (dt_message_t){
         .headers = page->headers, .offset = page->offset, .time_ms = msgpack_cursor_uint (&cursor)};
-    const uint32_t after_value = s_enter (&cursor, 1);
+    const uint32_t after_value = client_cursor_enter (&cursor, 1);
     if ((after_value > 0 && after_value % 2 == 0) || after_value / 2 > DT_HEADERS_MAX) {
         msgpack_cursor_fail (&cursor);
     }
-    message->value = s_value (&cursor);
+    message->value = client_cursor_value (&cursor);
     message->is_nil = !message->value.data;
     if (after_value > 0) {
-        message->key = s_value (&cursor);
+        message->key = client_cursor_value (&cursor);
     }
     while (cursor.rc == 0 && message->header_count < after_value / 2) {
         dt_header_t *header = &page->headers[message->header_count++];
-        header->name = s_bytes (&cursor);
-        header->value = s_value (&cursor);
+        header->name = client_cursor_bytes (&cursor);
+        header->value = client_cursor_value (&cursor);
         header->is_nil = !header->value.data;
     }
-    s_skip (&cursor, more);
+    client_cursor_skip (&cursor, more);
     page->offset += cursor.rc == 0;
-    return s_suspend (&page->messages, &cursor);
+    return client_cursor_suspend (&page->messages, &cursor);
 }

@@ -1,0 +1,209 @@
+#include "dtkv/client/coordination/client_job_lease.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/client/request/client_submit.h"
+
+enum {
+    RETRY_MS = 30,
+    SLEEP_MS_MAX = 1000, // A lost session is noticed after this long.
+};
+
+struct client_job_lease {
+    dt_client_t *client;
+    const dt_queue_name_t *queue;
+    const dt_call_options_t *options;
+    pthread_t thread;
+
+    pthread_mutex_t lock; // It guards the fields below, and is not held during a request.
+    pthread_cond_t changed;
+    client_hold_t hold;
+    int64_t limit_ms; // No extension is sent from then on.
+    int64_t wake_ms;  // When the thread wakes by itself. Short jobs therefore need not wake it.
+    bool is_lost;
+    bool is_closing;
+};
+
+bool client_code_is_transient (int code)
+{
+    switch (code) {
+    case DT_INSTALL_SNAPSHOT:
+    case DT_SESSION_UNKNOWN:
+    case DT_SESSION_SEQ_STALE:
+    case DT_SESSION_WINDOW_FULL:
+    case DT_TOO_MANY_SESSIONS:
+    case DT_NOT_LEADER:
+    case DT_NOT_READY:
+    case DT_BUSY:
+    case DT_TIMEOUT:
+    case DT_NO_SPACE:
+    case DT_NO_MEMORY:
+    case DT_STOPPING:
+    case DT_DISK_FAILED:
+    case DT_OUTCOME_UNKNOWN:
+        return true;
+    default:
+        return false;
+    }
+}
+
+uint64_t client_sessions_lost (dt_client_t *client)
+{
+    const bool entered = client_enter (client);
+    const uint64_t count = client->stats.sessions_lost;
+    client_exit (client, entered);
+    return count;
+}
+
+int client_job_lease_extend (client_job_lease_t *self, dt_result_t **result_p)
+{
+    pthread_mutex_lock (&self->lock);
+    client_hold_t hold = self->hold;
+    pthread_mutex_unlock (&self->lock);
+    if (hold.token == 0) {
+        return DT_NOT_HELD;
+    }
+    hold.since_ms = client_now_ms ();
+    hold.sessions_lost = client_sessions_lost (self->client);
+    const int code = dt_client_take_extend (self->client, self->queue, hold.token, hold.lease_ms,
+                                            self->options, result_p);
+    pthread_mutex_lock (&self->lock);
+    if (self->hold.token == hold.token && code == DT_SUCCESS) {
+        self->hold = hold;
+    } else if (self->hold.token == hold.token && !client_code_is_transient (code)) {
+        self->is_lost = true;
+    }
+    pthread_mutex_unlock (&self->lock);
+    return code;
+}
+
+static int64_t s_due_ms (const client_job_lease_t *self)
+{
+    return self->hold.token == 0 || self->is_lost || client_now_ms () >= self->limit_ms
+               ? CLIENT_NEVER
+               : self->hold.since_ms + self->hold.lease_ms / 3;
+}
+
+// client_now_ms lags behind the clock of the condition variable, so the sleep is a relative one.
+static void s_sleep (client_job_lease_t *self, int64_t ms)
+{
+    struct timespec now;
+    clock_gettime (CLOCK_MONOTONIC, &now);
+    const int64_t ns = now.tv_nsec + ms * 1000000;
+    const struct timespec until = {now.tv_sec + ns / 1000000000, ns % 1000000000};
+    self->wake_ms = client_now_ms () + ms;
+    pthread_cond_timedwait (&self->changed, &self->lock, &until);
+}
+
+static void *s_run (void *user)
+{
+    client_job_lease_t *self = user;
+    for (int64_t retry_ms = 0;;) {
+        const uint64_t sessions_lost = client_sessions_lost (self->client);
+        pthread_mutex_lock (&self->lock);
+        if (self->is_closing) {
+            pthread_mutex_unlock (&self->lock);
+            return NULL;
+        }
+        int64_t due_ms = s_due_ms (self);
+        if (due_ms < retry_ms ||
+            (due_ms != CLIENT_NEVER && sessions_lost > self->hold.sessions_lost)) {
+            due_ms = retry_ms;
+        }
+        const int64_t left_ms = due_ms - client_now_ms ();
+        if (left_ms > 0) {
+            s_sleep (self, left_ms < SLEEP_MS_MAX ? left_ms : SLEEP_MS_MAX);
+        }
+        pthread_mutex_unlock (&self->lock);
+        if (left_ms <= 0 && client_job_lease_extend (self, NULL) != DT_SUCCESS) {
+            retry_ms = client_now_ms () + RETRY_MS;
+        }
+    }
+}
+
+static void s_free (client_job_lease_t *self)
+{
+    pthread_cond_destroy (&self->changed);
+    pthread_mutex_destroy (&self->lock);
+    free (self);
+}
+
+client_job_lease_t *client_job_lease_new (dt_client_t *client, const dt_queue_name_t *queue,
+                                          const dt_call_options_t *options)
+{
+    client_job_lease_t *self = dt_malloc (sizeof *self);
+    *self = (client_job_lease_t){.client = client, .queue = queue, .options = options};
+    pthread_condattr_t monotonic;
+    pthread_condattr_init (&monotonic);
+    pthread_condattr_setclock (&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init (&self->changed, &monotonic);
+    pthread_condattr_destroy (&monotonic);
+    pthread_mutex_init (&self->lock, NULL);
+    sigset_t all, before;
+    sigfillset (&all);
+    pthread_sigmask (SIG_SETMASK, &all, &before);
+    const int error = pthread_create (&self->thread, NULL, s_run, self);
+    pthread_sigmask (SIG_SETMASK, &before, NULL);
+    if (error) {
+        s_free (self);
+        return NULL;
+    }
+    return self;
+}
+
+static void s_unlock (client_job_lease_t *self)
+{
+    if (self->is_closing || s_due_ms (self) < self->wake_ms) {
+        pthread_cond_signal (&self->changed);
+    }
+    pthread_mutex_unlock (&self->lock);
+}
+
+void client_job_lease_destroy (client_job_lease_t **self_p)
+{
+    client_job_lease_t *self = *self_p;
+    if (!self) {
+        return;
+    }
+    *self_p = NULL;
+    pthread_mutex_lock (&self->lock);
+    self->is_closing = true;
+    s_unlock (self);
+    pthread_join (self->thread, NULL);
+    s_free (self);
+}
+
+void client_job_lease_hold (client_job_lease_t *self, client_hold_t hold)
+{
+    pthread_mutex_lock (&self->lock);
+    self->hold = hold;
+    self->is_lost = false;
+    self->limit_ms = CLIENT_NEVER;
+    s_unlock (self);
+}
+
+void client_job_lease_limit (client_job_lease_t *self, uint64_t timeout_ms)
+{
+    const bool is_endless = timeout_ms == 0 || timeout_ms > INT64_MAX / 2;
+    pthread_mutex_lock (&self->lock);
+    self->limit_ms = is_endless ? CLIENT_NEVER : client_now_ms () + (int64_t) timeout_ms;
+    s_unlock (self);
+}
+
+client_hold_state_t client_job_lease_state (client_job_lease_t *self)
+{
+    const uint64_t sessions_lost = client_sessions_lost (self->client);
+    const int64_t now_ms = client_now_ms ();
+    pthread_mutex_lock (&self->lock);
+    const client_hold_state_t state = {
+        .is_lost = self->is_lost,
+        .is_in_doubt = sessions_lost > self->hold.sessions_lost ||
+                       now_ms >= self->hold.since_ms + self->hold.lease_ms,
+        .is_overdue = now_ms >= self->limit_ms,
+    };
+    pthread_mutex_unlock (&self->lock);
+    return state;
+}

@@ -1,0 +1,49 @@
+// client_job_lease - extends the lease of a worker's current take, from a thread of its own.
+//
+// Only a node can say that jobs are lost, because time without a leader does not count towards a
+// lease. The local clock only says when it is necessary to ask.
+
+#ifndef CLIENT_JOB_LEASE_H
+#define CLIENT_JOB_LEASE_H
+
+#include "dtkv/client/dt_client_work.h"
+
+typedef struct client_job_lease client_job_lease_t;
+
+typedef struct {
+    uint64_t token; // 0: there is nothing to extend.
+    uint32_t lease_ms;
+    int64_t since_ms;       // The lease began no earlier, by client_now_ms.
+    uint64_t sessions_lost; // The client's counter at that time.
+} client_hold_t;
+
+typedef struct {
+    bool is_lost;
+    bool is_in_doubt; // The lease may have run out, or the session may have ended.
+    bool is_overdue;  // The job timeout has passed.
+} client_hold_state_t;
+
+// The arguments are borrowed until it is destroyed. NULL if no thread can be started.
+client_job_lease_t *client_job_lease_new (dt_client_t *client, const dt_queue_name_t *queue,
+                                          const dt_call_options_t *options);
+
+// Waits for an extension that is in flight. Accepts NULL.
+void client_job_lease_destroy (client_job_lease_t **self_p);
+
+// Forget the previous take, and extend this one.
+void client_job_lease_hold (client_job_lease_t *self, client_hold_t hold);
+
+// Stop extending after this time from now. 0: never.
+void client_job_lease_limit (client_job_lease_t *self, uint64_t timeout_ms);
+
+// Extend the lease now, on the caller's thread. A failure that is not transient loses the take.
+int client_job_lease_extend (client_job_lease_t *self, dt_result_t **result_p);
+
+client_hold_state_t client_job_lease_state (client_job_lease_t *self);
+
+// Whether a worker should repeat a request that has failed with this code.
+bool client_code_is_transient (int code);
+
+uint64_t client_sessions_lost (dt_client_t *client);
+
+#endif // CLIENT_JOB_LEASE_H

@@ -1,0 +1,546 @@
+// A worker has at most one take, and one page of that take's jobs:
+//
+//     jobs:  0 ...... first ...... next ...... count
+//              done     the caller's   not started
+//
+// take_end releases whatever the token still holds. So it is sent only when the caller's jobs are
+// known to be settled. Otherwise the take is left to its lease, which counts as a failed attempt.
+
+#include <inttypes.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/dt_escape.h"
+#include "base/dt_memory.h"
+#include "dtkv/client/calls/client_txn.h"
+#include "dtkv/client/connection/client_fork.h"
+#include "dtkv/client/coordination/client_job_lease.h"
+#include "dtkv/client/request/client_refuse.h"
+#include "dtkv/client/request/client_submit.h"
+#include "dtkv/client/wire/client_work_body.h"
+#include "transport/protocol/protocol_queue.h"
+
+enum {
+    TAKE_WAIT_MS = 30000,
+    DRAIN_WAIT_MS_MIN = 50, // Only a new take shows that other workers have finished the last jobs.
+    DRAIN_WAIT_MS_MAX = 1600,
+    READ_WAIT_MS = 1000,
+    RETRY_MS = 200,
+    REMIND_MS = 60000,
+};
+
+typedef struct {
+    client_hold_t hold; // Its token is 0 if there is no take.
+    bool is_waiting;    // It has not had any jobs yet.
+    bool has_more;      // A page remains to be read, from `offset` on.
+    uint64_t offset;
+    uint64_t open; // Its unsettled jobs, with those whose messages retention has deleted.
+    size_t first;  // This and the next two are as in the diagram above.
+    size_t next;
+    size_t count;
+} s_take_t;
+
+struct dt_worker {
+    dt_client_t *client;
+    dt_buffer_t path;
+    dt_queue_name_t queue; // It points into `path`.
+    dt_worker_options_t how;
+    dt_call_options_t options;
+    const char *invalid; // NULL, or why the worker cannot be used.
+    client_job_lease_t *lease;
+    atomic_bool is_stopped;
+
+    s_take_t take;
+    uint32_t wait_ms;    // Of the last take. 0 if a job has come since.
+    dt_result_t *reply;  // To the last request of dt_worker_next.
+    dt_result_t *page;   // The jobs point into it,
+    dt_buffer_t headers; // and into this array of dt_header_t.
+    dt_job_t *jobs;      // This array and the next one have how.batch elements.
+    bool *is_settled;
+    int end_code; // Of the take_end with which dt_worker_next last gave up, for dt_worker_close.
+
+    uint64_t missed; // This and the next two say what has been reported.
+    dt_blocked_t blocked;
+    int64_t remind_ms;
+};
+
+dt_worker_t *dt_worker_open (dt_client_t *client, const dt_queue_name_t *queue,
+                             const dt_worker_options_t *how, const dt_call_options_t *options)
+{
+    dt_worker_t *self = dt_zalloc (1, sizeof *self);
+    self->client = client;
+    self->how = how ? *how : (dt_worker_options_t){0};
+    self->how.batch += self->how.batch == 0;
+    if (options) {
+        self->options = (dt_call_options_t){.group = options->group,
+                                            .timeout_ms = options->timeout_ms,
+                                            .principal = options->principal};
+    }
+    const uint32_t lease_ms = self->how.lease_ms;
+    if (!queue || !client_consumer_path (&self->path, queue->topic, queue->consumer)) {
+        self->invalid = CLIENT_BAD_CONSUMER;
+    } else if (self->how.batch > DT_TAKE_MAX) {
+        self->invalid = "a worker's batch must not exceed 1000";
+    } else if (lease_ms && (lease_ms < PROTOCOL_LEASE_MS_MIN || lease_ms > PROTOCOL_QUEUE_MS_MAX)) {
+        self->invalid = "a worker's lease must be from 100 ms to 7 days";
+    } else if (options && (options->guard_count || options->session || options->flags)) {
+        self->invalid = "a worker takes no flags, session or guards; give guards to dt_job_ack";
+    } else {
+        self->queue.topic = dt_bytes (self->path.data, queue->topic.bytes);
+        self->queue.consumer =
+            dt_bytes (self->path.data + queue->topic.bytes + 1, queue->consumer.bytes);
+        self->jobs = dt_zalloc (self->how.batch, sizeof *self->jobs);
+        self->is_settled = dt_zalloc (self->how.batch, sizeof *self->is_settled);
+    }
+    return self;
+}
+
+__attribute__ ((format (printf, 4, 5))) static void
+s_notify (dt_worker_t *self, dt_notice_kind_t kind, uint64_t number, const char *format, ...)
+{
+    char text[200];
+    va_list arguments;
+    va_start (arguments, format);
+    (void) vsnprintf (text, sizeof text, format, arguments);
+    va_end (arguments);
+    if (self->how.notice) {
+        self->how.notice (self->how.user, &(dt_notice_t){kind, number, text});
+        return;
+    }
+    dt_buffer_t name = {0};
+    dt_escape (&name, self->path.data, self->path.bytes, "\\");
+    (void) fprintf (stderr, "dongting: queue %.*s: %s\n", (int) name.bytes, (char *) name.data,
+                    text);
+    dt_buffer_deinit (&name);
+}
+
+// Settling ---------------------------------------------------------------------------------------
+
+static int s_begin (const dt_worker_t *self, dt_result_t **result_p)
+{
+    if (result_p) {
+        *result_p = NULL;
+    }
+    return self->invalid ? client_refuse (DT_INVALID, self->invalid)
+                         : client_may_wait (self->client);
+}
+
+static void s_mark_settled (dt_worker_t *self, size_t place)
+{
+    if (!self->is_settled[place] && --self->take.open == 0) {
+        client_job_lease_hold (self->lease, (client_hold_t){0});
+    }
+    self->is_settled[place] = true;
+}
+
+static bool s_is_gone (int code)
+{
+    return code == DT_NOT_HELD || code == DT_NOT_FOUND || code == DT_NOT_TOPIC ||
+           code == DT_WRONG_CONSUMER;
+}
+
+static int s_settle (const dt_job_t *job, dt_settle_t settle, const dt_call_options_t *options,
+                     dt_result_t **result_p)
+{
+    dt_worker_t *self = job->worker;
+    settle.token = job->token;
+    settle.offset = job->message.offset;
+    const int code = dt_client_settle (self->client, &self->queue, &settle,
+                                       options ? options : &self->options, result_p);
+    // The caller may have copied the job, so its address says nothing.
+    const uint64_t place = settle.offset - self->jobs[0].message.offset;
+    if ((code == DT_SUCCESS || s_is_gone (code)) && job->token == self->take.hold.token &&
+        place < self->take.next) {
+        s_mark_settled (self, place);
+    }
+    if (s_is_gone (code)) {
+        (void) client_job_lease_extend (self->lease, NULL); // Are the other jobs lost too?
+    }
+    return code;
+}
+
+int dt_job_ack (const dt_job_t *job, const dt_call_options_t *options, dt_result_t **result_p)
+{
+    return s_settle (job, (dt_settle_t){.action = DT_SETTLE_ACK}, options, result_p);
+}
+
+int dt_job_fail (const dt_job_t *job, uint64_t delay_ms, dt_bytes_t reason, dt_result_t **result_p)
+{
+    const dt_settle_t settle = {.action = DT_SETTLE_FAIL, .delay_ms = delay_ms, .reason = reason};
+    return s_settle (job, settle, NULL, result_p);
+}
+
+int dt_job_reject (const dt_job_t *job, dt_bytes_t reason, dt_result_t **result_p)
+{
+    const dt_settle_t settle = {.action = DT_SETTLE_REJECT, .reason = reason};
+    return s_settle (job, settle, NULL, result_p);
+}
+
+int dt_job_release (const dt_job_t *job, uint64_t delay_ms, dt_result_t **result_p)
+{
+    const dt_settle_t settle = {.action = DT_SETTLE_RELEASE, .delay_ms = delay_ms};
+    return s_settle (job, settle, NULL, result_p);
+}
+
+// Acknowledge each run of the caller's unsettled jobs. False if there is none.
+static bool s_add_acks (const dt_worker_t *self, dt_txn_t *txn)
+{
+    bool has_any = false;
+    for (size_t i = self->take.first; i < self->take.next; i++) {
+        dt_settle_t run = {.token = self->jobs[i].token, .offset = self->jobs[i].message.offset};
+        for (; i < self->take.next && !self->is_settled[i]; i++) {
+            run.count++;
+        }
+        if (run.count > 0) {
+            dt_txn_settle (txn, &self->queue, &run);
+            has_any = true;
+        }
+    }
+    return has_any;
+}
+
+// Consumes `txn`.
+static int s_commit (dt_worker_t *self, dt_txn_t *txn, const dt_call_options_t *options,
+                     dt_result_t **result_p)
+{
+    dt_result_t *own = NULL;
+    result_p = result_p ? result_p : &own;
+    options = options ? options : &self->options;
+    const int code = s_add_acks (self, txn)
+                         ? dt_client_transaction (self->client, txn, options, result_p)
+                         : DT_NOT_HELD;
+    bool has_held = false;
+    dt_iterator_t results;
+    if (code == DT_SUCCESS && dt_result_txn (*result_p, &has_held, &results) && has_held) {
+        for (size_t i = self->take.first; i < self->take.next; i++) {
+            s_mark_settled (self, i);
+        }
+    } else if (*result_p && s_is_gone (code)) {
+        // One of the caller's own operations may have caused that code.
+        (void) client_job_lease_extend (self->lease, NULL);
+    }
+    dt_result_free (&own);
+    dt_txn_destroy (&txn);
+    return code;
+}
+
+int dt_worker_ack (dt_worker_t *self, const dt_call_options_t *options, dt_result_t **result_p)
+{
+    const int rc = s_begin (self, result_p);
+    return rc ? rc : s_commit (self, dt_txn_new (), options, result_p);
+}
+
+int dt_worker_commit (dt_worker_t *self, const dt_txn_t *txn, const dt_call_options_t *options,
+                      dt_result_t **result_p)
+{
+    const int rc = s_begin (self, result_p);
+    if (rc || !txn) {
+        return rc ? rc : client_refuse (DT_INVALID, CLIENT_NO_BYTES);
+    }
+    return s_commit (self, client_txn_reopen (txn), options, result_p);
+}
+
+static bool s_is_unsettled (const dt_job_t *job)
+{
+    const dt_worker_t *self = job->worker;
+    const uint64_t place = job->message.offset - self->jobs[0].message.offset;
+    return job->token == self->take.hold.token && place < self->take.next &&
+           !self->is_settled[place];
+}
+
+int dt_job_extend (const dt_job_t *job, dt_result_t **result_p)
+{
+    dt_worker_t *self = job->worker;
+    const int rc = s_begin (self, result_p);
+    if (rc || !s_is_unsettled (job)) {
+        return rc ? rc : DT_NOT_HELD;
+    }
+    client_job_lease_limit (self->lease, self->how.job_timeout_ms);
+    return client_job_lease_extend (self->lease, result_p);
+}
+
+bool dt_job_held (const dt_job_t *job)
+{
+    if (client_is_inherited (job->worker->client->process) || !s_is_unsettled (job)) {
+        return false;
+    }
+    const client_hold_state_t state = client_job_lease_state (job->worker->lease);
+    return !state.is_lost && !state.is_overdue;
+}
+
+// Taking -----------------------------------------------------------------------------------------
+
+// One request for each job, because the caller may have settled some of them with dt_txn_settle.
+static int s_fail_unsettled (dt_worker_t *self, dt_result_t **result_p)
+{
+    uint64_t failed = 0;
+    int code = DT_SUCCESS;
+    while (code == DT_SUCCESS && self->take.first < self->take.next) {
+        if (!self->is_settled[self->take.first] && !client_job_lease_state (self->lease).is_lost) {
+            dt_result_free (result_p);
+            code = dt_job_fail (&self->jobs[self->take.first], DT_BACKOFF,
+                                dt_text ("the worker did not settle the job"), result_p);
+            failed += code == DT_SUCCESS;
+            code = s_is_gone (code) ? DT_SUCCESS : code;
+        }
+        self->take.first += code == DT_SUCCESS;
+    }
+    if (failed > 0) {
+        s_notify (self, DT_NOTICE_UNSETTLED, failed,
+                  "jobs that were left unsettled count as failed: %" PRIu64, failed);
+    }
+    return code;
+}
+
+static void s_forget_take (dt_worker_t *self)
+{
+    self->take = (s_take_t){0};
+    client_job_lease_hold (self->lease, self->take.hold);
+}
+
+static int s_end_take (dt_worker_t *self)
+{
+    const s_take_t take = self->take;
+    const bool is_needed = (take.is_waiting || take.open > 0) && take.first == take.next &&
+                           !client_job_lease_state (self->lease).is_lost;
+    s_forget_take (self);
+    const int code = is_needed ? dt_client_take_end (self->client, &self->queue, take.hold.token,
+                                                     &self->options, NULL)
+                               : DT_SUCCESS;
+    return s_is_gone (code) ? DT_SUCCESS : code;
+}
+
+static void s_report (dt_worker_t *self, const dt_taken_t *taken)
+{
+    if (taken->missed > self->missed) {
+        s_notify (self, DT_NOTICE_MISSED, taken->missed,
+                  "messages were deleted before they were finished: %" PRIu64 " in all",
+                  taken->missed);
+    }
+    if (taken->blocked != self->blocked && taken->blocked >= DT_BLOCKED_DEAD) {
+        s_notify (self, DT_NOTICE_BLOCKED, taken->blocked, "no new jobs start, because %s",
+                  taken->blocked == DT_BLOCKED_DEAD
+                      ? "the queue has too many dead letters; redrive or discard them"
+                      : "the group has too many jobs and dead letters");
+    }
+    self->missed = taken->missed;
+    self->blocked = taken->blocked;
+}
+
+static uint32_t s_next_wait_ms (const dt_worker_t *self)
+{
+    if (!self->how.drain) {
+        return TAKE_WAIT_MS;
+    }
+    const uint32_t wait_ms = self->wait_ms ? 2 * self->wait_ms : DRAIN_WAIT_MS_MIN;
+    return wait_ms < DRAIN_WAIT_MS_MAX ? wait_ms : DRAIN_WAIT_MS_MAX;
+}
+
+static int s_take (dt_worker_t *self)
+{
+    self->wait_ms = s_next_wait_ms (self);
+    const dt_take_t take = {self->how.batch, self->wait_ms, self->how.lease_ms, self->how.queue_id};
+    client_hold_t hold = {.since_ms = client_now_ms (),
+                          .sessions_lost = client_sessions_lost (self->client)};
+    dt_taken_t taken;
+    const int code =
+        dt_client_take (self->client, &self->queue, &take, &self->options, &self->reply);
+    if (code || !dt_result_taken (self->reply, &taken)) {
+        return code ? code : DT_MALFORMED;
+    }
+    self->how.queue_id = taken.queue_id;
+    hold.token = taken.token;
+    hold.lease_ms = (uint32_t) taken.lease_ms;
+    if (taken.token) {
+        self->take = (s_take_t){
+            .hold = hold, .is_waiting = taken.count == 0, .has_more = true, .open = taken.count};
+    }
+    if (taken.count > 0) {
+        client_job_lease_hold (self->lease, hold);
+    }
+    s_report (self, &taken);
+    if (self->how.drain && taken.count == 0 && taken.unfinished == 0) {
+        return DT_NO_MESSAGE;
+    }
+    return taken.token ? DT_SUCCESS : DT_BUSY; // Too many takes are waiting.
+}
+
+static int s_keep_page (dt_worker_t *self, dt_topic_page_t *page, uint64_t attempt)
+{
+    s_take_t *take = &self->take;
+    dt_result_free (&self->page);
+    self->page = self->reply;
+    self->reply = NULL;
+    dt_buffer_clear (&self->headers);
+    take->first = take->next = take->count = 0;
+    for (dt_message_t message; dt_message_next (page, &message); take->count++) {
+        dt_buffer_append (&self->headers, message.headers,
+                          message.header_count * sizeof (dt_header_t));
+        self->jobs[take->count] = (dt_job_t){message, attempt, take->hold.token, self};
+        self->is_settled[take->count] = false;
+    }
+    const dt_header_t *headers = (const void *) self->headers.data;
+    for (size_t i = 0, at = 0; i < take->count; at += self->jobs[i++].message.header_count) {
+        self->jobs[i].message.headers = headers ? headers + at : NULL;
+    }
+    take->offset = page->offset;
+    take->has_more = page->offset < page->end;
+    return page->messages.malformed ? DT_MALFORMED : DT_SUCCESS;
+}
+
+static int s_read (dt_worker_t *self)
+{
+    s_take_t *take = &self->take;
+    const dt_take_read_t read = {take->hold.token, take->offset,
+                                 self->wait_ms && self->wait_ms < READ_WAIT_MS ? self->wait_ms
+                                                                               : READ_WAIT_MS};
+    const int64_t asked_ms = client_now_ms ();
+    const int code =
+        dt_client_take_read (self->client, &self->queue, &read, &self->options, &self->reply);
+    if (code == DT_NOT_HELD) {
+        take->has_more = take->is_waiting = false;
+        return DT_SUCCESS;
+    }
+    if (code == DT_CORRUPT) {
+        s_forget_take (self); // If it were released, the damaged message would never become dead.
+    }
+    dt_topic_page_t page;
+    uint64_t attempt;
+    if (code || !dt_result_take_page (self->reply, &page, &attempt) ||
+        page.messages.left > self->how.batch) {
+        return code ? code : DT_MALFORMED;
+    }
+    if (page.messages.left == 0) {
+        take->hold.since_ms = asked_ms; // The lease of a waiting take has not begun yet.
+        return DT_SUCCESS;
+    }
+    if (take->is_waiting) {
+        take->is_waiting = false;
+        take->open = page.end - page.offset;
+        client_job_lease_hold (self->lease, take->hold);
+    }
+    return s_keep_page (self, &page, attempt);
+}
+
+// Do the next thing that is needed to get a job, and set *is_ready once one can be given.
+static int s_step (dt_worker_t *self, bool *is_ready)
+{
+    const s_take_t *take = &self->take;
+    if (take->first < take->next) {
+        return s_fail_unsettled (self, &self->reply);
+    }
+    if (atomic_load (&self->is_stopped)) {
+        return DT_NO_MESSAGE;
+    }
+    if (take->hold.token == 0) {
+        return s_take (self);
+    }
+    const client_hold_state_t state = client_job_lease_state (self->lease);
+    if (state.is_lost || (take->next == take->count && !take->has_more)) {
+        return s_end_take (self);
+    }
+    if (take->next == take->count) {
+        return s_read (self);
+    }
+    const int code = state.is_in_doubt ? client_job_lease_extend (self->lease, &self->reply) : 0;
+    *is_ready = code == DT_SUCCESS;
+    return code == DT_NOT_HELD ? s_end_take (self) : code;
+}
+
+static int s_wait_for_job (dt_worker_t *self)
+{
+    for (bool is_ready = false; !is_ready;) {
+        dt_result_free (&self->reply);
+        const int code = s_step (self, &is_ready);
+        if (code == DT_SUCCESS) {
+            self->remind_ms = 0;
+            continue;
+        }
+        if (!client_code_is_transient (code)) {
+            return code;
+        }
+        if (atomic_load (&self->is_stopped)) {
+            return DT_NO_MESSAGE;
+        }
+        if (client_now_ms () >= self->remind_ms) {
+            s_notify (self, DT_NOTICE_RETRYING, (uint64_t) code, "%s; still trying",
+                      dt_code_text (code));
+            self->remind_ms = client_now_ms () + REMIND_MS;
+        }
+        (void) poll (NULL, 0, RETRY_MS);
+    }
+    return DT_SUCCESS;
+}
+
+static int s_next (dt_worker_t *self, const dt_job_t **jobs, bool gives_all)
+{
+    int code = s_begin (self, NULL);
+    if (code) {
+        return code;
+    }
+    if (!self->lease) {
+        self->lease = client_job_lease_new (self->client, &self->queue, &self->options);
+    }
+    if (!self->lease) {
+        return client_refuse (DT_INVALID, "the worker's thread cannot be started");
+    }
+    client_job_lease_limit (self->lease, 0);
+    code = s_wait_for_job (self);
+    if (code) {
+        self->end_code = s_end_take (self);
+        return code;
+    }
+    self->wait_ms = 0;
+    self->take.next = gives_all ? self->take.count : self->take.first + 1;
+    *jobs = &self->jobs[self->take.first];
+    client_job_lease_limit (self->lease, self->how.job_timeout_ms);
+    return DT_SUCCESS;
+}
+
+int dt_worker_next (dt_worker_t *self, const dt_job_t **job)
+{
+    return s_next (self, job, false);
+}
+
+int dt_worker_next_batch (dt_worker_t *self, const dt_job_t **jobs, size_t *count)
+{
+    const int code = s_next (self, jobs, true);
+    *count = code ? 0 : self->take.next - self->take.first;
+    return code;
+}
+
+const dt_result_t *dt_worker_failure (const dt_worker_t *self)
+{
+    return self->reply && self->reply->code != DT_SUCCESS ? self->reply : NULL;
+}
+
+void dt_worker_stop (dt_worker_t *self)
+{
+    atomic_store (&self->is_stopped, true);
+}
+
+int dt_worker_close (dt_worker_t **self_p)
+{
+    dt_worker_t *self = *self_p;
+    int code = self ? client_may_wait (self->client) : 0;
+    if (!self || code) {
+        return code;
+    }
+    *self_p = NULL;
+    if (self->lease) {
+        code = s_fail_unsettled (self, &self->reply);
+        code = code ? code : s_end_take (self);
+        code = code ? code : self->end_code;
+    }
+    client_job_lease_destroy (&self->lease);
+    dt_result_free (&self->reply);
+    dt_result_free (&self->page);
+    dt_buffer_deinit (&self->headers);
+    dt_buffer_deinit (&self->path);
+    free (self->jobs);
+    free (self->is_settled);
+    free (self);
+    return code;
+}
