@@ -203,6 +203,16 @@
     X (SUBTREE_GUEST_STAYS, "subtree-guest-stays", "a guest session outlives its original")        \
     X (TOPIC_ABORT_PUBLISHES, "topic-abort-publishes",                                             \
        "a transaction that fails still publishes its messages")                                    \
+    X (QUEUE_TOKEN_UNCHECKED, "queue-token-unchecked",                                             \
+       "a worker can settle a job that another worker holds")                                      \
+    X (QUEUE_ABORT_SETTLES, "queue-abort-settles",                                                 \
+       "a transaction that fails still settles its jobs")                                          \
+    X (QUEUE_SESSION_KEEPS_JOBS, "queue-session-keeps-jobs",                                       \
+       "the jobs of a session stay held when it ends")                                             \
+    X (QUEUE_DEAD_NOT_KEPT, "queue-dead-not-kept",                                                 \
+       "a topic deletes a dead letter before the queue has a copy")                                \
+    X (QUEUE_COPY_MISPLACED, "queue-copy-misplaced",                                               \
+       "the copy of a message is given to the next job")                                           \
     X (TOPIC_SNAPSHOT_EARLY, "topic-snapshot-early",                                               \
        "a snapshot is saved before its message files are written")                                 \
     X (TOPIC_DIRECTORY_UNSYNCED, "topic-directory-unsynced",                                       \

@@ -16,6 +16,7 @@
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/topic/dtkv_queue_record.h"
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_result.h"
@@ -39,6 +40,7 @@ struct dtkv_restore {
     uint64_t sessions;          // read so far
     dt_buffer_t preface;        // What came before the header (dtkv_topic_record.h).
     uint64_t topic_nodes;       // Topics and consumers that no topic record has claimed yet.
+    dtkv_topic_t *topic;        // Owned: the one whose queues are being read; or NULL.
     bool header_read;
     bool complete; // the end was read and all is well
     int rc;        // sticky
@@ -68,6 +70,9 @@ void dtkv_restore_destroy (dtkv_restore_t **self_p)
     dtkv_store_destroy (&self->store);
     dt_buffer_deinit (&self->pending);
     dt_buffer_deinit (&self->preface);
+    if (self->topic) {
+        dtkv_topic_release (&self->topic);
+    }
     dt_buffer_deinit (&self->path);
     dt_buffer_deinit (&self->foreseen_path);
     free (self->foreseen_bytes);
@@ -319,24 +324,21 @@ static s_take_t s_take_reply (dtkv_restore_t *self, const uint8_t *data, size_t 
     return (s_take_t) whole;
 }
 
-static s_take_t s_take_topic (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
+// After the last record of a topic's queues.
+static bool s_add_topic (dtkv_restore_t *self)
 {
     dtkv_topics_t *topics = &self->store->topics;
     const dtkv_tree_t *tree = &self->store->tree;
-    dtkv_topic_t *topic;
-    const s_take_t taken = dtkv_topic_record_read (data, bytes, &topic);
-    if (taken <= 0) {
-        return taken;
-    }
+    dtkv_topic_t *topic = self->topic;
     if (dtkv_topics_before (topics, topic->path, topic->path_bytes) != topics->count ||
         dtkv_hidden_covers (&tree->hidden, topic->path, topic->path_bytes) ||
-        !dtkv_topic_is_in_tree (topic, tree)) {
-        dtkv_topic_release (&topic);
-        return DT_ERR_CORRUPT;
+        !dtkv_topic_is_sound (topic) || !dtkv_topic_is_in_tree (topic, tree)) {
+        return false;
     }
     self->topic_nodes -= 1 + dtkv_topic_consumers (topic, tree)->nodes;
+    self->topic = NULL;
     dtkv_topics_add (topics, topic);
-    return taken;
+    return true;
 }
 
 // Each topic of the tree has a record, and the preface lists exactly their files.
@@ -411,13 +413,19 @@ static s_take_t s_take (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
     if (self->replies_left) {
         return s_take_reply (self, data, bytes);
     }
+    if (self->topic && (data[0] == DTKV_RECORD_QUEUE || data[0] == DTKV_RECORD_JOB)) {
+        return dtkv_queue_record_read (self->topic, data, bytes);
+    }
+    if (self->topic && !s_add_topic (self)) {
+        return DT_ERR_CORRUPT;
+    }
     switch (data[0]) {
     case DTKV_RECORD_NODE:
         return s_take_node (self, data, bytes);
     case DTKV_RECORD_SESSION:
         return s_take_session (self, data, bytes);
     case DTKV_RECORD_TOPIC:
-        return s_take_topic (self, data, bytes);
+        return dtkv_topic_record_read (data, bytes, &self->topic);
     case DTKV_RECORD_END:
         return s_take_end (self, data, bytes);
     default:

@@ -25,6 +25,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/topic/dtkv_queue_record.h"
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_walk.h"
@@ -51,6 +52,8 @@ struct dtkv_snapshot {
     dtkv_topic_t **topics;  // Owned. It has a reference to each topic that is not written yet.
     size_t topic_count;
     size_t topics_written;
+    dtkv_queue_cursor_t queues; // In the next topic.
+    bool is_in_topic;           // That topic's own record has been written.
 };
 
 enum {
@@ -274,6 +277,19 @@ static bool s_next_nodes (dtkv_snapshot_t *self, size_t end, dt_buffer_t *out)
     return passed_all && self->overlay.nodes == 0;
 }
 
+static void s_write_topic_record (dtkv_snapshot_t *self, dt_buffer_t *out)
+{
+    const dtkv_topic_t *topic = self->topics[self->topics_written];
+    if (!self->is_in_topic) {
+        dtkv_topic_record_write (topic, out);
+        self->queues = (dtkv_queue_cursor_t){0};
+    }
+    self->is_in_topic = dtkv_queue_record_write (topic, &self->queues, out);
+    if (!self->is_in_topic) {
+        dtkv_topic_release (&self->topics[self->topics_written++]);
+    }
+}
+
 void dtkv_snapshot_next (dtkv_snapshot_t *self, size_t bytes_max, dt_buffer_t *out, bool *done)
 {
     dt_assert (self->stage != STAGE_DONE);
@@ -306,8 +322,7 @@ void dtkv_snapshot_next (dtkv_snapshot_t *self, size_t bytes_max, dt_buffer_t *o
         }
     }
     while (self->stage == STAGE_END && out->bytes < end && self->topics_written < self->topic_count) {
-        dtkv_topic_record_write (self->topics[self->topics_written], out);
-        dtkv_topic_release (&self->topics[self->topics_written++]);
+        s_write_topic_record (self, out);
     }
     if (self->stage == STAGE_END && out->bytes < end) {
         dtkv_record_write_end (self->digest, out);

@@ -18,6 +18,8 @@
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_rules.h"
+#include "dtkv/core/topic/dtkv_job_copy.h"
+#include "dtkv/core/topic/dtkv_queues.h"
 #include "dtkv/core/tree/dtkv_past.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -373,7 +375,7 @@ static void s_set_history_rests (dtkv_store_t *self, bool rests)
 static void s_pace_history (dtkv_store_t *self, const dt_entry_t *entry)
 {
     uint64_t passed_ms = self->cluster_time_ms - self->pace_from_ms;
-    if (entry->operation != PROTOCOL_PUBLISH) {
+    if (entry->operation != PROTOCOL_PUBLISH && entry->operation != DTKV_JOB_COPY) {
         self->pace_bytes += 2 * (uint64_t) entry->payload_bytes + EVENT_BYTES;
     }
     if (passed_ms >= PACE_MS) {
@@ -462,11 +464,18 @@ static bool s_may_be_act (const dtkv_store_t *self, uint16_t operation, int code
            self->tree.quotas.built_from != self->tree.quota_changes;
 }
 
+static int s_take_copies (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
+{
+    msgpack_write_nil (body);
+    return dtkv_job_copy_apply (&self->topics, entry->payload, entry->payload_bytes) ? DTKV_SUCCESS : DTKV_CLIENT_REQ_ERROR;
+}
+
 // An operation that no client can send.
 static void s_apply_internal (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
                               dtkv_outcome_t *outcome)
 {
     outcome->code = entry->operation == DTKV_RULES_COPY ? s_take_rules (self, entry, body)
+                    : entry->operation == DTKV_JOB_COPY ? s_take_copies (self, entry, body)
                     : entry->operation == DTKV_STEP     ? dtkv_migrate_step (self, entry, body)
                                                         : s_take_remotes (self, entry, body);
     outcome->index = self->applied_index;
@@ -500,6 +509,7 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     if (entry->type == DT_ENTRY_CLOCK && !dtkv_migrate_is_frozen (self)) {
         const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
         dtkv_expire (&self->tree, &self->sessions, &change, self->cluster_time_ms);
+        dtkv_queues_expire (&self->topics, (dtkv_topic_now_t){entry->wall_ms, self->cluster_time_ms});
         dtkv_topics_open_expired (&self->topics, self->cluster_time_ms);
     }
     *outcome = (dtkv_outcome_t){.code = DTKV_SUCCESS, .index = entry->index};
@@ -515,8 +525,9 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         outcome->code = dtkv_store_write (self, entry, body);
     }
     if (__builtin_expect (self->topics.open.bytes > 0, 0)) {
-        dtkv_topics_settle (&self->topics, &self->tree,
-                            (dtkv_topic_now_t){entry->wall_ms, self->cluster_time_ms});
+        const dtkv_topic_now_t now = {entry->wall_ms, self->cluster_time_ms};
+        dtkv_queues_commit (&self->topics, now);
+        dtkv_topics_settle (&self->topics, &self->tree, now);
     }
     if (__builtin_expect (self->tree.migration.is_used, 0)) {
         dtkv_migrate_settle (self, entry);
@@ -707,6 +718,8 @@ uint64_t dtkv_store_due_ms (const dtkv_store_t *self)
         return migration->departure.thaw_ms;
     }
     uint64_t due_ms = dtkv_expire_due_ms (&self->tree, &self->sessions);
+    const uint64_t queues_ms = dtkv_queues_due_ms (&self->topics);
+    due_ms = queues_ms < due_ms ? queues_ms : due_ms;
     due_ms = self->topics.due_ms < due_ms ? self->topics.due_ms : due_ms;
     return migration->purge_ms != 0 && migration->purge_ms < due_ms ? migration->purge_ms : due_ms;
 }

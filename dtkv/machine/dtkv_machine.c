@@ -9,7 +9,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/ops/dtkv_refusal.h"
-#include "dtkv/core/topic/dtkv_topics.h"
+#include "dtkv/core/topic/dtkv_job_copy.h"
 #include "dtkv/machine/dtkv_config.h"
 #include "dtkv/machine/watch_feed.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -167,18 +167,22 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "topic_messages", tree->topics->sums.messages);
     protocol_status_add_uint (map, "topic_bytes", tree->topics->sums.bytes);
     protocol_status_add_uint (map, "topic_published", tree->topics->published);
+    protocol_status_add_uint (map, "queues", tree->topics->sums.queues);
+    protocol_status_add_uint (map, "queue_jobs", tree->topics->sums.open_jobs);
+    protocol_status_add_uint (map, "queue_dead_letters", tree->topics->sums.dead_letters);
+    protocol_status_add_uint (map, "queue_copied_bytes", tree->topics->sums.copied_bytes);
     const bool has_offset = tree->migration.index_offset > 0;
     if (has_offset) {
         protocol_status_add_uint (map, "index_offset", tree->migration.index_offset);
     }
     if (!s_of_const (self)->watches) {
-        return 14 + has_offset;
+        return 18 + has_offset;
     }
     protocol_status_add_uint (map, "history_bytes",
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
-    return 16 + has_offset;
+    return 20 + has_offset;
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)
@@ -344,6 +348,19 @@ void dtkv_machine_let_watch (dt_machine_t *self, const dtkv_watches_options_t *o
 raft_topic_outbox_t *dtkv_machine_outbox (dt_machine_t *self)
 {
     return self->ops == &s_ops ? &s_of (self)->outbox : NULL;
+}
+
+bool dtkv_machine_has_jobs (const dt_machine_t *self)
+{
+    const dtkv_topic_sums_t *sums = &dtkv_store_tree (s_of_const (self)->store)->topics->sums;
+    return sums->open_jobs + sums->dead_letters > 0;
+}
+
+uint16_t dtkv_machine_plan_copy (dt_machine_t *self, dt_buffer_t *plan, dt_buffer_t *payload)
+{
+    const dtkv_store_t *store = s_of (self)->store;
+    const uint64_t now_ms = dtkv_store_cluster_time_ms (store);
+    return dtkv_job_copy_plan (dtkv_store_tree (store)->topics, now_ms, plan, payload) ? DTKV_JOB_COPY : 0;
 }
 
 raft_feed_t *dtkv_machine_feed (dt_machine_t *self)

@@ -59,4 +59,8 @@ uint64_t dtkv_machine_index_offset (const dt_machine_t *self);
 raft_feed_t *dtkv_machine_feed (dt_machine_t *self);
 struct raft_topic_outbox *dtkv_machine_outbox (dt_machine_t *self);
 
+// For a machine that has an outbox: may_want_copies and plan_copy of raft_machine_talk_t.
+bool dtkv_machine_has_jobs (const dt_machine_t *self);
+uint16_t dtkv_machine_plan_copy (dt_machine_t *self, dt_buffer_t *plan, dt_buffer_t *payload);
+
 #endif // DTKV_MACHINE_H

@@ -230,6 +230,9 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
               });
     raft_group_replay_more (self);
     raft_orphans_on_applied (self);
+    if (applied->may_want_copies) {
+        raft_copies_ask (self);
+    }
 }
 
 // The deadline may be one that an earlier group with the same id has left behind.
@@ -342,6 +345,9 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
         break;
     case MACHINE_ORPHANS:
         raft_orphans_close (self, (machine_orphans_t *) message);
+        break;
+    case MACHINE_COPY:
+        raft_copies_propose (self, (machine_copy_t *) message);
         break;
     case SNAPSHOT_SAVED:
         s_on_snapshot_saved (self, (snapshot_saved_t *) message);

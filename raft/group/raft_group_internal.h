@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 
 #include "raft/group/raft_group_actor.h"
+#include "raft/group/raft_group_copies.h"
 #include "raft/group/raft_group_orphans.h"
 #include "raft/group/raft_wire.h"
 #include "raft/machine/raft_machine_actor.h"
@@ -94,6 +95,7 @@ struct raft_group {
     raft_group_tally_t tally;
     raft_group_backups_t backups;
     int64_t ttl_due_ns;          // The deadline that the ttl actor has, or RAFT_NEVER_NS.
+    raft_copies_t copies;        // of messages, for work queues
     raft_orphans_t orphans;      // sessions of removed principals that are still to be closed
     actor_message_t *held;       // oldest first
     actor_message_t **held_tail; // where the next one goes
@@ -232,5 +234,16 @@ void raft_group_hold_publishes (raft_group_t *self, net_requests_t *requests);
 void raft_group_name_others (raft_group_t *self, files_members_t *members);
 void raft_group_on_files_message (raft_group_t *self, peer_message_t *peer);
 void raft_group_on_topic_file_read (raft_group_t *self, net_requests_t *requests);
+
+// The index of the last entry in the log; 0 if this node does not lead.
+static inline uint64_t raft_group_last_as_leader (const raft_group_t *group)
+{
+    if (!group->core) {
+        return 0;
+    }
+    raft_status_t status;
+    raft_core_status (group->core, &status);
+    return status.role == RAFT_LEADER ? status.last : 0;
+}
 
 #endif // RAFT_GROUP_INTERNAL_H

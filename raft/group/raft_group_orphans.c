@@ -7,17 +7,6 @@
 #include "transport/protocol/protocol_operation.h"
 #include "transport/security/zap_rules.h"
 
-// The index of the last entry in the log; 0 if this node does not lead.
-static uint64_t s_last_as_leader (const raft_group_t *group)
-{
-    if (!group->core) {
-        return 0;
-    }
-    raft_status_t status;
-    raft_core_status (group->core, &status);
-    return status.role == RAFT_LEADER ? status.last : 0;
-}
-
 void raft_orphans_on_applied (raft_group_t *group)
 {
     raft_orphans_t *self = &group->orphans;
@@ -34,7 +23,7 @@ void raft_orphans_on_applied (raft_group_t *group)
 void raft_orphans_seek (raft_group_t *group)
 {
     if (group->options.closes_orphans) {
-        group->orphans.due_index = s_last_as_leader (group);
+        group->orphans.due_index = raft_group_last_as_leader (group);
         raft_orphans_on_applied (group);
     }
 }
@@ -70,7 +59,7 @@ void raft_orphans_close (raft_group_t *group, const machine_orphans_t *orphans)
 {
     raft_orphans_t *self = &group->orphans;
     self->asked = false;
-    uint64_t last = s_last_as_leader (group);
+    uint64_t last = raft_group_last_as_leader (group);
     if (orphans->count == 0 || last == 0) {
         raft_orphans_on_applied (group); // the rules may have changed again meanwhile
         return;
@@ -82,6 +71,6 @@ void raft_orphans_close (raft_group_t *group, const machine_orphans_t *orphans)
                                                             .needs = RAFT_ROOM_REMOVALS}});
     }
     // If the log took nothing, as in a read-only group, try again after whatever entry comes next.
-    uint64_t now_last = s_last_as_leader (group);
+    uint64_t now_last = raft_group_last_as_leader (group);
     self->due_index = now_last > last ? now_last : last + 1;
 }

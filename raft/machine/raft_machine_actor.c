@@ -136,6 +136,7 @@ static void s_tell_applied (raft_machine_host_t *self, bool stopped)
     applied->due_ms = self->machine->ops->due_ms (self->machine);
     applied->index_offset = s_index_offset (self);
     applied->stopped = stopped;
+    applied->may_want_copies = self->outbox && self->talk.may_want_copies (self->machine);
     applied->mark_index = self->mark_index;
     applied->mark_digest = self->mark_digest;
     self->mark_told = true;
@@ -561,6 +562,9 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
         break;
     case MACHINE_ORPHANS:
         s_tell_orphans (self, (machine_orphans_t *) message);
+        return;
+    case MACHINE_COPY:
+        raft_machine_plan_copy (self, (machine_copy_t *) message);
         return;
     case MACHINE_SNAPSHOT:
         raft_machine_snapshot_begin (self, (machine_snapshot_t *) message);

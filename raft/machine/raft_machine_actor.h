@@ -29,6 +29,7 @@ enum {
     MACHINE_LED,         // machine_led_t: beside the entries, at once
     MACHINE_SETTINGS,    // machine_settings_t: the same
     MACHINE_ORPHANS,     // machine_orphans_t: filled in and sent back to the group
+    MACHINE_COPY,        // machine_copy_t: likewise, by way of the message files
     // Snapshot actor to machine.
     MACHINE_SNAPSHOT_NEXT = 310, // actor_message_t: answered by MACHINE_SNAPSHOT_CHUNK
     MACHINE_SNAPSHOT_END,        // actor_message_t: no more of it is wanted
@@ -87,6 +88,13 @@ typedef struct {
 
 typedef struct {
     actor_message_t message;
+    dt_buffer_t payload; // Owned: of the entry to propose.
+    uint16_t operation;  // Of that entry.
+    bool is_read;        // The messages have been appended to the payload.
+} machine_copy_t;
+
+typedef struct {
+    actor_message_t message;
     raft_snapshot_meta_t meta;
     uint64_t digest; // BEGUN: of the machine's state
 } machine_snapshot_t;
@@ -119,6 +127,7 @@ typedef struct {
     bool stopped;         // the machine cannot carry out the next one
     uint64_t mark_index;  // what the state was lately: after this entry, 0: not said,
     uint64_t mark_digest; // its digest
+    bool may_want_copies; // See raft_machine_talk_t.
 } machine_applied_t;
 
 typedef struct {

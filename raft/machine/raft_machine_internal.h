@@ -170,6 +170,9 @@ void raft_machine_send_outbox (raft_machine_host_t *self);
 void raft_machine_take_plan (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at,
                              uint64_t index);
 
+// Ask the machine which messages it needs, and have them read. Takes the message.
+void raft_machine_plan_copy (raft_machine_host_t *self, machine_copy_t *copy);
+
 // Send the outbox, and continue the reads whose wait for messages is over. Call it between requests, and
 // at raft_machine_topics_due_ns.
 void raft_machine_settle_topics (raft_machine_host_t *self);

@@ -31,6 +31,8 @@ static size_t s_message_bytes (uint16_t type)
         return sizeof (machine_chunk_t);
     case MACHINE_ORPHANS:
         return sizeof (machine_orphans_t);
+    case MACHINE_COPY:
+        return sizeof (machine_copy_t);
     case MACHINE_RESTORED:
         return sizeof (machine_restored_t);
     default:
@@ -55,6 +57,9 @@ static void s_message_free (actor_message_t *message)
         break;
     case MACHINE_RESTORE:
         dt_buffer_deinit (&((machine_restore_t *) message)->bytes);
+        break;
+    case MACHINE_COPY:
+        dt_buffer_deinit (&((machine_copy_t *) message)->payload);
         break;
     default:
         break;

@@ -30,7 +30,14 @@ static void s_free_changes (actor_message_t *message)
 
 static void s_free_read (actor_message_t *message)
 {
-    net_requests_free (((raft_topic_read_t *) message)->requests);
+    const raft_topic_read_t *read = (raft_topic_read_t *) message;
+    if (read->requests) {
+        net_requests_free (read->requests);
+    }
+    if (read->copy) {
+        actor_message_t *copy = &read->copy->message;
+        actor_message_free (&copy);
+    }
     free (message);
 }
 
@@ -107,22 +114,42 @@ static void s_let_wait (raft_machine_host_t *self, raft_topic_read_t *read)
     waiters->count++;
 }
 
-void raft_machine_take_plan (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at,
-                             uint64_t index)
+// From the plan in self->body.
+static raft_topic_read_t *s_new_read (raft_machine_host_t *self)
 {
     dt_assert (self->body.bytes >= sizeof (raft_topic_plan_t));
     const size_t tail_bytes = self->body.bytes - sizeof (raft_topic_plan_t);
     raft_topic_read_t *read = dt_malloc (sizeof *read + tail_bytes);
     *read = (raft_topic_read_t){
         .message = {.type = MACHINE_TOPIC_READ, .free_fn = s_free_read},
-        .requests = net_requests_copy (requests, at),
-        .index = index,
-        .digest = requests->items[at].want_digest ? self->machine->ops->digest (self->machine) : 0,
         .tail_bytes = tail_bytes,
     };
     memcpy (&read->plan, self->body.data, sizeof read->plan);
     memcpy (read->tail, self->body.data + sizeof read->plan, tail_bytes);
     raft_machine_send_outbox (self); // The blocks that the plan names must arrive before it.
+    return read;
+}
+
+void raft_machine_plan_copy (raft_machine_host_t *self, machine_copy_t *copy)
+{
+    dt_buffer_clear (&self->body);
+    copy->operation = self->talk.plan_copy (self->machine, &self->body, &copy->payload);
+    if (copy->operation == 0) {
+        actor_answer (self->actor, self->group, &copy->message);
+        return;
+    }
+    raft_topic_read_t *read = s_new_read (self);
+    read->copy = copy;
+    actor_answer (self->actor, self->snapshot, &read->message);
+}
+
+void raft_machine_take_plan (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at,
+                             uint64_t index)
+{
+    raft_topic_read_t *read = s_new_read (self);
+    read->requests = net_requests_copy (requests, at);
+    read->index = index;
+    read->digest = requests->items[at].want_digest ? self->machine->ops->digest (self->machine) : 0;
     if (read->plan.wait_ms > 0) {
         s_let_wait (self, read);
     } else {

@@ -3,6 +3,7 @@
 #ifndef RAFT_TOPIC_MESSAGES_H
 #define RAFT_TOPIC_MESSAGES_H
 
+#include "raft/machine/raft_machine_actor.h"
 #include "raft/machine/raft_topic_outbox.h"
 #include "raft/machine/raft_turns.h"
 #include "transport/net/net_messages.h"
@@ -20,7 +21,8 @@ typedef struct {
 typedef struct {
     actor_message_t message;
     raft_job_t job;           // For the receiver's queues.
-    net_requests_t *requests; // Owned: one request.
+    net_requests_t *requests; // Owned: one request. NULL if the read is for a copy.
+    machine_copy_t *copy;     // Owned; or NULL. It goes to the group's actor.
     uint64_t index;           // For the reply.
     uint64_t digest;          // Likewise, if the request asks for it.
     raft_topic_plan_t plan;

@@ -15,7 +15,7 @@
 typedef enum {
     RAFT_TOPIC_BLOCK, // The file has one more block.
     RAFT_TOPIC_DROP,  // The state no longer has the file.
-    RAFT_TOPIC_WAKE,  // The topic has new messages or is gone, so waiting reads should run again.
+    RAFT_TOPIC_WAKE,  // The reads that wait with this topic id or token should run again.
 } raft_topic_change_kind_t;
 
 typedef struct {

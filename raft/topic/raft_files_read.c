@@ -64,7 +64,7 @@ static const uint8_t *s_load (void *context, uint32_t number, bool reads_on)
                : NULL;
 }
 
-static void s_answer (raft_files_t *self, raft_topic_read_t *read, net_answer_t answer)
+static void s_answer_client (raft_files_t *self, const raft_topic_read_t *read, net_answer_t answer)
 {
     net_replies_t *replies = net_replies_new ();
     answer.index = answer.code == 0 ? read->index : 0;
@@ -78,6 +78,18 @@ static void s_answer (raft_files_t *self, raft_topic_read_t *read, net_answer_t 
                                &(net_end_t){0, 1, answer.code, answer.passed}, answer.now_ns);
     }
     net_replies_send (&replies, self->options.actor, read->requests->net);
+}
+
+static void s_answer (raft_files_t *self, raft_topic_read_t *read, net_answer_t answer)
+{
+    if (read->requests) {
+        s_answer_client (self, read, answer);
+    } else {
+        read->copy->is_read = answer.code == 0;
+        dt_buffer_append (&read->copy->payload, answer.body, answer.body_bytes);
+        actor_answer (self->options.actor, self->options.group, &read->copy->message);
+        read->copy = NULL;
+    }
     actor_message_t *message = &read->message;
     actor_message_free (&message);
 }
@@ -151,7 +163,7 @@ static void s_read (s_reader_t *self, raft_topic_read_t *read, uint32_t from_blo
                          .end = plan->file_end,
                          .blocks = plan->file.blocks + (read->tail_bytes > 0)};
     uint32_t count = 0;
-    scan.guess = *s_hint (self->handle.files, plan->page.topic, plan->page.offset);
+    scan.guess = *s_hint (self->handle.files, plan->file.id.topic, plan->page.offset);
     dt_buffer_clear (&self->items);
     int rc = topic_scan_seek (&scan, s_target (read), from_block);
     protocol_topic_page_t page = plan->page;
@@ -168,7 +180,7 @@ static void s_read (s_reader_t *self, raft_topic_read_t *read, uint32_t from_blo
         return;
     }
     if (self->window) {
-        *s_hint (self->handle.files, page.topic, page.offset + count) = scan.number;
+        *s_hint (self->handle.files, plan->file.id.topic, page.offset + count) = scan.number;
     }
     protocol_topic_page_write (&page, count, &self->body);
     dt_buffer_append (&self->body, self->items.data, self->items.bytes);
@@ -203,7 +215,7 @@ static void s_serve (s_reader_t *self, raft_topic_read_t *read)
     memset (self->tail + read->tail_bytes, 0, sizeof self->tail - read->tail_bytes);
     if (files->ended_rc) {
         s_answer (files, read, (net_answer_t){.code = DT_ERR_STOPPING});
-    } else if (env->now_ns (env) >= read->requests->deadline_ns) {
+    } else if (read->requests && env->now_ns (env) >= read->requests->deadline_ns) {
         s_answer (files, read,
                   (net_answer_t){.code = DT_ERR_TIMEOUT,
                                  .text = "the read timed out while it waited behind other reads"});
@@ -272,9 +284,10 @@ static void s_queue (raft_files_t *self, int queue, raft_topic_read_t *read)
         raft_files_start_task (self, FILES_READ_HOT + queue, queue == HOT ? s_run_hot : s_run_cold,
                                self);
     }
-    read->job =
-        (raft_job_t){.bytes = READ_BYTES + read->tail_bytes + read->requests->items->body_bytes};
-    if (!raft_turns_add (self->reads[queue], net_client_owner (read->requests->clients),
+    const net_requests_t *requests = read->requests;
+    read->job = (raft_job_t){.bytes = READ_BYTES + read->tail_bytes +
+                                      (requests ? requests->items->body_bytes : 0)};
+    if (!raft_turns_add (self->reads[queue], requests ? net_client_owner (requests->clients) : 0,
                          &read->job)) {
         s_answer (self, read,
                   (net_answer_t){

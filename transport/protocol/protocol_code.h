@@ -63,8 +63,8 @@
     X (NOT_TOPIC, 49, "not a topic")                                                               \
     X (TRIMMED, 50, "the message at that offset has been deleted")                                 \
     X (BEYOND_END, 51, "the offset is beyond the end of the topic")                                \
-    X (TOPIC_FULL, 52, "the topic is full") \
-    X (NOT_HELD, 53, "the worker no longer holds the job") \
+    X (TOPIC_FULL, 52, "the topic is full")                                                        \
+    X (NOT_HELD, 53, "the worker no longer holds the job")                                         \
     X (WRONG_CONSUMER, 54, "a work queue was used as a position, or the other way round")
 
 // All of them: from 64 on those of requests that did not reach the store, or not certainly.

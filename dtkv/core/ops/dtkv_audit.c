@@ -8,6 +8,7 @@
 #include "dtkv/core/ops/dtkv_step.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "dtkv/core/ops/dtkv_visit.h"
+#include "dtkv/core/topic/dtkv_job_copy.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_node.h"
 #include "dtkv/core/tree/dtkv_remote.h"
@@ -450,7 +451,7 @@ void dtkv_audit_tell (dtkv_audit_t *self, const dtkv_applied_t *applied,
         s_end (self, applied, false, false);
     } else if (entry->type == DT_ENTRY_COMMAND && !s_is_sign_of_life (applied) &&
                !s_is_empty_write (applied) && entry->operation != DTKV_REMOTE_SET &&
-               entry->operation != DTKV_STEP) {
+               entry->operation != DTKV_STEP && entry->operation != DTKV_JOB_COPY) {
         s_tell_write (self, applied, limits);
     }
     dt_buffer_clear (&self->gone);

@@ -209,7 +209,7 @@ static bool s_holds (const dtkv_compare_t *self, const dtkv_tree_t *tree, const 
         return topic && topic->end == self->number;
     }
     case DTKV_IF_POSITION:
-        return node->flags == DTKV_NODE_TOPIC && dtkv_consumer_position (node) == self->number;
+        return self->number != UINT64_MAX && dtkv_consumer_position (node) == self->number;
     default:
         return false; // ABSENT
     }

@@ -105,6 +105,8 @@ uint64_t dtkv_estimate_operation (const dtkv_tree_t *tree, const dtkv_limits_t *
     case PROTOCOL_PUBLISH:
         return ITEM_NS + (uint64_t) request->item_count * LISTED_NS +
                request->bytes_max / BYTES_PER_NS;
+    case PROTOCOL_SETTLE:
+        return ITEM_NS + request->items_max * LISTED_NS;
     case PROTOCOL_TOPIC_GET: {
         const dtkv_directory_t *topic = s_directory (tree, request->path.data, request->path.bytes);
         return ITEM_NS + (topic ? topic->children.nodes * LISTED_NS : 0);

@@ -6,6 +6,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_lock.h"
+#include "dtkv/core/topic/dtkv_queues.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 
 // Nodes and sessions removed by one entry, about: part of the state machine. Whole owners and
@@ -53,7 +54,8 @@ static uint64_t s_remove (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, dt
 uint64_t dtkv_end_session (dtkv_tree_t *tree, dtkv_sessions_t *sessions, dtkv_session_t *session,
                            const dtkv_change_t *change, uint64_t now_ms)
 {
-    uint64_t removed = 0;
+    uint64_t removed =
+        dtkv_queues_end_session (tree->topics, session->id, (dtkv_topic_now_t){change->wall_ms, now_ms});
     uint32_t count = dtkv_temporaries_owned (&tree->temporaries, session->id);
     dtkv_node_t **nodes = dt_zalloc (count + 1, sizeof nodes[0]);
     dtkv_temporaries_list (&tree->temporaries, session->id, nodes);

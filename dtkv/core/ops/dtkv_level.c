@@ -6,6 +6,7 @@
 #include "dtkv/core/ops/dtkv_step.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "dtkv/core/ops/dtkv_visit.h"
+#include "dtkv/core/topic/dtkv_job_copy.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_remote.h"
 #include "transport/protocol/msgpack_cursor.h"
@@ -129,6 +130,9 @@ uint32_t dtkv_request_level (uint64_t who, uint16_t operation, const uint8_t *bo
     }
     if (operation == DTKV_REMOTE_SET) {
         return DT_LEVEL_REMOTE_USAGE;
+    }
+    if (operation == DTKV_JOB_COPY) {
+        return DT_LEVEL_TOPICS;
     }
     if (operation == DTKV_STEP) {
         return DT_LEVEL_SUBTREES;

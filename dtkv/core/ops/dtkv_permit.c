@@ -356,5 +356,10 @@ int dtkv_permit (const dtkv_permit_t *self, uint16_t operation, const dtkv_reque
     }
     s_judge_t judge = {.permit = self, .operation = operation};
     dtkv_visit (operation, request, self->limits, s_judge, &judge);
+    // Permissions on a consumer's path alone must not open the messages of its topic.
+    if (!judge.code && (operation == PROTOCOL_TAKE || operation == PROTOCOL_TAKE_READ)) {
+        return dtkv_permit_path (self, PROTOCOL_RIGHT_READ, request->path.data,
+                                 request->path.parent_bytes);
+    }
     return judge.code;
 }

@@ -3,9 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "dtkv/core/ops/dtkv_consumer.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
-#include "dtkv/core/ops/dtkv_quota.h"
 #include "dtkv/core/topic/dtkv_message.h"
 
 // In the request, items_max is the number of messages, and bytes_max what they add to the topic's size.
@@ -81,32 +80,6 @@ int dtkv_decode_position_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
     return dtkv_decoder_close (decoder);
 }
 
-static int s_add_consumer (dtkv_context_t *self, const dtkv_path_t *path, const char *digits,
-                           size_t bytes)
-{
-    dtkv_directory_t *topic =
-        dtkv_node_directory (dtkv_tree_find (self->tree, path->data, path->parent_bytes));
-    if (dtkv_path_name_bytes (path) > PROTOCOL_CONSUMER_NAME_BYTES_MAX) {
-        return dtkv_topic_refuse (self->why, DTKV_KEY_TOO_LONG,
-                                  "the name of a consumer can have at most %d bytes",
-                                  PROTOCOL_CONSUMER_NAME_BYTES_MAX);
-    }
-    if (topic->children.nodes >= PROTOCOL_CONSUMERS_MAX) {
-        return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
-                                  "the topic already has %d consumers, which is the limit",
-                                  PROTOCOL_CONSUMERS_MAX);
-    }
-    const int code = dtkv_quota_judge_new (self, topic, path->parent_bytes, path,
-                                           &(dtkv_load_t){.nodes = 1, .bytes = bytes});
-    if (code == 0) {
-        dtkv_node_t *node =
-            dtkv_node_new_value (dtkv_path_name (path), dtkv_path_name_bytes (path), digits, bytes);
-        node->flags |= DTKV_NODE_TOPIC;
-        dtkv_tree_create (self->tree, &self->change, topic, path, node);
-    }
-    return code;
-}
-
 // A full quota does not stop an existing consumer, although its position may get one more digit.
 static int s_set_position (dtkv_context_t *self, const dtkv_request_t *request)
 {
@@ -117,7 +90,11 @@ static int s_set_position (dtkv_context_t *self, const dtkv_request_t *request)
     if (!node) {
         return request->value_nil
                    ? dtkv_topic_refuse (self->why, DTKV_NOT_FOUND, "the topic has no such consumer")
-                   : s_add_consumer (self, path, digits, bytes);
+                   : dtkv_consumer_add (self, path, digits, bytes);
+    }
+    if (dtkv_consumer_is_queue (node)) {
+        return dtkv_topic_refuse (self->why, DTKV_WRONG_CONSUMER,
+                                  "the consumer is a work queue, not a position (see dtctl queue)");
     }
     if (request->value_nil) {
         dtkv_tree_remove (self->tree, &self->change, node, path);

@@ -29,6 +29,7 @@ typedef struct {
     union {
         uint64_t to_index; // diff
         uint64_t topic_id; // The id that the topic must have; 0 accepts any.
+        uint64_t queue_id; // Likewise.
     };
     bool any_group;           // unmount: none is given in `number`
     uint64_t items_max;       // list, clamped to the limit
@@ -38,7 +39,10 @@ typedef struct {
     uint64_t wait_ms;         // lock
     uint64_t lease_ms;        // lock, lock_renew; 0: as long as the session, or as before
     uint64_t mode;            // lock: dtkv_lock_mode_t
-    uint64_t permits;         // lock: of a semaphore
+    union {
+        uint64_t permits; // lock: of a semaphore
+        uint64_t token;   // Of a take.
+    };
     uint16_t operation;       // guarded: the write
     msgpack_slice_t body;     // guarded: its body, checked
     msgpack_cursor_t items;   // of a batch, or guards: at the first, ends behind the last;

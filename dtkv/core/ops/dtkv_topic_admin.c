@@ -23,7 +23,7 @@ int dtkv_decode_topic_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
     dtkv_decoder_open (decoder, 3);
     dtkv_decoder_path (decoder, &request->path);
-    request->mode = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TOPIC_CHANGE);
+    request->mode = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TOPIC_CREATE_OR_KEEP);
     request->items = decoder->cursor;
     if (!s_read_settings (&decoder->cursor, settings)) {
         msgpack_cursor_fail (&decoder->cursor);
@@ -88,6 +88,9 @@ int dtkv_topic_set (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const dtkv_path_t *path = &request->path;
     const dtkv_topic_t *topic = dtkv_topics_find (self->tree->topics, path->data, path->bytes);
+    if (topic && request->mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
+        return dtkv_reply_nil (self, DTKV_SUCCESS_OVERWRITE);
+    }
     const bool creates = request->mode == PROTOCOL_TOPIC_CREATE ||
                          (request->mode != PROTOCOL_TOPIC_CHANGE && !topic);
     int code = creates ? s_create (self, request) : 0;

@@ -46,3 +46,15 @@ int dtkv_topic_judge_offset (const dtkv_topic_t *topic, uint64_t offset, dt_buff
                                               " is beyond the end of the topic, which is %" PRIu64,
                                               offset, end);
 }
+
+int dtkv_topic_judge_start (const dtkv_topic_t *topic, uint64_t offset, dt_buffer_t *why)
+{
+    if (offset < topic->first) {
+        return dtkv_topic_refuse (why, DTKV_TRIMMED,
+                                  "the messages at offsets %" PRIu64 " to %" PRIu64
+                                  " have been deleted (%" PRIu64
+                                  " missed); the topic now begins at offset %" PRIu64,
+                                  offset, topic->first - 1, topic->first - offset, topic->first);
+    }
+    return dtkv_topic_judge_offset (topic, offset, why);
+}

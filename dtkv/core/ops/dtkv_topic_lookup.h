@@ -18,6 +18,9 @@ int dtkv_topic_lookup (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_
 // 0 if an offset is at most the topic's end, and otherwise DTKV_BEYOND_END.
 int dtkv_topic_judge_offset (const dtkv_topic_t *topic, uint64_t offset, dt_buffer_t *why);
 
+// The same, but DTKV_TRIMMED if the offset is before the oldest message.
+int dtkv_topic_judge_start (const dtkv_topic_t *topic, uint64_t offset, dt_buffer_t *why);
+
 // Whether a path is a topic or has one below it.
 static inline bool dtkv_topic_is_below (const dtkv_tree_t *tree, const dtkv_path_t *path)
 {

@@ -1,13 +1,33 @@
 // topic_get, topic_list and topic_read. The last one only plans a read (raft_topic_outbox.h).
 
-#include <inttypes.h>
-
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 
 enum { LISTED_BYTES_MAX = 128 * 1024 }; // A page of topics ends once it is longer.
 
-// A transaction sees its own publishes in the end and the size.
+static void s_describe_queue (const dtkv_queue_t *queue, const dtkv_topics_t *topics,
+                              dt_buffer_t *reply)
+{
+    msgpack_write_array (reply, 13);
+    msgpack_write_uint (reply, queue->id);
+    msgpack_write_uint (reply, queue->next);
+    for (size_t i = 0; i < PROTOCOL_JOB_STATES; i++) {
+        msgpack_write_uint (reply, queue->jobs.sums.counts[i]);
+    }
+    msgpack_write_uint (reply, queue->acknowledged);
+    msgpack_write_uint (reply, queue->failures);
+    msgpack_write_uint (reply, queue->missed);
+    msgpack_write_uint (reply, queue->take_count);
+    msgpack_write_uint (reply,
+                        dtkv_queue_blocked (queue, dtkv_topics_totals (topics)->jobs_and_takes));
+    msgpack_write_uint (reply, queue->jobs.sums.copied_bytes);
+    msgpack_write_array (reply, PROTOCOL_QUEUE_SETTINGS);
+    for (size_t i = 0; i < PROTOCOL_QUEUE_SETTINGS; i++) {
+        msgpack_write_uint (reply, queue->settings[i]);
+    }
+}
+
+// A transaction sees its own publishes in the end and the size, but not its own settlements.
 static void s_describe (const dtkv_topic_t *topic, const dtkv_tree_t *tree, dt_buffer_t *reply)
 {
     msgpack_write_array (reply, 7);
@@ -25,10 +45,18 @@ static void s_describe (const dtkv_topic_t *topic, const dtkv_tree_t *tree, dt_b
     dtkv_position_t at = {0};
     for (const dtkv_node_t *node; (node = dtkv_order_at (consumers, at));
          at = dtkv_order_next (consumers, at)) {
-        msgpack_write_array (reply, 3);
+        const dtkv_queue_t *queue =
+            dtkv_consumer_is_queue (node)
+                ? topic->queues[dtkv_topic_find_queue (topic, node->create_index)]
+                : NULL;
+        msgpack_write_array (reply, queue ? 4 : 3);
         msgpack_write_bin (reply, dtkv_node_name (node), node->name_bytes);
-        msgpack_write_uint (reply, dtkv_consumer_position (node));
+        msgpack_write_uint (reply,
+                            queue ? dtkv_queue_position (queue) : dtkv_consumer_position (node));
         msgpack_write_uint (reply, node->modify_ms);
+        if (queue) {
+            s_describe_queue (queue, tree->topics, reply);
+        }
     }
 }
 
@@ -130,18 +158,6 @@ static uint64_t s_start (const dtkv_topic_t *topic, const dtkv_request_t *reques
     }
 }
 
-static int s_judge_start (const dtkv_topic_t *topic, uint64_t offset, dt_buffer_t *why)
-{
-    if (offset < topic->first) {
-        return dtkv_topic_refuse (why, DTKV_TRIMMED,
-                                  "the messages at offsets %" PRIu64 " to %" PRIu64
-                                  " have been deleted (%" PRIu64
-                                  " missed); the topic now begins at offset %" PRIu64,
-                                  offset, topic->first - 1, topic->first - offset, topic->first);
-    }
-    return dtkv_topic_judge_offset (topic, offset, why);
-}
-
 int dtkv_topic_read (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_topic_t *topic;
@@ -156,7 +172,7 @@ int dtkv_topic_read (const dtkv_view_t *view, const dtkv_request_t *request, dt_
         .items_max = request->items_max,
         .bytes_max = request->bytes_max,
     };
-    code = s_judge_start (topic, plan.page.offset, view->why);
+    code = dtkv_topic_judge_start (topic, plan.page.offset, view->why);
     const dtkv_topic_file_t *file = dtkv_topic_find_file (topic, plan.page.offset, plan.time_ms);
     // A read that waits is run again. Only an offset still means the same message then.
     plan.wait_ms = !file && request->mode == PROTOCOL_START_OFFSET ? request->wait_ms : 0;
@@ -165,12 +181,9 @@ int dtkv_topic_read (const dtkv_view_t *view, const dtkv_request_t *request, dt_
         return code;
     }
     if (file) {
-        plan.file = file->extent;
-        plan.file_end = file->end;
-    }
-    dt_buffer_append (reply, &plan, sizeof plan);
-    if (file && file->end == topic->end) {
-        dt_buffer_append (reply, topic->tail.block, topic_tail_bytes (&topic->tail));
+        dtkv_topic_write_plan (topic, &plan, reply);
+    } else {
+        dt_buffer_append (reply, &plan, sizeof plan);
     }
     return RAFT_READ_PLANNED;
 }

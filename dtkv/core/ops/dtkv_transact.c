@@ -14,6 +14,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_estimate.h"
+#include "dtkv/core/topic/dtkv_queues.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -287,6 +288,7 @@ int dtkv_transaction (dtkv_context_t *self, const dtkv_request_t *request)
     } else {
         dtkv_undo_rollback (&undo, self->tree);
         dtkv_topics_unstage (self->tree->topics);
+        dtkv_queues_unstage (self->tree->topics);
     }
     dtkv_transact_deinit (&transact);
     return code;

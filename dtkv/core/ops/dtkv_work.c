@@ -110,6 +110,13 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
     case PROTOCOL_MOVE:
     case PROTOCOL_TOPIC_GET:
     case PROTOCOL_TOPIC_REMOVE:
+    case PROTOCOL_QUEUE_SET:
+    case PROTOCOL_QUEUE_REMOVE:
+    case PROTOCOL_DEAD_SETTLE:
+    case PROTOCOL_TAKE:
+    case PROTOCOL_TAKE_EXTEND:
+    case PROTOCOL_TAKE_END:
+    case PROTOCOL_SETTLE:
     case PROTOCOL_SESSION_CLOSE:
         self->is_open_ended = true;
         break;

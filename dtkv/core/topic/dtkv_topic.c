@@ -1,8 +1,8 @@
 #include "dtkv/core/topic/dtkv_topic.h"
 
 #include "base/dt_assert.h"
-#include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/topic/dtkv_words.h"
 #include "dtkv/core/tree/dtkv_limits.h"
 
 enum {
@@ -29,6 +29,12 @@ dtkv_topic_t *dtkv_topic_copy (const dtkv_topic_t *self)
     copy->files =
         self->file_count ? dt_memdup (self->files, self->file_count * sizeof *self->files) : NULL;
     (void) topic_tail_init (&copy->tail, self->tail.block, topic_tail_bytes (&self->tail));
+    copy->queues = self->queue_count
+                       ? dt_memdup (self->queues, self->queue_count * sizeof *self->queues)
+                       : NULL;
+    for (size_t i = 0; i < self->queue_count; i++) {
+        self->queues[i]->references++;
+    }
     copy->references = 1;
     return copy;
 }
@@ -39,18 +45,14 @@ void dtkv_topic_release (dtkv_topic_t **self_p)
     *self_p = NULL;
     if (--self->references == 0) {
         topic_tail_deinit (&self->tail);
+        for (size_t i = 0; i < self->queue_count; i++) {
+            dtkv_queue_release (&self->queues[i]);
+        }
+        free (self->queues);
         free (self->files);
         free (self->path);
         free (self);
     }
-}
-
-static uint64_t s_hash (uint64_t hash, const uint64_t *words, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        hash = dt_hash_mix (hash + words[i] + 1);
-    }
-    return hash;
 }
 
 static uint64_t s_file_digest (const dtkv_topic_file_t *file)
@@ -58,7 +60,7 @@ static uint64_t s_file_digest (const dtkv_topic_file_t *file)
     const uint64_t words[] = {
         file->extent.id.first, file->extent.blocks, file->extent.checksum, file->end,
         file->bytes,           file->time_ms,       file->opened_ms,       file->last_ms};
-    return s_hash (0, words, sizeof words / sizeof *words);
+    return dtkv_words_hash (0, words, sizeof words / sizeof *words);
 }
 
 static dtkv_topic_file_t *s_last (const dtkv_topic_t *self)
@@ -72,8 +74,8 @@ uint64_t dtkv_topic_digest (dtkv_topic_t *self)
         self->finished_digest + (self->file_count ? s_file_digest (s_last (self)) : 0);
     const uint64_t words[] = {self->id,      self->first, self->end,
                               self->time_ms, files,       topic_tail_checksum (&self->tail)};
-    return s_hash (s_hash (0, words, sizeof words / sizeof *words), self->settings,
-                   PROTOCOL_TOPIC_SETTINGS);
+    return dtkv_words_hash (dtkv_words_hash (0, words, sizeof words / sizeof *words),
+                            self->settings, PROTOCOL_TOPIC_SETTINGS);
 }
 
 uint64_t dtkv_topic_memory (const dtkv_topic_t *self)
@@ -214,6 +216,45 @@ const dtkv_topic_file_t *dtkv_topic_find_file (const dtkv_topic_t *self, uint64_
     return low < self->file_count ? &self->files[low] : NULL;
 }
 
+void dtkv_topic_write_plan (const dtkv_topic_t *self, const raft_topic_plan_t *plan,
+                            dt_buffer_t *out)
+{
+    const dtkv_topic_file_t *file = dtkv_topic_find_file (self, plan->page.offset, plan->time_ms);
+    dt_assert (file);
+    raft_topic_plan_t whole = *plan;
+    whole.file = file->extent;
+    whole.file_end = file->end;
+    dt_buffer_append (out, &whole, sizeof whole);
+    if (file->end == self->end) {
+        dt_buffer_append (out, self->tail.block, topic_tail_bytes (&self->tail));
+    }
+}
+
+void dtkv_topic_add_queue (dtkv_topic_t *self, dtkv_queue_t *queue)
+{
+    self->queues = dt_realloc (self->queues, (self->queue_count + 1) * sizeof *self->queues);
+    self->queues[self->queue_count++] = queue;
+}
+
+size_t dtkv_topic_find_queue (const dtkv_topic_t *self, uint64_t id)
+{
+    size_t at = 0;
+    while (at < self->queue_count && self->queues[at]->id != id) {
+        at++;
+    }
+    return at;
+}
+
+dtkv_queue_t *dtkv_topic_open_queue (dtkv_topic_t *self, size_t at)
+{
+    dt_assert (self->references == 1);
+    if (self->queues[at]->references > 1) {
+        self->queues[at]->references--;
+        self->queues[at] = dtkv_queue_copy (self->queues[at]);
+    }
+    return self->queues[at];
+}
+
 bool dtkv_topic_setting_is_valid (protocol_topic_setting_t setting, uint64_t value)
 {
     switch (setting) {
@@ -247,6 +288,10 @@ bool dtkv_topic_is_sound (const dtkv_topic_t *self)
     bool is_sound = self->end <= INT64_MAX;
     for (int i = 0; i < PROTOCOL_TOPIC_SETTINGS; i++) {
         is_sound = is_sound && dtkv_topic_setting_is_valid (i, self->settings[i]);
+    }
+    for (size_t i = 0; i < self->queue_count; i++) {
+        is_sound = is_sound && dtkv_queue_is_sound (self->queues[i], self->first, self->end) &&
+                   (i == 0 || self->queues[i - 1]->id < self->queues[i]->id);
     }
     uint64_t bytes = 0;
     uint64_t digest = 0;

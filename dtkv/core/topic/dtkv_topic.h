@@ -7,7 +7,7 @@
 #ifndef DTKV_TOPIC_H
 #define DTKV_TOPIC_H
 
-#include "raft/machine/raft_topic_outbox.h"
+#include "dtkv/core/topic/dtkv_queue.h"
 
 typedef struct {
     topic_extent_t extent;
@@ -29,7 +29,9 @@ typedef struct {
     uint64_t time_ms; // Of the newest message. It never decreases.
     dtkv_topic_file_t *files; // Owned, oldest first and without gaps. Only the last one grows.
     size_t file_count;
-    topic_tail_t tail; // Of the last file.
+    topic_tail_t tail;     // Of the last file.
+    dtkv_queue_t **queues; // Owned: a reference to each work queue, oldest first.
+    size_t queue_count;
 
     // These follow from the members above.
     uint64_t bytes;           // Of all files.
@@ -74,6 +76,19 @@ uint64_t dtkv_topic_due_ms (const dtkv_topic_t *self);
 // The file of the first message that has at least this offset and this time, or NULL.
 const dtkv_topic_file_t *dtkv_topic_find_file (const dtkv_topic_t *self, uint64_t offset,
                                                uint64_t time_ms);
+
+// Append the plan of a read whose first message exists. This adds the file and the unfinished block.
+void dtkv_topic_write_plan (const dtkv_topic_t *self, const raft_topic_plan_t *plan,
+                            dt_buffer_t *out);
+
+// Take the reference to a queue.
+void dtkv_topic_add_queue (dtkv_topic_t *self, dtkv_queue_t *queue);
+
+// The position of the queue with this id, or queue_count.
+size_t dtkv_topic_find_queue (const dtkv_topic_t *self, uint64_t id);
+
+// The queue at a position, for changing it. It is a copy if a snapshot has the original.
+dtkv_queue_t *dtkv_topic_open_queue (dtkv_topic_t *self, size_t at);
 
 // It covers every message, through the checksums of the files.
 uint64_t dtkv_topic_digest (dtkv_topic_t *self);

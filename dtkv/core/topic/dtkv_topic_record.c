@@ -1,8 +1,8 @@
 #include "dtkv/core/topic/dtkv_topic_record.h"
 
 #include "base/dt_error.h"
+#include "dtkv/core/topic/dtkv_words.h"
 #include "dtkv/core/tree/dtkv_limits.h"
-#include "storage/storage_bytes.h"
 #include "storage/topic/topic_manifest.h"
 
 enum { HEAD_WORDS = 7, FILE_WORDS = 8, HEAD_BYTES = 8 * (HEAD_WORDS + PROTOCOL_TOPIC_SETTINGS) };
@@ -42,21 +42,6 @@ int64_t dtkv_topic_record_preface_bytes (const uint8_t *head)
     return end > 0 ? end : DT_ERR_CORRUPT;
 }
 
-static void s_write_words (const uint64_t *words, size_t count, dt_buffer_t *out)
-{
-    for (size_t i = 0; i < count; i++, out->bytes += 8) {
-        bytes_put_u64 (dt_buffer_reserve (out, 8), words[i]);
-    }
-}
-
-static const uint8_t *s_read_words (const uint8_t *from, uint64_t *words, size_t count)
-{
-    for (size_t i = 0; i < count; i++, from += 8) {
-        words[i] = bytes_get_u64 (from);
-    }
-    return from;
-}
-
 void dtkv_topic_record_write (const dtkv_topic_t *topic, dt_buffer_t *out)
 {
     const size_t tail_bytes = topic_tail_bytes (&topic->tail);
@@ -67,8 +52,8 @@ void dtkv_topic_record_write (const dtkv_topic_t *topic, dt_buffer_t *out)
                                        topic->end,
                                        topic->time_ms,
                                        topic->id};
-    s_write_words (head, HEAD_WORDS, out);
-    s_write_words (topic->settings, PROTOCOL_TOPIC_SETTINGS, out);
+    dtkv_words_write (head, HEAD_WORDS, out);
+    dtkv_words_write (topic->settings, PROTOCOL_TOPIC_SETTINGS, out);
     dt_buffer_append (out, topic->path, topic->path_bytes);
     dt_buffer_append (out, topic->tail.block, tail_bytes);
     for (size_t i = 0; i < topic->file_count; i++) {
@@ -76,7 +61,7 @@ void dtkv_topic_record_write (const dtkv_topic_t *topic, dt_buffer_t *out)
         const uint64_t words[FILE_WORDS] = {
             file->extent.id.first, file->extent.blocks, file->extent.checksum, file->end,
             file->bytes,           file->time_ms,       file->opened_ms,       file->last_ms};
-        s_write_words (words, FILE_WORDS, out);
+        dtkv_words_write (words, FILE_WORDS, out);
     }
 }
 
@@ -84,7 +69,7 @@ static bool s_read_files (dtkv_topic_t *topic, const uint8_t *from, size_t count
 {
     for (size_t i = 0; i < count; i++) {
         uint64_t words[FILE_WORDS];
-        from = s_read_words (from, words, FILE_WORDS);
+        from = dtkv_words_read (from, words, FILE_WORDS);
         if ((words[1] | words[2]) > UINT32_MAX) {
             return false;
         }
@@ -102,7 +87,7 @@ int64_t dtkv_topic_record_read (const uint8_t *data, size_t bytes, dtkv_topic_t 
         return 0;
     }
     uint64_t head[HEAD_WORDS];
-    const uint8_t *settings = s_read_words (data, head, HEAD_WORDS);
+    const uint8_t *settings = dtkv_words_read (data, head, HEAD_WORDS);
     const size_t path_bytes = head[0] >> 32;
     const size_t tail_bytes = (uint32_t) head[1];
     const size_t files = head[1] >> 32;
@@ -121,7 +106,7 @@ int64_t dtkv_topic_record_read (const uint8_t *data, size_t bytes, dtkv_topic_t 
     topic->time_ms = head[5];
     topic->id = head[6];
     const uint8_t *tail =
-        s_read_words (settings, topic->settings, PROTOCOL_TOPIC_SETTINGS) + path_bytes;
+        dtkv_words_read (settings, topic->settings, PROTOCOL_TOPIC_SETTINGS) + path_bytes;
     if (!topic_tail_init (&topic->tail, tail, tail_bytes) ||
         (tail_bytes > 0 && bytes_get_u32 (tail) != 0) ||
         !s_read_files (topic, tail + tail_bytes, files) || !dtkv_topic_is_sound (topic)) {

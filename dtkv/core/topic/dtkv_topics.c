@@ -10,7 +10,7 @@ enum { POSITION_DIGITS_MAX = 19, KEPT_SCRATCH_BYTES = 4096, EXPIRED_TOPICS_MAX =
 
 void dtkv_topics_init (dtkv_topics_t *self, raft_topic_outbox_t *outbox)
 {
-    *self = (dtkv_topics_t){.outbox = outbox, .due_ms = UINT64_MAX};
+    *self = (dtkv_topics_t){.outbox = outbox, .due_ms = UINT64_MAX, .queues_due_ms = UINT64_MAX};
 }
 
 void dtkv_topics_deinit (dtkv_topics_t *self)
@@ -21,6 +21,7 @@ void dtkv_topics_deinit (dtkv_topics_t *self)
     free (self->items);
     dt_buffer_deinit (&self->open);
     dt_buffer_deinit (&self->staged);
+    dt_buffer_deinit (&self->with_queues);
 }
 
 size_t dtkv_topics_before (const dtkv_topics_t *self, const uint8_t *path, size_t bytes)
@@ -58,12 +59,36 @@ static void s_sum (dtkv_topic_sums_t *sums, dtkv_topic_t *topic, int64_t sign)
     sums->memory += (uint64_t) sign * dtkv_topic_memory (topic);
     sums->bytes += (uint64_t) sign * topic->bytes;
     sums->messages += (uint64_t) sign * (topic->end - topic->first);
+    for (size_t i = 0; i < topic->queue_count; i++) {
+        const dtkv_queue_t *queue = topic->queues[i];
+        const uint64_t open = dtkv_queue_open_jobs (queue);
+        const uint64_t dead = queue->jobs.sums.counts[PROTOCOL_JOB_DEAD];
+        sums->digest += (uint64_t) sign * dtkv_queue_digest (queue);
+        sums->memory += (uint64_t) sign * dtkv_queue_memory (queue);
+        sums->queues += (uint64_t) sign;
+        sums->open_jobs += (uint64_t) sign * open;
+        sums->dead_letters += (uint64_t) sign * dead;
+        sums->jobs_and_takes += (uint64_t) sign * (open + dead + queue->take_count);
+        sums->copied_bytes += (uint64_t) sign * queue->jobs.sums.copied_bytes;
+    }
 }
 
 static void s_note_due (dtkv_topics_t *self, const dtkv_topic_t *topic)
 {
     const uint64_t due_ms = dtkv_topic_due_ms (topic);
     self->due_ms = due_ms < self->due_ms ? due_ms : self->due_ms;
+    for (size_t i = 0; i < topic->queue_count; i++) {
+        const uint64_t queue_ms = topic->queues[i]->due_ms;
+        self->queues_due_ms = queue_ms < self->queues_due_ms ? queue_ms : self->queues_due_ms;
+    }
+}
+
+static void s_end_takes (dtkv_topic_t *topic, size_t from, size_t to, raft_topic_outbox_t *outbox)
+{
+    for (size_t i = from; i < to; i++) {
+        dtkv_queue_end_takes (dtkv_topic_open_queue (topic, i),
+                              &(dtkv_take_t){.due_ms = UINT64_MAX}, outbox);
+    }
 }
 
 static void s_wake (const dtkv_topics_t *self, const dtkv_topic_t *topic)
@@ -81,6 +106,7 @@ void dtkv_topics_add (dtkv_topics_t *self, dtkv_topic_t *topic)
     }
     memmove (self->items + at + 1, self->items + at, (self->count++ - at) * sizeof *self->items);
     self->items[at] = topic;
+    dt_buffer_clear (&self->with_queues);
     s_sum (&self->sums, topic, 1);
     s_note_due (self, topic);
 }
@@ -105,6 +131,8 @@ void dtkv_topics_remove (dtkv_topics_t *self, const dtkv_topic_t *topic)
     const size_t at = s_withdraw (self, topic);
     dtkv_topic_delete_before (self->items[at], topic->end, self->outbox);
     s_wake (self, topic);
+    s_end_takes (self->items[at], 0, topic->queue_count, self->outbox);
+    dt_buffer_clear (&self->with_queues);
     dtkv_topic_release (&self->items[at]);
     memmove (self->items + at, self->items + at + 1, (--self->count - at) * sizeof *self->items);
 }
@@ -114,6 +142,7 @@ void dtkv_topics_raise_ids (dtkv_topics_t *self, uint64_t step)
     for (size_t i = 0; i < self->count; i++) {
         (void) s_withdraw (self, self->items[i]);
         self->items[i]->id += step;
+        s_end_takes (self->items[i], 0, self->items[i]->queue_count, NULL);
         s_sum (&self->sums, self->items[i], 1);
     }
 }
@@ -123,10 +152,29 @@ dtkv_topic_t *dtkv_topics_open (dtkv_topics_t *self, const dtkv_topic_t *topic)
     if (topic->is_open) {
         return (dtkv_topic_t *) topic;
     }
+    if (self->open.bytes == 0) {
+        self->before = self->sums;
+    }
     dtkv_topic_t *open = self->items[s_withdraw (self, topic)];
     open->is_open = true;
     dt_buffer_append (&self->open, &open, sizeof open);
     return open;
+}
+
+void dtkv_topics_add_queue (dtkv_topics_t *self, const dtkv_topic_t *topic, uint64_t id)
+{
+    dtkv_topic_add_queue (dtkv_topics_open (self, topic), dtkv_queue_new (id, topic->first));
+    dt_buffer_clear (&self->with_queues);
+}
+
+void dtkv_topics_remove_queue (dtkv_topics_t *self, const dtkv_topic_t *topic, size_t at)
+{
+    dtkv_topic_t *open = dtkv_topics_open (self, topic);
+    s_end_takes (open, at, at + 1, self->outbox);
+    dtkv_queue_release (&open->queues[at]);
+    memmove (open->queues + at, open->queues + at + 1,
+             (--open->queue_count - at) * sizeof *open->queues);
+    dt_buffer_clear (&self->with_queues);
 }
 
 void dtkv_topics_stage (dtkv_topics_t *self, const dtkv_publish_t *publish)
@@ -193,20 +241,29 @@ uint64_t dtkv_consumer_position (const dtkv_node_t *consumer)
     return position;
 }
 
-// The lowest and the highest position. Both are 0 without consumers, so such a topic keeps its messages.
-static void s_positions (const dtkv_topic_t *topic, const dtkv_tree_t *tree, uint64_t *lowest,
-                         uint64_t *highest)
+bool dtkv_consumer_is_queue (const dtkv_node_t *consumer)
+{
+    return consumer->flags == DTKV_NODE_TOPIC &&
+           consumer->value_bytes == strlen (PROTOCOL_QUEUE_VALUE) &&
+           memcmp (dtkv_node_value (consumer), PROTOCOL_QUEUE_VALUE, consumer->value_bytes) == 0;
+}
+
+// The lowest offset that a consumer needs. It is 0 without consumers, so such a topic keeps its messages.
+static uint64_t s_needed_from (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
 {
     const dtkv_order_t *consumers = dtkv_topic_consumers (topic, tree);
-    *lowest = consumers->nodes > 0 ? UINT64_MAX : 0;
-    *highest = 0;
+    uint64_t lowest = consumers->nodes > 0 ? UINT64_MAX : 0;
     dtkv_position_t at = {0};
     for (const dtkv_node_t *node; (node = dtkv_order_at (consumers, at));
          at = dtkv_order_next (consumers, at)) {
         const uint64_t position = dtkv_consumer_position (node);
-        *lowest = position < *lowest ? position : *lowest;
-        *highest = position > *highest ? position : *highest;
+        lowest = position < lowest ? position : lowest;
     }
+    for (size_t i = 0; i < topic->queue_count; i++) {
+        const uint64_t offset = dtkv_queue_needed_from (topic->queues[i], topic->first);
+        lowest = offset < lowest ? offset : lowest;
+    }
+    return lowest;
 }
 
 static void s_append (dtkv_topics_t *self, dtkv_publish_t publish, dtkv_topic_now_t now,
@@ -225,14 +282,19 @@ static void s_append (dtkv_topics_t *self, dtkv_publish_t publish, dtkv_topic_no
 }
 
 static void s_close (dtkv_topics_t *self, dtkv_topic_t *topic, const dtkv_tree_t *tree,
-                     uint64_t cluster_ms)
+                     dtkv_topic_now_t now)
 {
     if (topic->settings[PROTOCOL_TOPIC_UNTIL_CONSUMED]) {
-        uint64_t lowest, highest;
-        s_positions (topic, tree, &lowest, &highest);
-        dtkv_topic_delete_before (topic, lowest, self->outbox);
+        dtkv_topic_delete_before (topic, s_needed_from (topic, tree), self->outbox);
     }
-    dtkv_topic_retain (topic, cluster_ms, self->outbox);
+    dtkv_topic_retain (topic, now.cluster_ms, self->outbox);
+    for (size_t i = 0; i < topic->queue_count; i++) {
+        const dtkv_queue_context_t context = dtkv_topics_context (self, topic, now);
+        const uint64_t jobs = *context.group_jobs;
+        dtkv_queue_serve (dtkv_topic_open_queue (topic, i), &context);
+        raft_pacer_charge (tree->pacer,
+                           DTKV_COST_NODE_NS + (*context.group_jobs - jobs) * DTKV_COST_VISIT_NS);
+    }
     topic->staged_count = topic->staged_bytes = 0;
     topic->is_open = false;
     s_sum (&self->sums, topic, 1);
@@ -247,11 +309,31 @@ void dtkv_topics_settle (dtkv_topics_t *self, const dtkv_tree_t *tree, dtkv_topi
     }
     dtkv_topic_t *const *open = (const void *) self->open.data;
     for (size_t i = 0; i < self->open.bytes / sizeof *open; i++) {
-        s_close (self, open[i], tree, now.cluster_ms);
+        s_close (self, open[i], tree, now);
         raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS);
     }
     s_clear (&self->staged);
     s_clear (&self->open);
+}
+
+static bool s_has_sound_consumers (const dtkv_topic_t *topic, const dtkv_order_t *consumers)
+{
+    bool is_found[PROTOCOL_TOPIC_QUEUES_MAX] = {0};
+    size_t queues = 0;
+    dtkv_position_t at = {0};
+    for (const dtkv_node_t *node; (node = dtkv_order_at (consumers, at));
+         at = dtkv_order_next (consumers, at)) {
+        if (dtkv_consumer_position (node) <= topic->end) {
+            continue;
+        }
+        const size_t queue = dtkv_topic_find_queue (topic, node->create_index);
+        if (!dtkv_consumer_is_queue (node) || queue == topic->queue_count || is_found[queue]) {
+            return false;
+        }
+        is_found[queue] = true;
+        queues++;
+    }
+    return queues == topic->queue_count;
 }
 
 bool dtkv_topic_is_in_tree (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
@@ -261,9 +343,7 @@ bool dtkv_topic_is_in_tree (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
         node->create_index != topic->create_index || dtkv_tree_temporary_above (node->parent)) {
         return false;
     }
-    uint64_t lowest, highest;
-    s_positions (topic, tree, &lowest, &highest);
-    return highest <= topic->end;
+    return s_has_sound_consumers (topic, dtkv_topic_consumers (topic, tree));
 }
 
 void dtkv_topics_check (const dtkv_topics_t *self, const dtkv_tree_t *tree)
@@ -276,6 +356,9 @@ void dtkv_topics_check (const dtkv_topics_t *self, const dtkv_tree_t *tree)
         dt_assert (dtkv_topic_is_sound (topic));
         dt_assert (dtkv_topic_is_in_tree (topic, tree));
         dt_assert (dtkv_topic_due_ms (topic) >= self->due_ms);
+        for (size_t j = 0; j < topic->queue_count; j++) {
+            dt_assert (topic->queues[j]->due_ms >= self->queues_due_ms);
+        }
         s_sum (&sums, topic, 1);
     }
     dt_assert (memcmp (&sums, &self->sums, sizeof sums) == 0);

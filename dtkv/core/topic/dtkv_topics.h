@@ -1,8 +1,8 @@
 // dtkv_topics - the topics of one group.
 //
 // In the tree, a topic is a directory with the flag DTKV_NODE_TOPIC. Its children have that flag too.
-// They are its consumers, and the value of each is its position in decimal. Everything else about a
-// topic is kept here, so a publish changes no key, and leaves nothing in the history.
+// They are its consumers, and the value of each is its position in decimal, or PROTOCOL_QUEUE_VALUE.
+// Everything else is kept here, so publishes and jobs change no key, and leave nothing in the history.
 //
 // A publish is only staged while its entry runs. The messages are appended by dtkv_topics_settle, when
 // the entry can no longer fail, so nothing ever has to be taken out of a file.
@@ -18,6 +18,11 @@ typedef struct {
     uint64_t memory;
     uint64_t bytes;
     uint64_t messages;
+    uint64_t queues;
+    uint64_t open_jobs;
+    uint64_t dead_letters;
+    uint64_t jobs_and_takes; // The two above, and the waiting takes.
+    uint64_t copied_bytes;
 } dtkv_topic_sums_t;
 
 typedef struct dtkv_topics {
@@ -31,10 +36,32 @@ typedef struct dtkv_topics {
     uint64_t published;          // How many messages this store has appended.
     dt_buffer_t open;            // The topics that the current entry is changing.
     dt_buffer_t staged;          // Its publishes.
+    dtkv_topic_sums_t before;    // The sums when it began, with the jobs that it has started.
+
+    // These are for dtkv_queues.h and dtkv_job_copy.h.
+    dt_buffer_t settlements; // Of the current entry.
+    dt_buffer_t with_queues; // A list of topics. It is emptied when it may be out of date.
+    uint64_t queues_due_ms;  // Nothing of a queue is due before this cluster time.
+    uint64_t copy_turn;
 } dtkv_topics_t;
 
 void dtkv_topics_init (dtkv_topics_t *self, raft_topic_outbox_t *outbox);
 void dtkv_topics_deinit (dtkv_topics_t *self);
+
+// The sums over all topics, also during an entry.
+static inline const dtkv_topic_sums_t *dtkv_topics_totals (const dtkv_topics_t *self)
+{
+    return self->open.bytes > 0 ? &self->before : &self->sums;
+}
+
+// For the queues of an open topic.
+static inline dtkv_queue_context_t
+dtkv_topics_context (dtkv_topics_t *self, const dtkv_topic_t *topic, dtkv_topic_now_t now)
+{
+    return (dtkv_queue_context_t){
+        topic->first, topic->end, now.wall_ms, now.cluster_ms, &self->before.jobs_and_takes,
+        self->outbox};
+}
 
 // How many topics come before a path. Those at the path and below it follow from there on.
 size_t dtkv_topics_before (const dtkv_topics_t *self, const uint8_t *path, size_t bytes);
@@ -51,12 +78,16 @@ void dtkv_topics_add (dtkv_topics_t *self, dtkv_topic_t *topic);
 void dtkv_topics_remove (dtkv_topics_t *self, const dtkv_topic_t *topic);
 
 // For a restore, which gives offsets out again: make the ids that readers hold invalid. The log's index
-// must rise by the same step, so that later topics get other ids.
+// must rise by the same step, so that later topics get other ids. Waiting takes end for the same reason.
 void dtkv_topics_raise_ids (dtkv_topics_t *self, uint64_t step);
 
 // Let the current entry change a topic. Use the result from then on: it is a copy if a snapshot has the
 // original.
 dtkv_topic_t *dtkv_topics_open (dtkv_topics_t *self, const dtkv_topic_t *topic);
+
+// Open a topic, and add or remove a queue. A new one comes last, and starts at the oldest message.
+void dtkv_topics_add_queue (dtkv_topics_t *self, const dtkv_topic_t *topic, uint64_t id);
+void dtkv_topics_remove_queue (dtkv_topics_t *self, const dtkv_topic_t *topic, size_t at);
 
 typedef struct {
     dtkv_topic_t *topic;       // It is open.
@@ -73,12 +104,13 @@ void dtkv_topics_unstage (dtkv_topics_t *self);
 // For a CLOCK entry: open up to 1,000 topics that have expired files.
 void dtkv_topics_open_expired (dtkv_topics_t *self, uint64_t cluster_ms);
 
-// End an entry that has opened topics: append what is staged, and apply their retention.
+// End an entry that has opened topics: append what is staged, apply their retention, and hand out jobs.
 void dtkv_topics_settle (dtkv_topics_t *self, const dtkv_tree_t *tree, dtkv_topic_now_t now);
 
 // The consumers of a topic, and the position of one. It is UINT64_MAX if the value is not a position.
 const dtkv_order_t *dtkv_topic_consumers (const dtkv_topic_t *topic, const dtkv_tree_t *tree);
 uint64_t dtkv_consumer_position (const dtkv_node_t *consumer);
+bool dtkv_consumer_is_queue (const dtkv_node_t *consumer);
 
 // Whether the tree has the topic's directory, with valid consumers and nothing else in it.
 bool dtkv_topic_is_in_tree (const dtkv_topic_t *topic, const dtkv_tree_t *tree);

@@ -1,0 +1,163 @@
+// take_read and job_list. A message comes from its job's copy, or else from a planned read of the topic.
+
+#include <inttypes.h>
+
+#include "dtkv/core/ops/dtkv_consumer.h"
+#include "dtkv/core/ops/dtkv_decoder.h"
+
+enum { LISTED_JOBS_MAX = 1000, ALL_STATES = (1 << PROTOCOL_JOB_STATES) - 1 };
+
+int dtkv_decode_take_read (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 2);
+    dtkv_decoder_path (decoder, &request->path);
+    request->token = msgpack_cursor_uint (&decoder->cursor);
+    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->wait_ms = dtkv_decoder_optional (decoder, PROTOCOL_TOPIC_WAIT_MS_MAX);
+    return dtkv_decoder_close (decoder);
+}
+
+static bool s_is_readable (const dtkv_found_queue_t *found, const dtkv_job_t *job)
+{
+    return job->copy || job->offset >= found->topic->first;
+}
+
+// Begin a page with a job. `jobs` has at least plan->items_max consecutive ones.
+static int s_reply (const dtkv_topic_t *topic, const dtkv_job_t *jobs,
+                    const raft_topic_plan_t *plan, dt_buffer_t *reply)
+{
+    if (!jobs->copy) {
+        dtkv_topic_write_plan (topic, plan, reply);
+        return RAFT_READ_PLANNED;
+    }
+    uint32_t count = 1;
+    for (uint64_t bytes = dt_blob_bytes (jobs->copy); count < plan->items_max && jobs[count].copy;
+         count++) {
+        bytes += dt_blob_bytes (jobs[count].copy);
+        if (bytes > plan->bytes_max) {
+            break;
+        }
+    }
+    protocol_topic_page_write (&plan->page, count, reply);
+    for (uint32_t i = 0; i < count; i++) {
+        dt_buffer_append (reply, dt_blob_data (jobs[i].copy), dt_blob_bytes (jobs[i].copy));
+    }
+    return DTKV_SUCCESS;
+}
+
+static int s_read_one (const dtkv_view_t *view, const dtkv_found_queue_t *found, uint64_t offset,
+                       dt_buffer_t *reply)
+{
+    const dtkv_job_t *job = dtkv_jobs_from (&found->queue->jobs, offset);
+    if (!job || job->offset != offset || !s_is_readable (found, job)) {
+        msgpack_write_nil (reply);
+        return dtkv_topic_refuse (
+            view->why, DTKV_NOT_FOUND,
+            "the queue has no job at offset %" PRIu64 ", or its message has been deleted", offset);
+    }
+    return s_reply (
+        found->topic, job,
+        &(raft_topic_plan_t){.page = {0, job->attempts, offset + 1, offset}, .items_max = 1},
+        reply);
+}
+
+static int s_read_held (const dtkv_view_t *view, const dtkv_found_queue_t *found,
+                        const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    raft_topic_plan_t plan = {.bytes_max = view->limits->list_bytes_max};
+    const dtkv_job_t *first = NULL;
+    for (dtkv_job_t *job = dtkv_queue_first_held (found->queue, request->token, view->now_ms); job;
+         job = dtkv_queue_next_held (found->queue, job, request->token)) {
+        if (job->offset >= request->number && s_is_readable (found, job)) {
+            first = first ? first : job;
+            plan.page = (protocol_topic_page_t){request->token, first->attempts, job->offset + 1,
+                                                first->offset};
+            plan.items_max += job->offset == first->offset + plan.items_max;
+        }
+    }
+    if (!first) {
+        msgpack_write_nil (reply);
+        return DTKV_NOT_HELD;
+    }
+    return s_reply (found->topic, first, &plan, reply);
+}
+
+int dtkv_take_read (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    dtkv_found_queue_t found;
+    const int code = dtkv_consumer_find_queue (view->tree, request, view->why, &found);
+    if (code) {
+        msgpack_write_nil (reply);
+        return code;
+    }
+    if (request->token == 0) {
+        return s_read_one (view, &found, request->number, reply);
+    }
+    if (!dtkv_queue_has_take (found.queue, request->token)) {
+        return s_read_held (view, &found, request, reply);
+    }
+    const raft_topic_plan_t plan = {.page.topic = request->token, .wait_ms = request->wait_ms};
+    if (plan.wait_ms == 0) {
+        protocol_topic_page_write (&plan.page, 0, reply);
+        return DTKV_SUCCESS;
+    }
+    dt_buffer_append (reply, &plan, sizeof plan);
+    return RAFT_READ_PLANNED;
+}
+
+int dtkv_decode_job_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 1);
+    dtkv_decoder_path (decoder, &request->path);
+    request->mode = dtkv_decoder_optional (decoder, ALL_STATES);
+    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->items_max = dtkv_decoder_page (decoder, LISTED_JOBS_MAX);
+    return dtkv_decoder_close (decoder);
+}
+
+static void s_describe (const dtkv_job_t *job, uint64_t now_ms, dt_buffer_t *out)
+{
+    msgpack_write_array (out, 9);
+    msgpack_write_uint (out, job->offset);
+    msgpack_write_uint (out, job->state);
+    msgpack_write_uint (out, job->attempts);
+    msgpack_write_uint (out, job->token);
+    msgpack_write_uint (out, job->session);
+    msgpack_write_uint (out, job->due_ms > now_ms ? job->due_ms - now_ms : 0);
+    msgpack_write_uint (out, job->time_ms);
+    msgpack_write_uint (out, job->cause);
+    if (job->reason) {
+        msgpack_write_bin (out, dt_blob_data (job->reason), (uint32_t) dt_blob_bytes (job->reason));
+    } else {
+        msgpack_write_nil (out);
+    }
+}
+
+int dtkv_job_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    dtkv_found_queue_t found;
+    const int code = dtkv_consumer_find_queue (view->tree, request, view->why, &found);
+    if (code) {
+        msgpack_write_nil (reply);
+        return code;
+    }
+    dt_buffer_t items = {0};
+    uint32_t count = 0;
+    dtkv_job_t *job = dtkv_jobs_from (&found.queue->jobs, request->number);
+    for (; job; job = dtkv_jobs_next (&found.queue->jobs, job)) {
+        if (request->mode != 0 && !(request->mode >> job->state & 1)) {
+            continue;
+        }
+        if (count == request->items_max) {
+            break;
+        }
+        s_describe (job, view->now_ms, &items);
+        count++;
+    }
+    msgpack_write_array (reply, 2);
+    msgpack_write_array (reply, count);
+    dt_buffer_append (reply, items.data, items.bytes);
+    msgpack_write_bool (reply, job != NULL);
+    dt_buffer_deinit (&items);
+    return DTKV_SUCCESS;
+}

@@ -1,0 +1,239 @@
+// take, take_extend, take_end and settle: the writes of a worker. Transactions can contain only settle.
+
+#include <inttypes.h>
+
+#include "base/dt_planted.h"
+#include "dtkv/core/ops/dtkv_consumer.h"
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/topic/dtkv_queues.h"
+
+static dtkv_queue_context_t s_context (const dtkv_context_t *self, const dtkv_found_queue_t *found)
+{
+    return dtkv_topics_context (self->tree->topics, found->topic,
+                                (dtkv_topic_now_t){self->change.wall_ms, self->now_ms});
+}
+
+static uint64_t s_decode_lease (dtkv_decoder_t *decoder)
+{
+    const uint64_t lease_ms = dtkv_decoder_optional (decoder, PROTOCOL_QUEUE_MS_MAX);
+    if (lease_ms > 0 && lease_ms < PROTOCOL_LEASE_MS_MIN) {
+        msgpack_cursor_fail (&decoder->cursor);
+    }
+    return lease_ms;
+}
+
+int dtkv_decode_take (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 2);
+    dtkv_decoder_path (decoder, &request->path);
+    request->items_max = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TAKE_MAX);
+    if (request->items_max == 0) {
+        msgpack_cursor_fail (&decoder->cursor);
+    }
+    request->wait_ms = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->lease_ms = s_decode_lease (decoder);
+    request->queue_id = dtkv_decoder_optional (decoder, UINT64_MAX);
+    return dtkv_decoder_close (decoder);
+}
+
+static int s_let_wait (dtkv_context_t *self, dtkv_queue_t *queue, const dtkv_take_t *take)
+{
+    const bool is_crowded =
+        dtkv_topics_totals (self->tree->topics)->jobs_and_takes >= PROTOCOL_GROUP_JOBS_MAX;
+    const size_t limit = is_crowded ? PROTOCOL_QUEUE_JOBS_ASSURED : PROTOCOL_WAITING_TAKES_MAX;
+    if (queue->take_count >= limit) {
+        return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
+                                  "at most %zu workers can wait at a queue%s", limit,
+                                  is_crowded ? " while its group is at its limit of jobs" : "");
+    }
+    dtkv_queue_add_take (queue, take);
+    return 0;
+}
+
+// A take waits no longer than its lease. So when a job comes back from a dead worker, that worker's
+// other takes are gone, and cannot use up the job's attempts.
+int dtkv_take (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_found_queue_t found;
+    int code = dtkv_consumer_find_queue (self->tree, request, self->why, &found);
+    if (code == DTKV_NOT_FOUND && found.topic && request->queue_id == 0) {
+        code = dtkv_consumer_add_queue (self, &request->path, &found);
+    }
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    dtkv_queue_t *queue = dtkv_consumer_open_queue (self, &found);
+    const dtkv_queue_context_t context = s_context (self, &found);
+    const uint64_t lease_ms =
+        request->lease_ms ? request->lease_ms : queue->settings[PROTOCOL_QUEUE_LEASE_MS];
+    const uint64_t wait_ms = request->wait_ms < lease_ms ? request->wait_ms : lease_ms;
+    const dtkv_take_t take = {self->change.index, self->session, self->now_ms + wait_ms,
+                              (uint32_t) request->items_max, (uint32_t) lease_ms};
+    const uint32_t count = dtkv_queue_hand_out (queue, &take, &context);
+    code = count == 0 && wait_ms > 0 ? s_let_wait (self, queue, &take) : 0;
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    msgpack_write_array (self->body, 7);
+    msgpack_write_uint (self->body, queue->id);
+    msgpack_write_uint (self->body, count > 0 || wait_ms > 0 ? take.token : 0);
+    msgpack_write_uint (self->body, count);
+    msgpack_write_uint (self->body, lease_ms);
+    msgpack_write_uint (self->body, queue->missed);
+    msgpack_write_uint (self->body, dtkv_queue_blocked (queue, *context.group_jobs));
+    msgpack_write_uint (self->body, dtkv_queue_open_jobs (queue) + context.end - queue->next);
+    return DTKV_SUCCESS;
+}
+
+// A lease or a session is over at its deadline, although a CLOCK entry removes it a little later.
+static bool s_is_current (const dtkv_context_t *self, const dtkv_job_t *job)
+{
+    return job->due_ms > self->now_ms &&
+           (job->session == 0 || dtkv_sessions_find (self->sessions, job->session, self->now_ms));
+}
+
+static dtkv_job_t *s_first_held (const dtkv_context_t *self, const dtkv_queue_t *queue,
+                                 uint64_t token)
+{
+    dtkv_job_t *job = dtkv_queue_first_held (queue, token, self->now_ms);
+    return job && s_is_current (self, job) ? job : NULL;
+}
+
+static void s_decode_token (dtkv_request_t *request, dtkv_decoder_t *decoder, uint32_t required)
+{
+    dtkv_decoder_open (decoder, required);
+    dtkv_decoder_path (decoder, &request->path);
+    request->token = msgpack_cursor_uint (&decoder->cursor);
+}
+
+int dtkv_decode_take_extend (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    s_decode_token (request, decoder, 2);
+    request->lease_ms = s_decode_lease (decoder);
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_take_extend (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_found_queue_t found;
+    const int code = dtkv_consumer_find_queue (self->tree, request, self->why, &found);
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    dtkv_queue_t *queue = dtkv_consumer_open_queue (self, &found);
+    uint64_t count = 0;
+    for (dtkv_job_t *job = s_first_held (self, queue, request->token); job;
+         job = dtkv_queue_next_held (queue, job, request->token), count++) {
+        dtkv_jobs_edit (&queue->jobs, job);
+        job->due_ms = self->now_ms + (request->lease_ms ? request->lease_ms : job->lease_ms);
+        dtkv_jobs_keep (&queue->jobs, job);
+        dtkv_queue_note_due (queue, job->due_ms);
+    }
+    if (count == 0) {
+        return dtkv_reply_nil (self, DTKV_NOT_HELD);
+    }
+    msgpack_write_uint (self->body, count);
+    return DTKV_SUCCESS;
+}
+
+int dtkv_decode_take_end (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    s_decode_token (request, decoder, 2);
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_take_end (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_found_queue_t found;
+    const int code = dtkv_consumer_find_queue (self->tree, request, self->why, &found);
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    dtkv_queue_t *queue = dtkv_consumer_open_queue (self, &found);
+    const dtkv_queue_context_t context = s_context (self, &found);
+    uint64_t count = 0;
+    for (dtkv_job_t *job = s_first_held (self, queue, request->token); job;
+         job = dtkv_queue_next_held (queue, job, request->token), count++) {
+        const dtkv_settlement_t release = {
+            .offset = job->offset, .count = 1, .action = PROTOCOL_SETTLE_RELEASE};
+        dtkv_queue_settle (queue, &release, &context);
+    }
+    dtkv_queue_end_takes (queue, &(dtkv_take_t){.token = request->token}, context.outbox);
+    msgpack_write_uint (self->body, count);
+    return DTKV_SUCCESS;
+}
+
+// In the request, wait_ms is the delay, and the value is the reason.
+int dtkv_decode_settle (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    msgpack_cursor_t *cursor = &decoder->cursor;
+    s_decode_token (request, decoder, 4);
+    const uint64_t action = request->mode =
+        msgpack_cursor_uint_max (cursor, PROTOCOL_SETTLE_RELEASE);
+    request->number = msgpack_cursor_uint_max (cursor, INT64_MAX);
+    request->items_max = dtkv_decoder_optional (decoder, PROTOCOL_TAKE_MAX);
+    request->items_max += request->items_max == 0;
+    request->wait_ms = UINT64_MAX;
+    if (dtkv_decoder_more (decoder)) {
+        const bool retries = action == PROTOCOL_SETTLE_FAIL || action == PROTOCOL_SETTLE_RELEASE;
+        request->wait_ms = msgpack_cursor_uint_max (cursor, retries ? PROTOCOL_QUEUE_MS_MAX : 0);
+    }
+    if (dtkv_decoder_more (decoder)) {
+        const bool fails = action == PROTOCOL_SETTLE_FAIL || action == PROTOCOL_SETTLE_REJECT;
+        request->value = msgpack_cursor_bytes (cursor);
+        if (request->value.bytes > (fails ? PROTOCOL_REASON_BYTES_MAX : 0)) {
+            msgpack_cursor_fail (cursor);
+        }
+    }
+    return dtkv_decoder_close (decoder);
+}
+
+// Why a token cannot settle an offset, or NULL. `job` is the first one from that offset on.
+static const char *s_objection (const dtkv_context_t *self, const dtkv_job_t *job, uint64_t offset,
+                                uint64_t token)
+{
+    if (!job || job->offset != offset) {
+        return "it has been finished, or the queue has been moved";
+    }
+    if (job->state == PROTOCOL_JOB_DEAD) {
+        return "it is a dead letter";
+    }
+    if (job->state != PROTOCOL_JOB_HELD || !s_is_current (self, job)) {
+        return "it was given back, or its lease or the worker's session has ended";
+    }
+    if (job->token != token && !dt_planted (DT_PLANTED_QUEUE_TOKEN_UNCHECKED)) {
+        return "it has been handed out under another token";
+    }
+    return job->is_settling ? "the transaction settles it twice" : NULL;
+}
+
+int dtkv_settle (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_found_queue_t found;
+    const int code = dtkv_consumer_find_queue (self->tree, request, self->why, &found);
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    const dtkv_settlement_t settlement = {request->number, request->items_max, request->wait_ms,
+                                          request->value, (protocol_settle_t) request->mode};
+    dtkv_job_t *job = dtkv_jobs_from (&found.queue->jobs, settlement.offset);
+    uint64_t dead = 0;
+    for (uint64_t offset = settlement.offset; offset < settlement.offset + settlement.count;
+         offset++) {
+        const char *objection = s_objection (self, job, offset, request->token);
+        if (objection) {
+            return dtkv_reply_nil (
+                self,
+                dtkv_topic_refuse (self->why, DTKV_NOT_HELD,
+                                   "the worker does not hold the job at offset %" PRIu64 ": %s",
+                                   offset, objection));
+        }
+        dead += dtkv_queue_is_fatal (found.queue, job, settlement.action);
+        job = dtkv_jobs_next (&found.queue->jobs, job);
+    }
+    dtkv_topic_t *topic = dtkv_topics_open (self->tree->topics, found.topic);
+    dtkv_queues_stage (self->tree->topics, topic, dtkv_topic_open_queue (topic, found.at),
+                       &settlement);
+    msgpack_write_uint (self->body, dead);
+    return DTKV_SUCCESS;
+}

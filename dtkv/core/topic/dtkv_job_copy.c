@@ -1,0 +1,139 @@
+#include "dtkv/core/topic/dtkv_job_copy.h"
+
+#include "base/dt_planted.h"
+#include "dtkv/core/topic/dtkv_message.h"
+#include "dtkv/core/topic/dtkv_queues.h"
+
+enum {
+    STUCK_MS = 1000,
+    PAGE_BYTES_MAX = 256 * 1024,
+    GAP_MAX = 16, // One page covers jobs that are up to so many offsets apart.
+};
+
+static bool s_has_space (const dtkv_topics_t *topics, const dtkv_queue_t *queue)
+{
+    return queue->jobs.sums.copied_bytes < DTKV_QUEUE_COPIED_BYTES_MAX &&
+           dtkv_topics_totals (topics)->copied_bytes < DTKV_GROUP_COPIED_BYTES_MAX;
+}
+
+static bool s_has_retention (const dtkv_topic_t *topic)
+{
+    const uint64_t *settings = topic->settings;
+    return settings[PROTOCOL_TOPIC_UNTIL_CONSUMED] || settings[PROTOCOL_TOPIC_KEEP_MS] ||
+           settings[PROTOCOL_TOPIC_BYTES_MAX] || settings[PROTOCOL_TOPIC_MESSAGES_MAX];
+}
+
+// Slow workers alone cause no copies: at least half of the offsets from the job on must be finished.
+static bool s_is_stuck (const dtkv_queue_t *queue, const dtkv_job_t *job, uint64_t cluster_ms)
+{
+    return job->started_ms + STUCK_MS <= cluster_ms &&
+           queue->next - job->offset >= 2 * queue->jobs.sums.counts[DTKV_JOBS_UNCOPIED];
+}
+
+static dtkv_job_t *s_choose (const dtkv_topic_t *topic, const dtkv_queue_t *queue,
+                             uint64_t cluster_ms)
+{
+    dtkv_job_t *job = dtkv_jobs_find (&queue->jobs, DTKV_JOBS_UNCOPIED, topic->first);
+    return job && s_has_retention (topic) && s_is_stuck (queue, job, cluster_ms)
+               ? job
+               : dtkv_jobs_find (&queue->jobs, DTKV_JOBS_UNCOPIED_DEAD, topic->first);
+}
+
+static void s_plan (const dtkv_topic_t *topic, const dtkv_queue_t *queue, dtkv_job_t *first,
+                    uint64_t cluster_ms, dt_buffer_t *plan)
+{
+    dtkv_job_t *last = first;
+    for (dtkv_job_t *job = first;
+         job && !job->copy && job->offset - last->offset <= GAP_MAX &&
+         job->offset - first->offset < PROTOCOL_TAKE_MAX &&
+         (job->state == PROTOCOL_JOB_DEAD || s_is_stuck (queue, job, cluster_ms));
+         job = dtkv_jobs_next (&queue->jobs, job)) {
+        last = job;
+    }
+    dtkv_topic_write_plan (
+        topic,
+        &(raft_topic_plan_t){.page = {.topic = queue->id, .offset = first->offset},
+                             .items_max = last->offset - first->offset + 1,
+                             .bytes_max = PAGE_BYTES_MAX},
+        plan);
+}
+
+bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, dt_buffer_t *plan,
+                         dt_buffer_t *payload)
+{
+    size_t count;
+    const size_t *positions = dtkv_queues_topics (topics, &count);
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t turn = topics->copy_turn++;
+        const dtkv_topic_t *topic = topics->items[positions[turn % count]];
+        for (size_t j = 0; j < topic->queue_count; j++) {
+            const dtkv_queue_t *queue = topic->queues[(turn / count + j) % topic->queue_count];
+            dtkv_job_t *job =
+                s_has_space (topics, queue) ? s_choose (topic, queue, cluster_ms) : NULL;
+            if (job) {
+                s_plan (topic, queue, job, cluster_ms, plan);
+                msgpack_write_array (payload, 2);
+                msgpack_write_bin (payload, topic->path, (uint32_t) topic->path_bytes);
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+// Read [ time-ms, message ].
+static msgpack_slice_t s_read_item (msgpack_cursor_t *cursor)
+{
+    const uint8_t *start = cursor->place;
+    const uint32_t elements = msgpack_cursor_array (cursor);
+    (void) msgpack_cursor_uint (cursor);
+    if (elements != 2 || dtkv_message_read (cursor).has_text) {
+        msgpack_cursor_fail (cursor);
+    }
+    return (msgpack_slice_t){start, (size_t) (cursor->place - start)};
+}
+
+static void s_attach (dtkv_jobs_t *jobs, uint64_t offset, msgpack_slice_t item)
+{
+    dtkv_job_t *job = dtkv_jobs_from (jobs, offset);
+    if (!job || job->offset != offset) {
+        return;
+    }
+    dtkv_job_t *next = dtkv_jobs_next (jobs, job);
+    job = dt_planted (DT_PLANTED_QUEUE_COPY_MISPLACED) && next && !next->copy ? next : job;
+    if (!job->copy) {
+        dtkv_jobs_edit (jobs, job);
+        dtkv_job_set_copy (job, item.data, item.bytes);
+        dtkv_jobs_keep (jobs, job);
+    }
+}
+
+bool dtkv_job_copy_apply (dtkv_topics_t *topics, const uint8_t *payload, size_t bytes)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, payload, bytes);
+    const uint32_t elements = msgpack_cursor_array (&cursor);
+    const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+    const uint32_t page_elements = msgpack_cursor_array (&cursor);
+    const uint64_t id = msgpack_cursor_uint (&cursor);
+    (void) msgpack_cursor_uint (&cursor);
+    (void) msgpack_cursor_uint (&cursor);
+    const uint64_t offset = msgpack_cursor_uint_max (&cursor, INT64_MAX);
+    const uint32_t count = msgpack_cursor_array (&cursor);
+    msgpack_cursor_t items = cursor;
+    for (uint32_t i = 0; i < count && cursor.rc == 0; i++) {
+        (void) s_read_item (&cursor);
+    }
+    if (elements != 2 || page_elements != 5 || !msgpack_cursor_finished (&cursor)) {
+        return false;
+    }
+    const dtkv_topic_t *topic = dtkv_topics_find (topics, path.data, path.bytes);
+    const size_t at = topic ? dtkv_topic_find_queue (topic, id) : 0;
+    if (topic && at < topic->queue_count && s_has_space (topics, topic->queues[at])) {
+        dtkv_queue_t *queue = dtkv_topic_open_queue (dtkv_topics_open (topics, topic), at);
+        for (uint32_t i = 0; i < count; i++) {
+            s_attach (&queue->jobs, offset + i, s_read_item (&items));
+        }
+    }
+    return true;
+}

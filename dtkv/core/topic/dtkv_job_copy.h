@@ -1,0 +1,26 @@
+// dtkv_job_copy - copies of the messages of dead letters and stuck jobs, which let a topic move on.
+//
+// The state machine cannot read a message. So the leader plans a read, and proposes its result as the
+// entry DTKV_JOB_COPY: [ topic-path, page ]. The page is like the reply to topic_read, with the queue's
+// id in place of the topic's. Which job is copied when is the leader's own choice.
+
+#ifndef DTKV_JOB_COPY_H
+#define DTKV_JOB_COPY_H
+
+#include "dtkv/core/topic/dtkv_topics.h"
+
+enum {
+    DTKV_JOB_COPY = 259, // The operation.
+    DTKV_QUEUE_COPIED_BYTES_MAX = 64 * 1024 * 1024,
+    DTKV_GROUP_COPIED_BYTES_MAX = 256 * 1024 * 1024,
+};
+
+// If a copy is needed, append the plan of its read, and the part of the payload before the page.
+// Queues take turns, so a message that cannot be read stops no other queue's copies.
+bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, dt_buffer_t *plan,
+                         dt_buffer_t *payload);
+
+// Apply the entry. Messages that are no longer needed are ignored. False if it is malformed.
+bool dtkv_job_copy_apply (dtkv_topics_t *topics, const uint8_t *payload, size_t bytes);
+
+#endif // DTKV_JOB_COPY_H

@@ -1,0 +1,135 @@
+// dtkv_queue - the replicated state of one work queue, and the life of its jobs (ADR 0049).
+//
+// Every offset below `next` is finished, missed, or a job. Waiting takes are state too, so the entry
+// that publishes a message also hands it out.
+
+#ifndef DTKV_QUEUE_H
+#define DTKV_QUEUE_H
+
+#include "dtkv/core/topic/dtkv_jobs.h"
+#include "raft/machine/raft_topic_outbox.h"
+#include "transport/protocol/msgpack_cursor.h"
+
+typedef struct {
+    uint64_t token;   // The index of its entry.
+    uint64_t session; // Or 0.
+    uint64_t due_ms;  // The cluster time at which it stops waiting.
+    uint32_t count;   // The most jobs that it wants.
+    uint32_t lease_ms;
+} dtkv_take_t;
+
+typedef struct {
+    uint64_t id; // The create index of its key.
+    uint64_t settings[PROTOCOL_QUEUE_SETTINGS];
+    uint64_t next; // The first offset that has never been handed out.
+    uint64_t acknowledged;
+    uint64_t failures;
+    uint64_t missed;
+    dtkv_jobs_t jobs;
+    dtkv_take_t *takes; // Owned: those that wait, oldest first.
+    size_t take_count;
+    uint64_t takes_digest;
+    uint64_t due_ms;     // Nothing is due before this time. It can differ between replicas.
+    uint32_t references; // One for each copy of its topic. Only a queue with one may change.
+} dtkv_queue_t;
+
+// What a queue needs to know about its topic and about the current entry.
+typedef struct {
+    uint64_t first;
+    uint64_t end;
+    uint64_t wall_ms;
+    uint64_t cluster_ms;
+    uint64_t *group_jobs; // The jobs and waiting takes of the group. New jobs are added to it.
+    raft_topic_outbox_t *outbox;
+} dtkv_queue_context_t;
+
+// How the attempts of consecutive jobs end.
+typedef struct {
+    uint64_t offset;
+    uint64_t count;
+    uint64_t delay_ms; // UINT64_MAX: the backoff after a failure, and none after a release.
+    msgpack_slice_t reason;
+    protocol_settle_t action;
+} dtkv_settlement_t;
+
+// Each returns a queue with one reference.
+dtkv_queue_t *dtkv_queue_new (uint64_t id, uint64_t next);
+dtkv_queue_t *dtkv_queue_copy (const dtkv_queue_t *self);
+
+// Drop a reference and null the pointer.
+void dtkv_queue_release (dtkv_queue_t **self_p);
+
+uint64_t dtkv_queue_digest (const dtkv_queue_t *self);
+uint64_t dtkv_queue_memory (const dtkv_queue_t *self);
+
+// The number of jobs that are not dead.
+uint64_t dtkv_queue_open_jobs (const dtkv_queue_t *self);
+
+// The offset of the oldest message that is neither finished nor dead.
+uint64_t dtkv_queue_position (const dtkv_queue_t *self);
+
+// The lowest offset, from `first` on, that the topic must keep for this queue.
+uint64_t dtkv_queue_needed_from (const dtkv_queue_t *self, uint64_t first);
+
+// The exact cluster time of the next deadline, or UINT64_MAX. It looks at every job.
+uint64_t dtkv_queue_find_due_ms (const dtkv_queue_t *self);
+
+// The first job that a token holds, and the next one. NULL if there is none.
+dtkv_job_t *dtkv_queue_first_held (const dtkv_queue_t *self, uint64_t token, uint64_t cluster_ms);
+dtkv_job_t *dtkv_queue_next_held (const dtkv_queue_t *self, dtkv_job_t *job, uint64_t token);
+
+// Whether a session holds a job or has a waiting take.
+bool dtkv_queue_has_session (const dtkv_queue_t *self, uint64_t session);
+
+// Whether the queue keeps its invariants in a topic with these offsets.
+bool dtkv_queue_is_sound (const dtkv_queue_t *self, uint64_t first, uint64_t end);
+
+static inline void dtkv_queue_note_due (dtkv_queue_t *self, uint64_t due_ms)
+{
+    self->due_ms = due_ms > 0 && due_ms < self->due_ms ? due_ms : self->due_ms;
+}
+
+// --- the start of an attempt: dtkv_queue_take.c ---
+
+protocol_blocked_t dtkv_queue_blocked (const dtkv_queue_t *self, uint64_t group_jobs);
+
+// Give a take the jobs that are available now. Returns their number.
+uint32_t dtkv_queue_hand_out (dtkv_queue_t *self, const dtkv_take_t *take,
+                              const dtkv_queue_context_t *context);
+
+// Let a take wait. Its token is above those of all others.
+void dtkv_queue_add_take (dtkv_queue_t *self, const dtkv_take_t *take);
+bool dtkv_queue_has_take (const dtkv_queue_t *self, uint64_t token);
+
+// End the waits that have the pattern's token or its session, or that are due by its time.
+void dtkv_queue_end_takes (dtkv_queue_t *self, const dtkv_take_t *pattern,
+                           raft_topic_outbox_t *outbox);
+
+// At the end of an entry: count what the topic has deleted as missed, and serve the waiting takes.
+void dtkv_queue_serve (dtkv_queue_t *self, const dtkv_queue_context_t *context);
+
+// --- the end of an attempt: dtkv_queue_settle.c ---
+
+// Whether an action makes a dead letter of a held job.
+bool dtkv_queue_is_fatal (const dtkv_queue_t *self, const dtkv_job_t *job,
+                          protocol_settle_t action);
+
+// All the jobs must be held.
+void dtkv_queue_settle (dtkv_queue_t *self, const dtkv_settlement_t *settlement,
+                        const dtkv_queue_context_t *context);
+
+// End the leases, delays and waits that are due.
+void dtkv_queue_expire (dtkv_queue_t *self, const dtkv_queue_context_t *context);
+
+// Take back a session's jobs, and end its waits.
+void dtkv_queue_end_session (dtkv_queue_t *self, uint64_t session,
+                             const dtkv_queue_context_t *context);
+
+// Discard or redrive the dead letters at `count` offsets. Returns their number.
+uint64_t dtkv_queue_settle_dead (dtkv_queue_t *self, protocol_dead_action_t action, uint64_t offset,
+                                 uint64_t count);
+
+// Continue at an offset. Of all jobs, only the dead letters before it stay.
+void dtkv_queue_seek (dtkv_queue_t *self, uint64_t offset);
+
+#endif // DTKV_QUEUE_H

@@ -1,0 +1,32 @@
+// dtkv_queue_record - work queues in a snapshot stream. They follow the record of their topic.
+//
+//     queue  u32 5, u32 takes; u64 x 5: id, next, acknowledged, failures, missed; u64 x 6: the settings;
+//            and for each waiting take u64 x 3: token, session, due; u32 x 2: count, lease
+//     job    for each job of that queue: u32 6, u32 copy bytes; u16 x 2: state, cause; u32 x 3: reason
+//            bytes, attempts, lease; u64 x 6: offset, token, session, due, started, time; reason; copy
+
+#ifndef DTKV_QUEUE_RECORD_H
+#define DTKV_QUEUE_RECORD_H
+
+#include "dtkv/core/topic/dtkv_topic.h"
+
+enum {
+    DTKV_RECORD_QUEUE = 5,
+    DTKV_RECORD_JOB = 6,
+};
+
+// It starts zeroed.
+typedef struct {
+    size_t queue;
+    size_t records; // Of that queue, written so far.
+} dtkv_queue_cursor_t;
+
+// Write the next record of a topic's queues. False if there is none left.
+bool dtkv_queue_record_write (const dtkv_topic_t *topic, dtkv_queue_cursor_t *cursor,
+                              dt_buffer_t *out);
+
+// Add a record of either kind to a topic, which the caller has to check afterwards. Returns its length,
+// 0 if it is not complete yet, or DT_ERR_CORRUPT.
+int64_t dtkv_queue_record_read (dtkv_topic_t *topic, const uint8_t *data, size_t bytes);
+
+#endif // DTKV_QUEUE_RECORD_H

@@ -1,0 +1,132 @@
+#include "dtkv/core/topic/dtkv_queues.h"
+
+#include "base/dt_planted.h"
+
+enum {
+    DUE_STEP_MS = 20,
+    EXPIRED_JOBS_MAX = 50000, // A CLOCK entry starts on no further queue after so many.
+    JOBS_PER_QUEUE = 50,      // Changing a queue costs as much as changing so many jobs.
+    LOOKS_PER_KEY = 200,      // Looking at so many jobs or queues costs as much as removing a key.
+};
+
+typedef struct {
+    dtkv_topic_t *topic;
+    dtkv_queue_t *queue;
+    dtkv_settlement_t settlement;
+} s_staged_t;
+
+const size_t *dtkv_queues_topics (dtkv_topics_t *self, size_t *count)
+{
+    dt_buffer_t *list = &self->with_queues;
+    if (list->bytes == 0 && dtkv_topics_totals (self)->queues > 0) {
+        for (size_t i = 0; i < self->count; i++) {
+            if (self->items[i]->queue_count > 0) {
+                dt_buffer_append (list, &i, sizeof i);
+            }
+        }
+    }
+    *count = list->bytes / sizeof (size_t);
+    return (const void *) list->data;
+}
+
+static void s_mark (const s_staged_t *staged, bool is_settling)
+{
+    dtkv_job_t *jobs = dtkv_jobs_from (&staged->queue->jobs, staged->settlement.offset);
+    for (uint64_t i = 0; i < staged->settlement.count; i++) {
+        jobs[i].is_settling = is_settling;
+    }
+}
+
+void dtkv_queues_stage (dtkv_topics_t *self, dtkv_topic_t *topic, dtkv_queue_t *queue,
+                        const dtkv_settlement_t *settlement)
+{
+    const s_staged_t staged = {topic, queue, *settlement};
+    s_mark (&staged, true);
+    dt_buffer_append (&self->settlements, &staged, sizeof staged);
+}
+
+void dtkv_queues_unstage (dtkv_topics_t *self)
+{
+    if (dt_planted (DT_PLANTED_QUEUE_ABORT_SETTLES)) {
+        return;
+    }
+    const s_staged_t *staged = (const void *) self->settlements.data;
+    for (size_t i = 0; i < self->settlements.bytes / sizeof *staged; i++) {
+        s_mark (&staged[i], false);
+    }
+    dt_buffer_deinit (&self->settlements);
+}
+
+void dtkv_queues_commit (dtkv_topics_t *self, dtkv_topic_now_t now)
+{
+    const s_staged_t *staged = (const void *) self->settlements.data;
+    for (size_t i = 0; i < self->settlements.bytes / sizeof *staged; i++) {
+        const dtkv_queue_context_t context = dtkv_topics_context (self, staged[i].topic, now);
+        dtkv_queue_settle (staged[i].queue, &staged[i].settlement, &context);
+    }
+    dt_buffer_deinit (&self->settlements);
+}
+
+// Opening a topic can change it, so that must not depend on this replica's estimate of the deadline.
+static bool s_is_due (dtkv_queue_t *queue, uint64_t cluster_ms)
+{
+    if (queue->due_ms <= cluster_ms) {
+        queue->due_ms = dtkv_queue_find_due_ms (queue);
+    }
+    return queue->due_ms <= cluster_ms;
+}
+
+void dtkv_queues_expire (dtkv_topics_t *self, dtkv_topic_now_t now)
+{
+    if (now.cluster_ms < self->queues_due_ms) {
+        return;
+    }
+    size_t count;
+    const size_t *positions = dtkv_queues_topics (self, &count);
+    uint64_t work = 0;
+    self->queues_due_ms = UINT64_MAX;
+    for (size_t i = 0; i < count; i++) {
+        dtkv_topic_t *topic = self->items[positions[i]];
+        for (size_t j = 0; j < topic->queue_count; j++) {
+            if (work < EXPIRED_JOBS_MAX && s_is_due (topic->queues[j], now.cluster_ms)) {
+                topic = dtkv_topics_open (self, topic);
+                dtkv_queue_t *queue = dtkv_topic_open_queue (topic, j);
+                const dtkv_queue_context_t context = dtkv_topics_context (self, topic, now);
+                work += JOBS_PER_QUEUE + dtkv_queue_open_jobs (queue) + queue->take_count;
+                dtkv_queue_expire (queue, &context);
+            }
+            const uint64_t due_ms = topic->queues[j]->due_ms;
+            self->queues_due_ms = due_ms < self->queues_due_ms ? due_ms : self->queues_due_ms;
+        }
+    }
+}
+
+uint64_t dtkv_queues_due_ms (const dtkv_topics_t *self)
+{
+    const uint64_t due_ms = self->queues_due_ms;
+    return due_ms > UINT64_MAX - DUE_STEP_MS
+               ? UINT64_MAX
+               : (due_ms + DUE_STEP_MS - 1) / DUE_STEP_MS * DUE_STEP_MS;
+}
+
+uint64_t dtkv_queues_end_session (dtkv_topics_t *self, uint64_t session, dtkv_topic_now_t now)
+{
+    const dtkv_topic_sums_t totals = *dtkv_topics_totals (self);
+    if (totals.jobs_and_takes == totals.dead_letters ||
+        dt_planted (DT_PLANTED_QUEUE_SESSION_KEEPS_JOBS)) {
+        return 0;
+    }
+    size_t count;
+    const size_t *positions = dtkv_queues_topics (self, &count);
+    for (size_t i = 0; i < count; i++) {
+        dtkv_topic_t *topic = self->items[positions[i]];
+        for (size_t j = 0; j < topic->queue_count; j++) {
+            if (dtkv_queue_has_session (topic->queues[j], session)) {
+                topic = dtkv_topics_open (self, topic);
+                const dtkv_queue_context_t context = dtkv_topics_context (self, topic, now);
+                dtkv_queue_end_session (dtkv_topic_open_queue (topic, j), session, &context);
+            }
+        }
+    }
+    return (totals.jobs_and_takes + totals.queues) / LOOKS_PER_KEY;
+}
