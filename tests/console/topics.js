@@ -91,6 +91,6 @@ await send('DELETE', 'topics/jobs/resize');
 await see('These figures are out of date');
 await send('PUT', 'topics/jobs/resize');
 await button('Newer').click();
-await see('the one that has its path now is a new topic');
+await see('the topic was removed and added again');
 assert.deepEqual(errors, []);
 await browser.close();

@@ -1,9 +1,10 @@
 // fuzz_dtkv_topic - requests of any bytes to a store that has the topic `d.t` with the consumer `c`.
 //
 // Input: records of u8 operation, u8 length and that many bytes of payload. Operation 0 lets a second
-// pass. A refused request changes nothing, and the state always survives a snapshot.
+// pass, and 255 is DTKV_JOB_COPY. A refused request changes nothing, and the state survives a snapshot.
 
 #include "base/dt_assert.h"
+#include "dtkv/core/topic/dtkv_job_copy.h"
 #include "tests/dtkv/kv_request.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -17,6 +18,8 @@ static void s_request (kv_fixture_t *kv, uint8_t operation, const uint8_t *body,
     dt_buffer_clear (&kv->reply);
     if (operation == 0) {
         kv_clock (kv, dtkv_store_cluster_time_ms (kv->store) + 1000);
+    } else if (operation == UINT8_MAX) {
+        (void) kv_apply (kv, DTKV_JOB_COPY);
     } else if (!dtkv_operation_writes (operation, body, bytes)) {
         (void) dtkv_store_read (kv->store, operation, body, bytes, &kv->reply);
     } else {

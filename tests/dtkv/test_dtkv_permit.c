@@ -116,6 +116,15 @@ static const s_case_t s_cases[] = {
     {PROTOCOL_TOPIC_READ, "['secret.q' 0 0]"},
     {PROTOCOL_TRANSACTION, "[[[10 'secret.q' 1]] []]"},
     {PROTOCOL_TRANSACTION, "[[] [[137 ['secret.q' [['v']]]]]]"},
+    {PROTOCOL_QUEUE_SET, "['secret.q.w' 0 []]"},
+    {PROTOCOL_TAKE, "['secret.q.w' 1]"},
+    {PROTOCOL_TAKE_READ, "['secret.q.w' 1]"},
+    {PROTOCOL_TAKE_EXTEND, "['secret.q.w' 1]"},
+    {PROTOCOL_TAKE_END, "['secret.q.w' 1]"},
+    {PROTOCOL_SETTLE, "['secret.q.w' 1 0 0]"},
+    {PROTOCOL_JOB_LIST, "['secret.q.w']"},
+    {PROTOCOL_DEAD_SETTLE, "['secret.q.w' 0]"},
+    {PROTOCOL_QUEUE_REMOVE, "['secret.q.w']"},
     {PROTOCOL_TOPIC_TRIM, "['secret.q' 1]"},
     {PROTOCOL_TOPIC_REMOVE, "['secret.q']"},
     {PROTOCOL_SUBTREE_STATUS, "[]"},
@@ -146,6 +155,21 @@ START_TEST (no_operation_gets_through_without_its_right)
         s_ask_as (DTKV_ACCESS_LOCAL);
         ck_assert_int_ne (s_do (s_cases[i].operation, s_cases[i].body), DTKV_DENIED);
     }
+}
+END_TEST
+
+START_TEST (permissions_on_a_queue_alone_do_not_open_its_topic)
+{
+    s_ask_as (DTKV_ACCESS_LOCAL);
+    ck_assert_int_eq (s_do (PROTOCOL_TOPIC_SET, "['t' 0 []]"), DTKV_SUCCESS);
+    s_ask_as (BOB);
+    s_rules ("@access.who.bob", KEY ("bb") "\nall t.q");
+    ck_assert_int_eq (s_do (PROTOCOL_TAKE, "['t.q' 1]"), DTKV_DENIED);
+    ck_assert_int_eq (s_do (PROTOCOL_TAKE_READ, "['t.q' 0]"), DTKV_DENIED);
+    s_rules ("@access.who.bob", KEY ("bb") "\nwrite t.q\nread t");
+    ck_assert_int_eq (s_do (PROTOCOL_TAKE, "['t.q' 1]"), DTKV_SUCCESS);
+    ck_assert_int_eq (s_do (PROTOCOL_TAKE, "['t.other' 1]"), DTKV_DENIED);
+    ck_assert_int_eq (s_do (PROTOCOL_DEAD_SETTLE, "['t.q' 0]"), DTKV_DENIED);
 }
 END_TEST
 
@@ -623,6 +647,7 @@ int main (void)
     TCase *tcase = tcase_create ("permit");
     tcase_add_checked_fixture (tcase, s_begin, s_end);
     tcase_add_test (tcase, no_operation_gets_through_without_its_right);
+    tcase_add_test (tcase, permissions_on_a_queue_alone_do_not_open_its_topic);
     tcase_add_test (tcase, no_client_can_name_what_nodes_write_of_the_rules);
     tcase_add_test (tcase, every_operation_of_the_tree_is_among_the_cases);
     tcase_add_test (tcase, what_is_granted_is_done_at_once);

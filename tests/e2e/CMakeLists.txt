@@ -20,7 +20,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               seed shares usage
               bystander
               spread
-              turns topics
+              turns topics queues
               wire
               backup_protocol backup_topics audit_acts revocation)
     add_test (NAME e2e_${name}

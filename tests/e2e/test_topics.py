@@ -11,7 +11,7 @@ from cluster import sanitized
 from lib import check, check_equal, until
 
 SET, REMOVE, TRIM, GET, LIST, PUBLISH, READ, POSITION = range(132, 140)
-STATUS, SNAPSHOT_TAKE = 46, 100
+STATUS, SNAPSHOT_TAKE, TAKE, SETTLE = 46, 100, 144, 148
 NOT_FOUND, NOT_LEADER, NOT_READY, BUSY, NO_SPACE, CORRUPT, SNAPSHOT_BUSY = 2, 68, 69, 70, 72, 78, 79
 
 
@@ -196,6 +196,7 @@ def test_a_full_disk_of_a_follower_refuses_only_publishes(workspace):
         cluster.ctl("put", "key", "value")
         cluster.ctl("lock", "lock", "--", "true")
         topic.call(POSITION, ["t.c", end])
+        topic.call(SETTLE, ["t.q", topic.call(TAKE, ["t.q", 10])[1], 0, 0, 10])
         Topic(small).verify(0, end)
         until(
             lambda: topic.status("topic_low_disk_node") == 3, "the restarted node reports its disk"

@@ -1,0 +1,107 @@
+"""Work queues on real nodes and disks, through the protocol: waiting, stuck jobs, restarts and backups."""
+
+from pathlib import Path
+
+import dongting_client as wire
+import lib
+from lib import check, check_equal, until
+from test_backup_topics import _restored
+from test_topics import GET, NOT_FOUND, REMOVE, SET, SNAPSHOT_TAKE, Topic, files, value
+
+QUEUE_SET, QUEUE_REMOVE, TAKE, TAKE_READ, EXTEND, END, SETTLE, JOBS, DEAD_SETTLE = range(142, 151)
+ACK, FAIL, REJECT = range(3)
+NOT_HELD = 53
+HOUR_MS = 3600000
+
+
+class Queue(Topic):
+    """The queue `t.q` at one node."""
+
+    def take(self, count):
+        """Return the token and the offsets. The messages are checked."""
+        _, token, count, *_ = self.call(TAKE, ["t.q", count, 0, HOUR_MS])
+        offsets = []
+        while len(offsets) < count:
+            *_, first, page = self.call(
+                TAKE_READ, ["t.q", token, offsets[-1] + 1 if offsets else 0]
+            )
+            for offset, (_, message) in enumerate(page, first):
+                check(message == [value(offset)], f"the message at {offset}")
+                offsets.append(offset)
+        return token, offsets
+
+    def first(self):
+        return self.call(GET, ["t"])[1]
+
+
+def test_a_waiting_worker_hears_of_everything_that_ends_its_wait(workspace):
+    queue = Queue(workspace.node(placement="spread"))
+    queue.call(SET, ["t", 1, []])
+    worker = wire.Client(queue.node.endpoint, timeout=80)
+
+    def wait_for(event):
+        token = queue.call(TAKE, ["t.q", 1, HOUR_MS, HOUR_MS])[1]
+        number = worker.send(TAKE_READ, ["t.q", token, 0, 60000])
+        worker.flush()
+        until(lambda: queue.status("topic_waiting_reads") == 1, "a waiting read")
+        event(token)
+        return worker.wait(number)
+
+    check_equal(wait_for(lambda token: queue.call(END, ["t.q", token])).code, NOT_HELD)
+    check_equal(wait_for(lambda _: queue.call(QUEUE_REMOVE, ["t.q"])).code, NOT_FOUND)
+    page = wait_for(lambda _: queue.publish(0, 1)).body
+    check(page[1:4] == [1, 1, 0] and page[4][0][1] == [value(0)], "a new message")
+    retry = wait_for(lambda _: queue.call(SETTLE, ["t.q", page[0], FAIL, 0, 1, 50])).body
+    check(retry[1:] == [2, *page[2:]], "a retry after its delay")
+    last = wait_for(lambda _: queue.call(EXTEND, ["t.q", retry[0], 100])).body
+    check(last[1:] == [3, *page[2:]], "a lease that has run out")
+    check_equal(wait_for(lambda _: queue.call(REMOVE, ["t"])).code, NOT_FOUND)
+
+
+def test_a_stuck_job_and_dead_letters_hold_up_neither_jobs_nor_the_disk(workspace):
+    node = workspace.node(placement="spread")
+    queue = Queue(node)
+    queue.call(SET, ["t", 1, [0, 0, 0, 1]])
+    queue.publish(0, 8001)  # Two files, most of which are no longer in memory.
+    stuck, _ = queue.take(1)
+    poisoned = list(range(1, 8001, 500))
+    for first in poisoned:
+        token, offsets = queue.take(500)
+        check_equal(offsets, list(range(first, first + 500)))
+        queue.call(SETTLE, ["t.q", token, REJECT, first])
+        queue.call(SETTLE, ["t.q", token, ACK, first + 1, 499])
+    until(lambda: queue.call(EXTEND, ["t.q", stuck]) and queue.first() == 8001, "an empty topic")
+    queue.call(SNAPSHOT_TAKE, None)
+    until(lambda: not files(node), "the files are removed")
+    node.kill()
+    node.start()
+    queue = Queue(node)
+    check_equal([job[0] for job in queue.call(JOBS, ["t.q", 8])[0]], poisoned)
+    check_equal(queue.call(DEAD_SETTLE, ["t.q", 1]), len(poisoned))
+    queue.call(END, ["t.q", stuck])
+    check_equal([offset for _ in poisoned for offset in queue.take(10)[1]], [0, *poisoned])
+
+
+def test_a_backup_has_the_jobs_and_dead_letters_of_its_moment(workspace):
+    queue = Queue(workspace.node())
+    queue.call(SET, ["t", 1, [0, 0, 0, 1]])
+    queue.publish(0, 5)
+    before, _ = queue.take(3)
+    queue.call(SETTLE, ["t.q", before, ACK, 1])
+    queue.call(SETTLE, ["t.q", before, REJECT, 0, 1, None, "why"])
+    until(lambda: queue.first() == 2, "an idle group copies its dead letter")
+    folder = Path(workspace.path, "backup")
+    queue.node.ctl("backup", "save", str(folder))
+    after, _ = queue.take(1)
+
+    queue = Queue(_restored(workspace, folder)[0])
+    jobs = [(job[0], job[1], job[8]) for job in queue.call(JOBS, ["t.q"])[0]]
+    check_equal(jobs, [(0, 3, b"why"), (2, 0, None)])
+    check_equal(queue.take(10)[1], [3, 4])
+    check_equal(queue.ask(SETTLE, ["t.q", after, ACK, 3]).code, NOT_HELD)
+    queue.call(DEAD_SETTLE, ["t.q", 1])
+    check_equal(queue.take(10)[1], [0])
+
+
+if __name__ == "__main__":
+    lib.main(globals())
