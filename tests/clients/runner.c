@@ -175,6 +175,18 @@ static const struct {
     {"publish", NULL, call_publish},
     {"publisher", NULL, call_publisher},
     {"read", NULL, call_read},
+    {"queue_add", NULL, call_queue_change},
+    {"queue_set", NULL, call_queue_change},
+    {"queue_seek", NULL, call_queue_change},
+    {"queue_remove", NULL, call_queue_change},
+    {"queue_get", NULL, call_queue_get},
+    {"job_list", NULL, call_job_list},
+    {"job_read", NULL, call_job_read},
+    {"redrive", NULL, call_dead_settle},
+    {"discard", NULL, call_dead_settle},
+    {"job", call_job, NULL},
+    {"settle", call_settle, NULL},
+    {"stop_work", call_stop_work, NULL},
 };
 
 static int s_call (call_t *self)

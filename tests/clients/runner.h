@@ -7,8 +7,8 @@
 
 #include <jansson.h>
 
-#include "dtkv/client/dt_client_queue.h"
 #include "dtkv/client/dt_client_range.h"
+#include "dtkv/client/dt_client_work.h"
 
 // One call on its way.
 typedef struct {
@@ -58,6 +58,22 @@ typedef struct {
 // The reader of the client that the call names, which must be open.
 runner_reader_t *runner_reader (const call_t *self);
 
+typedef struct {
+    dt_worker_t *worker;   // NULL until the client's first job.
+    dt_queue_name_t queue; // Its bytes are owned.
+    const dt_job_t *job;   // The last one, or NULL.
+} runner_worker_t;
+
+// The same for its worker.
+runner_worker_t *runner_worker (const call_t *self);
+int runner_worker_close (runner_worker_t *self);
+
+// A setting of a topic or queue. DT_UNCHANGED if it is not given.
+uint64_t runner_setting (const call_t *self, const char *name);
+void runner_give_number (call_t *self, const char *name, uint64_t number);
+json_t *runner_message (const dt_message_t *message);
+dt_reader_options_t runner_reader_options (const call_t *self);
+
 // Add a condition or an operation to a transaction. False: the item is not about topics.
 bool runner_add_topic_item (dt_txn_t *txn, dt_bytes_t path, const json_t *item);
 
@@ -99,5 +115,13 @@ int call_position_set (call_t *self, dt_bytes_t path);
 int call_publish (call_t *self, dt_bytes_t path);
 int call_publisher (call_t *self, dt_bytes_t path);
 int call_read (call_t *self, dt_bytes_t path);
+int call_queue_change (call_t *self, dt_bytes_t path);
+int call_queue_get (call_t *self, dt_bytes_t path);
+int call_job_list (call_t *self, dt_bytes_t path);
+int call_job_read (call_t *self, dt_bytes_t path);
+int call_dead_settle (call_t *self, dt_bytes_t path);
+int call_job (call_t *self);
+int call_settle (call_t *self);
+int call_stop_work (call_t *self);
 
 #endif // RUNNER_H

@@ -4,21 +4,21 @@
 
 #include "tests/clients/runner.h"
 
-static dt_topic_settings_t s_settings (const call_t *self)
+uint64_t runner_setting (const call_t *self, const char *name)
 {
-    static const char *const names[] = {"keep_ms", "max_bytes", "max_messages", "until_consumed",
-                                        "refuse_when_full"};
-    uint64_t values[5];
-    for (size_t i = 0; i < 5; i++) {
-        const json_t *given = runner_argument (self, names[i]);
-        values[i] = !given                 ? DT_UNCHANGED
-                    : json_is_true (given) ? 1
-                                           : runner_integer (self, names[i]);
-    }
-    return (dt_topic_settings_t){values[0], values[1], values[2], values[3], values[4]};
+    const json_t *given = runner_argument (self, name);
+    return !given ? DT_UNCHANGED : json_is_true (given) ? 1 : runner_integer (self, name);
 }
 
-static void s_give_number (call_t *self, const char *name, uint64_t number)
+static dt_topic_settings_t s_settings (const call_t *self)
+{
+    return (dt_topic_settings_t){
+        runner_setting (self, "keep_ms"), runner_setting (self, "max_bytes"),
+        runner_setting (self, "max_messages"), runner_setting (self, "until_consumed"),
+        runner_setting (self, "refuse_when_full")};
+}
+
+void runner_give_number (call_t *self, const char *name, uint64_t number)
 {
     runner_give (self, name, json_integer ((json_int_t) number));
 }
@@ -28,8 +28,11 @@ int call_topic_set (call_t *self, dt_bytes_t path)
     dt_result_t *result;
     const dt_topic_settings_t settings = s_settings (self);
     const bool adds = !strcmp (runner_word (self, "do"), "topic_add");
-    int code = (adds ? dt_client_topic_add : dt_client_topic_set) (self->client, path, &settings,
-                                                                   &self->options, &result);
+    const bool keeps = json_is_true (runner_argument (self, "exist_ok"));
+    int code =
+        (keeps  ? dt_client_topic_ensure
+         : adds ? dt_client_topic_add
+                : dt_client_topic_set) (self->client, path, &settings, &self->options, &result);
     return runner_end (self, &result, code);
 }
 
@@ -45,12 +48,12 @@ int call_topic_get (call_t *self, dt_bytes_t path)
                 consumers, json_pack ("[oI]", runner_text (each.name), (json_int_t) each.position));
         }
         runner_give (self, "consumers", consumers);
-        s_give_number (self, "id", topic.id);
-        s_give_number (self, "first", topic.first);
-        s_give_number (self, "end", topic.end);
-        s_give_number (self, "keep_ms", topic.settings.keep_ms);
-        s_give_number (self, "max_bytes", topic.settings.max_bytes);
-        s_give_number (self, "max_messages", topic.settings.max_messages);
+        runner_give_number (self, "id", topic.id);
+        runner_give_number (self, "first", topic.first);
+        runner_give_number (self, "end", topic.end);
+        runner_give_number (self, "keep_ms", topic.settings.keep_ms);
+        runner_give_number (self, "max_bytes", topic.settings.max_bytes);
+        runner_give_number (self, "max_messages", topic.settings.max_messages);
         runner_give (self, "until_consumed", json_boolean (topic.settings.until_consumed));
         runner_give (self, "refuse_when_full", json_boolean (topic.settings.refuse_when_full));
     }
@@ -79,7 +82,7 @@ int call_topic_trim (call_t *self, dt_bytes_t path)
     int code = dt_client_topic_trim (self->client, path, runner_integer (self, "offset"),
                                      runner_integer (self, "topic_id"), &self->options, &result);
     if (!code && dt_result_offset (result, &count)) {
-        s_give_number (self, "count", count);
+        runner_give_number (self, "count", count);
     }
     return runner_end (self, &result, code);
 }
@@ -134,7 +137,7 @@ static void s_message_free (const dt_message_t *message)
     runner_free (message->value);
 }
 
-static json_t *s_shown (const dt_message_t *message)
+json_t *runner_message (const dt_message_t *message)
 {
     json_t *value = message->is_nil ? json_null () : runner_text (message->value);
     if (!message->key.data && message->header_count == 0) {
@@ -168,7 +171,7 @@ int call_publish (call_t *self, dt_bytes_t path)
         s_message_free (&messages[i]);
     }
     free (messages);
-    s_give_number (self, "offset", offset);
+    runner_give_number (self, "offset", offset);
     return runner_end (self, &result, code);
 }
 
@@ -186,13 +189,13 @@ int call_publisher (call_t *self, dt_bytes_t path)
     (void) dt_publisher_flush (publisher); // Closing returns the same code.
     dt_publisher_progress (publisher, &progress);
     code = dt_publisher_close (&publisher);
-    s_give_number (self, "published", progress.published);
-    s_give_number (self, "uncertain", progress.uncertain);
+    runner_give_number (self, "published", progress.published);
+    runner_give_number (self, "uncertain", progress.uncertain);
     runner_give (self, "error", code ? json_string (dt_code_name (code)) : json_null ());
     return DT_SUCCESS;
 }
 
-static dt_reader_options_t s_reader_options (const call_t *self)
+dt_reader_options_t runner_reader_options (const call_t *self)
 {
     const char *start = runner_word (self, "start");
     dt_reader_options_t what = {.follow = json_is_true (runner_argument (self, "follow"))};
@@ -216,7 +219,7 @@ int call_read (call_t *self, dt_bytes_t path)
 {
     runner_reader_t *kept = runner_reader (self);
     if (runner_argument (self, "path")) {
-        const dt_reader_options_t what = s_reader_options (self);
+        const dt_reader_options_t what = runner_reader_options (self);
         dt_reader_close (&kept->reader);
         *kept = (runner_reader_t){dt_reader_open (self->client, path, &what, &self->options),
                                   what.follow};
@@ -233,16 +236,16 @@ int call_read (call_t *self, dt_bytes_t path)
         dt_message_t message;
         code = dt_reader_next (kept->reader, &message);
         if (!code) {
-            json_array_append_new (messages, s_shown (&message));
-            s_give_number (self, "offset", message.offset);
-            s_give_number (self, "time_ms", message.time_ms);
+            json_array_append_new (messages, runner_message (&message));
+            runner_give_number (self, "offset", message.offset);
+            runner_give_number (self, "time_ms", message.time_ms);
         }
     }
     dt_reader_progress_t progress;
     dt_reader_progress (kept->reader, &progress);
     runner_give (self, "messages", messages);
-    s_give_number (self, "position", progress.position);
-    s_give_number (self, "missed", progress.missed);
+    runner_give_number (self, "position", progress.position);
+    runner_give_number (self, "missed", progress.missed);
     return code == DT_NO_MESSAGE || code == DT_TRIMMED ? DT_SUCCESS : code;
 }
 

@@ -93,13 +93,20 @@ static void s_operation (dt_txn_t *txn, dt_bytes_t path, const json_t *item)
     runner_range_free (&range);
 }
 
+// Of the call that this thread carries out.
+static _Thread_local const runner_worker_t *s_worker;
+
 static void s_add (dt_txn_t *txn, const json_t *list,
                    void add (dt_txn_t *, dt_bytes_t, const json_t *))
 {
     for (size_t i = 0; i < json_array_size (list); i++) {
         const json_t *item = json_array_get (list, i);
         dt_bytes_t path = runner_bytes (json_array_get (item, 1));
-        if (!runner_add_topic_item (txn, path, item)) {
+        if (s_is (item, "ack") && s_worker->job) {
+            const dt_job_t *job = s_worker->job;
+            dt_txn_settle (txn, &s_worker->queue,
+                           &(dt_settle_t){.token = job->token, .offset = job->message.offset});
+        } else if (!runner_add_topic_item (txn, path, item)) {
             add (txn, path, item);
         }
         runner_free (path);
@@ -172,6 +179,7 @@ static json_t *s_outcome (const json_t *asked, const dt_result_t *result)
 int call_transaction (call_t *self)
 {
     dt_result_t *result;
+    s_worker = runner_worker (self);
     dt_txn_t *txn = s_build (self->request);
     int code = dt_client_transaction (self->client, txn, &self->options, &result);
     dt_txn_destroy (&txn);

@@ -1,0 +1,230 @@
+// The worker: with a node, and with a fake one that answers on command. See also tests/clients.
+
+#include <poll.h>
+#include <pthread.h>
+
+#include "dtkv/client/dt_client_work.h"
+#include "tests/client/client_fixture.h"
+#include "tests/client/node_fixture.h"
+#include "tests/run_suite.h"
+
+static dt_server_t *node;
+static fake_server_t *fake;
+static dt_client_t *client;
+static dt_worker_t *worker;
+static const dt_job_t *jobs;
+static uint64_t notices[DT_NOTICE_UNSETTLED + 1];
+static const dt_queue_name_t queue = {{"t", 1}, {"q", 1}};
+
+static void s_notice (void *user, const dt_notice_t *notice)
+{
+    (void) user;
+    notices[notice->kind] = notice->number;
+}
+
+static void s_open (const dt_client_options_t *options)
+{
+    const dt_worker_options_t how = {.batch = 5, .lease_ms = 3600000, .notice = s_notice};
+    memset (notices, 0, sizeof notices);
+    client = fixture_open (options);
+    worker = dt_worker_open (client, &queue, &how, NULL);
+}
+
+// The message at offset N has N headers, and the first is named after the Nth letter.
+static void s_setup (void)
+{
+    node = node_fixture_start (NULL, NULL);
+    dt_client_options_t options = node_fixture_options (node);
+    options.session = true;
+    s_open (&options);
+    ck_assert_int_eq (dt_client_topic_ensure (client, queue.topic, NULL, NULL, NULL), 0);
+    for (uint32_t i = 0; i < 5; i++) {
+        const dt_header_t headers[4] = {{.name = {&"abcde"[i], 1}}};
+        const dt_message_t message = {.headers = headers, .header_count = i};
+        ck_assert_int_eq (dt_client_publish (client, queue.topic, &message, NULL, NULL, NULL), 0);
+    }
+}
+
+static void s_teardown (void)
+{
+    ck_assert_int_eq (dt_worker_close (&worker), 0);
+    dt_client_close (&client);
+    node_fixture_end (&node);
+}
+
+static dt_queue_t s_queue (void)
+{
+    dt_consumer_t consumer;
+    ck_assert_int_eq (dt_client_queue_get (client, &queue, NULL, &consumer, NULL), 0);
+    return consumer.queue;
+}
+
+START_TEST (one_request_acknowledges_the_rest_of_a_batch)
+{
+    size_t count;
+    ck_assert_int_eq (dt_worker_next_batch (worker, &jobs, &count), 0);
+    ck_assert_uint_eq (count, 5);
+    for (size_t i = 1; i < count; i++) {
+        ck_assert_mem_eq (jobs[i].message.headers[0].name.data, &"abcde"[i], 1);
+    }
+    ck_assert_int_eq (dt_job_reject (&jobs[2], dt_text ("bad"), NULL), 0);
+    const uint64_t writes = dt_client_writes (client);
+    ck_assert_int_eq (dt_worker_ack (worker, NULL, NULL), 0);
+    ck_assert_int_eq (dt_worker_ack (worker, NULL, NULL), DT_NOT_HELD);
+    ck_assert_int_eq (dt_worker_close (&worker), 0);
+    ck_assert_uint_eq (dt_client_writes (client), writes + 1);
+    ck_assert_uint_eq (s_queue ().acknowledged, 4);
+}
+END_TEST
+
+START_TEST (a_commit_settles_only_if_its_conditions_hold)
+{
+    dt_txn_t *txn = dt_txn_new ();
+    dt_txn_if_exists (txn, dt_text ("k"));
+    dt_txn_else (txn);
+    dt_txn_put (txn, dt_text ("k"), dt_text ("v"), 0);
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+    for (uint64_t round = 0; round < 2; round++) {
+        ck_assert_int_eq (dt_worker_commit (worker, txn, NULL, NULL), 0);
+        ck_assert_uint_eq (s_queue ().acknowledged, round);
+        ck_assert (dt_job_held (jobs) == (round == 0));
+    }
+    dt_txn_destroy (&txn);
+}
+END_TEST
+
+START_TEST (unsettled_jobs_fail_also_beside_one_that_was_settled_elsewhere)
+{
+    size_t count;
+    ck_assert_int_eq (dt_worker_next_batch (worker, &jobs, &count), 0);
+    const dt_settle_t ack = {.token = jobs->token, .offset = 1};
+    ck_assert_int_eq (dt_client_settle (client, &queue, &ack, NULL, NULL), 0);
+    dt_worker_stop (worker);
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), DT_NO_MESSAGE);
+    ck_assert_uint_eq (s_queue ().failures, 4);
+    ck_assert_uint_eq (notices[DT_NOTICE_UNSETTLED], 4);
+}
+END_TEST
+
+START_TEST (the_rest_of_a_lost_batch_is_not_given)
+{
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+    const dt_queue_start_t last = {DT_FROM_END, 1};
+    ck_assert_int_eq (dt_client_queue_seek (client, &queue, &last, NULL, NULL),
+                      DT_SUCCESS_OVERWRITE);
+    ck_assert_int_eq (dt_job_ack (jobs, NULL, NULL), DT_NOT_HELD);
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+    ck_assert_uint_eq (jobs->message.offset, 4);
+}
+END_TEST
+
+START_TEST (a_lost_session_is_noticed_long_before_the_lease_ends)
+{
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+    ck_assert_int_eq (dt_client_session_close (client, dt_client_session_id (client), NULL, NULL),
+                      0);
+    (void) dt_client_put (client, dt_text ("k"), dt_text ("v"), NULL, NULL);
+    while (dt_job_held (jobs)) {
+        (void) poll (NULL, 0, 5);
+    }
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+    ck_assert_uint_eq (jobs->attempt, 2);
+}
+END_TEST
+
+static void s_answer (dt_operation_t operation, uint32_t code, const char *body, bool held)
+{
+    fake_server_rule (fake, (fake_rule_t){.operation = operation,
+                                          .times = 1,
+                                          .code = code,
+                                          .body = body,
+                                          .body_bytes = strlen (body),
+                                          .held = held});
+}
+
+// Token 7 has 2 jobs for 100 ms, or for long. The queue has missed 9 messages, and is blocked.
+static const char short_take[] = "\x97\x01\x07\x02\x64\x09\x03\x02";
+static const char long_take[] = "\x97\x01\x07\x02\xce\x01\x01\x01\x01\x09\x03\x02";
+
+static void s_setup_fake (void)
+{
+    fake = fake_server_new (1);
+    dt_client_options_t options = fixture_options (fake, NULL);
+    options.timeout_ms = options.attempt_timeout_ms = 30000;
+    s_open (&options);
+    s_answer (DT_OPERATION_TAKE_READ, 0, "\x95\x07\x01\x03\x01\x92\x92\x01\x91\xc0\x92\x01\x91\xc0",
+              false);
+    s_answer (DT_OPERATION_TAKE_END, 0, "\x02", false);
+}
+
+static void s_teardown_fake (void)
+{
+    ck_assert_int_eq (dt_worker_close (&worker), 0);
+    dt_client_close (&client);
+    fake_server_destroy (&fake);
+}
+
+static void *s_stop_during_take (void *user)
+{
+    (void) fake_server_wait (fake, DT_OPERATION_TAKE, 1);
+    dt_worker_stop (worker);
+    fake_server_release (fake);
+    return user;
+}
+
+START_TEST (a_take_that_is_answered_after_the_stop_is_ended)
+{
+    s_answer (DT_OPERATION_TAKE, 0, long_take, true);
+    pthread_t thread;
+    ck_assert_int_eq (pthread_create (&thread, NULL, s_stop_during_take, NULL), 0);
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), DT_NO_MESSAGE);
+    pthread_join (thread, NULL);
+    ck_assert_uint_eq (fake_server_count (fake, DT_OPERATION_TAKE_END), 1);
+    ck_assert_uint_eq (notices[DT_NOTICE_MISSED], 9);
+    ck_assert_uint_eq (notices[DT_NOTICE_BLOCKED], DT_BLOCKED_DEAD);
+}
+END_TEST
+
+START_TEST (a_job_that_could_not_be_failed_is_not_released)
+{
+    s_answer (DT_OPERATION_TAKE, 0, long_take, false);
+    s_answer (DT_OPERATION_SETTLE, DT_ERROR, "\xc0", false);
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+    ck_assert_int_eq (_i ? dt_worker_next (worker, &jobs) : dt_worker_close (&worker), DT_ERROR);
+    ck_assert_uint_eq (fake_server_count (fake, DT_OPERATION_TAKE_END), 0);
+}
+END_TEST
+
+START_TEST (the_lease_is_extended_in_the_background_also_after_a_failure)
+{
+    s_answer (DT_OPERATION_TAKE, 0, short_take, false);
+    s_answer (DT_OPERATION_TAKE_EXTEND, DT_OUTCOME_UNKNOWN, "\xc0", false);
+    fake_server_rule (fake, (fake_rule_t){.operation = DT_OPERATION_TAKE_EXTEND, .times = 9999});
+    s_answer (DT_OPERATION_SETTLE, 0, "\x01", false);
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+    ck_assert (fake_server_wait (fake, DT_OPERATION_TAKE_EXTEND, 5));
+    ck_assert (dt_job_held (jobs));
+}
+END_TEST
+
+int main (void)
+{
+    TCase *real = tcase_create ("node");
+    tcase_add_checked_fixture (real, s_setup, s_teardown);
+    tcase_set_timeout (real, 60);
+    tcase_add_test (real, one_request_acknowledges_the_rest_of_a_batch);
+    tcase_add_test (real, a_commit_settles_only_if_its_conditions_hold);
+    tcase_add_test (real, unsettled_jobs_fail_also_beside_one_that_was_settled_elsewhere);
+    tcase_add_test (real, the_rest_of_a_lost_batch_is_not_given);
+    tcase_add_test (real, a_lost_session_is_noticed_long_before_the_lease_ends);
+    TCase *faked = tcase_create ("fake");
+    tcase_add_checked_fixture (faked, s_setup_fake, s_teardown_fake);
+    tcase_set_timeout (faked, 60);
+    tcase_add_test (faked, a_take_that_is_answered_after_the_stop_is_ended);
+    tcase_add_loop_test (faked, a_job_that_could_not_be_failed_is_not_released, 0, 2);
+    tcase_add_test (faked, the_lease_is_extended_in_the_background_also_after_a_failure);
+    Suite *suite = suite_create ("client_work");
+    suite_add_tcase (suite, real);
+    suite_add_tcase (suite, faked);
+    return run_suite (suite);
+}
