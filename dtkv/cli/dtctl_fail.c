@@ -87,6 +87,8 @@ int dtctl_exit_of (int code, dt_outcome_t outcome)
     case DT_IS_TOPIC:
     case DT_NOT_TOPIC:
     case DT_BEYOND_END:
+    case DT_NOT_HELD:
+    case DT_WRONG_CONSUMER:
         return DTCTL_EXIT_PRECONDITION;
     case DT_INVALID_KEY:
     case DT_INVALID_VALUE:
@@ -161,7 +163,11 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     case DT_SPANS_GROUPS:
         return "dtctl mounts shows which group stores each subtree";
     case DT_IS_TOPIC:
-        return "use dtctl topic to list, change or remove topics, and dtctl position for consumers";
+        return "use dtctl topic to list, change or remove topics, and dtctl position or dtctl "
+               "queue for consumers";
+    case DT_WRONG_CONSUMER:
+        return "dtctl work and dtctl queue are for queues; dtctl read and dtctl position are for "
+               "positions";
     case DT_NOT_TOPIC:
         return "dtctl topic list shows the topics";
     case DT_TRIMMED:

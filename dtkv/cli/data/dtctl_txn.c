@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "dtkv/cli/data/dtctl_statement.h"
-#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/data/dtctl_txn.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
@@ -268,6 +268,31 @@ static dt_txn_t *s_build (const dtctl_statements_t *statements)
         s_add_operation (txn, statements, item);
     }
     return txn;
+}
+
+int dtctl_txn_read (dtctl_t *self, int fd, const char *name, dt_txn_t **txn_p)
+{
+    dtctl_statements_t statements;
+    dtctl_statement_problem_t problem = {0};
+    dt_buffer_t text = {0};
+    dtctl_statements_init (&statements);
+    int rc = dtctl_read_all (fd, name, 4 * self->limits.frame_bytes_max,
+                             "are allowed for the text of a transaction", &text);
+    if (rc == 0 && text.bytes > 0 &&
+        dtctl_statements_parse (&statements, text.data, text.bytes, &problem) != 0) {
+        rc = s_refuse (self, &problem);
+    }
+    if (rc == 0 && statements.count > 0) {
+        rc = statements.items[statements.count - 1].section == DTCTL_SECTION_ELSE
+                 ? dtctl_usage (self, "%s must not have an else section", name)
+                 : s_check (self, &statements);
+    }
+    if (rc == 0) {
+        *txn_p = s_build (&statements);
+    }
+    dtctl_statements_deinit (&statements);
+    dt_buffer_deinit (&text);
+    return rc;
 }
 
 // Printing -----------------------------------------------------------------------------------

@@ -8,7 +8,7 @@
 #include "base/dt_base64.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
-static void s_field (dtctl_output_t *out, const char *name, dt_bytes_t bytes, bool is_nil)
+void dtctl_message_field (dtctl_output_t *out, const char *name, dt_bytes_t bytes, bool is_nil)
 {
     if (is_nil) {
         dtctl_output_null (out, name);
@@ -17,38 +17,43 @@ static void s_field (dtctl_output_t *out, const char *name, dt_bytes_t bytes, bo
     }
 }
 
-static void s_record_headers (dtctl_t *self, const dt_message_t *message)
+static void s_record_headers (dtctl_output_t *out, const dt_message_t *message, bool hex)
 {
     dt_buffer_t json = {0};
     dt_buffer_append (&json, "[", 1);
     for (uint32_t i = 0; i < message->header_count; i++) {
         const dt_header_t *header = &message->headers[i];
         dt_buffer_printf (&json, "%s{\"name\":", i ? "," : "");
-        dtctl_output_json_bytes (&json, header->name.data, header->name.bytes, self->hex);
+        dtctl_output_json_bytes (&json, header->name.data, header->name.bytes, hex);
         dt_buffer_printf (&json, ",\"value\":%s", header->is_nil ? "null" : "");
         if (!header->is_nil) {
-            dtctl_output_json_bytes (&json, header->value.data, header->value.bytes, self->hex);
+            dtctl_output_json_bytes (&json, header->value.data, header->value.bytes, hex);
         }
         dt_buffer_append (&json, "}", 1);
     }
     dt_buffer_append (&json, "]", 1);
-    dtctl_output_json (self->out, "headers", json.data, json.bytes);
+    dtctl_output_json (out, "headers", json.data, json.bytes);
     dt_buffer_deinit (&json);
 }
 
-static void s_record (dtctl_t *self, const dt_message_t *message)
+void dtctl_message_content (dtctl_output_t *out, const dt_message_t *message, bool hex)
 {
-    dtctl_output_begin (self->out);
-    dtctl_output_number (self->out, "offset", message->offset);
-    dtctl_output_time (self->out, "time", message->time_ms);
-    s_field (self->out, "key", message->key, !message->key.data);
-    if (dtctl_output_format (self->out) == DTCTL_FORMAT_JSON) {
-        s_record_headers (self, message);
+    dtctl_message_field (out, "key", message->key, !message->key.data);
+    if (dtctl_output_format (out) == DTCTL_FORMAT_JSON) {
+        s_record_headers (out, message, hex);
     } else {
-        dtctl_output_number (self->out, "headers", message->header_count);
+        dtctl_output_number (out, "headers", message->header_count);
     }
-    s_field (self->out, "value", message->value, message->is_nil);
-    dtctl_output_end (self->out);
+    dtctl_message_field (out, "value", message->value, message->is_nil);
+}
+
+void dtctl_message_record (dtctl_output_t *out, const dt_message_t *message, bool hex)
+{
+    dtctl_output_begin (out);
+    dtctl_output_number (out, "offset", message->offset);
+    dtctl_output_time (out, "time", message->time_ms);
+    dtctl_message_content (out, message, hex);
+    dtctl_output_end (out);
 }
 
 // The columns before the value. The last tab is left out if there is no value.
@@ -78,7 +83,7 @@ static void s_print_details (dtctl_output_t *out, const dt_message_t *message)
 void dtctl_message_print (dtctl_t *self, const dt_message_t *message, dtctl_message_form_t form)
 {
     if (dtctl_output_format (self->out) != DTCTL_FORMAT_SIMPLE) {
-        s_record (self, message);
+        dtctl_message_record (self->out, message, self->hex);
         return;
     }
     if (form == DTCTL_MESSAGE_LONG) {

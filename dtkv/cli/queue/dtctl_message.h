@@ -19,6 +19,11 @@ typedef enum {
 
 void dtctl_message_print (dtctl_t *self, const dt_message_t *message, dtctl_message_form_t form);
 
+// For JSON and tables: a whole record; the key, headers and value as fields; one such field.
+void dtctl_message_record (dtctl_output_t *out, const dt_message_t *message, bool hex);
+void dtctl_message_content (dtctl_output_t *out, const dt_message_t *message, bool hex);
+void dtctl_message_field (dtctl_output_t *out, const char *name, dt_bytes_t bytes, bool is_nil);
+
 // A message with its storage. Start from a zeroed struct, and deinit `bytes` at the end.
 typedef struct {
     dt_message_t message;

@@ -1,16 +1,37 @@
-// dtctl_queue - the commands for topics. Each function returns 0, or an exit code after complaining.
+// dtctl_queue - the commands for topics and work queues.
+//
+// An int result is 0, or an exit code after complaining.
 
 #ifndef DTCTL_QUEUE_H
 #define DTCTL_QUEUE_H
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/client/dt_client_work.h"
 
-// publish and read write under a session, so that they can retry a write when the leader fails.
+// publish, read and work write under a session, so that they can retry when the leader fails.
 enum { DTCTL_QUEUE_SESSION_MS = 60000 };
 
-dtctl_run_fn dtctl_topic, dtctl_publish, dtctl_read, dtctl_position;
+dtctl_run_fn dtctl_topic, dtctl_publish, dtctl_read, dtctl_position, dtctl_queue, dtctl_work;
 
 int dtctl_topic_show (dtctl_t *self, dt_bytes_t path);
 int dtctl_topic_list (dtctl_t *self, dt_bytes_t path);
+
+int dtctl_queue_show (dtctl_t *self, const dt_queue_name_t *queue);
+int dtctl_queue_list (dtctl_t *self, const dt_queue_name_t *below);
+int dtctl_queue_jobs (dtctl_t *self, const dt_queue_name_t *queue);
+
+// Describe a queue, and its topic without the consumers.
+int dtctl_queue_get (dtctl_t *self, const dt_queue_name_t *queue, dt_topic_t *topic,
+                     dt_consumer_t *consumer);
+
+// The messages that are neither acknowledged nor dead.
+uint64_t dtctl_queue_unfinished (const dt_topic_t *topic, const dt_queue_t *queue);
+
+// As dtctl_fail.
+int dtctl_queue_fail (const char *action, const dt_queue_name_t *queue, int code,
+                      const dt_result_t *result);
+
+// Read a flag of at most 7 days. *ms stays as it is if the flag was not given.
+int dtctl_queue_take_duration (dtctl_t *self, const char *flag, uint64_t min_ms, uint64_t *ms);
 
 #endif // DTCTL_QUEUE_H

@@ -62,7 +62,7 @@ static int s_note_override (const s_read_t *self)
     dt_result_t *result = NULL;
     const int rc = dtctl_topic_get (self->dtctl, self->position.topic, &topic, &result);
     for (dt_consumer_t consumer; rc == 0 && dt_consumer_next (&topic.consumers, &consumer);) {
-        if (consumer.name.bytes == name.bytes &&
+        if (!consumer.is_queue && consumer.name.bytes == name.bytes &&
             memcmp (consumer.name.data, name.data, name.bytes) == 0) {
             dtctl_complain (
                 "note: the consumer continues at offset %" PRIu64

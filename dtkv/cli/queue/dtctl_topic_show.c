@@ -9,12 +9,18 @@
 // The messages that were deleted before the consumer read them.
 static uint64_t s_missed (const dt_topic_t *topic, const dt_consumer_t *consumer)
 {
+    if (consumer->is_queue) {
+        return consumer->queue.missed;
+    }
     return topic->first > consumer->position ? topic->first - consumer->position : 0;
 }
 
 // The messages that the consumer can still read.
 static uint64_t s_lag (const dt_topic_t *topic, const dt_consumer_t *consumer)
 {
+    if (consumer->is_queue) {
+        return dtctl_queue_unfinished (topic, &consumer->queue);
+    }
     return topic->end - consumer->position - s_missed (topic, consumer);
 }
 
@@ -42,7 +48,8 @@ static void s_record_consumers (dtctl_t *self, const dt_topic_t *topic)
         s_json_number (&text, "lag", s_lag (topic, &consumer));
         s_json_number (&text, "missed", s_missed (topic, &consumer));
         s_json_number (&text, "time_ms", consumer.time_ms);
-        dt_buffer_printf (&text, "}");
+        s_json_number (&text, "dead", consumer.queue.dead);
+        dt_buffer_printf (&text, ",\"queue\":%s}", consumer.is_queue ? "true" : "false");
     }
     if (is_json) {
         dt_buffer_printf (&text, "%s", text.bytes ? "]" : "[]");
@@ -126,10 +133,13 @@ int dtctl_topic_show (dtctl_t *self, dt_bytes_t path)
     s_record (self, path, &topic);
     s_print_fields (self->out, &topic);
     for (dt_consumer_t consumer; dt_consumer_next (&topic.consumers, &consumer);) {
-        dtctl_output_simple (self->out, "%-18s", "consumer");
+        dtctl_output_simple (self->out, "%-18s", consumer.is_queue ? "queue" : "consumer");
         dtctl_output_simple_bytes (self->out, consumer.name.data, consumer.name.bytes);
         dtctl_output_simple (self->out, "\tposition %" PRIu64 ", lag %" PRIu64, consumer.position,
                              s_lag (&topic, &consumer));
+        if (consumer.queue.dead) {
+            dtctl_output_simple (self->out, ", dead %" PRIu64, consumer.queue.dead);
+        }
         if (s_missed (&topic, &consumer)) {
             dtctl_output_simple (self->out, ", missed %" PRIu64, s_missed (&topic, &consumer));
         }

@@ -180,7 +180,7 @@ void dtctl_family_select (dtctl_family_t *self, pid_t ancestor)
     self->count = kept;
 }
 
-void dtctl_family_find (dtctl_family_t *self)
+static void s_find_all (dtctl_family_t *self)
 {
     *self = (dtctl_family_t){0};
     size_t capacity = 0;
@@ -199,6 +199,11 @@ void dtctl_family_find (dtctl_family_t *self)
     if (folder) {
         closedir (folder);
     }
+}
+
+void dtctl_family_find (dtctl_family_t *self)
+{
+    s_find_all (self);
     dtctl_family_select (self, getpid ());
 }
 
@@ -326,6 +331,18 @@ void dtctl_family_tell (int number, int64_t patience_ms)
     dtctl_family_halt (&family, patience_ms);
     dtctl_family_signal (&family, number);
     dtctl_family_deinit (&family);
+}
+
+bool dtctl_family_kill_session (pid_t session)
+{
+    dtctl_family_t all;
+    bool has_killed = false;
+    s_find_all (&all);
+    for (size_t i = 0; i < all.count; i++) {
+        has_killed |= all.items[i].session == session && s_signal (&all.items[i], SIGKILL);
+    }
+    dtctl_family_deinit (&all);
+    return has_killed;
 }
 
 void dtctl_family_kill (void)

@@ -79,4 +79,7 @@ void dtctl_family_tell (int number, int64_t patience_ms);
 // there are no children.
 void dtctl_family_kill (void);
 
+// Kill the processes of a session. Repeat it until it returns false: none was left to kill.
+bool dtctl_family_kill_session (pid_t session);
+
 #endif // DTCTL_FAMILY_H

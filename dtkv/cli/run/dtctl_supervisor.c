@@ -42,6 +42,8 @@ typedef struct {
     int status;           // of the command, once it has ended
     int64_t ended_ns;     // when that was; 0: it runs
     int64_t lease_end_ns; //
+    int64_t kill_ns;      // The end of a stopped job's grace period, or 0.
+    bool is_stop_wanted;  // dtctl has sent DTCTL_SUPERVISOR_STOP.
     bool has_lease;       //
     bool has_rest;        // what the command leaves behind is waited for
     bool asked;           // all were, because of the lease
@@ -141,6 +143,16 @@ static void s_check_lease (s_supervisor_t *self)
         self->asked = self->lost = true;
         dtctl_family_tell (SIGTERM, s_patience_ms (self));
     }
+}
+
+static void s_check_job (s_supervisor_t *self)
+{
+    if ((self->is_stop_wanted || self->fd < 0) && !self->asked) {
+        self->asked = self->lost = true;
+        dtctl_family_tell (SIGTERM, s_patience_ms (self));
+        self->kill_ns = s_now_ns () + self->options->grace_ns;
+    }
+    self->killing |= self->asked && s_now_ns () >= self->kill_ns;
 }
 
 static void s_say_who (s_supervisor_t *self, const dtctl_process_t *process, const char *what)
@@ -251,6 +263,9 @@ static bool s_check_remaining (s_supervisor_t *self)
                        ? "is still running: the lock is held until that ends. To let a program run "
                          "without the lock, start it with setsid. For a pipeline or a list of "
                          "commands, apply setsid to the whole: setsid sh -c 'server | logger' &"
+                   : self->options->grace_ns
+                       ? "is still running: the job is held until that ends. To detach a program, "
+                         "start it with setsid"
                        : "is still running although it was asked to exit");
     }
     for (size_t i = 0; !going && self->has_lease && i < family.count; i++) {
@@ -289,6 +304,9 @@ static void s_take_word (s_supervisor_t *self, const s_message_t *message)
     case DTCTL_SUPERVISOR_SIGNAL:
         s_pass_on (self, message->number);
         break;
+    case DTCTL_SUPERVISOR_STOP:
+        self->is_stop_wanted = true;
+        break;
     case DTCTL_SUPERVISOR_KILL:
         self->killing = true;
         break;
@@ -324,7 +342,7 @@ static void s_listen (s_supervisor_t *self)
 static void s_supervise (s_supervisor_t *self)
 {
     while (s_reap (self)) {
-        s_check_lease (self);
+        (self->options->grace_ns ? s_check_job : s_check_lease) (self);
         self->has_rest |= self->stopping;
         if (self->killing) {
             dtctl_family_kill ();
@@ -363,6 +381,10 @@ static void s_be_supervisor (const dtctl_supervisor_options_t *options, int fd,
     signal (SIGCHLD, SIG_DFL); // or their ends are not kept for us
     s_supervisor_t self = {.options = options, .fd = fd, .session = getsid (0)};
     self.has_lease = self.has_rest = options->lease_ns > 0;
+    if (options->grace_ns) {
+        self.session = setsid ();
+        self.has_rest = true;
+    }
     self.lease_end_ns = s_now_ns () + options->left_ns;
     self.under_nohup = dtctl_process_ignores_hangup (getpid ());
     self.signals = signalfd (-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -373,6 +395,9 @@ static void s_be_supervisor (const dtctl_supervisor_options_t *options, int fd,
         prctl (PR_SET_PDEATHSIG, SIGKILL);
         if (getppid () != supervisor) {
             _exit (0); // it was killed before that
+        }
+        if (options->grace_ns) {
+            setpgid (0, 0); // Its `kill -9 0` must not reach the supervisor.
         }
         s_forget_handlers ();
         if (dtctl_process_is_nohup (getenv ("_"))) {
@@ -417,7 +442,7 @@ int dtctl_supervisor_start (dtctl_supervisor_t *self, const dtctl_supervisor_opt
         close (ends[0]);
         return error;
     }
-    *self = (dtctl_supervisor_t){.pid = pid, .fd = ends[0]};
+    *self = (dtctl_supervisor_t){.pid = pid, .fd = ends[0], .is_job = options->grace_ns > 0};
     return 0;
 }
 
@@ -460,7 +485,10 @@ bool dtctl_supervisor_ended (dtctl_supervisor_t *self, dtctl_supervisor_end_t *e
     if (bytes != sizeof *end) {
         *end =
             (dtctl_supervisor_end_t){.status = SIGKILL}; // it was killed, and the command with it
-        while (waitpid (-1, NULL, WNOHANG) >= 0) {
+        while (self->is_job && dtctl_family_kill_session (self->pid)) {
+            poll (NULL, 0, S_KILLING_MS);
+        }
+        while (!self->is_job && waitpid (-1, NULL, WNOHANG) >= 0) {
             dtctl_family_kill ();
             poll (NULL, 0, S_KILLING_MS);
         }

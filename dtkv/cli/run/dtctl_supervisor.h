@@ -22,6 +22,10 @@
 //
 // Without a lease nothing has to end in time, and only the command is waited for, unless somebody
 // wants it to end: then all that it started is asked, too, also when dtctl is gone.
+//
+// A job is a command with a grace period instead of a lease. Several can run at once. It runs in its
+// supervisor's session, out of reach of the terminal's signals, and its background processes are
+// waited for. When it is stopped or dtctl is gone, all get SIGTERM, and SIGKILL after the grace period.
 
 #ifndef DTCTL_SUPERVISOR_H
 #define DTCTL_SUPERVISOR_H
@@ -38,18 +42,20 @@ typedef struct {
     void *user;
     int64_t lease_ns; // its length; 0: there is none
     int64_t left_ns;  // how much of it is left
+    int64_t grace_ns; // Above 0 for a job.
 } dtctl_supervisor_options_t;
 
 typedef struct {
     pid_t pid;
     int fd; // readable when all have ended; -1: that was so
     int64_t lease_end_ns;
+    bool is_job;
 } dtctl_supervisor_t;
 
 // How it ended.
 typedef struct {
     int status; // of the command, as waitpid has it
-    bool lost;  // it was asked to end, or killed, because of the lease
+    bool lost;  // it was asked to end, or killed, because of the lease or DTCTL_SUPERVISOR_STOP
 } dtctl_supervisor_end_t;
 
 typedef enum {
@@ -58,6 +64,7 @@ typedef enum {
     DTCTL_SUPERVISOR_INTERRUPT, // Ctrl-C, of which a terminal has told the command too
     DTCTL_SUPERVISOR_SIGNAL,    // somebody sent dtctl one; dtctl_supervisor_signal passes it on
     DTCTL_SUPERVISOR_KILL,      // and asked to end again: kill all
+    DTCTL_SUPERVISOR_STOP,      // Stop a job.
 } dtctl_supervisor_word_t;
 
 // Start the command under a supervisor. 0, or an errno value: no process could be started.

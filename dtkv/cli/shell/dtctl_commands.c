@@ -258,7 +258,7 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "With --consumer, the position is saved after the messages have been written, so a crash can\n"
      "repeat messages. A message in a pipe counts as written: use --count rather than head. --from\n"
-     "applies only if the consumer is new. Readers with the same NAME do not share the work.\n"
+     "applies only if the consumer is new. To share messages among several readers, use dtctl work.\n"
      "\n"
      "If messages were deleted before they were read, read reports their number and exits with 12.\n"
      "\n"
@@ -277,6 +277,56 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl position set jobs.resize archive first\n"
      "  dtctl position rm jobs.resize archive\n",
      NULL, 3, 4, dtctl_position},
+    {"work", s_topics, "PATH -- COMMAND...",
+     "run a command for each job of a work queue",
+     "Workers with the same --consumer share the topic's messages. The first one creates the queue. The\n"
+     "command gets the value on standard input. Its environment has DONGTING_JOB_TOPIC, _CONSUMER,\n"
+     "_OFFSET, _ATTEMPT and _TIME_MS, and DONGTING_JOB_KEY if the message has a key without NUL bytes.\n"
+     "\n"
+     "Exit code 0 acknowledges the job, and 65 makes it a dead letter at once. Any other code fails it,\n"
+     "so that it is retried. If the command cannot be started, the job is given back without losing an\n"
+     "attempt, and dtctl exits with 126 or 127.\n"
+     "\n"
+     "With --txn, the command prints a transaction (see dtctl txn --help) without an else section. It\n"
+     "takes effect exactly once. If it is invalid or fails, or a condition does not hold, the job fails.\n"
+     "\n"
+     "dtctl extends the lease while the command runs, and keeps trying while the cluster is down. After\n"
+     "SIGINT or SIGTERM, it finishes the running jobs. Another signal, at least a second later, stops\n"
+     "the commands and fails their jobs. A command is also stopped if its job is lost or dtctl is\n"
+     "killed. It and its child processes then get SIGTERM, and SIGKILL after 5 seconds.\n"
+     "\n"
+     "dtctl exits with 1 if --drain ends with dead letters in the queue, or if --count is reached and\n"
+     "one of the jobs was not acknowledged. With -o json, it prints a record for each job.\n"
+     "\n"
+     "  dtctl work jobs.resize --consumer thumbnails --parallel 8 -- ./resize.sh\n"
+     "  dtctl work jobs.resize --consumer counter --drain --txn -- echo incr jobs.count\n",
+     dtctl_work_flags, 2, DTCTL_ARGUMENTS_MAX, dtctl_work},
+    {"queue", s_topics,
+     "add|set|show|ls|rm|pause|resume|seek|jobs|dead|redrive|discard PATH NAME [PLACE]",
+     "manage a work queue and its dead letters",
+     "add      create the queue NAME of the topic PATH\n"
+     "set      change the given settings\n"
+     "show     print the state, the numbers of jobs and the settings\n"
+     "ls       print the queues of the topics at or below PATH (default: all). It takes no NAME\n"
+     "rm       remove the queue with its jobs and dead letters\n"
+     "pause    hand out no more jobs. Workers can finish those that they hold\n"
+     "resume   hand out jobs again\n"
+     "seek     continue at PLACE (see dtctl read --help). The queue forgets all open jobs, and the dead\n"
+     "         letters from there on\n"
+     "jobs     print the open jobs: offset, state, attempts, and the cause and reason of the last failure.\n"
+     "         With an offset after NAME, print only that job\n"
+     "dead     the same for dead letters\n"
+     "redrive  retry the dead letter at an offset, or --all. Its attempts start again\n"
+     "discard  delete the dead letter at an offset, or --all\n"
+     "\n"
+     "If rm, seek or discard --all could drop messages, confirm on the terminal or with -y.\n"
+     "\n"
+     "  dtctl queue add jobs.resize thumbnails --from end --lease 2m --max-attempts 10\n"
+     "  dtctl queue show jobs.resize thumbnails\n"
+     "  dtctl queue dead jobs.resize thumbnails --values\n"
+     "  dtctl queue redrive jobs.resize thumbnails --all\n"
+     "  dtctl queue discard jobs.resize thumbnails 17\n",
+     dtctl_queue_flags, 1, 4, dtctl_queue},
     {"lock", s_locks, "PATH [-- COMMAND...]", "run a command while holding a lock",
      "Waits for the lock, runs the command, and releases the lock when the command exits. Without a\n"
      "command, it prints the lock's fencing token and holds the lock until you interrupt it.\n"

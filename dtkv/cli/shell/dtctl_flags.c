@@ -247,6 +247,32 @@ const dtctl_flag_t dtctl_read_flags[] = {
     {0},
 };
 
+const dtctl_flag_t dtctl_work_flags[] = {
+    {"consumer", 0, "NAME", "the name of the queue (required)", false},
+    {"parallel", 0, "NUMBER", "run up to this many commands at once (default: 1)", false},
+    {"lease", 0, "DURATION", "use this lease instead of the queue's", false},
+    {"job-timeout", 0, "DURATION", "stop a command after this time, and fail its job", false},
+    {"drain", 0, NULL, "exit when the queue has no unfinished message", false},
+    {"count", 'n', "NUMBER", "exit after running the command this many times", false},
+    {"json-input", 0, NULL, "pass the whole message, as dtctl read -o json prints it", false},
+    {"txn", 0, NULL, "commit the command's output together with the acknowledgement", false},
+    {0},
+};
+
+const dtctl_flag_t dtctl_queue_flags[] = {
+    {"from", 0, "PLACE", "add: where to start (default: first)", false},
+    {"lease", 0, "DURATION", "add, set: how long a silent worker keeps a job (default: 30s)",
+     false},
+    {"max-attempts", 0, "NUMBER", "add, set: attempts of a job; 0: no limit (default: 5)", false},
+    {"backoff", 0, "DURATION", "add, set: first retry delay, which doubles (default: 1s)", false},
+    {"max-backoff", 0, "DURATION", "add, set: longest retry delay (default: 1h)", false},
+    {"max-open", 0, "NUMBER", "add, set: most jobs that are open at once (default: 10000)", false},
+    {"values", 'v', NULL, "jobs, dead: also print the messages", false},
+    {"all", 0, NULL, "redrive, discard: all dead letters", false},
+    {"yes", 'y', NULL, "rm, seek, discard: do not ask for confirmation", false},
+    {0},
+};
+
 const dtctl_flag_t dtctl_quota_flags[] = {
     {"keys", 0, "NUMBER", "set: maximum number of keys and directories (default: no limit)", false},
     {"bytes", 0, "SIZE",

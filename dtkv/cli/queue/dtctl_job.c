@@ -1,0 +1,291 @@
+#include "dtkv/cli/queue/dtctl_job.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "dtkv/cli/data/dtctl_txn.h"
+#include "dtkv/cli/queue/dtctl_message.h"
+#include "dtkv/cli/queue/dtctl_queue.h"
+#include "dtkv/cli/run/dtctl_supervisor.h"
+
+#define S_GRACE_NS INT64_C (5000000000) // From SIGTERM to SIGKILL.
+
+enum {
+    S_POLL_MS = 50,
+    S_RETRY_MS = 200,
+    S_REMIND_MS = 60000,
+    S_EXIT_NOT_EXECUTABLE = 126,
+    S_EXIT_NO_COMMAND = 127,
+};
+
+typedef struct {
+    const dtctl_job_options_t *options;
+    const dt_job_t *job;
+    int input;
+    int output;       // -1 without --txn.
+    int *start_error; // Shared with the command's process: the errno that kept it from running.
+    dt_txn_t *txn;    // What the command has printed, with --txn.
+    dt_settle_action_t action;
+    dtctl_job_end_t end;
+} s_job_t;
+
+__attribute__ ((format (printf, 3, 4))) static void
+s_decide (s_job_t *self, dt_settle_action_t action, const char *format, ...)
+{
+    va_list arguments;
+    va_start (arguments, format);
+    (void) vsnprintf (self->end.reason, sizeof self->end.reason, format, arguments);
+    va_end (arguments);
+    self->action = action;
+}
+
+// The command's process --------------------------------------------------------------------------
+
+static void s_set_bytes (const char *name, dt_bytes_t value)
+{
+    const bool is_text = value.data && !memchr (value.data, 0, value.bytes);
+    char *text = is_text ? strndup (value.data, value.bytes) : NULL;
+    (void) (text ? setenv (name, text, 1) : unsetenv (name));
+    free (text);
+}
+
+static void s_set_number (const char *name, uint64_t number)
+{
+    char text[24];
+    (void) snprintf (text, sizeof text, "%" PRIu64, number);
+    setenv (name, text, 1);
+}
+
+static int s_become_command (void *user)
+{
+    const s_job_t *self = user;
+    const dtctl_args_t *args = &self->options->dtctl->args;
+    const char *words[DTCTL_ARGUMENTS_MAX] = {NULL};
+    memcpy (words, args->arguments + 1, (args->arguments_count - 1) * sizeof *words);
+    s_set_bytes ("DONGTING_JOB_TOPIC", self->options->queue.topic);
+    s_set_bytes ("DONGTING_JOB_CONSUMER", self->options->queue.consumer);
+    s_set_bytes ("DONGTING_JOB_KEY", self->job->message.key);
+    s_set_number ("DONGTING_JOB_OFFSET", self->job->message.offset);
+    s_set_number ("DONGTING_JOB_TIME_MS", self->job->message.time_ms);
+    s_set_number ("DONGTING_JOB_ATTEMPT", self->job->attempt);
+    if (dup2 (self->input, STDIN_FILENO) >= 0 &&
+        (self->output < 0 || dup2 (self->output, STDOUT_FILENO) >= 0)) {
+        *self->start_error = 0;
+        execvp (args->arguments[1], (char *const *) words);
+    }
+    *self->start_error = errno;
+    return S_EXIT_NOT_EXECUTABLE;
+}
+
+// Running ----------------------------------------------------------------------------------------
+
+// Files instead of pipes: the command need not read its input. Returns 0 or an errno.
+static int s_open_files (s_job_t *self)
+{
+    const dtctl_t *dtctl = self->options->dtctl;
+    const dt_message_t *message = &self->job->message;
+    if (dtctl_args_has (&dtctl->args, "txn")) {
+        self->output = memfd_create ("transaction", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+        // Without the seal, `echo > /dev/stdout` would silently erase the earlier statements.
+        if (self->output < 0 || fcntl (self->output, F_ADD_SEALS, F_SEAL_SHRINK) != 0 ||
+            fcntl (self->output, F_SETFL, O_APPEND) != 0) {
+            return errno;
+        }
+    }
+    self->input = memfd_create ("message", MFD_CLOEXEC);
+    if (self->input < 0) {
+        return errno;
+    }
+    const bool is_json = dtctl_args_has (&dtctl->args, "json-input");
+    dtctl_output_t *out = dtctl_output_new (
+        self->input, is_json ? DTCTL_FORMAT_JSON : DTCTL_FORMAT_SIMPLE, dtctl->hex);
+    dtctl_output_simple_raw (out, message->value.data, message->value.bytes);
+    dtctl_message_record (out, message, dtctl->hex);
+    int error = 0;
+    return dtctl_output_destroy (&out, &error) ? error
+           : lseek (self->input, 0, SEEK_SET)  ? errno
+                                               : 0;
+}
+
+static void s_say (const char *text)
+{
+    dtctl_complain ("%s", text);
+}
+
+static const char *s_why_stop (const s_job_t *self, uint64_t started_ms)
+{
+    const uint64_t timeout_ms = self->options->timeout_ms;
+    if (!dt_job_held (self->job)) {
+        return "the command was stopped, because the job is no longer held";
+    }
+    if (timeout_ms && dtctl_now_ms () - started_ms >= timeout_ms) {
+        return "the command was stopped at the job timeout";
+    }
+    return atomic_load (&self->options->is_aborting)
+               ? "the command was stopped together with its worker"
+               : NULL;
+}
+
+static void s_wait (s_job_t *self, dtctl_supervisor_t *supervisor)
+{
+    const uint64_t started_ms = dtctl_now_ms ();
+    const char *why = NULL;
+    dtctl_supervisor_end_t end;
+    while (!dtctl_supervisor_ended (supervisor, &end)) {
+        why = why ? why : s_why_stop (self, started_ms);
+        if (why) {
+            dtctl_supervisor_tell (supervisor, DTCTL_SUPERVISOR_STOP);
+        }
+        (void) poll (&(struct pollfd){supervisor->fd, POLLIN, 0}, 1, S_POLL_MS);
+    }
+    // A command that was asked to stop may exit with 0 although its work is not done.
+    if (why && end.lost) {
+        s_decide (self, DT_SETTLE_FAIL, "%s", why);
+        *self->start_error = 0;
+    } else if (WIFSIGNALED (end.status)) {
+        s_decide (self, DT_SETTLE_FAIL, "killed by signal %d", WTERMSIG (end.status));
+    } else if (WEXITSTATUS (end.status) != 0) {
+        s_decide (self, WEXITSTATUS (end.status) == EX_DATAERR ? DT_SETTLE_REJECT : DT_SETTLE_FAIL,
+                  "exit code %d", WEXITSTATUS (end.status));
+    }
+}
+
+// Returns 0, or the errno that kept the command from starting.
+static int s_run (s_job_t *self)
+{
+    self->start_error =
+        mmap (NULL, sizeof (int), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (self->start_error == MAP_FAILED) {
+        return errno;
+    }
+    *self->start_error = EAGAIN; // It stays if the supervisor cannot fork.
+    const dtctl_supervisor_options_t options = {
+        .command = s_become_command, .say = s_say, .user = self, .grace_ns = S_GRACE_NS};
+    dtctl_supervisor_t supervisor;
+    int error = s_open_files (self);
+    error = error ? error : dtctl_supervisor_start (&supervisor, &options);
+    if (self->input >= 0) {
+        close (self->input);
+    }
+    if (error == 0) {
+        s_wait (self, &supervisor);
+        error = *self->start_error;
+    }
+    munmap (self->start_error, sizeof (int));
+    return error;
+}
+
+// Settling ---------------------------------------------------------------------------------------
+
+static int s_send (const s_job_t *self, dt_result_t **result_p)
+{
+    const dt_call_options_t *options = &self->options->ack_options;
+    switch (self->action) {
+    case DT_SETTLE_ACK:
+        return self->txn ? dt_worker_commit (self->job->worker, self->txn, options, result_p)
+                         : dt_job_ack (self->job, options, result_p);
+    case DT_SETTLE_FAIL:
+        return dt_job_fail (self->job, DT_BACKOFF, dt_text (self->end.reason), result_p);
+    case DT_SETTLE_REJECT:
+        return dt_job_reject (self->job, dt_text (self->end.reason), result_p);
+    default:
+        return dt_job_release (self->job, 0, result_p);
+    }
+}
+
+// Send until a node answers. Repeating is safe, because a job can be settled only once.
+static int s_insist (const s_job_t *self, dt_result_t **result_p, bool *is_uncertain)
+{
+    for (uint64_t remind_ms = 0;; dtctl_nap (S_RETRY_MS)) {
+        dt_result_free (result_p);
+        const int code = s_send (self, result_p);
+        const int rc = dtctl_exit_of (code, *result_p ? (*result_p)->outcome : DT_OUTCOME_NOT_DONE);
+        *is_uncertain |= rc == DTCTL_EXIT_UNKNOWN;
+        if (rc != DTCTL_EXIT_UNKNOWN && rc != DTCTL_EXIT_UNAVAILABLE &&
+            code != DT_SESSION_UNKNOWN) {
+            return code;
+        }
+        if (atomic_load (&self->options->is_aborting)) {
+            return DT_NOT_HELD; // The job is given up, and goes with the session.
+        }
+        if (dtctl_now_ms () >= remind_ms) {
+            dtctl_complain ("work: job %" PRIu64 " is not settled yet: %s; still trying",
+                            self->job->message.offset, dt_code_text (code));
+            remind_ms = dtctl_now_ms () + S_REMIND_MS;
+        }
+    }
+}
+
+// If the acknowledgement was refused, decide to fail the job instead.
+static bool s_is_refused (s_job_t *self, int code, const dt_result_t *result)
+{
+    bool has_held = true;
+    dt_iterator_t results;
+    if (code == DT_SUCCESS && self->txn && dt_result_txn (result, &has_held, &results) &&
+        !has_held) {
+        s_decide (self, DT_SETTLE_FAIL, "the conditions of the transaction do not hold");
+    } else if (code != DT_SUCCESS && code != DT_NOT_HELD) {
+        const int rc = dtctl_queue_fail ("work", &self->options->queue, code, result);
+        s_decide (self, DT_SETTLE_FAIL, "the %s failed: %s",
+                  self->txn ? "transaction" : "acknowledgement", dt_code_text (code));
+        // The next job's transaction may well succeed, but the other refusals would hit every job.
+        self->end.exit_code = !self->txn || code == DT_FENCED ? rc : 0;
+    }
+    return self->action != DT_SETTLE_ACK;
+}
+
+static dtctl_job_result_t s_settle (s_job_t *self)
+{
+    dt_result_t *result = NULL;
+    bool is_uncertain = false;
+    int code = s_insist (self, &result, &is_uncertain);
+    if (self->action == DT_SETTLE_ACK && s_is_refused (self, code, result)) {
+        code = s_insist (self, &result, &is_uncertain);
+    }
+    if (code != DT_SUCCESS && code != DT_NOT_HELD && self->end.exit_code == 0) {
+        self->end.exit_code = dtctl_queue_fail ("work", &self->options->queue, code, result);
+    }
+    uint64_t dead = 0;
+    const bool is_dead = code == DT_SUCCESS && dt_result_count (result, &dead) && dead > 0;
+    dt_result_free (&result);
+    if (code != DT_SUCCESS) {
+        return is_uncertain ? DTCTL_JOB_UNKNOWN : DTCTL_JOB_LOST;
+    }
+    return self->action == DT_SETTLE_ACK       ? DTCTL_JOB_ACKNOWLEDGED
+           : self->action == DT_SETTLE_RELEASE ? DTCTL_JOB_RELEASED
+           : is_dead                           ? DTCTL_JOB_DEAD
+                                               : DTCTL_JOB_FAILED;
+}
+
+dtctl_job_end_t dtctl_job_run (const dtctl_job_options_t *options, const dt_job_t *job)
+{
+    s_job_t self = {
+        .options = options, .job = job, .input = -1, .output = -1, .action = DT_SETTLE_ACK};
+    const int error = s_run (&self);
+    if (error) {
+        s_decide (&self, DT_SETTLE_RELEASE, "cannot run %.300s: %s",
+                  options->dtctl->args.arguments[1], strerror (error));
+        self.end.exit_code = error == ENOENT ? S_EXIT_NO_COMMAND : S_EXIT_NOT_EXECUTABLE;
+    }
+    if (self.output >= 0) {
+        if (self.action == DT_SETTLE_ACK &&
+            (lseek (self.output, 0, SEEK_SET) != 0 ||
+             dtctl_txn_read (options->dtctl, self.output, "the command's output", &self.txn) !=
+                 0)) {
+            s_decide (&self, DT_SETTLE_FAIL, "the command's output is not a valid transaction");
+        }
+        close (self.output);
+    }
+    self.end.result = s_settle (&self);
+    dt_txn_destroy (&self.txn);
+    return self.end;
+}

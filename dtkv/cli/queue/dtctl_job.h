@@ -1,0 +1,39 @@
+// dtctl_job - runs the command of `dtctl work` for one job, and settles the job.
+
+#ifndef DTCTL_JOB_H
+#define DTCTL_JOB_H
+
+#include <stdatomic.h>
+
+#include "dtkv/cli/dtctl.h"
+#include "dtkv/client/dt_client_work.h"
+
+// The same for all jobs, and shared by the threads that run them.
+typedef struct {
+    dtctl_t *dtctl; // Its arguments from the second on are the command.
+    dt_queue_name_t queue;
+    dt_call_options_t ack_options;
+    uint64_t timeout_ms;     // 0: none.
+    atomic_bool is_aborting; // Stop the commands, and give up on nodes that do not answer.
+} dtctl_job_options_t;
+
+typedef enum {
+    DTCTL_JOB_ACKNOWLEDGED,
+    DTCTL_JOB_FAILED, // It will be retried.
+    DTCTL_JOB_DEAD,
+    DTCTL_JOB_RELEASED,
+    DTCTL_JOB_LOST,
+    DTCTL_JOB_UNKNOWN, // No node has said whether it was settled.
+    DTCTL_JOB_RESULTS,
+} dtctl_job_result_t;
+
+typedef struct {
+    dtctl_job_result_t result;
+    int exit_code;    // Unless it is 0, dtctl cannot go on working.
+    char reason[400]; // What went wrong. It may be empty.
+} dtctl_job_end_t;
+
+// Returns when the command and its background processes have ended.
+dtctl_job_end_t dtctl_job_run (const dtctl_job_options_t *options, const dt_job_t *job);
+
+#endif // DTCTL_JOB_H

@@ -1,0 +1,277 @@
+// dtctl_queue - the command queue, and those of its actions that write.
+
+#include "dtkv/cli/queue/dtctl_queue.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/dt_quantity.h"
+#include "dtkv/cli/queue/dtctl_start.h"
+#include "dtkv/cli/text/dtctl_parse.h"
+#include "transport/protocol/protocol_queue.h"
+
+int dtctl_queue_fail (const char *action, const dt_queue_name_t *queue, int code,
+                      const dt_result_t *result)
+{
+    dt_buffer_t path = {0};
+    dt_buffer_append (&path, queue->topic.data, queue->topic.bytes);
+    dt_buffer_append (&path, ".", 1);
+    dt_buffer_append (&path, queue->consumer.data, queue->consumer.bytes);
+    // The general advice for these two codes is about topics and positions.
+    if (code == DT_IS_TOPIC || code == DT_TRIMMED) {
+        dtctl_complain (
+            "%s %.*s: %s", action, (int) path.bytes, (char *) path.data,
+            code == DT_IS_TOPIC
+                ? "it already exists; dtctl queue set changes a queue"
+                : "that message has been deleted; the oldest one is at the place first");
+    } else {
+        (void) dtctl_fail (action, dt_bytes (path.data, path.bytes), code, result);
+    }
+    dt_buffer_deinit (&path);
+    return dtctl_exit_of (code, result ? result->outcome : DT_OUTCOME_NOT_DONE);
+}
+
+int dtctl_queue_take_duration (dtctl_t *self, const char *flag, uint64_t min_ms, uint64_t *ms)
+{
+    const char *text = dtctl_args_value (&self->args, flag);
+    if (text &&
+        (dt_quantity_duration (text, ms) != 0 || *ms < min_ms || *ms > PROTOCOL_QUEUE_MS_MAX)) {
+        return dtctl_usage (self, "--%s %s: give a duration from %" PRIu64 "ms to 7d, such as 30s",
+                            flag, text, min_ms);
+    }
+    return 0;
+}
+
+static int s_take_settings (dtctl_t *self, dt_queue_settings_t *settings)
+{
+    const uint64_t attempts_max = protocol_queue_range (PROTOCOL_QUEUE_ATTEMPTS_MAX).max;
+    const uint64_t open_max = protocol_queue_range (PROTOCOL_QUEUE_OPEN_MAX).max;
+    *settings = (dt_queue_settings_t) DT_QUEUE_UNCHANGED;
+    int rc = dtctl_queue_take_duration (self, "lease", PROTOCOL_LEASE_MS_MIN, &settings->lease_ms);
+    rc = rc ? rc : dtctl_queue_take_duration (self, "backoff", 0, &settings->backoff_ms);
+    rc = rc ? rc : dtctl_queue_take_duration (self, "max-backoff", 0, &settings->max_backoff_ms);
+    rc = rc ? rc : dtctl_take_number (self, "max-attempts", attempts_max, &settings->max_attempts);
+    rc = rc ? rc : dtctl_take_number (self, "max-open", open_max, &settings->max_open);
+    return rc || settings->max_open ? rc : dtctl_usage (self, "--max-open must be at least 1");
+}
+
+static int s_take_start (dtctl_t *self, const char *text, dt_queue_start_t *start)
+{
+    dt_topic_read_t read = {0};
+    const int rc = text ? dtctl_start_parse (self, text, &read) : 0;
+    *start = (dt_queue_start_t){read.from, read.number};
+    return rc;
+}
+
+// Report the result of a write, and free it.
+static int s_report (dtctl_t *self, const dt_queue_name_t *queue, const char *done, int code,
+                     dt_result_t **result_p)
+{
+    if (!dt_code_is_success (code)) {
+        const int rc = dtctl_queue_fail ("queue", queue, code, *result_p);
+        dt_result_free (result_p);
+        return rc;
+    }
+    uint64_t jobs;
+    dtctl_output_simple (self->out, "%s", done);
+    dtctl_output_begin (self->out);
+    dtctl_output_bytes (self->out, "topic", queue->topic.data, queue->topic.bytes);
+    dtctl_output_bytes (self->out, "consumer", queue->consumer.data, queue->consumer.bytes);
+    dtctl_output_text (self->out, "result", done);
+    if (dt_result_count (*result_p, &jobs)) {
+        dtctl_output_simple (self->out, " %" PRIu64, jobs);
+        dtctl_output_number (self->out, "jobs", jobs);
+    }
+    dtctl_output_simple (self->out, ", index %" PRIu64 "\n", (*result_p)->index);
+    dtctl_output_number (self->out, "index", (*result_p)->index);
+    dtctl_output_end (self->out);
+    dt_result_free (result_p);
+    return 0;
+}
+
+// Ask before dead letters, or unfinished messages too, may be dropped. Sets *id if it had to look.
+static int s_confirm (dtctl_t *self, const dt_queue_name_t *queue, bool drops_unfinished,
+                      uint64_t *id)
+{
+    if (dtctl_args_has (&self->args, "yes")) {
+        return 0;
+    }
+    dt_topic_t topic;
+    dt_consumer_t consumer;
+    const int rc = dtctl_queue_get (self, queue, &topic, &consumer);
+    if (rc) {
+        return rc;
+    }
+    *id = consumer.queue.id;
+    const uint64_t unfinished = dtctl_queue_unfinished (&topic, &consumer.queue);
+    const char *action = self->args.arguments[0];
+    char question[160];
+    const int facts =
+        snprintf (question, sizeof question,
+                  "the queue has %" PRIu64 " unfinished messages and %" PRIu64 " dead letters",
+                  unfinished, consumer.queue.dead);
+    (void) snprintf (question + facts, sizeof question - (size_t) facts, "; %s %s?", action,
+                     drops_unfinished ? "anyway" : "the dead letters");
+    if ((consumer.queue.dead > 0 || (drops_unfinished && unfinished > 0)) &&
+        !dtctl_confirm (question)) {
+        dtctl_complain ("queue %s: nothing was changed, because %.*s; give --yes to go ahead",
+                        action, facts, question);
+        return DTCTL_EXIT_USAGE;
+    }
+    return 0;
+}
+
+static int s_add (dtctl_t *self, const dt_queue_name_t *queue)
+{
+    dt_queue_settings_t settings;
+    dt_queue_start_t start;
+    int rc = s_take_settings (self, &settings);
+    rc = rc ? rc : s_take_start (self, dtctl_args_value (&self->args, "from"), &start);
+    if (rc) {
+        return rc;
+    }
+    const dt_call_options_t options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    const int code =
+        dt_client_queue_add (self->client, queue, &settings, &start, false, &options, &result);
+    return s_report (self, queue, "created", code, &result);
+}
+
+static int s_change (dtctl_t *self, const dt_queue_name_t *queue,
+                     const dt_queue_settings_t *settings, const char *done)
+{
+    const dt_call_options_t options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    const int code = dt_client_queue_set (self->client, queue, settings, &options, &result);
+    return s_report (self, queue, done, code, &result);
+}
+
+static int s_set (dtctl_t *self, const dt_queue_name_t *queue)
+{
+    static const dt_queue_settings_t unchanged = DT_QUEUE_UNCHANGED;
+    dt_queue_settings_t settings;
+    const int rc = s_take_settings (self, &settings);
+    if (rc == 0 && memcmp (&settings, &unchanged, sizeof settings) == 0) {
+        return dtctl_usage (self, "queue set needs a setting, such as --lease 2m");
+    }
+    return rc ? rc : s_change (self, queue, &settings, "changed");
+}
+
+static int s_pause (dtctl_t *self, const dt_queue_name_t *queue)
+{
+    dt_queue_settings_t settings = DT_QUEUE_UNCHANGED;
+    settings.paused = strcmp (self->args.arguments[0], "pause") == 0;
+    return s_change (self, queue, &settings, settings.paused ? "paused" : "resumed");
+}
+
+static int s_seek (dtctl_t *self, const dt_queue_name_t *queue)
+{
+    dt_queue_start_t start;
+    uint64_t id;
+    int rc = s_take_start (self, self->args.arguments[3], &start);
+    rc = rc ? rc : s_confirm (self, queue, true, &id);
+    if (rc) {
+        return rc;
+    }
+    const dt_call_options_t options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    const int code = dt_client_queue_seek (self->client, queue, &start, &options, &result);
+    return s_report (self, queue, "moved", code, &result);
+}
+
+static int s_remove (dtctl_t *self, const dt_queue_name_t *queue)
+{
+    uint64_t id = 0;
+    const int rc = s_confirm (self, queue, true, &id);
+    if (rc) {
+        return rc;
+    }
+    const dt_call_options_t options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    const int code = dt_client_queue_remove (self->client, queue, id, &options, &result);
+    return s_report (self, queue, "removed", code, &result);
+}
+
+static int s_settle_dead (dtctl_t *self, const dt_queue_name_t *queue)
+{
+    const char *const *words = self->args.arguments;
+    const bool is_all = dtctl_args_has (&self->args, "all");
+    const bool discards = strcmp (words[0], "discard") == 0;
+    dt_dead_settle_t settle = {.action = discards ? DT_DEAD_DISCARD : DT_DEAD_REDRIVE,
+                               .count = is_all ? DT_ALL_OFFSETS : 1};
+    if (is_all == (self->args.arguments_count == 4) ||
+        (!is_all && dtctl_parse_number (words[3], INT64_MAX, &settle.offset) != 0)) {
+        return dtctl_usage (self, "queue %s needs either an offset or --all", words[0]);
+    }
+    uint64_t id, count;
+    const int rc = discards && is_all ? s_confirm (self, queue, false, &id) : 0;
+    if (rc) {
+        return rc;
+    }
+    const dt_call_options_t options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    const int code = dt_client_dead_settle (self->client, queue, &settle, &options, &result);
+    if (code == DT_SUCCESS && !is_all && dt_result_count (result, &count) && count == 0) {
+        dtctl_complain ("queue %s: there is no dead letter at offset %s", words[0], words[3]);
+        dt_result_free (&result);
+        return DTCTL_EXIT_NOT_FOUND;
+    }
+    return s_report (self, queue, discards ? "discarded" : "redriven", code, &result);
+}
+
+typedef struct {
+    const char *name;
+    int (*run) (dtctl_t *self, const dt_queue_name_t *queue);
+    const char *flags; // The names of those that it takes.
+    const char *arguments;
+    size_t arguments_min;
+    size_t arguments_max;
+} s_action_t;
+
+static int s_run (dtctl_t *self, const s_action_t *action)
+{
+    for (const dtctl_flag_t *flag = self->command->flags; flag->name; flag++) {
+        if (dtctl_args_has (&self->args, flag->name) && !strstr (action->flags, flag->name)) {
+            return dtctl_usage (self, "queue %s does not take --%s", action->name, flag->name);
+        }
+    }
+    const size_t count = self->args.arguments_count - 1;
+    if (count < action->arguments_min || count > action->arguments_max) {
+        return dtctl_usage (self, "give queue %s %s", action->name, action->arguments);
+    }
+    const bool lists = action->run == dtctl_queue_list;
+    dt_queue_name_t queue = {.consumer = dt_text (lists ? NULL : self->args.arguments[2])};
+    int rc = lists ? 0 : dtctl_check_consumer (self, "queue", queue.consumer);
+    rc = rc ? rc : dtctl_connect (self);
+    rc = rc ? rc
+            : dtctl_take_path (self, count ? self->args.arguments[1] : ".", lists, &queue.topic);
+    return rc ? rc : action->run (self, &queue);
+}
+
+int dtctl_queue (dtctl_t *self)
+{
+    static const s_action_t actions[] = {
+        {"add", s_add, "lease max-attempts backoff max-backoff max-open from", "PATH NAME", 2, 2},
+        {"set", s_set, "lease max-attempts backoff max-backoff max-open", "PATH NAME", 2, 2},
+        {"show", dtctl_queue_show, "", "PATH NAME", 2, 2},
+        {"ls", dtctl_queue_list, "", "[PATH]", 0, 1},
+        {"list", dtctl_queue_list, "", "[PATH]", 0, 1},
+        {"rm", s_remove, "yes", "PATH NAME", 2, 2},
+        {"pause", s_pause, "", "PATH NAME", 2, 2},
+        {"resume", s_pause, "", "PATH NAME", 2, 2},
+        {"seek", s_seek, "yes", "PATH NAME PLACE", 3, 3},
+        {"jobs", dtctl_queue_jobs, "values", "PATH NAME [OFFSET]", 2, 3},
+        {"dead", dtctl_queue_jobs, "values", "PATH NAME [OFFSET]", 2, 3},
+        {"redrive", s_settle_dead, "all", "PATH NAME OFFSET", 2, 3},
+        {"discard", s_settle_dead, "all yes", "PATH NAME OFFSET", 2, 3},
+    };
+    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
+        if (strcmp (self->args.arguments[0], actions[i].name) == 0) {
+            return s_run (self, &actions[i]);
+        }
+    }
+    return dtctl_usage (self,
+                        "queue %s: give add, set, show, ls, rm, pause, resume, seek, jobs, dead, "
+                        "redrive or discard",
+                        self->args.arguments[0]);
+}

@@ -1,0 +1,250 @@
+// dtctl_work - the command work. Each of the parallel commands has a thread with its own worker.
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <signal.h>
+#include <sys/wait.h>
+
+#include "dtkv/cli/queue/dtctl_job.h"
+#include "dtkv/cli/queue/dtctl_message.h"
+#include "dtkv/cli/queue/dtctl_queue.h"
+#include "transport/protocol/protocol_queue.h"
+
+enum {
+    S_PARALLEL_MAX = 256,
+    S_POLL_MS = 50,
+    S_ECHO_MS = 50000, // Within this time, an equal notice is taken for another worker's copy.
+};
+
+typedef struct {
+    dtctl_job_options_t options;
+    uint64_t parallel;
+    uint64_t count; // Of the jobs to run.
+    dt_worker_t *workers[S_PARALLEL_MAX];
+    _Atomic (uint64_t) started_threads;
+    _Atomic (uint64_t) ended_threads;
+    _Atomic (uint64_t) claimed; // A thread claims a part of `count` before it asks for a job.
+
+    pthread_mutex_t lock; // It guards the output and the fields below.
+    int exit_code;        // Of the first failure that stops the work.
+    uint64_t results[DTCTL_JOB_RESULTS];
+    struct {
+        uint64_t number;
+        uint64_t until_ms;
+    } notices[DT_NOTICE_UNSETTLED + 1]; // The last one of each kind.
+} s_work_t;
+
+static atomic_int s_signal; // The last one that the main thread has not seen yet, or 0.
+
+static void s_on_signal (int number)
+{
+    atomic_store (&s_signal, number);
+}
+
+static void s_stop (s_work_t *self)
+{
+    for (size_t i = 0; i < self->parallel; i++) {
+        dt_worker_stop (self->workers[i]);
+    }
+}
+
+static void s_notice (void *user, const dt_notice_t *notice)
+{
+    s_work_t *self = user;
+    pthread_mutex_lock (&self->lock);
+    if (self->notices[notice->kind].number != notice->number ||
+        self->notices[notice->kind].until_ms <= dtctl_now_ms ()) {
+        self->notices[notice->kind].number = notice->number;
+        self->notices[notice->kind].until_ms = dtctl_now_ms () + S_ECHO_MS;
+        dtctl_complain ("work: %s", notice->text);
+    }
+    pthread_mutex_unlock (&self->lock);
+}
+
+static void s_report (s_work_t *self, const dt_job_t *job, const dtctl_job_end_t *end)
+{
+    static const char *const words[DTCTL_JOB_RESULTS][2] = {
+        [DTCTL_JOB_ACKNOWLEDGED] = {"acknowledged", NULL},
+        [DTCTL_JOB_FAILED] = {"failed", "failed and will be retried"},
+        [DTCTL_JOB_DEAD] = {"dead", "is now a dead letter"},
+        [DTCTL_JOB_RELEASED] = {"released", "was given back"},
+        [DTCTL_JOB_LOST] = {"lost", "was lost, and another worker may run it"},
+        [DTCTL_JOB_UNKNOWN] = {"unknown", "may or may not have been settled"},
+    };
+    dtctl_output_t *out = self->options.dtctl->out;
+    if (end->result != DTCTL_JOB_ACKNOWLEDGED) {
+        dtctl_complain ("work: job %" PRIu64 " (attempt %" PRIu64 ") %s%s%s", job->message.offset,
+                        job->attempt, words[end->result][1], *end->reason ? ": " : "", end->reason);
+    }
+    dtctl_output_begin (out);
+    dtctl_output_number (out, "offset", job->message.offset);
+    dtctl_output_number (out, "attempt", job->attempt);
+    dtctl_output_text (out, "result", words[end->result][0]);
+    dtctl_message_field (out, "reason", dt_text (end->reason), !*end->reason);
+    dtctl_output_end (out);
+    dtctl_output_flush (out);
+    self->results[end->result]++;
+    self->exit_code = self->exit_code ? self->exit_code : end->exit_code;
+    // After `dtctl work | head`, SIGPIPE would turn the whole queue into dead letters.
+    if (self->exit_code == 0 && dtctl_output_is_unread (out)) {
+        dtctl_complain ("work: stopping, because nobody reads the output");
+        self->exit_code = DTCTL_EXIT_ERROR;
+    }
+}
+
+static void *s_thread (void *user)
+{
+    s_work_t *self = user;
+    dt_worker_t *worker = self->workers[atomic_fetch_add (&self->started_threads, 1)];
+    int code = DT_SUCCESS;
+    while (code == DT_SUCCESS && atomic_fetch_add (&self->claimed, 1) < self->count) {
+        const dt_job_t *job;
+        code = dt_worker_next (worker, &job);
+        const dtctl_job_end_t end =
+            code ? (dtctl_job_end_t){0} : dtctl_job_run (&self->options, job);
+        pthread_mutex_lock (&self->lock);
+        if (code == DT_SUCCESS) {
+            s_report (self, job, &end);
+        } else if (code != DT_NO_MESSAGE && self->exit_code == 0) {
+            self->exit_code =
+                dtctl_queue_fail ("work", &self->options.queue, code, dt_worker_failure (worker));
+        }
+        if (self->exit_code) {
+            s_stop (self);
+        }
+        pthread_mutex_unlock (&self->lock);
+    }
+    atomic_fetch_add (&self->ended_threads, 1);
+    return NULL;
+}
+
+// Handle signals until all threads have ended. Returns whether one came.
+static bool s_wait (s_work_t *self, size_t threads)
+{
+    uint64_t signalled_ms = 0;
+    while (atomic_load (&self->ended_threads) < threads) {
+        dtctl_nap (S_POLL_MS);
+        while (waitpid (-1, NULL, WNOHANG) > 0) {
+            // The first process of a container inherits the daemons that commands leave behind.
+        }
+        const int number = atomic_exchange (&s_signal, 0);
+        dtctl_note_signal (number);
+        if (number && signalled_ms == 0) {
+            signalled_ms = dtctl_now_ms ();
+            s_stop (self);
+            dtctl_complain ("work: finishing the running jobs; a second signal stops them");
+        } else if (number && dtctl_now_ms () - signalled_ms >= DTCTL_AGAIN_MS) {
+            atomic_store (&self->options.is_aborting, true);
+        }
+    }
+    return signalled_ms != 0;
+}
+
+static int s_run_threads (s_work_t *self)
+{
+    const struct sigaction action = {.sa_handler = s_on_signal, .sa_flags = SA_RESTART};
+    struct sigaction interrupt, terminate;
+    atomic_store (&s_signal, 0);
+    sigaction (SIGINT, &action, &interrupt);
+    sigaction (SIGTERM, &action, &terminate);
+    pthread_t threads[S_PARALLEL_MAX];
+    size_t count = 0;
+    while (count < self->parallel && pthread_create (&threads[count], NULL, s_thread, self) == 0) {
+        count++;
+    }
+    if (count < self->parallel) {
+        dtctl_complain ("work: cannot start enough threads; lower --parallel");
+        s_stop (self);
+    }
+    const bool was_signalled = s_wait (self, count);
+    for (size_t i = 0; i < count; i++) {
+        pthread_join (threads[i], NULL);
+    }
+    sigaction (SIGINT, &interrupt, NULL);
+    sigaction (SIGTERM, &terminate, NULL);
+    return self->exit_code          ? self->exit_code
+           : count < self->parallel ? DTCTL_EXIT_ERROR
+           : was_signalled          ? DTCTL_EXIT_SIGNAL
+                                    : 0;
+}
+
+// The exit code after --count was reached, or the queue was drained.
+static int s_verdict (const s_work_t *self)
+{
+    uint64_t jobs = 0;
+    for (size_t i = 0; i < DTCTL_JOB_RESULTS; i++) {
+        jobs += self->results[i];
+    }
+    if (jobs == self->count) {
+        return jobs == self->results[DTCTL_JOB_ACKNOWLEDGED] ? 0 : DTCTL_EXIT_ERROR;
+    }
+    dtctl_t *dtctl = self->options.dtctl;
+    const dt_call_options_t options = {.group = dtctl->group};
+    dt_consumer_t consumer;
+    const int code =
+        dt_client_queue_get (dtctl->client, &self->options.queue, &options, &consumer, NULL);
+    if (code) {
+        return dtctl_queue_fail ("work", &self->options.queue, code, NULL);
+    }
+    if (consumer.queue.dead > 0) {
+        dtctl_complain ("work: the queue is drained, except for its dead letters (%" PRIu64
+                        "); dtctl queue dead lists them",
+                        consumer.queue.dead);
+    }
+    return consumer.queue.dead > 0 ? DTCTL_EXIT_ERROR : 0;
+}
+
+static int s_take_flags (s_work_t *self, dt_worker_options_t *how)
+{
+    dtctl_t *dtctl = self->options.dtctl;
+    const dt_bytes_t consumer = dt_text (dtctl_args_value (&dtctl->args, "consumer"));
+    if (!consumer.data) {
+        return dtctl_usage (dtctl, "work needs --consumer NAME, the name of the queue");
+    }
+    if (dtctl->owner_session) {
+        return dtctl_usage (dtctl, "work opens its own session: leave out --session");
+    }
+    if (dtctl_output_format (dtctl->out) == DTCTL_FORMAT_TABLE) {
+        return dtctl_usage (dtctl, "a table is printed only at the end: use -o json");
+    }
+    uint64_t lease_ms = 0;
+    int rc = dtctl_check_consumer (dtctl, "--consumer", consumer);
+    rc = rc ? rc : dtctl_take_number (dtctl, "parallel", S_PARALLEL_MAX, &self->parallel);
+    rc = rc ? rc : dtctl_take_number (dtctl, "count", UINT64_MAX, &self->count);
+    rc = rc ? rc : dtctl_queue_take_duration (dtctl, "lease", PROTOCOL_LEASE_MS_MIN, &lease_ms);
+    rc = rc ? rc : dtctl_queue_take_duration (dtctl, "job-timeout", 1, &self->options.timeout_ms);
+    if (rc == 0 && (self->parallel == 0 || self->count == 0)) {
+        rc = dtctl_usage (dtctl, "--%s must be at least 1", self->count ? "parallel" : "count");
+    }
+    self->options.queue.consumer = consumer;
+    how->lease_ms = (uint32_t) lease_ms;
+    how->drain = dtctl_args_has (&dtctl->args, "drain");
+    return rc;
+}
+
+int dtctl_work (dtctl_t *dtctl)
+{
+    s_work_t self = {.options.dtctl = dtctl, .parallel = 1, .count = UINT64_MAX};
+    dt_worker_options_t how = {.notice = s_notice, .user = &self};
+    dt_queue_name_t *queue = &self.options.queue;
+    dtctl->session_ttl_ms = DTCTL_QUEUE_SESSION_MS;
+    int rc = s_take_flags (&self, &how);
+    rc = rc ? rc : dtctl_connect (dtctl);
+    rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[0], false, &queue->topic);
+    if (rc) {
+        return rc;
+    }
+    const dt_call_options_t options = {.group = dtctl->group};
+    self.options.ack_options = dtctl_write_options (dtctl, 0);
+    self.options.ack_options.timeout_ms = dtctl->timeout_ms;
+    pthread_mutex_init (&self.lock, NULL);
+    for (size_t i = 0; i < self.parallel; i++) {
+        self.workers[i] = dt_worker_open (dtctl->client, queue, &how, &options);
+    }
+    rc = s_run_threads (&self);
+    for (size_t i = 0; i < self.parallel; i++) {
+        (void) dt_worker_close (&self.workers[i]); // Whatever it still holds goes with the session.
+    }
+    pthread_mutex_destroy (&self.lock);
+    return rc ? rc : s_verdict (&self);
+}

@@ -1,0 +1,293 @@
+"""dtctl work and dtctl queue, and what the other commands do with queues."""
+
+import os
+import signal
+import subprocess
+from typing import Any
+
+import lib
+from lib import Cluster, Node, Workspace, check, check_equal, until
+from test_access import Guarded
+from test_dtctl_topics import node_with_topic, numbers, says, show
+
+WORK = ("work", "a.t", "--consumer", "q")
+# It prints the ids of its supervisor and of a child, and claims success when it is stopped.
+HANG = "trap 'exit 0' TERM; sleep 100 & echo $PPID $!; wait"
+
+
+def queue(node: Node | Cluster, action: str, *arguments: str, code: int = 0) -> Any:
+    return node.ctl("queue", action, "a.t", "q", *arguments, code=code)
+
+
+def counts(node: Node | Cluster, *names: str) -> list[Any]:
+    record = queue(node, "show", "-o", "json").record()
+    return [record[name] for name in names]
+
+
+def work(node: Node | Cluster, script: str, *flags: str, code: int = 0) -> Any:
+    return node.ctl(*WORK, *flags, "--", "sh", "-c", script, code=code)
+
+
+def start(node: Node | Cluster, script: str, *flags: str) -> Any:
+    endpoint = node.endpoint if isinstance(node, Node) else node.endpoints
+    process = subprocess.Popen(
+        [node.workspace.program("dtctl"), "-e", endpoint, *WORK, *flags, "--", "sh", "-c", script],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        bufsize=0,
+        start_new_session=True,
+    )
+    node.workspace.processes.append(process)
+    return process
+
+
+def gated(workspace: Workspace) -> tuple[str, str]:
+    """A file, and a script that prints a line and then runs until that file is removed."""
+    gate = workspace.file("gate")
+    return gate, f"echo; while [ -e '{gate}' ]; do sleep 0.05; done"
+
+
+def runs(pid: int) -> bool:
+    try:
+        with open(f"/proc/{pid}/stat") as stat:
+            return stat.read().rpartition(") ")[2][0] not in "ZX"
+    except OSError:
+        return False
+
+
+def hanging(worker: Any) -> list[int]:
+    return [int(word) for word in worker.stdout.readline().split()]
+
+
+def test_a_queue_is_added_changed_moved_and_removed(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 5)
+    queue(node, "pause", code=3)
+    queue(node, "add", "--from", "last", "--lease", "2m", "--max-attempts", "0")
+    says(queue(node, "add", code=4), "already exists")
+    queue(node, "set", "--backoff", "0", "--max-backoff", "1m", "--max-open", "7")
+    queue(node, "pause")
+    for line in (
+        "set",
+        "set --lease 99ms",
+        "set --max-open 0",
+        "set --from end",
+        "seek",
+        "seek end",
+        "seek soon -y",
+        "rm",
+        "rm 3 -y",
+        "discard",
+        "discard 1 --all",
+        "redrive x",
+        "dead x",
+    ):
+        queue(node, *line.split(), code=2)
+    for flag in "--parallel=0", "--count=0", "--job-timeout=0", "--lease=8d", "--session=1":
+        work(node, "true", flag, code=2)
+    names = "lease_ms", "max_attempts", "backoff_ms", "max_backoff_ms", "max_open"
+    check_equal(counts(node, *names), [120_000, 0, 0, 60_000, 7])
+    check_equal(node.ctl("queue", "ls").lines, ["a.t\tq\tpaused\t1 unfinished\t0 dead"])
+    queue(node, "resume")
+    queue(node, "seek", "6", "-y", code=4)
+    queue(node, "seek", "1h", "-y")
+    node.ctl("topic", "trim", "a.t", "--before", "2")
+    ran = work(node, "cat", "--drain")
+    says(ran, "deleted before they were finished: 2")
+    check_equal((ran.out, show(node)["consumers"][0]["missed"]), (b"234", 2))
+    queue(node, "rm")
+    queue(node, "show", code=3)
+
+
+def test_the_command_gets_the_message(workspace: Workspace) -> None:
+    node = node_with_topic(workspace)
+    value = bytes(range(256)) * 1000
+    node.ctl("publish", "a.t", "-", "-k", "$(k)", stdin=value)
+    node.ctl("publish", "a.t", "--nil", "-H", "h=1")
+    names = " ".join(
+        f"$DONGTING_JOB_{name}" for name in "TOPIC CONSUMER OFFSET ATTEMPT KEY".split()
+    )
+    check_equal(
+        work(node, f"echo {names}; cat", "-n1", "--parallel=3").out, b"a.t q 0 1 $(k)\n" + value
+    )
+    check_equal(
+        work(node, "cat", "-n1", "--json-input").out,
+        node.ctl("read", "a.t", "--from=1", "-ojson").out,
+    )
+
+
+def test_failed_jobs_become_dead_letters(workspace: Workspace) -> None:
+    node = node_with_topic(workspace)
+    node.ctl("publish", "a.t", stdin=b"exit 0\nexit 127\nexit 65 #\x1b\nkill -9 $$\n")
+    queue(node, "add", "--max-attempts", "2", "--backoff", "0")
+    says(work(node, "exec sh", "--drain", code=1), "job 1 (attempt 2) is now a dead letter")
+    check_equal(
+        queue(node, "dead", "-v").lines,
+        [
+            "1\tdead\t2\tfailed\texit code 127\texit 127",
+            "2\tdead\t1\trejected\texit code 65\texit 65 #\\x1b",
+            "3\tdead\t2\tfailed\tkilled by signal 9\tkill -9 $$",
+        ],
+    )
+    check_equal(queue(node, "dead", "1", "-vojson").record()["value"]["text"], "exit 127")
+    queue(node, "discard", "--all", code=2)
+    queue(node, "discard", "2")
+    for action in "discard", "redrive", "dead":
+        queue(node, action, "2", code=3)
+    check_equal(queue(node, "jobs").lines, [])
+    check_equal(queue(node, "redrive", "--all", "-ojson").record()["jobs"], 2)
+    check_equal([job["state"] for job in queue(node, "jobs", "-ojson").records()], ["ready"] * 2)
+    work(node, "true", "--drain")
+
+
+def test_a_broken_worker_does_not_use_up_the_queue(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 5)
+    queue(node, "add", "--max-attempts", "1")
+    text = workspace.file("text")
+    says(node.ctl(*WORK, "--parallel=2", "--", text + "-missing", code=127), "cannot run")
+    node.ctl(*WORK, "--", text, code=126)
+    check_equal(counts(node, "failures", "held", "unfinished"), [0, 0, 5])
+    work(node, "true", "--guard=lock=1", code=4)
+    worker = start(node, "yes")
+    worker.stdout.close()
+    check_equal((worker.wait(lib.WAIT_S), counts(node, "dead", "unfinished")), (1, [2, 3]))
+
+
+def test_the_first_signal_lets_the_running_jobs_finish(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 2)
+    gate, script = gated(workspace)
+    worker = start(node, script, "--parallel=3")
+    check_equal(worker.stdout.readline() + worker.stdout.readline(), b"\n\n")
+    os.killpg(worker.pid, signal.SIGINT)  # As Ctrl-C does.
+    check(any(b"finishing" in line for line in worker.stderr), "the signal is reported")
+    node.ctl("publish", "a.t", "late")
+    os.remove(gate)
+    check_equal(worker.wait(lib.WAIT_S), 130)
+    check_equal(counts(node, "acknowledged", "failures", "held", "idle_workers"), [2, 0, 0, 0])
+
+
+def test_a_second_signal_and_the_job_timeout_fail_the_job(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 2)
+    queue(node, "add", "--max-attempts", "1")
+    worker = start(node, HANG)
+    child = hanging(worker)[1]
+    until(lambda: worker.terminate() or worker.poll() is not None, "it stops", period_s=0.2)
+    check_equal((worker.returncode, runs(child)), (-signal.SIGTERM, False))
+    work(node, "sleep 100 &", "--job-timeout=200ms", "-n1", code=1)
+    check_equal([line.split()[-1] for line in queue(node, "dead").lines], ["worker", "timeout"])
+
+
+def test_killed_supervisors_and_workers_leave_no_process(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 2)
+    worker = start(node, "trap '' TERM; sleep 100 & echo $PPID $!; wait", "--parallel=2", "-n2")
+    first, second = hanging(worker), hanging(worker)
+    os.kill(first[0], signal.SIGKILL)
+    until(lambda: counts(node, "failures") == [1], "its job fails")
+    check_equal((runs(first[1]), runs(second[1])), (False, True))
+    worker.kill()
+    until(lambda: not any(map(runs, second)), "the other command is killed")
+
+
+def test_the_command_of_a_lost_job_is_stopped(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 1)
+    worker = start(node, HANG, "--lease=2s")
+    child = hanging(worker)[1]
+    queue(node, "seek", "first", "-y")
+    next_child = hanging(worker)[1]
+    check(not runs(child), "the first command has ended")
+    queue(node, "rm", "-y")
+    check_equal((worker.wait(lib.WAIT_S), runs(next_child)), (3, False))
+    check(b"was lost" in worker.stderr.read(), "the loss is reported")
+
+
+def test_a_transaction_commits_only_with_its_job(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 1)
+    queue(node, "add", "--max-attempts", "0", "--backoff", "0")
+    seek = f"'{workspace.program('dtctl')}' -e {node.endpoint} queue seek a.t q 0 -y >&2"
+    for script, result in (
+        ("echo put k v; exit 1", "failed"),
+        ("echo put k v; echo nonsense", "failed"),
+        ("echo put k v; echo put no.parent v", "failed"),
+        ("echo if exists k; echo then put k v", "failed"),
+        ("echo if exists k; echo else put k v", "failed"),
+        (f"echo put k v; {seek}", "lost"),
+    ):
+        check_equal(work(node, script, "--txn", "-n1", "-ojson", code=1).record()["result"], result)
+    node.ctl("get", "k", code=3)
+    work(node, "true", "--txn", "-n1")
+
+
+def test_jobs_behind_a_mount_point_count_once_when_the_leader_dies(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, 3).start()
+    cluster.ctl("group", "add", "5")
+    cluster.ctl("mount", "a", "5")
+    until(lambda: cluster.ctl("topic", "add", "a.t", code=None).code == 0, "the topic is added")
+    cluster.ctl("publish", "a.t", stdin=numbers(1, 21))
+    queue(cluster, "add")
+    gate, script = gated(workspace)
+    worker = start(
+        cluster,
+        f"{script}; echo incr a.sum $(cat)",
+        "--txn",
+        "--drain",
+        "--parallel=2",
+        "-t1m",
+    )
+    until(lambda: counts(cluster, "held") == [2], "the worker has started")
+    leader = until(
+        lambda: [
+            node
+            for node in cluster.nodes.values()
+            if node.ctl("status", "--group=5", "-ojson").record()["role"] == "leader"
+        ],
+        "the group has a leader",
+    )[0]
+    os.remove(gate)
+    leader.kill()
+    check_equal(worker.wait(90), 0)
+    check_equal(cluster.ctl("get", "a.sum").text, "210")
+
+
+def test_a_worker_reports_and_outlasts_an_outage(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 1)
+    gate, script = gated(workspace)
+    worker = start(node, script, "--parallel=2", "--drain", "--timeout=2s")
+    worker.stdout.readline()
+    node.kill()
+    os.remove(gate)
+    check(any(b"not settled yet" in line for line in worker.stderr), "the outage is reported")
+    node.start()
+    check_equal((worker.wait(lib.WAIT_S), counts(node, "acknowledged", "failures")), (0, [1, 0]))
+
+
+def test_a_worker_needs_only_its_own_permissions(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    guarded.admin("topic", "add", "a.t")
+    guarded.admin("publish", "a.t", "v")
+    worker = guarded.add("worker", "read a.t", "write a.t.q")
+    guarded.ask(worker, "work", "a.t", "--consumer=other", "cat", code=5)
+    check_equal(guarded.ask(worker, *WORK, "--drain", "cat").out, b"v")
+    guarded.ask(worker, "queue", "seek", "a.t", "q", "first", code=5)
+
+
+def test_other_commands_leave_a_queue_alone(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 2)
+    index = str(node.ctl("put", "a.k", "v", "-ojson").record()["index"])
+    work(node, "exit 65", "-n1", code=1)
+    for line in "read a.t --consumer q", "position set a.t q 0", "position rm a.t q", "rm a.t.q":
+        ran = node.ctl(*line.split(), code=4)
+        says(ran, "dtctl queue")
+        check_equal(ran.out, b"")
+    says(node.ctl("export", "a", workspace.directory("out"), code=1), "a topic")
+    says(node.ctl("revert", ".", index), "not rolled back")
+    saved = os.path.join(workspace.directory("saved"), "snapshot")
+    node.ctl("snapshot", "save", saved, "--keys-only")
+    node.ctl("rm", "a.k")
+    node.ctl("snapshot", "restore", saved, "a", "--keys-only", "-y")
+    check_equal(node.ctl("ls", "-Rv", "a").lines, ["k\tv", "t.", "t.q\tqueue"])
+    check_equal(
+        node.ctl("topic", "show", "a.t").lines[-1], f"{'queue':18}q\tposition 1, lag 1, dead 1"
+    )
+
+
+if __name__ == "__main__":
+    lib.main(globals())
