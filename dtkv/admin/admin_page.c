@@ -93,7 +93,10 @@ bool admin_page_next_quota (admin_page_t *self, admin_quota_t *quota)
     quota->bytes = msgpack_cursor_uint (cursor);
     quota->limits.bytes_max = s_read_max (cursor);
     quota->limits.warn_percent = (uint32_t) msgpack_cursor_uint_max (cursor, 100);
-    return s_end (self, elements, 6);
+    const bool has_disk = elements >= 8;
+    quota->disk = has_disk ? msgpack_cursor_uint (cursor) : 0;
+    quota->limits.disk_max = has_disk ? s_read_max (cursor) : PROTOCOL_QUOTA_NONE;
+    return s_end (self, elements, has_disk ? 8 : 6);
 }
 
 bool admin_page_next_session (admin_page_t *self, admin_session_t *session)
@@ -154,8 +157,9 @@ bool admin_session_read (const dt_result_t *result, admin_session_t *session)
 const char *admin_quota_state (const admin_quota_t *self)
 {
     const protocol_quota_t *limits = &self->limits;
-    if (self->keys >= limits->keys_max || self->bytes >= limits->bytes_max) {
+    if (self->keys >= limits->keys_max || self->bytes >= limits->bytes_max ||
+        self->disk >= limits->disk_max) {
         return "full";
     }
-    return protocol_quota_is_near (limits, self->keys, self->bytes) ? "near" : "ok";
+    return protocol_quota_is_near (limits, self->keys, self->bytes, self->disk) ? "near" : "ok";
 }

@@ -26,6 +26,7 @@ typedef struct {
     dt_bytes_t path;
     uint64_t keys, bytes; // that are used
     protocol_quota_t limits;
+    uint64_t disk; // Bytes of messages. It is known only if the quota limits them.
 } admin_quota_t;
 
 typedef struct {

@@ -19,6 +19,10 @@ static json_t *s_show_quota (const admin_quota_row_t *row)
                          "bytes_max", s_show_max (quota->limits.bytes_max), "warn",
                          (json_int_t) quota->limits.warn_percent));
     json_object_set_new (self, "group", json_integer (row->group));
+    if (quota->limits.disk_max != PROTOCOL_QUOTA_NONE) {
+        json_object_set_new (self, "disk", json_integer ((json_int_t) quota->disk));
+        json_object_set_new (self, "disk_max", s_show_max (quota->limits.disk_max));
+    }
     return self;
 }
 

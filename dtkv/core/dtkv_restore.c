@@ -337,6 +337,7 @@ static bool s_add_topic (dtkv_restore_t *self)
     }
     self->topic_nodes -= 1 + dtkv_topic_consumers (topic, tree)->nodes;
     self->topic = NULL;
+    dtkv_topic_count_disk (topic, tree, topic->bytes);
     dtkv_topics_add (topics, topic);
     return true;
 }

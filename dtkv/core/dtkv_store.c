@@ -336,6 +336,15 @@ static uint32_t s_either (uint32_t agreed, uint32_t usual)
     return agreed > 0 ? agreed : usual;
 }
 
+// Quotas on messages came with the same level as large removals.
+static void s_follow_level (dtkv_store_t *self)
+{
+    dtkv_tree_t *tree = &self->tree;
+    tree->quota_changes += tree->quotas.knows_disk != self->agreed.large_removals;
+    tree->quotas.knows_disk = self->agreed.large_removals;
+    dtkv_store_renew_quotas (self);
+}
+
 void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed)
 {
     const bool quotas = self->agreed.quotas || agreed->quotas;
@@ -349,7 +358,7 @@ void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed)
     limits->batch_items_max = s_either (agreed->batch_items_max, usual->batch_items_max);
     limits->transaction_ms_max = agreed->transaction_ms_max;
     self->tree.quotas.in_force = quotas;
-    dtkv_store_renew_quotas (self);
+    s_follow_level (self);
 }
 
 void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
@@ -357,6 +366,7 @@ void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
     self->agreed.reply_shares =
         level >= DT_LEVEL_REPLY_SHARES && !dt_planted (DT_PLANTED_REPLY_SHARES_FORGOTTEN);
     self->agreed.large_removals = level >= DT_LEVEL_LARGE_REMOVALS;
+    s_follow_level (self);
 }
 
 static void s_set_history_rests (dtkv_store_t *self, bool rests)

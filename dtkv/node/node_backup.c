@@ -10,6 +10,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_backup_messages.h"
 #include "dtkv/node/node_machine.h"
 #include "storage/log/log_segment.h"
@@ -44,6 +45,7 @@ static int s_end_feeding (node_backup_t *self, int refused, uint64_t digest, con
     const dt_machine_ops_t *ops = self->machine->ops;
     if (refused == 0) {
         refused = ops->restore_finish (self->machine);
+        dtkv_machine_tell_level (self->machine, self->level); // The log's entries depend on it.
     }
     if (refused != 0 && refused != DT_ERR_NEWER_FORMAT) { // its checksums are right
         dt_log_error (env, s_part,

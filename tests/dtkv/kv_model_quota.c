@@ -43,7 +43,8 @@ void kv_model_quotas_renew (kv_model_t *self)
             kv_model_parent_bytes (node->path, node->path_bytes) == top_bytes &&
             protocol_quota_name_read (node->path + top_bytes + 1, node->path_bytes - top_bytes - 1,
                                       &quota.path) &&
-            protocol_quota_read (node->value, node->value_bytes, &quota.limits)) {
+            protocol_quota_read (node->value, node->value_bytes, &quota.limits) &&
+            quota.limits.disk_max == PROTOCOL_QUOTA_NONE) {
             self->quotas = dt_realloc (self->quotas, (self->quota_count + 1) * sizeof quota);
             self->quotas[self->quota_count++] = quota;
         } else {
@@ -61,7 +62,8 @@ bool kv_model_may_stand (const kv_model_t *self, msgpack_slice_t path, msgpack_s
     protocol_quota_t quota;
     dt_buffer_t of = {0};
     bool sound = protocol_quota_name_read (path.data + 7, path.bytes - 7, &of) &&
-                 protocol_quota_read (value.data, value.bytes, &quota);
+                 protocol_quota_read (value.data, value.bytes, &quota) &&
+                 quota.disk_max == PROTOCOL_QUOTA_NONE;
     dt_buffer_deinit (&of);
     return sound;
 }

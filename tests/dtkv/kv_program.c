@@ -291,7 +291,7 @@ static uint16_t s_body_quota (kv_program_t *self)
     static const char *const names[] = {"/", "a", "a/b", "b", "ab/a", "a/b/zz", "a-", "%2F", "%"};
     dt_buffer_t path = {0};
     dt_buffer_t value = {0};
-    protocol_quota_t quota = {PROTOCOL_QUOTA_NONE, PROTOCOL_QUOTA_NONE, PROTOCOL_QUOTA_WARN};
+    protocol_quota_t quota = {PROTOCOL_QUOTA_NONE, PROTOCOL_QUOTA_NONE, PROTOCOL_QUOTA_WARN, PROTOCOL_QUOTA_NONE};
     dt_buffer_printf (&path, "@quota.%s", names[s_below (self, sizeof names / sizeof names[0])]);
     if (s_chance (self, 2, 3)) {
         quota.keys_max = s_below (self, 30);

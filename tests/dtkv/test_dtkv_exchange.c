@@ -279,6 +279,31 @@ START_TEST (the_entry_needs_its_level_and_is_no_operation_of_clients)
 }
 END_TEST
 
+START_TEST (a_disk_quota_counts_the_messages_of_all_groups)
+{
+    const char *near = "['a.t' [['0123456789']]]"; // Each message counts 25 bytes.
+    const char *far = "['a.x.n.t' [['0123456789']]]";
+    ck_assert_int_eq (kv_put (s_kv (1), "@quota.a", "disk 25", PROTOCOL_FLAG_PARENTS),
+                      DTKV_INVALID_VALUE);
+    dtkv_store_tell_level (s_kv (1)->store, DT_LEVEL_TOPICS);
+    s_set (1, "@quota.a", "disk 25");
+    ck_assert_int_eq (kv_apply_text (s_kv (1), PROTOCOL_TOPIC_SET, "['a.t' 0 []]"), 0);
+    ck_assert_int_eq (kv_apply_text (s_kv (3), PROTOCOL_TOPIC_SET, "['a.x.n.t' 0 []]"), 0);
+    ck_assert_int_eq (kv_apply_text (s_kv (1), PROTOCOL_PUBLISH, near), 0);
+    s_settle ();
+    ck_assert_int_eq (kv_apply_text (s_kv (3), PROTOCOL_PUBLISH, far), 0);
+    ck_assert_int_eq (kv_apply_text (s_kv (3), PROTOCOL_PUBLISH, far), DTKV_OVER_QUOTA);
+    ck_assert_str_eq (dtkv_store_why (s_kv (3)->store),
+                      "the quota of a in group 1: 50 of 25 bytes for messages are used");
+    s_settle ();
+    ck_assert_int_eq (kv_apply_text (s_kv (1), PROTOCOL_PUBLISH, near), DTKV_OVER_QUOTA);
+    s_set (1, "a.key", "v");
+    ck_assert_int_eq (kv_apply_text (s_kv (3), PROTOCOL_TOPIC_REMOVE, "['a.x.n.t']"), 0);
+    s_settle ();
+    ck_assert_int_eq (kv_apply_text (s_kv (1), PROTOCOL_PUBLISH, near), 0);
+}
+END_TEST
+
 // The naive twin is a table of value lengths. It knows nothing about groups.
 enum { PLACES = 4, NAMES = 6 };
 
@@ -317,9 +342,9 @@ START_TEST (settled_groups_refuse_what_one_table_would)
             continue;
         }
         const int bytes = values[place][name] = (int) dt_random_below (&random, 12);
-        const bool fits =
-            s_twin_fits (values, 0, (dtkv_used_t){MOUNTS, 2 * MOUNTS}, (dtkv_used_t){16, 90}) &&
-            s_twin_fits (values, 2, (dtkv_used_t){1, 2}, (dtkv_used_t){8, 50});
+        const bool fits = s_twin_fits (values, 0, (dtkv_used_t){MOUNTS, 2 * MOUNTS, 0},
+                                       (dtkv_used_t){16, 90, 0}) &&
+                          s_twin_fits (values, 2, (dtkv_used_t){1, 2, 0}, (dtkv_used_t){8, 50, 0});
         const int code = kv_put (s_kv (groups[place]), path, &"vvvvvvvvvvv"[11 - bytes], 0);
         ck_assert_msg ((code != DTKV_OVER_QUOTA) == fits, "seed %d, step %d", _i, step);
         values[place][name] = fits ? bytes : before;
@@ -345,6 +370,7 @@ int main (void)
     tcase_add_test (tcase, a_figure_crosses_one_mount_point_in_each_round);
     tcase_add_test (tcase, a_change_is_urgent_from_a_sixteenth_of_the_free_space);
     tcase_add_test (tcase, records_are_in_snapshots_and_only_they_raise_the_format);
+    tcase_add_test (tcase, a_disk_quota_counts_the_messages_of_all_groups);
     tcase_add_test (tcase, the_entry_needs_its_level_and_is_no_operation_of_clients);
     tcase_add_loop_test (tcase, settled_groups_refuse_what_one_table_would, 1, 5);
     suite_add_tcase (suite, tcase);

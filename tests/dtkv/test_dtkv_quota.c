@@ -208,7 +208,8 @@ START_TEST (values_are_read_as_they_are_written)
 {
     protocol_quota_t quota = {0};
     dt_buffer_t value = {0};
-    protocol_quota_write (&(protocol_quota_t){INT64_MAX, INT64_MAX, 100}, &value);
+    protocol_quota_write (&(protocol_quota_t){INT64_MAX, INT64_MAX, 100, PROTOCOL_QUOTA_NONE},
+                          &value);
     ck_assert_uint_le (value.bytes, PROTOCOL_QUOTA_TEXT_MAX);
     ck_assert (protocol_quota_read (value.data, value.bytes, &quota));
     ck_assert_uint_eq (quota.keys_max, INT64_MAX);

@@ -23,6 +23,7 @@ from test_topics import (
     PUBLISH,
     READ,
     SET,
+    SNAPSHOT_TAKE,
     TRIM,
     Topic,
     files,
@@ -76,6 +77,18 @@ def _dtutl(node: Node, *words: str, code: int = 0) -> list[dict[str, Any]]:
         "json",
     ]
     return list(lib.run(command, code=code).records())
+
+
+def test_a_restore_replays_the_log_at_the_groups_feature_level(workspace: Workspace) -> None:
+    node = workspace.node()
+    topic = Topic(node)
+    topic.publish(0, 5)
+    node.ctl("quota", "set", ".", "--disk", "1000")
+    topic.call(SNAPSHOT_TAKE, None)
+    check_equal(topic.ask(PUBLISH, ["t", [[b"refused"]]]).code, 46, "OVER_QUOTA")
+    node.kill()
+    restored, _ = _restored(workspace, Path(node.data_dir))
+    check_equal(Topic(restored).call(GET, ["t"])[2], 5, "the end of the topic")
 
 
 def test_a_reader_from_before_a_restore_is_refused(workspace: Workspace) -> None:

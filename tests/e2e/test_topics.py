@@ -213,6 +213,22 @@ def test_a_full_disk_of_a_follower_refuses_only_publishes(workspace):
         subprocess.run(["umount", "--lazy", small.data_dir], check=True)
 
 
+def test_a_disk_quota_stops_publishes_until_retention_frees_space(workspace):
+    node = workspace.node()
+    Topic(node).publish(0, 150)
+    node.ctl("quota", "set", ".", "--disk", "1MiB")
+    Topic(node).call(SNAPSHOT_TAKE, None)
+    node.kill()
+    node.start()
+    topic = Topic(node)
+    check("bytes for messages" in str(topic.ask(PUBLISH, ["t", [[b""]]]).extras), "the refusal")
+    shown = node.ctl("quota", "show").text
+    check("full" in shown and f"disk={topic.call(GET, ['t'])[3]}/1048576" in shown, shown)
+    topic.call(TRIM, ["t", 150])
+    topic.call(SET, ["t", 2, [0, 1 << 20]])
+    topic.publish(150, 650)  # A topic whose own limit equals the quota is never refused.
+
+
 def test_idle_topics_take_little_memory_and_no_files(workspace):
     topic = Topic(workspace.node())
     topic.call(SET, ["other", 1, []])

@@ -261,6 +261,7 @@ static void s_make_quota (sim_clients_t *self, dt_buffer_t *body, uint32_t opera
 {
     static const char *const names[] = {"/", "n0", "n1", "n0/n1"};
     protocol_quota_t quota = {
+        .disk_max = PROTOCOL_QUOTA_NONE,
         .keys_max = dt_random_between (&self->random, 3, 40),
         .bytes_max = dt_random_between (&self->random, 0, 20 * (uint64_t) self->options.value_max),
         .warn_percent = PROTOCOL_QUOTA_WARN,

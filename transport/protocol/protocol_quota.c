@@ -82,6 +82,9 @@ void protocol_quota_write (const protocol_quota_t *self, dt_buffer_t *value)
     if (self->bytes_max != PROTOCOL_QUOTA_NONE) {
         dt_buffer_printf (value, "bytes %" PRIu64 "\n", self->bytes_max);
     }
+    if (self->disk_max != PROTOCOL_QUOTA_NONE) {
+        dt_buffer_printf (value, "disk %" PRIu64 "\n", self->disk_max);
+    }
     dt_buffer_printf (value, "warn %u\n", self->warn_percent);
 }
 
@@ -106,8 +109,9 @@ static bool s_read_line (const uint8_t *line, size_t bytes, const char *word, ui
 
 bool protocol_quota_read (const uint8_t *value, size_t bytes, protocol_quota_t *self)
 {
-    static const char *const words[] = {"keys", "bytes", "warn"};
-    uint64_t numbers[] = {PROTOCOL_QUOTA_NONE, PROTOCOL_QUOTA_NONE, PROTOCOL_QUOTA_NONE};
+    static const char *const words[] = {"keys", "bytes", "warn", "disk"};
+    uint64_t numbers[] = {PROTOCOL_QUOTA_NONE, PROTOCOL_QUOTA_NONE, PROTOCOL_QUOTA_NONE,
+                          PROTOCOL_QUOTA_NONE};
     if (bytes > PROTOCOL_QUOTA_TEXT_MAX) {
         return false;
     }
@@ -115,21 +119,21 @@ bool protocol_quota_read (const uint8_t *value, size_t bytes, protocol_quota_t *
         const uint8_t *end = memchr (value, '\n', bytes);
         size_t line = end ? (size_t) (end - value) : bytes;
         size_t i = 0;
-        while (i < 3 && (numbers[i] != PROTOCOL_QUOTA_NONE ||
+        while (i < 4 && (numbers[i] != PROTOCOL_QUOTA_NONE ||
                          !s_read_line (value, line, words[i], &numbers[i]))) {
             i++;
         }
-        if (i == 3 || numbers[i] == PROTOCOL_QUOTA_NONE) {
+        if (i == 4 || numbers[i] == PROTOCOL_QUOTA_NONE) {
             return false;
         }
         value += line + (end ? 1 : 0);
         bytes -= line + (end ? 1 : 0);
     }
     const uint64_t warn = numbers[2] == PROTOCOL_QUOTA_NONE ? PROTOCOL_QUOTA_WARN : numbers[2];
-    if ((numbers[0] & numbers[1]) == PROTOCOL_QUOTA_NONE || warn == 0 || warn > 100) {
+    if ((numbers[0] & numbers[1] & numbers[3]) == PROTOCOL_QUOTA_NONE || warn == 0 || warn > 100) {
         return false;
     }
-    *self = (protocol_quota_t){numbers[0], numbers[1], (uint32_t) warn};
+    *self = (protocol_quota_t){numbers[0], numbers[1], (uint32_t) warn, numbers[3]};
     return true;
 }
 
@@ -139,8 +143,10 @@ static bool s_is_near (uint64_t used, uint64_t most, uint32_t percent)
                                               (__extension__(unsigned __int128) most) * percent;
 }
 
-bool protocol_quota_is_near (const protocol_quota_t *self, uint64_t keys, uint64_t bytes)
+bool protocol_quota_is_near (const protocol_quota_t *self, uint64_t keys, uint64_t bytes,
+                             uint64_t disk)
 {
     return s_is_near (keys, self->keys_max, self->warn_percent) ||
+           s_is_near (disk, self->disk_max, self->warn_percent) ||
            s_is_near (bytes, self->bytes_max, self->warn_percent);
 }

@@ -4,10 +4,11 @@
 //
 //     keys 100000       so many nodes at most
 //     bytes 67108864    so many bytes of names and values at most
-//     warn 80           percent of either from which on it is near; 80 if nothing is said
+//     disk 1073741824   so many bytes of messages at most; it needs DT_LEVEL_TOPICS
+//     warn 80           percent of any from which on it is near; 80 if nothing is said
 //
 // In NAME a / of the path is %2F, and a % is %25. Each line stands there once at most, and one of
-// the first two does.
+// the first three does.
 
 #ifndef PROTOCOL_QUOTA_H
 #define PROTOCOL_QUOTA_H
@@ -31,6 +32,7 @@ typedef struct {
     uint64_t keys_max; // PROTOCOL_QUOTA_NONE: any number
     uint64_t bytes_max;
     uint32_t warn_percent; // 1 .. 100
+    uint64_t disk_max;
 } protocol_quota_t;
 
 // Append the name of the node that holds a path's quota.
@@ -46,6 +48,7 @@ void protocol_quota_write (const protocol_quota_t *self, dt_buffer_t *value);
 bool protocol_quota_read (const uint8_t *value, size_t bytes, protocol_quota_t *self);
 
 // Is so much of it used that it is near?
-bool protocol_quota_is_near (const protocol_quota_t *self, uint64_t keys, uint64_t bytes);
+bool protocol_quota_is_near (const protocol_quota_t *self, uint64_t keys, uint64_t bytes,
+                             uint64_t disk);
 
 #endif // PROTOCOL_QUOTA_H

@@ -48,7 +48,12 @@ static void s_show (dtctl_t *self, const admin_quota_row_t *row)
     dtctl_output_simple (self->out, "\t%s", admin_quota_state (quota));
     s_simple_use (self, "keys", quota->keys, quota->limits.keys_max);
     s_simple_use (self, "bytes", quota->bytes, quota->limits.bytes_max);
-    dtctl_output_simple (self->out, " warn=%u%%\n", quota->limits.warn_percent);
+    dtctl_output_simple (self->out, " warn=%u%%", quota->limits.warn_percent);
+    const bool has_disk = quota->limits.disk_max != PROTOCOL_QUOTA_NONE;
+    if (has_disk) {
+        s_simple_use (self, "disk", quota->disk, quota->limits.disk_max);
+    }
+    dtctl_output_simple (self->out, "\n");
     dtctl_output_begin (self->out);
     dtctl_output_bytes (self->out, "path", path.data, path.bytes);
     dtctl_output_text (self->out, "state", admin_quota_state (quota));
@@ -58,6 +63,8 @@ static void s_show (dtctl_t *self, const admin_quota_row_t *row)
     s_record_max (self, "bytes_max", quota->limits.bytes_max);
     dtctl_output_number (self->out, "warn", quota->limits.warn_percent);
     dtctl_output_number (self->out, "group", row->group);
+    s_record_max (self, "disk", has_disk ? quota->disk : PROTOCOL_QUOTA_NONE);
+    s_record_max (self, "disk_max", quota->limits.disk_max);
     dtctl_output_end (self->out);
 }
 
@@ -248,18 +255,25 @@ static int s_list (dtctl_t *self, dt_bytes_t path)
 static int s_take_limits (dtctl_t *self, protocol_quota_t *limits)
 {
     const char *bytes = dtctl_args_value (&self->args, "bytes");
+    const char *disk = dtctl_args_value (&self->args, "disk");
     uint64_t warn = PROTOCOL_QUOTA_WARN;
-    *limits = (protocol_quota_t){.keys_max = PROTOCOL_QUOTA_NONE, .bytes_max = PROTOCOL_QUOTA_NONE};
+    *limits = (protocol_quota_t){.keys_max = PROTOCOL_QUOTA_NONE,
+                                 .bytes_max = PROTOCOL_QUOTA_NONE,
+                                 .disk_max = PROTOCOL_QUOTA_NONE};
     int rc = dtctl_take_number (self, "keys", INT64_MAX, &limits->keys_max);
     rc = rc ? rc : dtctl_take_number (self, "warn", 100, &warn);
     if (rc == 0 && bytes && dt_quantity_size (bytes, &limits->bytes_max) != 0) {
         rc = dtctl_usage (self, "--bytes %s: give a size such as 64MiB or 2GiB", bytes);
     }
+    if (rc == 0 && disk && dt_quantity_size (disk, &limits->disk_max) != 0) {
+        rc = dtctl_usage (self, "--disk %s: give a size such as 64MiB or 2GiB", disk);
+    }
     if (rc == 0 && warn == 0) {
         rc = dtctl_usage (self, "--warn must be a percentage from 1 to 100");
     }
-    if (rc == 0 && (limits->keys_max & limits->bytes_max) == PROTOCOL_QUOTA_NONE) {
-        rc = dtctl_usage (self, "quota set: give --keys, --bytes or both");
+    if (rc == 0 &&
+        (limits->keys_max & limits->bytes_max & limits->disk_max) == PROTOCOL_QUOTA_NONE) {
+        rc = dtctl_usage (self, "quota set: give --keys, --bytes or --disk");
     }
     limits->warn_percent = (uint32_t) warn;
     return rc;
@@ -394,11 +408,10 @@ int dtctl_quota (dtctl_t *self)
             verb);
     }
     if ((!set && (dtctl_args_has (&self->args, "keys") || dtctl_args_has (&self->args, "bytes") ||
-                  dtctl_args_has (&self->args, "warn"))) ||
+                  dtctl_args_has (&self->args, "disk") || dtctl_args_has (&self->args, "warn"))) ||
         (!show && dtctl_args_has (&self->args, "near"))) {
-        return dtctl_usage (
-            self,
-            "--keys, --bytes and --warn are only for quota set, and --near is only for quota show");
+        return dtctl_usage (self, "--keys, --bytes, --disk and --warn are only for quota set, "
+                                  "and --near is only for quota show");
     }
     protocol_quota_t limits;
     dt_bytes_t path;

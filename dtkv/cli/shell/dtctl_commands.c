@@ -827,7 +827,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl audit . --operation remove -o json audit.log audit.log.1\n",
      dtctl_audit_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_audit},
     {"quota", s_security, "set|show|rm [PATH]", "limit the number of keys or bytes in a subtree",
-     "set     set or replace the quota on PATH. If you omit --keys or --bytes, that amount is not\n"
+     "set     set or replace the quota on PATH. If you omit --keys, --bytes or --disk, that amount is not\n"
      "        limited. Use . as PATH for the whole tree\n"
      "show    print each quota at or below PATH: the path, the state (ok, near or full) and the usage.\n"
      "        It follows mount points, and fails if it cannot ask one of the mounted groups. A\n"

@@ -277,6 +277,7 @@ const dtctl_flag_t dtctl_quota_flags[] = {
     {"keys", 0, "NUMBER", "set: maximum number of keys and directories (default: no limit)", false},
     {"bytes", 0, "SIZE",
      "set: maximum total size of names and values, such as 64MiB (default: no limit)", false},
+    {"disk", 0, "SIZE", "set: the maximum size of the messages of all topics", false},
     {"warn", 0, "PERCENT",
      "set: mark the quota `near` (nearly full) at this percentage used (default: 80)", false},
     {"near", 0, NULL, "show: list only quotas that are full or nearly full", false},

@@ -153,7 +153,7 @@ const used = (used, max, text, what) =>
 
 /** @param {string} path @param {AbortSignal} signal */
 export async function showQuotas(path, signal) {
-  const heads = ['Directory', 'State', 'Keys', 'Bytes'];
+  const heads = ['Directory', 'State', 'Keys', 'Bytes', 'Disk'];
   return h(
     'div',
     {},
@@ -166,6 +166,7 @@ export async function showQuotas(path, signal) {
         quota.state === 'ok' ? 'ok' : h('strong.bad', {}, quota.state),
         used(quota.keys, quota.keys_max, count, 'keys used'),
         used(quota.bytes, quota.bytes_max, size, 'bytes used'),
+        'disk' in quota ? used(quota.disk, quota.disk_max, size, 'disk used') : 'no limit',
       ],
       'No quotas are set. Use "dtctl quota set" to add one.',
       signal,

@@ -39,13 +39,14 @@ static int s_compare_links (const void *one, const void *other)
 
 static dtkv_used_t s_headroom (const dtkv_tree_t *tree)
 {
-    dtkv_used_t least = {UINT64_MAX, UINT64_MAX};
+    dtkv_used_t least = {UINT64_MAX, UINT64_MAX, UINT64_MAX};
     for (uint32_t i = 0; i < tree->quotas.count; i++) {
         const dtkv_quota_t *quota = &tree->quotas.items[i];
         if (quota->spans) {
             const dtkv_used_t used = dtkv_quota_used (quota, tree);
             least.keys = s_min (least.keys, s_less (quota->limits.keys_max, used.keys));
             least.bytes = s_min (least.bytes, s_less (quota->limits.bytes_max, used.bytes));
+            least.disk = s_min (least.disk, s_less (quota->limits.disk_max, used.disk));
         }
     }
     return least;
@@ -113,12 +114,14 @@ static void s_write_bounds (const dtkv_tree_t *tree, const dtkv_mount_t *mount,
         const dtkv_remote_t *bound = quota->bound;
         const dtkv_remote_t record = {
             .link = *asked,
-            .used = {s_less (used.keys, own.keys), s_less (used.bytes, own.bytes)},
+            .used = {s_less (used.keys, own.keys), s_less (used.bytes, own.bytes),
+                     s_less (used.disk, own.disk)},
             .home = bound ? bound->home : asked->group,
             .quota_path =
                 bound ? bound->quota_path : (msgpack_slice_t){quota->path, quota->path_bytes},
             .keys_max = quota->limits.keys_max,
             .bytes_max = quota->limits.bytes_max,
+            .disk_max = quota->limits.disk_max,
         };
         dtkv_remote_write (&record, records);
     }
@@ -174,7 +177,7 @@ static bool s_differs_only_in_usage (const dtkv_remote_t *one, const dtkv_remote
 {
     return dtkv_link_compare (&one->link, &other->link) == 0 && one->home == other->home &&
            one->quota_path.bytes == other->quota_path.bytes && one->keys_max == other->keys_max &&
-           one->bytes_max == other->bytes_max;
+           one->bytes_max == other->bytes_max && one->disk_max == other->disk_max;
 }
 
 static uint64_t s_distance (uint64_t one, uint64_t other)
@@ -201,13 +204,16 @@ static dtkv_exchange_change_t s_judge (const dtkv_exchange_t *self, const dtkv_r
             return DTKV_EXCHANGE_URGENT;
         }
         drift = dtkv_used_add (drift, (dtkv_used_t){s_distance (was->used.keys, is->used.keys),
-                                                    s_distance (was->used.bytes, is->used.bytes)});
+                                                    s_distance (was->used.bytes, is->used.bytes),
+                                                    s_distance (was->used.disk, is->used.disk)});
     }
     if (s_matters (drift.keys, self->headroom.keys) ||
-        s_matters (drift.bytes, self->headroom.bytes)) {
+        s_matters (drift.bytes, self->headroom.bytes) ||
+        s_matters (drift.disk, self->headroom.disk)) {
         return DTKV_EXCHANGE_URGENT;
     }
-    return drift.keys > 0 || drift.bytes > 0 ? DTKV_EXCHANGE_DRIFT : DTKV_EXCHANGE_SAME;
+    return drift.keys > 0 || drift.bytes > 0 || drift.disk > 0 ? DTKV_EXCHANGE_DRIFT
+                                                               : DTKV_EXCHANGE_SAME;
 }
 
 dtkv_exchange_change_t dtkv_exchange_finish (const dtkv_exchange_t *self, dt_buffer_t *payload)

@@ -5,6 +5,7 @@
 
 #include "dtkv/core/ops/dtkv_consumer.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_quota.h"
 #include "dtkv/core/topic/dtkv_message.h"
 
 // In the request, items_max is the number of messages, and bytes_max what they add to the topic's size.
@@ -61,6 +62,7 @@ int dtkv_publish (dtkv_context_t *self, const dtkv_request_t *request)
     const dtkv_topic_t *topic;
     int code = dtkv_topic_lookup (self->tree, &request->path, 0, self->why, &topic);
     code = code ? code : s_judge_space (topic, request, self->why);
+    code = code ? code : dtkv_quota_judge_publish (self, &request->path);
     if (code) {
         return dtkv_reply_nil (self, code);
     }

@@ -66,7 +66,8 @@ static void s_say_used (dt_buffer_t *why, const char *before, uint64_t used, uin
     }
 }
 
-static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, const dtkv_used_t *used)
+static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, const dtkv_used_t *used,
+                     bool is_publish)
 {
     dt_buffer_t *why = self->why;
     if (why) {
@@ -83,9 +84,13 @@ static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, cons
         if (bound) {
             dt_buffer_printf (why, " in group %" PRIu32, bound->home);
         }
-        s_say_used (why, ": ", used->keys, quota->limits.keys_max, "keys");
-        s_say_used (why, quota->limits.keys_max == PROTOCOL_QUOTA_NONE ? ": " : ", ", used->bytes,
-                    quota->limits.bytes_max, "bytes");
+        if (is_publish) {
+            s_say_used (why, ": ", used->disk, quota->limits.disk_max, "bytes for messages");
+        } else {
+            s_say_used (why, ": ", used->keys, quota->limits.keys_max, "keys");
+            s_say_used (why, quota->limits.keys_max == PROTOCOL_QUOTA_NONE ? ": " : ", ",
+                        used->bytes, quota->limits.bytes_max, "bytes");
+        }
         dt_buffer_printf (why, " are used");
         dt_buffer_append (why, "", 1);
     }
@@ -123,7 +128,7 @@ static int s_judge_moved (const dtkv_context_t *self, const dtkv_path_t *from,
         dt_buffer_append (&path, quota->path + to->bytes, quota->path_bytes - to->bytes);
         const dtkv_used_t used = dtkv_tree_used (self->tree, path.data, path.bytes);
         if (used.keys > quota->limits.keys_max || used.bytes > quota->limits.bytes_max) {
-            code = s_refuse (self, quota, &(dtkv_used_t){0});
+            code = s_refuse (self, quota, &(dtkv_used_t){0}, false);
         }
     }
     dt_buffer_deinit (&path);
@@ -150,7 +155,7 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
         const s_growth_t growth = s_grow (quota, there, path, load);
         if (!s_fits (growth.nodes, used.keys, quota->limits.keys_max) ||
             !s_fits (growth.bytes, used.bytes, quota->limits.bytes_max)) {
-            return s_refuse (self, quota, &used);
+            return s_refuse (self, quota, &used, false);
         }
     }
     return load->from ? s_judge_moved (self, load->from, path) : 0;
@@ -174,9 +179,21 @@ int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
     for (; quota; quota = quota->above) {
         directory = s_climb (directory, &directory_bytes, quota->path_bytes);
         const dtkv_used_t used = {directory->descendants + quota->elsewhere.keys,
-                                  directory->below_bytes + quota->elsewhere.bytes};
+                                  directory->below_bytes + quota->elsewhere.bytes, 0};
         if (!s_fits (growth, used.bytes, quota->limits.bytes_max)) {
-            return s_refuse (self, quota, &used);
+            return s_refuse (self, quota, &used, false);
+        }
+    }
+    return 0;
+}
+
+int dtkv_quota_judge_publish (const dtkv_context_t *self, const dtkv_path_t *topic)
+{
+    const dtkv_quota_t *quota = dtkv_quotas_above (&self->tree->quotas, topic->data, topic->bytes);
+    for (; quota; quota = quota->above) {
+        const dtkv_used_t used = dtkv_quota_used (quota, self->tree);
+        if (used.disk > quota->limits.disk_max || quota->limits.disk_max == 0) {
+            return s_refuse (self, quota, &used, true);
         }
     }
     return 0;
@@ -191,15 +208,22 @@ int dtkv_quota_judge_text (const dtkv_context_t *self, const dtkv_path_t *path,
         protocol_quota_read (value.data, value.bytes, &quota) &&
         protocol_quota_name_read (dtkv_path_name (path), dtkv_path_name_bytes (path), &of);
     dt_buffer_deinit (&of);
+    if (sound && quota.disk_max != PROTOCOL_QUOTA_NONE && !self->tree->quotas.knows_disk) {
+        // Version 0.2.0 gives the same code, because it cannot read the line.
+        return dtkv_topic_refuse (self->why, DTKV_INVALID_VALUE,
+                                  "a quota on messages needs feature level 10; upgrade all nodes, "
+                                  "and then run dtctl level raise");
+    }
     if (sound) {
         return 0;
     }
     if (self->why) {
         dt_buffer_clear (self->why);
         dt_buffer_printf (
-            self->why, "a quota must contain the line `keys NUMBER`, `bytes NUMBER` or both, and "
-                       "may contain `warn PERCENT`. A quota's name is the path that it limits, "
-                       "with each dot replaced by a slash. Use dtctl quota set to write a quota");
+            self->why,
+            "a quota must contain the line `keys NUMBER`, `bytes NUMBER` or `disk NUMBER`, and "
+            "may contain `warn PERCENT`. A quota's name is the path that it limits, "
+            "with each dot replaced by a slash. Use dtctl quota set to write a quota");
         dt_buffer_append (self->why, "", 1);
     }
     return DTKV_INVALID_VALUE;

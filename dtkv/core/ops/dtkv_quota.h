@@ -20,6 +20,10 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
 int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
                             const dtkv_path_t *path, size_t value_bytes);
 
+// The same for a publish. It is refused only if earlier entries have exceeded a limit on messages. So a
+// topic whose own limit equals its quota can still take the message that makes it delete older ones.
+int dtkv_quota_judge_publish (const dtkv_context_t *self, const dtkv_path_t *topic);
+
 // A value is put below `@quota`. 0, or DTKV_INVALID_VALUE: it is no quota, and would limit nothing.
 int dtkv_quota_judge_text (const dtkv_context_t *self, const dtkv_path_t *path,
                            msgpack_slice_t value);

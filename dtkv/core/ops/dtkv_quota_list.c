@@ -22,17 +22,22 @@ static void s_write_max (uint64_t most, dt_buffer_t *reply)
     }
 }
 
-// [ path, keys, keys-max, bytes, bytes-max, warn ]
+// [ path, keys, keys-max, bytes, bytes-max, warn, disk ?, disk-max ? ]
 static void s_write (const dtkv_view_t *view, const dtkv_quota_t *quota, dt_buffer_t *reply)
 {
     const dtkv_used_t used = dtkv_quota_used (quota, view->tree);
-    msgpack_write_array (reply, 6);
+    const bool has_disk = quota->limits.disk_max != PROTOCOL_QUOTA_NONE;
+    msgpack_write_array (reply, has_disk ? 8 : 6);
     msgpack_write_bin (reply, quota->path, quota->path_bytes);
     msgpack_write_uint (reply, used.keys);
     s_write_max (quota->limits.keys_max, reply);
     msgpack_write_uint (reply, used.bytes);
     s_write_max (quota->limits.bytes_max, reply);
     msgpack_write_uint (reply, quota->limits.warn_percent);
+    if (has_disk) {
+        msgpack_write_uint (reply, used.disk);
+        msgpack_write_uint (reply, quota->limits.disk_max);
+    }
 }
 
 // The first quota from a position on that is set in this group, if it is at or below the path.

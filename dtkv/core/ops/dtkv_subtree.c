@@ -245,7 +245,7 @@ static void s_find_ended (const dtkv_view_t *view, const dtkv_request_t *request
 static dtkv_used_t s_hidden_size (const dtkv_tree_t *tree)
 {
     const dtkv_directory_t *top = tree->hidden.top;
-    return top ? (dtkv_used_t){top->descendants, top->below_bytes} : (dtkv_used_t){0};
+    return top ? (dtkv_used_t){top->descendants, top->below_bytes, 0} : (dtkv_used_t){0};
 }
 
 static protocol_departure_t s_describe_departure (const dtkv_tree_t *tree)

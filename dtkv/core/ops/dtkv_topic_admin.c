@@ -141,6 +141,7 @@ int dtkv_topic_remove (dtkv_context_t *self, const dtkv_request_t *request)
     const dtkv_topic_t *topic;
     const int code = dtkv_topic_lookup (self->tree, path, request->topic_id, self->why, &topic);
     if (code == 0) {
+        dtkv_topic_count_disk (topic, self->tree, 0);
         dtkv_topics_remove (self->tree->topics, topic);
         dtkv_tree_remove (self->tree, &self->change,
                           dtkv_tree_find (self->tree, path->data, path->bytes), path);

@@ -219,9 +219,23 @@ void dtkv_topics_open_expired (dtkv_topics_t *self, uint64_t cluster_ms)
     self->due_ms = next_ms;
 }
 
+static dtkv_directory_t *s_directory (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
+{
+    return dtkv_node_directory (dtkv_tree_find (tree, topic->path, topic->path_bytes));
+}
+
+void dtkv_topic_count_disk (const dtkv_topic_t *topic, const dtkv_tree_t *tree, uint64_t bytes)
+{
+    dtkv_directory_t *directory = s_directory (topic, tree);
+    for (const uint64_t growth = bytes - directory->disk_bytes; directory;
+         directory = directory->node.parent) {
+        directory->disk_bytes += growth;
+    }
+}
+
 const dtkv_order_t *dtkv_topic_consumers (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
 {
-    return &dtkv_node_directory (dtkv_tree_find (tree, topic->path, topic->path_bytes))->children;
+    return &s_directory (topic, tree)->children;
 }
 
 uint64_t dtkv_consumer_position (const dtkv_node_t *consumer)
@@ -297,6 +311,7 @@ static void s_close (dtkv_topics_t *self, dtkv_topic_t *topic, const dtkv_tree_t
     }
     topic->staged_count = topic->staged_bytes = 0;
     topic->is_open = false;
+    dtkv_topic_count_disk (topic, tree, topic->bytes);
     s_sum (&self->sums, topic, 1);
     s_note_due (self, topic);
 }
@@ -361,5 +376,6 @@ void dtkv_topics_check (const dtkv_topics_t *self, const dtkv_tree_t *tree)
         }
         s_sum (&sums, topic, 1);
     }
+    dt_assert (tree->root->disk_bytes == sums.bytes);
     dt_assert (memcmp (&sums, &self->sums, sizeof sums) == 0);
 }

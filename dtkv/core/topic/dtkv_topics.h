@@ -112,6 +112,10 @@ const dtkv_order_t *dtkv_topic_consumers (const dtkv_topic_t *topic, const dtkv_
 uint64_t dtkv_consumer_position (const dtkv_node_t *consumer);
 bool dtkv_consumer_is_queue (const dtkv_node_t *consumer);
 
+// Record a topic's size in its directory and in those above, for quotas. Such directories cannot be moved
+// or removed, so the tree never has to adjust these sums.
+void dtkv_topic_count_disk (const dtkv_topic_t *topic, const dtkv_tree_t *tree, uint64_t bytes);
+
 // Whether the tree has the topic's directory, with valid consumers and nothing else in it.
 bool dtkv_topic_is_in_tree (const dtkv_topic_t *topic, const dtkv_tree_t *tree);
 

@@ -76,6 +76,7 @@ struct dtkv_directory {
     uint32_t pins;               // Removed ranges whose values still point to it.
     bool is_destroyed;           // Only the pins keep its memory.
     bool is_hidden;              // It is the top of a hidden subtree (dtkv_hidden.h).
+    uint64_t disk_bytes;         // Of the messages of the topics at and below it.
     dtkv_temporary_t *temporary; // owned; NULL: it is permanent
     dtkv_node_t node;            // last: its name follows
 };

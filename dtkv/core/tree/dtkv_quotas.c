@@ -17,12 +17,13 @@ void dtkv_quotas_deinit (dtkv_quotas_t *self)
 }
 
 // One that ends by itself is none: nobody would know what holds next.
-static bool s_read (const dtkv_node_t *node, dtkv_quota_t *quota)
+static bool s_read (const dtkv_node_t *node, bool knows_disk, dtkv_quota_t *quota)
 {
     dt_buffer_t path = {0};
     bool sound = !dtkv_node_is_directory (node) && !dtkv_node_is_mount (node) &&
                  !dtkv_node_is_temporary (node) &&
                  protocol_quota_read (dtkv_node_value (node), node->value_bytes, &quota->limits) &&
+                 (knows_disk || quota->limits.disk_max == PROTOCOL_QUOTA_NONE) &&
                  protocol_quota_name_read (dtkv_node_name (node), node->name_bytes, &path);
     if (sound) {
         quota->path = dt_memdup (path.data, path.bytes);
@@ -56,7 +57,7 @@ static void s_add_own (dtkv_quotas_t *self, const dtkv_order_t *nodes)
 {
     dtkv_position_t position = {0};
     for (const dtkv_node_t *node; (node = dtkv_order_at (nodes, position));) {
-        self->count += s_read (node, &self->items[self->count]);
+        self->count += s_read (node, self->knows_disk, &self->items[self->count]);
         position = dtkv_order_next (nodes, position);
     }
     self->own_count = self->count;
@@ -70,7 +71,8 @@ static void s_add_bounds (dtkv_quotas_t *self, const dtkv_remotes_t *remotes)
             self->items[self->count++] = (dtkv_quota_t){
                 .path = dt_memdup (record->link.path.data, record->link.path.bytes),
                 .path_bytes = (uint32_t) record->link.path.bytes,
-                .limits = {record->keys_max, record->bytes_max, PROTOCOL_QUOTA_WARN},
+                .limits = {record->keys_max, record->bytes_max, PROTOCOL_QUOTA_WARN,
+                           record->disk_max},
                 .elsewhere = record->used,
                 .bound = record,
                 .spans = true,
@@ -125,7 +127,9 @@ static void s_count_mounted (dtkv_quotas_t *self, const dtkv_tree_t *tree)
 
 void dtkv_quotas_build (dtkv_quotas_t *self, const dtkv_tree_t *tree)
 {
+    const bool knows_disk = self->knows_disk;
     dtkv_quotas_deinit (self);
+    self->knows_disk = knows_disk;
     self->in_force = true;
     self->built_from = tree->quota_changes;
     const size_t bytes = strlen (PROTOCOL_QUOTA_PATH);
@@ -179,7 +183,7 @@ dtkv_used_t dtkv_tree_used (const dtkv_tree_t *tree, const uint8_t *path, size_t
         return (dtkv_used_t){0};
     }
     const dtkv_directory_t *directory = dtkv_node_directory (node);
-    return (dtkv_used_t){directory->descendants, directory->below_bytes};
+    return (dtkv_used_t){directory->descendants, directory->below_bytes, directory->disk_bytes};
 }
 
 dtkv_used_t dtkv_quota_used (const dtkv_quota_t *self, const dtkv_tree_t *tree)
@@ -204,6 +208,8 @@ uint32_t dtkv_quotas_use_percent (const dtkv_quotas_t *self, const dtkv_tree_t *
         const dtkv_used_t used = dtkv_quota_used (quota, tree);
         uint32_t keys = s_percent (used.keys, quota->limits.keys_max);
         uint32_t bytes = s_percent (used.bytes, quota->limits.bytes_max);
+        uint32_t disk = s_percent (used.disk, quota->limits.disk_max);
+        most = disk > most ? disk : most;
         most = keys > most ? keys : most;
         most = bytes > most ? bytes : most;
     }
@@ -216,7 +222,8 @@ uint32_t dtkv_quotas_near (const dtkv_quotas_t *self, const dtkv_tree_t *tree)
     for (uint32_t i = 0; i < self->count; i++) {
         const dtkv_quota_t *quota = &self->items[i];
         const dtkv_used_t used = dtkv_quota_used (quota, tree);
-        near += !quota->bound && protocol_quota_is_near (&quota->limits, used.keys, used.bytes);
+        near += !quota->bound &&
+                protocol_quota_is_near (&quota->limits, used.keys, used.bytes, used.disk);
     }
     return near;
 }

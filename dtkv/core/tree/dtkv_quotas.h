@@ -40,6 +40,7 @@ typedef struct {
     bool spans;          // One of them spans groups, or the tree has remote records.
     uint64_t built_from; // changes of the tree's quotas that it knows
     bool in_force;       // the members agreed on quotas: before that there are none
+    bool knows_disk;     // All members can read a quota that limits messages.
 } dtkv_quotas_t;
 
 void dtkv_quotas_deinit (dtkv_quotas_t *self);

@@ -6,6 +6,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_quota.h"
 
 enum { USAGE_ELEMENTS = 4, BOUND_ELEMENTS = 8 };
 
@@ -18,7 +19,8 @@ static uint64_t s_add (uint64_t one, uint64_t other)
 
 dtkv_used_t dtkv_used_add (dtkv_used_t one, dtkv_used_t other)
 {
-    return (dtkv_used_t){s_add (one.keys, other.keys), s_add (one.bytes, other.bytes)};
+    return (dtkv_used_t){s_add (one.keys, other.keys), s_add (one.bytes, other.bytes),
+                         s_add (one.disk, other.disk)};
 }
 
 int dtkv_link_compare (const dtkv_link_t *one, const dtkv_link_t *other)
@@ -34,7 +36,8 @@ int dtkv_link_compare (const dtkv_link_t *one, const dtkv_link_t *other)
 void dtkv_remote_write (const dtkv_remote_t *self, dt_buffer_t *out)
 {
     const bool is_bound = self->link.kind == DTKV_LINK_BOUND;
-    msgpack_write_array (out, is_bound ? BOUND_ELEMENTS : USAGE_ELEMENTS);
+    const bool has_disk = is_bound ? self->disk_max != PROTOCOL_QUOTA_NONE : self->used.disk > 0;
+    msgpack_write_array (out, is_bound ? BOUND_ELEMENTS + 2 * has_disk : USAGE_ELEMENTS + has_disk);
     msgpack_write_uint (out, self->link.group);
     msgpack_write_bin (out, self->link.path.data, (uint32_t) self->link.path.bytes);
     msgpack_write_uint (out, self->used.keys);
@@ -44,6 +47,12 @@ void dtkv_remote_write (const dtkv_remote_t *self, dt_buffer_t *out)
         msgpack_write_bin (out, self->quota_path.data, (uint32_t) self->quota_path.bytes);
         msgpack_write_uint (out, self->keys_max);
         msgpack_write_uint (out, self->bytes_max);
+    }
+    if (has_disk) {
+        msgpack_write_uint (out, self->used.disk);
+    }
+    if (has_disk && is_bound) {
+        msgpack_write_uint (out, self->disk_max);
     }
 }
 
@@ -56,14 +65,20 @@ static bool s_read (msgpack_cursor_t *cursor, dtkv_remote_t *record)
     link->path = msgpack_cursor_bytes (cursor);
     record->used.keys = msgpack_cursor_uint_max (cursor, DTKV_USED_MAX);
     record->used.bytes = msgpack_cursor_uint_max (cursor, DTKV_USED_MAX);
-    if (elements == BOUND_ELEMENTS) {
+    const bool has_disk = elements == USAGE_ELEMENTS + 1 || elements == BOUND_ELEMENTS + 2;
+    if (elements >= BOUND_ELEMENTS) {
         link->kind = DTKV_LINK_BOUND;
         record->home = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
         record->quota_path = msgpack_cursor_bytes (cursor);
         record->keys_max = msgpack_cursor_uint (cursor);
         record->bytes_max = msgpack_cursor_uint (cursor);
     }
-    return cursor->rc == 0 && (elements == USAGE_ELEMENTS || elements == BOUND_ELEMENTS) &&
+    record->used.disk = has_disk ? msgpack_cursor_uint_max (cursor, DTKV_USED_MAX) : 0;
+    if (elements >= BOUND_ELEMENTS) {
+        record->disk_max = has_disk ? msgpack_cursor_uint (cursor) : PROTOCOL_QUOTA_NONE;
+    }
+    return cursor->rc == 0 &&
+           (has_disk || elements == USAGE_ELEMENTS || elements == BOUND_ELEMENTS) &&
            link->group != 0 && link->path.bytes > record->quota_path.bytes &&
            dtkv_path_is_below (link->path.data, link->path.bytes, record->quota_path.data,
                                record->quota_path.bytes);

@@ -6,10 +6,10 @@
 //
 // The encoding is a run of msgpack arrays, in the order of dtkv_link_compare:
 //
-//     [ group, path, keys, bytes ]
+//     [ group, path, keys, bytes, disk ? ]
 //         Usage: this group mounts `group` at `path`. So much is stored below that path, in that
 //         group and in the groups that it mounts.
-//     [ group, path, keys, bytes, home, quota-path, keys-max, bytes-max ]
+//     [ group, path, keys, bytes, home, quota-path, keys-max, bytes-max, disk ?, disk-max ? ]
 //         Bound: `group` mounts this group at `path`. The quota on `quota-path`, which is set in the
 //         group `home`, covers that path. So much of the quota is used outside of `path`.
 
@@ -32,6 +32,7 @@ enum {
 typedef struct {
     uint64_t keys;
     uint64_t bytes; // Of names and values.
+    uint64_t disk;  // Bytes of messages.
 } dtkv_used_t;
 
 typedef enum {
@@ -54,6 +55,7 @@ typedef struct {
     msgpack_slice_t quota_path; // Borrowed. It is above the link's path.
     uint64_t keys_max;          // PROTOCOL_QUOTA_NONE if there is no limit.
     uint64_t bytes_max;         // Likewise.
+    uint64_t disk_max;          // Likewise.
 } dtkv_remote_t;
 
 // All zero is an empty set of records.
