@@ -1,12 +1,12 @@
 # The Python package in dtkv/client/python, with Debian's pyzmq and msgpack.
 find_package (Python3 REQUIRED COMPONENTS Interpreter)
 foreach (name any_lock any_watch any_write core lasting
-         arguments hosts move outages topic_core)
+         arguments hosts move outages queue_core topic_core)
     add_test (NAME python_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
 endforeach ()
 
 foreach (name aio install readme store
-         cancel interrupt large_watch surroundings topics)
+         cancel interrupt large_watch queues surroundings topics)
     add_test (NAME python_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
     set_tests_properties (python_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)

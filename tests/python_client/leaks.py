@@ -38,6 +38,7 @@ def in_engine(engine: Engine) -> List[str]:
             session.ack != session._next for session in list(engine._sessions.values())
         ),
         "the lane of a lock": bool(engine._lanes),
+        "a take": bool(engine.takes),
         "a stream": any(link.streams for link in engine.links.ready()),
     }
     return [what for what, held in found.items() if held]

@@ -23,6 +23,7 @@ import dongting  # noqa: E402  after the path
 from dongting import If, Range, aio, do  # noqa: E402
 
 Json = Dict[str, Any]
+NOT_ARGUMENTS = ("id", "do", "client", "timeout_ms", "guard", "action")
 
 
 async def got(value: Any) -> Any:
@@ -56,6 +57,19 @@ def given(call: Json, *names: str) -> Json:
 def settings(call: Json) -> Json:
     keep = {"keep": call["keep_ms"] / 1000} if "keep_ms" in call else {}
     return keep | given(call, "max_bytes", "max_messages", "until_consumed", "refuse_when_full")
+
+
+def of_queue(call: Json) -> Json:
+    """The arguments of a call about a queue, as the package spells them."""
+    found = {name: value for name, value in call.items() if name not in NOT_ARGUMENTS}
+    if "time_ms" in found:
+        found["start"] = datetime.fromtimestamp(found.pop("time_ms") / 1000, timezone.utc)
+    for name in list(found):
+        if name.endswith("_ms"):
+            found[name[:-3]] = found.pop(name) / 1000
+        elif name in ("path", "reason"):
+            found[name] = do.to_text(data(found[name]))
+    return found
 
 
 def message(item: Any) -> Json:
@@ -107,6 +121,7 @@ def operation(kind: str, subject: Any, operand: Any = None, extra: Any = None) -
         "publish": lambda: do.publish(data(subject), data(operand)),
         "position_set": lambda: do.position_set(data(subject), operand, extra),
         "topic_get": lambda: do.topic_get(data(subject)),
+        "ack": lambda: do.ack(subject),
         "transaction": lambda: transaction(subject),
     }
     return makers[kind]()
@@ -149,6 +164,8 @@ class Client:
         self.store = store
         self.locks: Dict[str, Any] = {}
         self.reader: Any = None
+        self.worker: Any = None
+        self.last_job: Any = None
         self.watches: Dict[str, Any] = {}
 
     def options(self, call: Json) -> Any:
@@ -315,6 +332,9 @@ class Client:
         }
 
     async def transaction(self, call: Json) -> Json:
+        for item in call["then"] + call.get("else", []):
+            if item == ["ack"]:
+                item.append(self.last_job)
         return outcome(call, await got(self.options(call).run(transaction(call))))
 
     async def lock(self, call: Json) -> Json:
@@ -428,6 +448,51 @@ class Client:
         except dongting.Trimmed as error:
             gives["missed"] = error.missed
         return {**gives, "position": self.reader.position}
+
+    async def _administer(self, call: Json) -> Any:
+        return await got(getattr(self.options(call), call["do"])(**of_queue(call)))
+
+    async def queue_add(self, call: Json) -> None:
+        await self._administer(call)
+
+    queue_set = queue_seek = queue_remove = queue_add
+
+    async def queue_get(self, call: Json) -> Json:
+        queue: Json = (await self._administer(call))._asdict()
+        return queue | {
+            f"{name}_ms": queue[name] * 1000 for name in ("lease", "backoff", "max_backoff")
+        }
+
+    async def job_list(self, call: Json) -> Json:
+        jobs = await self._administer(call)
+        return {"jobs": [[*job[:3], job.cause, text(job.reason)] for job in jobs]}
+
+    async def job_read(self, call: Json) -> Json:
+        return {"message": shown_message(await self._administer(call))}
+
+    async def redrive(self, call: Json) -> Json:
+        return {"count": await self._administer({"offset": "all", **call})}
+
+    discard = redrive
+
+    async def job(self, call: Json) -> Json:
+        if "path" in call:
+            await self.stop_work(call)
+            self.worker = self.options(call).work(**of_queue(call))
+        job = self.last_job = await got(self.worker.next())
+        if not job:
+            return {"ended": True}
+        return {"message": shown_message(job.message), "offset": job.offset, "attempt": job.attempt}
+
+    async def settle(self, call: Json) -> None:
+        if "guard" in call:
+            await got(self.options(call).ack(self.last_job))
+        else:
+            await got(getattr(self.last_job, call["action"])(**of_queue(call)))
+
+    async def stop_work(self, _: Json) -> None:
+        if self.worker:
+            await got(self.worker.close())
 
     async def unwatch(self, call: Json) -> None:
         self.watches.pop(call["name"]).close()

@@ -130,6 +130,19 @@ def test_a_cancelled_reader_of_a_topic_takes_no_message(workspace: lib.Workspace
     run(workspace, work)
 
 
+def test_a_cancelled_worker_costs_no_job_an_attempt(workspace: lib.Workspace) -> None:
+    async def work(store: aio.Store, _: str) -> None:
+        await store.topic_add("t")
+        async with store.work("t", "q", lease=leaks.LONG_S) as worker:
+            for cancellation in everywhere():
+                write = asyncio.ensure_future(store.publish("t", "x"))
+                job = await cancellation.run(worker.next()) or await worker.next(lib.WAIT_S)
+                lib.check_equal(job and (job.offset, job.attempt), (await write, 1), "the next job")
+                await job.ack()
+
+    run(workspace, work)
+
+
 def test_a_watch_that_is_cancelled_while_it_begins_is_removed(workspace: lib.Workspace) -> None:
     async def work(store: aio.Store, _: str) -> None:
         for cancellation in everywhere():

@@ -105,6 +105,18 @@ def test_an_interrupted_reader_of_a_watch_takes_no_change(workspace: lib.Workspa
                 )
 
 
+def test_an_interrupted_worker_keeps_no_job(workspace: lib.Workspace) -> None:
+    with dongting.connect(workspace.node().endpoint, **leaks.PATIENT) as store:
+        store.topic_add("t")
+        store.queue_add("t", "q", lease=leaks.LONG_S, backoff=0)
+        worker = store.work("t", "q")
+        for interruption in everywhere():
+            offset = store.publish("t", "x")
+            job = interruption.run(worker.next) or worker.next(lib.WAIT_S)
+            lib.check_equal(job and job.offset, offset, interruption.where)
+            job.ack()
+
+
 def test_interruptions_lose_no_message_of_a_topic(workspace: lib.Workspace) -> None:
     with dongting.connect(workspace.node().endpoint, **leaks.PATIENT) as store:
         store.topic_add("t")

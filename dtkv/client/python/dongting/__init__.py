@@ -3,7 +3,8 @@
 from . import errors, operations as do
 from .errors import *  # noqa: F401,F403  an exception for each code
 from .operations import WISHED, If, Node, Outcome, Range, SessionInfo
-from .sync import Lock, Publisher, Reader, Store, Watch, connect
+from .queues import JobInfo, Queue
+from .sync import Job, Lock, Publisher, Reader, Store, Watch, Worker, connect
 from .topics import Consumer, Message, Topic
 from .watch import Change
 
@@ -12,17 +13,21 @@ __all__ = [
     "Change",
     "Consumer",
     "If",
+    "Job",
+    "JobInfo",
     "Lock",
     "Message",
     "Node",
     "Outcome",
     "Publisher",
+    "Queue",
     "Range",
     "Reader",
     "SessionInfo",
     "Store",
     "Topic",
     "Watch",
+    "Worker",
     "connect",
     "do",
 ]

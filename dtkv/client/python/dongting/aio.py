@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import weakref
+from contextlib import suppress
 from types import TracebackType
 from typing import (
     TYPE_CHECKING,
@@ -25,7 +26,7 @@ from typing import (
     TypeVar,
 )
 
-from . import clock, operations as do
+from . import clock, operations as do, queue_admin
 from .arguments import to_seconds
 from .engine import Engine, Options
 from .errors import Closed, DongtingError
@@ -37,6 +38,8 @@ from .operations import Node, Request
 from .publisher import Publisher as PublisherCore
 from .reader import Reader as ReaderCore
 from .shell import (
+    BaseJob,
+    BaseWorker,
     Cursor,
     Endpoints,
     Guard,
@@ -52,9 +55,11 @@ from .shell import (
     result_of,
 )
 from .sockets import Sockets
+from .take import Delivery
 from .topic_listing import list_topics
 from .topics import Message, Topic
 from .watch import Change, Watch as WatchCore
+from .worker import BATCH_MAX, Worker as WorkerCore
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -221,6 +226,26 @@ def _reading(
     return dressed(read, make, 2)
 
 
+def _calling(
+    work: Callable[Concatenate[Engine, Options, P], Coroutine[Any, Any, T]]
+) -> Callable[Concatenate[Store, P], Coroutine[Any, Any, T]]:
+    async def method(self: Store, /, *arguments: P.args, **named: P.kwargs) -> T:
+        return await self._runner.wait(
+            work(self._runner.engine, self._options, *arguments, **named)
+        )
+
+    return dressed(method, work, 2)
+
+
+def _working(
+    make: Callable[Concatenate[Engine, Options, P], WorkerCore]
+) -> Callable[Concatenate[Store, P], Worker]:
+    def work(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Worker:
+        return Worker(self, make(self._runner.engine, self._options, *arguments, **named))
+
+    return dressed(work, make, 2)
+
+
 def _watching(
     make: Callable[Concatenate[Engine, P], WatchCore]
 ) -> Callable[Concatenate[Store, P], Watch]:
@@ -278,7 +303,7 @@ class Store(View):
     async def close(self) -> None:
         """Close the store's sessions and connections. This releases its locks and removes its owned keys.
 
-        Publishers are flushed first. If one has failed and no call has raised its error yet, this call raises it.
+        Workers are closed and publishers are flushed first. This call raises a publisher's error if no other call has.
         The rest takes a second at most. A cancellation is raised only afterwards.
         """
         await self._runner.stop()
@@ -333,6 +358,17 @@ class Store(View):
     publish_many = _doing(do.publish_many)
     position_set = _doing(do.position_set)
     position_remove = _doing(do.position_remove)
+    queue_add = _calling(queue_admin.queue_add)
+    queue_set = _calling(queue_admin.queue_set)
+    queue_get = _calling(queue_admin.queue_get)
+    queue_seek = _calling(queue_admin.queue_seek)
+    queue_remove = _calling(queue_admin.queue_remove)
+    job_list = _calling(queue_admin.job_list)
+    job_read = _calling(queue_admin.job_read)
+    redrive = _calling(queue_admin.redrive)
+    discard = _calling(queue_admin.discard)
+    ack = _doing(do.ack)
+    work = _working(WorkerCore)
     read = _reading(ReaderCore)
     list = _listing(Listing)
     watch = _watching(WatchCore)
@@ -440,6 +476,106 @@ class Publisher(Progress):
         if error is None or isinstance(error, Exception):  # Ctrl-C and cancellations do not wait
             with keeping(error):
                 await self.flush()
+
+
+class Job(BaseJob):
+    """One attempt at a message. Its methods raise NotHeld if the worker has lost it, or if it is settled already.
+
+    Unless it is settled by then, leaving `async with job:` acknowledges it, or fails it with the exception as reason.
+    """
+
+    def __init__(self, worker: Worker, delivery: Delivery) -> None:
+        super().__init__(delivery)
+        self._worker = worker
+        self._store = worker._store
+
+    async def ack(self) -> None:
+        """Finish the job. In a transaction, use `do.ack(job)`."""
+        await self._store.run(do.ack(self))
+
+    async def fail(
+        self, reason: Optional[do.Reason] = None, *, delay: Optional[float] = None
+    ) -> None:
+        """Retry the job after `delay` seconds or the queue's backoff. After its last attempt, it is a dead letter."""
+        await self._store.run(do.settling([self._claim], do.FAIL, delay, reason))
+
+    async def reject(self, reason: Optional[do.Reason] = None) -> None:
+        """Make the job a dead letter now."""
+        await self._store.run(do.settling([self._claim], do.REJECT, None, reason))
+
+    async def release(self, *, delay: Optional[float] = None) -> None:
+        """Give the job back without counting this attempt. It is available again after `delay` seconds."""
+        await self._store.run(do.settling([self._claim], do.RELEASE, delay))
+
+    async def extend(self) -> None:
+        """Confirm that the job is still held, and restart its lease and its job timeout."""
+        await self._store._runner.wait(self._take.extend_job(self._claim))
+
+    async def __aenter__(self) -> Job:
+        return self
+
+    async def __aexit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
+        if not self.settled:
+            store = self._store.using(timeout=release_timeout(self._store._options, error))
+            with keeping(error):
+                await store.run(self._outcome(error))
+
+
+class Worker(BaseWorker):
+    """The jobs that `Store.work` yields. Leaving a loop over them closes the worker."""
+
+    def __init__(self, store: Store, core: WorkerCore) -> None:
+        super().__init__(core, store._runner.post_from_any_thread)
+        self._store = store
+
+    async def _next(self, count: int, timeout: float = FOREVER) -> List[Job]:
+        jobs = await self._store._runner.wait(self._core.next(count, timeout), self._core.undo)
+        return [Job(self, job) for job in jobs]
+
+    async def next(self, timeout: float = FOREVER) -> Optional[Job]:
+        """Return the next job, or None if the queue has none for `timeout` seconds or the worker has `ended`."""
+        jobs = await self._next(1, timeout)
+        return jobs[0] if jobs else None
+
+    async def __aiter__(self) -> AsyncIterator[Job]:
+        try:
+            while job := await self.next():
+                yield job
+        finally:
+            self._abandon()
+
+    async def batches(self) -> AsyncIterator[List[Job]]:
+        """Iterate over lists of up to `batch` jobs. `store.ack` and `do.ack` accept such a list."""
+        try:
+            while jobs := await self._next(BATCH_MAX):
+                yield jobs
+        finally:
+            self._abandon()
+
+    async def close(self) -> None:
+        """Stop, fail the jobs that you have not settled, and release those that you have not been given."""
+        await self.__aexit__(None, None, None)
+
+    async def __aenter__(self) -> Worker:
+        return self
+
+    async def __aexit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
+        runner, timeout = self._store._runner, release_timeout(self._store._options, error)
+        try:
+            with suppress(Closed):
+                await runner.wait(self._core.close(timeout, error))
+        finally:
+            self._abandon()
 
 
 class Watch(Position):

@@ -3,7 +3,7 @@
 import inspect
 import math
 import operator
-from typing import Any, Iterable, List, Type, TypeVar
+from typing import Any, Iterable, List, Optional, Type, TypeVar
 
 T = TypeVar("T")
 
@@ -48,6 +48,15 @@ def to_ms(seconds: Any, name: str = "ttl") -> int:
     if not 0 < to_seconds(name, seconds) < math.inf:
         raise ValueError(f"{name} must be a finite number of seconds above 0, not {seconds}")
     return max(1, round(float(seconds) * 1000))
+
+
+def to_queue_ms(name: str, seconds: Any, low: float = 0) -> Optional[int]:
+    """A lease or a delay of a work queue, in milliseconds. None stands for its default."""
+    if seconds is None:
+        return None
+    if isinstance(seconds, bool) or not low <= to_seconds(name, seconds) <= 7 * 86400:
+        raise ValueError(f"{name} must be from {low} seconds to 7 days, not {seconds}")
+    return round(float(seconds) * 1000)
 
 
 def to_items(name: str, items: Iterable[T], example: str) -> Iterable[T]:

@@ -1,7 +1,6 @@
 """The core of a store: whatever shell runs it gives it time and messages, and awaits what it returns. Pure."""
 
 from collections import Counter
-from contextlib import suppress
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -20,7 +19,7 @@ from .arguments import to_ms, to_number, to_seconds
 from .call import PASSING, Call
 from .codes import DENIED, SPANS_GROUPS, TIMEOUT
 from .endpoints import to_address
-from .errors import IsTopic, NotFound, NotTopic, error_of
+from .errors import error_of
 from .kernel import Gate, Kernel, Promise
 from .links import Links, Network
 from .operations import PING, SESSION_CLOSE, Reply, Request, Text, to_text
@@ -29,6 +28,7 @@ from .session import Session
 
 if TYPE_CHECKING:
     from .publisher import Publisher
+    from .take import Take
     from .watch import Watch
 
 T = TypeVar("T")
@@ -79,8 +79,9 @@ class Engine:
         self.group = group
         self.session_ttl = to_ms(session_ttl, "session_ttl") / 1000
         self.closed = False
-        self.closing = False  # publishers accept no more messages
+        self.closing = False  # publishers accept no more messages, and workers take no jobs
         self.publishers: Set[Publisher] = set()  # those that are sending, or have failed unnoticed
+        self.takes: Set[Take] = set()  # those of workers that have not ended
         self._sessions: Dict[Tuple[int, int], Session] = {}  # by group and lane
         self.watches: Set[Watch] = set()  # those that have not ended
         self._gate = Gate(self.kernel, UNDER_WAY)
@@ -197,12 +198,6 @@ class Engine:
             )
         try:
             return await self._do(request, options._replace(timeout=deadline - self.kernel.now))
-        except IsTopic:
-            if request.existing is not None:
-                with suppress(NotFound, NotTopic):
-                    left = deadline - self.kernel.now
-                    return await self._do(request.existing, options._replace(timeout=left))
-            raise
         finally:
             self._gate.leave()
 
@@ -230,10 +225,15 @@ class Engine:
             raise error_of(DENIED if refused else TIMEOUT, f"cannot connect: {text}")
 
     async def close(self) -> None:
-        """Flush the publishers. Then end what is under way, the watches, and the sessions with all they own."""
+        """Return jobs and flush publishers. Then end what is under way, the watches, and the sessions with all they own."""
         if self.closing:
             return
         self.closing = True
+        takes = [(take, self.kernel.now + take.options.timeout) for take in self.takes]
+        for take, _ in takes:
+            take.end()
+        for take, deadline in takes:
+            await self.kernel.wait(take.ended, deadline)
         for publisher in self.publishers.copy():
             await publisher.drain()
         self.closed = True

@@ -26,8 +26,9 @@ from typing import (
 import msgpack
 
 from . import errors
-from .arguments import to_default_flag, to_flag, to_items, to_list, to_ms, to_number
+from .arguments import to_default_flag, to_flag, to_items, to_list, to_ms, to_number, to_queue_ms
 from .codes import BATCH_TOO_LARGE, CAS_MISMATCH, DIR_EXISTS, NOT_FOUND, NOT_TEMP_NODE, VALUE_EXISTS
+from .queues import BLOCKS, Claim, Claimed, Queue
 from .topics import Consumer, Message, Topic
 
 T = TypeVar("T")
@@ -58,6 +59,8 @@ RANGE_LIST, RANGE_REMOVE, PUT_ATTACHED, SESSION_OPEN_AS, SESSION_GET, FORGET = (
 )
 TOPIC_SET, TOPIC_REMOVE, TOPIC_TRIM, TOPIC_GET, TOPIC_LIST = 132, 133, 134, 135, 136
 PUBLISH, TOPIC_READ, POSITION_SET = 137, 138, 139
+QUEUE_SET, QUEUE_REMOVE, TAKE, TAKE_READ, TAKE_EXTEND, TAKE_END = 142, 143, 144, 145, 146, 147
+SETTLE, JOB_LIST, DEAD_SETTLE = 148, 149, 150
 
 (
     PARENTS,
@@ -118,7 +121,6 @@ class Request(Generic[T]):
         "numbered",
         "apart",
         "owns",
-        "existing",
     )
 
     def __init__(
@@ -133,7 +135,6 @@ class Request(Generic[T]):
         numbered: bool = True,
         apart: "Optional[Callable[[], List[Request[Any]]]]" = None,
         owns: bool = False,
-        existing: "Optional[Request[T]]" = None,
     ) -> None:
         self.operation = operation
         self.body = body
@@ -148,7 +149,6 @@ class Request(Generic[T]):
             apart  # requests whose results make the same list, for paths in different groups
         )
         self.owns = owns  # it may create a key that the store's session owns
-        self.existing = existing  # sent after IS_TOPIC; if it finds the topic, its result counts
 
     def __bool__(self) -> bool:
         return _warn_of_truth_test("operation")
@@ -752,7 +752,7 @@ Fields = List[
     Optional[bytes]
 ]  # a message as it is sent: value, key, and the names and values of headers
 
-_ADD, _CHANGE = 1, 2
+ADD, CHANGE, ENSURE = 1, 2, 3  # the modes of topic_set and queue_set
 _KEEP_S_MAX = 100 * 365 * 86400
 
 
@@ -782,10 +782,22 @@ def to_message(offset: int, item: Sequence[Any]) -> Message:
     return Message(value, rest[0] if rest else None, headers, offset, item[0])
 
 
+def _to_queue(end: int, queue: Optional[Sequence[Any]] = None) -> Optional[Queue]:
+    if not queue:
+        return None
+    lease, attempts, backoff, max_backoff, max_open, paused = queue[12][:6]
+    settings = lease / 1000, attempts, backoff / 1000, max_backoff / 1000, max_open, bool(paused)
+    blocked, unfinished = BLOCKS.get(queue[10], "unknown"), sum(queue[2:5]) + end - queue[1]
+    return Queue._make([*queue[:10], blocked, queue[11], unfinished, *settings])
+
+
 def to_topic(path: bytes, topic: Sequence[Any]) -> Topic:
     keep_ms, max_bytes, max_messages, until_consumed, refuse_when_full = topic[5][:5]
     settings = keep_ms / 1000, max_bytes, max_messages, bool(until_consumed), bool(refuse_when_full)
-    consumers = {to_text(item[0]): Consumer(*item[1:3]) for item in topic[6]}
+    consumers = {
+        to_text(item[0]): Consumer(item[1], item[2], _to_queue(topic[2], *item[3:4]))
+        for item in topic[6]
+    }
     return Topic._make([to_text(path), *topic[:5], *settings, consumers])
 
 
@@ -797,7 +809,7 @@ def to_consumer(name: Text) -> bytes:
     return to_path(name)
 
 
-def _consumer_path(path: Text, consumer: Text) -> bytes:
+def consumer_path(path: Text, consumer: Text) -> bytes:
     return to_path(path) + b"." + to_consumer(consumer)
 
 
@@ -821,6 +833,10 @@ def _settings(
     ]
 
 
+def adding(exist_ok: bool) -> int:
+    return ENSURE if to_flag("exist_ok", exist_ok) else ADD
+
+
 def topic_add(
     path: Text,
     *,
@@ -842,15 +858,12 @@ def topic_add(
     exist_ok: if the topic exists, leave it unchanged and return False instead of raising IsTopic.
     """
     key = to_path(path)
-    # IS_TOPIC may also mean a path inside a topic. An empty change tells which, and needs no other permission.
-    existing = Request(TOPIC_SET, [key, _CHANGE, []], lambda _: False, places=[key])
     settings = _settings(keep, max_bytes, max_messages, until_consumed, refuse_when_full)
     return Request(
         TOPIC_SET,
-        [key, _ADD, settings, _parents(parents)],
-        lambda _: True,
+        [key, adding(exist_ok), settings, _parents(parents)],
+        lambda reply: reply.code == 0,
         places=[key],
-        existing=existing if to_flag("exist_ok", exist_ok) else None,
     )
 
 
@@ -866,7 +879,7 @@ def topic_set(
     """Change the given settings of a topic; see `topic_add`. 0 removes a limit."""
     key = to_path(path)
     settings = _settings(keep, max_bytes, max_messages, until_consumed, refuse_when_full)
-    return Request(TOPIC_SET, [key, _CHANGE, settings], _nothing, places=[key])
+    return Request(TOPIC_SET, [key, CHANGE, settings], _nothing, places=[key])
 
 
 def topic_get(path: Text) -> Request[Topic]:
@@ -920,17 +933,73 @@ def position_set(path: Text, consumer: Text, offset: int, *, topic_id: int = 0) 
 
     topic_id: raise NotFound if the topic has been removed and added again since it had this id.
     """
-    key = _consumer_path(path, consumer)
+    key = consumer_path(path, consumer)
     body = [key, to_number("offset", offset), to_number("topic_id", topic_id)]
     return Request(POSITION_SET, body, _nothing, places=[key])
 
 
 def position_remove(path: Text, consumer: Text, *, topic_id: int = 0) -> Request[None]:
     """Remove a consumer of a topic. Raises NotFound if it does not exist. `topic_id` is as for `position_set`."""
-    key = _consumer_path(path, consumer)
+    key = consumer_path(path, consumer)
     return Request(
         POSITION_SET, [key, None, to_number("topic_id", topic_id)], _nothing, places=[key]
     )
+
+
+# --- jobs of work queues -------------------------------------------------------------------------
+
+ACK, FAIL, REJECT, RELEASE = range(4)
+LEASE_S_MIN = 0.1
+_REASON_BYTES_MAX = 256
+
+Reason = Union[str, BaseException]
+
+
+def to_reason(reason: Reason) -> str:
+    """Text that a node accepts, however long or malformed the original is."""
+    if isinstance(reason, BaseException):
+        reason = f"{type(reason).__name__}: {reason}".removesuffix(": ")
+    if not isinstance(reason, str):
+        raise TypeError(f"reason must be a str or an exception, not {type(reason).__name__}")
+    data = reason.encode("utf-8", "backslashreplace")
+    if len(data) > _REASON_BYTES_MAX:
+        data = data[: _REASON_BYTES_MAX - 3] + b"..."
+    return data.decode("utf-8", "ignore")
+
+
+def settling(
+    claims: List[Claim], action: int, delay: Optional[float] = None, reason: Optional[Reason] = None
+) -> Request[None]:
+    """The request for consecutive jobs of one take."""
+
+    def read(_: Reply) -> None:
+        for claim in claims:
+            claim.settled = True
+
+    first, delay_ms = claims[0], to_queue_ms("delay", delay)
+    text = None if reason is None else to_reason(reason)
+    body = [first.path, first.token, action, first.offset, len(claims), delay_ms, text]
+    return Request(SETTLE, body, read, places=[first.path])
+
+
+def ack(jobs: Union[Claimed, Iterable[Claimed]]) -> Request[None]:
+    """Acknowledge a job, or a list of jobs atomically. If one is lost, NotHeld fails the whole request or transaction."""
+    listed = [jobs] if isinstance(jobs, Claimed) else to_list("jobs", jobs, Claimed, "job")
+    runs: Dict[Tuple[bytes, int, int], List[Claim]] = {}
+    for number, claim in enumerate(sorted(job._claim for job in listed)):
+        runs.setdefault((claim.path, claim.token, claim.offset - number), []).append(claim)
+    # An empty list would leave the transaction around it unfenced.
+    if not listed or len(set(listed)) < len(listed):
+        raise ValueError("jobs must contain at least one job, and none twice")
+    parts = [settling(run, ACK) for run in runs.values()]
+    if len(parts) == 1:
+        return parts[0]
+    whole = transaction([], parts)
+
+    def read(reply: Reply) -> None:
+        whole.read(reply)
+
+    return Request(TRANSACTION, whole.body, read, places=whole.places)
 
 
 # --- sessions with client-chosen ids -----------------------------------------------------------
@@ -1052,7 +1121,7 @@ class If:
     @classmethod
     def position(cls, path: Text, consumer: Text, offset: int) -> "If":
         """This consumer of the topic exists, and is at this offset."""
-        return cls(11, _consumer_path(path, consumer), to_number("offset", offset))
+        return cls(11, consumer_path(path, consumer), to_number("offset", offset))
 
     @classmethod
     def compare(
@@ -1153,6 +1222,15 @@ def guarded(guards: Sequence[Tuple[bytes, int]], request: Request[T]) -> Request
         good=request.good,
         owns=request.owns,
     )
+
+
+def raw(operation: int, body: List[Any], *, reads: bool = False) -> Request[Reply]:
+    """A request whose body begins with its path, and whose result is the whole reply."""
+    return Request(operation, body, lambda reply: reply, places=body[:1], reads=reads)
+
+
+def refusal(reply: Reply, path: bytes) -> errors.DongtingError:
+    return errors.error_of(reply.code, to_text(reply.extras.get(3) or ""), to_text(path))
 
 
 def blamed(request: Request[Any], reply: Reply) -> str:

@@ -10,15 +10,16 @@ from typing import Deque, Literal, Optional, Tuple, Union
 
 from .arguments import to_flag, to_number
 from .call import PASSING
-from .codes import SUCCESS, TOO_STALE, TRIMMED
+from .codes import SUCCESS, TOO_STALE, TRIMMED, WRONG_CONSUMER
 from .engine import Engine, Options
-from .errors import Closed, DongtingError, error_of
+from .errors import Closed, DongtingError
 from .kernel import FOREVER, Task, log
 from .operations import (
     TOPIC_READ,
     Reply,
     Request,
     Text,
+    refusal,
     to_consumer,
     to_message,
     to_path,
@@ -35,7 +36,7 @@ WAIT_S = 2.0  # in the node, at the end of the topic; a node that hangs is notic
 RETRY_S = 0.25  # between requests during an outage
 
 
-def _to_start(start: Start) -> Tuple[int, int]:
+def to_start(start: Start) -> Tuple[int, int]:
     if isinstance(start, datetime):
         return AT_TIME, max(0, round(start.timestamp() * 1e6) // 1000)
     if not isinstance(start, str):
@@ -73,7 +74,7 @@ class Reader:
         self._engine = engine
         self._options = options
         self._path = to_path(path)
-        self._start = _to_start(start)
+        self._start = to_start(start)
         self._consumer = None if consumer is None else to_text(to_consumer(consumer))
         self._follow = to_flag("follow", follow)
         self._offset: Optional[int] = None  # of the next page; None until the start is known
@@ -150,6 +151,8 @@ class Reader:
             topic = lookup.read(reply)
             topic_id = topic_id or topic.id
             if self._consumer in topic.consumers:
+                if topic.consumers[self._consumer].queue:
+                    return Reply(WRONG_CONSUMER, 0, None, {})
                 start = AT_OFFSET, topic.consumers[self._consumer].position
         body = [self._path, *start, None, None, round(wait * 1000), topic_id]
         return await self._engine.ask(
@@ -183,7 +186,7 @@ class Reader:
         self._offset = offset + len(items)
 
     def _error(self, reply: Reply) -> DongtingError:
-        error = error_of(reply.code, to_text(reply.extras.get(3) or ""), to_text(self._path))
+        error = refusal(reply, self._path)
         if reply.code == TRIMMED:
             error.missed = reply.body[1] - reply.body[3]
         return error

@@ -4,6 +4,7 @@ import contextlib
 import copy
 import inspect
 import os
+import weakref
 from typing import (
     Any,
     Callable,
@@ -26,10 +27,13 @@ from .errors import Closed, DongtingError
 from .kernel import Cancelled, Task
 from .keys import KeyFile
 from .lock import Lock as LockCore
-from .operations import Text, to_path
+from .operations import ACK, FAIL, Request, Text, settling, to_path
 from .publisher import Publisher as PublisherCore
+from .queues import Claimed
 from .reader import Reader as ReaderCore
+from .take import Delivery
 from .watch import Watch as WatchCore
+from .worker import Worker as WorkerCore
 
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Any])
@@ -136,7 +140,7 @@ def _to_guard(guard: GuardLike) -> Tuple[bytes, int]:
 
 
 def release_timeout(options: Options, error: Optional[BaseException]) -> float:
-    """How long leaving the `with` of a lock waits for the cluster. Ctrl-C and cancellations are not kept waiting."""
+    """How long leaving the `with` of a lock or job waits for the cluster. Ctrl-C and cancellations are not kept waiting."""
     return (
         options.timeout
         if error is None or isinstance(error, Exception)
@@ -210,6 +214,56 @@ class Progress:
     def last_offset(self) -> Optional[int]:
         """The offset of the last acknowledged message."""
         return self._core.last_offset
+
+
+class BaseJob(Claimed):
+    """What is known of a job without asking anybody."""
+
+    def __init__(self, delivery: Delivery) -> None:
+        super().__init__(delivery.claim)
+        self._take = delivery.take
+        self.message = delivery.message
+        self.value, self.key, self.headers, self.offset, self.time_ms = delivery.message
+        self.attempt = delivery.attempt  # starts at 1
+
+    def __repr__(self) -> str:
+        return f"<Job {self.offset} of {self._claim.path!r}, attempt {self.attempt}>"
+
+    def _outcome(self, error: Optional[BaseException]) -> Request[None]:
+        return settling([self._claim], ACK if error is None else FAIL, None, error)
+
+
+class BaseWorker:
+    """The part of a worker that never waits."""
+
+    def __init__(self, core: WorkerCore, post: Callable[[Callable[[], None]], None]) -> None:
+        self._core = core
+        self._post = post
+        weakref.finalize(self, post, core.abandon)  # its jobs keep a worker alive
+
+    @property
+    def ended(self) -> bool:
+        """Whether the worker is stopped or closed, or has drained its queue."""
+        return self._core.stopped
+
+    @property
+    def missed(self) -> int:
+        """How many of the queue's messages were deleted unfinished, as of the last take."""
+        return self._core.missed
+
+    @property
+    def blocked(self) -> Optional[str]:
+        """Why the queue started no new jobs at the last take; see `Queue.blocked`."""
+        return self._core.blocked
+
+    def stop(self) -> None:
+        """End the loop after the current job. Any thread or signal handler may call this."""
+        self._core.stopped = True
+        self._post(self._core.stop)
+
+    def _abandon(self) -> None:
+        self._core.stopped = True
+        self._post(self._core.abandon)
 
 
 def check_publishers(engine: Engine) -> None:

@@ -12,6 +12,7 @@ import sys
 import threading
 import weakref
 from collections import deque
+from contextlib import suppress
 from types import TracebackType
 from typing import (
     TYPE_CHECKING,
@@ -27,7 +28,7 @@ from typing import (
     TypeVar,
 )
 
-from . import clock, operations as do
+from . import clock, operations as do, queue_admin
 from .arguments import to_seconds
 from .engine import Engine, Options
 from .errors import Closed, DongtingError, OutcomeUnknown
@@ -41,6 +42,8 @@ from .publisher import Publisher as PublisherCore
 from .reader import Reader as ReaderCore
 from .shell import (
     HURRY_S,
+    BaseJob,
+    BaseWorker,
     Cursor,
     Endpoints,
     Guard,
@@ -56,9 +59,11 @@ from .shell import (
     result_of,
 )
 from .sockets import Sockets
+from .take import Delivery
 from .topic_listing import list_topics
 from .topics import Message, Topic
 from .watch import Change, Watch as WatchCore
+from .worker import BATCH_MAX, Worker as WorkerCore
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -245,6 +250,24 @@ def _reading(
     return dressed(read, make, 2)
 
 
+def _calling(
+    work: Callable[Concatenate[Engine, Options, P], Coroutine[Any, Any, T]]
+) -> Callable[Concatenate[Store, P], T]:
+    def method(self: Store, /, *arguments: P.args, **named: P.kwargs) -> T:
+        return self._runner.wait(work(self._runner.engine, self._options, *arguments, **named))
+
+    return dressed(method, work, 2)
+
+
+def _working(
+    make: Callable[Concatenate[Engine, Options, P], WorkerCore]
+) -> Callable[Concatenate[Store, P], Worker]:
+    def work(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Worker:
+        return Worker(self, make(self._runner.engine, self._options, *arguments, **named))
+
+    return dressed(work, make, 2)
+
+
 def _watching(
     make: Callable[Concatenate[Engine, P], WatchCore]
 ) -> Callable[Concatenate[Store, P], Watch]:
@@ -301,7 +324,7 @@ class Store(View):
     def close(self) -> None:
         """Close the store's sessions and connections. This releases its locks and removes its owned keys.
 
-        Publishers are flushed first. If one has failed and no call has raised its error yet, this call raises it.
+        Workers are closed and publishers are flushed first. This call raises a publisher's error if no other call has.
         """
         self._runner.stop()
         self._finalizer.detach()
@@ -356,6 +379,17 @@ class Store(View):
     publish_many = _doing(do.publish_many)
     position_set = _doing(do.position_set)
     position_remove = _doing(do.position_remove)
+    queue_add = _calling(queue_admin.queue_add)
+    queue_set = _calling(queue_admin.queue_set)
+    queue_get = _calling(queue_admin.queue_get)
+    queue_seek = _calling(queue_admin.queue_seek)
+    queue_remove = _calling(queue_admin.queue_remove)
+    job_list = _calling(queue_admin.job_list)
+    job_read = _calling(queue_admin.job_read)
+    redrive = _calling(queue_admin.redrive)
+    discard = _calling(queue_admin.discard)
+    ack = _doing(do.ack)
+    work = _working(WorkerCore)
     read = _reading(ReaderCore)
     list = _listing(Listing)
     watch = _watching(WatchCore)
@@ -460,6 +494,104 @@ class Publisher(Progress):
         if error is None or isinstance(error, Exception):  # Ctrl-C and cancellations do not wait
             with keeping(error):
                 self.flush()
+
+
+class Job(BaseJob):
+    """One attempt at a message. Its methods raise NotHeld if the worker has lost it, or if it is settled already.
+
+    Unless it is settled by then, leaving `with job:` acknowledges it, or fails it with the exception as reason.
+    """
+
+    def __init__(self, worker: Worker, delivery: Delivery) -> None:
+        super().__init__(delivery)
+        self._worker = worker
+        self._store = worker._store
+
+    def ack(self) -> None:
+        """Finish the job. In a transaction, use `do.ack(job)`."""
+        self._store.run(do.ack(self))
+
+    def fail(self, reason: Optional[do.Reason] = None, *, delay: Optional[float] = None) -> None:
+        """Retry the job after `delay` seconds or the queue's backoff. After its last attempt, it is a dead letter."""
+        self._store.run(do.settling([self._claim], do.FAIL, delay, reason))
+
+    def reject(self, reason: Optional[do.Reason] = None) -> None:
+        """Make the job a dead letter now."""
+        self._store.run(do.settling([self._claim], do.REJECT, None, reason))
+
+    def release(self, *, delay: Optional[float] = None) -> None:
+        """Give the job back without counting this attempt. It is available again after `delay` seconds."""
+        self._store.run(do.settling([self._claim], do.RELEASE, delay))
+
+    def extend(self) -> None:
+        """Confirm that the job is still held, and restart its lease and its job timeout."""
+        self._store._runner.wait(self._take.extend_job(self._claim))
+
+    def __enter__(self) -> Job:
+        return self
+
+    def __exit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
+        if not self.settled:
+            store = self._store.using(timeout=release_timeout(self._store._options, error))
+            with keeping(error):
+                store.run(self._outcome(error))
+
+
+class Worker(BaseWorker):
+    """The jobs that `Store.work` yields. Leaving a loop over them closes the worker."""
+
+    def __init__(self, store: Store, core: WorkerCore) -> None:
+        super().__init__(core, store._runner.post)
+        self._store = store
+
+    def _next(self, count: int, timeout: float = FOREVER) -> List[Job]:
+        jobs = self._store._runner.wait(self._core.next(count, timeout), self._core.undo)
+        return [Job(self, job) for job in jobs]
+
+    def next(self, timeout: float = FOREVER) -> Optional[Job]:
+        """Return the next job, or None if the queue has none for `timeout` seconds or the worker has `ended`."""
+        jobs = self._next(1, timeout)
+        return jobs[0] if jobs else None
+
+    def __iter__(self) -> Iterator[Job]:
+        try:
+            while job := self.next():
+                yield job
+        finally:
+            self._abandon()
+
+    def batches(self) -> Iterator[List[Job]]:
+        """Iterate over lists of up to `batch` jobs. `store.ack` and `do.ack` accept such a list."""
+        try:
+            while jobs := self._next(BATCH_MAX):
+                yield jobs
+        finally:
+            self._abandon()
+
+    def close(self) -> None:
+        """Stop, fail the jobs that you have not settled, and release those that you have not been given."""
+        self.__exit__(None, None, None)
+
+    def __enter__(self) -> Worker:
+        return self
+
+    def __exit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
+        runner, timeout = self._store._runner, release_timeout(self._store._options, error)
+        try:
+            with suppress(Closed):
+                runner.wait(self._core.close(timeout, error))
+        finally:
+            self._abandon()
 
 
 class Watch(Position):

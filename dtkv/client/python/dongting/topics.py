@@ -2,6 +2,8 @@
 
 from typing import Dict, NamedTuple, Optional, Sequence, Tuple
 
+from .queues import Queue
+
 
 class Message(NamedTuple):
     """A message of a topic. Publishing ignores `offset` and `time_ms`, and also accepts str in place of bytes."""
@@ -14,10 +16,11 @@ class Message(NamedTuple):
 
 
 class Consumer(NamedTuple):
-    """A named position in a topic."""
+    """A named position in a topic, or a work queue."""
 
-    position: int  # the offset of the next message to read
+    position: int  # the offset of the next message to read, or of a queue's oldest unfinished one
     time_ms: int  # when the position was last set
+    queue: Optional[Queue] = None
 
 
 class Topic(NamedTuple):

@@ -1,0 +1,175 @@
+"""Creates, inspects and changes work queues. Pure. None of this can be part of a transaction."""
+
+from typing import Any, List, Literal, Optional, Union, get_args
+
+from . import operations as do
+from .arguments import to_flag, to_number, to_queue_ms
+from .codes import NOT_FOUND, SUCCESS, WRONG_CONSUMER
+from .engine import Engine, Options
+from .errors import error_of
+from .operations import Text, consumer_path, raw, to_text
+from .queues import CAUSES, JobInfo, JobState, Queue
+from .reader import AT_OFFSET, Start, to_start
+from .topics import Message
+
+DISCARD, REDRIVE = range(2)
+STATES = get_args(JobState)
+
+Which = Union[int, Literal["all"]]
+
+
+def _settings(
+    lease: Optional[float],
+    max_attempts: Optional[int],
+    backoff: Optional[float],
+    max_backoff: Optional[float],
+    max_open: Optional[int],
+    paused: Optional[bool],
+) -> List[Optional[int]]:
+    return [
+        to_queue_ms("lease", lease, do.LEASE_S_MIN),
+        None if max_attempts is None else to_number("max_attempts", max_attempts),
+        to_queue_ms("backoff", backoff),
+        to_queue_ms("max_backoff", max_backoff),
+        None if max_open is None else to_number("max_open", max_open, 1),
+        None if paused is None else int(to_flag("paused", paused)),
+    ]
+
+
+async def _offset_of(engine: Engine, options: Options, path: Text, start: Start) -> int:
+    kind, number = to_start(start)
+    if kind == AT_OFFSET:
+        return number
+    request = raw(do.TOPIC_READ, [do.to_path(path), kind, number, 1], reads=True)
+    return int((await engine.do(request, options._replace(stale=None))).body[3])
+
+
+async def queue_add(
+    engine: Engine,
+    options: Options,
+    path: Text,
+    consumer: Text,
+    *,
+    start: Start = "first",
+    lease: Optional[float] = None,
+    max_attempts: Optional[int] = None,
+    backoff: Optional[float] = None,
+    max_backoff: Optional[float] = None,
+    max_open: Optional[int] = None,
+    paused: Optional[bool] = None,
+    exist_ok: bool = False,
+) -> bool:
+    """Create a work queue on a topic, and return whether it is new. Times are in seconds.
+
+    start: "first", "last", "end", an offset, or a datetime.
+    lease: how long a silent worker keeps its jobs; 30 by default.
+    max_attempts: after so many, a job becomes a dead letter; 5 by default, and 0 for no limit.
+    backoff: the delay after the first failure; 1 by default. It doubles up to `max_backoff`, an hour by default.
+    max_open: no new job starts while so many are held or wait for a retry; 10000 by default.
+    paused: hand out no jobs.
+    exist_ok: if the queue exists, leave it unchanged and return False instead of raising IsTopic.
+    """
+    key, mode = consumer_path(path, consumer), do.adding(exist_ok)
+    settings = _settings(lease, max_attempts, backoff, max_backoff, max_open, paused)
+    offset = None if start == "first" else await _offset_of(engine, options, path, start)
+    reply = await engine.do(raw(do.QUEUE_SET, [key, mode, settings, offset]), options)
+    return reply.code == SUCCESS
+
+
+async def queue_set(
+    engine: Engine,
+    options: Options,
+    path: Text,
+    consumer: Text,
+    *,
+    lease: Optional[float] = None,
+    max_attempts: Optional[int] = None,
+    backoff: Optional[float] = None,
+    max_backoff: Optional[float] = None,
+    max_open: Optional[int] = None,
+    paused: Optional[bool] = None,
+) -> None:
+    """Change the given settings of a queue; see `queue_add`."""
+    key = consumer_path(path, consumer)
+    settings = _settings(lease, max_attempts, backoff, max_backoff, max_open, paused)
+    await engine.do(raw(do.QUEUE_SET, [key, do.CHANGE, settings]), options)
+
+
+async def queue_seek(
+    engine: Engine, options: Options, path: Text, consumer: Text, start: Start
+) -> int:
+    """Move a queue, and return its new offset. It forgets all unfinished jobs, and the dead letters from there on."""
+    key, offset = consumer_path(path, consumer), await _offset_of(engine, options, path, start)
+    await engine.do(raw(do.QUEUE_SET, [key, do.CHANGE, [], offset]), options)
+    return offset
+
+
+async def queue_get(engine: Engine, options: Options, path: Text, consumer: Text) -> Queue:
+    """Return the counters and settings of a queue. Raises NotFound if it does not exist."""
+    key = consumer_path(path, consumer)
+    found = (await engine.do(do.topic_get(path), options)).consumers.get(to_text(consumer))
+    if not found or not found.queue:
+        raise error_of(WRONG_CONSUMER if found else NOT_FOUND, "", to_text(key))
+    return found.queue
+
+
+async def queue_remove(
+    engine: Engine, options: Options, path: Text, consumer: Text, *, queue_id: int = 0
+) -> None:
+    """Remove a queue with its jobs and dead letters. Raises NotFound if it does not exist, or has another id."""
+    body = [consumer_path(path, consumer), to_number("queue_id", queue_id)]
+    await engine.do(raw(do.QUEUE_REMOVE, body), options)
+
+
+def _to_info(job: List[Any]) -> JobInfo:
+    cause, reason = CAUSES.get(job[7], "unknown"), None if job[8] is None else to_text(job[8])
+    return JobInfo._make([job[0], STATES[job[1]], *job[2:7], cause, reason])
+
+
+async def job_list(
+    engine: Engine,
+    options: Options,
+    path: Text,
+    consumer: Text,
+    *,
+    state: Optional[JobState] = None,
+) -> List[JobInfo]:
+    """Return the jobs of a queue by offset: all, or those that are "held", "delayed", "ready" or "dead"."""
+    if state not in (None, *STATES):
+        raise ValueError(f"state must be one of {', '.join(STATES)}, not {state!r}")
+    key, states = consumer_path(path, consumer), 1 << STATES.index(state) if state else 0
+    found: List[JobInfo] = []
+    more = True
+    while more:
+        body = [key, states, found[-1].offset + 1 if found else 0]
+        jobs, more = (await engine.do(raw(do.JOB_LIST, body, reads=True), options)).body[:2]
+        found += map(_to_info, jobs)
+    return found
+
+
+async def job_read(
+    engine: Engine, options: Options, path: Text, consumer: Text, offset: int
+) -> Message:
+    """Return the message of a job or a dead letter, without taking it. Raises NotFound if there is none."""
+    body = [consumer_path(path, consumer), 0, to_number("offset", offset)]
+    reply = await engine.do(raw(do.TAKE_READ, body, reads=True), options)
+    return do.to_message(offset, reply.body[4][0])
+
+
+def _dead_settle(path: Text, consumer: Text, action: int, offset: Which) -> do.Request[do.Reply]:
+    which = [] if offset == "all" else [to_number("offset", offset), 1]
+    return raw(do.DEAD_SETTLE, [consumer_path(path, consumer), action, *which])
+
+
+async def redrive(
+    engine: Engine, options: Options, path: Text, consumer: Text, offset: Which
+) -> int:
+    """Retry the dead letter at an offset, or "all" of them, and return their number."""
+    return int((await engine.do(_dead_settle(path, consumer, REDRIVE, offset), options)).body)
+
+
+async def discard(
+    engine: Engine, options: Options, path: Text, consumer: Text, offset: Which
+) -> int:
+    """Delete the dead letter at an offset, or "all" of them, and return their number."""
+    return int((await engine.do(_dead_settle(path, consumer, DISCARD, offset), options)).body)

@@ -1,0 +1,81 @@
+"""The jobs of work queues, and how the store describes queues."""
+
+from dataclasses import dataclass
+from typing import Literal, NamedTuple, Optional
+
+JobState = Literal["held", "delayed", "ready", "dead"]
+
+# In the order of the protocol's numbers.
+BLOCKS = dict(enumerate([None, "paused", "max_open", "dead_letters", "group_limit"]))
+CAUSES = dict(enumerate([None, "failed", "rejected", "lease", "session"]))
+
+
+class Queue(NamedTuple):
+    """The state of a work queue. The fields from `lease` on are the settings of `queue_add`."""
+
+    id: int  # a queue that is removed and added again has a new id
+    next: int  # the first offset that has never been handed out
+    held: int
+    delayed: int
+    ready: int
+    dead: int
+    acknowledged: int
+    failures: int
+    missed: int  # messages that were deleted unfinished
+    waiting: int  # idle workers
+    blocked: Optional[str]  # "paused", "max_open", "dead_letters" or "group_limit"
+    copied_bytes: int
+    unfinished: int  # messages that are neither acknowledged nor dead
+    lease: float
+    max_attempts: int
+    backoff: float
+    max_backoff: float
+    max_open: int
+    paused: bool
+
+
+class JobInfo(NamedTuple):
+    """An unfinished job or a dead letter, as `job_list` describes it."""
+
+    offset: int
+    state: JobState
+    attempts: int
+    token: int
+    session: int
+    left_ms: int  # of its lease or delay
+    time_ms: int  # when it was last taken or given back
+    cause: Optional[str]  # of the last failure: "failed", "rejected", "lease" or "session"
+    reason: Optional[str]  # as the worker gave it
+
+
+@dataclass(order=True)
+class Claim:
+    """The right to settle one attempt of a job."""
+
+    path: bytes  # of the queue
+    token: int
+    offset: int
+    settled: bool = False  # by the application
+    lost: bool = False  # in any other way
+
+
+class Claimed:
+    """The part of a job that `do.ack` needs."""
+
+    def __init__(self, claim: Claim) -> None:
+        self._claim = claim
+
+    @property
+    def token(self) -> int:
+        """Identifies this attempt. The jobs of a batch share it."""
+        return self._claim.token
+
+    @property
+    def settled(self) -> bool:
+        """Whether you have acknowledged, failed, rejected or released the job. A transaction counts."""
+        return self._claim.settled
+
+    @property
+    def lost(self) -> bool:
+        """Whether the worker knows that the job was taken from it. Further work on it is then wasted."""
+        return self._claim.lost and not self._claim.settled

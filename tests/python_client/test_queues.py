@@ -1,0 +1,107 @@
+#!/usr/bin/python3
+"""Workers of the Python client, at a real node. The rules that all clients share are in tests/clients."""
+
+import asyncio
+import os
+import sys
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, List
+
+import leaks
+import lib
+
+import dongting
+from dongting import If, aio, do
+from dongting.take import UNSETTLED
+
+raises = unittest.TestCase().assertRaises
+
+
+def filled(endpoint: str, count: int) -> dongting.Store:
+    """A store with the queue t.q, in which every failure leaves a dead letter."""
+    store = dongting.connect(endpoint, **leaks.PATIENT)
+    store.topic_add("t")
+    store.queue_add("t", "q", max_attempts=1, lease=leaks.LONG_S)
+    store.publish_many("t", map(str, range(count)))
+    return store
+
+
+def reasons(store: dongting.Store) -> List[Any]:
+    lib.until(lambda: store.queue_get("t", "q").held == 0, "no job is held")
+    return [(job.offset, job.reason) for job in store.job_list("t", "q", state="dead")]
+
+
+def test_with_settles_a_job_unless_a_transaction_has(workspace: lib.Workspace) -> None:
+    with filled(workspace.node().endpoint, 4) as store, store.work("t", "q", batch=4) as worker:
+        with worker.next():
+            pass
+        with worker.next() as job:
+            store.transaction([If.exists("none")], [do.ack(job)])
+            lib.check(not job.settled, "a branch that has not run settles nothing")
+            store.transaction([], [do.transaction([], [do.ack(job)])])
+        with raises(ValueError), worker.next():
+            raise ValueError("bad \udcff")
+        with raises(dongting.NotHeld), worker.next():
+            store.queue_seek("t", "q", "end")
+        lib.check_equal(reasons(store), [(2, "ValueError: bad \\udcff")])
+        lib.check_equal(store.queue_get("t", "q").acknowledged, 2)
+
+
+def test_every_way_of_leaving_a_job_fails_only_that_job(workspace: lib.Workspace) -> None:
+    endpoint = workspace.node().endpoint
+
+    async def main() -> None:
+        async with aio.connect(endpoint, **leaks.PATIENT) as own:
+            async for _job in own.work("t", "q", batch=9):
+                break
+            await asyncio.to_thread(reasons, store)
+            async for job in own.work("t", "q", batch=9):
+                async with job:
+                    asyncio.current_task().cancel()
+                    await asyncio.Future()
+
+    with filled(endpoint, 9) as store:
+        kept = store.work("t", "q", batch=9)
+        for job in kept:
+            if job.offset == 1:
+                break
+        reasons(store)
+        store.work("t", "q", batch=9).next()
+        reasons(store)
+        program = f"import dongting; j = dongting.connect('{endpoint}', **{leaks.PATIENT}).work('t', 'q', batch=9).next()"
+        lib.run([sys.executable, "-Bc", program], cwd=os.path.dirname(dongting.__path__[0]))
+        raises(asyncio.CancelledError, asyncio.run, main())
+        found = reasons(store)
+        lib.check_equal(found[:5], [(offset, UNSETTLED) for offset in range(5)])
+        lib.check_equal([offset for offset, _ in found[5:]], [5])
+
+
+def test_a_batch_with_holes_is_acknowledged_at_once(workspace: lib.Workspace) -> None:
+    with filled(workspace.node().endpoint, 2000) as store:
+        for jobs in store.work("t", "q", batch=1000, drain=True).batches():
+            jobs.pop(3).reject("odd")
+            store.transaction([], [do.ack(reversed(jobs)), do.increment("n", len(jobs))])
+            lib.check(all(job.settled for job in jobs), "all are settled")
+        lib.check_equal((store.get("n"), reasons(store)), (b"1998", [(3, "odd"), (1003, "odd")]))
+
+
+def test_a_worker_that_stops_waiting_is_given_no_job(workspace: lib.Workspace) -> None:
+    with ThreadPoolExecutor() as pool, filled(workspace.node().endpoint, 2) as store:
+        worker = store.work("t", "q", batch=2)
+        for job in worker:
+            worker.stop()
+            job.ack()
+        worker = store.work("t", "q")
+        worker.next(0).ack()
+        lib.check_equal([worker.next(0), worker.next(0.01), worker.ended], [None, None, False])
+        wait = pool.submit(list, worker)
+        lib.until(lambda: store.queue_get("t", "q").waiting, "the worker waits")
+        worker.close()
+        lib.check_equal(wait.result(lib.WAIT_S), [])
+        store.publish("t", "x")
+        lib.check_equal(store.job_list("t", "q"), [])
+
+
+if __name__ == "__main__":
+    lib.main(globals())
