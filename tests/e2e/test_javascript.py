@@ -333,6 +333,11 @@ def test_topics_keep_their_order_when_the_leader_is_killed(workspace: lib.Worksp
     lib.run(["node", f"{PACKAGE}/test/live/topics.js", cluster.endpoints, json.dumps(pids)])
 
 
+def test_workers_settle_or_give_back_every_job(workspace: lib.Workspace) -> None:
+    npm("--version", cwd=PACKAGE)
+    lib.run(["node", f"{PACKAGE}/test/live/queues.js", workspace.node().endpoint])
+
+
 def test_a_worker_thread_may_end_in_any_way(workspace: lib.Workspace) -> None:
     cluster, alice = key_files(workspace)
     program = program_file(

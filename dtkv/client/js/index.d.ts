@@ -314,8 +314,8 @@ export interface Topic extends Required<TopicSettings> {
   bytes: number;
   /** When the newest message was published. */
   time: Date;
-  /** By name: the offset of the next message to read, and when it was set. */
-  consumers: Map<string, { position: number; time: Date }>;
+  /** By name: the offset of the next message to read, and when it was set. A work queue also has `queue`. */
+  consumers: Map<string, { position: number; time: Date; queue?: Queue }>;
 }
 
 export interface SameTopic {
@@ -344,9 +344,12 @@ export interface Message<V> {
   time: Date;
 }
 
+/** A number is an offset, and 'end' means only new messages. */
+export type Start = 'first' | 'last' | 'end' | number | Date;
+
 export interface ReaderOptions extends ReadOptions, SameTopic {
-  /** A number is an offset, and 'end' means only new messages. Default: 'first'. */
-  start?: 'first' | 'last' | 'end' | number | Date;
+  /** Default: 'first'. */
+  start?: Start;
   /** If this consumer exists, start at its position instead. Reading does not move the position. */
   consumer?: Path;
   /** Wait for new messages. Otherwise stop at the end that the topic had when the read began. */
@@ -384,6 +387,115 @@ export interface Publisher {
   flush(options?: { signal?: AbortSignal }): Promise<void>;
   /** Accept no more messages, and flush. */
   close(options?: { signal?: AbortSignal }): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+export interface QueueSettings {
+  /** How long a silent worker keeps its jobs, in ms. Default: 30000; minimum: 100. */
+  lease?: number;
+  /** After so many attempts, a job becomes a dead letter. Default: 5; 0 means no limit. */
+  maxAttempts?: number;
+  /** The delay after the first failure, in ms. It doubles with each further one. Default: 1000. */
+  backoff?: number;
+  /** The longest such delay, in ms. Default: an hour. */
+  maxBackoff?: number;
+  /** No new job starts while so many are held or wait for a retry. Default: 10000. */
+  maxOpen?: number;
+  /** Hand out no jobs. */
+  paused?: boolean;
+}
+
+export type JobState = 'held' | 'delayed' | 'ready' | 'dead';
+
+/** A work queue, with the number of its jobs in each state. */
+export interface Queue extends Required<QueueSettings>, Record<JobState, number> {
+  /** A queue that is removed and added again has a new id. */
+  id: number;
+  /** The first offset that has never been handed out. */
+  next: number;
+  /** Messages that are neither acknowledged nor dead. */
+  unfinished: number;
+  acknowledged: number;
+  failures: number;
+  /** Messages that were deleted unfinished. */
+  missed: number;
+  /** Idle workers. */
+  waiting: number;
+  /** Why it starts no new jobs. */
+  blocked: 'paused' | 'maxOpen' | 'deadLetters' | 'groupLimit' | null;
+  copiedBytes: number;
+}
+
+/** An unfinished job or a dead letter. */
+export interface JobInfo {
+  offset: number;
+  state: JobState;
+  attempts: number;
+  token: number;
+  session: bigint;
+  /** What remains of its lease or delay, in ms. */
+  left: number;
+  /** When it was last taken or given back. */
+  time: Date;
+  /** Why its last attempt failed. */
+  cause: 'failed' | 'rejected' | 'lease' | 'session' | null;
+  /** As the worker gave it. */
+  reason: string | null;
+}
+
+/** One attempt at a message. Its methods fail with NOT_HELD if the worker has lost it, or if it is settled already. */
+export interface Job<V> extends Readonly<Message<V>> {
+  /** The message alone, which can be published again. */
+  readonly message: Message<V>;
+  /** Starts at 1. */
+  readonly attempt: number;
+  /** Identifies this attempt. The jobs of a batch share it. */
+  readonly token: number;
+  /** Whether you have acknowledged, failed, rejected or released the job. A transaction counts. */
+  readonly settled: boolean;
+  /** Aborted when the worker learns that the job was taken from it, and at the job timeout. */
+  readonly signal: AbortSignal;
+  /** Finish the job. In a transaction, use `op.ack(job)`. */
+  ack(options?: GuardOptions): Promise<{ index: number }>;
+  /** Retry the job after `delay` ms or the queue's backoff. After its last attempt, it is a dead letter. */
+  fail(options?: { reason?: unknown; delay?: number } & GuardOptions): Promise<{ index: number }>;
+  /** Make the job a dead letter now. */
+  reject(options?: { reason?: unknown } & GuardOptions): Promise<{ index: number }>;
+  /** Give the job back without counting this attempt. It is available again after `delay` ms. */
+  release(options?: { delay?: number } & GuardOptions): Promise<{ index: number }>;
+  /** Confirm that the job is still held, and restart its lease and its job timeout. */
+  extend(): Promise<void>;
+}
+
+export interface WorkOptions extends CallOptions {
+  /** Take up to so many jobs with one request. Default: 1; maximum: 1000. */
+  batch?: number;
+  /** The jobs of a silent worker come back after so many ms. Default: the queue's setting. */
+  lease?: number;
+  /** Fail a job that is not settled after so many ms. Until then, its lease is extended. */
+  jobTimeout?: number;
+  /** Stop when the queue has no unfinished messages. Otherwise wait for more. */
+  drain?: boolean;
+  /** The loop throws the signal's reason instead of starting another job. */
+  signal?: AbortSignal;
+}
+
+/** Settle each job before you ask for the next one. Otherwise it counts as failed. Leaving a loop closes the worker. */
+export interface Worker<V> extends AsyncIterableIterator<Job<V>, undefined> {
+  /** The queue's `missed`, as of the last take. */
+  readonly missed: number;
+  /** The queue's `blocked`, as of the last take. */
+  readonly blocked: Queue['blocked'];
+  /** A wait that is aborted costs no job an attempt, and leaves the worker open. */
+  next(options?: { signal?: AbortSignal }): Promise<IteratorResult<Job<V>, undefined>>;
+  /** Lists of up to `batch` jobs. `store.ack` and `op.ack` accept such a list. */
+  batches(): AsyncGenerator<Job<V>[], void>;
+  /** Await the handler for each job. Unless it settles the job, returning acknowledges it, and throwing fails it. */
+  run(handler: (job: Job<V>) => unknown): Promise<void>;
+  /** End the loop after the current job. */
+  stop(): void;
+  /** Stop, fail the jobs that you have not settled, and release those that you have not been given. */
+  close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -511,6 +623,55 @@ export interface Store<V = Buffer> {
     options?: SameTopic & GuardOptions,
   ): Promise<{ index: number }>;
 
+  /** The jobs of a topic's work queue, which is created if it is missing. */
+  work(path: Path, consumer: Path, options?: WorkOptions): Worker<V>;
+  /** Acknowledge a job, or a list of jobs atomically. */
+  ack(jobs: Job<any> | Iterable<Job<any>>, options?: GuardOptions): Promise<{ index: number }>;
+  /** Create a work queue. If it exists, the call fails with IS_TOPIC; with `existOk`, it leaves the queue unchanged. */
+  queueAdd(
+    path: Path,
+    consumer: Path,
+    options?: QueueSettings & GuardOptions & { start?: Start; existOk?: boolean },
+  ): Promise<{ index: number; created: boolean }>;
+  /** Change the given settings of a queue. */
+  queueSet(
+    path: Path,
+    consumer: Path,
+    options: QueueSettings & GuardOptions,
+  ): Promise<{ index: number }>;
+  /** Fails with NOT_FOUND if the queue does not exist. */
+  queueGet(path: Path, consumer: Path, options?: ReadOptions): Promise<Queue>;
+  /** Move a queue, and return its new offset. It forgets all unfinished jobs, and the dead letters from there on. */
+  queueSeek(path: Path, consumer: Path, start: Start, options?: GuardOptions): Promise<number>;
+  /** Remove a queue with its jobs and dead letters. Fails with NOT_FOUND if it does not exist, or has another id. */
+  queueRemove(
+    path: Path,
+    consumer: Path,
+    options?: { queueId?: number } & GuardOptions,
+  ): Promise<{ index: number }>;
+  /** The jobs of a queue by offset: all, or those in one state. */
+  jobList(
+    path: Path,
+    consumer: Path,
+    options?: { state?: JobState } & ReadOptions,
+  ): Promise<JobInfo[]>;
+  /** The message of a job or a dead letter, without taking it. Fails with NOT_FOUND if there is none. */
+  jobRead(path: Path, consumer: Path, offset: number, options?: ReadOptions): Promise<Message<V>>;
+  /** Retry dead letters, and return their number. */
+  redrive(
+    path: Path,
+    consumer: Path,
+    offset: number | 'all',
+    options?: GuardOptions,
+  ): Promise<number>;
+  /** Delete dead letters, and return their number. */
+  discard(
+    path: Path,
+    consumer: Path,
+    offset: number | 'all',
+    options?: GuardOptions,
+  ): Promise<number>;
+
   /** Wait for a lock. */
   lock(path: Path, options?: LockOptions): Promise<Lock>;
   /** Acquire a lock if it is free, and return undefined otherwise. */
@@ -537,8 +698,8 @@ export interface Store<V = Buffer> {
   /** A session of this store has expired, so the keys that it wrote with `owned` are gone. */
   on(event: 'lost', listener: () => void): this;
   /**
-   * Flushes the publishers, ends the calls in flight, releases the locks and removes the owned keys. It then rejects if
-   * a publisher has failed and no call has reported that yet.
+   * Closes the workers, flushes the publishers, ends the calls in flight, releases the locks and removes the owned keys.
+   * It then rejects if a publisher has failed and no call has reported that yet.
    */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -598,6 +759,8 @@ export const op: {
     options?: SameTopic,
   ): Operation<{ index: number }>;
   positionRemove(path: Path, consumer: Path, options?: SameTopic): Operation<{ index: number }>;
+  /** If the worker has lost one of the jobs, the whole transaction fails with NOT_HELD. */
+  ack(jobs: Job<any> | Iterable<Job<any>>): Operation<{ index: number }>;
   /** Transactions can be nested three deep. Nested conditions are also evaluated before any operation runs. */
   transaction(branches: Branches): Operation<Outcome>;
 };

@@ -222,6 +222,11 @@ export class Core {
     return session;
   }
 
+  /** The session that the last write to a path has used. @param {string} path */
+  sessionAt(path) {
+    return this.#sessions.get(this.locate([path]));
+  }
+
   /** The group in which all these paths live, as far as it is known. @param {string[]} paths */
   locate(paths) {
     return this.places.locate(paths) || this.home;

@@ -1,4 +1,5 @@
 // What the package exports as `op`.
 
+export { ack } from './job.js';
 export * from './operations.js';
 export { positionRemove, positionSet, publish, publishMany, topicGet } from './topics.js';

@@ -25,6 +25,14 @@ const isBytes = (value) => typeof value === 'string' || value instanceof Uint8Ar
 /** @type {Kind} */ const BYTES = ['text or bytes', isBytes];
 /** @type {Kind} */ const CHECKED_WHERE_USED = ['', () => true];
 
+const WEEK_MS = 7 * 86400000;
+
+/** @param {number} low @param {number} high @returns {Kind} */
+const between = (low, high) => [
+  `an integer from ${low} to ${high}`,
+  (value) => isWhole(value) && value >= low && value <= high,
+];
+
 /** Flags that are off unless they are given. Switching one off asks for nothing, so any call accepts that. */
 const SWITCHES = [
   'previous',
@@ -78,6 +86,22 @@ const KINDS = new Map(
         (value instanceof Date && !Number.isNaN(value.getTime())),
     ],
     consumer: BYTES,
+    queueId: WHOLE,
+    maxAttempts: WHOLE,
+    maxOpen: WHOLE,
+    lease: between(100, WEEK_MS),
+    backoff: between(0, WEEK_MS),
+    maxBackoff: between(0, WEEK_MS),
+    delay: between(0, WEEK_MS),
+    batch: between(1, 1000),
+    jobTimeout: ['a number of milliseconds above 0', (value) => TIME[1](value) && value > 0],
+    paused: FLAG,
+    drain: FLAG,
+    state: [
+      "'held', 'delayed', 'ready' or 'dead'",
+      (value) => ['held', 'delayed', 'ready', 'dead'].includes(value),
+    ],
+    reason: CHECKED_WHERE_USED,
     headers: CHECKED_WHERE_USED,
     range: CHECKED_WHERE_USED,
     guard: CHECKED_WHERE_USED,

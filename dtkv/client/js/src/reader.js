@@ -17,11 +17,11 @@ import { encode, exact } from './wire.js';
 const TOPIC_READ = 138;
 const [AT_OFFSET, AFTER_FIRST, BEFORE_END, AT_TIME] = [0, 1, 2, 3];
 const STARTS = { first: [AFTER_FIRST, 0], last: [BEFORE_END, 1], end: [BEFORE_END, 0] };
-const WAIT_MS = 2000; // in the node, at the end of the topic; a node that is cut off is noticed this much later
-const RETRY_MS = 250; // between requests during an outage
+export const WAIT_MS = 2000; // in the node, at the end of the topic; a node that is cut off is noticed this much later
+export const RETRY_MS = 250; // between requests during an outage
 
 /** @param {ReaderOptions['start']} start */
-function toStart(start = 'first') {
+export function toStart(start = 'first') {
   if (start instanceof Date) return [AT_TIME, Math.max(start.getTime(), 0)];
   return typeof start === 'string' ? STARTS[start] : [AT_OFFSET, start];
 }
@@ -145,6 +145,7 @@ export class Reader {
       const { body, code, index } = await this.#request(lookup.number, lookup.body, 0);
       const topic = lookup.read(body, code, index);
       const consumer = topic.consumers.get(this.#consumer);
+      if (consumer?.queue) throw new DongtingError(codes.WRONG_CONSUMER, this.#path);
       if (consumer) start = [AT_OFFSET, consumer.position];
       topicId ||= topic.id;
     }

@@ -6,14 +6,17 @@ import { Changes } from './changes.js';
 import { Client } from './client.js';
 import { refusal } from './core.js';
 import { DongtingError, codes } from './errors.js';
+import { ack } from './job.js';
 import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
 import * as op from './operations.js';
 import { checkOptions, guardsOf, optionsAt, ownOptions, reading } from './options.js';
 import { Publisher } from './publisher.js';
+import * as queues from './queues.js';
 import { Reader } from './reader.js';
 import * as topics from './topics.js';
 import { encode, toText } from './wire.js';
+import { Worker } from './worker.js';
 
 /** @import { ConnectOptions, ListOptions, LockOptions, Options, Path, Store as Interface } from '../index.js' */
 /** @import { Operation } from './operations.js' */
@@ -21,6 +24,7 @@ import { encode, toText } from './wire.js';
 const GUARDED = 94;
 const SEMAPHORE = 2;
 const LISTING = ['recursive', 'absentOk', 'values', 'meta', 'range', 'reverse', 'at'];
+const WORKING = ['batch', 'lease', 'jobTimeout', 'drain', 'timeout', 'encoding', 'signal'];
 const READING = [
   'start',
   'consumer',
@@ -52,6 +56,8 @@ export class Store extends EventEmitter {
   #ttl;
   /** @type {import('./publisher.js').Publishers} */
   #publishers = { unsettled: new Set(), closing: false };
+  /** @type {import('./take.js').Workplace} */
+  #workplace;
 
   /**
    * @param {string[]} addresses
@@ -65,6 +71,8 @@ export class Store extends EventEmitter {
     this.#ttl = ttl;
     const lost = () => setImmediate(() => this.emit('lost'));
     this.#client = new Client(addresses, { keys, group, ttl, lost });
+    const run = this.#run.bind(this);
+    this.#workplace = { client: this.#client, run, takes: new Set(), closing: false };
   }
 
   /** @param {AbortSignal} [signal] */
@@ -76,8 +84,10 @@ export class Store extends EventEmitter {
   /** @returns {Promise<void>} */
   async close() {
     this.#publishers.closing = true;
+    this.#workplace.closing = true;
     const flushes = [...this.#publishers.unsettled].map((settle) => settle());
-    if (flushes.length) await Promise.allSettled(flushes);
+    const pending = [...flushes, ...[...this.#workplace.takes].map((take) => take.end())];
+    if (pending.length) await Promise.allSettled(pending);
     await this.#client.close();
     await Promise.all(flushes);
   }
@@ -379,18 +389,8 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['topicAdd']} */
-  async topicAdd(path) {
-    try {
-      return await this.#run((own) => topics.topicAdd(path, own), arguments, 1);
-    } catch (/** @type {any} */ error) {
-      if (error?.number !== codes.IS_TOPIC || !optionsAt(arguments, 1).existOk) throw error;
-      // The path may also be inside a topic. An empty change tells which, and needs no other permission.
-      const change = this.#run(() => topics.topicSet(path, {}), arguments, 1);
-      const { index } = await change.catch((other) => {
-        throw [codes.NOT_FOUND, codes.NOT_TOPIC].includes(other?.number) ? error : other;
-      });
-      return { index, created: false };
-    }
+  topicAdd(path) {
+    return this.#run((own) => topics.topicAdd(path, own), arguments, 1);
   }
 
   /** @type {Interface<any>['topicSet']} */
@@ -472,6 +472,98 @@ export class Store extends EventEmitter {
     return new Publisher(this.#publishers, (batch) =>
       this.#run(() => topics.publishing(at, batch), [options], 0),
     );
+  }
+
+  /** @param {Path} path @param {import('../index.js').Start} start @param {Options} options of the write that follows */
+  async #offsetOf(path, start, options) {
+    guardsOf(options);
+    if (typeof start !== 'string' && !(start instanceof Date)) return start;
+    const { timeout, signal } = options;
+    return this.#run(() => queues.offsetOf(path, start), [{ timeout, signal }], 0);
+  }
+
+  /** @type {Interface<any>['queueAdd']} */
+  async queueAdd(path, consumer) {
+    const options = optionsAt(arguments, 2);
+    const addAt = queues.queueAdd(path, consumer, ownOptions(options));
+    const { start = 'first' } = options;
+    const offset = start === 'first' ? null : await this.#offsetOf(path, start, options);
+    return this.#run(() => addAt(offset), [options], 0);
+  }
+
+  /** @type {Interface<any>['queueSeek']} */
+  async queueSeek(path, consumer, start) {
+    const options = optionsAt(arguments, 3);
+    const seekTo = queues.queueSeek(path, consumer, start, ownOptions(options));
+    const offset = await this.#offsetOf(path, start, options);
+    return this.#run(() => seekTo(offset), [options], 0);
+  }
+
+  /** @type {Interface<any>['queueSet']} */
+  queueSet(path, consumer) {
+    return this.#run((own) => queues.queueSet(path, consumer, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['queueGet']} */
+  queueGet(path, consumer) {
+    return this.#run((own) => queues.queueGet(path, consumer, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['queueRemove']} */
+  queueRemove(path, consumer) {
+    return this.#run((own) => queues.queueRemove(path, consumer, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['jobList']} */
+  async jobList(path, consumer) {
+    /** @type {import('../index.js').JobInfo[]} */ const found = [];
+    for (;;) {
+      const from = (found.at(-1)?.offset ?? -1) + 1;
+      const page = await this.#run(
+        (own) => queues.jobPage(path, consumer, from, own),
+        arguments,
+        2,
+      );
+      for (const job of page.jobs) found.push(job);
+      if (!page.more) return found;
+    }
+  }
+
+  /** @type {Interface<any>['jobRead']} */
+  jobRead(path, consumer, offset) {
+    return this.#run((own) => queues.jobRead(path, consumer, offset, own), arguments, 3);
+  }
+
+  /** @type {Interface<any>['redrive']} */
+  redrive(path, consumer, offset) {
+    return this.#run(
+      (own) => queues.deadSettle('redrive', path, consumer, offset, own),
+      arguments,
+      3,
+    );
+  }
+
+  /** @type {Interface<any>['discard']} */
+  discard(path, consumer, offset) {
+    return this.#run(
+      (own) => queues.deadSettle('discard', path, consumer, offset, own),
+      arguments,
+      3,
+    );
+  }
+
+  /** @type {Interface<any>['ack']} */
+  ack(jobs) {
+    return this.#run((own) => ack(jobs, own), arguments, 1);
+  }
+
+  /** @type {Interface<any>['work']} */
+  work(path, consumer) {
+    const options = optionsAt(arguments, 2);
+    checkOptions('work', options, WORKING);
+    const { timeout = this.#timeout, encoding = this.#encoding } = options;
+    const at = queues.queuePath(path, consumer);
+    return new Worker(this.#workplace, at, { ...options, timeout, encoding });
   }
 
   /** @type {Interface<any>['watch']} */

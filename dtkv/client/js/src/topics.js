@@ -5,7 +5,7 @@ import { consumerName, text, value, whole } from './operations.js';
 import { checkOptions, checkSurplus, itemsOf, know, unlessIndex } from './options.js';
 import { exact, toBytes, toText } from './wire.js';
 
-/** @import { Message, MessageOptions, NewMessage, Path, SameTopic, Topic, TopicSettings, Value } from '../index.js' */
+/** @import { Message, MessageOptions, NewMessage, Path, Queue, SameTopic, Topic, TopicSettings, Value } from '../index.js' */
 /** @import { Operation } from './operations.js' */
 
 /** A message as it is sent: value, key, and the names and values of headers. @typedef {(Buffer | null)[]} Fields */
@@ -18,9 +18,12 @@ const TOPIC_LIST = 136;
 const PUBLISH = 137;
 const POSITION_SET = 139;
 
-const [ADD, CHANGE] = [1, 2];
+export const [ADD, CHANGE, ENSURE] = [1, 2, 3];
 const PARENTS = 1;
 const SETTINGS = ['keep', 'maxBytes', 'maxMessages', 'untilConsumed', 'refuseWhenFull'];
+
+/** In the order of the protocol's numbers. @type {Queue['blocked'][]} */
+export const BLOCKS = [null, 'paused', 'maxOpen', 'deadLetters', 'groupLimit'];
 
 /**
  * @template T
@@ -33,7 +36,13 @@ function operation(number, body, read) {
 }
 
 /** @type {Operation<{ index: number }>['read']} */
-const done = (body, code, index) => ({ index });
+export const done = (body, code, index) => ({ index });
+
+/** @type {Operation<{ index: number, created: boolean }>['read']} */
+export const added = (body, code, index) => ({ index, created: code === 0 });
+
+/** @param {{ existOk?: boolean }} options */
+export const adding = ({ existOk }) => (existOk ? ENSURE : ADD);
 
 /** @param {any} given */
 const isRecord = (given) =>
@@ -81,14 +90,48 @@ export function toMessage([time, fields], offset, encoding) {
   };
 }
 
+/** @param {any[]} queue @param {number} end of its topic @returns {Queue} */
+function toQueue(queue, end) {
+  const [id, next, held, delayed, ready, dead] = queue.slice(0, 6).map(exact);
+  const [acknowledged, failures, missed, waiting, block, copiedBytes] = queue
+    .slice(6, 12)
+    .map(exact);
+  const [lease, maxAttempts, backoff, maxBackoff, maxOpen, paused] = queue[12].map(Number);
+  return {
+    id,
+    next,
+    held,
+    delayed,
+    ready,
+    dead,
+    acknowledged,
+    failures,
+    missed,
+    waiting,
+    blocked: BLOCKS[block],
+    copiedBytes,
+    unfinished: held + delayed + ready + end - next,
+    lease,
+    maxAttempts,
+    backoff,
+    maxBackoff,
+    maxOpen,
+    paused: !!paused,
+  };
+}
+
 /** @param {string} path @param {any[]} topic @returns {Topic} */
 function toTopic(path, topic) {
   const [id, first, end, bytes, time] = topic.slice(0, 5).map(exact);
   // Another client may have set a limit above 2^53, which must not make the topic unreadable.
   const [keep, maxBytes, maxMessages, untilConsumed, refuseWhenFull] = topic[5].map(Number);
   const consumers = new Map();
-  for (const [name, position, set] of topic[6]) {
-    consumers.set(toText(name), { position: exact(position), time: new Date(exact(set)) });
+  for (const [name, position, set, queue] of topic[6]) {
+    consumers.set(toText(name), {
+      position: exact(position),
+      time: new Date(exact(set)),
+      ...(queue && { queue: toQueue(queue, end) }),
+    });
   }
   return {
     path,
@@ -107,10 +150,8 @@ function toTopic(path, topic) {
 }
 
 /** A setting that is not given is sent as nil, and keeps its value. @param {any} options */
-const settings = (options) =>
-  SETTINGS.map((name) =>
-    typeof options[name] === 'boolean' ? Number(options[name]) : options[name],
-  );
+export const settings = (options, names = SETTINGS) =>
+  names.map((name) => (typeof options[name] === 'boolean' ? Number(options[name]) : options[name]));
 
 /** @param {string} call @param {SameTopic} options */
 function idOf(call, options) {
@@ -124,8 +165,8 @@ export function topicAdd(path, options) {
   const { parents = true } = options;
   return operation(
     TOPIC_SET,
-    [text(path), ADD, settings(options), parents ? PARENTS : 0],
-    (body, code, index) => ({ index, created: true }),
+    [text(path), adding(options), settings(options), parents ? PARENTS : 0],
+    added,
   );
 }
 

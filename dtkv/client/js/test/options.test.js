@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import process from 'node:process';
 import { after, test } from 'node:test';
 import { connect, op as typed } from '../src/index.js';
+import { Job } from '../src/job.js';
 import { Store } from '../src/store.js';
 
 /** @type {any} */ const op = typed;
@@ -13,6 +14,8 @@ import { Store } from '../src/store.js';
 after(() => store.close());
 
 const lock = { path: 'l', token: 7 };
+/** @type {any} */ const part = { path: 't.q', token: 1, offset: 0 };
+const job = new Job(part, part, part, 1);
 const then = [op.put('k', 'v')];
 
 /** Every call that takes options, with the arguments before them. @type {Record<string, unknown[]>} */
@@ -37,6 +40,17 @@ const calls = {
   read: ['t'],
   positionSet: ['t', 'c', 1],
   positionRemove: ['t', 'c'],
+  queueAdd: ['t', 'q'],
+  queueSet: ['t', 'q'],
+  queueGet: ['t', 'q'],
+  queueRemove: ['t', 'q'],
+  jobList: ['t', 'q'],
+  work: ['t', 'q'],
+  queueSeek: ['t', 'q', 'end'],
+  jobRead: ['t', 'q', 1],
+  redrive: ['t', 'q', 1],
+  discard: ['t', 'q', 1],
+  ack: [job],
   putMany: [{ k: 'v' }],
   mkdir: ['k'],
   remove: ['k'],

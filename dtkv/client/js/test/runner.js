@@ -5,12 +5,14 @@ import { createInterface } from 'node:readline';
 import { DongtingError, TrimmedError, connect, op } from '../src/index.js';
 import { toBytes } from '../src/wire.js';
 
-/** @import { Changes, Condition, Lock, Message, Operation, Outcome, Range, Reader, Store } from '../index.js' */
+/** @import { Changes, Condition, Lock, Message, Operation, Outcome, Range, Reader, Store, Worker } from '../index.js' */
 
 /** @type {Map<string, Store>} */ const stores = new Map();
 /** @type {Map<string, Lock>} */ const locks = new Map(); // by client and path
 /** @type {Map<string, Changes<Buffer>>} */ const watches = new Map();
 /** @type {Map<string, Reader<Buffer>>} */ const readers = new Map(); // by client
+/** @type {Map<string, Worker<Buffer>>} */ const workers = new Map(); // by client
+/** @type {Map<string, any>} */ const lastJobs = new Map(); // by client
 
 /** @param {string} text */
 const bytes = (text) => Buffer.from(text, 'latin1');
@@ -48,6 +50,26 @@ const ofTopic = (call) => ({
   topicId: call.topic_id,
 });
 
+/** @param {any} call */
+const startOf = (call) => ('time_ms' in call ? new Date(call.time_ms) : call.start);
+
+/** The options of a call about a queue. @param {any} call */
+const ofQueue = (call) => ({
+  ...ofTopic(call),
+  lease: call.lease_ms,
+  maxAttempts: call.max_attempts,
+  backoff: call.backoff_ms,
+  maxBackoff: call.max_backoff_ms,
+  maxOpen: call.max_open,
+  paused: call.paused,
+  existOk: call.exist_ok,
+  batch: call.batch,
+  jobTimeout: call.job_timeout_ms,
+  drain: call.drain,
+  delay: call.delay_ms,
+  reason: call.reason && bytes(call.reason).toString(),
+});
+
 /** @param {any} item */
 function message(item) {
   const [value, key, pairs] = Array.isArray(item) ? item : [item, null, []];
@@ -73,6 +95,7 @@ const operations = {
   increment: (path, by) => op.increment(bytes(path), BigInt(by)),
   publish: (path, value) => op.publish(bytes(path), bytes(value)),
   position_set: (path, consumer, offset) => op.positionSet(bytes(path), consumer, offset),
+  ack: (job) => op.ack(job),
   topic_get: (path) => op.topicGet(bytes(path)),
 };
 
@@ -246,6 +269,9 @@ const calls = {
     return { errors: gone.map((one) => (one ? null : 'NOT_FOUND')) };
   },
   async transaction(asked, store) {
+    for (const item of [...asked.then, ...(asked.else ?? [])]) {
+      if (item[0] === 'ack') item.push(lastJobs.get(asked.client));
+    }
     return outcome(await store.transaction(branches(asked)));
   },
   async lock({ client, path, wait_ms, lease_ms }, store) {
@@ -347,7 +373,7 @@ const calls = {
     return { published: publisher.published, uncertain: publisher.uncertain, error: failure };
   },
   async read({ client, path, consumer, follow, skip, count, ...call }, store) {
-    const start = 'time_ms' in call ? new Date(call.time_ms) : call.start;
+    const start = startOf(call);
     if (path) readers.set(client, store.read(path, { ...ofTopic(call), start, consumer, follow }));
     const reader = /** @type {Reader<Buffer>} */ (readers.get(client));
     if (skip) reader.skip();
@@ -369,6 +395,67 @@ const calls = {
       position: reader.position,
       missed,
     };
+  },
+  async queue_add(call, store) {
+    await store.queueAdd(call.path, call.consumer, { ...ofQueue(call), start: startOf(call) });
+  },
+  async queue_set(call, store) {
+    await store.queueSet(call.path, call.consumer, ofQueue(call));
+  },
+  async queue_seek(call, store) {
+    await store.queueSeek(call.path, call.consumer, startOf(call), call.options);
+  },
+  async queue_remove({ path, consumer, options }, store) {
+    await store.queueRemove(path, consumer, options);
+  },
+  async queue_get({ path, consumer, options }, store) {
+    const queue = await store.queueGet(path, consumer, options);
+    return {
+      ...queue,
+      lease_ms: queue.lease,
+      max_attempts: queue.maxAttempts,
+      backoff_ms: queue.backoff,
+      max_backoff_ms: queue.maxBackoff,
+      max_open: queue.maxOpen,
+    };
+  },
+  async job_list({ path, consumer, state, options }, store) {
+    const jobs = await store.jobList(path, consumer, { ...options, state });
+    return {
+      jobs: jobs.map((job) => [
+        job.offset,
+        job.state,
+        job.attempts,
+        job.cause,
+        job.reason && text(toBytes(job.reason)),
+      ]),
+    };
+  },
+  async job_read({ path, consumer, offset, options }, store) {
+    return { message: shownMessage(await store.jobRead(path, consumer, offset, options)) };
+  },
+  async redrive({ path, consumer, offset = 'all', options }, store) {
+    return { count: await store.redrive(path, consumer, offset, options) };
+  },
+  async discard({ path, consumer, offset = 'all', options }, store) {
+    return { count: await store.discard(path, consumer, offset, options) };
+  },
+  async job({ client, path, consumer, ...call }, store) {
+    if (path) {
+      await workers.get(client)?.close();
+      workers.set(client, store.work(path, consumer, ofQueue(call)));
+    }
+    const job = (await workers.get(client)?.next())?.value;
+    lastJobs.set(client, job);
+    if (!job) return { ended: true };
+    return { message: shownMessage(job.message), offset: job.offset, attempt: job.attempt };
+  },
+  async settle({ client, action, ...call }) {
+    const job = lastJobs.get(client);
+    await (action === 'extend' ? job.extend() : job[action](ofQueue(call)));
+  },
+  async stop_work({ client }) {
+    await workers.get(client)?.close();
   },
   async unwatch({ client, name }) {
     watches.get(client + name)?.close();

@@ -49,4 +49,10 @@ store.read('t', { start: 'latest' });
 // @ts-expect-error: a position belongs to a consumer
 await store.transaction({ if: [{ path: 't', position: 1 }] });
 
+await texts.work('t', 'q', { batch: 10 }).run(async (job) => {
+  await texts.transaction({ then: [op.ack(job), op.publish('u', job.value?.trim() ?? null)] });
+});
+// @ts-expect-error: an offset or 'all'
+await store.discard('t', 'q');
+
 export { stat, sum, text, value };

@@ -1,0 +1,136 @@
+// The operations that create, inspect and change work queues, in the form of operations.js.
+
+import { DongtingError, codes } from './errors.js';
+import { consumerName, text, whole } from './operations.js';
+import { checkOptions } from './options.js';
+import { toStart } from './reader.js';
+import { CHANGE, added, adding, done, settings, toMessage, topicGet } from './topics.js';
+import { exact, toText } from './wire.js';
+
+/** @import { JobInfo, JobState, Path, Queue, QueueSettings, Start } from '../index.js' */
+/** @import { Operation } from './operations.js' */
+
+const TOPIC_READ = 138;
+const QUEUE_SET = 142;
+const QUEUE_REMOVE = 143;
+export const TAKE_READ = 145;
+const JOB_LIST = 149;
+const DEAD_SETTLE = 150;
+
+// In the order of the protocol's numbers.
+const SETTINGS = ['lease', 'maxAttempts', 'backoff', 'maxBackoff', 'maxOpen', 'paused'];
+/** @type {JobState[]} */ const STATES = ['held', 'delayed', 'ready', 'dead'];
+/** @type {JobInfo['cause'][]} */ const CAUSES = [null, 'failed', 'rejected', 'lease', 'session'];
+
+/** @param {Path} path @param {Path} consumer */
+export const queuePath = (path, consumer) => `${text(path)}.${consumerName(consumer)}`;
+
+/**
+ * @template T
+ * @param {number} number @param {[string, ...unknown[]]} body @param {Operation<T>['read']} read
+ * @returns {Operation<T>}
+ */
+export function operation(number, body, read) {
+  const write = ![TOPIC_READ, TAKE_READ, JOB_LIST].includes(number);
+  return { number, body, paths: [body[0]], write, read };
+}
+
+/** The offset that a start stands for. @param {Path} path @param {Start} start */
+export const offsetOf = (path, start) =>
+  operation(TOPIC_READ, [text(path), ...toStart(start), 1], (body) => exact(body[3]));
+
+/**
+ * Checks the arguments, and returns the operation for an offset that may have to be looked up first.
+ * @param {Path} path @param {Path} consumer @param {QueueSettings & { existOk?: boolean }} options
+ */
+export function queueAdd(path, consumer, options) {
+  checkOptions('queueAdd', options, [...SETTINGS, 'start', 'existOk']);
+  const at = queuePath(path, consumer);
+  return (/** @type {unknown} */ offset) =>
+    operation(QUEUE_SET, [at, adding(options), settings(options, SETTINGS), offset], added);
+}
+
+/** The same for a seek. @param {Path} path @param {Path} consumer @param {Start} start @param {object} options */
+export function queueSeek(path, consumer, start, options) {
+  checkOptions('queueSeek', options, []);
+  checkOptions('queueSeek', { start: start ?? null }, ['start']);
+  const at = queuePath(path, consumer);
+  return (/** @type {unknown} */ offset) =>
+    operation(QUEUE_SET, [at, CHANGE, [], offset], () => Number(offset));
+}
+
+/** @param {Path} path @param {Path} consumer @param {QueueSettings} options */
+export function queueSet(path, consumer, options) {
+  checkOptions('queueSet', options, SETTINGS);
+  const at = queuePath(path, consumer);
+  return operation(QUEUE_SET, [at, CHANGE, settings(options, SETTINGS)], done);
+}
+
+/** @param {Path} path @param {Path} consumer @param {object} options @returns {Operation<Queue>} */
+export function queueGet(path, consumer, options) {
+  checkOptions('queueGet', options, []);
+  const [lookup, at] = [topicGet(path), queuePath(path, consumer)];
+  return {
+    ...lookup,
+    read(...reply) {
+      const found = lookup.read(...reply).consumers.get(consumerName(consumer));
+      if (found?.queue) return found.queue;
+      throw new DongtingError(found ? codes.WRONG_CONSUMER : codes.NOT_FOUND, at);
+    },
+  };
+}
+
+/** @param {Path} path @param {Path} consumer @param {{ queueId?: number }} options */
+export function queueRemove(path, consumer, options) {
+  checkOptions('queueRemove', options, ['queueId']);
+  return operation(QUEUE_REMOVE, [queuePath(path, consumer), options.queueId], done);
+}
+
+/** @param {any[]} job @returns {JobInfo} */
+function toInfo([offset, state, attempts, token, session, left, time, cause, reason]) {
+  return {
+    offset: exact(offset),
+    state: STATES[state],
+    attempts: exact(attempts),
+    token: exact(token),
+    session: BigInt(session),
+    left: exact(left),
+    time: new Date(exact(time)),
+    cause: CAUSES[cause],
+    reason: reason === null ? null : toText(reason),
+  };
+}
+
+/**
+ * @param {Path} path @param {Path} consumer @param {number} offset @param {{ state?: JobState }} options
+ * @returns {Operation<{ jobs: JobInfo[], more: boolean }>}
+ */
+export function jobPage(path, consumer, offset, options) {
+  checkOptions('jobList', options, ['state']);
+  const states = options.state ? 1 << STATES.indexOf(options.state) : 0;
+  return operation(JOB_LIST, [queuePath(path, consumer), states, offset], ([jobs, more]) => ({
+    jobs: jobs.map(toInfo),
+    more,
+  }));
+}
+
+/** @param {Path} path @param {Path} consumer @param {number} offset @param {object} options */
+export function jobRead(path, consumer, offset, options) {
+  checkOptions('jobRead', options, []);
+  return operation(
+    TAKE_READ,
+    [queuePath(path, consumer), 0, whole(offset, 'an offset')],
+    (body, code, index, encoding) => toMessage(body[4][0], exact(body[3]), encoding),
+  );
+}
+
+/**
+ * @param {'discard' | 'redrive'} action
+ * @param {Path} path @param {Path} consumer @param {number | 'all'} offset @param {object} options
+ */
+export function deadSettle(action, path, consumer, offset, options) {
+  checkOptions(action, options, []);
+  const at = queuePath(path, consumer);
+  const which = offset === 'all' ? [] : [whole(offset, "an offset other than 'all'"), 1];
+  return operation(DEAD_SETTLE, [at, Number(action === 'redrive'), ...which], exact);
+}

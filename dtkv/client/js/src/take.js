@@ -1,0 +1,231 @@
+// One take of a work queue: its jobs, their lease, and how they are given back.
+//
+//     asked ---> waiting ---> holding ---> ending       `end` may come in any state
+//
+// The request is never aborted: only its reply has the token that gives the jobs back.
+
+import { refusal } from './core.js';
+import { codes } from './errors.js';
+import { ACTIONS, Job, SETTLE } from './job.js';
+import { TAKE_READ } from './queues.js';
+import { toMessage } from './topics.js';
+import { encode, exact } from './wire.js';
+
+/** @import { Alarm } from './alarms.js' */
+/** @import { Client } from './client.js' */
+/** @import { Run } from './job.js' */
+/** @import { Session } from './session.js' */
+/** @import { WorkOptions } from '../index.js' */
+
+/**
+ * What a store shares with its workers.
+ * @typedef {object} Workplace
+ * @property {Client} client
+ * @property {Run} run
+ * @property {Set<Take>} takes those that have not ended
+ * @property {boolean} closing no more jobs are taken
+ */
+
+const TAKE = 144;
+const TAKE_EXTEND = 146;
+const TAKE_END = 147;
+const UNSETTLED = 'the worker left the job unsettled';
+
+/** Is the job lost, or even its queue? @param {any} error */
+const isGone = (error) =>
+  [codes.NOT_HELD, codes.NOT_FOUND, codes.NOT_TOPIC, codes.WRONG_CONSUMER].includes(error?.number);
+
+/** @param {Client} client @param {string} path of a queue @param {string} text */
+export function warn(client, path, text) {
+  const escape = (/** @type {string} */ letter) =>
+    `\\x${letter.charCodeAt(0).toString(16).padStart(2, '0')}`;
+  client.core.warn?.(`${path}: ${text}`.replace(/\p{Cc}/gu, escape));
+}
+
+export class Take {
+  token = 0;
+  /** @type {Job[]} */ unstarted = []; // read, but not handed to the application
+  /** @type {Job[]} */ #started = [];
+  #place;
+  #client;
+  #options;
+  #lease = 0; // in ms
+  #renewed; // the lease has not started before this time
+  #offset = 0; // of the next page
+  #unread = 0; // of the jobs that the reply counted; retention may hide some
+  #readAll = false;
+  #releases = true; // false: take_end is needless, or would return a used attempt
+  /** @type {Session | undefined} */ #session;
+  /** @type {Alarm | undefined} */ #keeper; // set once it has been given jobs
+  /** @type {Alarm | undefined} */ #timer; // of the job timeout
+  /** @type {Promise<void> | undefined} */ #failing;
+  /** @type {Promise<void> | undefined} */ #ending;
+
+  /**
+   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number }} options
+   * @param {{ wait: number, queueId: number }} request
+   */
+  constructor(place, path, options, { wait, queueId }) {
+    this.path = path;
+    this.#place = place;
+    this.#client = place.client;
+    this.#options = options;
+    this.#renewed = place.client.now;
+    this.asked = this.#ask([options.batch ?? 1, wait, options.lease, queueId]);
+    place.takes.add(this);
+  }
+
+  /** It has no more jobs to hand out, and will get none. */
+  get spent() {
+    const over = !this.token || this.#ending !== undefined || this.#session?.over;
+    return over || (this.#readAll && !this.unstarted.length);
+  }
+
+  /** An extension is overdue, as after a pause of the program. The jobs may be lost. */
+  get doubtful() {
+    this.#client.notice();
+    return this.#client.now > this.#renewed + (this.#lease * 2) / 3;
+  }
+
+  /** Read the next page of jobs into `unstarted`. @param {number} wait in ms @param {AbortSignal} signal */
+  async read(wait, signal) {
+    const sent = this.#client.now;
+    try {
+      const body = await this.#request(TAKE_READ, [this.token, this.#offset, wait], wait, signal);
+      if (this.#keeper || body[4].length) this.#accept(body);
+      else this.#renewed = sent;
+    } catch (/** @type {any} */ error) {
+      if (![codes.NOT_HELD, codes.CORRUPT].includes(error?.number)) throw error;
+      // An unreadable job must use up its attempts, or it would stop every worker for ever.
+      this.#releases = Boolean(this.#keeper) && error.number === codes.NOT_HELD;
+      void this.end();
+      if (error.number === codes.CORRUPT) throw error;
+    }
+  }
+
+  /** Hand jobs to the application. From now on, they are never released for it. @param {number} count */
+  start(count) {
+    this.#started = this.unstarted.splice(0, count);
+    this.restartTimer();
+    return [...this.#started];
+  }
+
+  restartTimer() {
+    const { jobTimeout } = this.#options;
+    if (jobTimeout === undefined || this.#ending) return;
+    this.#client.core.alarms.cancel(this.#timer);
+    this.#timer = this.#after(jobTimeout, () => void this.end('the job timeout has passed'));
+  }
+
+  /** Never rejects. */
+  async failUnsettled(reason = UNSETTLED) {
+    this.#client.core.alarms.cancel(this.#timer);
+    const jobs = this.#started.splice(0).filter((job) => !job.settled);
+    if (jobs.length) this.#failing = this.#fail(jobs, reason);
+    await this.#failing;
+  }
+
+  /** False: the jobs are lost. */
+  async extend() {
+    const sent = this.#client.now;
+    try {
+      await this.#request(TAKE_EXTEND, [this.token, this.#lease]);
+    } catch (error) {
+      if (!isGone(error)) throw error;
+      void this.end('its lease or session has ended, or its queue has changed');
+      return false;
+    }
+    this.#renewed = Math.max(this.#renewed, sent);
+    return true;
+  }
+
+  /** Stop extending the lease, fail the unsettled jobs and release the unstarted ones. Never rejects. */
+  end(reason = UNSETTLED) {
+    this.#ending ??= this.#finish(reason);
+    return this.#ending;
+  }
+
+  /** @param {number} operation @param {unknown[]} rest of the body @param {AbortSignal} [signal] */
+  async #request(operation, rest, wait = 0, signal = undefined) {
+    const [body, timeout] = [encode([this.path, ...rest]), this.#options.timeout + wait];
+    const request = {
+      operation,
+      body,
+      paths: [this.path],
+      write: operation !== TAKE_READ,
+      timeout,
+    };
+    const reply = await this.#client.request(request, signal);
+    if (reply.code) throw refusal(reply, this.path);
+    return reply.body;
+  }
+
+  /** @param {unknown[]} rest of the body @returns {Promise<number[]>} */
+  async #ask(rest) {
+    const body = (await this.#request(TAKE, rest)).slice(0, 7).map(exact);
+    [, this.token, this.#unread, this.#lease] = body;
+    this.#session = this.#client.core.sessionAt(this.path);
+    if (this.#unread) this.#keep(this.#renewed);
+    return body;
+  }
+
+  /** @param {any[]} body of the reply to a read */
+  #accept([, attempt, end, first, items]) {
+    if (!this.#keeper) this.#keep(this.#renewed);
+    this.#offset = exact(first);
+    for (const item of items) {
+      const message = toMessage(item, this.#offset++, this.#options.encoding);
+      this.unstarted.push(new Job(this, this.#place.run, message, exact(attempt)));
+    }
+    this.#unread -= items.length;
+    this.#readAll = this.#offset >= exact(end);
+  }
+
+  /** The callback runs outside the core. @param {number} delay in ms @param {() => void} run */
+  #after(delay, run) {
+    return this.#client.enter((core) => core.alarms.after(delay, () => process.nextTick(run)));
+  }
+
+  /** Extend the lease a third of its length after a time. @param {number} since */
+  #keep(since) {
+    if (this.#ending) return;
+    this.#keeper = this.#after(since + this.#lease / 3 - this.#client.now, async () => {
+      const sent = this.#client.now;
+      await Promise.allSettled([this.extend()]); // a failure makes the take doubtful
+      this.#keep(sent);
+    });
+  }
+
+  /**
+   * Each job has its own request: a range would be refused if an ack of unknown outcome had settled one.
+   * @param {Job[]} jobs @param {string} reason
+   */
+  async #fail(jobs, reason) {
+    const calls = jobs.map((job) => {
+      Job.lose(job, reason);
+      return this.#request(SETTLE, [this.token, ACTIONS.fail, job.offset, 1, null, reason]);
+    });
+    const outcomes = await Promise.allSettled(calls);
+    const errors = outcomes.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []));
+    if (errors.filter(isGone).length < jobs.length) {
+      warn(this.#client, this.path, `job ${jobs[0].offset} has failed: ${reason}`);
+    }
+    if (!errors.every(isGone)) this.#releases = false;
+    if (errors.length) void this.end();
+  }
+
+  /** @param {string} reason */
+  async #finish(reason) {
+    this.#client.core.alarms.cancel(this.#keeper);
+    await Promise.allSettled([this.asked]);
+    await this.failUnsettled(reason);
+    const hasMore = this.unstarted.length || this.#unread > 0 || !this.#readAll;
+    if (this.token && this.#releases && hasMore) {
+      await this.#request(TAKE_END, [this.token]).catch((error) => {
+        if (isGone(error)) return;
+        warn(this.#client, this.path, `unstarted jobs may lose an attempt: ${error.message}`);
+      });
+    }
+    this.#place.takes.delete(this);
+  }
+}

@@ -1,0 +1,136 @@
+// Workers at a real node. tests/e2e/test_javascript.py runs `node queues.js ENDPOINT`.
+
+import assert from 'node:assert/strict';
+import { getEventListeners, once } from 'node:events';
+import { after, test } from 'node:test';
+import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises';
+import { connect, op } from '../../src/index.js';
+
+const HOUR = 3600000;
+const UNSETTLED = 'the worker left the job unsettled';
+const open = () => connect(process.argv[2], { encoding: 'utf8', timeout: HOUR, ttl: HOUR });
+const store = await open();
+after(() => store.close());
+
+/** A topic with the queue q, in which every failure leaves a dead letter. @param {string} path @param {number} count */
+async function fill(path, count) {
+  await store.topicAdd(path);
+  await store.queueAdd(path, 'q', { maxAttempts: 1, lease: HOUR });
+  if (count) await store.publishMany(path, Array(count).fill('x'));
+}
+
+/** Those of the dead letters, by offset. @param {string} path */
+async function reasons(path) {
+  const dead = await store.jobList(path, 'q', { state: 'dead' });
+  return Object.fromEntries(dead.map((job) => [job.offset, job.reason]));
+}
+
+/** @param {import('../../index.js').Worker<any>} worker */
+const next = async (worker) => (await worker.next()).value ?? assert.fail('the worker has ended');
+
+test('input that would be ignored or misread is refused', async () => {
+  await fill('input', 1);
+  /** @type {any[]} */ const [loose, job] = [store, await next(store.work('input', 'q'))];
+  for (const call of [
+    () => loose.work('input', 'q', { batch: 0 }),
+    () => loose.work('input', 'q', { lease: 30 }),
+    () => loose.work('input', 'q').run(),
+    () => loose.discard('input', 'q'),
+    () => loose.queueSeek('input', 'q'),
+    () => loose.queueSet('input', 'q', { start: 0 }),
+    () => loose.ack([]),
+    () => loose.ack([job, job]),
+    () => job.fail(new Error('not options')),
+    () => job.reject({ delay: 5 }),
+    () => job.extend(5000),
+  ]) {
+    await assert.rejects(async () => call(), TypeError, String(call));
+  }
+  await job.ack();
+});
+
+test('run settles a job unless a transaction has, and survives a lost one', async () => {
+  await fill('run', 6);
+  await store.work('run', 'q', { drain: true }).run(async (job) => {
+    if (job.offset === 0) {
+      await store.transaction({ if: [{ path: 'none', exists: true }], then: [op.ack(job)] });
+      await store.put('before', String(job.settled));
+      await store.transaction({ then: [op.transaction({ then: [op.ack(job)] })] });
+      await store.put('after', String(job.settled));
+    }
+    if (job.offset === 1) throw new RangeError('bad \ud800');
+    if (job.offset === 2) throw { code: 7 };
+    if (job.offset === 3) await store.queueSeek('run', 'q', 4);
+  });
+  assert.deepEqual(await store.getMany(['before', 'after']), ['false', 'true']);
+  assert.deepEqual(await reasons('run'), { 1: 'RangeError: bad \ufffd', 2: '{ code: 7 }' });
+  assert.equal((await store.queueGet('run', 'q')).acknowledged, 3);
+});
+
+test('every way of leaving a job fails only that job', async () => {
+  await fill('left', 9);
+  for await (const job of store.work('left', 'q', { batch: 9 })) if (job.offset === 1) break;
+  const own = await open();
+  await own.work('left', 'q', { batch: 9 }).next();
+  await own.close();
+  for await (const job of store.work('left', 'q', { batch: 9, jobTimeout: 1 })) {
+    if (!job.signal.aborted) await once(job.signal, 'abort');
+    break;
+  }
+  const expected = [UNSETTLED, UNSETTLED, UNSETTLED, 'the job timeout has passed'];
+  assert.deepEqual(await reasons('left'), { ...expected });
+  assert.equal((await store.queueGet('left', 'q')).held, 0);
+});
+
+test('a batch with holes is acknowledged at once, and missed messages are reported', async () => {
+  await fill('batch', 20);
+  await store.topicTrim('batch', 2);
+  const warning = once(process, 'warning');
+  for await (const jobs of store.work('batch', 'q', { batch: 10, drain: true }).batches()) {
+    await jobs.splice(3, 1)[0].reject({ reason: 'odd' });
+    await store.ack(jobs);
+    assert(jobs.every((job) => job.settled));
+  }
+  assert.deepEqual(await reasons('batch'), { 5: 'odd', 15: 'odd' });
+  assert.match((await warning)[0].message, /2 messages/);
+});
+
+test('a wait that is aborted or closed costs no attempt', async () => {
+  await fill('abort', 0);
+  const { signal } = new AbortController();
+  const worker = store.work('abort', 'q', { signal });
+  for (let turns = 0; turns < 20; turns++) {
+    const [abort, offset] = [new AbortController(), store.publish('abort', 'x')];
+    const wait = worker.next({ signal: abort.signal }).catch(() => worker.next());
+    for (let i = 0; i < turns ** 2; i++) await turn();
+    abort.abort();
+    const { value: job } = await wait;
+    assert.deepEqual([job?.offset, job?.attempt], [await offset, 1]);
+    await job?.ack();
+  }
+  const wait = worker.next();
+  await assert.rejects(worker.next(), /one caller/);
+  while (!(await store.queueGet('abort', 'q')).waiting) await sleep(5);
+  await worker.close();
+  assert.equal((await wait).done, true);
+  assert.equal((await store.queueGet('abort', 'q')).waiting, 0);
+  assert.deepEqual(getEventListeners(signal, 'abort'), []);
+});
+
+// This test is the last, because the clock jumps back after it.
+test('extensions find a lost job, and the rest of its batch is not handed out', async (t) => {
+  await fill('lost', 4);
+  await store.queueSet('lost', 'q', { lease: 600000 });
+  const now = performance.now.bind(performance);
+  let skipped = 0;
+  t.mock.method(performance, 'now', () => now() + skipped);
+  const worker = store.work('lost', 'q', { batch: 2, drain: true });
+  const job = await next(worker);
+  await store.queueSeek('lost', 'q', 2);
+  skipped += 200000;
+  await Promise.all([once(job.signal, 'abort'), store.status()]);
+  await (await next(worker)).ack();
+  await store.queueSeek('lost', 'q', 'end');
+  skipped += 600000;
+  assert.equal((await worker.next()).done, true);
+});
