@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A bank that books a topic of transfers exactly once. bank.sh runs each role as a process.
+"""A bank that books a work queue of transfers exactly once. bank.sh runs each role as a process.
 
 usage: bank.py ENDPOINTS open|order|book|audit
 """
@@ -9,17 +9,18 @@ import random
 import signal
 import sys
 import time
-from typing import Tuple
+from typing import List, Tuple
 
 sys.path.insert(
     0, os.path.join(os.path.dirname(os.path.realpath(__file__)), "../../dtkv/client/python")
 )
 
 import dongting  # noqa: E402  not needed where the package is installed
-from dongting import If, do  # noqa: E402
+from dongting import do  # noqa: E402
 
 TRANSFERS, RECEIPTS, CONSUMER = "bank.transfers", "bank.receipts", "tellers"
 OPENING = dict.fromkeys(["ann", "bob", "eve", "joe"], 10000)
+POISONED = 5  # the number of the transfer that no teller can book
 
 
 def parse(message: dongting.Message) -> Tuple[str, str, int]:
@@ -29,9 +30,10 @@ def parse(message: dongting.Message) -> Tuple[str, str, int]:
 
 def open_bank(store: dongting.Store) -> None:
     store.put_many({f"bank.accounts.{name}": str(money) for name, money in OPENING.items()})
+    store.put("bank.booked", "0")
     store.topic_add(TRANSFERS)
     store.topic_add(RECEIPTS)
-    store.position_set(TRANSFERS, CONSUMER, 0)
+    store.queue_add(TRANSFERS, CONSUMER, lease=2, max_attempts=10, backoff=0.01, max_backoff=0.1)
 
 
 def order(store: dongting.Store) -> None:
@@ -41,47 +43,78 @@ def order(store: dongting.Store) -> None:
     with store.publisher(TRANSFERS) as publisher:
         while not stopped:
             payer, payee = random.sample(list(OPENING), 2)
-            publisher.publish(f"{payer} {payee} {random.randint(1, 99)}", key=str(count))
+            amount = "plenty" if count == POISONED else random.randint(1, 99)
+            publisher.publish(f"{payer} {payee} {amount}", key=str(count))
             count += 1
-            time.sleep(0.02)
+            if count % 5 == 0:  # in bursts, so that every teller gets some
+                time.sleep(0.1)
     store.put("bank.ordered", str(count))
 
 
 def book(store: dongting.Store) -> None:
-    """Book transfers until the process is killed. Any number of tellers may do this at once."""
-    while True:
-        reader = store.read(TRANSFERS, consumer=CONSUMER, follow=True)
-        for message in reader:
-            payer, payee, amount = parse(message)
-            done = store.transaction(
-                [If.position(TRANSFERS, CONSUMER, message.offset)],
-                [
-                    do.position_set(
-                        TRANSFERS, CONSUMER, message.offset + 1, topic_id=reader.topic_id
-                    ),
-                    do.increment(f"bank.accounts.{payer}", -amount),
-                    do.increment(f"bank.accounts.{payee}", amount),
-                    do.publish(RECEIPTS, message.value, key=message.key),
-                ],
-            )
-            if not done.succeeded:
-                break  # another teller has booked it, so continue at the stored position
+    """Book transfers until the process is killed. Any number of tellers may do this at once.
+
+    After SIGUSR1, the teller pauses at the worst moment: it holds a transfer, and is about to book it.
+    """
+    pauses: List[int] = []
+    signal.signal(signal.SIGUSR1, lambda *_: pauses.append(signal.SIGSTOP))
+    print("ready", flush=True)
+    for job in store.work(TRANSFERS, CONSUMER):
+        try:
+            with job:
+                payer, payee, amount = parse(job.message)
+                if pauses:
+                    print(f"pausing at {job.offset}", flush=True)
+                    signal.raise_signal(pauses.pop())
+                store.transaction(
+                    [],
+                    [
+                        do.ack(job),
+                        do.increment(f"bank.accounts.{payer}", -amount),
+                        do.increment(f"bank.accounts.{payee}", amount),
+                        do.increment(f"bank.bookings.{job.offset}"),
+                        do.publish(RECEIPTS, job.value, key=job.key),
+                        do.increment("bank.booked"),
+                    ],
+                )
+        except (ValueError, dongting.NotHeld, dongting.OutcomeUnknown) as error:
+            print(f"transfer {job.offset}: {error!r}", flush=True)
+
+
+def expect(what: str, found: object, expected: object) -> None:
+    if found != expected:
+        sys.exit(f"{what}: found {found}, expected {expected}")
+    print(f"   {what}")
 
 
 def audit(store: dongting.Store) -> None:
-    """Compare the transfers with the receipts and the balances."""
-    numbers = [b"%d" % number for number in range(int(store.get("bank.ordered") or 0))]
-    for topic in (TRANSFERS, RECEIPTS):
-        if [message.key for message in store.read(topic)] != numbers:
-            sys.exit(f"{topic} does not have each of the {len(numbers)} transfers once, in order")
-    expected = dict(OPENING)
-    for payer, payee, amount in map(parse, store.read(TRANSFERS)):
+    """Wait for the tellers, and compare the transfers with the receipts, dead letters and balances."""
+    deadline = time.monotonic() + 120
+    while store.queue_get(TRANSFERS, CONSUMER).unfinished and time.monotonic() < deadline:
+        time.sleep(0.1)
+    numbers = list(range(int(store.get("bank.ordered") or 0)))
+    transfers = list(store.read(TRANSFERS))
+    ordered = [int(transfer.key or b"") for transfer in transfers]
+    expect(f"each of {len(numbers)} transfers is in the topic once", ordered, numbers)
+
+    jobs = store.job_list(TRANSFERS, CONSUMER)
+    left = [(job.offset, job.state) for job in jobs]
+    expect(f"only transfer {POISONED} is a dead letter", left, [(POISONED, "dead")])
+    print(f"      after {jobs[0].attempts} attempts: {jobs[0].reason or jobs[0].cause}")
+    del numbers[POISONED], transfers[POISONED]
+
+    bookings = {int(node.name): node.value for node in store.list("bank.bookings")}
+    expect("each of the others is booked once", bookings, dict.fromkeys(numbers, b"1"))
+    receipts = sorted(int(receipt.key or b"") for receipt in store.read(RECEIPTS))
+    expect("each of them has one receipt", receipts, numbers)
+
+    expected, total = dict(OPENING), sum(OPENING.values())
+    for payer, payee, amount in map(parse, transfers):
         expected[payer] -= amount
         expected[payee] += amount
     found = {node.name: int(node.value or 0) for node in store.list("bank.accounts")}
-    if found != expected:
-        sys.exit(f"the balances are {found}, but the transfers add up to {expected}")
-    print(f"   each of {len(numbers)} transfers has one receipt, and the balances match: {found}")
+    expect(f"the balances still add up to {total}", sum(found.values()), total)
+    expect(f"the balances are {expected}", found, expected)
 
 
 def main() -> None:

@@ -1,5 +1,5 @@
 #!/bin/bash
-# bank - every transfer of a topic counts once, while consumers and leaders are killed and paused.
+# bank - every transfer of a work queue counts once, while workers and leaders are killed and paused.
 # shellcheck source=demos/lib.sh
 . "$(dirname "$(realpath "$0")")/../lib.sh"
 rounds=${1:-3}
@@ -8,11 +8,12 @@ bank=("${PYTHON:-/usr/bin/python3}" -B "$root/demos/bank/bank.py" "$(service 1),
 
 # start NAME ROLE: run a role of bank.py in the background.
 start () {
-    "${bank[@]}" "$2" 2>> "$place/$1.log" &
+    : > "$place/$1.log"
+    "${bank[@]}" "$2" >> "$place/$1.log" 2>&1 &
     pids[$1]=$!
 }
-# booked IDS: the position of the consumer, which is an ordinary key.
-booked () { ask "$1" get bank.transfers.tellers; }
+# booked IDS: how many transfers are booked.
+booked () { ask "$1" get bank.booked; }
 has_booked () { [ "$(booked "$1")" -ge "$2" ]; }
 # book_more IDS: wait until ten more transfers are booked.
 book_more () {
@@ -21,25 +22,39 @@ book_more () {
     until_true 40 has_booked "$1" $goal || fail "transfers are no longer booked"
     echo "   $goal transfers are booked"
 }
+is_paused () { grep -q '^State:.*stopped' "/proc/${pids[$1]}/status"; }
+# pause TELLER: pause it while it holds a transfer, whose number is left in $held.
+pause () {
+    until_true 60 grep -q ready "$place/$1.log" || fail "$1 does not start"
+    kill -USR1 "${pids[$1]}"
+    until_true 60 is_paused "$1" || fail "$1 gets no transfer"
+    held=$(sed -n 's/^pausing at //p' "$place/$1.log" | tail -n 1)
+}
+await_takeover () {
+    until_true 60 ask 1,2,3 get "bank.bookings.$held" || fail "nobody books transfer $held"
+    echo "   another teller has booked its transfer, number $held"
+}
 all_but () { seq 3 | grep -vx "$1" | paste -sd ,; }
 
-say "Three nodes, a customer that orders transfers, and two tellers that compete to book them"
+say "Three nodes, a customer that orders transfers, and three tellers that compete to book them"
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
 "${bank[@]}" open || fail "cannot open the bank"
 start customer order
-start teller1 book
-start teller2 book
+for id in 1 2 3; do start teller$id book; done
 book_more 1,2,3
 
 for _ in $(seq "$rounds"); do
-    say "Teller 1 is paused"
-    kill -STOP "${pids[teller1]}"
-    book_more 1,2,3
-
-    say "Teller 2 is killed, and teller 1 wakes up at a transfer that is already booked"
-    crash teller2
+    say "Teller 1 is paused for longer than its lease"
+    pause teller1
+    await_takeover
     kill -CONT "${pids[teller1]}"
-    book_more 1,2,3
+    until_true 60 grep -q "^transfer $held: NotHeld" "$place/teller1.log" || fail "teller 1 was not refused"
+    echo "   teller 1 wakes up, and its transaction is refused"
+
+    say "Teller 2 is killed while it holds a transfer"
+    pause teller2
+    crash teller2
+    await_takeover
     start teller2 book
 
     old=$(leader 1,2,3)
@@ -59,6 +74,5 @@ say "The audit"
 kill -TERM "${pids[customer]}"
 wait "${pids[customer]}" || fail "the customer could not order all transfers"
 unset 'pids[customer]'
-until_true 60 has_booked 1,2,3 "$(ask 1,2,3 get bank.ordered)" || fail "some transfers were not booked"
 "${bank[@]}" audit || fail "the audit"
 done_well
