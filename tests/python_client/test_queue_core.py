@@ -92,14 +92,22 @@ class Workers(unittest.TestCase):
         with self.assertLogs("dongting") as logs:
             waiting = self.world.start(worker.next(1))
             self.world.run(60)
-            self.answers[do.TAKE] = [0, 9, [5, 0, 0, 3000, 17, 3, 1]]
+            self.assertRaises(RuntimeError, self.world.result, worker.next(1))
+            self.answers[do.TAKE] = [0, 9, [5, TOKEN, 2, 3000, 17, 3, 2]]
             self.world.run(60)
+            for _ in range(3):
+                self.world.result(worker.next(2))
         for words in "still trying", "17 messages", "dead letters":
             self.assertEqual(sum(words in line for line in logs.output), 1, words)
-        self.assertRaises(RuntimeError, self.world.result, worker.next(1))
-        self.answers[do.TAKE] = TAKEN
-        self.world.run(1)
         self.assertEqual(waiting.result()[0].message.value, b"a")
+
+    def test_a_crowded_queue_is_asked_again_but_one_over_its_quota_is_not(self) -> None:
+        worker = self.worker()
+        self.world.result(worker.next(2))
+        self.answers[do.TAKE] = [codes.OVER_QUOTA, 9, None]
+        self.assertEqual(self.world.result(worker.next(1, 5)), [])
+        self.assertRaises(dongting.OverQuota, self.world.result, self.worker().next(1))
+        self.assertEqual(self.sent(do.TAKE)[-1].body[2], 0)
 
     def test_input_that_would_be_misread_raises(self) -> None:
         queue, run = (self.world.engine, Options(), "t", "q"), self.world.result

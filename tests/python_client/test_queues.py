@@ -86,6 +86,12 @@ def test_a_batch_with_holes_is_acknowledged_at_once(workspace: lib.Workspace) ->
         lib.check_equal((store.get("n"), reasons(store)), (b"1998", [(3, "odd"), (1003, "odd")]))
 
 
+def test_a_listing_has_more_jobs_than_one_page(workspace: lib.Workspace) -> None:
+    with filled(workspace.node().endpoint, 1200) as store:
+        list(store.work("t", "q", batch=1000, drain=True).batches())
+        lib.check_equal(reasons(store), [(offset, UNSETTLED) for offset in range(1200)])
+
+
 def test_a_worker_that_stops_waiting_is_given_no_job(workspace: lib.Workspace) -> None:
     with ThreadPoolExecutor() as pool, filled(workspace.node().endpoint, 2) as store:
         worker = store.work("t", "q", batch=2)

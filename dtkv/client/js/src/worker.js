@@ -148,7 +148,8 @@ export class Worker {
         else await take.read(this.#options.drain ? DRAIN_MS : WAIT_MS, signal);
         this.#stalled = false;
       } catch (/** @type {any} */ error) {
-        if (!PASSING.includes(error?.number)) throw error;
+        const crowded = error?.number === codes.OVER_QUOTA && this.#queueId; // too many workers wait
+        if (!PASSING.includes(error?.number) && !crowded) throw error;
         if (!this.#stalled) this.#warn(`still trying to get a job: ${error.message}`);
         this.#stalled = true;
         await pause(RETRY_MS, signal);
@@ -158,12 +159,11 @@ export class Worker {
 
   /** @param {AbortSignal} signal */
   async #ask(signal) {
-    const request = { wait: this.#options.drain ? DRAIN_MS : IDLE_MS, queueId: this.#queueId };
+    // The first take does not wait, so its OVER_QUOTA means that the queue cannot be created.
+    const wait = this.#options.drain ? DRAIN_MS : IDLE_MS;
+    const request = { wait: this.#queueId ? wait : 0, queueId: this.#queueId };
     this.#take = new Take(this.#place, this.#path, this.#options, request);
-    const [id, token, , , missed, block, unfinished] = await unlessAborted(
-      this.#take.asked,
-      signal,
-    );
+    const [id, , , , missed, block, unfinished] = await unlessAborted(this.#take.asked, signal);
     const blocked = BLOCKS[block];
     if (missed > this.missed) {
       this.#warn(`${missed} messages in all were deleted before they were finished`);
@@ -173,7 +173,6 @@ export class Worker {
     }
     [this.#queueId, this.missed, this.blocked] = [id, missed, blocked];
     if (this.#options.drain && !unfinished) this.stop();
-    else if (!token) await pause(RETRY_MS, signal); // the queue has no place for another waiting worker
   }
 
   #endTake() {

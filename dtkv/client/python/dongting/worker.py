@@ -8,7 +8,7 @@ from typing import List, Optional, Set
 
 from .arguments import to_flag, to_ms, to_number, to_queue_ms, to_seconds
 from .call import PASSING
-from .codes import CORRUPT, NOT_HELD, SESSION_UNKNOWN, SESSION_WINDOW_FULL, SUCCESS
+from .codes import CORRUPT, NOT_HELD, OVER_QUOTA, SESSION_UNKNOWN, SESSION_WINDOW_FULL, SUCCESS
 from .engine import Engine, Options
 from .errors import Closed
 from .kernel import FOREVER, Task, log
@@ -20,6 +20,7 @@ from .take import UNSETTLED, Delivery, Take
 BATCH_MAX = 1000
 IDLE_S = 60.0  # how long a take waits at the node, unless its lease is shorter
 DRAIN_S = 0.5  # the same with drain: only a new take shows that other workers have finished
+RETRIED = (*PASSING, SESSION_UNKNOWN, SESSION_WINDOW_FULL, CORRUPT)
 LIMITS = {
     "dead_letters": "it has too many dead letters",
     "group_limit": "its group has too many jobs",
@@ -145,6 +146,8 @@ class Worker:
         return None
 
     async def _ask(self, wait: float) -> None:
+        # The first take does not wait, so its OVER_QUOTA means that the queue cannot be created.
+        wait = wait if self._queue_id else 0
         body = [self._path, self._batch, math.ceil(wait * 1000), self._lease_ms, self._queue_id]
         take = self._take = Take(self._engine, self._options, body, self._job_timeout)
         self._takes.add(take)
@@ -152,12 +155,10 @@ class Worker:
         reply = await take.asked
         if not await self._check(reply):
             return
-        self._queue_id, token, _, _, missed, blocked, unfinished = reply.body[:7]
+        self._queue_id, _, _, _, missed, blocked, unfinished = reply.body[:7]
         self._report(missed, BLOCKS.get(blocked, "unknown"))
         if self._drain and not unfinished:
             self.stopped = True
-        elif wait and not token:  # the queue has no place for another waiting worker
-            await self._engine.nap(RETRY_S)
 
     def _report(self, missed: int, blocked: Optional[str]) -> None:
         name = to_text(self._path)
@@ -175,7 +176,8 @@ class Worker:
             self._stalled = False
             return reply.code == SUCCESS
         error = refusal(reply, self._path)
-        if reply.code not in (*PASSING, SESSION_UNKNOWN, SESSION_WINDOW_FULL, CORRUPT):
+        crowded = reply.code == OVER_QUOTA and self._queue_id  # too many workers wait
+        if reply.code not in RETRIED and not crowded:
             raise error
         if not self._stalled:
             log.warning("still trying to get a job: %r", error)

@@ -95,6 +95,18 @@ test('a batch with holes is acknowledged at once, and missed messages are report
   assert.match((await warning)[0].message, /2 messages/);
 });
 
+test('a listing has more jobs than one page', async () => {
+  await fill('pages', 1200);
+  const batches = store.work('pages', 'q', { batch: 1000, drain: true }).batches();
+  const offsets = [];
+  for await (const jobs of batches) offsets.push(...jobs.map((job) => job.offset));
+  assert.deepEqual(offsets, [...Array(1200).keys()]);
+  assert.deepEqual(
+    (await store.jobList('pages', 'q')).map((job) => job.offset),
+    offsets,
+  );
+});
+
 test('a wait that is aborted or closed costs no attempt', async () => {
   await fill('abort', 0);
   const { signal } = new AbortController();
