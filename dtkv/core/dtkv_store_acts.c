@@ -181,7 +181,7 @@ void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uin
     dt_assert (entry->index == self->applied_index || entry->operation >= PROTOCOL_ROWS);
     if ((!self->tree.audit && !self->on_act) || entry->type != DT_ENTRY_COMMAND ||
         !protocol_is (entry->operation, PROTOCOL_KIND_WRITE) || outcome->repeated ||
-        outcome->code < 0) {
+        outcome->code < 0 || outcome->code == DTKV_MOVED) { // The mounted group records it.
         return;
     }
     s_finding_t finding = {

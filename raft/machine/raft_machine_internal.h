@@ -56,11 +56,11 @@ struct raft_machine_host {
     uint64_t mark_span;             // of cluster time, in which the last entry was; 0: not known
     uint64_t mark_index;            // entry after which the digest was taken last,
     uint64_t mark_digest;           // and what it was
-    bool mark_told;                 // the group knows
     int64_t rest_ns;                // when the machine rests, if nothing comes
     int64_t push_at_ns;             // when streams want to be looked at
     bool push_more;                 // now
     bool ending;                    // streams are to end
+    bool mark_told;                 // the group knows the digest that was taken last
     net_requests_t **waiting;       // owned: one query each, for which it was too early
     size_t waiting_count;           //
     uint64_t asked_at;              // entry after which they were asked last
