@@ -75,6 +75,16 @@ dt_program (dtsim_topics_planted
     LINK dt_sim_topics)
 target_compile_definitions (dtsim_topics_planted PRIVATE DT_PLANTED_BUGS)
 
+# The same world with work queues.
+dt_library (dt_sim_queues
+    SOURCES sim_queues.c sim_queues_history.c sim_queues_operator.c sim_queues_worker.c
+    LINK dt_sim_topics)
+dt_program (dtsim_queues SOURCES dtsim_queues.c LINK dt_sim_queues)
+dt_program (dtsim_queues_planted
+    SOURCES dtsim_queues.c sim_main.c sim_planted.c $<TARGET_OBJECTS:dt_dtkv_planted>
+    LINK dt_sim_queues)
+target_compile_definitions (dtsim_queues_planted PRIVATE DT_PLANTED_BUGS)
+
 # The size and the speed of a large cluster.
 dt_program (dtsim_scale SOURCES dtsim_scale.c LINK dt_sim)
 
@@ -143,6 +153,8 @@ add_test (NAME dtsim_moves_sample COMMAND dtsim_moves --seeds 7)
 add_test (NAME dtsim_moves_many COMMAND dtsim_moves --once --from 8 --seeds 100)
 add_test (NAME dtsim_topics_sample COMMAND dtsim_topics --seeds 6)
 add_test (NAME dtsim_topics_many COMMAND dtsim_topics --once --from 7 --seeds 50)
+add_test (NAME dtsim_queues_sample COMMAND dtsim_queues --seeds 4)
+add_test (NAME dtsim_queues_many COMMAND dtsim_queues --once --from 5 --seeds 40)
 add_test (NAME dtsim_scale_small COMMAND dtsim_scale 9 30)
 add_test (NAME dtsim_access_sample COMMAND dtsim_access --once --seeds 40)
 # Seed 18: a node without an address at its hubs was not answered for three seconds after a restart.
@@ -199,6 +211,9 @@ endforeach ()
 foreach (bug abort-publishes snapshot-early directory-unsynced removed-early not-fetched block-unverified)
     sim_planted (dtsim_topics topic-${bug})
 endforeach ()
+foreach (bug token-unchecked abort-settles session-keeps-jobs dead-not-kept copy-misplaced)
+    sim_planted (dtsim_queues queue-${bug})
+endforeach ()
 foreach (bug ack-before-sync skip-directory-sync no-crc-chain retry-sync snapshot-without-sessions
              no-noop truncate-on-stale-append commit-uncapped vote-before-durable no-stickiness
              config-not-rolled-back settings-dropped stranger-not-told lease-while-asleep promise-shared
@@ -220,5 +235,5 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-
 endforeach ()
 
 dt_schedule ("^dtsim_" LABEL simulation)
-dt_schedule ("planted|shrinks|^dtsim_(plans|moves|topics)_(many|regression)" LABEL extended)
+dt_schedule ("planted|shrinks|^dtsim_(plans|moves|topics|queues)_(many|regression)" LABEL extended)
 dt_schedule ("_sample$|_in_two_processes$" COST 10)

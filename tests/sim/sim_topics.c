@@ -7,7 +7,6 @@
 #define MS SIM_CLUSTER_MS
 
 enum {
-    REST_WITHIN_S = 90,
     CLEAN_WITHIN_S = 700, // The scrub, and a snapshot that frees little, wait for ten minutes.
     MEMORY_MAX =
         512 * 1024, // This leaves 32 KiB for blocks, so that writers and readers use the disk.
@@ -137,7 +136,7 @@ static int64_t s_act (void *argument)
         self->damage_ns = now_ns + (int64_t) sim_topics_below (self, MS (1500));
         s_damage (self);
     }
-    for (size_t i = 0; i < SIM_TOPICS_CLIENTS; i++) {
+    for (size_t i = 0; i < self->workload.clients; i++) {
         sim_topics_client_t *client = &self->clients[i];
         if (client->next_ns <= now_ns) {
             sim_topics_act (self, client);
@@ -155,16 +154,10 @@ static uint32_t s_aim (void *self)
 
 // --- phases --------------------------------------------------------------------------------------
 
-static bool s_is_fine (const sim_topics_t *self)
-{
-    return sim_cluster_failure (self->cluster) == NULL;
-}
-
-// `lacks` returns NULL, or what is still wrong.
-static void s_await (sim_topics_t *self, const char *(*lacks) (sim_topics_t *), int seconds)
+void sim_topics_await (sim_topics_t *self, const char *(*lacks) (sim_topics_t *), int seconds)
 {
     int64_t took_ns = 0;
-    for (const char *why; s_is_fine (self) && (why = lacks (self));) {
+    for (const char *why; sim_topics_is_fine (self) && (why = lacks (self));) {
         if (took_ns > MS (1000) * seconds) {
             sim_topics_fail (self, "after %d s without faults, %s", seconds, why);
         }
@@ -176,7 +169,7 @@ static void s_await (sim_topics_t *self, const char *(*lacks) (sim_topics_t *), 
 
 static const char *s_lacks_answers (sim_topics_t *self)
 {
-    for (size_t i = 0; i < SIM_TOPICS_CLIENTS; i++) {
+    for (size_t i = 0; i < self->workload.clients; i++) {
         if (self->clients[i].call.request.operation != 0) {
             return "a request has no outcome";
         }
@@ -184,7 +177,12 @@ static const char *s_lacks_answers (sim_topics_t *self)
     return NULL;
 }
 
-static bool s_is_member (const sim_topics_t *self, uint32_t id)
+void sim_topics_await_answers (sim_topics_t *self)
+{
+    sim_topics_await (self, s_lacks_answers, SIM_TOPICS_REST_S);
+}
+
+bool sim_topics_is_member (const sim_topics_t *self, uint32_t id)
 {
     raft_status_t status;
     const raft_core_t *leader = sim_cluster_leader (self->cluster, 1, &status);
@@ -203,8 +201,9 @@ static const char *s_lacks_entries (sim_topics_t *self)
     const uint64_t digest = dtkv_store_digest (s_store (&cluster->nodes[status.leader - 1]));
     for (uint32_t id = 1; id <= cluster->nodes_count; id++) {
         const dtkv_store_t *store = s_store (&cluster->nodes[id - 1]);
-        if (s_is_member (self, id) && (!store || dtkv_store_applied_index (store) != status.last ||
-                                       dtkv_store_digest (store) != digest)) {
+        if (sim_topics_is_member (self, id) &&
+            (!store || dtkv_store_applied_index (store) != status.last ||
+             dtkv_store_digest (store) != digest)) {
             return "a member does not have the leader's state";
         }
     }
@@ -217,7 +216,7 @@ static const char *s_lacks_files (sim_topics_t *self)
     const char *why = s_lacks_entries (self);
     for (uint32_t id = 1; !why && id <= self->cluster->nodes_count; id++) {
         const sim_cluster_node_t *node = &self->cluster->nodes[id - 1];
-        if (s_is_member (self, id)) {
+        if (sim_topics_is_member (self, id)) {
             dtkv_store_check (s_store (node));
             why = sim_topic_disk_compare (node->disk, s_store (node));
         }
@@ -229,7 +228,7 @@ static void s_call (sim_topics_t *self, uint32_t operation, sim_topics_call_t ca
 {
     call.request.operation = operation;
     sim_topics_begin (self, self->clients, call);
-    s_await (self, s_lacks_answers, REST_WITHIN_S);
+    sim_topics_await_answers (self);
 }
 
 static void s_add_topics (sim_topics_t *self)
@@ -244,19 +243,28 @@ static void s_read_everything (sim_topics_t *self, uint32_t node)
 {
     for (sim_topics_path_t path = 0; path < SIM_TOPICS_PATHS; path++) {
         sim_topics_call_t call = {.node = node, .path = path};
-        while (s_is_fine (self) && call.number < self->newest[path]->end) {
+        while (sim_topics_is_fine (self) && call.number < self->newest[path]->end) {
             s_call (self, PROTOCOL_TOPIC_READ, call);
             call.number = self->clients->read_to;
         }
     }
 }
 
+void sim_topics_wake (sim_topics_t *self)
+{
+    sim_cluster_t *cluster = self->cluster;
+    for (size_t i = 0; i < self->workload.clients; i++) {
+        self->clients[i].next_ns = cluster->director_ns = sim_cluster_now_ns (cluster);
+    }
+}
+
 static void s_storm (sim_topics_t *self, int64_t ns)
 {
     sim_cluster_t *cluster = self->cluster;
-    for (size_t i = 0; i < SIM_TOPICS_CLIENTS; i++) {
-        self->clients[i].next_ns = cluster->director_ns = sim_cluster_now_ns (cluster);
+    if (self->workload.before_faults && sim_topics_is_fine (self)) {
+        self->workload.before_faults (self);
     }
+    sim_topics_wake (self);
     cluster->calm = false;
     cluster->next_fault_ns = sim_cluster_now_ns (cluster) + cluster->mean_fault_ns;
     sim_cluster_pass (cluster, ns);
@@ -266,17 +274,20 @@ static void s_storm (sim_topics_t *self, int64_t ns)
 
 static void s_come_to_rest (sim_topics_t *self)
 {
-    s_await (self, s_lacks_entries, REST_WITHIN_S);
+    sim_topics_await (self, s_lacks_entries, SIM_TOPICS_REST_S);
+    if (self->workload.after_faults && sim_topics_is_fine (self)) {
+        self->workload.after_faults (self);
+    }
     s_call (self, PROTOCOL_INCREMENT, (sim_topics_call_t){0});
     s_call (self, PROTOCOL_PUBLISH, (sim_topics_call_t){0});
     s_add_topics (self);
     for (uint32_t id = 1; id <= self->cluster->nodes_count; id++) {
-        if (s_is_member (self, id)) {
+        if (sim_topics_is_member (self, id)) {
             s_read_everything (self, id);
         }
     }
     sim_topics_judge_gaps (self);
-    s_await (self, s_lacks_files, CLEAN_WITHIN_S);
+    sim_topics_await (self, s_lacks_files, CLEAN_WITHIN_S);
 }
 
 // --- a run ---------------------------------------------------------------------------------------
@@ -312,18 +323,27 @@ static void s_init (sim_topics_t *self, dt_random_t *swarm)
 void sim_topics_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                      sim_result_t *result)
 {
+    const sim_topics_workload_t workload = {
+        .clients = 5, .draw = sim_topics_draw, .judge = sim_topics_judge};
+    sim_topics_run_with (workload, seed, verbose, events, totals, result);
+}
+
+void sim_topics_run_with (sim_topics_workload_t workload, uint64_t seed, bool verbose,
+                          dt_buffer_t *events, sim_topics_totals_t *totals, sim_result_t *result)
+{
     sim_topics_t *self = dt_zalloc (1, sizeof *self);
+    self->workload = workload;
     self->totals = totals;
     self->cluster = sim_cluster_new (seed, verbose, events, &self->totals->cluster);
     dt_random_t swarm;
     dt_random_init_stream (&swarm, seed, "swarm");
     dt_random_init_stream (&self->random, seed, "users");
     s_init (self, &swarm);
-    for (size_t i = 0; i < SIM_TOPICS_CLIENTS; i++) {
+    for (size_t i = 0; i < self->workload.clients; i++) {
         sim_topics_begin (self, &self->clients[i],
                           (sim_topics_call_t){.request.operation = PROTOCOL_SESSION_OPEN});
     }
-    s_await (self, s_lacks_answers, REST_WITHIN_S);
+    sim_topics_await_answers (self);
     s_add_topics (self);
     s_storm (self, (int64_t) dt_random_between (&swarm, MS (8000), MS (25000)));
     s_come_to_rest (self);
@@ -332,7 +352,7 @@ void sim_topics_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *tot
     for (size_t i = 0; i < self->topics_count; i++) {
         dt_buffer_deinit (&self->topics[i].serials);
     }
-    for (size_t i = 0; i < SIM_TOPICS_CLIENTS; i++) {
+    for (size_t i = 0; i < self->workload.clients; i++) {
         dt_buffer_deinit (&self->clients[i].body);
     }
     dt_buffer_deinit (&self->damaged);

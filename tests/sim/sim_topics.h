@@ -19,7 +19,14 @@ typedef enum {
     SIM_TOPICS_PATHS,
 } sim_topics_path_t;
 
-enum { SIM_TOPICS_CLIENTS = 5, SIM_TOPICS_MAX = 256, SIM_TOPICS_MESSAGES_MAX = 32768 };
+enum {
+    SIM_TOPICS_CLIENTS = 8, // At most.
+    SIM_TOPICS_MAX = 256,
+    SIM_TOPICS_MESSAGES_MAX = 32768,
+    SIM_TOPICS_REST_S = 90, // Without faults, nothing that a client waits for takes longer.
+};
+
+typedef struct sim_topics sim_topics_t;
 
 typedef struct {
     sim_cluster_totals_t cluster;
@@ -65,7 +72,20 @@ typedef struct {
     int64_t next_ns;  // Of its next attempt or call.
 } sim_topics_client_t;
 
+// What the clients of a run do.
 typedef struct {
+    size_t clients;
+    void *state; // The workload's own.
+    // Give an idle client its next call, or leave it idle until sim_topics_wake.
+    void (*draw) (sim_topics_t *self, sim_topics_client_t *client);
+    // Check the final reply to a client's call.
+    void (*judge) (sim_topics_t *self, sim_topics_client_t *client, const protocol_reply_t *reply);
+    void (*before_faults) (sim_topics_t *self); // May be NULL.
+    void (*after_faults) (sim_topics_t *self);  // May be NULL.
+} sim_topics_workload_t;
+
+struct sim_topics {
+    sim_topics_workload_t workload;
     sim_cluster_t *cluster;
     sim_cluster_director_t director;
     sim_topics_totals_t *totals;
@@ -85,9 +105,16 @@ typedef struct {
     dt_buffer_t damaged;                        // The topic_file_id_t of those files.
     uint64_t inspect_at[SIM_CLUSTER_NODES_MAX]; // A disk is next inspected after so many changes.
     bool was_full[SIM_CLUSTER_NODES_MAX];
-} sim_topics_t;
+};
 
 #define sim_topics_fail(self, ...) sim_check_fail ((self)->cluster->groups[0].check, __VA_ARGS__)
+#define sim_topics_expect(self, condition)                                                         \
+    ((condition) ? (void) 0 : sim_topics_fail (self, "a reply breaks the rule %s", #condition))
+
+static inline bool sim_topics_is_fine (const sim_topics_t *self)
+{
+    return sim_cluster_failure (self->cluster) == NULL;
+}
 
 static inline uint64_t sim_topics_below (sim_topics_t *self, uint64_t limit)
 {
@@ -104,12 +131,38 @@ static inline const char *sim_topics_name (sim_topics_path_t path)
 void sim_topics_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                      sim_result_t *result);
 
+// The same with other clients.
+void sim_topics_run_with (sim_topics_workload_t workload, uint64_t seed, bool verbose,
+                          dt_buffer_t *events, sim_topics_totals_t *totals, sim_result_t *result);
+
+// Let time pass until `lacks` returns NULL instead of what is still wrong.
+void sim_topics_await (sim_topics_t *self, const char *(*lacks) (sim_topics_t *), int seconds);
+void sim_topics_await_answers (sim_topics_t *self);
+
+// Have all clients act now.
+void sim_topics_wake (sim_topics_t *self);
+bool sim_topics_is_member (const sim_topics_t *self, uint32_t id);
+
 // --- sim_topics_client.c
 
-// Give an idle client a call. The caller sets its operation and path, and what a read needs.
+// Write the start of a body, and of an operation or condition of a transaction.
+void sim_topics_write_path (dt_buffer_t *body, uint32_t elements, const char *path);
+dt_buffer_t *sim_topics_write_pair (dt_buffer_t *body, uint32_t kind);
+
+// Write the body of a publish of new messages, and note them in the call.
+void sim_topics_write_publish (sim_topics_t *self, sim_topics_call_t *call, dt_buffer_t *body);
+
+// Give an idle client a call. The caller writes its body to the buffer that is returned.
+dt_buffer_t *sim_topics_begin_empty (sim_topics_t *self, sim_topics_client_t *client,
+                                     sim_topics_call_t call);
+
+// The same with a random body. The caller sets the operation and path, and what a read needs.
 void sim_topics_begin (sim_topics_t *self, sim_topics_client_t *client, sim_topics_call_t call);
 
-// Send the client's call again, or a new one while there are faults.
+// Give an idle client a random call while there are faults.
+void sim_topics_draw (sim_topics_t *self, sim_topics_client_t *client);
+
+// Send the client's call again, or a new one.
 void sim_topics_act (sim_topics_t *self, sim_topics_client_t *client);
 void sim_topics_take (sim_topics_t *self, const protocol_reply_t *reply);
 
@@ -118,6 +171,18 @@ void sim_topics_take (sim_topics_t *self, const protocol_reply_t *reply);
 // Find a topic, or add it.
 sim_topic_t *sim_topics_get (sim_topics_t *self, uint64_t id);
 void sim_topics_write_message (uint32_t serial, dt_buffer_t *out);
+
+// Move to the body of the next result in the reply to a transaction.
+msgpack_cursor_t *sim_topics_next_result (msgpack_cursor_t *cursor);
+
+// Note the outcome of a call's publish.
+void sim_topics_acknowledge (sim_topics_t *self, const sim_topics_call_t *call, sim_topic_t *topic,
+                             uint64_t offset);
+void sim_topics_refuse (sim_topics_t *self, const sim_topics_call_t *call);
+
+// Check the next [ time-ms, message ] of a reply, and return its time.
+uint64_t sim_topics_judge_message (sim_topics_t *self, sim_topic_t *topic, uint64_t offset,
+                                   msgpack_cursor_t *cursor);
 
 // Check the final reply to a client's call.
 void sim_topics_judge (sim_topics_t *self, sim_topics_client_t *client,

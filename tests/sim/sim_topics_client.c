@@ -9,26 +9,26 @@
 
 enum { REQUEST_MS = 700, ANSWER_MS = 1000, RETRY_MS = 100, SESSION_MS = 600000, LOST_ONE_IN = 50 };
 
-static void s_open (dt_buffer_t *body, uint32_t elements, const char *path)
+void sim_topics_write_path (dt_buffer_t *body, uint32_t elements, const char *path)
 {
     msgpack_write_array (body, elements);
     msgpack_write_text (body, path);
 }
 
-static dt_buffer_t *s_pair (dt_buffer_t *body, uint32_t kind)
+dt_buffer_t *sim_topics_write_pair (dt_buffer_t *body, uint32_t kind)
 {
     msgpack_write_array (body, 2);
     msgpack_write_uint (body, kind);
     return body;
 }
 
-static void s_publish (sim_topics_t *self, sim_topics_call_t *call, dt_buffer_t *body)
+void sim_topics_write_publish (sim_topics_t *self, sim_topics_call_t *call, dt_buffer_t *body)
 {
     call->serial = self->serial + 1;
     call->count = 1 + (uint32_t) sim_topics_below (self, 4);
     self->serial += call->count;
     dt_assert (self->serial < SIM_TOPICS_MESSAGES_MAX);
-    s_open (body, 2, sim_topics_name (call->path));
+    sim_topics_write_path (body, 2, sim_topics_name (call->path));
     msgpack_write_array (body, call->count);
     for (uint32_t i = 0; i < call->count; i++) {
         sim_topics_write_message (call->serial + i, body);
@@ -48,23 +48,24 @@ static void s_transaction (sim_topics_t *self, sim_topics_client_t *client)
     call->number = call->end - sim_topics_below (self, call->end / 4 + 1);
     msgpack_write_array (body, 2);
     msgpack_write_array (body, 1);
-    msgpack_write_text (s_pair (body, EXISTS), kind == FALSE_CONDITION ? "absent" : path);
+    msgpack_write_text (sim_topics_write_pair (body, EXISTS),
+                        kind == FALSE_CONDITION ? "absent" : path);
     msgpack_write_array (body, 4 + (kind == FAILING_OPERATION));
-    s_open (s_pair (body, PROTOCOL_TOPIC_GET), 1, path);
-    s_publish (self, call, s_pair (body, PROTOCOL_PUBLISH));
-    s_open (s_pair (body, PROTOCOL_POSITION_SET), 2, consumer);
+    sim_topics_write_path (sim_topics_write_pair (body, PROTOCOL_TOPIC_GET), 1, path);
+    sim_topics_write_publish (self, call, sim_topics_write_pair (body, PROTOCOL_PUBLISH));
+    sim_topics_write_path (sim_topics_write_pair (body, PROTOCOL_POSITION_SET), 2, consumer);
     msgpack_write_uint (body, call->number);
-    s_open (s_pair (body, PROTOCOL_INCREMENT), 2, "count");
+    sim_topics_write_path (sim_topics_write_pair (body, PROTOCOL_INCREMENT), 2, "count");
     msgpack_write_uint (body, 1);
     if (kind == FAILING_OPERATION) {
-        s_open (s_pair (body, PROTOCOL_REMOVE), 1, "absent");
+        sim_topics_write_path (sim_topics_write_pair (body, PROTOCOL_REMOVE), 1, "absent");
     }
 }
 
 static void s_set (sim_topics_t *self, sim_topics_path_t path, dt_buffer_t *body)
 {
     static const uint64_t lowest[] = {PROTOCOL_TOPIC_KEEP_MS_MIN, PROTOCOL_TOPIC_BYTES_MIN, 20};
-    s_open (body, 3, sim_topics_name (path));
+    sim_topics_write_path (body, 3, sim_topics_name (path));
     msgpack_write_uint (body, PROTOCOL_TOPIC_CREATE_OR_CHANGE);
     msgpack_write_array (body, PROTOCOL_TOPIC_SETTINGS);
     for (size_t i = 0; i < PROTOCOL_TOPIC_SETTINGS; i++) {
@@ -82,14 +83,14 @@ static void s_trim (sim_topics_t *self, const sim_topics_call_t *call, dt_buffer
         sim_topics_below (self, 4) ? sim_topics_below (self, call->end + 1) : call->end;
     dt_assert (call->topic);
     call->topic->trimmed = offset > call->topic->trimmed ? offset : call->topic->trimmed;
-    s_open (body, 3, sim_topics_name (call->path));
+    sim_topics_write_path (body, 3, sim_topics_name (call->path));
     msgpack_write_uint (body, offset);
     msgpack_write_uint (body, call->topic->id);
 }
 
 static void s_read (sim_topics_t *self, const sim_topics_call_t *call, dt_buffer_t *body)
 {
-    s_open (body, 6, sim_topics_name (call->path));
+    sim_topics_write_path (body, 6, sim_topics_name (call->path));
     msgpack_write_uint (body, call->start);
     msgpack_write_uint (body, call->number);
     msgpack_write_uint (body, 1 + sim_topics_below (self, 50));
@@ -107,7 +108,7 @@ static void s_write_body (sim_topics_t *self, sim_topics_client_t *client)
         msgpack_write_uint (body, SESSION_MS);
         break;
     case PROTOCOL_PUBLISH:
-        s_publish (self, call, body);
+        sim_topics_write_publish (self, call, body);
         break;
     case PROTOCOL_TRANSACTION:
         s_transaction (self, client);
@@ -122,29 +123,42 @@ static void s_write_body (sim_topics_t *self, sim_topics_client_t *client)
         s_read (self, call, body);
         break;
     case PROTOCOL_INCREMENT:
-        s_open (body, 2, "count");
+        sim_topics_write_path (body, 2, "count");
         msgpack_write_uint (body, 1);
         break;
     default:
-        s_open (body, 1, sim_topics_name (call->path));
+        sim_topics_write_path (body, 1, sim_topics_name (call->path));
     }
 }
 
-void sim_topics_begin (sim_topics_t *self, sim_topics_client_t *client, sim_topics_call_t call)
+static bool s_is_read (const sim_topics_call_t *call)
+{
+    const uint32_t operation = call->request.operation;
+    return operation == PROTOCOL_TOPIC_READ || operation == PROTOCOL_TOPIC_GET ||
+           operation == PROTOCOL_TAKE_READ || operation == PROTOCOL_JOB_LIST;
+}
+
+dt_buffer_t *sim_topics_begin_empty (sim_topics_t *self, sim_topics_client_t *client,
+                                     sim_topics_call_t call)
 {
     call.topic = self->newest[call.path];
     call.end = call.topic ? call.topic->end : 0;
     call.request.group = 1;
     call.request.timeout_ms = REQUEST_MS;
-    if (client->session && call.request.operation != PROTOCOL_TOPIC_READ) {
+    if (client->session && !s_is_read (&call)) {
         call.request.session_id = client->session;
         call.request.session_seq = call.request.session_ack = ++client->seq;
     }
     client->call = call;
     dt_buffer_clear (&client->body);
-    s_write_body (self, client);
-    client->call.request.body = (msgpack_slice_t){client->body.data, client->body.bytes};
     client->next_ns = self->cluster->director_ns = sim_cluster_now_ns (self->cluster);
+    return &client->body;
+}
+
+void sim_topics_begin (sim_topics_t *self, sim_topics_client_t *client, sim_topics_call_t call)
+{
+    sim_topics_begin_empty (self, client, call);
+    s_write_body (self, client);
 }
 
 static void s_draw_read (sim_topics_t *self, sim_topics_call_t *call)
@@ -181,11 +195,18 @@ static sim_topics_call_t s_draw_call (sim_topics_t *self)
     return call;
 }
 
+void sim_topics_draw (sim_topics_t *self, sim_topics_client_t *client)
+{
+    if (!self->cluster->calm) {
+        sim_topics_begin (self, client, s_draw_call (self));
+    }
+}
+
 static const sim_cluster_node_t *s_choose_node (sim_topics_t *self, const sim_topics_call_t *call)
 {
     raft_status_t status;
     uint64_t id = 1 + sim_topics_below (self, self->cluster->nodes_count);
-    if (call->request.operation != PROTOCOL_TOPIC_READ && sim_topics_below (self, 8) > 0 &&
+    if (!s_is_read (call) && sim_topics_below (self, 8) > 0 &&
         sim_cluster_leader (self->cluster, 1, &status)) {
         id = status.leader;
     }
@@ -195,13 +216,14 @@ static const sim_cluster_node_t *s_choose_node (sim_topics_t *self, const sim_to
 void sim_topics_act (sim_topics_t *self, sim_topics_client_t *client)
 {
     protocol_request_t *request = &client->call.request;
-    if (request->operation == 0 && self->cluster->calm) {
+    if (request->operation == 0) {
+        self->workload.draw (self, client);
+    }
+    if (request->operation == 0) {
         client->next_ns = INT64_MAX;
         return;
     }
-    if (request->operation == 0) {
-        sim_topics_begin (self, client, s_draw_call (self));
-    }
+    request->body = (msgpack_slice_t){client->body.data, client->body.bytes};
     const sim_cluster_node_t *node = s_choose_node (self, &client->call);
     const uint64_t number = (uint64_t) (client - self->clients);
     const bool is_up = sim_cluster_node_up (node);
@@ -228,7 +250,7 @@ void sim_topics_take (sim_topics_t *self, const protocol_reply_t *reply)
     client->next_ns = sim_cluster_now_ns (self->cluster) + 1 +
                       (int64_t) sim_topics_below (self, (uint64_t) pause_ns);
     if (is_final) {
-        sim_topics_judge (self, client, reply);
+        self->workload.judge (self, client, reply);
         client->call = (sim_topics_call_t){0};
     }
 }

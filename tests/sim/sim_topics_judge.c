@@ -6,9 +6,6 @@
 #include "base/dt_hash.h"
 #include "tests/sim/sim_topics.h"
 
-#define s_expect(self, condition)                                                                  \
-    ((condition) ? (void) 0 : sim_topics_fail (self, "a reply breaks the rule %s", #condition))
-
 enum { WORDS_MAX = 1200, SMALL_BYTES = 300 };
 
 sim_topic_t *sim_topics_get (sim_topics_t *self, uint64_t id)
@@ -84,22 +81,22 @@ static void s_place (sim_topics_t *self, uint32_t serial, sim_topic_t *topic, ui
     topic->end = offset < topic->end ? topic->end : offset + 1;
 }
 
-static void s_acknowledge (sim_topics_t *self, const sim_topics_call_t *call, sim_topic_t *topic,
-                           uint64_t offset)
+void sim_topics_acknowledge (sim_topics_t *self, const sim_topics_call_t *call, sim_topic_t *topic,
+                             uint64_t offset)
 {
-    s_expect (self, !call->must_fail);
-    s_expect (self, topic != call->topic || offset >= call->end);
+    sim_topics_expect (self, !call->must_fail);
+    sim_topics_expect (self, topic != call->topic || offset >= call->end);
     for (uint32_t i = 0; i < call->count; i++) {
         s_place (self, call->serial + i, topic, offset + i);
     }
     self->totals->acknowledged += call->count;
 }
 
-static void s_refuse (sim_topics_t *self, const sim_topics_call_t *call)
+void sim_topics_refuse (sim_topics_t *self, const sim_topics_call_t *call)
 {
     for (uint32_t i = 0; i < call->count; i++) {
         sim_message_t *refused = &self->messages[call->serial + i];
-        s_expect (self, !refused->topic);
+        sim_topics_expect (self, !refused->topic);
         refused->is_refused = true;
     }
     self->totals->refused += call->count;
@@ -114,10 +111,10 @@ static sim_topic_t *s_take_bounds (sim_topics_t *self, const sim_topics_call_t *
     page->first = msgpack_cursor_uint (cursor);
     page->end = msgpack_cursor_uint (cursor);
     if (call->topic && call->request.read_mode != PROTOCOL_READ_STALE) {
-        s_expect (self,
-                  topic == call->topic ? page->end >= call->end : topic->id > call->topic->id);
+        sim_topics_expect (self, topic == call->topic ? page->end >= call->end
+                                                      : topic->id > call->topic->id);
     }
-    s_expect (self, call->path != SIM_TOPICS_TRIMMED || page->first <= topic->trimmed);
+    sim_topics_expect (self, call->path != SIM_TOPICS_TRIMMED || page->first <= topic->trimmed);
     topic->end = page->end > topic->end ? page->end : topic->end;
     if (!self->newest[call->path] || self->newest[call->path]->id < topic->id) {
         self->newest[call->path] = topic;
@@ -125,7 +122,7 @@ static sim_topic_t *s_take_bounds (sim_topics_t *self, const sim_topics_call_t *
     return topic;
 }
 
-static msgpack_cursor_t *s_next_result (msgpack_cursor_t *cursor)
+msgpack_cursor_t *sim_topics_next_result (msgpack_cursor_t *cursor)
 {
     msgpack_cursor_array (cursor);
     msgpack_cursor_uint (cursor);
@@ -157,17 +154,17 @@ static void s_judge_transaction (sim_topics_t *self, const sim_topics_client_t *
     protocol_topic_page_t page;
     msgpack_cursor_array (cursor);
     if (!msgpack_cursor_bool (cursor)) {
-        s_expect (self, call->must_fail || call->path == SIM_TOPICS_REMOVED);
-        s_refuse (self, call);
+        sim_topics_expect (self, call->must_fail || call->path == SIM_TOPICS_REMOVED);
+        sim_topics_refuse (self, call);
         return;
     }
     msgpack_cursor_array (cursor);
-    sim_topic_t *topic = s_take_bounds (self, call, s_next_result (cursor), &page);
+    sim_topic_t *topic = s_take_bounds (self, call, sim_topics_next_result (cursor), &page);
     const uint64_t position = s_take_position (cursor, number);
-    const uint64_t offset = msgpack_cursor_uint (s_next_result (cursor));
-    s_expect (self, position == topic->positions[number]);
-    s_expect (self, offset == page.end);
-    s_acknowledge (self, call, topic, offset);
+    const uint64_t offset = msgpack_cursor_uint (sim_topics_next_result (cursor));
+    sim_topics_expect (self, position == topic->positions[number]);
+    sim_topics_expect (self, offset == page.end);
+    sim_topics_acknowledge (self, call, topic, offset);
     topic->positions[number] = call->number;
     self->transactions++;
 }
@@ -179,10 +176,24 @@ static void s_judge_start (sim_topics_t *self, const sim_topics_call_t *call,
     const uint64_t distance = call->number < count ? call->number : count;
     const uint64_t offsets[] = {call->number, page.first + distance, page.end - distance};
     if (call->start == PROTOCOL_START_TIME) {
-        s_expect (self, page.offset == page.first || previous_ms < call->number);
+        sim_topics_expect (self, page.offset == page.first || previous_ms < call->number);
     } else {
-        s_expect (self, page.offset == offsets[call->start]);
+        sim_topics_expect (self, page.offset == offsets[call->start]);
     }
+}
+
+uint64_t sim_topics_judge_message (sim_topics_t *self, sim_topic_t *topic, uint64_t offset,
+                                   msgpack_cursor_t *cursor)
+{
+    msgpack_cursor_array (cursor);
+    const uint64_t time_ms = msgpack_cursor_uint (cursor);
+    msgpack_cursor_array (cursor);
+    const uint32_t serial = s_serial_of (self, msgpack_cursor_bytes (cursor));
+    sim_message_t *message = &self->messages[serial];
+    s_place (self, serial, topic, offset);
+    sim_topics_expect (self, message->time_ms == 0 || message->time_ms == time_ms);
+    message->time_ms = time_ms;
+    return time_ms;
 }
 
 static void s_judge_read (sim_topics_t *self, sim_topics_client_t *client, uint32_t code,
@@ -196,20 +207,14 @@ static void s_judge_read (sim_topics_t *self, sim_topics_client_t *client, uint3
     uint64_t previous_ms =
         page.offset ? self->messages[*s_slot (topic, page.offset - 1)].time_ms : 0;
     s_judge_start (self, call, page, previous_ms);
-    s_expect (self, (code == DTKV_TRIMMED) == (page.offset < page.first));
-    s_expect (self, (code == DTKV_BEYOND_END) == (page.offset > page.end));
-    s_expect (self, (count > 0) == (code == 0 && page.offset < page.end));
+    sim_topics_expect (self, (code == DTKV_TRIMMED) == (page.offset < page.first));
+    sim_topics_expect (self, (code == DTKV_BEYOND_END) == (page.offset > page.end));
+    sim_topics_expect (self, (count > 0) == (code == 0 && page.offset < page.end));
     for (uint32_t i = 0; i < count; i++) {
-        msgpack_cursor_array (cursor);
-        const uint64_t time_ms = msgpack_cursor_uint (cursor);
-        msgpack_cursor_array (cursor);
-        const uint32_t serial = s_serial_of (self, msgpack_cursor_bytes (cursor));
-        sim_message_t *message = &self->messages[serial];
-        s_place (self, serial, topic, page.offset + i);
-        s_expect (self, time_ms >= previous_ms);
-        s_expect (self, message->time_ms == 0 || message->time_ms == time_ms);
-        s_expect (self, call->start != PROTOCOL_START_TIME || time_ms >= call->number);
-        previous_ms = message->time_ms = time_ms;
+        const uint64_t time_ms = sim_topics_judge_message (self, topic, page.offset + i, cursor);
+        sim_topics_expect (self, time_ms >= previous_ms);
+        sim_topics_expect (self, call->start != PROTOCOL_START_TIME || time_ms >= call->number);
+        previous_ms = time_ms;
     }
     client->read_to = code == DTKV_TRIMMED ? page.first : page.offset + count;
     self->totals->read += count;
@@ -234,12 +239,12 @@ void sim_topics_judge (sim_topics_t *self, sim_topics_client_t *client,
     if (operation == PROTOCOL_TOPIC_READ && reply->code != DTKV_NOT_FOUND) {
         s_judge_read (self, client, reply->code, &cursor);
     } else if (s_may_refuse (call, reply->code)) {
-        s_refuse (self, call);
+        sim_topics_refuse (self, call);
     } else if (reply->code != DTKV_SUCCESS && reply->code != DTKV_SUCCESS_OVERWRITE) {
         sim_topics_fail (self, "%s is answered with code %u", protocol_operation_name (operation),
                          reply->code);
     } else if (operation == PROTOCOL_PUBLISH) {
-        s_acknowledge (self, call, call->topic, msgpack_cursor_uint (&cursor));
+        sim_topics_acknowledge (self, call, call->topic, msgpack_cursor_uint (&cursor));
     } else if (operation == PROTOCOL_TRANSACTION) {
         s_judge_transaction (self, client, &cursor);
     } else if (operation == PROTOCOL_SESSION_OPEN) {
@@ -248,9 +253,9 @@ void sim_topics_judge (sim_topics_t *self, sim_topics_client_t *client,
     } else if (operation == PROTOCOL_INCREMENT) {
         msgpack_cursor_array (&cursor);
         const uint64_t count = msgpack_cursor_uint (&cursor);
-        s_expect (self, count == self->transactions + 1);
+        sim_topics_expect (self, count == self->transactions + 1);
     }
-    s_expect (self, cursor.rc == 0);
+    sim_topics_expect (self, cursor.rc == 0);
 }
 
 void sim_topics_judge_gaps (sim_topics_t *self)
