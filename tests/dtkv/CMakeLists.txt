@@ -8,6 +8,7 @@ dt_library (dt_kv_model
     LINK dt_dtkv_core)
 
 dt_test (test_dtkv_model SOURCES test_dtkv_model.c LINK dt_kv_model)
+dt_test (test_dtkv_queue_model SOURCES test_dtkv_queue_model.c queue_model.c LINK dt_kv_model)
 dt_test (test_dtkv_snapshot SOURCES test_dtkv_snapshot.c LINK dt_kv_model)
 dt_test (test_dtkv_ops SOURCES test_dtkv_ops.c LINK dt_kv_model)
 dt_test (test_dtkv_range SOURCES test_dtkv_range.c LINK dt_kv_model)

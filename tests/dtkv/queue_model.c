@@ -1,0 +1,216 @@
+#include "tests/dtkv/queue_model.h"
+
+#include <sys/param.h>
+
+void queue_model_add (const queue_model_t *self, model_queue_t *queue, int id)
+{
+    *queue = (model_queue_t){
+        .id = id, .settings = {30000, 5, 1000, 3600000, 10000, 0}, .next = self->first};
+}
+
+static bool s_is (const model_job_t *job, int state)
+{
+    return job->exists && job->state == state;
+}
+
+int queue_model_count (const model_queue_t *queue, int state)
+{
+    int count = 0;
+    for (int i = 0; i < queue->next; i++) {
+        count += s_is (&queue->jobs[i], state);
+    }
+    return count;
+}
+
+int queue_model_open (const model_queue_t *queue)
+{
+    return queue_model_count (queue, PROTOCOL_JOB_HELD) +
+           queue_model_count (queue, PROTOCOL_JOB_DELAYED) +
+           queue_model_count (queue, PROTOCOL_JOB_READY);
+}
+
+int queue_model_blocked (const model_queue_t *queue)
+{
+    return queue->settings[PROTOCOL_QUEUE_PAUSED] ? PROTOCOL_BLOCKED_PAUSED
+           : queue_model_open (queue) >= queue->settings[PROTOCOL_QUEUE_OPEN_MAX]
+               ? PROTOCOL_BLOCKED_OPEN
+               : PROTOCOL_BLOCKED_NOT;
+}
+
+int queue_model_take (const queue_model_t *self, model_queue_t *queue, model_take_t take)
+{
+    int start = 0;
+    while (start < queue->next && !s_is (&queue->jobs[start], PROTOCOL_JOB_READY)) {
+        start++;
+    }
+    const bool are_new = start == queue->next;
+    const int used =
+        are_new ? queue_model_open (queue) : queue_model_count (queue, PROTOCOL_JOB_HELD);
+    const int wanted = MIN (take.count, queue->settings[PROTOCOL_QUEUE_OPEN_MAX] - used);
+    int count = 0;
+    for (; !queue->settings[PROTOCOL_QUEUE_PAUSED] && count < wanted && start + count < self->end;
+         count++) {
+        model_job_t *job = &queue->jobs[start + count];
+        if (are_new) {
+            *job = (model_job_t){.exists = true};
+            queue->next++;
+        } else if (count > 0 && (!s_is (job, PROTOCOL_JOB_READY) || job->attempts > 0 ||
+                                 queue->jobs[start].attempts > 1)) {
+            break;
+        }
+        job->state = PROTOCOL_JOB_HELD;
+        job->attempts++;
+        job->take = take;
+        job->due_ms = self->now_ms + take.lease_ms;
+        job->time_ms = self->wall_ms;
+    }
+    return count;
+}
+
+bool queue_model_holds (const queue_model_t *self, const model_job_t *job, int token)
+{
+    bool is_alive = job->take.session == 0;
+    for (int i = 0; i < MODEL_SESSIONS; i++) {
+        is_alive |=
+            self->sessions[i].id == job->take.session && self->sessions[i].due_ms > self->now_ms;
+    }
+    return is_alive && s_is (job, PROTOCOL_JOB_HELD) && job->take.token == token &&
+           job->due_ms > self->now_ms;
+}
+
+static int s_backoff_ms (const model_queue_t *queue, int attempts)
+{
+    const int most_ms = queue->settings[PROTOCOL_QUEUE_BACKOFF_MS_MAX];
+    int delay_ms = queue->settings[PROTOCOL_QUEUE_BACKOFF_MS];
+    for (; attempts > 1 && delay_ms < most_ms; attempts--) {
+        delay_ms *= 2;
+    }
+    return MIN (delay_ms, most_ms);
+}
+
+bool queue_model_settle (const queue_model_t *self, model_queue_t *queue, model_job_t *job,
+                         model_outcome_t outcome)
+{
+    const int attempts_max = queue->settings[PROTOCOL_QUEUE_ATTEMPTS_MAX];
+    bool is_dead = false;
+    if (outcome.action == PROTOCOL_SETTLE_ACK) {
+        job->exists = false;
+        queue->acknowledged++;
+    } else if (outcome.action == PROTOCOL_SETTLE_RELEASE) {
+        job->attempts--;
+    } else {
+        is_dead = outcome.action == PROTOCOL_SETTLE_REJECT ||
+                  (attempts_max > 0 && job->attempts >= attempts_max);
+        outcome.delay_ms =
+            outcome.delay_ms == MODEL_NIL ? s_backoff_ms (queue, job->attempts) : outcome.delay_ms;
+        job->cause = outcome.cause;
+        job->has_reason = outcome.has_reason;
+        queue->failures++;
+    }
+    job->state = is_dead                ? PROTOCOL_JOB_DEAD
+                 : outcome.delay_ms > 0 ? PROTOCOL_JOB_DELAYED
+                                        : PROTOCOL_JOB_READY;
+    job->due_ms = job->state == PROTOCOL_JOB_DELAYED ? self->now_ms + outcome.delay_ms : 0;
+    job->time_ms = self->wall_ms;
+    job->take = (model_take_t){0};
+    return is_dead;
+}
+
+void queue_model_end_wait (model_queue_t *queue, int token)
+{
+    int kept = 0;
+    for (int i = 0; i < queue->take_count; i++) {
+        if (queue->takes[i].token != token) {
+            queue->takes[kept++] = queue->takes[i];
+        }
+    }
+    queue->take_count = kept;
+}
+
+static void s_lose (const queue_model_t *self, model_queue_t *queue, model_job_t *job, int cause)
+{
+    queue_model_settle (self, queue, job,
+                        (model_outcome_t){.action = PROTOCOL_SETTLE_FAIL, .cause = cause});
+}
+
+void queue_model_end_session (queue_model_t *self, model_session_t *session)
+{
+    for (model_queue_t *queue = self->queues; queue < self->queues + MODEL_QUEUES; queue++) {
+        for (model_job_t *job = queue->jobs; job < queue->jobs + queue->next; job++) {
+            if (job->exists && job->take.session == session->id) {
+                s_lose (self, queue, job, PROTOCOL_CAUSE_SESSION);
+            }
+        }
+        for (int i = queue->take_count; i-- > 0;) {
+            if (queue->takes[i].session == session->id) {
+                queue_model_end_wait (queue, queue->takes[i].token);
+            }
+        }
+    }
+    *session = (model_session_t){0};
+}
+
+bool queue_model_expire (queue_model_t *self)
+{
+    bool has_ended = false;
+    for (int i = 0; i < MODEL_SESSIONS; i++) {
+        if (self->sessions[i].id && self->sessions[i].due_ms <= self->now_ms) {
+            queue_model_end_session (self, &self->sessions[i]);
+        }
+    }
+    for (model_queue_t *queue = self->queues; queue < self->queues + MODEL_QUEUES; queue++) {
+        for (model_job_t *job = queue->jobs; job < queue->jobs + queue->next; job++) {
+            if (s_is (job, PROTOCOL_JOB_HELD) && job->due_ms <= self->now_ms) {
+                s_lose (self, queue, job, PROTOCOL_CAUSE_LEASE);
+                has_ended = true;
+            } else if (s_is (job, PROTOCOL_JOB_DELAYED) && job->due_ms <= self->now_ms) {
+                job->state = PROTOCOL_JOB_READY;
+                has_ended = true;
+            }
+        }
+        for (int i = queue->take_count; i-- > 0;) {
+            if (queue->takes[i].due_ms <= self->now_ms) {
+                queue_model_end_wait (queue, queue->takes[i].token);
+            }
+        }
+    }
+    return has_ended;
+}
+
+static bool s_is_consumed (const queue_model_t *self, int offset)
+{
+    bool has_queues = false;
+    for (const model_queue_t *queue = self->queues; queue < self->queues + MODEL_QUEUES; queue++) {
+        if (queue->id && (offset >= queue->next ||
+                          (queue->jobs[offset].exists && !queue->jobs[offset].is_copied))) {
+            return false;
+        }
+        has_queues |= queue->id != 0;
+    }
+    return has_queues;
+}
+
+void queue_model_finish_entry (queue_model_t *self)
+{
+    while ((self->messages_max && self->end - self->first > self->messages_max) ||
+           (self->until_consumed && s_is_consumed (self, self->first))) {
+        self->first++;
+    }
+    for (model_queue_t *queue = self->queues; queue < self->queues + MODEL_QUEUES; queue++) {
+        for (int i = 0; i < self->first; i++) {
+            model_job_t *job = &queue->jobs[i];
+            if (i >= queue->next ||
+                (job->exists && !job->is_copied && job->state != PROTOCOL_JOB_HELD)) {
+                job->exists = false;
+                queue->missed++;
+            }
+        }
+        queue->next = MAX (queue->next, self->first);
+        for (int i = queue->take_count; i-- > 0;) {
+            if (queue->takes[i].due_ms > self->now_ms &&
+                queue_model_take (self, queue, queue->takes[i]) > 0) {
+                queue_model_end_wait (queue, queue->takes[i].token);
+            }
+        }
+    }
+}

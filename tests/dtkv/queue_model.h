@@ -1,0 +1,80 @@
+// queue_model - one topic with its work queues, as docs/PROTOCOL.md and docs/QUEUES.md describe them.
+//
+// It has a slot for every offset, and keeps nothing that it can count. It shares no code with the store.
+
+#ifndef QUEUE_MODEL_H
+#define QUEUE_MODEL_H
+
+#include <stdbool.h>
+
+#include "transport/protocol/protocol_queue.h"
+
+enum { MODEL_QUEUES = 2, MODEL_OFFSETS = 200, MODEL_TAKES = 8, MODEL_SESSIONS = 3, MODEL_NIL = -1 };
+
+typedef struct {
+    int token, session, count, lease_ms;
+    int due_ms; // The end of its wait.
+} model_take_t;
+
+typedef struct {
+    bool exists, is_copied, has_reason;
+    int state, attempts, cause;
+    int due_ms, time_ms;
+    model_take_t take; // Zeroed unless it is held.
+} model_job_t;
+
+typedef struct {
+    int id; // 0 if the queue does not exist.
+    int settings[PROTOCOL_QUEUE_SETTINGS];
+    int next, acknowledged, failures, missed;
+    model_job_t jobs[MODEL_OFFSETS];
+    model_take_t takes[MODEL_TAKES]; // Those that wait, oldest first.
+    int take_count;
+} model_queue_t;
+
+typedef struct {
+    int id; // 0 if it is not open.
+    int due_ms;
+} model_session_t;
+
+// It starts zeroed.
+typedef struct {
+    int now_ms, wall_ms;
+    int first, end;
+    int messages_max, until_consumed;
+    model_queue_t queues[MODEL_QUEUES];
+    model_session_t sessions[MODEL_SESSIONS];
+} queue_model_t;
+
+typedef struct {
+    int action, cause;
+    int delay_ms; // Or MODEL_NIL.
+    bool has_reason;
+} model_outcome_t;
+
+void queue_model_add (const queue_model_t *self, model_queue_t *queue, int id);
+
+// The number of jobs in a state, and of those that are not dead.
+int queue_model_count (const model_queue_t *queue, int state);
+int queue_model_open (const model_queue_t *queue);
+int queue_model_blocked (const model_queue_t *queue);
+
+// Returns the number of jobs that the take gets now.
+int queue_model_take (const queue_model_t *self, model_queue_t *queue, model_take_t take);
+
+// Whether a token may settle or extend a job.
+bool queue_model_holds (const queue_model_t *self, const model_job_t *job, int token);
+
+// End an attempt. Returns whether that makes a dead letter.
+bool queue_model_settle (const queue_model_t *self, model_queue_t *queue, model_job_t *job,
+                         model_outcome_t outcome);
+void queue_model_end_wait (model_queue_t *queue, int token);
+void queue_model_end_session (queue_model_t *self, model_session_t *session);
+
+// Apply a CLOCK entry. Returns whether it has ended a lease or a delay.
+bool queue_model_expire (queue_model_t *self);
+
+// After each entry: apply retention, and serve the waiting takes.
+void queue_model_finish_entry (queue_model_t *self);
+
+#endif // QUEUE_MODEL_H

@@ -1,0 +1,628 @@
+// Work queues in the store against queue_model, with random requests. The loop's number is the seed.
+//
+// A twin store applies the same entries. It is restored again and again, from snapshots that are written
+// while further entries are applied.
+
+#include <check.h>
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "base/dt_random.h"
+#include "dtkv/core/topic/dtkv_job_copy.h"
+#include "tests/dtkv/kv_request.h"
+#include "tests/dtkv/queue_model.h"
+#include "tests/run_suite.h"
+#include "transport/protocol/protocol_operation.h"
+
+// All times are multiples of TICK_MS, so that requests often meet a deadline exactly.
+enum { SEEDS = 60, ENTRIES = 800, TICK_MS = 100, SESSION_MS = 1500, TEXT_BYTES = 256 };
+
+typedef struct {
+    dt_entry_t context;
+    char body[TEXT_BYTES];
+    uint64_t digest; // After it.
+} s_entry_t;
+
+static queue_model_t s_model;
+static model_queue_t *s_queue; // The one that the current request is for.
+static dt_random_t s_random;
+static kv_fixture_t s_kv, s_twin;
+static s_entry_t s_log[ENTRIES];
+static dtkv_snapshot_t *s_snapshot; // Or NULL.
+static dt_buffer_t s_stream;
+
+// The next request and its reply, in the notation of kv_request.h. A * stands for any number.
+static dt_buffer_t s_request, s_expected;
+#define ASK(...)    dt_buffer_printf (&s_request, __VA_ARGS__)
+#define EXPECT(...) dt_buffer_printf (&s_expected, __VA_ARGS__)
+
+static int s_below (int limit)
+{
+    return (int) dt_random_below (&s_random, (uint64_t) limit);
+}
+
+static int s_next_index (void)
+{
+    return (int) s_kv.context.index + 1;
+}
+
+// Empties the buffer. The text is valid until the next one is written.
+static const char *s_take_text (dt_buffer_t *buffer)
+{
+    dt_buffer_append (buffer, "", 1);
+    buffer->bytes = 0;
+    return (const char *) buffer->data;
+}
+
+// The pattern may have a space before a closing bracket.
+static bool s_matches (const char *text, const char *pattern)
+{
+    for (; *pattern; pattern++) {
+        if (*pattern == '*') {
+            text += strspn (text, "0123456789");
+        } else if (strncmp (pattern, " ]", 2) != 0 && *text++ != *pattern) {
+            return false;
+        }
+    }
+    return *text == 0;
+}
+
+static void s_compare (uint16_t operation, const char *body, int code, int expected_code)
+{
+    const char *expected = s_take_text (&s_expected);
+    if (code != expected_code ||
+        (code == 0 && !s_matches (kv_reply (&s_kv), *expected ? expected : "nil"))) {
+        const s_entry_t *last = &s_log[s_kv.context.index - 1];
+        ck_abort_msg ("after entry %d (%u %s), %u %s gives\n%d %.900s instead of\n%d %.900s",
+                      s_next_index () - 1, last->context.operation, last->body, operation, body,
+                      code, kv_reply (&s_kv), expected_code, expected);
+    }
+}
+
+static void s_apply (uint16_t operation, int code)
+{
+    s_entry_t *entry = &s_log[s_kv.context.index];
+    snprintf (entry->body, sizeof entry->body, "%s", s_take_text (&s_request));
+    s_kv.now_ms = s_kv.context.cluster_time_ms = (uint64_t) s_model.now_ms;
+    s_kv.context.wall_ms = (uint64_t) s_model.wall_ms;
+    s_kv.context.type = operation ? DT_ENTRY_COMMAND : DT_ENTRY_CLOCK;
+    s_kv.context.operation = operation;
+    entry->context = s_kv.context;
+    s_compare (operation, entry->body, kv_apply_text (&s_kv, operation, entry->body), code);
+    entry->digest = dtkv_store_digest (s_kv.store);
+    s_kv.context.session_id = 0;
+    queue_model_finish_entry (&s_model);
+}
+
+static void s_ask_queue (void)
+{
+    ASK ("['t.%d' ", (int) (s_queue - s_model.queues));
+}
+
+static void s_ask_number (int number)
+{
+    if (number == MODEL_NIL) {
+        ASK ("nil ");
+    } else {
+        ASK ("%d ", number);
+    }
+}
+
+static int s_if_found (int code)
+{
+    return s_queue->id ? code : DTKV_NOT_FOUND;
+}
+
+// Mostly that of a job in this state.
+static int s_draw_offset (int state)
+{
+    int skipped = s_below (10) ? s_below (MAX (1, queue_model_count (s_queue, state))) : -1;
+    for (int i = 0; i < s_queue->next; i++) {
+        if (s_queue->jobs[i].exists && s_queue->jobs[i].state == state && skipped-- == 0) {
+            return i;
+        }
+    }
+    return s_below (s_model.end + 1);
+}
+
+static int s_draw_token (void)
+{
+    return s_queue->take_count && s_below (4) == 0
+               ? s_queue->takes[s_below (s_queue->take_count)].token
+               : s_queue->jobs[s_draw_offset (PROTOCOL_JOB_HELD)].take.token;
+}
+
+// --- workers -------------------------------------------------------------------------------------
+
+static void s_take (void)
+{
+    model_session_t *session = &s_model.sessions[s_below (MODEL_SESSIONS)];
+    model_take_t take = {.token = s_next_index (), .count = 1 + s_below (6)};
+    const int wait_ms = s_queue->take_count < MODEL_TAKES ? s_below (3) * 4 * TICK_MS : 0;
+    const int id = s_below (2) * s_queue->id + (s_below (20) == 0);
+    take.lease_ms = s_below (3) * 5 * TICK_MS;
+    if (session->due_ms > s_model.now_ms) {
+        session->due_ms = s_model.now_ms + SESSION_MS;
+        take.session = session->id;
+        s_kv.context.session_id = (uint64_t) session->id;
+    }
+    s_ask_queue ();
+    ASK ("%d %d %d %d]", take.count, wait_ms, take.lease_ms, id);
+    if (id && id != s_queue->id) {
+        s_apply (PROTOCOL_TAKE, DTKV_NOT_FOUND);
+        return;
+    }
+    if (!s_queue->id) {
+        queue_model_add (&s_model, s_queue, take.token);
+    }
+    take.lease_ms = take.lease_ms ? take.lease_ms : s_queue->settings[PROTOCOL_QUEUE_LEASE_MS];
+    take.due_ms = s_model.now_ms + MIN (wait_ms, take.lease_ms);
+    const int count = queue_model_take (&s_model, s_queue, take);
+    if (count == 0 && wait_ms > 0) {
+        s_queue->takes[s_queue->take_count++] = take;
+    }
+    EXPECT ("[%d %d %d %d %d %d %d]", s_queue->id, count || wait_ms ? take.token : 0, count,
+            take.lease_ms, s_queue->missed, queue_model_blocked (s_queue),
+            queue_model_open (s_queue) + s_model.end - s_queue->next);
+    s_apply (PROTOCOL_TAKE, 0);
+}
+
+static void s_extend (void)
+{
+    const int token = s_draw_token ();
+    const int lease_ms = s_below (3) * TICK_MS;
+    int count = 0;
+    for (model_job_t *job = s_queue->jobs; job < s_queue->jobs + s_queue->next; job++) {
+        if (queue_model_holds (&s_model, job, token)) {
+            job->due_ms = s_model.now_ms + (lease_ms ? lease_ms : job->take.lease_ms);
+            count++;
+        }
+    }
+    s_ask_queue ();
+    ASK ("%d %d]", token, lease_ms);
+    EXPECT ("%d", count);
+    s_apply (PROTOCOL_TAKE_EXTEND, s_if_found (count ? 0 : DTKV_NOT_HELD));
+}
+
+static void s_end (void)
+{
+    const int token = s_draw_token ();
+    int count = 0;
+    for (model_job_t *job = s_queue->jobs; job < s_queue->jobs + s_queue->next; job++) {
+        if (queue_model_holds (&s_model, job, token)) {
+            queue_model_settle (&s_model, s_queue, job,
+                                (model_outcome_t){.action = PROTOCOL_SETTLE_RELEASE});
+            count++;
+        }
+    }
+    queue_model_end_wait (s_queue, token);
+    s_ask_queue ();
+    ASK ("%d]", token);
+    EXPECT ("%d", count);
+    s_apply (PROTOCOL_TAKE_END, s_if_found (0));
+}
+
+// This and the next one write a body and its reply, and return the code.
+static int s_write_settle (int offset, int token)
+{
+    const int count = s_below (3) ? 1 : 2 + s_below (2);
+    model_outcome_t outcome = {.action = s_below (6) % 4, .delay_ms = MODEL_NIL};
+    const bool fails = outcome.action == PROTOCOL_SETTLE_FAIL;
+    outcome.cause = fails ? PROTOCOL_CAUSE_FAILED : PROTOCOL_CAUSE_REJECTED;
+    outcome.has_reason = (fails || outcome.action == PROTOCOL_SETTLE_REJECT) && s_below (2);
+    if ((fails || outcome.action == PROTOCOL_SETTLE_RELEASE) && s_below (2)) {
+        outcome.delay_ms = s_below (3) * TICK_MS;
+    }
+    s_ask_queue ();
+    ASK ("%d %d %d %d ", token, outcome.action, offset, count);
+    s_ask_number (outcome.delay_ms);
+    ASK ("%s]", outcome.has_reason ? "'why'" : "nil");
+    for (int i = 0; i < count; i++) {
+        if (!queue_model_holds (&s_model, &s_queue->jobs[offset + i], token)) {
+            return s_if_found (DTKV_NOT_HELD);
+        }
+    }
+    int dead = 0;
+    for (int i = 0; i < count; i++) {
+        dead += queue_model_settle (&s_model, s_queue, &s_queue->jobs[offset + i], outcome);
+    }
+    EXPECT ("%d", dead);
+    return 0;
+}
+
+static int s_write_publish (void)
+{
+    EXPECT ("%d", s_model.end);
+    ASK ("['t' [");
+    for (int count = 1 + s_below (4); count > 0; count--) {
+        ASK ("['%d']", s_model.end++);
+    }
+    ASK ("]]");
+    return 0;
+}
+
+static void s_settle (void)
+{
+    const int offset = s_draw_offset (PROTOCOL_JOB_HELD);
+    s_apply (PROTOCOL_SETTLE, s_write_settle (offset, s_below (8) ? s_queue->jobs[offset].take.token
+                                                                  : s_draw_token ()));
+}
+
+static void s_publish (void)
+{
+    s_apply (PROTOCOL_PUBLISH, s_write_publish ());
+}
+
+// It draws its jobs from the state before it, so it may settle one twice.
+static void s_transact (void)
+{
+    static queue_model_t before;
+    int code = 0;
+    before = s_model;
+    ASK ("[[] [");
+    EXPECT ("[true [");
+    for (int count = 1 + s_below (3); count > 0 && code == 0; count--) {
+        const bool publishes = s_below (5) == 0;
+        const int number = s_below (MODEL_QUEUES);
+        s_queue = &before.queues[number];
+        const int offset = s_draw_offset (PROTOCOL_JOB_HELD);
+        const int token = s_queue->jobs[offset].take.token;
+        s_queue = &s_model.queues[number];
+        ASK ("[%d ", publishes ? PROTOCOL_PUBLISH : PROTOCOL_SETTLE);
+        EXPECT ("[0 ");
+        code = publishes ? s_write_publish () : s_write_settle (offset, token);
+        ASK ("]");
+        EXPECT ("] ");
+    }
+    if (code == 0 && s_below (5) == 0) {
+        ASK ("[%d ['absent']]", PROTOCOL_REMOVE);
+        code = DTKV_NOT_FOUND;
+    }
+    ASK ("]]");
+    EXPECT ("]]");
+    if (code) {
+        s_model = before;
+    }
+    s_apply (PROTOCOL_TRANSACTION, code);
+}
+
+// --- the leader and operators --------------------------------------------------------------------
+
+static void s_clock (void)
+{
+    if (queue_model_expire (&s_model)) {
+        ck_assert_uint_le (dtkv_store_due_ms (s_kv.store), s_model.now_ms);
+    }
+    ASK ("nil");
+    s_apply (0, 0);
+    ck_assert_uint_gt (dtkv_store_due_ms (s_kv.store), s_model.now_ms);
+}
+
+static void s_session (void)
+{
+    model_session_t *session = &s_model.sessions[s_below (MODEL_SESSIONS)];
+    if (!session->id) {
+        *session = (model_session_t){s_next_index (), s_model.now_ms + SESSION_MS};
+        ASK ("[%d]", SESSION_MS);
+        EXPECT ("[%d %d]", session->id, SESSION_MS);
+        s_apply (PROTOCOL_SESSION_OPEN, 0);
+    } else if (session->due_ms > s_model.now_ms) {
+        ASK ("[%d]", session->id);
+        queue_model_end_session (&s_model, session);
+        s_apply (PROTOCOL_SESSION_CLOSE, 0);
+    } else {
+        s_clock ();
+    }
+}
+
+// A copy can arrive after anything has happened to its job or its queue.
+static void s_copy (void)
+{
+    const int offset = s_draw_offset (s_below (PROTOCOL_JOB_STATES));
+    const int id = s_below (10) ? s_queue->id : 1;
+    ASK ("['t' [%d 0 0 %d [", id, offset);
+    for (int i = offset, end = offset + 1 + s_below (3); i < end; i++) {
+        ASK ("[7 ['%03d']]", i);
+        s_queue->jobs[i].is_copied |= id == s_queue->id;
+    }
+    ASK ("]]]");
+    s_apply (DTKV_JOB_COPY, 0);
+}
+
+static int s_code_of_set (int mode, int offset)
+{
+    if (mode == (s_queue->id ? PROTOCOL_TOPIC_CREATE : PROTOCOL_TOPIC_CHANGE)) {
+        return s_if_found (DTKV_IS_TOPIC);
+    }
+    if (offset == MODEL_NIL || (s_queue->id && mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) ||
+        (offset >= s_model.first && offset <= s_model.end)) {
+        return s_queue->id ? DTKV_SUCCESS_OVERWRITE : DTKV_SUCCESS;
+    }
+    return offset < s_model.first ? DTKV_TRIMMED : DTKV_BEYOND_END;
+}
+
+static void s_set (void)
+{
+    static const int values[PROTOCOL_QUEUE_SETTINGS][5] = {
+        {MODEL_NIL, 100, 500, 1000, 5000}, {MODEL_NIL, 0, 1, 2, 4},
+        {MODEL_NIL, 0, 100, 100, 300},     {MODEL_NIL, 0, 300, 500, 5000},
+        {MODEL_NIL, 1, 5, 20, 100},        {MODEL_NIL, 0, 0, 0, 1}};
+    const int mode = s_below (4);
+    const int offset =
+        s_below (4) ? MODEL_NIL : s_model.first - 1 + s_below (s_model.end - s_model.first + 3);
+    const int code = s_code_of_set (mode, offset);
+    const bool changes =
+        code == 0 || (code == DTKV_SUCCESS_OVERWRITE && mode != PROTOCOL_TOPIC_CREATE_OR_KEEP);
+    if (code == 0) {
+        queue_model_add (&s_model, s_queue, s_next_index ());
+    }
+    s_ask_queue ();
+    ASK ("%d [", mode);
+    for (int i = 0; i < PROTOCOL_QUEUE_SETTINGS; i++) {
+        const int value = values[i][s_below (5)];
+        s_ask_number (value);
+        s_queue->settings[i] = changes && value != MODEL_NIL ? value : s_queue->settings[i];
+    }
+    if (changes && offset != MODEL_NIL) {
+        for (int i = 0; i < s_queue->next; i++) {
+            s_queue->jobs[i].exists &= s_queue->jobs[i].state == PROTOCOL_JOB_DEAD && i < offset;
+        }
+        s_queue->next = offset;
+    }
+    ASK ("] ");
+    s_ask_number (offset);
+    ASK ("]");
+    s_apply (PROTOCOL_QUEUE_SET, code);
+}
+
+static void s_remove (void)
+{
+    const int id = s_below (2) ? 1 : s_below (2) * s_queue->id;
+    const int code = id == 1 ? DTKV_NOT_FOUND : s_if_found (0);
+    if (code == 0) {
+        *s_queue = (model_queue_t){0};
+    }
+    s_ask_queue ();
+    ASK ("%d]", id);
+    s_apply (PROTOCOL_QUEUE_REMOVE, code);
+}
+
+static void s_settle_dead (void)
+{
+    const int action = s_below (3) ? PROTOCOL_DEAD_REDRIVE : PROTOCOL_DEAD_DISCARD;
+    const int offset = s_draw_offset (PROTOCOL_JOB_DEAD);
+    const int count = s_below (3) ? 1 + s_below (4) : MODEL_NIL;
+    int settled = 0;
+    for (int i = offset; i < s_queue->next && i != offset + count; i++) {
+        model_job_t *job = &s_queue->jobs[i];
+        if (job->exists && job->state == PROTOCOL_JOB_DEAD) {
+            job->exists = action == PROTOCOL_DEAD_REDRIVE;
+            job->state = PROTOCOL_JOB_READY;
+            job->attempts = 0;
+            settled++;
+        }
+    }
+    s_ask_queue ();
+    ASK ("%d %d ", action, offset);
+    s_ask_number (count);
+    ASK ("]");
+    EXPECT ("%d", settled);
+    s_apply (PROTOCOL_DEAD_SETTLE, s_if_found (0));
+}
+
+static void s_retain (void)
+{
+    s_model.messages_max = s_below (3) * 12;
+    s_model.until_consumed = s_below (2);
+    ASK ("['t' 0 [0 0 %d %d]]", s_model.messages_max, s_model.until_consumed);
+    s_apply (PROTOCOL_TOPIC_SET, s_kv.context.index ? DTKV_SUCCESS_OVERWRITE : 0);
+}
+
+static void s_trim (void)
+{
+    const int count = s_below (s_model.end - s_model.first + 1);
+    s_model.first += count;
+    ASK ("['t' %d]", s_model.first);
+    EXPECT ("%d", count);
+    s_apply (PROTOCOL_TOPIC_TRIM, 0);
+}
+
+// --- reads ---------------------------------------------------------------------------------------
+
+// A planned read is shown as its page, with the number of messages in place of them.
+static void s_read (uint16_t operation, int expected_code)
+{
+    const char *body = s_take_text (&s_request);
+    int code = kv_read_text (&s_kv, operation, body);
+    if (code == RAFT_READ_PLANNED) {
+        raft_topic_plan_t plan;
+        memcpy (&plan, s_kv.reply.data, sizeof plan);
+        dt_buffer_clear (&s_kv.reply);
+        protocol_topic_page_write (&plan.page, 1, &s_kv.reply);
+        msgpack_write_uint (&s_kv.reply, plan.items_max);
+        code = 0;
+    }
+    s_compare (operation, body, code, expected_code);
+}
+
+// Until the next CLOCK entry, the store may or may not have ended such a wait.
+static bool s_has_overdue_wait (const model_queue_t *queue)
+{
+    bool has = false;
+    for (int i = 0; i < queue->take_count; i++) {
+        has |= queue->takes[i].due_ms <= s_model.now_ms;
+    }
+    return has;
+}
+
+static void s_expect_queue (const model_queue_t *queue)
+{
+    enum { COPY_BYTES = 8 };
+    int position = queue->next;
+    int copies = 0;
+    for (int i = queue->next; i-- > 0;) {
+        position =
+            queue->jobs[i].exists && queue->jobs[i].state != PROTOCOL_JOB_DEAD ? i : position;
+        copies += queue->jobs[i].exists && queue->jobs[i].is_copied;
+    }
+    EXPECT ("[\"%d\" %d * [%d %d ", (int) (queue - s_model.queues), position, queue->id,
+            queue->next);
+    for (int state = 0; state < PROTOCOL_JOB_STATES; state++) {
+        EXPECT ("%d ", queue_model_count (queue, state));
+    }
+    EXPECT ("%d %d %d ", queue->acknowledged, queue->failures, queue->missed);
+    EXPECT (s_has_overdue_wait (queue) ? "*" : "%d", queue->take_count);
+    EXPECT (" %d %d [", queue_model_blocked (queue), copies * COPY_BYTES);
+    for (int i = 0; i < PROTOCOL_QUEUE_SETTINGS; i++) {
+        EXPECT ("%d ", queue->settings[i]);
+    }
+    EXPECT ("]]] ");
+}
+
+static void s_describe (void)
+{
+    ASK ("['t']");
+    EXPECT ("[1 %d %d * * [* * * * *] [", s_model.first, s_model.end);
+    for (int i = 0; i < MODEL_QUEUES; i++) {
+        if (s_model.queues[i].id) {
+            s_expect_queue (&s_model.queues[i]);
+        }
+    }
+    EXPECT ("]]");
+    s_read (PROTOCOL_TOPIC_GET, 0);
+}
+
+static void s_list (void)
+{
+    const bool is_whole = s_below (2);
+    const int states = is_whole ? 0 : s_below (1 << PROTOCOL_JOB_STATES);
+    const int offset = is_whole ? 0 : s_draw_offset (PROTOCOL_JOB_DEAD);
+    int left = is_whole ? MODEL_OFFSETS : 1 + s_below (5);
+    s_ask_queue ();
+    ASK ("%d %d %d]", states, offset, left);
+    EXPECT ("[[");
+    for (int i = offset; i < s_queue->next; i++) {
+        const model_job_t *job = &s_queue->jobs[i];
+        if (job->exists && (states == 0 || states & 1 << job->state) && left-- > 0) {
+            EXPECT ("[%d %d %d %d %d %d %d %d %s] ", i, job->state, job->attempts, job->take.token,
+                    job->take.session, MAX (0, job->due_ms - s_model.now_ms), job->time_ms,
+                    job->cause, job->has_reason ? "\"why\"" : "nil");
+        }
+    }
+    EXPECT ("] %s]", left < 0 ? "true" : "false");
+    s_read (PROTOCOL_JOB_LIST, s_if_found (0));
+}
+
+// False if there is no message to return.
+static bool s_expect_page (int token, int from)
+{
+    int offset = 0, end = 0, count = 0;
+    for (int i = from; i < (token ? s_queue->next : from + 1); i++) {
+        const model_job_t *job = &s_queue->jobs[i];
+        if (job->exists && (job->is_copied || i >= s_model.first) &&
+            (!token || (job->take.token == token && job->due_ms > s_model.now_ms))) {
+            offset = count ? offset : i;
+            count += i == offset + count;
+            end = i + 1;
+        }
+    }
+    EXPECT ("[%d %d %d %d [", token, count ? s_queue->jobs[offset].attempts : 0, end, offset);
+    for (int i = offset; i < offset + count && s_queue->jobs[i].is_copied; i++) {
+        EXPECT ("[7 [\"%03d\"]] ", i);
+    }
+    EXPECT (count && !s_queue->jobs[offset].is_copied ? "%d]]" : "]]", count);
+    return count > 0;
+}
+
+static void s_read_jobs (void)
+{
+    const int token = s_below (3) && !s_has_overdue_wait (s_queue) ? s_draw_token () : 0;
+    const int from = token && s_below (2) ? 0 : s_draw_offset (s_below (PROTOCOL_JOB_STATES));
+    bool succeeds = s_expect_page (token, from);
+    for (int i = 0; i < s_queue->take_count; i++) {
+        succeeds |= s_queue->takes[i].token == token;
+    }
+    s_ask_queue ();
+    ASK ("%d %d]", token, from);
+    s_read (PROTOCOL_TAKE_READ, succeeds ? 0 : token ? DTKV_NOT_HELD : DTKV_NOT_FOUND);
+}
+
+// --- a run ---------------------------------------------------------------------------------------
+
+static void s_follow (void)
+{
+    bool is_done = false;
+    if (s_snapshot) {
+        dtkv_snapshot_next (s_snapshot, 1 + (size_t) s_below (400), &s_stream, &is_done);
+    } else if (s_below (10) == 0) {
+        s_snapshot = dtkv_snapshot_new (s_kv.store);
+    }
+    if (is_done) {
+        dtkv_snapshot_destroy (&s_snapshot);
+        dtkv_store_destroy (&s_twin.store);
+        ck_assert_int_eq (
+            kv_restore (&s_stream, 1 + (size_t) s_below (200), &DTKV_LIMITS_DEFAULT, &s_twin.store),
+            0);
+        dtkv_store_check (s_twin.store);
+        dt_buffer_clear (&s_stream);
+    }
+    for (uint64_t i = dtkv_store_applied_index (s_twin.store); i < s_kv.context.index; i++) {
+        s_twin.context = s_log[i].context;
+        (void) kv_apply_text (&s_twin, s_twin.context.operation, s_log[i].body);
+        if (dtkv_store_digest (s_twin.store) != s_log[i].digest) {
+            ck_abort_msg ("the twin differs after entry %d", (int) i + 1);
+        }
+    }
+}
+
+static void s_write (void)
+{
+    static const struct {
+        void (*write) (void);
+        int percent;
+    } writes[] = {{s_take, 22},   {s_settle, 20}, {s_transact, 10},   {s_clock, 11},
+                  {s_publish, 7}, {s_set, 6},     {s_copy, 6},        {s_extend, 4},
+                  {s_session, 4}, {s_end, 3},     {s_settle_dead, 3}, {s_retain, 2},
+                  {s_trim, 1},    {s_remove, 1}};
+    size_t at = 0;
+    for (int percent = s_below (100); percent >= writes[at].percent; at++) {
+        percent -= writes[at].percent;
+    }
+    s_model.now_ms += s_below (30) ? (s_below (4) == 0) * TICK_MS : 8 * TICK_MS;
+    s_model.wall_ms = s_below (100000);
+    s_queue = &s_model.queues[s_below (MODEL_QUEUES)];
+    writes[at].write ();
+}
+
+START_TEST (queues_behave_like_their_model)
+{
+    enum { SPARE_OFFSETS = 20 }; // More than one request can reach beyond the end.
+    dt_random_init_stream (&s_random, (uint64_t) _i, "queues");
+    kv_fixture_init (&s_kv, &DTKV_LIMITS_DEFAULT);
+    kv_fixture_init (&s_twin, &DTKV_LIMITS_DEFAULT);
+    s_model = (queue_model_t){.now_ms = TICK_MS};
+    s_retain ();
+    while (s_kv.context.index < ENTRIES && s_model.end < MODEL_OFFSETS - SPARE_OFFSETS) {
+        s_write ();
+        s_describe ();
+        s_list ();
+        s_read_jobs ();
+        dtkv_store_check (s_kv.store);
+        s_follow ();
+    }
+    dtkv_snapshot_destroy (&s_snapshot);
+    dt_buffer_deinit (&s_stream);
+    kv_fixture_deinit (&s_kv);
+    kv_fixture_deinit (&s_twin);
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("dtkv_queue_model");
+    TCase *tcase = tcase_create ("model");
+    tcase_set_timeout (tcase, 120);
+    tcase_add_loop_test (tcase, queues_behave_like_their_model, 0, SEEDS);
+    suite_add_tcase (suite, tcase);
+    return run_suite (suite);
+}
