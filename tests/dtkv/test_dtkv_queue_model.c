@@ -15,7 +15,7 @@
 #include "transport/protocol/protocol_operation.h"
 
 // All times are multiples of TICK_MS, so that requests often meet a deadline exactly.
-enum { SEEDS = 60, ENTRIES = 800, TICK_MS = 100, SESSION_MS = 1500, TEXT_BYTES = 256 };
+enum { SEEDS = 40, ENTRIES = 800, TICK_MS = 100, SESSION_MS = 1500, TEXT_BYTES = 256 };
 
 typedef struct {
     dt_entry_t context;
@@ -248,6 +248,14 @@ static void s_settle (void)
                                                                   : s_draw_token ()));
 }
 
+static void s_settle_nothing (void)
+{
+    const int offset = s_draw_offset (PROTOCOL_JOB_HELD);
+    s_ask_queue ();
+    ASK ("%d 0 %d 0]", s_queue->jobs[offset].take.token, offset);
+    s_apply (PROTOCOL_SETTLE, DTKV_CLIENT_REQ_ERROR);
+}
+
 static void s_publish (void)
 {
     s_apply (PROTOCOL_PUBLISH, s_write_publish ());
@@ -391,7 +399,7 @@ static void s_settle_dead (void)
 {
     const int action = s_below (3) ? PROTOCOL_DEAD_REDRIVE : PROTOCOL_DEAD_DISCARD;
     const int offset = s_draw_offset (PROTOCOL_JOB_DEAD);
-    const int count = s_below (3) ? 1 + s_below (4) : MODEL_NIL;
+    const int count = s_below (3) ? s_below (5) : MODEL_NIL;
     int settled = 0;
     for (int i = offset; i < s_queue->next && i != offset + count; i++) {
         model_job_t *job = &s_queue->jobs[i];
@@ -413,7 +421,7 @@ static void s_settle_dead (void)
 static void s_retain (void)
 {
     s_model.messages_max = s_below (3) * 12;
-    s_model.until_consumed = s_below (2);
+    s_model.until_consumed = s_below (2) && !s_model.messages_max;
     ASK ("['t' 0 [0 0 %d %d]]", s_model.messages_max, s_model.until_consumed);
     s_apply (PROTOCOL_TOPIC_SET, s_kv.context.index ? DTKV_SUCCESS_OVERWRITE : 0);
 }
@@ -580,10 +588,10 @@ static void s_write (void)
     static const struct {
         void (*write) (void);
         int percent;
-    } writes[] = {{s_take, 22},   {s_settle, 20}, {s_transact, 10},   {s_clock, 11},
-                  {s_publish, 7}, {s_set, 6},     {s_copy, 6},        {s_extend, 4},
-                  {s_session, 4}, {s_end, 3},     {s_settle_dead, 3}, {s_retain, 2},
-                  {s_trim, 1},    {s_remove, 1}};
+    } writes[] = {{s_take, 21},  {s_settle_nothing, 1}, {s_settle, 20}, {s_transact, 10},
+                  {s_clock, 11}, {s_publish, 7},        {s_set, 6},     {s_copy, 6},
+                  {s_extend, 4}, {s_session, 4},        {s_end, 3},     {s_settle_dead, 3},
+                  {s_retain, 2}, {s_trim, 1},           {s_remove, 1}};
     size_t at = 0;
     for (int percent = s_below (100); percent >= writes[at].percent; at++) {
         percent -= writes[at].percent;

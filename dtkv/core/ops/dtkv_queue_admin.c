@@ -109,7 +109,8 @@ int dtkv_decode_dead_settle (dtkv_request_t *request, dtkv_decoder_t *decoder)
     dtkv_decoder_path (decoder, &request->path);
     request->mode = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_DEAD_REDRIVE);
     request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
-    request->items_max = dtkv_decoder_page (decoder, UINT64_MAX);
+    request->items_max =
+        dtkv_decoder_more (decoder) ? msgpack_cursor_uint (&decoder->cursor) : UINT64_MAX;
     return dtkv_decoder_close (decoder);
 }
 

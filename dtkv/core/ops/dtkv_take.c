@@ -171,8 +171,11 @@ int dtkv_decode_settle (dtkv_request_t *request, dtkv_decoder_t *decoder)
     const uint64_t action = request->mode =
         msgpack_cursor_uint_max (cursor, PROTOCOL_SETTLE_RELEASE);
     request->number = msgpack_cursor_uint_max (cursor, INT64_MAX);
-    request->items_max = dtkv_decoder_optional (decoder, PROTOCOL_TAKE_MAX);
-    request->items_max += request->items_max == 0;
+    request->items_max =
+        dtkv_decoder_more (decoder) ? msgpack_cursor_uint_max (cursor, PROTOCOL_TAKE_MAX) : 1;
+    if (request->items_max == 0) {
+        msgpack_cursor_fail (cursor);
+    }
     request->wait_ms = UINT64_MAX;
     if (dtkv_decoder_more (decoder)) {
         const bool retries = action == PROTOCOL_SETTLE_FAIL || action == PROTOCOL_SETTLE_RELEASE;
