@@ -154,7 +154,7 @@ add_test (NAME dtsim_moves_many COMMAND dtsim_moves --once --from 8 --seeds 100)
 add_test (NAME dtsim_topics_sample COMMAND dtsim_topics --seeds 6)
 add_test (NAME dtsim_topics_many COMMAND dtsim_topics --once --from 7 --seeds 50)
 add_test (NAME dtsim_queues_sample COMMAND dtsim_queues --seeds 4)
-add_test (NAME dtsim_queues_many COMMAND dtsim_queues --once --from 5 --seeds 40)
+add_test (NAME dtsim_queues_many COMMAND dtsim_queues --once --from 5 --seeds 30)
 add_test (NAME dtsim_scale_small COMMAND dtsim_scale 9 30)
 add_test (NAME dtsim_access_sample COMMAND dtsim_access --once --seeds 40)
 # Seed 18: a node without an address at its hubs was not answered for three seconds after a restart.

@@ -1,6 +1,9 @@
 #include "tests/sim/sim_queues.h"
 
-enum { OVERTAKING_PUBLISHES = 8 };
+enum {
+    OVERTAKING_PUBLISHES = 8,
+    MEMORY_MAX = 3 * 1024 * 1024, // The copies of all dead letters must fit.
+};
 
 // --- calls ---------------------------------------------------------------------------------------
 
@@ -204,8 +207,8 @@ void sim_queues_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *tot
 {
     sim_queues_t self = {.totals = totals,
                          .queues = {{.path = "limited.a"}, {.path = "limited.b"}}};
-    const sim_topics_workload_t workload = {SIM_TOPICS_CLIENTS, &self,         s_draw, s_judge,
-                                            s_before_faults,    s_after_faults};
+    const sim_topics_workload_t workload = {
+        SIM_TOPICS_CLIENTS, MEMORY_MAX, &self, s_draw, s_judge, s_before_faults, s_after_faults};
     sim_topics_run_with (workload, seed, verbose, events, &self.totals->topics, result);
     for (size_t i = 0; i < SIM_QUEUES; i++) {
         dt_buffer_deinit (&self.queues[i].dead);

@@ -104,7 +104,7 @@ static void s_configure (void *argument, const sim_cluster_node_t *node,
                          sim_node_options_t *options)
 {
     const sim_topics_t *self = argument;
-    options->memory_max = (self->cluster->seed / 2 + node->id) % 3 ? MEMORY_MAX : 0;
+    options->memory_max = (self->cluster->seed / 2 + node->id) % 3 ? self->workload.memory_max : 0;
 }
 
 static void s_told (void *argument, uint32_t from, uint32_t to, const peer_part_t *part)
@@ -324,7 +324,7 @@ void sim_topics_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *tot
                      sim_result_t *result)
 {
     const sim_topics_workload_t workload = {
-        .clients = 5, .draw = sim_topics_draw, .judge = sim_topics_judge};
+        .clients = 5, .memory_max = MEMORY_MAX, .draw = sim_topics_draw, .judge = sim_topics_judge};
     sim_topics_run_with (workload, seed, verbose, events, totals, result);
 }
 

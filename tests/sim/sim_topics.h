@@ -75,7 +75,8 @@ typedef struct {
 // What the clients of a run do.
 typedef struct {
     size_t clients;
-    void *state; // The workload's own.
+    uint64_t memory_max; // Of two nodes in three.
+    void *state;         // The workload's own.
     // Give an idle client its next call, or leave it idle until sim_topics_wake.
     void (*draw) (sim_topics_t *self, sim_topics_client_t *client);
     // Check the final reply to a client's call.
