@@ -91,9 +91,16 @@ def test_bench_redis(workspace):
 
 
 def test_bench_topics(workspace):
-    text = output_of(workspace, "bench-topics", "--rounds", "1", "--messages", "20000")
+    text = output_of(workspace, "bench-topics", "--rounds", "2", "--messages", "5000")
     check_lines(text, r"^(publish|read) in bulk: [1-9]", 2)
-    check_lines(text, rf"{NUMBER} times a put$", 3)
+    check_lines(text, rf"^take and acknowledge [a-z ]+: {NUMBER} /s", 2)
+    check_lines(text, rf"{NUMBER} times one put$", 3)
+    check_lines(text, r"^from publish to a waiting worker: .* times one put after a pause$")
+    row = rf".* servers +{NUMBER} us, driver +{NUMBER} us, [1-9][\d,]* messages"
+    check_lines(text, rf"^  Dongting {row}", 9)
+    for peer in "Redis", "NATS", "RabbitMQ":
+        is_missing = f"{peer.lower()} is left out: " in text
+        check_lines(text, rf"^  {peer} {row}", 0 if is_missing else 5)
     text = output_of(workspace, "bench-topics", "--gib", "0.02", "--messages", "20000")
     check_lines(text, r"^read everything: [1-9]")
 
