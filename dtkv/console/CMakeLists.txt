@@ -14,4 +14,5 @@ dt_library (dt_console
     SOURCES console.c console_call.c console_clients.c console_cluster.c console_history.c console_keys.c console_list.c console_locks.c console_operate.c console_quotas.c console_sessions.c console_slow.c console_view.c console_watch.c console_writers.c ${pages}
             console_overview.c console_seen.c console_usage.c console_write_headers.c
             console_messages.c console_publish.c console_topic_list.c console_topics.c
+            console_fields.c console_jobs.c console_queues.c console_take.c
     LINK dt_console_pure dt_admin dt_client dt_http dt_base PkgConfig::JANSSON Threads::Threads)

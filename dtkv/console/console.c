@@ -1,8 +1,6 @@
 #include "dtkv/console/console.h"
 
-#include <errno.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/console/console_guard.h"
@@ -17,8 +15,6 @@ enum {
     HEAD_BYTES_MAX = 64 * 1024, // the longest name, with each byte as %NN, would take 96 KiB
     BODY_BYTES_MAX = 4 * 1024 * 1024,
     SHORT_BODY_BYTES = 16 * 1024,
-    TURNS = 8, // Requests that may work with large values at the same time.
-    TURN_WAIT_S = 20,
 };
 
 struct console {
@@ -26,6 +22,7 @@ struct console {
     console_clients_t *clients;
     atomic_uint watches;      // that are open
     atomic_uint waiting;      // Reads that wait for a message.
+    atomic_uint takes;        // Takes that may wait for a job.
     sem_t turns;              // Counts those that are free.
     pthread_mutex_t encoding; // See console_call_t.
     console_seen_t seen;
@@ -66,6 +63,12 @@ static const s_route_t s_routes[] = {
     {"DELETE", "/v1/messages/", console_messages_delete},
     {"PUT", "/v1/positions/", console_positions_put},
     {"DELETE", "/v1/positions/", console_positions_delete},
+    {"GET", "/v1/queues/", console_queues_get},
+    {"PUT", "/v1/queues/", console_queues_put},
+    {"POST", "/v1/queues/", console_queues_post},
+    {"DELETE", "/v1/queues/", console_queues_delete},
+    {"GET", "/v1/jobs/", console_jobs_get},
+    {"POST", "/v1/jobs/", console_jobs_post},
 };
 
 // Whether a route is at an address; then *rest is what follows. What nothing follows may end with a
@@ -132,24 +135,11 @@ static void s_run_in_turn (console_call_t *call, const s_route_t *route)
 {
     const bool reads_tree =
         strcmp (route->method, "GET") == 0 && route->address[strlen (route->address) - 1] == '/';
-    if (!reads_tree && call->request->body.bytes <= SHORT_BODY_BYTES) {
+    const bool needs_turn = reads_tree || call->request->body.bytes > SHORT_BODY_BYTES;
+    if (!needs_turn || console_call_take_turn (call)) {
         s_run_with_client (call, route);
-        return;
+        console_call_leave_turn (call);
     }
-    struct timespec deadline;
-    clock_gettime (CLOCK_REALTIME, &deadline);
-    deadline.tv_sec += TURN_WAIT_S;
-    while (sem_timedwait (call->turns, &deadline) != 0) {
-        if (errno != EINTR) {
-            console_refuse (call, 503, DT_BUSY,
-                            "the console runs at most %d reads or large writes at a time, and this "
-                            "request has waited for %d seconds; try again",
-                            TURNS, TURN_WAIT_S);
-            return;
-        }
-    }
-    s_run_with_client (call, route);
-    sem_post (call->turns);
 }
 
 static void s_answer_route (console_call_t *call)
@@ -216,6 +206,7 @@ static void s_answer (void *argument, const http_request_t *request, http_answer
                            .clients = self->clients,
                            .watches = &self->watches,
                            .waiting = &self->waiting,
+                           .takes = &self->takes,
                            .turns = &self->turns,
                            .encoding = &self->encoding,
                            .seen = &self->seen,
@@ -267,7 +258,7 @@ int console_start (console_t **self_p, const console_options_t *options, const d
     console_t *self = dt_zalloc (1, sizeof *self);
     self->env = env;
     self->clients = console_clients_new (options->node, options->needs_key, options->plain, env);
-    sem_init (&self->turns, 0, TURNS);
+    sem_init (&self->turns, 0, CONSOLE_TURNS);
     pthread_mutex_init (&self->encoding, NULL);
     pthread_mutex_init (&self->seen.lock, NULL);
     pthread_mutex_init (&self->overview.lock, NULL);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
+#include <time.h>
 
 #include "dtkv/console/console_guard.h"
 #include "dtkv/console/console_path.h"
@@ -176,14 +177,79 @@ bool console_call_is_unconditional (console_call_t *self)
     return !has_condition;
 }
 
-bool console_call_topic_id (console_call_t *self, uint64_t *id)
+bool console_call_has_no_tag (console_call_t *self)
 {
-    *id = 0;
-    if (!console_call_number (self, "topic_id", UINT64_MAX, id)) {
+    const char *match = self->condition.match, *none_match = self->condition.none_match;
+    const char *condition = match ? match : none_match;
+    if ((match && none_match) || (condition && strcmp (condition, "*") != 0)) {
+        console_refuse (
+            self, 400, DT_INVALID,
+            "a topic or queue has no ETag; send either If-Match: * or If-None-Match: *");
         return false;
     }
-    if (*id == 0 && console_call_has (self, "topic_id")) { // The node would accept any topic.
-        console_refuse (self, 400, DT_INVALID, "topic_id must not be 0");
+    return true;
+}
+
+bool console_call_is_removal (console_call_t *self, const char *const *parameters)
+{
+    if (self->request->body.bytes > 0) {
+        console_refuse (self, 400, DT_INVALID,
+                        "this request takes its parameters in the URL, and no body");
+        return false;
+    }
+    return console_call_allows (self, parameters) && console_call_is_unconditional (self);
+}
+
+bool console_call_take_turn (console_call_t *self)
+{
+    enum { TURN_WAIT_S = 20 };
+    struct timespec deadline;
+    clock_gettime (CLOCK_REALTIME, &deadline);
+    deadline.tv_sec += TURN_WAIT_S;
+    while (sem_timedwait (self->turns, &deadline) != 0) {
+        if (errno != EINTR) {
+            console_refuse (self, 503, DT_BUSY,
+                            "the console runs at most %d reads or large writes at a time, and this "
+                            "request has waited for %d seconds; try again",
+                            CONSOLE_TURNS, TURN_WAIT_S);
+            return false;
+        }
+    }
+    self->has_turn = true;
+    return true;
+}
+
+void console_call_leave_turn (console_call_t *self)
+{
+    if (self->has_turn) {
+        sem_post (self->turns);
+        self->has_turn = false;
+    }
+}
+
+bool console_call_consumer (console_call_t *self, dt_bytes_t *topic, dt_bytes_t *name)
+{
+    const dt_buffer_t *path = &self->path;
+    const uint8_t *dot = self->directory ? NULL : memrchr (path->data, '.', path->bytes);
+    if (!dot) {
+        console_refuse (self, 400, DT_INVALID_KEY,
+                        "the URL must end with the topic's path, a slash and the name of its "
+                        "consumer or queue");
+        return false;
+    }
+    *topic = dt_bytes (path->data, (size_t) (dot - path->data));
+    *name = dt_bytes (dot + 1, path->bytes - topic->bytes - 1);
+    return console_call_check_consumer (self, *name);
+}
+
+bool console_call_id (console_call_t *self, const char *name, uint64_t *id)
+{
+    *id = 0;
+    if (!console_call_number (self, name, UINT64_MAX, id)) {
+        return false;
+    }
+    if (*id == 0 && console_call_has (self, name)) { // The node would accept any id.
+        console_refuse (self, 400, DT_INVALID, "%s must not be 0", name);
         return false;
     }
     return true;
@@ -253,6 +319,16 @@ void console_fail (console_call_t *self, int code, const dt_result_t *result)
 void console_fail_free (console_call_t *self, int code, dt_result_t **result_p)
 {
     console_fail (self, code, *result_p);
+    dt_result_free (result_p);
+}
+
+void console_finish (console_call_t *self, int code, dt_result_t **result_p, int status)
+{
+    if (dt_code_is_success (code)) {
+        console_answer_empty (self, status);
+    } else {
+        console_fail (self, code, *result_p);
+    }
     dt_result_free (result_p);
 }
 

@@ -15,6 +15,8 @@
 #include "dtkv/console/console_view.h"
 #include "transport/http/http_server.h"
 
+enum { CONSOLE_TURNS = 8 }; // Requests that may work with large values at the same time.
+
 // The cluster as it was seen last, for all who ask soon after.
 typedef struct {
     pthread_mutex_t lock; // one thread queries, the others wait for its result
@@ -29,6 +31,7 @@ typedef struct {
     console_clients_t *clients;
     atomic_uint *watches;      // that are open
     atomic_uint *waiting;      // Counts the reads that wait for a message.
+    atomic_uint *takes;        // Counts the takes that may wait for a job.
     sem_t *turns;              // For requests that may work with large values.
     pthread_mutex_t *encoding; // Held by the watch that turns changes into JSON.
     console_seen_t *seen;      // For /v1/cluster.
@@ -38,6 +41,7 @@ typedef struct {
     dt_client_t *client;           // of who asks
     dt_buffer_t path;              // of the key, behind the route's part of the address
     bool directory;                // it ended with a slash
+    bool has_turn;                 // The request holds one of `turns`.
     console_condition_t condition; // All lines of If-Match and If-None-Match.
 } console_call_t;
 
@@ -82,8 +86,23 @@ bool console_call_json (console_call_t *self, size_t flags, json_t **body);
 // The request has neither If-Match nor If-None-Match.
 bool console_call_is_unconditional (console_call_t *self);
 
-// The parameter topic_id; *id is 0 if there is none.
-bool console_call_topic_id (console_call_t *self, uint64_t *id);
+// The request has no condition other than either If-Match: * or If-None-Match: *.
+bool console_call_has_no_tag (console_call_t *self);
+
+// The request has only these parameters, no condition and no body. A body is refused because it may
+// hold a condition that was meant to limit a removal.
+bool console_call_is_removal (console_call_t *self, const char *const *parameters);
+
+// Wait for one of the turns, unless the wait gets too long.
+bool console_call_take_turn (console_call_t *self);
+// Give up the request's turn, if it has one.
+void console_call_leave_turn (console_call_t *self);
+
+// Split the path into that of a topic and the name of its consumer.
+bool console_call_consumer (console_call_t *self, dt_bytes_t *topic, dt_bytes_t *name);
+
+// A parameter that is the id of a topic or queue; *id is 0 if there is none.
+bool console_call_id (console_call_t *self, const char *name, uint64_t *id);
 
 // A consumer may have this name.
 bool console_call_check_consumer (console_call_t *self, dt_bytes_t name);
@@ -108,6 +127,9 @@ void console_answer_seen (console_call_t *self, console_seen_t *seen, uint64_t q
 // success.
 int console_ask_page (console_call_t *self, dt_admin_t operation, dt_buffer_t *body, uint32_t group,
                       dt_result_t **result);
+
+// Answer a write with `status` if it has succeeded, and free its result.
+void console_finish (console_call_t *self, int code, dt_result_t **result_p, int status);
 
 // Answer why something was not done. result may be NULL.
 void console_fail (console_call_t *self, int code, const dt_result_t *result);

@@ -53,15 +53,21 @@ static bool s_find_position (console_call_t *call, dt_bytes_t name, dt_topic_rea
         return false;
     }
     read->topic_id = read->topic_id ? read->topic_id : topic.id;
+    bool is_queue = false;
     for (dt_consumer_t consumer; dt_consumer_next (&topic.consumers, &consumer);) {
         if (consumer.name.bytes == name.bytes &&
             memcmp (consumer.name.data, name.data, name.bytes) == 0) {
             read->from = DT_FROM_OFFSET;
             read->number = consumer.position;
+            is_queue = consumer.is_queue;
         }
     }
     dt_result_free (&result);
-    return true;
+    if (is_queue) {
+        console_refuse (call, 409, DT_WRONG_CONSUMER,
+                        "this consumer is a work queue; take its jobs with POST /v1/jobs/");
+    }
+    return !is_queue;
 }
 
 static bool s_read_start (console_call_t *call, dt_topic_read_t *read)
@@ -181,7 +187,8 @@ void console_messages_get (console_call_t *call)
     if (!console_call_allows (call, parameters) || !console_call_is_unconditional (call) ||
         !console_call_number (call, "limit", PAGE_ITEMS_MAX, &limit) ||
         !console_call_number (call, "wait_ms", PROTOCOL_TOPIC_WAIT_MS_MAX, &wait_ms) ||
-        !console_call_topic_id (call, &self.read.topic_id) || !s_read_start (call, &self.read)) {
+        !console_call_id (call, "topic_id", &self.read.topic_id) ||
+        !s_read_start (call, &self.read)) {
         return;
     }
     if (limit == 0) {

@@ -56,6 +56,16 @@ void console_messages_delete (console_call_t *self);
 void console_positions_put (console_call_t *self);
 void console_positions_delete (console_call_t *self);
 
+// /v1/queues/
+void console_queues_get (console_call_t *self);
+void console_queues_put (console_call_t *self);
+void console_queues_post (console_call_t *self);
+void console_queues_delete (console_call_t *self);
+
+// /v1/jobs/
+void console_jobs_get (console_call_t *self);
+void console_jobs_post (console_call_t *self);
+
 // /v1/slow
 void console_slow (console_call_t *self);
 void console_usage (console_call_t *self);

@@ -45,6 +45,8 @@ int console_status (int code, dt_outcome_t outcome)
     case DT_IS_TOPIC:
     case DT_NOT_TOPIC:
     case DT_BEYOND_END:
+    case DT_NOT_HELD:
+    case DT_WRONG_CONSUMER:
     case DT_BATCH_TOO_LARGE:
     case DT_MOVED:
     case DT_MOUNT_POINT:

@@ -2,6 +2,24 @@
 
 #include "base/dt_buffer.h"
 
+#define COUNT(array) (sizeof (array) / sizeof *(array))
+
+static const char *const s_states[] = {"held", "delayed", "ready", "dead"};
+static const char *const s_causes[] = {NULL, "failed", "rejected", "lease", "session"};
+static const char *const s_blocks[] = {NULL, "paused", "max_open", "dead_letters", "group_jobs"};
+
+// A newer node may send a number that has no name here.
+static json_t *s_show_name (unsigned number, const char *const *names, size_t count)
+{
+    const char *name = number < count ? names[number] : "unknown";
+    return name ? json_string (name) : json_null ();
+}
+
+static json_t *s_show_id (uint64_t id)
+{
+    return id == 0 ? json_null () : console_json_digits (id);
+}
+
 static json_t *s_show_limit (uint64_t limit)
 {
     return limit == 0 ? json_null () : console_json_number (limit);
@@ -21,6 +39,54 @@ static void s_set (json_t *self, const char *name, uint64_t number)
     json_object_set_new (self, name, console_json_number (number));
 }
 
+static json_t *s_show_queue_settings (const dt_queue_settings_t *settings)
+{
+    json_t *self = json_object ();
+    s_set (self, "lease_ms", settings->lease_ms);
+    json_object_set_new (self, "max_attempts", s_show_limit (settings->max_attempts));
+    s_set (self, "backoff_ms", settings->backoff_ms);
+    s_set (self, "max_backoff_ms", settings->max_backoff_ms);
+    s_set (self, "max_open", settings->max_open);
+    json_object_set_new (self, "paused", json_boolean (settings->paused));
+    return self;
+}
+
+static json_t *s_show_queue (const dt_queue_t *queue)
+{
+    json_t *self = json_pack ("{s:o}", "queue_id", s_show_id (queue->id));
+    s_set (self, "next", queue->next);
+    s_set (self, "held", queue->held);
+    s_set (self, "delayed", queue->delayed);
+    s_set (self, "ready", queue->ready);
+    s_set (self, "dead", queue->dead);
+    s_set (self, "acknowledged", queue->acknowledged);
+    s_set (self, "failures", queue->failures);
+    s_set (self, "waiting_takes", queue->waiting_takes);
+    s_set (self, "copied_bytes", queue->copied_bytes);
+    json_object_set_new (self, "blocked", s_show_name (queue->blocked, s_blocks, COUNT (s_blocks)));
+    json_object_set_new (self, "settings", s_show_queue_settings (&queue->settings));
+    return self;
+}
+
+json_t *console_json_consumer (dt_bytes_t path, const dt_topic_t *topic,
+                               const dt_consumer_t *consumer)
+{
+    const dt_queue_t *queue = &consumer->queue;
+    const uint64_t offset = consumer->position;
+    json_t *self = console_json_key (path, false);
+    s_set (self, "offset", offset);
+    s_set (self, "modify_time_ms", consumer->time_ms);
+    if (consumer->is_queue) {
+        s_set (self, "lag", topic->end - queue->next + queue->held + queue->delayed + queue->ready);
+        s_set (self, "missed", queue->missed);
+        json_object_set_new (self, "queue", s_show_queue (queue));
+    } else {
+        s_set (self, "lag", topic->end - offset);
+        s_set (self, "missed", topic->first > offset ? topic->first - offset : 0);
+    }
+    return self;
+}
+
 static json_t *s_show_consumers (dt_bytes_t path, const dt_topic_t *topic)
 {
     json_t *list = json_array ();
@@ -31,13 +97,8 @@ static json_t *s_show_consumers (dt_bytes_t path, const dt_topic_t *topic)
         dt_buffer_append (&whole, path.data, path.bytes);
         dt_buffer_append (&whole, ".", 1);
         dt_buffer_append (&whole, consumer.name.data, consumer.name.bytes);
-        json_t *shown = console_json_key (dt_bytes (whole.data, whole.bytes), false);
-        s_set (shown, "offset", consumer.position);
-        s_set (shown, "lag", topic->end - consumer.position);
-        s_set (shown, "missed",
-               topic->first > consumer.position ? topic->first - consumer.position : 0);
-        s_set (shown, "modify_time_ms", consumer.time_ms);
-        json_array_append_new (list, shown);
+        json_array_append_new (
+            list, console_json_consumer (dt_bytes (whole.data, whole.bytes), topic, &consumer));
     }
     dt_buffer_deinit (&whole);
     return list;
@@ -79,4 +140,48 @@ json_t *console_json_message (const dt_message_t *message)
     json_object_set_new (self, "value", s_show_part (message->value, message->is_nil));
     json_object_set_new (self, "headers", headers);
     return self;
+}
+
+json_t *console_json_job (const dt_job_info_t *job)
+{
+    json_t *self = json_object ();
+    s_set (self, "offset", job->offset);
+    json_object_set_new (self, "state", s_show_name (job->state, s_states, COUNT (s_states)));
+    s_set (self, "attempts", job->attempts);
+    json_object_set_new (self, "token", s_show_id (job->token));
+    json_object_set_new (self, "session", s_show_id (job->session_id));
+    s_set (self, "left_ms", job->left_ms);
+    s_set (self, "time_ms", job->time_ms);
+    json_object_set_new (self, "cause", s_show_name (job->cause, s_causes, COUNT (s_causes)));
+    json_object_set_new (self, "reason",
+                         job->reason.data ? console_json_text (job->reason) : json_null ());
+    return self;
+}
+
+json_t *console_json_taken (const dt_taken_t *taken, json_t *items)
+{
+    json_t *self = json_pack ("{s:o, s:o}", "queue_id", s_show_id (taken->queue_id), "token",
+                              s_show_id (taken->token));
+    s_set (self, "lease_ms", taken->lease_ms);
+    // The figures date from before the wait, and must not contradict the jobs that ended it.
+    const uint64_t count = json_array_size (items);
+    s_set (self, "unfinished", taken->unfinished > count ? taken->unfinished : count);
+    s_set (self, "missed", taken->missed);
+    json_object_set_new (
+        self, "blocked",
+        s_show_name (count ? DT_BLOCKED_NOT : taken->blocked, s_blocks, COUNT (s_blocks)));
+    json_object_set_new (self, "items", items);
+    return self;
+}
+
+bool console_job_state_find (dt_bytes_t name, dt_job_state_t *state)
+{
+    for (unsigned i = 0; i < COUNT (s_states); i++) {
+        if (strlen (s_states[i]) == name.bytes &&
+            memcmp (s_states[i], name.data, name.bytes) == 0) {
+            *state = (dt_job_state_t) i;
+            return true;
+        }
+    }
+    return false;
 }

@@ -9,17 +9,6 @@
 static const char *const s_no_parameters[] = {NULL};
 static const char *const s_id_parameter[] = {"topic_id", NULL};
 
-// Answer a write with `status` if it has succeeded, and free its result.
-static void s_finish (console_call_t *call, int code, dt_result_t **result_p, int status)
-{
-    if (dt_code_is_success (code)) {
-        console_answer_empty (call, status);
-    } else {
-        console_fail (call, code, *result_p);
-    }
-    dt_result_free (result_p);
-}
-
 void console_topics_get (console_call_t *call)
 {
     if (!console_call_is_unconditional (call)) {
@@ -120,14 +109,8 @@ static bool s_exists (console_call_t *call)
 void console_topics_put (console_call_t *call)
 {
     const char *match = call->condition.match, *none_match = call->condition.none_match;
-    const char *condition = match ? match : none_match;
-    if ((match && none_match) || (condition && strcmp (condition, "*") != 0)) {
-        console_refuse (call, 400, DT_INVALID,
-                        "a topic has no ETag; send either If-Match: * or If-None-Match: *");
-        return;
-    }
     dt_topic_settings_t settings = DT_TOPIC_UNCHANGED;
-    if (!console_call_allows (call, s_no_parameters) ||
+    if (!console_call_has_no_tag (call) || !console_call_allows (call, s_no_parameters) ||
         (call->request->body.bytes > 0 && !s_read_settings (call, &settings))) {
         return;
     }
@@ -139,25 +122,18 @@ void console_topics_put (console_call_t *call)
         const int code = dt_client_topic_add (call->client, path, &settings, &options, &result);
         const bool exists = code == DT_IS_TOPIC && s_exists (call); // Or it is inside a topic.
         if (!exists || none_match) {
-            s_finish (call, exists ? DT_CAS_MISMATCH : code, &result, 201);
+            console_finish (call, exists ? DT_CAS_MISMATCH : code, &result, 201);
             return;
         }
         dt_result_free (&result);
     }
     const int code = dt_client_topic_set (call->client, path, &settings, NULL, &result);
-    s_finish (call, match && code == DT_NOT_FOUND ? DT_CAS_MISMATCH : code, &result, 204);
+    console_finish (call, match && code == DT_NOT_FOUND ? DT_CAS_MISMATCH : code, &result, 204);
 }
 
-// A body is refused, because it may hold a condition that was meant to limit the removal.
 static bool s_read_removal (console_call_t *call, const char *const *parameters, uint64_t *id)
 {
-    if (call->request->body.bytes > 0) {
-        console_refuse (call, 400, DT_INVALID,
-                        "this request takes its parameters in the URL, and no body");
-        return false;
-    }
-    return console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
-           console_call_topic_id (call, id);
+    return console_call_is_removal (call, parameters) && console_call_id (call, "topic_id", id);
 }
 
 void console_topics_delete (console_call_t *call)
@@ -167,7 +143,7 @@ void console_topics_delete (console_call_t *call)
         dt_result_t *result = NULL;
         const int code =
             dt_client_topic_remove (call->client, console_call_path (call), id, NULL, &result);
-        s_finish (call, code, &result, 204);
+        console_finish (call, code, &result, 204);
     }
 }
 
@@ -196,19 +172,6 @@ void console_messages_delete (console_call_t *call)
     dt_result_free (&result);
 }
 
-static bool s_read_consumer (console_call_t *call, dt_position_t *position)
-{
-    const dt_buffer_t *path = &call->path;
-    const uint8_t *dot = call->directory ? NULL : memrchr (path->data, '.', path->bytes);
-    if (!dot) {
-        console_refuse (call, 400, DT_INVALID_KEY, "the URL must be /v1/positions/TOPIC/CONSUMER");
-        return false;
-    }
-    position->topic = dt_bytes (path->data, (size_t) (dot - path->data));
-    position->consumer = dt_bytes (dot + 1, path->bytes - position->topic.bytes - 1);
-    return console_call_check_consumer (call, position->consumer);
-}
-
 static bool s_read_offset (console_call_t *call, uint64_t *offset)
 {
     json_t *body;
@@ -231,11 +194,12 @@ void console_positions_put (console_call_t *call)
 {
     dt_position_t position = {0};
     if (console_call_allows (call, s_id_parameter) && console_call_is_unconditional (call) &&
-        console_call_topic_id (call, &position.topic_id) && s_read_consumer (call, &position) &&
+        console_call_id (call, "topic_id", &position.topic_id) &&
+        console_call_consumer (call, &position.topic, &position.consumer) &&
         s_read_offset (call, &position.offset)) {
         dt_result_t *result = NULL;
         const int code = dt_client_position_set (call->client, &position, NULL, &result);
-        s_finish (call, code, &result, 204);
+        console_finish (call, code, &result, 204);
     }
 }
 
@@ -243,9 +207,9 @@ void console_positions_delete (console_call_t *call)
 {
     dt_position_t position = {0};
     if (s_read_removal (call, s_id_parameter, &position.topic_id) &&
-        s_read_consumer (call, &position)) {
+        console_call_consumer (call, &position.topic, &position.consumer)) {
         dt_result_t *result = NULL;
         const int code = dt_client_position_remove (call->client, &position, NULL, &result);
-        s_finish (call, code, &result, 204);
+        console_finish (call, code, &result, 204);
     }
 }

@@ -150,6 +150,12 @@ bool http_request_is_abandoned (const http_request_t *self)
     return atomic_load (&self->server->stops) || s_is_left (self->connection);
 }
 
+bool http_request_has_space (const http_request_t *self, size_t bytes)
+{
+    return bytes <= SHORT_ANSWER_BYTES ||
+           atomic_load (&self->server->answers) + bytes <= ANSWERS_BYTES_MAX;
+}
+
 static void s_drop_piece (s_stream_t *self)
 {
     atomic_fetch_sub (&self->server->answers, self->counted);

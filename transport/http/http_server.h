@@ -35,6 +35,10 @@ typedef struct {
 // this from time to time.
 bool http_request_is_abandoned (const http_request_t *self);
 
+// Whether an answer of this size is within the limit on unread answers now. The server never replaces the
+// answer to a write, so a handler that can undo its write should ask.
+bool http_request_has_space (const http_request_t *self, size_t bytes);
+
 // The value of a header's first line; NULL: it was not sent.
 const char *http_request_header (const http_request_t *self, const char *name);
 
