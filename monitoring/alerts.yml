@@ -237,12 +237,55 @@ groups:
           summary: "Group {{ $labels.group }} refuses publishes because the disk of node {{ $value }} is nearly full"
           description: "Trim or remove a topic, or add disk space. See docs/TROUBLESHOOTING.md."
 
+      # A queue is left out, because it can have its own copies of deleted messages.
       - alert: DongtingConsumerOvertaken
-        expr: max by (group, topic, consumer) (dongting_topic_consumer_lag_messages - ignoring (consumer) group_left () dongting_topic_messages) > 0
+        expr: max by (group, topic, consumer) (dongting_topic_consumer_lag_messages - ignoring (consumer) group_left () dongting_topic_messages unless dongting_queue_blocked) > 0
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} messages of {{ $labels.topic }} were deleted before {{ $labels.consumer }} read them"
           description: "Move or remove the consumer, and check the topic's retention. See docs/MONITORING.md."
+
+      # The group's total stands in if no queue with dead letters is reported by name.
+      - alert: DongtingDeadLetters
+        expr: >-
+          max by (group, topic, consumer) (max_over_time(dongting_queue_dead_letters[2m])) > 0
+          or on (group) max by (group) (dongting_group_queue_dead_letters) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "There are {{ $value }} dead letters in {{ if $labels.topic }}the queue {{ $labels.consumer }} of {{ $labels.topic }}{{ else }}group {{ $labels.group }}{{ end }}"
+          description: "Read their causes with dtctl queue dead, then redrive or discard them. See docs/TROUBLESHOOTING.md."
+
+      # A queue's series move with the leader, so increase() would overlook a rise during an election.
+      - alert: DongtingQueueMissedMessages
+        expr: >-
+          max by (group, topic, consumer) (dongting_queue_missed_total)
+          - min by (group, topic, consumer) (min_over_time(dongting_queue_missed_total[1h])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} messages of {{ $labels.topic }} were deleted before the queue {{ $labels.consumer }} finished them"
+          description: "Add workers, or lengthen the topic's retention. See docs/TROUBLESHOOTING.md."
+
+      - alert: DongtingQueueBlocked
+        expr: max by (group, topic, consumer) (max_over_time(dongting_queue_blocked[2m])) >= 3
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "The queue {{ $labels.consumer }} of {{ $labels.topic }} has reached a limit and starts no new jobs"
+          description: "Redrive or discard dead letters. dtctl queue show names the limit. See docs/TROUBLESHOOTING.md."
+
+      # The ranges bridge a change of leader. A paused queue has the value 1 in dongting_queue_blocked.
+      - alert: DongtingQueueStalled
+        expr: >-
+          min by (group, topic, consumer) (min_over_time(dongting_topic_consumer_lag_messages[5m])) > 0
+          and max by (group, topic, consumer) (max_over_time(dongting_queue_acknowledged_total[5m]))
+          == min by (group, topic, consumer) (min_over_time(dongting_queue_acknowledged_total[5m]))
+          unless on (group, topic, consumer) dongting_queue_blocked == 1
+        for: 25m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The queue {{ $labels.consumer }} of {{ $labels.topic }} has {{ $value }} unfinished messages and makes no progress"
+          description: "Check that its workers run and succeed. See docs/TROUBLESHOOTING.md."
 
       - alert: DongtingTopicsLeftOut
         expr: dongting_topic_series_complete == 0

@@ -177,12 +177,26 @@ static const struct {
     {"group_topic_repaired_blocks_total", "Blocks of message files repaired from other nodes."},
     {"group_topic_low_disk_node",
      "Id of a member whose disk is so full that publishes are refused, or 0."},
-    // Individual topics, as their leader sees them.
+    {"group_queues", "Number of work queues."},
+    {"group_queue_jobs", "Jobs that are held by a worker or wait for another attempt."},
+    {"group_queue_dead_letters", "Dead letters of the group's queues."},
+    {"group_queue_copied_bytes", "Memory used by the queues' own copies of messages."},
+    // Individual topics and queues, as their leader sees them.
     {"topic_bytes", "Size of the topic."},
     {"topic_messages", "Messages that the topic keeps."},
     {"topic_published_total", "Messages published since the topic was added."},
     {"topic_consumer_lag_messages",
-     "Messages from the consumer's position to the end of the topic, including deleted ones."},
+     "Messages from the consumer's position to the end of the topic, including deleted ones. "
+     "For a queue, its unfinished messages."},
+    {"queue_blocked", "Why the queue starts no new jobs: 1 paused, 2 max-open, 3 too many dead "
+                      "letters, 4 too many jobs in the group. Otherwise 0."},
+    {"queue_held_jobs", "Jobs that workers hold."},
+    {"queue_delayed_jobs", "Jobs that wait for a backoff or delay to pass."},
+    {"queue_dead_letters", "Dead letters of the queue."},
+    {"queue_waiting_workers", "Workers that wait for a job."},
+    {"queue_acknowledged_total", "Jobs acknowledged since the queue was added."},
+    {"queue_failures_total", "Attempts that have failed since the queue was added."},
+    {"queue_missed_total", "Messages that were deleted before the queue had finished them."},
     {"topic_series_complete",
      "1 if no topic or consumer was left out because of a limit or a failed request."},
 };

@@ -49,6 +49,21 @@ static bool s_may_continue (s_listing_t *self)
     return !self->is_cut;
 }
 
+// The lag comes last. If a limit left only that series, the alerts would take the queue for a position.
+static void s_add_queue (s_listing_t *self, const dt_topic_t *topic, const dt_queue_t *queue)
+{
+    s_add (self, "queue_blocked", queue->blocked);
+    s_add (self, "queue_held_jobs", queue->held);
+    s_add (self, "queue_delayed_jobs", queue->delayed);
+    s_add (self, "queue_dead_letters", queue->dead);
+    s_add (self, "queue_waiting_workers", queue->waiting_takes);
+    s_add (self, "queue_acknowledged_total", queue->acknowledged);
+    s_add (self, "queue_failures_total", queue->failures);
+    s_add (self, "queue_missed_total", queue->missed);
+    s_add (self, "topic_consumer_lag_messages",
+           topic->end - queue->next + queue->held + queue->delayed + queue->ready);
+}
+
 static bool s_add_topic (void *user, dt_bytes_t path, const dt_topic_t *topic)
 {
     s_listing_t *self = user;
@@ -63,7 +78,11 @@ static bool s_add_topic (void *user, dt_bytes_t path, const dt_topic_t *topic)
     for (dt_consumer_t consumer; dt_consumer_next (&consumers, &consumer);) {
         self->labels.bytes = shared_bytes;
         s_append_label (&self->labels, "consumer", consumer.name);
-        s_add (self, "topic_consumer_lag_messages", topic->end - consumer.position);
+        if (consumer.is_queue) {
+            s_add_queue (self, topic, &consumer.queue);
+        } else {
+            s_add (self, "topic_consumer_lag_messages", topic->end - consumer.position);
+        }
     }
     return s_may_continue (self);
 }

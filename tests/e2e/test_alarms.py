@@ -185,7 +185,7 @@ def start_healthy(cluster: Cluster) -> None:
     """Start a cluster that has a reconciler, a topic, and a backup that node 1 has taken."""
     cluster.nodes[1].settings["backup_dir"] = cluster.workspace.directory("scheduled")
     for node in cluster.nodes.values():
-        node.settings.update(console="tcp://127.0.0.1:*", metrics_topic_series="10")
+        node.settings.update(console="tcp://127.0.0.1:*", metrics_topic_series="20")
     cluster.start()
     cluster.nodes[1].wait_log(r"the backup \S+ is complete")
     until(
@@ -196,6 +196,7 @@ def start_healthy(cluster: Cluster) -> None:
         period_s=0.1,
     )
     Api(cluster.nodes[1]).fill("jobs", 1, reader=0)
+    Api(cluster.nodes[1])(201, "PUT queues/jobs/workers", {"from": "end"})
 
 
 # What changes for an alarm to ring: metrics, a part of their labels, and what they become. Of counters
@@ -248,7 +249,11 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
     "DongtingMessagesDamaged": [("dongting_group_topic_damaged_files", 'instance="db2"', "1")],
     "DongtingMessagesRepaired": [("dongting_group_topic_repaired_blocks_total", "", "+1")],
     "DongtingPublishesRefused": [("dongting_group_topic_low_disk_node", "", "3")],
-    "DongtingConsumerOvertaken": [("dongting_topic_consumer_lag_messages", "", "2")],
+    "DongtingConsumerOvertaken": [("dongting_topic_consumer_lag_messages", "reader", "2")],
+    "DongtingDeadLetters": [("dongting_group_queue_dead_letters", "", "1")],
+    "DongtingQueueMissedMessages": [("dongting_queue_missed_total", "", "+1")],
+    "DongtingQueueBlocked": [("dongting_queue_blocked", "", "3")],
+    "DongtingQueueStalled": [("dongting_topic_consumer_lag_messages", "workers", "2")],
     "DongtingTopicsLeftOut": [("dongting_topic_series_complete", 'instance="db2"', "0")],
     "DongtingClocksDiffer": [("dongting_group_clocks_ok", "", "0")],
     "DongtingRefusedConnections": [("dongting_connections_refused_total", 'at="clients"', "+120")],
@@ -391,6 +396,32 @@ def test_alarms_that_depend_on_history(workspace: Workspace) -> None:
             ),
         },
     )
+
+    def queue(instance: str = "a", **given: str) -> dict[str, str]:
+        labels = f'{{group="1",topic="t",consumer="q",instance="{instance}"}}'
+        names = {"lag": "topic_consumer_lag_messages", "done": "queue_acknowledged_total"}
+        return {names.get(name, f"queue_{name}") + labels: each for name, each in given.items()}
+
+    before = queue(lag="5x20 stale", done="7x20 stale")
+    stalls = {
+        "slow progress": (False, queue(lag="5x40", done="7x20 8x20")),
+        "work after a quiet time": (False, queue(lag="0x30 5x10", done="7x40")),
+        "paused": (False, queue(lag="5x40", done="7x40", blocked="1x40")),
+        "removed": (False, before),
+        "a new leader": (True, before | queue("b", lag="_x22 5x20", done="_x22 7x20")),
+        "progress in between": (False, before | queue("b", lag="_x22 5x20", done="_x22 8x20")),
+    }
+    judge("DongtingQueueStalled", "1m", "40m", stalls)
+    before = queue(missed_total="3x20 stale")
+    losses = {
+        "an old loss": (False, before | queue("b", missed_total="_x22 3x20")),
+        "during an election": (True, before | queue("b", missed_total="_x22 4x20")),
+        "added again": (False, queue(missed_total="3x20 0x20")),
+    }
+    judge("DongtingQueueMissedMessages", "1m", "40m", losses)
+    both = queue(dead_letters="1x10") | {'group_queue_dead_letters{group="1"}': "1x10"}
+    judge("DongtingDeadLetters", "1m", "10m", {"one alert for both series": (True, both)})
+    judge("DongtingQueueBlocked", "1m", "10m", {"at max-open": (False, queue(blocked="2x10"))})
 
 
 def test_the_manual_tells_of_each_alarm(workspace: Workspace) -> None:

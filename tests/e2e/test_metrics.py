@@ -75,7 +75,7 @@ OLD_NAMES = {f"dongting_group_{name}" for name in ("cluster_time_ms", "lease_ms"
 
 def telling_cluster(workspace):
     """Two nodes that have something to say by each metric."""
-    cluster = lib.Cluster(workspace, 2, metrics="tcp://127.0.0.1:*", console="tcp://127.0.0.1:*", metrics_topic_series="9")
+    cluster = lib.Cluster(workspace, 2, metrics="tcp://127.0.0.1:*", console="tcp://127.0.0.1:*", metrics_topic_series="20")
     for node in cluster.nodes.values():
         node.settings["audit_file"] = os.path.join(workspace.path, node.name + ".audit")
     cluster.start()
@@ -83,6 +83,7 @@ def telling_cluster(workspace):
     console = Http(cluster.nodes[1])
     check_equal(console.put("/v1/topics/t", b"").status, 201)
     check_equal(console.put("/v1/positions/t/c", b'{"offset": 0}', Content_Type=JSON).status, 204)
+    check_equal(console.put("/v1/queues/t/q", b"").status, 201)
     return cluster
 
 
