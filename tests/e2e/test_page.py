@@ -10,6 +10,7 @@ import lib
 from lib import check, check_equal
 from test_access import Guarded
 from test_overview import add_group_apart, overview
+from test_queues_http import Queue
 from test_topics_http import Api
 
 SCRIPT = os.path.join(lib.ROOT, "tests/console/browser.js")
@@ -104,6 +105,27 @@ def test_the_page_shows_topics_and_their_messages(workspace: lib.Workspace) -> N
     api(204, "PUT topics/jobs/resize", {"keep_ms": 7 * 86400000, "max_bytes": 2**30})
     api(200, "DELETE messages/jobs/resize?before=5")
     script = os.path.join(lib.ROOT, "tests/console/topics.js")
+    arguments = [chromium, f"http://{api.http.address}/", os.environ.get("DT_SCREENSHOT", "")]
+    lib.run(["node", script, *arguments], wait_s=180)
+
+
+def test_the_page_shows_a_queue_and_settles_its_dead_letters(workspace: lib.Workspace) -> None:
+    chromium = find_chromium()
+    node = workspace.node(groups="1,2", console="tcp://127.0.0.1:*")
+    node.ctl("mount", "jobs", "2")
+    api = Api(node)
+    api.fill("jobs/resize", 50, archive=2)
+    queue = Queue(api, "jobs/resize/%3Cb%3Ethumbs").add()
+    token = queue.take(count=30)["token"]
+    queue.do("reject", token=token, offset=0, reason="<img src=x>\u202e" + " not an image" * 30)
+    queue.do("reject", token=token, offset=1, count=21)
+    queue.do("fail", token=token, offset=22, delay_ms=3600000, reason="database is down")
+    queue.do("ack", token=token, offset=24, count=6)
+    # The command runs for as long as dtctl does.
+    hold = "while kill -0 $PPID; do sleep 0.3; done >&- 2>&-"
+    node.ctl_start("work", "jobs.resize", "--consumer", "<b>thumbs", "--", "sh", "-c", hold)
+    queue.await_figures(held=2)
+    script = os.path.join(lib.ROOT, "tests/console/queue.js")
     arguments = [chromium, f"http://{api.http.address}/", os.environ.get("DT_SCREENSHOT", "")]
     lib.run(["node", script, *arguments], wait_s=180)
 

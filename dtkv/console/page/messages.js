@@ -17,7 +17,7 @@ function preview(part, most) {
 }
 
 /** @param {any} message */
-function open({ offset, time_ms: ms, key, value, headers }) {
+export function openMessage({ offset, time_ms: ms, key, value, headers }) {
   const text = value?.text;
   const facts = [
     ['Published', moment(ms)],
@@ -59,7 +59,11 @@ function draw(messages) {
     row(heads, [
       h(
         'button.quiet',
-        { type: 'button', 'aria-label': `Message ${message.offset}`, onclick: () => open(message) },
+        {
+          type: 'button',
+          'aria-label': `Message ${message.offset}`,
+          onclick: () => openMessage(message),
+        },
         count(message.offset),
       ),
       moment(message.time_ms),

@@ -5,10 +5,10 @@ import { h, row, stored, table } from './dom.js';
 import { count, moment, shown, size, span } from './format.js';
 import { graph } from './graph.js';
 import { leftOut } from './lists.js';
+import { live } from './live.js';
 import { messageBrowser } from './messages.js';
+import { alarming, queueState, showQueue } from './queue.js';
 
-const EVERY_MS = 2000;
-const ANSWER_MS = 20000;
 const PAGE = 200;
 
 /** @param {any} settings */
@@ -39,8 +39,10 @@ function graphs() {
   let lastMs = 0;
   return {
     box: h('div.graphs', {}, rate.box, lag.box),
-    /** @param {any[]} topics none if they are not known at the moment */
-    add(topics) {
+    /** @param {any} answer a topic, a page of topics, or null */
+    add(answer) {
+      /** @type {any[]} */
+      const topics = answer ? (answer.items ?? [answer]) : [];
       const now = performance.now();
       const known = topics.filter((topic) => ends.has(identity(topic)));
       const added = known.reduce((sum, topic) => sum + topic.end - ends.get(identity(topic)), 0);
@@ -52,47 +54,12 @@ function graphs() {
   };
 }
 
-/**
- * Graphs, and what `draw` makes of a route's answer. Only the first request's failure is thrown.
- * @param {string} route
- * @param {(answer: any) => any[]} draw
- * @param {AbortSignal} signal
- */
-async function live(route, draw, signal) {
-  const figures = graphs();
-  const wrong = h('p.notice', { role: 'alert', hidden: true });
-  const place = h('div');
-  let last = '';
-  const refresh = async () => {
-    const answer = await get(route, AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]));
-    figures.add(answer.items ?? [answer]);
-    wrong.hidden = true;
-    const text = JSON.stringify(answer);
-    if (text === last) return;
-    last = text;
-    const controls = () => [...place.querySelectorAll('a, button, .scroll')];
-    const at = controls().indexOf(document.activeElement);
-    const left = place.querySelector('.scroll')?.scrollLeft ?? 0;
-    place.replaceChildren(...draw(answer).filter(Boolean));
-    place.querySelector('.scroll')?.scrollTo(left, 0);
-    controls()[at]?.focus({ preventScroll: true });
-  };
-  const repeat = async () => {
-    if (signal.aborted) return;
-    try {
-      if (document.hidden) figures.add([]);
-      else await refresh();
-    } catch (error) {
-      figures.add([]);
-      wrong.textContent = `These figures are out of date: ${/** @type {Error} */ (error).message}`;
-      wrong.hidden = false;
-    }
-    setTimeout(repeat, EVERY_MS);
-  };
-  await refresh();
-  setTimeout(repeat, EVERY_MS);
-  return [wrong, figures.box, place];
-}
+/** @param {string} route @param {(answer: any) => any[]} draw @param {AbortSignal} signal */
+const follow = async (route, draw, signal) =>
+  (await live((stop) => get(route, stop), graphs(), draw, signal)).parts;
+
+/** @param {any} topic @returns {any[]} */
+const queuesOf = (topic) => topic.consumers.filter((/** @type {any} */ each) => each.queue);
 
 /** @param {string} directory @param {any} page */
 function drawList(directory, page) {
@@ -103,6 +70,7 @@ function drawList(directory, page) {
     'Retention',
     '#Consumers',
     '#Largest lag',
+    '#Dead letters',
     'Last publish',
   ];
   const rows = page.items.map((/** @type {any} */ topic) =>
@@ -113,6 +81,7 @@ function drawList(directory, page) {
       retention(topic.settings),
       count(topic.consumers.length),
       count(largestLag([topic]) ?? '–'),
+      alarming(queuesOf(topic).reduce((sum, { queue }) => sum + queue.dead, 0)),
       topic.time_ms ? moment(topic.time_ms) : 'never',
     ]),
   );
@@ -125,13 +94,39 @@ function drawList(directory, page) {
   ];
 }
 
+/** @param {any[]} queues */
+function drawQueues(queues) {
+  const heads = [
+    'Queue',
+    'State',
+    '#Unfinished',
+    '#Held',
+    '#Waiting workers',
+    '#Dead letters',
+    '#Missed',
+  ];
+  const rows = queues.map(({ name, path, lag, missed, queue }) =>
+    row(heads, [
+      h('a', { href: `#/topics/${path}?queue` }, stored(name)),
+      queueState(queue),
+      count(lag),
+      count(queue.held),
+      count(queue.waiting_takes),
+      alarming(queue.dead),
+      alarming(missed),
+    ]),
+  );
+  return rows.length > 0 && table(heads, rows);
+}
+
 /** @param {any} topic @param {(offset: number) => void} browse */
 function drawTopic(topic, browse) {
   const heads = ['Consumer', '#Position', '#Lag', 'Last moved', ''];
   const offsets = topic.messages
     ? `offsets ${count(topic.first)} to ${count(topic.end - 1)}`
     : `the next offset is ${count(topic.end)}`;
-  const rows = topic.consumers.map((/** @type {any} */ consumer) =>
+  const positions = topic.consumers.filter((/** @type {any} */ each) => !each.queue);
+  const rows = positions.map((/** @type {any} */ consumer) =>
     row(heads, [
       stored(consumer.name),
       count(consumer.offset),
@@ -159,19 +154,22 @@ function drawTopic(topic, browse) {
       ].map(([what, is]) => [h('dt', {}, what), h('dd', {}, is)]),
     ),
     h('h2', {}, 'Consumers'),
-    rows.length > 0 ? table(heads, rows) : h('p.empty', {}, 'This topic has no consumers.'),
+    drawQueues(queuesOf(topic)),
+    rows.length > 0 && table(heads, rows),
+    topic.consumers.length === 0 && h('p.empty', {}, 'This topic has no consumers.'),
   ];
 }
 
-/** @param {string} address a topic, or a directory and perhaps ?after=PATH @param {AbortSignal} signal */
+/** @param {string} address a topic, a queue and ?queue, or a directory and perhaps ?after=PATH @param {AbortSignal} signal */
 export async function showTopics(address, signal) {
+  if (address.endsWith('?queue')) return showQueue(address.split('?')[0], signal);
   const [path, after] = address.split('?after=');
   if (path === '' || path.endsWith('/')) {
     const route = `topics/${path}?limit=${PAGE}${after ? `&after=${after}` : ''}`;
-    const list = await live(route, (page) => drawList(path, page), signal);
+    const list = await follow(route, (page) => drawList(path, page), signal);
     return h('div', {}, h('h1', {}, 'Topics', path && [' in ', stored(shown(path))]), list);
   }
   const browser = messageBrowser(path, signal);
-  const details = await live(`topics/${path}`, (topic) => drawTopic(topic, browser.show), signal);
+  const details = await follow(`topics/${path}`, (topic) => drawTopic(topic, browser.show), signal);
   return h('div', {}, h('h1', {}, 'Topic ', stored(shown(path))), details, browser.box);
 }

@@ -275,6 +275,15 @@ export async function showValue(panel, path, signal) {
       h('h1', {}, stored(name(last))),
       h('p.error', { role: 'alert', hidden: true }),
       area ||
+        (!editable &&
+          text === 'queue' &&
+          h(
+            'p',
+            {},
+            'This consumer is a ',
+            h('a', { href: `#/topics/${node.path}?queue` }, 'work queue'),
+            '.',
+          )) ||
         (!editable && h('p', {}, `This consumer reads offset ${count(text)} next.`)) ||
         h(
           'p.empty',

@@ -1,0 +1,63 @@
+// A part of a page that refreshes itself, below its graphs.
+
+import { h } from './dom.js';
+
+const EVERY_MS = 2000;
+const ANSWER_MS = 20000;
+
+/** Replace the content, and keep the focus and how far tables are scrolled. @param {any} place @param {any[]} content */
+function redraw(place, content) {
+  const controls = () => [...place.querySelectorAll('a, button, .scroll')];
+  const tables = () => [...place.querySelectorAll('.scroll')];
+  const at = controls().indexOf(document.activeElement);
+  const label = document.activeElement?.ariaLabel;
+  const lefts = tables().map((table) => table.scrollLeft);
+  place.replaceChildren(...content.filter(Boolean));
+  tables().forEach((table, number) => table.scrollTo(lefts[number] ?? 0, 0));
+  if (at < 0) return;
+  // Rows come and go, and Enter must not then act on another row.
+  [controls()[at], ...(label ? controls() : [])]
+    .find((control) => control?.ariaLabel === label)
+    ?.focus({ preventScroll: true });
+}
+
+/**
+ * Show what `draw` makes of the answers of `load`. Only the first request's failure is thrown.
+ * @param {(signal: AbortSignal) => Promise<any>} load
+ * @param {{ box: HTMLElement, add: (answer: any) => void }} graphs they get null while there is no answer
+ * @param {(answer: any) => any[]} draw
+ * @param {AbortSignal} signal
+ */
+export async function live(load, graphs, draw, signal) {
+  const wrong = h('p.notice', { role: 'alert', hidden: true });
+  const place = h('div');
+  let last = '';
+  let requests = 0;
+  const show = async () => {
+    const request = ++requests;
+    const answer = await load(AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]));
+    if (request !== requests) return;
+    graphs.add(answer);
+    wrong.hidden = true;
+    const text = JSON.stringify(answer);
+    // Replacing a button while it is pressed would swallow the click.
+    if (text === last || place.matches(':active')) return;
+    redraw(place, draw(answer));
+    last = text;
+  };
+  const refresh = () =>
+    show().catch((error) => {
+      graphs.add(null);
+      wrong.textContent = `These figures are out of date: ${error.message}`;
+      wrong.hidden = false;
+    });
+  const repeat = async () => {
+    if (signal.aborted) return;
+    if (document.hidden) graphs.add(null);
+    else await refresh();
+    setTimeout(repeat, EVERY_MS);
+  };
+  await show();
+  setTimeout(repeat, EVERY_MS);
+  return { parts: [wrong, graphs.box, place], refresh };
+}

@@ -1,0 +1,259 @@
+// One work queue: its progress, its jobs and its dead letters. Looking at a job does not take it.
+
+import { ask, get, post } from './api.js';
+import { ask as dialog, h, row, stored, table, tell } from './dom.js';
+import { count, moment, name, shown, size, span } from './format.js';
+import { graph } from './graph.js';
+import { live } from './live.js';
+import { openMessage } from './messages.js';
+
+const PAGE = 20;
+
+/** @type {Record<string, string>} */
+const BLOCKED = {
+  paused: 'paused',
+  max_open: 'at its limit of open jobs',
+  dead_letters: 'blocked by too many dead letters',
+  group_jobs: 'blocked by too many jobs in its group',
+};
+
+/** @type {Record<string, string>} */
+const CAUSES = { lease: 'its lease ran out', session: "its worker's session ended" };
+
+/** @param {any} queue */
+export const queueState = ({ blocked }) =>
+  h(
+    [null, 'max_open'].includes(blocked) ? 'span' : 'span.bad',
+    {},
+    BLOCKED[blocked] ?? blocked ?? 'active',
+  );
+
+/** A number that should be 0. @param {number} number */
+export const alarming = (number) => h(number > 0 ? 'span.bad' : 'span', {}, count(number));
+
+/** @param {any} job */
+const failure = ({ cause, reason }) =>
+  h('div.reason', {}, CAUSES[cause] ?? cause ?? '–', reason && [': ', stored(reason)]);
+
+/** @param {string} what @param {string} text @param {() => void} onclick @param {string} [label] */
+const button = (what, text, onclick, label) =>
+  h(what, { type: 'button', onclick, 'aria-label': label }, text);
+
+function graphs() {
+  const lag = graph('Unfinished', 'messages');
+  const rates = {
+    acknowledged: graph('Acknowledged', 'per second'),
+    failures: graph('Failed', 'per second'),
+  };
+  /** @type {any} */
+  let last = null;
+  return {
+    box: h('div.graphs.narrow', {}, lag.box, rates.acknowledged.box, rates.failures.box),
+    /** @param {any} answer */
+    add(answer) {
+      const now = answer && { ...answer.consumer.queue, ms: performance.now() };
+      const isSame = now && now.queue_id === last?.queue_id;
+      lag.add(answer && answer.consumer.lag);
+      for (const [field, rate] of Object.entries(rates)) {
+        rate.add(isSame ? (1000 * (now[field] - last[field])) / (now.ms - last.ms) : null);
+      }
+      last = now;
+    },
+  };
+}
+
+/** @param {any} consumer */
+function drawFacts({ queue, lag, missed }) {
+  const { held, delayed, ready, settings } = queue;
+  const fresh = lag - held - delayed - ready;
+  const backoff = settings.backoff_ms
+    ? `backoff ${span(settings.backoff_ms)} to ${span(settings.max_backoff_ms)}`
+    : 'no backoff';
+  const facts = [
+    ['State', queueState(queue)],
+    [
+      'Unfinished',
+      `${count(lag)} (${count(fresh)} not started, ${count(held)} held, ${count(delayed)} delayed, ${count(ready)} ready again)`,
+    ],
+    ['Waiting workers', count(queue.waiting_takes)],
+    ['Acknowledged', count(queue.acknowledged)],
+    ['Failed attempts', count(queue.failures)],
+    ['Missed', [alarming(missed), missed > 0 && ' deleted before they were finished']],
+    ['Copies of messages', size(queue.copied_bytes)],
+    [
+      'Settings',
+      `lease ${span(settings.lease_ms)}, max attempts ${count(settings.max_attempts ?? 'unlimited')}, ${backoff}, max open ${count(settings.max_open)}`,
+    ],
+  ];
+  return h(
+    'dl',
+    {},
+    facts.map(([what, is]) => [h('dt', {}, what), h('dd', {}, is)]),
+  );
+}
+
+/** @typedef {{ path: string, from: Record<string, number>, refresh: () => Promise<void> }} View */
+
+/** Report the result of a change, and show its effect. @param {View} view @param {Promise<string>} change */
+async function report(view, change) {
+  tell(
+    await change.catch((error) =>
+      error.unknown ? `The change may or may not have been made: ${error.message}` : error.message,
+    ),
+  );
+  await view.refresh();
+}
+
+/** @param {View} view @param {boolean} paused */
+async function setPaused(view, paused) {
+  await ask('PUT', `queues/${view.path}`, {
+    body: JSON.stringify({ paused }),
+    headers: { 'Content-Type': 'application/json', 'If-Match': '*' },
+  }).catch((error) => {
+    throw error.status === 412 ? new Error('This queue has been removed.') : error;
+  });
+  return paused ? 'Paused. Workers can finish the jobs that they hold.' : 'Resumed.';
+}
+
+/** The buttons that redrive and discard. @param {View} view @param {any} queue @param {number} [offset] none: all */
+function deadButtons(view, queue, offset) {
+  const isAll = offset === undefined;
+  const which = isAll ? 'all dead letters' : `dead letter ${offset}`;
+  const body = isAll ? { all: true } : { offset };
+  return [
+    [
+      'Redrive',
+      'redriven',
+      'A redriven job goes back to the workers, and its attempts start again.',
+    ],
+    ['Discard', 'discarded', 'No worker will get a discarded job. This cannot be undone.'],
+  ].map(([verb, done, effect]) => {
+    const send = async () => {
+      const answer = await post(`queues/${view.path}`, { do: verb.toLowerCase(), ...body });
+      return `Dead letters ${done}: ${count(answer.count)}`;
+    };
+    const confirm = () =>
+      dialog(`${verb} ${which}?`, (close) => [
+        h('p', {}, isAll && `The queue has ${count(queue.dead)} at the moment. `, effect),
+        h(
+          'div.buttons',
+          {},
+          button(verb === 'Discard' ? 'button.danger' : 'button', verb, () => {
+            close();
+            report(view, send());
+          }),
+          h('button', { type: 'button', autofocus: true, onclick: close }, 'Cancel'),
+        ),
+      ]);
+    const text = isAll ? `${verb} all` : verb;
+    return button(isAll ? 'button' : 'button.quiet', text, confirm, `${verb} ${which}`);
+  });
+}
+
+/** @param {View} view @param {number} offset */
+function messageButton(view, offset) {
+  const open = () =>
+    get(`jobs/${view.path}?message=${offset}`).then(openMessage, (error) => tell(error.message));
+  return button('button.quiet', count(offset), open, `Message ${offset}`);
+}
+
+/**
+ * A page of jobs.
+ * @param {View} view @param {string} kind @param {any} page @param {string[]} heads @param {(job: any) => any[]} cells
+ */
+function drawJobs(view, kind, page, heads, cells) {
+  const all = ['#Offset', '#Attempts', ...heads];
+  const rows = page.items.map((/** @type {any} */ job) =>
+    row(all, [messageButton(view, job.offset), count(job.attempts), ...cells(job)]),
+  );
+  /** @param {string} text @param {number} offset */
+  const turn = (text, offset) => {
+    const go = () => {
+      view.from[kind] = offset;
+      view.refresh();
+    };
+    return button('button', text, go, `${text} of ${kind}`);
+  };
+  return [
+    rows.length > 0
+      ? table(all, rows)
+      : h('p.dim', {}, `There are no ${page.from > 0 ? 'further ' : ''}${kind}.`),
+    h(
+      'div.tools',
+      {},
+      page.from > 0 && turn('First page', 0),
+      page.next !== null && turn('Next page', page.next),
+    ),
+  ];
+}
+
+/** @param {View} view @param {any} answer */
+function draw(view, { consumer, held, waiting, dead }) {
+  const { queue } = consumer;
+  const { paused } = queue.settings;
+  const verb = paused ? 'Resume' : 'Pause';
+  const toggle = () => report(view, setPaused(view, !paused));
+  const left = (/** @type {any} */ job) => (job.left_ms ? span(job.left_ms) : '–');
+  const holder = (/** @type {any} */ { session, token }) =>
+    session
+      ? h('a', { href: `#/sessions/${session}?group=${held.group}` }, `session ${session}`)
+      : `token ${token} (no session)`;
+  return [
+    drawFacts(consumer),
+    h('div.tools', {}, button('button', verb, toggle, verb)),
+    h('h2', {}, `Dead letters (${count(queue.dead)})`),
+    queue.dead > 0 && h('div.tools', {}, deadButtons(view, queue)),
+    ...drawJobs(view, 'dead letters', dead, ['Since', 'Cause', ''], (job) => [
+      moment(job.time_ms),
+      failure(job),
+      deadButtons(view, queue, job.offset),
+    ]),
+    h('h2', {}, `Held jobs (${count(queue.held)})`),
+    ...drawJobs(
+      view,
+      'held jobs',
+      held,
+      ['Since', 'Held by', '#Lease left', 'Last failure'],
+      (job) => [moment(job.time_ms), holder(job), left(job), failure(job)],
+    ),
+    h('h2', {}, `Retries (${count(queue.delayed + queue.ready)})`),
+    ...drawJobs(
+      view,
+      'retries',
+      waiting,
+      ['Since', 'State', '#Delay left', 'Last failure'],
+      (job) => [moment(job.time_ms), job.state, left(job), failure(job)],
+    ),
+  ];
+}
+
+/** @param {View} view @param {AbortSignal} signal */
+async function load({ path, from }, signal) {
+  /** @param {string} states */
+  const list = async (states, offset = 0) => ({
+    ...(await get(`jobs/${path}?state=${states}&from=${offset}&limit=${PAGE}`, signal)),
+    from: offset,
+  });
+  const [consumer, held, waiting, dead] = await Promise.all([
+    get(`queues/${path}`, signal),
+    list('held', from['held jobs']),
+    list('delayed,ready', from.retries),
+    list('dead', from['dead letters']),
+  ]);
+  return { consumer, held, waiting, dead };
+}
+
+/** @param {string} path of the topic, a slash and the queue's name @param {AbortSignal} signal */
+export async function showQueue(path, signal) {
+  /** @type {View} */
+  const view = { path, from: {}, refresh: () => details.refresh() };
+  const details = await live(
+    (stop) => load(view, stop),
+    graphs(),
+    (answer) => draw(view, answer),
+    signal,
+  );
+  const [, topic, last] = /^(.*)[/.](.*)$/.exec(path) ?? [];
+  const link = h('a', { href: `#/topics/${topic}` }, stored(shown(topic)));
+  return h('div', {}, h('h1', {}, 'Queue ', stored(name(last)), ' of ', link), details.parts);
+}
