@@ -29,7 +29,8 @@ def start_redis(workspace: lib.Workspace) -> int:
                 "always",
                 "--notify-keyspace-events",
                 "K$",
-            ]
+            ],
+            preexec_fn=lib._die_with_parent,
         )
     )
     lib.until(
