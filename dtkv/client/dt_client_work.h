@@ -49,6 +49,7 @@ typedef enum {
     DT_NOTICE_BLOCKED,   // `number` is DT_BLOCKED_DEAD or DT_BLOCKED_GROUP.
     DT_NOTICE_RETRYING,  // Requests fail with the code `number`. It is repeated once a minute.
     DT_NOTICE_UNSETTLED, // The worker has failed `number` jobs that were left unsettled.
+    DT_NOTICE_DAMAGED,   // No replica can read a job's message. The worker goes on with others.
 } dt_notice_kind_t;
 
 typedef struct {

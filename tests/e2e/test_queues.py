@@ -6,7 +6,7 @@ import dongting_client as wire
 import lib
 from lib import check, check_equal, until
 from test_backup_topics import _restored
-from test_topics import GET, NOT_FOUND, REMOVE, SET, SNAPSHOT_TAKE, Topic, files, value
+from test_topics import GET, NOT_FOUND, REMOVE, SET, SNAPSHOT_TAKE, Topic, files, flip, value
 
 QUEUE_SET, QUEUE_REMOVE, TAKE, TAKE_READ, EXTEND, END, SETTLE, JOBS, DEAD_SETTLE = range(142, 151)
 ACK, FAIL, REJECT = range(3)
@@ -80,6 +80,20 @@ def test_a_stuck_job_and_dead_letters_hold_up_neither_jobs_nor_the_disk(workspac
     check_equal(queue.call(DEAD_SETTLE, ["t.q", 1]), len(poisoned))
     queue.call(END, ["t.q", stuck])
     check_equal([offset for _ in poisoned for offset in queue.take(10)[1]], [0, *poisoned])
+
+
+def test_damaged_messages_become_dead_letters_and_stop_no_worker(workspace):
+    node = workspace.node()
+    Queue(node).publish(0, 6)
+    Queue(node).call(QUEUE_SET, ["t.q", 1, [3000, 1]])
+    Queue(node).call(SNAPSHOT_TAKE, None)
+    node.stop()
+    flip(files(node)[0], 3)
+    node.start()
+    node.ctl("work", "t", "--consumer", "q", "--drain", "--", "true", code=1)
+    queue = Queue(node)
+    check_equal([job[:2] for job in queue.call(JOBS, ["t.q"])[0]], [[1, 3]])
+    check_equal(queue.call(GET, ["t"])[6][0][3][6], 5, "acknowledged jobs")
 
 
 def test_a_backup_has_the_jobs_and_dead_letters_of_its_moment(workspace):

@@ -364,7 +364,7 @@ static int s_take (dt_worker_t *self)
     if (self->how.drain && taken.count == 0 && taken.unfinished == 0) {
         return DT_NO_MESSAGE;
     }
-    return taken.token ? DT_SUCCESS : DT_BUSY; // Too many takes are waiting.
+    return taken.token ? DT_SUCCESS : DT_MALFORMED;
 }
 
 static int s_keep_page (dt_worker_t *self, dt_topic_page_t *page, uint64_t attempt)
@@ -405,6 +405,9 @@ static int s_read (dt_worker_t *self)
     }
     if (code == DT_CORRUPT) {
         s_forget_take (self); // If it were released, the damaged message would never become dead.
+        s_notify (self, DT_NOTICE_DAMAGED, 0,
+                  "a job's message is damaged on disk, so its attempt fails when the lease ends");
+        return DT_SUCCESS;
     }
     dt_topic_page_t page;
     uint64_t attempt;
@@ -458,7 +461,8 @@ static int s_wait_for_job (dt_worker_t *self)
             self->remind_ms = 0;
             continue;
         }
-        if (!client_code_is_transient (code)) {
+        // At a queue that exists, a quota can only mean that too many workers are waiting.
+        if (!client_code_is_transient (code) && !(code == DT_OVER_QUOTA && self->how.queue_id)) {
             return code;
         }
         if (atomic_load (&self->is_stopped)) {
