@@ -31,7 +31,7 @@ typedef struct {
     struct {
         uint64_t number;
         uint64_t until_ms;
-    } notices[DT_NOTICE_UNSETTLED + 1]; // The last one of each kind.
+    } notices[DT_NOTICE_DAMAGED + 1]; // The last one of each kind.
 } s_work_t;
 
 static atomic_int s_signal; // The last one that the main thread has not seen yet, or 0.
