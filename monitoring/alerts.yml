@@ -261,9 +261,11 @@ groups:
         expr: >-
           max by (group, topic, consumer) (dongting_queue_missed_total)
           - min by (group, topic, consumer) (min_over_time(dongting_queue_missed_total[1h])) > 0
+          or on (group) max by (group) (dongting_group_queue_missed_messages)
+          - min_over_time(max by (group) (dongting_group_queue_missed_messages)[1h:1m]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} messages of {{ $labels.topic }} were deleted before the queue {{ $labels.consumer }} finished them"
+          summary: "{{ $value }} messages were deleted before {{ if $labels.topic }}the queue {{ $labels.consumer }} of {{ $labels.topic }}{{ else }}a queue in group {{ $labels.group }}{{ end }} finished them"
           description: "Add workers, or lengthen the topic's retention. See docs/TROUBLESHOOTING.md."
 
       - alert: DongtingQueueBlocked

@@ -180,6 +180,7 @@ static const struct {
     {"group_queues", "Number of work queues."},
     {"group_queue_jobs", "Jobs that are held by a worker or wait for another attempt."},
     {"group_queue_dead_letters", "Dead letters of the group's queues."},
+    {"group_queue_missed_messages", "Messages that were deleted before a queue had finished them."},
     {"group_queue_copied_bytes", "Memory used by the queues' own copies of messages."},
     // Individual topics and queues, as their leader sees them.
     {"topic_bytes", "Size of the topic."},

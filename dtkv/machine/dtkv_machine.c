@@ -171,18 +171,19 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "queue_jobs", tree->topics->sums.open_jobs);
     protocol_status_add_uint (map, "queue_dead_letters", tree->topics->sums.dead_letters);
     protocol_status_add_uint (map, "queue_copied_bytes", tree->topics->sums.copied_bytes);
+    protocol_status_add_uint (map, "queue_missed_messages", tree->topics->sums.missed);
     const bool has_offset = tree->migration.index_offset > 0;
     if (has_offset) {
         protocol_status_add_uint (map, "index_offset", tree->migration.index_offset);
     }
     if (!s_of_const (self)->watches) {
-        return 18 + has_offset;
+        return 19 + has_offset;
     }
     protocol_status_add_uint (map, "history_bytes",
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
-    return 20 + has_offset;
+    return 21 + has_offset;
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)

@@ -264,8 +264,10 @@ START_TEST (a_queue_stops_at_its_limit_of_dead_letters_and_a_full_group_starves_
     for (int i = 0; i < 11; i++) {
         s_publish (10000);
     }
-    for (const char *name = "qabcd"; *name; name++) {
-        for (int offset = 0; offset < PROTOCOL_DEAD_LETTERS_MAX; offset += 1000) {
+    for (const char *name = "qab"; *name; name++) {
+        for (int offset = 0; offset < PROTOCOL_DEAD_LETTERS_MAX &&
+                             s_topics ()->sums.dead_letters < PROTOCOL_GROUP_JOBS_MAX;
+             offset += 1000) {
             APPLY (TAKE, SUCCESS, "['t.%c' 1000]", *name);
             APPLY (SETTLE, SUCCESS, "['t.%c' %" PRIu64 " 2 %d 1000]", *name, s_kv.outcome.index,
                    offset);
@@ -275,7 +277,7 @@ START_TEST (a_queue_stops_at_its_limit_of_dead_letters_and_a_full_group_starves_
     ck_assert_ptr_nonnull (strstr (kv_reply (&s_kv), " 0 30000 0 3 10000]"));
     APPLY (TAKE, SUCCESS, "['t.new' 1000]");
     ck_assert_ptr_nonnull (strstr (kv_reply (&s_kv), " 100 30000 0 4 110000]"));
-    for (const char *name = "abcd"; *name; name++) {
+    for (const char *name = "ab"; *name; name++) {
         APPLY (QUEUE_REMOVE, SUCCESS, "['t.%c']", *name);
     }
     APPLY (DEAD_SETTLE, SUCCESS, "['t.q' 0]");

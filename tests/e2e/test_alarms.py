@@ -251,7 +251,7 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
     "DongtingPublishesRefused": [("dongting_group_topic_low_disk_node", "", "3")],
     "DongtingConsumerOvertaken": [("dongting_topic_consumer_lag_messages", "reader", "2")],
     "DongtingDeadLetters": [("dongting_group_queue_dead_letters", "", "1")],
-    "DongtingQueueMissedMessages": [("dongting_queue_missed_total", "", "+1")],
+    "DongtingQueueMissedMessages": [("dongting_group_queue_missed_messages", "", "+1")],
     "DongtingQueueBlocked": [("dongting_queue_blocked", "", "3")],
     "DongtingQueueStalled": [("dongting_topic_consumer_lag_messages", "workers", "2")],
     "DongtingTopicsLeftOut": [("dongting_topic_series_complete", 'instance="db2"', "0")],

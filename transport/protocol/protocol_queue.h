@@ -14,7 +14,7 @@ enum {
     PROTOCOL_TAKE_MAX = 1000,           // The jobs of one take.
     PROTOCOL_WAITING_TAKES_MAX = 10000, // At one queue.
     PROTOCOL_DEAD_LETTERS_MAX = 100000, // A queue with so many starts no new jobs.
-    PROTOCOL_GROUP_JOBS_MAX = 500000,   // With so many jobs and waiting takes in a group,
+    PROTOCOL_GROUP_JOBS_MAX = 250000,   // With so many jobs and waiting takes in a group,
     PROTOCOL_QUEUE_JOBS_ASSURED = 100,  // a queue can have only so many of each.
     PROTOCOL_REASON_BYTES_MAX = 256,    // Of the text that a worker gives for a failure.
     PROTOCOL_LEASE_MS_MIN = 100,

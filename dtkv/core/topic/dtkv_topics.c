@@ -66,6 +66,7 @@ static void s_sum (dtkv_topic_sums_t *sums, dtkv_topic_t *topic, int64_t sign)
         sums->digest += (uint64_t) sign * dtkv_queue_digest (queue);
         sums->memory += (uint64_t) sign * dtkv_queue_memory (queue);
         sums->queues += (uint64_t) sign;
+        sums->missed += (uint64_t) sign * queue->missed;
         sums->open_jobs += (uint64_t) sign * open;
         sums->dead_letters += (uint64_t) sign * dead;
         sums->jobs_and_takes += (uint64_t) sign * (open + dead + queue->take_count);

@@ -23,6 +23,7 @@ typedef struct {
     uint64_t dead_letters;
     uint64_t jobs_and_takes; // The two above, and the waiting takes.
     uint64_t copied_bytes;
+    uint64_t missed;
 } dtkv_topic_sums_t;
 
 typedef struct dtkv_topics {
