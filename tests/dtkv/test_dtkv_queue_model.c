@@ -421,7 +421,7 @@ static void s_settle_dead (void)
 static void s_retain (void)
 {
     s_model.messages_max = s_below (3) * 12;
-    s_model.until_consumed = s_below (2) && !s_model.messages_max;
+    s_model.until_consumed = s_below (2);
     ASK ("['t' 0 [0 0 %d %d]]", s_model.messages_max, s_model.until_consumed);
     s_apply (PROTOCOL_TOPIC_SET, s_kv.context.index ? DTKV_SUCCESS_OVERWRITE : 0);
 }

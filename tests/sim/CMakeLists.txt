@@ -79,6 +79,7 @@ target_compile_definitions (dtsim_topics_planted PRIVATE DT_PLANTED_BUGS)
 dt_library (dt_sim_queues
     SOURCES sim_queues.c sim_queues_history.c sim_queues_operator.c sim_queues_worker.c
     LINK dt_sim_topics)
+dt_test (test_sim_queues SOURCES test_sim_queues.c LINK dt_sim_few dt_sim_queues)
 dt_program (dtsim_queues SOURCES dtsim_queues.c LINK dt_sim_queues)
 dt_program (dtsim_queues_planted
     SOURCES dtsim_queues.c sim_main.c sim_planted.c $<TARGET_OBJECTS:dt_dtkv_planted>

@@ -81,6 +81,17 @@ bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, dt_buffer_t
     return false;
 }
 
+void dtkv_job_copy_note_due (dtkv_topics_t *topics, const dtkv_topic_t *topic, uint64_t cluster_ms)
+{
+    const uint64_t due_ms = cluster_ms + STUCK_MS;
+    for (size_t i = 0; i < topic->queue_count && due_ms < topics->queues_due_ms; i++) {
+        const dtkv_queue_t *queue = topic->queues[i];
+        if (s_has_space (topics, queue) && s_choose (topic, queue, UINT64_MAX)) {
+            topics->queues_due_ms = due_ms;
+        }
+    }
+}
+
 // Read [ time-ms, message ].
 static msgpack_slice_t s_read_item (msgpack_cursor_t *cursor)
 {

@@ -20,6 +20,10 @@ enum {
 bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, dt_buffer_t *plan,
                          dt_buffer_t *payload);
 
+// The leader looks for copies only after an entry. So ask for a CLOCK entry if a queue may need a copy
+// later: a job may still be too young, or the read or the proposal may fail.
+void dtkv_job_copy_note_due (dtkv_topics_t *topics, const dtkv_topic_t *topic, uint64_t cluster_ms);
+
 // Apply the entry. Messages that are no longer needed are ignored. False if it is malformed.
 bool dtkv_job_copy_apply (dtkv_topics_t *topics, const uint8_t *payload, size_t bytes);
 

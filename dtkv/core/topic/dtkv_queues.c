@@ -1,6 +1,7 @@
 #include "dtkv/core/topic/dtkv_queues.h"
 
 #include "base/dt_planted.h"
+#include "dtkv/core/topic/dtkv_job_copy.h"
 
 enum {
     DUE_STEP_MS = 20,
@@ -98,6 +99,7 @@ void dtkv_queues_expire (dtkv_topics_t *self, dtkv_topic_now_t now)
             const uint64_t due_ms = topic->queues[j]->due_ms;
             self->queues_due_ms = due_ms < self->queues_due_ms ? due_ms : self->queues_due_ms;
         }
+        dtkv_job_copy_note_due (self, topic, now.cluster_ms);
     }
 }
 

@@ -3,6 +3,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/topic/dtkv_job_copy.h"
 #include "dtkv/core/topic/dtkv_message.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 
@@ -110,6 +111,7 @@ void dtkv_topics_add (dtkv_topics_t *self, dtkv_topic_t *topic)
     dt_buffer_clear (&self->with_queues);
     s_sum (&self->sums, topic, 1);
     s_note_due (self, topic);
+    dtkv_job_copy_note_due (self, topic, 0);
 }
 
 // Take a topic out of the sums, and away from a snapshot. Returns its position.
@@ -299,10 +301,11 @@ static void s_append (dtkv_topics_t *self, dtkv_publish_t publish, dtkv_topic_no
 static void s_close (dtkv_topics_t *self, dtkv_topic_t *topic, const dtkv_tree_t *tree,
                      dtkv_topic_now_t now)
 {
+    // The limits come first, because they can delete the job that holds back consumed messages.
+    dtkv_topic_retain (topic, now.cluster_ms, self->outbox);
     if (topic->settings[PROTOCOL_TOPIC_UNTIL_CONSUMED]) {
         dtkv_topic_delete_before (topic, s_needed_from (topic, tree), self->outbox);
     }
-    dtkv_topic_retain (topic, now.cluster_ms, self->outbox);
     for (size_t i = 0; i < topic->queue_count; i++) {
         const dtkv_queue_context_t context = dtkv_topics_context (self, topic, now);
         const uint64_t jobs = *context.group_jobs;
@@ -315,6 +318,7 @@ static void s_close (dtkv_topics_t *self, dtkv_topic_t *topic, const dtkv_tree_t
     dtkv_topic_count_disk (topic, tree, topic->bytes);
     s_sum (&self->sums, topic, 1);
     s_note_due (self, topic);
+    dtkv_job_copy_note_due (self, topic, now.cluster_ms);
 }
 
 void dtkv_topics_settle (dtkv_topics_t *self, const dtkv_tree_t *tree, dtkv_topic_now_t now)
