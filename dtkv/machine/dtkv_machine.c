@@ -357,8 +357,19 @@ bool dtkv_machine_has_jobs (const dt_machine_t *self)
     return sums->open_jobs + sums->dead_letters > 0;
 }
 
+// Copies must never be the reason why workers cannot commit their results.
+static bool s_has_memory_for_copies (const s_machine_t *machine)
+{
+    const uint64_t bytes_max = machine->memory ? machine->memory->bytes_max : 0;
+    return bytes_max == 0 || (dtkv_store_tree (machine->store)->topics->sums.copied_bytes < bytes_max / 4 &&
+                              atomic_load (&machine->memory->bytes) < bytes_max / 4 * 3);
+}
+
 uint16_t dtkv_machine_plan_copy (dt_machine_t *self, dt_buffer_t *plan, dt_buffer_t *payload)
 {
+    if (!s_has_memory_for_copies (s_of (self))) {
+        return 0;
+    }
     const dtkv_store_t *store = s_of (self)->store;
     const uint64_t now_ms = dtkv_store_cluster_time_ms (store);
     return dtkv_job_copy_plan (dtkv_store_tree (store)->topics, now_ms, plan, payload) ? DTKV_JOB_COPY : 0;

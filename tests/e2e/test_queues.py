@@ -82,6 +82,19 @@ def test_a_stuck_job_and_dead_letters_hold_up_neither_jobs_nor_the_disk(workspac
     check_equal([offset for _ in poisoned for offset in queue.take(10)[1]], [0, *poisoned])
 
 
+def test_dead_letters_that_exceed_the_memory_stop_no_write(workspace):
+    queue = Queue(workspace.node(memory_max="8MiB"))
+    queue.call(SET, ["t", 1, [0, 0, 0, 1]])
+    queue.publish(0, 1000)
+    queue.call(SETTLE, ["t.q", queue.take(1000)[0], REJECT, 0, 1000])
+    until(lambda: queue.status("queue_copied_bytes") >= 2 << 20, "copies")
+    for offset in range(1000, 1100):  # The leader could make a copy after each of these.
+        queue.publish(offset, offset + 1)
+    check(queue.status("queue_copied_bytes") < 3 << 20, "copies stop at a quarter of the memory")
+    queue.call(DEAD_SETTLE, ["t.q", 1])
+    check_equal(queue.take(1000)[1], list(range(1000)))
+
+
 def test_damaged_messages_become_dead_letters_and_stop_no_worker(workspace):
     node = workspace.node()
     Queue(node).publish(0, 6)

@@ -110,8 +110,10 @@ static void s_attach (dtkv_jobs_t *jobs, uint64_t offset, msgpack_slice_t item)
     if (!job || job->offset != offset) {
         return;
     }
-    dtkv_job_t *next = dtkv_jobs_next (jobs, job);
-    job = dt_planted (DT_PLANTED_QUEUE_COPY_MISPLACED) && next && !next->copy ? next : job;
+    if (dt_planted (DT_PLANTED_QUEUE_COPY_MISPLACED) && dtkv_jobs_next (jobs, job) &&
+        !job[1].copy) {
+        job++;
+    }
     if (!job->copy) {
         dtkv_jobs_edit (jobs, job);
         dtkv_job_set_copy (job, item.data, item.bytes);
