@@ -37,10 +37,27 @@ int queue_model_blocked (const model_queue_t *queue)
                : PROTOCOL_BLOCKED_NOT;
 }
 
+static bool s_is_suspect (const model_queue_t *queue, const model_job_t *job)
+{
+    const int attempt = job->attempts + !s_is (job, PROTOCOL_JOB_HELD);
+    return (job->cause == PROTOCOL_CAUSE_LEASE || job->cause == PROTOCOL_CAUSE_SESSION) &&
+           (attempt > 2 || (attempt == 2 && queue->settings[PROTOCOL_QUEUE_ATTEMPTS_MAX] == 2));
+}
+
+static bool s_may_get (const model_queue_t *queue, const model_job_t *job, int session)
+{
+    bool may = s_is (job, PROTOCOL_JOB_READY);
+    for (int i = 0; may && session && s_is_suspect (queue, job) && i < queue->next; i++) {
+        const model_job_t *other = &queue->jobs[i];
+        may = !other->exists || other->take.session != session || !s_is_suspect (queue, other);
+    }
+    return may;
+}
+
 int queue_model_take (const queue_model_t *self, model_queue_t *queue, model_take_t take)
 {
     int start = 0;
-    while (start < queue->next && !s_is (&queue->jobs[start], PROTOCOL_JOB_READY)) {
+    while (start < queue->next && !s_may_get (queue, &queue->jobs[start], take.session)) {
         start++;
     }
     const bool are_new = start == queue->next;

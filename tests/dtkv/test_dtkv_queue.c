@@ -209,6 +209,48 @@ START_TEST (the_waiting_takes_of_a_dead_worker_cost_a_job_only_one_attempt)
 }
 END_TEST
 
+static void s_start_process (void)
+{
+    ck_assert_int_eq (kv_session (&s_kv, PROTOCOL_SESSION_OPEN, 5000), 0);
+    s_kv.context.session_id = s_kv.outcome.index;
+}
+
+START_TEST (a_message_that_kills_parallel_workers_is_the_only_dead_letter)
+{
+    APPLY (QUEUE_SET, SUCCESS_OVERWRITE, "['t.q' 2 [nil %d]]", _i);
+    s_publish (8);
+    for (int starts = 0; starts < 20; starts++) {
+        s_start_process ();
+        for (int i = 0; i < 8; i++) {
+            (void) s_take (1, 1000);
+        }
+        while (s_job (3)->token == 0 && s_count (PROTOCOL_JOB_HELD) > 0) {
+            const dtkv_job_t *job = dtkv_jobs_find (&s_queue ()->jobs, PROTOCOL_JOB_HELD, 0);
+            APPLY (SETTLE, SUCCESS, "['t.q' %" PRIu64 " 0 %" PRIu64 "]", job->token, job->offset);
+        }
+        s_pass (5000);
+    }
+    ck_assert_uint_eq (s_count (PROTOCOL_JOB_DEAD), 1);
+    ck_assert_uint_eq (s_queue ()->acknowledged, 7);
+}
+END_TEST
+
+START_TEST (a_suspect_passes_a_session_that_holds_one)
+{
+    APPLY (QUEUE_SET, SUCCESS_OVERWRITE, "['t.q' 2 [nil 2]]");
+    s_publish (2);
+    APPLY (TAKE, SUCCESS, "['t.q' 2 0 100]");
+    const int other = s_take (1, 1000);
+    s_start_process ();
+    const int waiting[] = {s_take (1, 1000), s_take (1, 1000), s_take (1, 1000)};
+    s_pass (100);
+    ck_assert_uint_eq (s_job (1)->token, other);
+    s_publish (2);
+    ck_assert_uint_eq (s_job (0)->token + s_job (2)->token + s_job (3)->token,
+                       waiting[0] + waiting[1] + waiting[2]);
+}
+END_TEST
+
 START_TEST (stuck_and_dead_jobs_keep_the_topic_only_until_they_are_copied)
 {
     s_publish (10);
@@ -224,6 +266,9 @@ START_TEST (stuck_and_dead_jobs_keep_the_topic_only_until_they_are_copied)
         s_copy (s_queue ()->id, offset, 4);
     }
     ck_assert_uint_eq (s_topic ()->first, 10);
+    APPLY (QUEUE_SET, SUCCESS_OVERWRITE,
+           "['t.q' 2 [] 10]"); // A seek to the oldest message skips nothing.
+    ck_assert_uint_eq (dtkv_queue_position (s_queue ()), 1);
     ck_assert_int_eq (kv_read_text (&s_kv, PROTOCOL_TAKE_READ, "['t.q' 0 0]"), 0);
     ck_assert_str_eq (kv_reply (&s_kv), "[0 1 1 0 [[7 [\"copy\"]]]]");
 }
@@ -368,6 +413,9 @@ int main (void)
     tcase_add_test (tcase, retries_back_off_until_the_job_is_a_dead_letter);
     tcase_add_loop_test (tcase, the_entry_that_ends_a_session_hands_its_jobs_on_one_by_one, 0, 2);
     tcase_add_test (tcase, the_waiting_takes_of_a_dead_worker_cost_a_job_only_one_attempt);
+    tcase_add_loop_test (tcase, a_message_that_kills_parallel_workers_is_the_only_dead_letter, 2,
+                         6);
+    tcase_add_test (tcase, a_suspect_passes_a_session_that_holds_one);
     tcase_add_test (tcase, stuck_and_dead_jobs_keep_the_topic_only_until_they_are_copied);
     tcase_add_test (tcase, a_dead_letter_beyond_the_space_for_copies_stays_in_the_topic);
     tcase_add_test (tcase, every_message_that_retention_takes_from_a_queue_is_counted);

@@ -373,7 +373,9 @@ static void s_set (void)
     }
     if (changes && offset != MODEL_NIL) {
         for (int i = 0; i < s_queue->next; i++) {
-            s_queue->jobs[i].exists &= s_queue->jobs[i].state == PROTOCOL_JOB_DEAD && i < offset;
+            s_queue->jobs[i].exists &=
+                (s_queue->jobs[i].state == PROTOCOL_JOB_DEAD || offset == s_model.first) &&
+                i < offset;
         }
         s_queue->next = offset;
     }

@@ -78,6 +78,7 @@ def test_a_stuck_job_and_dead_letters_hold_up_neither_jobs_nor_the_disk(workspac
     queue = Queue(node)
     check_equal([job[0] for job in queue.call(JOBS, ["t.q", 8])[0]], poisoned)
     check_equal(queue.call(DEAD_SETTLE, ["t.q", 1]), len(poisoned))
+    node.wait_log("path t.q, redrive 1")
     queue.call(END, ["t.q", stuck])
     check_equal([offset for _ in poisoned for offset in queue.take(10)[1]], [0, *poisoned])
 

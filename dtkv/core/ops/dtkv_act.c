@@ -35,6 +35,12 @@ static const char *const s_labels[PROTOCOL_ROWS][LABELS_MAX] = {
     [PROTOCOL_UNMOUNT] = {"path", "group"},
     [PROTOCOL_SUBTREE_MOVE] = {"path", "to group", "mounted by group", "token"},
     [PROTOCOL_SUBTREE_CANCEL] = {"token"},
+    [PROTOCOL_TOPIC_SET] = {"path", "mode", "settings", "flags"},
+    [PROTOCOL_TOPIC_TRIM] = {"path", "before offset", "topic"},
+    [PROTOCOL_TOPIC_REMOVE] = {"path", "topic"},
+    [PROTOCOL_QUEUE_SET] = {"path", "mode", "settings", "to offset"},
+    [PROTOCOL_QUEUE_REMOVE] = {"path", "queue"},
+    [PROTOCOL_DEAD_SETTLE] = {"path", "redrive", "from offset", "count"},
     [PROTOCOL_FORGET] = {"up to index"},
 };
 

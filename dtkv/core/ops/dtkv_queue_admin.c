@@ -69,7 +69,7 @@ static int s_set (dtkv_context_t *self, const dtkv_request_t *request)
     msgpack_cursor_t settings = request->items;
     (void) s_read_settings (&settings, queue->settings, NULL);
     if (!request->value_nil) {
-        dtkv_queue_seek (queue, request->number);
+        dtkv_queue_seek (queue, request->number, request->number > found.topic->first);
     }
     return creates ? DTKV_SUCCESS : DTKV_SUCCESS_OVERWRITE;
 }

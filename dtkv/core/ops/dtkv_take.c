@@ -196,7 +196,7 @@ static const char *s_objection (const dtkv_context_t *self, const dtkv_job_t *jo
                                 uint64_t token)
 {
     if (!job || job->offset != offset) {
-        return "it has been finished, or the queue has been moved";
+        return "it has been finished or skipped, or has not been handed out";
     }
     if (job->state == PROTOCOL_JOB_DEAD) {
         return "it is a dead letter";

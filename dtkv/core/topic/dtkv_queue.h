@@ -129,7 +129,7 @@ void dtkv_queue_end_session (dtkv_queue_t *self, uint64_t session,
 uint64_t dtkv_queue_settle_dead (dtkv_queue_t *self, protocol_dead_action_t action, uint64_t offset,
                                  uint64_t count);
 
-// Continue at an offset. Of all jobs, only the dead letters before it stay.
-void dtkv_queue_seek (dtkv_queue_t *self, uint64_t offset);
+// Continue at an offset. The dead letters before it stay, and unless it `skips`, the other jobs too.
+void dtkv_queue_seek (dtkv_queue_t *self, uint64_t offset, bool skips);
 
 #endif // DTKV_QUEUE_H

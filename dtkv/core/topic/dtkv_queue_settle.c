@@ -129,11 +129,11 @@ uint64_t dtkv_queue_settle_dead (dtkv_queue_t *self, protocol_dead_action_t acti
     return settled;
 }
 
-void dtkv_queue_seek (dtkv_queue_t *self, uint64_t offset)
+void dtkv_queue_seek (dtkv_queue_t *self, uint64_t offset, bool skips)
 {
     dtkv_jobs_t *jobs = &self->jobs;
     for (dtkv_job_t *job = dtkv_jobs_from (jobs, 0); job; job = dtkv_jobs_next (jobs, job)) {
-        if (job->state != PROTOCOL_JOB_DEAD || job->offset >= offset) {
+        if ((skips && job->state != PROTOCOL_JOB_DEAD) || job->offset >= offset) {
             dtkv_jobs_edit (jobs, job);
             dtkv_jobs_drop (jobs, job);
         }

@@ -4,6 +4,9 @@
 #include "dtkv/core/topic/dtkv_queue.h"
 #include "dtkv/core/topic/dtkv_words.h"
 
+// One entry looks at no more jobs of a queue to keep suspects apart. Later entries continue.
+enum { LOOKS_MAX = 1000000 };
+
 protocol_blocked_t dtkv_queue_blocked (const dtkv_queue_t *self, uint64_t group_jobs)
 {
     const uint64_t open = dtkv_queue_open_jobs (self);
@@ -59,10 +62,39 @@ static uint32_t s_hand_out_ready (dtkv_queue_t *self, dtkv_job_t *job, const dtk
     return count;
 }
 
+// A suspect may be what kills its workers. One lost worker is no evidence, unless only one attempt is left.
+static bool s_is_suspect (const dtkv_queue_t *self, const dtkv_job_t *job)
+{
+    const uint32_t used = job->attempts - (job->state == PROTOCOL_JOB_HELD);
+    return job->cause >= PROTOCOL_CAUSE_LEASE &&
+           used >= (self->settings[PROTOCOL_QUEUE_ATTEMPTS_MAX] == 2 ? 1 : 2);
+}
+
+static bool s_holds_suspect (const dtkv_queue_t *self, uint64_t session)
+{
+    dtkv_job_t *job = session ? dtkv_jobs_find (&self->jobs, PROTOCOL_JOB_HELD, 0) : NULL;
+    while (job && (job->session != session || !s_is_suspect (self, job))) {
+        job = dtkv_jobs_next (&self->jobs, job);
+    }
+    return job != NULL;
+}
+
+// The parallel workers of one process die together, so their session gets one suspect at a time.
+static dtkv_job_t *s_first_ready (const dtkv_queue_t *self, uint64_t session)
+{
+    dtkv_job_t *job = dtkv_jobs_find (&self->jobs, PROTOCOL_JOB_READY, 0);
+    if (job && s_is_suspect (self, job) && s_holds_suspect (self, session)) {
+        while (job && (job->state != PROTOCOL_JOB_READY || s_is_suspect (self, job))) {
+            job = dtkv_jobs_next (&self->jobs, job);
+        }
+    }
+    return job;
+}
+
 uint32_t dtkv_queue_hand_out (dtkv_queue_t *self, const dtkv_take_t *take,
                               const dtkv_queue_context_t *context)
 {
-    dtkv_job_t *ready = dtkv_jobs_find (&self->jobs, PROTOCOL_JOB_READY, 0);
+    dtkv_job_t *ready = s_first_ready (self, take->session);
     if (ready && !self->settings[PROTOCOL_QUEUE_PAUSED]) {
         return s_hand_out_ready (self, ready, take, context);
     }
@@ -152,18 +184,39 @@ static void s_count_missed (dtkv_queue_t *self, uint64_t first)
     }
 }
 
-// The newest take goes first, because its worker is the most likely one to be still alive.
+// The newest take goes first, because its worker is the most likely one to be still alive. Those that are
+// passed over gather at the end of the array.
+static void s_serve_takes (dtkv_queue_t *self, const dtkv_queue_context_t *context)
+{
+    dtkv_take_t *const end = self->takes + self->take_count;
+    dtkv_take_t *passed = end;
+    size_t count = self->take_count;
+    for (uint64_t looks = 0; count > 0 && looks < LOOKS_MAX; count--) {
+        const dtkv_take_t take = self->takes[count - 1];
+        if (passed < end && passed->session == take.session) {
+            *--passed = take;
+            continue;
+        }
+        const dtkv_job_t *ready = dtkv_jobs_find (&self->jobs, PROTOCOL_JOB_READY, 0);
+        const bool is_suspect = ready && s_is_suspect (self, ready);
+        looks += is_suspect ? self->jobs.end - self->jobs.begin : 0;
+        if (take.due_ms <= context->cluster_ms || dtkv_queue_hand_out (self, &take, context) > 0) {
+            s_end_wait (self, &take, context->outbox);
+        } else if (is_suspect && s_holds_suspect (self, take.session)) {
+            *--passed = take;
+        } else {
+            break;
+        }
+    }
+    memmove (self->takes + count, passed, (size_t) (end - passed) * sizeof *passed);
+    s_keep_takes (self, count + (size_t) (end - passed));
+}
+
 void dtkv_queue_serve (dtkv_queue_t *self, const dtkv_queue_context_t *context)
 {
     s_count_missed (self, context->first);
     dtkv_jobs_tidy (&self->jobs);
-    size_t count = self->take_count;
-    for (; count > 0; count--) {
-        const dtkv_take_t *take = &self->takes[count - 1];
-        if (take->due_ms > context->cluster_ms && dtkv_queue_hand_out (self, take, context) == 0) {
-            break;
-        }
-        s_end_wait (self, take, context->outbox);
+    if (self->take_count > 0) {
+        s_serve_takes (self, context);
     }
-    s_keep_takes (self, count);
 }
