@@ -291,6 +291,7 @@ DT_PUBLIC dt_reader_t *dt_reader_open (dt_client_t *client, dt_bytes_t path,
 //   DT_TRIMMED     The next message has been deleted. Only dt_reader_skip gets past the gap.
 //   DT_NOT_FOUND   The topic does not exist, or has been removed since the reader started.
 //   DT_WRONG_CONSUMER  The consumer is a work queue.
+//   DT_UNKNOWN_GROUP   No node knows the group. If its hosts are only down, the code is DT_TIMEOUT.
 // Any other code is that of a request that failed. Calling again retries at the same position.
 DT_PUBLIC int dt_reader_next (dt_reader_t *self, dt_message_t *message);
 

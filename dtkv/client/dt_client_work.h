@@ -34,6 +34,7 @@ typedef struct {
 // A worker takes jobs under the client's session, and has a thread that extends their lease. It
 // outlasts failed nodes and lost sessions. Use a worker and its jobs from one thread at a time, and
 // not in callbacks. To work in parallel, open one for each thread; they can share a client.
+// If a group's hosts are down, its calls give DT_TIMEOUT and not DT_UNKNOWN_GROUP.
 
 typedef struct dt_worker dt_worker_t;
 
@@ -46,7 +47,7 @@ typedef struct {
 
 typedef enum {
     DT_NOTICE_MISSED,    // Retention has deleted unfinished messages, now `number` in all.
-    DT_NOTICE_BLOCKED,   // `number` is DT_BLOCKED_DEAD or DT_BLOCKED_GROUP.
+    DT_NOTICE_BLOCKED,   // `number` is DT_BLOCKED_PAUSED, DT_BLOCKED_DEAD or DT_BLOCKED_GROUP.
     DT_NOTICE_RETRYING,  // Requests fail with the code `number`. It is repeated once a minute.
     DT_NOTICE_UNSETTLED, // The worker has failed `number` jobs that were left unsettled.
     DT_NOTICE_DAMAGED,   // No replica can read a job's message. The worker goes on with others.
@@ -145,7 +146,8 @@ DT_PUBLIC int dt_client_queue_set (dt_client_t *self, const dt_queue_name_t *que
                                    const dt_call_options_t *options, dt_result_t **result_p);
 
 // Move a queue; the code is then DT_SUCCESS_OVERWRITE. It forgets all its jobs, except the dead
-// letters before `start`. DT_TRIMMED, DT_BEYOND_END.
+// letters before `start`. A move to the topic's oldest offset also keeps the open jobs before it,
+// which exist only as copies. DT_TRIMMED, DT_BEYOND_END.
 DT_PUBLIC int dt_client_queue_seek (dt_client_t *self, const dt_queue_name_t *queue,
                                     const dt_queue_start_t *start, const dt_call_options_t *options,
                                     dt_result_t **result_p);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/wire/client_topic_body.h"
 
@@ -141,7 +142,7 @@ int dt_reader_next (dt_reader_t *self, dt_message_t *message)
         code = is_at_end ? DT_NO_MESSAGE : s_fetch (self);
     }
     if (code || !dt_message_next (&self->page, message)) {
-        return code ? code : DT_MALFORMED;
+        return code ? client_outage_as_timeout (code, self->result) : DT_MALFORMED;
     }
     self->read.number++;
     return DT_SUCCESS;

@@ -322,3 +322,12 @@ int dt_client_position_remove (dt_client_t *self, const dt_position_t *position,
 {
     WAIT_FOR (self, result_p, s_position, position, true, options);
 }
+
+int client_outage_as_timeout (int code, dt_result_t *result)
+{
+    if (code != DT_UNKNOWN_GROUP || !result || result->leader_address.bytes == 0) {
+        return code;
+    }
+    result->code = DT_TIMEOUT;
+    return DT_TIMEOUT;
+}

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/request/client_submit.h"
 
 enum {
@@ -68,8 +69,12 @@ int client_job_lease_extend (client_job_lease_t *self, dt_result_t **result_p)
     }
     hold.since_ms = client_now_ms ();
     hold.sessions_lost = client_sessions_lost (self->client);
-    const int code = dt_client_take_extend (self->client, self->queue, hold.token, hold.lease_ms,
-                                            self->options, result_p);
+    dt_result_t *own = NULL;
+    result_p = result_p ? result_p : &own;
+    int code = dt_client_take_extend (self->client, self->queue, hold.token, hold.lease_ms,
+                                      self->options, result_p);
+    code = client_outage_as_timeout (code, *result_p);
+    dt_result_free (&own);
     pthread_mutex_lock (&self->lock);
     if (self->hold.token == hold.token && code == DT_SUCCESS) {
         self->hold = hold;

@@ -14,6 +14,7 @@
 
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/calls/client_txn.h"
 #include "dtkv/client/connection/client_fork.h"
 #include "dtkv/client/coordination/client_job_lease.h"
@@ -147,8 +148,12 @@ static int s_settle (const dt_job_t *job, dt_settle_t settle, const dt_call_opti
     dt_worker_t *self = job->worker;
     settle.token = job->token;
     settle.offset = job->message.offset;
-    const int code = dt_client_settle (self->client, &self->queue, &settle,
-                                       options ? options : &self->options, result_p);
+    dt_result_t *own = NULL;
+    result_p = result_p ? result_p : &own;
+    int code = dt_client_settle (self->client, &self->queue, &settle,
+                                 options ? options : &self->options, result_p);
+    code = client_outage_as_timeout (code, *result_p);
+    dt_result_free (&own);
     // The caller may have copied the job, so its address says nothing.
     const uint64_t place = settle.offset - self->jobs[0].message.offset;
     if ((code == DT_SUCCESS || s_is_gone (code)) && job->token == self->take.hold.token &&
@@ -208,9 +213,9 @@ static int s_commit (dt_worker_t *self, dt_txn_t *txn, const dt_call_options_t *
     dt_result_t *own = NULL;
     result_p = result_p ? result_p : &own;
     options = options ? options : &self->options;
-    const int code = s_add_acks (self, txn)
-                         ? dt_client_transaction (self->client, txn, options, result_p)
-                         : DT_NOT_HELD;
+    int code = s_add_acks (self, txn) ? dt_client_transaction (self->client, txn, options, result_p)
+                                      : DT_NOT_HELD;
+    code = client_outage_as_timeout (code, *result_p);
     bool has_held = false;
     dt_iterator_t results;
     if (code == DT_SUCCESS && dt_result_txn (*result_p, &has_held, &results) && has_held) {
@@ -306,9 +311,12 @@ static int s_end_take (dt_worker_t *self)
     const bool is_needed = (take.is_waiting || take.open > 0) && take.first == take.next &&
                            !client_job_lease_state (self->lease).is_lost;
     s_forget_take (self);
-    const int code = is_needed ? dt_client_take_end (self->client, &self->queue, take.hold.token,
-                                                     &self->options, NULL)
-                               : DT_SUCCESS;
+    dt_result_t *result = NULL;
+    int code = is_needed ? dt_client_take_end (self->client, &self->queue, take.hold.token,
+                                               &self->options, &result)
+                         : DT_SUCCESS;
+    code = client_outage_as_timeout (code, result);
+    dt_result_free (&result);
     return s_is_gone (code) ? DT_SUCCESS : code;
 }
 
@@ -319,9 +327,11 @@ static void s_report (dt_worker_t *self, const dt_taken_t *taken)
                   "messages were deleted before they were finished: %" PRIu64 " in all",
                   taken->missed);
     }
-    if (taken->blocked != self->blocked && taken->blocked >= DT_BLOCKED_DEAD) {
+    if (taken->blocked != self->blocked &&
+        (taken->blocked == DT_BLOCKED_PAUSED || taken->blocked >= DT_BLOCKED_DEAD)) {
         s_notify (self, DT_NOTICE_BLOCKED, taken->blocked, "no new jobs start, because %s",
-                  taken->blocked == DT_BLOCKED_DEAD
+                  taken->blocked == DT_BLOCKED_PAUSED ? "the queue is paused"
+                  : taken->blocked == DT_BLOCKED_DEAD
                       ? "the queue has too many dead letters; redrive or discard them"
                       : "the group has too many jobs and dead letters");
     }
@@ -456,7 +466,8 @@ static int s_wait_for_job (dt_worker_t *self)
 {
     for (bool is_ready = false; !is_ready;) {
         dt_result_free (&self->reply);
-        const int code = s_step (self, &is_ready);
+        int code = s_step (self, &is_ready);
+        code = client_outage_as_timeout (code, self->reply);
         if (code == DT_SUCCESS) {
             self->remind_ms = 0;
             continue;

@@ -98,7 +98,7 @@ void client_note (dt_client_t *self, int code, const char *format, ...)
 // --- opening and keeping -------------------------------------------------------------------------
 
 // The numbered requests for which `maybe_only` does not hold or an earlier attempt was lost.
-static void s_fail_numbered (client_session_t *self, bool maybe_only, int code, dt_bytes_t message)
+static void s_fail_numbered (client_session_t *self, bool maybe_only, const dt_result_t *cause)
 {
     dt_client_t *client = self->client;
     for (uint32_t number = 0; number < client->slot_count; number++) {
@@ -111,7 +111,10 @@ static void s_fail_numbered (client_session_t *self, bool maybe_only, int code, 
         bool maybe = slot->flags & SLOT_MAYBE;
         bool under_way = client_frame_state (frame) == FRAME_SENT && !(slot->flags & SLOT_WAITING);
         if (maybe || (!maybe_only && !under_way)) {
-            dt_result_t result = {.code = maybe ? DT_OUTCOME_UNKNOWN : code, .message = message};
+            dt_result_t result = {.code = maybe ? DT_OUTCOME_UNKNOWN : cause->code,
+                                  .message = cause->message,
+                                  .leader_node_id = cause->leader_node_id,
+                                  .leader_address = cause->leader_address};
             if (!client_route_answered (client, number, &result)) {
                 client_complete (client, number, &result);
             }
@@ -168,7 +171,9 @@ static void s_opened (void *user, const dt_result_t *result)
         if (code == DT_DENIED) {
             s_back_off (self);
         }
-        s_fail_numbered (self, false, code, result->message);
+        dt_result_t cause = *result;
+        cause.code = code;
+        s_fail_numbered (self, false, &cause);
     }
 }
 
@@ -350,8 +355,8 @@ void client_session_lost (client_session_t *self, uint64_t session_id)
     self->due_ms = client->loop->now_ms;
     client_check_soon (client);
     client->counters.sessions_lost++;
-    s_fail_numbered (self, true, DT_OUTCOME_UNKNOWN,
-                     dt_text ("the session expired before the outcome was known"));
+    const dt_bytes_t message = dt_text ("the session expired before the outcome was known");
+    s_fail_numbered (self, true, &(dt_result_t){.code = DT_OUTCOME_UNKNOWN, .message = message});
     self->idle_ack.bytes = 0;
     client->object_hooks->session_lost (client, self);
     if (client->options.session_lost) {
