@@ -298,22 +298,27 @@ def test_metrics_count_unfinished_messages_in_a_mounted_group(workspace: Workspa
 def test_the_manuals_worker_works(workspace: Workspace) -> None:
     if not (shutil.which("curl") and shutil.which("jq")):
         raise lib.Skipped("curl or jq is not installed")
-    api = Api(workspace.node(console=PORT))
+    node = workspace.node(console=PORT)
+    api = Api(node)
     api.fill("jobs/resize", 3)
+    for value in b"\xff\0\xfe", b"a\0\n":
+        node.ctl("publish", "jobs.resize", "-", stdin=value)
+    node.ctl("publish", "jobs.resize", "--nil")
     queue = Queue(api, "jobs/resize/thumbnails")
     api(201, f"PUT queues/{queue.path}", {"max_attempts": 1})
     manual = Path(lib.ROOT, "docs/HTTP.md").read_text(encoding="utf-8")
     (script,) = re.findall(r"```sh\n(queue=.*?)```", manual, re.S)
-    os.chmod(workspace.file("resize.sh", b"#!/bin/sh\ngrep -vx m1\n"), 0o755)
+    os.chmod(workspace.file("resize.sh", b"#!/bin/sh\n! tee -a seen | grep -x m1\n"), 0o755)
     command = ["sh", "-c", script.replace("127.0.0.1:9334", api.http.address)]
     with subprocess.Popen(
         command, cwd=workspace.path, stdout=subprocess.DEVNULL, start_new_session=True
     ) as worker:
         try:
-            queue.await_figures(acknowledged=2, waiting_takes=1)
+            queue.await_figures(acknowledged=5, waiting_takes=1)
         finally:
             os.killpg(worker.pid, signal.SIGKILL)
     check_equal(queue.jobs("", "state"), [(1, "dead")])
+    check_equal(Path(workspace.path, "seen").read_bytes(), b"m0m1m2\xff\0\xfea\0\n")
 
 
 if __name__ == "__main__":
