@@ -214,6 +214,25 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     }
 }
 
+static bool s_says (const dt_result_t *result, const char *words)
+{
+    return result && result->message.bytes > 0 &&
+           memmem (result->message.data, result->message.bytes, words, strlen (words));
+}
+
+// OVER_QUOTA also stands for the limits of topics, where removing keys does not help.
+static const char *s_quota_remedy (const dt_result_t *result)
+{
+    if (s_says (result, "bytes for messages")) {
+        return "delete messages with dtctl topic trim, or raise the quota with dtctl quota set";
+    }
+    if (s_says (result, "which is the limit")) {
+        return "this limit is fixed, so remove one that is no longer needed";
+    }
+    return s_says (result, "workers can wait") ? "run fewer workers"
+                                               : s_remedy (DT_OVER_QUOTA, DT_OUTCOME_NOT_DONE);
+}
+
 // Append what was probably meant, if a path that is not there is written as elsewhere.
 static void s_hint_dots (dt_buffer_t *text, dt_bytes_t path)
 {
@@ -288,9 +307,10 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
     bool is_moving =
         code == DT_MOUNT_POINT && result && result->message.bytes > 0 &&
         memmem (result->message.data, result->message.bytes, moving, sizeof moving - 1);
-    const char *remedy = explained   ? NULL
-                         : is_moving ? "dtctl mounts lists the running moves"
-                                     : s_remedy (code, outcome);
+    const char *remedy = explained               ? NULL
+                         : is_moving             ? "dtctl mounts lists the running moves"
+                         : code == DT_OVER_QUOTA ? s_quota_remedy (result)
+                                                 : s_remedy (code, outcome);
     dt_buffer_t text = {0};
     dt_buffer_printf (&text, "%s", action);
     if (path.bytes) {

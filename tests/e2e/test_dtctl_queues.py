@@ -29,9 +29,13 @@ def work(node: Node | Cluster, script: str, *flags: str, code: int = 0) -> Any:
 
 
 def start(node: Node | Cluster, script: str, *flags: str) -> Any:
+    return spawn(node, *WORK, *flags, "--", "sh", "-c", script)
+
+
+def spawn(node: Node | Cluster, *arguments: str) -> Any:
     endpoint = node.endpoint if isinstance(node, Node) else node.endpoints
     process = subprocess.Popen(
-        [node.workspace.program("dtctl"), "-e", endpoint, *WORK, *flags, "--", "sh", "-c", script],
+        [node.workspace.program("dtctl"), "-e", endpoint, *arguments],
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         bufsize=0,
@@ -57,6 +61,15 @@ def runs(pid: int) -> bool:
 
 def hanging(worker: Any) -> list[int]:
     return [int(word) for word in worker.stdout.readline().split()]
+
+
+def hears(process: Any, words: str) -> None:
+    lines = []
+    for line in process.stderr:
+        if words.encode() in line:
+            return
+        lines.append(line)
+    check(False, f"{words!r} is in {lines}")
 
 
 def test_a_queue_is_added_changed_moved_and_removed(workspace: Workspace) -> None:
@@ -86,7 +99,7 @@ def test_a_queue_is_added_changed_moved_and_removed(workspace: Workspace) -> Non
         work(node, "true", flag, code=2)
     names = "lease_ms", "max_attempts", "backoff_ms", "max_backoff_ms", "max_open"
     check_equal(counts(node, *names), [120_000, 0, 0, 60_000, 7])
-    check_equal(node.ctl("queue", "ls").lines, ["a.t\tq\tpaused\t1 unfinished\t0 dead"])
+    check_equal(node.ctl("queue", "ls").lines, ["a.t\tq\tpaused\t1 unfinished\t0 dead\t0 missed"])
     queue(node, "resume")
     queue(node, "seek", "6", "-y", code=4)
     queue(node, "seek", "1h", "-y")
@@ -142,9 +155,10 @@ def test_failed_jobs_become_dead_letters(workspace: Workspace) -> None:
 def test_a_broken_worker_does_not_use_up_the_queue(workspace: Workspace) -> None:
     node = node_with_topic(workspace, 5)
     queue(node, "add", "--max-attempts", "1")
-    text = workspace.file("text")
-    says(node.ctl(*WORK, "--parallel=2", "--", text + "-missing", code=127), "cannot run")
-    node.ctl(*WORK, "--", text, code=126)
+    script = workspace.file("script", b"#!/no/such/interpreter\n")
+    node.ctl(*WORK, "--", script, code=126)
+    os.chmod(script, 0o755)
+    says(node.ctl(*WORK, "--parallel=2", "--", script, code=127), "given back: cannot run")
     check_equal(counts(node, "failures", "held", "unfinished"), [0, 0, 5])
     work(node, "true", "--guard=lock=1", code=4)
     worker = start(node, "yes")
@@ -287,6 +301,119 @@ def test_other_commands_leave_a_queue_alone(workspace: Workspace) -> None:
     check_equal(
         node.ctl("topic", "show", "a.t").lines[-1], f"{'queue':18}q\tposition 1, lag 1, dead 1"
     )
+
+
+def test_jobs_that_exist_only_as_copies_are_not_dropped_silently(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 1)
+    work(node, "exit 65", "-n1", code=1)
+    until(lambda: counts(node, "copied_bytes") != [0], "the dead letter is copied")
+    node.ctl("topic", "trim", "a.t", "--before", "end")
+    says(node.ctl("topic", "rm", "a.t", code=2), "0 messages, 0 open jobs and 1 dead letters")
+    says(queue(node, "seek", "first", "-y"), "0 open jobs and 1 dead letters before")
+    queue(node, "redrive", "--all")
+    says(node.ctl("topic", "rm", "a.t", code=2), "1 open jobs")
+    says(queue(node, "seek", "first", "-y"), "1 open jobs and 0 dead letters before")
+    work(node, "true", "--drain")
+    node.ctl("topic", "rm", "a.t")
+
+
+def test_workers_and_followers_outlast_the_hosts_of_a_group(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, 3).start()
+    cluster.ctl("group", "add", "5", "--voters", "3")
+    cluster.ctl("mount", "a", "5")
+    until(lambda: cluster.ctl("topic", "add", "a.t", code=None).code == 0, "the topic is added")
+    cluster.ctl("publish", "a.t", "v")
+    queue(cluster, "add")
+    gate, script = gated(workspace)
+    flags = "--txn", "--drain", "--parallel=2", "-t2s"
+    worker = start(cluster, f"echo started >&2; {script}; echo incr a.sum", *flags)
+    follower = spawn(cluster, "read", "a.t", "--follow", "--consumer=c", "-n2", "-t2s")
+    hears(worker, "started")
+    check_equal(follower.stdout.readline(), b"v\n")
+    cluster.nodes[3].kill()
+    late = start(cluster, "echo incr a.sum", *flags)  # It has no session in the group yet.
+    hears(late, "still trying")
+    hears(follower, "still trying")
+    os.remove(gate)
+    hears(worker, "not settled yet")
+    cluster.nodes[3].start()
+    check_equal([each.wait(lib.WAIT_S) for each in (worker, late)], [0, 0])
+    check_equal((cluster.ctl("get", "a.sum").text, counts(cluster, "failures")), ("1", [0]))
+    cluster.ctl("publish", "a.t", "w")
+    check_equal((follower.wait(lib.WAIT_S), follower.stdout.read()), (0, b"w\n"))
+
+
+def test_an_unknown_group_ends_workers_and_followers(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, 2).start()
+    cluster.ctl("group", "add", "5")
+    cluster.ctl("topic", "add", "a.t", "--group=5")
+    cluster.ctl("publish", "a.t", "v", "--group=5")
+    worker = start(cluster, "echo", "--group=5")
+    follower = spawn(cluster, "read", "a.t", "--follow", "--group=5")
+    check_equal(worker.stdout.readline() + follower.stdout.readline(), b"\nv\n")
+    cluster.ctl("group", "rm", "5")
+    check_equal([each.wait(lib.WAIT_S) for each in (worker, follower)], [2, 2])
+    work(cluster, "true", "--group=6", code=2)
+
+
+def test_a_transaction_waits_for_space(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 2)
+    queue(node, "add", "--max-attempts", "1")
+    node.ctl("topic", "add", "out", "--max-messages=1", "--refuse-when-full=yes")
+    node.ctl("publish", "out", "v")
+    script = "echo publish out v"
+    worker = start(node, script, "--txn")
+    hears(worker, "waits for space")
+    worker.send_signal(signal.SIGINT)
+    check_equal((worker.wait(lib.WAIT_S), counts(node, "failures", "ready")), (130, [0, 1]))
+    work(node, script, "--txn", "-n1", "--job-timeout=500ms", code=1)
+    worker = start(node, script, "--txn", "-n1")
+    hears(worker, "waits for space")
+    node.ctl("topic", "set", "out", "--max-messages=9")
+    check_equal((worker.wait(lib.WAIT_S), counts(node, "acknowledged", "dead")), (0, [1, 1]))
+
+
+def test_a_failed_transaction_has_a_useful_reason(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 2)
+    for script, reason in (
+        ("yes; sleep 1000", "output is over the limit of 33554432 bytes"),
+        ("echo get k; echo publish nope 1; echo get k", "line 2, publish nope: not found"),
+    ):
+        ran = work(node, script, "--txn", "-n1", code=1)
+        check(reason in queue(node, "jobs").text, reason)
+        says(ran, reason)
+
+
+def test_a_drain_fails_only_for_the_messages_that_it_missed(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 3)
+    queue(node, "add")
+    queue(node, "pause")
+    worker = start(node, "cat", "--drain")
+    hears(worker, "the queue is paused")
+    node.ctl("topic", "trim", "a.t", "--before", "2")
+    queue(node, "resume")
+    check_equal(worker.wait(lib.WAIT_S), 12)
+    check_equal(node.ctl("queue", "ls", "a").lines[0].split("\t")[-1], "2 missed")
+    node.ctl("publish", "a.t", "the value")
+    ran = work(node, "cat", "--drain", "-ojson")
+    check_equal(ran.record()["result"], "acknowledged")
+    says(ran, "the value")
+
+
+def test_mistakes_are_pointed_out(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 1)
+    for command in "queue", "topic":
+        node.ctl(command, "ls", "nope", code=3)
+    says(node.ctl(*WORK, "q", "--", "true", code=2), "'q' follows it")
+    for command in "./nope", "no-such-command":
+        node.ctl(*WORK, "--", command, code=127)
+    check_equal(node.ctl("queue", "ls", "a.t").lines, [])
+    says(queue(node, "add", "--backoff=2h"), "retries wait only 1h")
+    says(queue(node, "set", "--max-backoff=1m"), "retries wait only 1m")
+    node.ctl("shell", stdin=b"".join(b"queue add a.t q%d\n" % i for i in range(99)))
+    says(node.ctl("queue", "add", "a.t", "more", code=8), "this limit is fixed")
+    node.ctl("quota", "set", "a", "--disk", "1")
+    says(node.ctl("publish", "a.t", "v", code=8), "dtctl topic trim")
 
 
 if __name__ == "__main__":

@@ -41,10 +41,14 @@ static int s_refuse (dtctl_t *self, const dtctl_statement_problem_t *problem)
     return rc;
 }
 
+uint64_t dtctl_txn_text_max (const dtctl_t *self)
+{
+    return 4 * self->limits.frame_bytes_max; // Every byte may be written with four.
+}
+
 static int s_read_input (dtctl_t *self, const char *file, dt_buffer_t *text)
 {
-    // Every byte may be written with four.
-    uint64_t limit = 4 * self->limits.frame_bytes_max;
+    uint64_t limit = dtctl_txn_text_max (self);
     static const char allowed[] = "are allowed for the text of a transaction";
     return file ? dtctl_read_file (file, limit, allowed, text)
                 : dtctl_read_all (STDIN_FILENO, "standard input", limit, allowed, text);
@@ -270,29 +274,49 @@ static dt_txn_t *s_build (const dtctl_statements_t *statements)
     return txn;
 }
 
-int dtctl_txn_read (dtctl_t *self, int fd, const char *name, dt_txn_t **txn_p)
+int dtctl_txn_read (dtctl_t *self, int fd, const char *name, dtctl_statements_t *statements, dt_txn_t **txn_p)
 {
-    dtctl_statements_t statements;
     dtctl_statement_problem_t problem = {0};
     dt_buffer_t text = {0};
-    dtctl_statements_init (&statements);
-    int rc = dtctl_read_all (fd, name, 4 * self->limits.frame_bytes_max,
+    int rc = dtctl_read_all (fd, name, dtctl_txn_text_max (self),
                              "are allowed for the text of a transaction", &text);
     if (rc == 0 && text.bytes > 0 &&
-        dtctl_statements_parse (&statements, text.data, text.bytes, &problem) != 0) {
+        dtctl_statements_parse (statements, text.data, text.bytes, &problem) != 0) {
         rc = s_refuse (self, &problem);
     }
-    if (rc == 0 && statements.count > 0) {
-        rc = statements.items[statements.count - 1].section == DTCTL_SECTION_ELSE
+    if (rc == 0 && statements->count > 0) {
+        rc = statements->items[statements->count - 1].section == DTCTL_SECTION_ELSE
                  ? dtctl_usage (self, "%s must not have an else section", name)
-                 : s_check (self, &statements);
+                 : s_check (self, statements);
     }
     if (rc == 0) {
-        *txn_p = s_build (&statements);
+        *txn_p = s_build (statements);
     }
-    dtctl_statements_deinit (&statements);
     dt_buffer_deinit (&text);
     return rc;
+}
+
+void dtctl_txn_blame (const dtctl_statements_t *statements, const dt_result_t *result, char *name,
+                      size_t room)
+{
+    bool has_held;
+    dt_iterator_t results;
+    if (!result || !dt_result_txn (result, &has_held, &results)) {
+        return;
+    }
+    for (size_t i = 0; i < statements->count; i++) {
+        const dtctl_statement_t *item = &statements->items[i];
+        dt_result_t each;
+        // The last match counts, because a transaction goes on after a read that finds nothing.
+        if (item->section == DTCTL_SECTION_THEN && dt_txn_result_next (&results, &each) &&
+            each.code == result->code) {
+            dt_buffer_t path = {0};
+            dtctl_text_escape (&path, s_path (statements, item).data, item->path_bytes);
+            (void) snprintf (name, room, "line %" PRIu64 ", %s %.*s", item->line,
+                             dtctl_verb_name (item->verb), (int) path.bytes, (char *) path.data);
+            dt_buffer_deinit (&path);
+        }
+    }
 }
 
 // Printing -----------------------------------------------------------------------------------

@@ -3,11 +3,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -22,6 +24,7 @@
 enum {
     S_POLL_MS = 50,
     S_RETRY_MS = 200,
+    S_SPACE_RETRY_MS_MAX = 3200,
     S_REMIND_MS = 60000,
     S_EXIT_NOT_EXECUTABLE = 126,
     S_EXIT_NO_COMMAND = 127,
@@ -34,6 +37,8 @@ typedef struct {
     int output;       // -1 without --txn.
     int *start_error; // Shared with the command's process: the errno that kept it from running.
     dt_txn_t *txn;    // What the command has printed, with --txn.
+    dtctl_statements_t statements; // Those of `txn`.
+    uint64_t started_ms;
     dt_settle_action_t action;
     dtctl_job_end_t end;
 } s_job_t;
@@ -49,6 +54,40 @@ s_decide (s_job_t *self, dt_settle_action_t action, const char *format, ...)
 }
 
 // The command's process --------------------------------------------------------------------------
+
+// Returns 0 or an errno.
+static int s_check_file (const char *path)
+{
+    struct stat file;
+    return stat (path, &file) != 0 || eaccess (path, X_OK) != 0 ? errno
+           : S_ISREG (file.st_mode)                             ? 0
+                                                                : EACCES;
+}
+
+static int s_search_path (const char *command)
+{
+    const char *list = getenv ("PATH");
+    int error = list ? ENOENT : 0; // Only execvp knows the default.
+    while (list && error) {
+        const int bytes = (int) strcspn (list, ":");
+        char path[PATH_MAX];
+        (void) snprintf (path, sizeof path, "%.*s%s%s", bytes, list, bytes ? "/" : "", command);
+        const int found = s_check_file (path);
+        error = found == 0 || found == EACCES ? found : error;
+        list = list[bytes] ? list + bytes + 1 : NULL;
+    }
+    return error;
+}
+
+int dtctl_job_check_command (const char *command)
+{
+    const int error = strchr (command, '/') ? s_check_file (command) : s_search_path (command);
+    if (error == 0) {
+        return 0;
+    }
+    dtctl_complain ("work: cannot run %s: %s", command, strerror (error));
+    return error == ENOENT ? S_EXIT_NO_COMMAND : S_EXIT_NOT_EXECUTABLE;
+}
 
 static void s_set_bytes (const char *name, dt_bytes_t value)
 {
@@ -77,8 +116,10 @@ static int s_become_command (void *user)
     s_set_number ("DONGTING_JOB_OFFSET", self->job->message.offset);
     s_set_number ("DONGTING_JOB_TIME_MS", self->job->message.time_ms);
     s_set_number ("DONGTING_JOB_ATTEMPT", self->job->attempt);
+    const bool is_json = dtctl_output_format (self->options->dtctl->out) == DTCTL_FORMAT_JSON;
+    const int output = self->output < 0 && is_json ? STDERR_FILENO : self->output;
     if (dup2 (self->input, STDIN_FILENO) >= 0 &&
-        (self->output < 0 || dup2 (self->output, STDOUT_FILENO) >= 0)) {
+        (output < 0 || dup2 (output, STDOUT_FILENO) >= 0)) {
         *self->start_error = 0;
         execvp (args->arguments[1], (char *const *) words);
     }
@@ -121,13 +162,30 @@ static void s_say (const char *text)
     dtctl_complain ("%s", text);
 }
 
-static const char *s_why_stop (const s_job_t *self, uint64_t started_ms)
+static bool s_is_overdue (const s_job_t *self)
 {
     const uint64_t timeout_ms = self->options->timeout_ms;
+    return timeout_ms && dtctl_now_ms () - self->started_ms >= timeout_ms;
+}
+
+// Whether the output is too long. It is then sealed, because the command may ignore SIGTERM.
+static bool s_cap_output (const s_job_t *self)
+{
+    struct stat file;
+    if (self->output < 0 || fstat (self->output, &file) != 0 ||
+        (uint64_t) file.st_size <= dtctl_txn_text_max (self->options->dtctl)) {
+        return false;
+    }
+    (void) fcntl (self->output, F_ADD_SEALS, F_SEAL_GROW);
+    return true;
+}
+
+static const char *s_why_stop (const s_job_t *self)
+{
     if (!dt_job_held (self->job)) {
         return "the command was stopped, because the job is no longer held";
     }
-    if (timeout_ms && dtctl_now_ms () - started_ms >= timeout_ms) {
+    if (s_is_overdue (self)) {
         return "the command was stopped at the job timeout";
     }
     return atomic_load (&self->options->is_aborting)
@@ -137,18 +195,22 @@ static const char *s_why_stop (const s_job_t *self, uint64_t started_ms)
 
 static void s_wait (s_job_t *self, dtctl_supervisor_t *supervisor)
 {
-    const uint64_t started_ms = dtctl_now_ms ();
+    self->started_ms = dtctl_now_ms ();
     const char *why = NULL;
     dtctl_supervisor_end_t end;
     while (!dtctl_supervisor_ended (supervisor, &end)) {
-        why = why ? why : s_why_stop (self, started_ms);
-        if (why) {
+        why = why ? why : s_why_stop (self);
+        if (s_cap_output (self) || why) {
             dtctl_supervisor_tell (supervisor, DTCTL_SUPERVISOR_STOP);
         }
         (void) poll (&(struct pollfd){supervisor->fd, POLLIN, 0}, 1, S_POLL_MS);
     }
-    // A command that was asked to stop may exit with 0 although its work is not done.
-    if (why && end.lost) {
+    if (s_cap_output (self)) {
+        s_decide (self, DT_SETTLE_FAIL,
+                  "the command's output is over the limit of %" PRIu64 " bytes for a transaction",
+                  dtctl_txn_text_max (self->options->dtctl));
+    } else if (why && end.lost) {
+        // A command that was asked to stop may exit with 0 although its work is not done.
         s_decide (self, DT_SETTLE_FAIL, "%s", why);
         *self->start_error = 0;
     } else if (WIFSIGNALED (end.status)) {
@@ -225,6 +287,61 @@ static int s_insist (const s_job_t *self, dt_result_t **result_p, bool *is_uncer
     }
 }
 
+// Report a refused acknowledgement, and note it as the job's reason. Returns the exit code.
+static int s_explain (s_job_t *self, int code, const dt_result_t *result)
+{
+    char statement[160] = "", action[240];
+    dtctl_txn_blame (&self->statements, result, statement, sizeof statement);
+    (void) snprintf (self->end.reason, sizeof self->end.reason, "the %s failed%s%s: %s",
+                     self->txn ? "transaction" : "acknowledgement", *statement ? " at " : "",
+                     statement, dt_code_text (code));
+    (void) snprintf (action, sizeof action, "work: job %" PRIu64 "%s%s", self->job->message.offset,
+                     *statement ? ", " : "", statement);
+    return dtctl_fail (action, dt_bytes (NULL, 0), code, result);
+}
+
+static bool s_lacks_space (int code)
+{
+    return code == DT_TOPIC_FULL || code == DT_OVER_QUOTA || code == DT_NO_SPACE ||
+           code == DT_NO_MEMORY;
+}
+
+// Sleep, unless the job must be given up first; its action is then no longer to acknowledge.
+static void s_pause (s_job_t *self, uint64_t pause_ms)
+{
+    const uint64_t until_ms = dtctl_now_ms () + pause_ms;
+    do {
+        dtctl_nap (S_POLL_MS);
+        if (atomic_load (&self->options->is_stopping) || !dt_job_held (self->job)) {
+            self->action = DT_SETTLE_RELEASE;
+        } else if (s_is_overdue (self)) {
+            self->action = DT_SETTLE_FAIL;
+        }
+    } while (self->action == DT_SETTLE_ACK && dtctl_now_ms () < until_ms);
+}
+
+// A lack of space would hit every job, so failing them would turn the backlog into dead letters.
+static int s_insist_on_space (s_job_t *self, dt_result_t **result_p, bool *is_uncertain)
+{
+    int code = s_insist (self, result_p, is_uncertain);
+    uint64_t pause_ms = S_POLL_MS, remind_ms = 0;
+    while (self->action == DT_SETTLE_ACK && s_lacks_space (code)) {
+        if (dtctl_now_ms () >= remind_ms) {
+            (void) s_explain (self, code, *result_p);
+            dtctl_complain ("work: job %" PRIu64 " waits for space; still trying",
+                            self->job->message.offset);
+            remind_ms = dtctl_now_ms () + S_REMIND_MS;
+        }
+        s_pause (self, pause_ms);
+        pause_ms *= pause_ms < S_SPACE_RETRY_MS_MAX ? 2 : 1;
+        code = s_insist (self, result_p, is_uncertain);
+    }
+    if (self->action == DT_SETTLE_ACK) {
+        *self->end.reason = 0;
+    }
+    return code;
+}
+
 // If the acknowledgement was refused, decide to fail the job instead.
 static bool s_is_refused (s_job_t *self, int code, const dt_result_t *result)
 {
@@ -234,9 +351,8 @@ static bool s_is_refused (s_job_t *self, int code, const dt_result_t *result)
         !has_held) {
         s_decide (self, DT_SETTLE_FAIL, "the conditions of the transaction do not hold");
     } else if (code != DT_SUCCESS && code != DT_NOT_HELD) {
-        const int rc = dtctl_queue_fail ("work", &self->options->queue, code, result);
-        s_decide (self, DT_SETTLE_FAIL, "the %s failed: %s",
-                  self->txn ? "transaction" : "acknowledgement", dt_code_text (code));
+        const int rc = s_explain (self, code, result);
+        self->action = DT_SETTLE_FAIL;
         // The next job's transaction may well succeed, but the other refusals would hit every job.
         self->end.exit_code = !self->txn || code == DT_FENCED ? rc : 0;
     }
@@ -247,7 +363,7 @@ static dtctl_job_result_t s_settle (s_job_t *self)
 {
     dt_result_t *result = NULL;
     bool is_uncertain = false;
-    int code = s_insist (self, &result, &is_uncertain);
+    int code = s_insist_on_space (self, &result, &is_uncertain);
     if (self->action == DT_SETTLE_ACK && s_is_refused (self, code, result)) {
         code = s_insist (self, &result, &is_uncertain);
     }
@@ -270,6 +386,7 @@ dtctl_job_end_t dtctl_job_run (const dtctl_job_options_t *options, const dt_job_
 {
     s_job_t self = {
         .options = options, .job = job, .input = -1, .output = -1, .action = DT_SETTLE_ACK};
+    dtctl_statements_init (&self.statements);
     const int error = s_run (&self);
     if (error) {
         s_decide (&self, DT_SETTLE_RELEASE, "cannot run %.300s: %s",
@@ -279,13 +396,14 @@ dtctl_job_end_t dtctl_job_run (const dtctl_job_options_t *options, const dt_job_
     if (self.output >= 0) {
         if (self.action == DT_SETTLE_ACK &&
             (lseek (self.output, 0, SEEK_SET) != 0 ||
-             dtctl_txn_read (options->dtctl, self.output, "the command's output", &self.txn) !=
-                 0)) {
+             dtctl_txn_read (options->dtctl, self.output, "the command's output", &self.statements,
+                             &self.txn) != 0)) {
             s_decide (&self, DT_SETTLE_FAIL, "the command's output is not a valid transaction");
         }
         close (self.output);
     }
     self.end.result = s_settle (&self);
     dt_txn_destroy (&self.txn);
+    dtctl_statements_deinit (&self.statements);
     return self.end;
 }

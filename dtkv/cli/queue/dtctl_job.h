@@ -14,6 +14,7 @@ typedef struct {
     dt_queue_name_t queue;
     dt_call_options_t ack_options;
     uint64_t timeout_ms;     // 0: none.
+    atomic_bool is_stopping; // Give back the jobs that wait for space.
     atomic_bool is_aborting; // Stop the commands, and give up on nodes that do not answer.
 } dtctl_job_options_t;
 
@@ -32,6 +33,9 @@ typedef struct {
     int exit_code;    // Unless it is 0, dtctl cannot go on working.
     char reason[400]; // What went wrong. It may be empty.
 } dtctl_job_end_t;
+
+// Look for the command as execvp will. Returns 0, or an exit code after complaining.
+int dtctl_job_check_command (const char *command);
 
 // Returns when the command and its background processes have ended.
 dtctl_job_end_t dtctl_job_run (const dtctl_job_options_t *options, const dt_job_t *job);

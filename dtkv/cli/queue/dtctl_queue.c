@@ -8,6 +8,7 @@
 #include "base/dt_quantity.h"
 #include "dtkv/cli/queue/dtctl_start.h"
 #include "dtkv/cli/text/dtctl_parse.h"
+#include "dtkv/cli/text/dtctl_text.h"
 #include "transport/protocol/protocol_queue.h"
 
 int dtctl_queue_fail (const char *action, const dt_queue_name_t *queue, int code,
@@ -121,6 +122,22 @@ static int s_confirm (dtctl_t *self, const dt_queue_name_t *queue, bool drops_un
     return 0;
 }
 
+// The setting that was not given counts too. A user who may not read it gets no note.
+static void s_note_backoff (dtctl_t *self, const dt_queue_name_t *queue)
+{
+    const dt_call_options_t options = {.group = self->group};
+    dt_consumer_t consumer;
+    if ((dtctl_args_has (&self->args, "backoff") || dtctl_args_has (&self->args, "max-backoff")) &&
+        dt_client_queue_get (self->client, queue, &options, &consumer, NULL) == DT_SUCCESS &&
+        consumer.queue.settings.backoff_ms > consumer.queue.settings.max_backoff_ms) {
+        dt_buffer_t limit = {0};
+        dtctl_text_duration (&limit, consumer.queue.settings.max_backoff_ms);
+        dtctl_complain ("note: retries wait only %.*s, because --max-backoff is below --backoff",
+                        (int) limit.bytes, (char *) limit.data);
+        dt_buffer_deinit (&limit);
+    }
+}
+
 static int s_add (dtctl_t *self, const dt_queue_name_t *queue)
 {
     dt_queue_settings_t settings;
@@ -134,6 +151,9 @@ static int s_add (dtctl_t *self, const dt_queue_name_t *queue)
     dt_result_t *result;
     const int code =
         dt_client_queue_add (self->client, queue, &settings, &start, false, &options, &result);
+    if (dt_code_is_success (code)) {
+        s_note_backoff (self, queue);
+    }
     return s_report (self, queue, "created", code, &result);
 }
 
@@ -143,6 +163,9 @@ static int s_change (dtctl_t *self, const dt_queue_name_t *queue,
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;
     const int code = dt_client_queue_set (self->client, queue, settings, &options, &result);
+    if (dt_code_is_success (code)) {
+        s_note_backoff (self, queue);
+    }
     return s_report (self, queue, done, code, &result);
 }
 
@@ -164,6 +187,46 @@ static int s_pause (dtctl_t *self, const dt_queue_name_t *queue)
     return s_change (self, queue, &settings, settings.paused ? "paused" : "resumed");
 }
 
+// Count the open jobs before an offset. False if they cannot be listed.
+static bool s_count_open (dtctl_t *self, const dt_queue_name_t *queue, uint64_t before,
+                          uint64_t *count)
+{
+    const dt_call_options_t options = {.group = self->group};
+    dt_job_list_t list = {.states = (1U << DT_JOB_DEAD) - 1};
+    bool is_listed = true;
+    for (bool has_more = true; is_listed && has_more && list.offset < before;) {
+        dt_result_t *result;
+        dt_iterator_t jobs = {0};
+        is_listed = dt_client_job_list (self->client, queue, &list, &options, &result) == 0 &&
+                    dt_result_jobs (result, &jobs, &has_more);
+        for (dt_job_info_t job; is_listed && dt_job_info_next (&jobs, &job);) {
+            *count += job.offset < before;
+            list.offset = job.offset + 1;
+        }
+        is_listed &= !jobs.malformed;
+        dt_result_free (&result);
+    }
+    return is_listed;
+}
+
+// Say what a seek has left in the queue. A user who may not read that gets no note.
+static void s_note_kept (dtctl_t *self, const dt_queue_name_t *queue)
+{
+    const dt_call_options_t options = {.group = self->group};
+    dt_result_t *result;
+    dt_consumer_t consumer;
+    dt_topic_t topic;
+    uint64_t open = 0;
+    if (dt_client_queue_get (self->client, queue, &options, &consumer, &result) == DT_SUCCESS &&
+        dt_result_topic (result, &topic) && s_count_open (self, queue, topic.first, &open) &&
+        open + consumer.queue.dead > 0) {
+        dtctl_complain ("note: %" PRIu64 " open jobs and %" PRIu64
+                        " dead letters before that place stay in the queue",
+                        open, consumer.queue.dead);
+    }
+    dt_result_free (&result);
+}
+
 static int s_seek (dtctl_t *self, const dt_queue_name_t *queue)
 {
     dt_queue_start_t start;
@@ -176,6 +239,9 @@ static int s_seek (dtctl_t *self, const dt_queue_name_t *queue)
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;
     const int code = dt_client_queue_seek (self->client, queue, &start, &options, &result);
+    if (dt_code_is_success (code)) {
+        s_note_kept (self, queue);
+    }
     return s_report (self, queue, "moved", code, &result);
 }
 

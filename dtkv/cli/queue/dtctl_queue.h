@@ -16,6 +16,9 @@ dtctl_run_fn dtctl_topic, dtctl_publish, dtctl_read, dtctl_position, dtctl_queue
 int dtctl_topic_show (dtctl_t *self, dt_bytes_t path);
 int dtctl_topic_list (dtctl_t *self, dt_bytes_t path);
 
+// Fail if a listed path does not exist, which a listing of topics does not tell.
+int dtctl_check_listed (dtctl_t *self, const char *action, dt_bytes_t path);
+
 int dtctl_queue_show (dtctl_t *self, const dt_queue_name_t *queue);
 int dtctl_queue_list (dtctl_t *self, const dt_queue_name_t *below);
 int dtctl_queue_jobs (dtctl_t *self, const dt_queue_name_t *queue);

@@ -110,9 +110,10 @@ static bool s_list_topic (void *user, dt_bytes_t path, const dt_topic_t *topic)
             dtctl_output_simple_bytes (out, path.data, path.bytes);
             dtctl_output_simple (out, "\t");
             dtctl_output_simple_bytes (out, each.name.data, each.name.bytes);
-            dtctl_output_simple (out, "\t%s\t%" PRIu64 " unfinished\t%" PRIu64 " dead\n",
-                                 s_state (&each.queue)[0],
-                                 dtctl_queue_unfinished (topic, &each.queue), each.queue.dead);
+            dtctl_output_simple (
+                out, "\t%s\t%" PRIu64 " unfinished\t%" PRIu64 " dead\t%" PRIu64 " missed\n",
+                s_state (&each.queue)[0], dtctl_queue_unfinished (topic, &each.queue),
+                each.queue.dead, each.queue.missed);
             s_print (out, path, topic, &each, false);
         }
     }
@@ -125,5 +126,6 @@ int dtctl_queue_list (dtctl_t *self, const dt_queue_name_t *below)
     dt_result_t *result;
     const int code = dt_client_topic_list (self->client, below->topic, s_list_topic, self->out,
                                            &options, &result);
-    return code ? dtctl_fail_free ("queue ls", below->topic, code, &result) : 0;
+    return code ? dtctl_fail_free ("queue ls", below->topic, code, &result)
+                : dtctl_check_listed (self, "queue ls", below->topic);
 }

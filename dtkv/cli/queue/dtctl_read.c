@@ -78,8 +78,9 @@ static int s_note_override (const s_read_t *self)
 static int s_fail (s_read_t *self, const char *action, int code, const dt_result_t *result)
 {
     const int rc = dtctl_exit_of (code, result ? result->outcome : DT_OUTCOME_NOT_DONE);
-    if (!self->what.follow || !self->position.topic_id ||
-        (rc != DTCTL_EXIT_UNAVAILABLE && rc != DTCTL_EXIT_UNKNOWN)) {
+    const bool is_outage = rc == DTCTL_EXIT_UNAVAILABLE || rc == DTCTL_EXIT_UNKNOWN ||
+                           (code == DT_UNKNOWN_GROUP && result && result->leader_address.bytes > 0);
+    if (!self->what.follow || !self->position.topic_id || !is_outage) {
         return dtctl_fail (action, self->position.topic, code, result);
     }
     if (self->reported_ms == 0 || dtctl_now_ms () - self->reported_ms >= S_REMIND_MS) {

@@ -161,23 +161,43 @@ static int s_trim (dtctl_t *self, dt_bytes_t path)
     return s_report (self, path, "trimmed", code, &result);
 }
 
-static int s_remove (dtctl_t *self, dt_bytes_t path)
+// Queues keep copies of their jobs, so even a topic without messages may have something to lose.
+static int s_confirm_removal (dtctl_t *self, dt_bytes_t path, dt_topic_t *topic)
 {
-    dt_topic_t topic = {0};
-    const int rc =
-        dtctl_args_has (&self->args, "yes") ? 0 : dtctl_topic_get (self, path, &topic, NULL);
+    dt_result_t *result;
+    const int rc = dtctl_topic_get (self, path, topic, &result);
     if (rc) {
         return rc;
     }
-    const uint64_t messages = topic.end - topic.first;
-    char question[80];
-    (void) snprintf (question, sizeof question, "remove the topic and its %" PRIu64 " messages?",
-                     messages);
-    if (messages > 0 && !dtctl_confirm (question)) {
+    uint64_t open = 0, dead = 0;
+    for (dt_consumer_t each; dt_consumer_next (&topic->consumers, &each);) {
+        open += each.queue.held + each.queue.delayed + each.queue.ready;
+        dead += each.queue.dead;
+    }
+    dt_result_free (&result);
+    const uint64_t messages = topic->end - topic->first;
+    char jobs[80] = "", question[160];
+    if (open + dead > 0) {
+        (void) snprintf (jobs, sizeof jobs, ", %" PRIu64 " open jobs and %" PRIu64 " dead letters",
+                         open, dead);
+    }
+    (void) snprintf (question, sizeof question, "remove the topic and its %" PRIu64 " messages%s?",
+                     messages, jobs);
+    if (messages + open + dead > 0 && !dtctl_confirm (question)) {
         dtctl_complain ("topic rm %s: not removed, because it has %" PRIu64
-                        " messages; give --yes to remove them",
-                        self->args.arguments[1], messages);
+                        " messages%s; give --yes to remove them",
+                        self->args.arguments[1], messages, jobs);
         return DTCTL_EXIT_USAGE;
+    }
+    return 0;
+}
+
+static int s_remove (dtctl_t *self, dt_bytes_t path)
+{
+    dt_topic_t topic = {0};
+    const int rc = dtctl_args_has (&self->args, "yes") ? 0 : s_confirm_removal (self, path, &topic);
+    if (rc) {
+        return rc;
     }
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;

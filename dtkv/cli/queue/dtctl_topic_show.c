@@ -160,10 +160,19 @@ static bool s_list_one (void *user, dt_bytes_t path, const dt_topic_t *topic)
     return !dtctl_output_is_unread (self->out);
 }
 
+int dtctl_check_listed (dtctl_t *self, const char *action, dt_bytes_t path)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    const bool is_missing =
+        path.bytes > 0 && dt_client_get (self->client, path, &options, NULL) == DT_NOT_FOUND;
+    return is_missing ? dtctl_fail (action, path, DT_NOT_FOUND, NULL) : 0;
+}
+
 int dtctl_topic_list (dtctl_t *self, dt_bytes_t path)
 {
     const dt_call_options_t options = dtctl_call_options (self, 0);
     dt_result_t *result;
     const int code = dt_client_topic_list (self->client, path, s_list_one, self, &options, &result);
-    return code ? dtctl_fail_free ("topic list", path, code, &result) : 0;
+    return code ? dtctl_fail_free ("topic list", path, code, &result)
+                : dtctl_check_listed (self, "topic list", path);
 }

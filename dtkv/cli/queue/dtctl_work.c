@@ -19,7 +19,8 @@ enum {
 typedef struct {
     dtctl_job_options_t options;
     uint64_t parallel;
-    uint64_t count; // Of the jobs to run.
+    uint64_t count;  // Of the jobs to run.
+    uint64_t missed; // The queue's counter when the drain began, or 0 if it could not be read.
     dt_worker_t *workers[S_PARALLEL_MAX];
     _Atomic (uint64_t) started_threads;
     _Atomic (uint64_t) ended_threads;
@@ -43,6 +44,7 @@ static void s_on_signal (int number)
 
 static void s_stop (s_work_t *self)
 {
+    atomic_store (&self->options.is_stopping, true);
     for (size_t i = 0; i < self->parallel; i++) {
         dt_worker_stop (self->workers[i]);
     }
@@ -191,6 +193,12 @@ static int s_verdict (const s_work_t *self)
                         "); dtctl queue dead lists them",
                         consumer.queue.dead);
     }
+    if (consumer.queue.missed > self->missed) {
+        dtctl_complain ("work: the queue is drained, but it has missed %" PRIu64
+                        " messages, which were deleted unfinished",
+                        consumer.queue.missed - self->missed);
+        return DTCTL_EXIT_GAP;
+    }
     return consumer.queue.dead > 0 ? DTCTL_EXIT_ERROR : 0;
 }
 
@@ -200,6 +208,11 @@ static int s_take_flags (s_work_t *self, dt_worker_options_t *how)
     const dt_bytes_t consumer = dt_text (dtctl_args_value (&dtctl->args, "consumer"));
     if (!consumer.data) {
         return dtctl_usage (dtctl, "work needs --consumer NAME, the name of the queue");
+    }
+    if (dtctl->args.before_dashes > 1) {
+        return dtctl_usage (dtctl,
+                            "work takes only the topic's path before --, but '%s' follows it",
+                            dtctl->args.arguments[1]);
     }
     if (dtctl->owner_session) {
         return dtctl_usage (dtctl, "work opens its own session: leave out --session");
@@ -229,12 +242,17 @@ int dtctl_work (dtctl_t *dtctl)
     dt_queue_name_t *queue = &self.options.queue;
     dtctl->session_ttl_ms = DTCTL_QUEUE_SESSION_MS;
     int rc = s_take_flags (&self, &how);
+    rc = rc ? rc : dtctl_job_check_command (dtctl->args.arguments[1]);
     rc = rc ? rc : dtctl_connect (dtctl);
     rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[0], false, &queue->topic);
     if (rc) {
         return rc;
     }
     const dt_call_options_t options = {.group = dtctl->group};
+    dt_consumer_t consumer;
+    if (how.drain && dt_client_queue_get (dtctl->client, queue, &options, &consumer, NULL) == 0) {
+        self.missed = consumer.queue.missed;
+    }
     self.options.ack_options = dtctl_write_options (dtctl, 0);
     self.options.ack_options.timeout_ms = dtctl->timeout_ms;
     pthread_mutex_init (&self.lock, NULL);

@@ -82,7 +82,7 @@ static void s_help_all (dtctl_t *self)
             "  9    data is corrupt\n"
             "  10   txn: the conditions did not hold, and the `else` section ran\n"
             "  11   lock: the lock was lost, and the command was stopped\n"
-            "  12   watch, read: changes or messages were missed and are no longer stored\n"
+            "  12   watch, read, work: changes or messages were missed and are no longer stored\n"
             "       audit: entries are missing from the audit files\n"
             "  130  interrupted by SIGINT (after SIGTERM, the shell reports 143)\n"
             "\n"

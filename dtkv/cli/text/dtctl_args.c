@@ -237,6 +237,7 @@ int dtctl_args_parse (dtctl_args_t *self, int count, char *const *arguments, dt_
         const char *argument = arguments[i];
         if (flags && strcmp (argument, "--") == 0) {
             flags = false;
+            self->before_dashes = self->arguments_count;
         } else if (flags && s_is_flag (argument)) {
             const char *next = i + 1 < count ? arguments[i + 1] : NULL;
             int taken = 0;

@@ -33,6 +33,7 @@ typedef struct {
     size_t flags_count;
     const char *arguments[DTCTL_ARGUMENTS_MAX];
     size_t arguments_count;
+    size_t before_dashes; // So many arguments came before `--`. 0 if there was none.
 } dtctl_args_t;
 
 // Begin with no flag known and no argument.
