@@ -168,6 +168,7 @@ START_TEST (retries_back_off_until_the_job_is_a_dead_letter)
     }
     APPLY (SETTLE, SUCCESS, "['t.q' %d 1 0 1 nil 'why']", s_take (1, 0));
     ck_assert_str_eq (kv_reply (&s_kv), "1");
+    s_copy (s_queue ()->id, 0, 4); // Until then, the queue keeps its group awake.
     s_pass (60000);
     ck_assert_uint_eq (s_count (PROTOCOL_JOB_DEAD), 1);
     ck_assert_uint_eq (dtkv_store_due_ms (s_kv.store), UINT64_MAX);
