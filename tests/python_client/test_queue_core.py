@@ -9,12 +9,16 @@ from world import Answer, Asked, World
 import dongting
 from dongting import codes, do, queue_admin
 from dongting.engine import Options
+from dongting.queues import NO_ROOM, Claimed
+from dongting.reader import Reader
+from dongting.take import NO_ROOM_DELAY_MS, REST_S
 from dongting.worker import Worker
 
 TOKEN, LEASE_S = 8, 3
 TAKEN = [0, 9, [5, TOKEN, 2, LEASE_S * 1000, 0, 0, 2]]
 WAITING = [0, 9, [5, TOKEN, 0, LEASE_S * 1000, 0, 0, 0]]
 NOT_HELD = [codes.NOT_HELD, 9, None]
+REFERRED = [codes.UNKNOWN_GROUP, 0, None, {2: 2, 4: "tcp://down:9332"}]
 
 
 class Workers(unittest.TestCase):
@@ -108,6 +112,82 @@ class Workers(unittest.TestCase):
         self.assertEqual(self.world.result(worker.next(1, 5)), [])
         self.assertRaises(dongting.OverQuota, self.world.result, self.worker().next(1))
         self.assertEqual(self.sent(do.TAKE)[-1].body[2], 0)
+
+    def test_a_group_whose_hosts_are_down_is_awaited_but_a_removed_one_is_not(self) -> None:
+        for opens in True, False:
+            self.setUp()
+            world = self.world
+            self.answers[do.TOPIC_READ] = [0, 9, [3, 0, 0, 0, []]]
+            reader = Reader(world.engine, Options(), "t", follow=True)
+            world.result(reader.begin())
+            world.opens, world.refusal = opens, REFERRED
+            world.answer = lambda _: self.world.refusal
+            waits = [world.start(self.worker().next(1)), world.start(reader.fill())]
+            world.run(120)
+            self.assertEqual([wait.known for wait in waits], [False, False])
+            world.refusal = REFERRED[:3]
+            world.run(30)
+            for wait in waits:
+                self.assertRaises(dongting.UnknownGroup, wait.result)
+
+    def test_settling_outlasts_an_outage_under_one_number(self) -> None:
+        for outage in None, REFERRED, [codes.NOT_LEADER, 0, None]:
+            self.setUp()
+            world, usual = self.world, self.world.answer
+            one, two = world.result(self.worker().next(2))
+            request = do.transaction([], [do.ack(Claimed(two.claim))])
+            world.answer = lambda _, answer=outage: answer
+            calls = [
+                world.start(one.take.extend_job(one.claim)),
+                world.start(one.take.conclude(one.claim, None, Options())),
+                world.start(world.engine.do(request)),
+            ]
+            world.run(200)
+            world.answer, self.answers[do.TRANSACTION] = usual, [0, 9, [True, [[0, None]]]]
+            world.run(20)
+            self.assertEqual([call.result() for call in calls], [None, None, (True, [None])])
+            self.assertTrue(one.claim.settled and two.claim.settled)
+            sent = self.sent(do.SETTLE, do.TRANSACTION)
+            self.assertEqual(len({asked.number for asked in sent}), 2)
+
+    def test_a_stop_or_a_lost_session_leaves_an_unanswered_ack_unknown(self) -> None:
+        for stops in True, False:
+            self.setUp()
+            worker, self.answers[do.SETTLE] = self.worker(), None
+            (job,) = self.world.result(worker.next(1))
+            call = self.world.start(job.take.conclude(job.claim, None, Options()))
+            self.world.run(60)
+            self.assertFalse(call.known)
+            if stops:
+                worker.stop()
+            else:
+                self.answers[do.SETTLE] = [codes.SESSION_UNKNOWN, 9, None]
+            self.world.run(11)
+            self.assertRaises(dongting.OutcomeUnknown, call.result)
+
+    def test_an_interrupted_block_does_not_wait_for_the_end_of_an_outage(self) -> None:
+        (job,) = self.world.result(self.worker().next(1))
+        self.answers[do.SETTLE] = [codes.NOT_LEADER, 0, None]
+        leaving = job.take.conclude(job.claim, KeyboardInterrupt(), Options(1))
+        self.assertRaises(dongting.NotLeader, self.world.result, leaving, 2)
+
+    def test_a_full_store_releases_the_job_and_slows_the_worker(self) -> None:
+        worker = self.worker()
+        for kind in NO_ROOM:
+            (job,) = self.world.result(worker.next(1))
+            with self.assertLogs("dongting") as logs:
+                self.world.result(job.take.conclude(job.claim, kind(), Options()))
+            self.assertIn(kind.__name__, logs.output[0])
+            self.assertEqual(self.world.result(worker.next(1, REST_S / 2)), [])
+        sent = [asked.body[2:] for asked in self.sent(do.SETTLE)]
+        self.assertEqual(sent, [[do.RELEASE, 0, 1, NO_ROOM_DELAY_MS]] * 4)
+
+    def test_the_log_counts_the_failed_jobs_of_a_batch(self) -> None:
+        worker = self.worker()
+        self.world.result(worker.next(2))
+        with self.assertLogs("dongting") as logs:
+            self.world.result(worker.close(10))
+        self.assertIn("2 jobs from offset 0 to 1 failed", logs.output[0])
 
     def test_input_that_would_be_misread_raises(self) -> None:
         queue, run = (self.world.engine, Options(), "t", "q"), self.world.result

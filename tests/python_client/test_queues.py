@@ -13,7 +13,7 @@ import lib
 
 import dongting
 from dongting import If, aio, do
-from dongting.take import UNSETTLED
+from dongting.take import NOT_APPLIED, UNSETTLED
 
 raises = unittest.TestCase().assertRaises
 
@@ -46,6 +46,37 @@ def test_with_settles_a_job_unless_a_transaction_has(workspace: lib.Workspace) -
             store.queue_seek("t", "q", "end")
         lib.check_equal(reasons(store), [(2, "ValueError: bad \\udcff")])
         lib.check_equal(store.queue_get("t", "q").acknowledged, 2)
+
+
+def test_an_ack_that_was_not_applied_fails_the_job(workspace: lib.Workspace) -> None:
+    endpoint = workspace.node().endpoint
+
+    async def main() -> None:
+        async with aio.connect(endpoint, **leaks.PATIENT) as own:
+            async with await own.work("t", "q").next() as job:
+                await own.transaction([If.exists("none")], [do.ack(job)])
+
+    with filled(endpoint, 3) as store, store.work("t", "q") as worker:
+        with worker.next() as job:
+            store.transaction([If.exists("none")], [do.ack(job)])
+        with worker.next() as job, raises(dongting.Fenced):
+            store.using(guards=[("lock", 1)]).ack(job)
+        asyncio.run(main())
+        lib.check_equal(reasons(store), [(offset, NOT_APPLIED) for offset in range(3)])
+
+
+def test_a_full_topic_costs_no_attempt(workspace: lib.Workspace) -> None:
+    with filled(workspace.node().endpoint, 2) as store:
+        store.topic_add("out", max_messages=1, refuse_when_full=True)
+        store.publish("out", "x")
+        worker = store.work("t", "q", batch=2)
+        with raises(dongting.TopicFull), worker.next():
+            store.publish("out", "x")
+        with raises(dongting.TopicFull):
+            for job in worker:
+                store.transaction([], [do.ack(job), do.publish("out", "x")])
+        lib.check_equal(reasons(store), [])
+        lib.check_equal([job.attempts for job in store.job_list("t", "q")], [0, 0])
 
 
 def test_every_way_of_leaving_a_job_fails_only_that_job(workspace: lib.Workspace) -> None:

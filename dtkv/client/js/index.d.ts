@@ -490,7 +490,10 @@ export interface Worker<V> extends AsyncIterableIterator<Job<V>, undefined> {
   next(options?: { signal?: AbortSignal }): Promise<IteratorResult<Job<V>, undefined>>;
   /** Lists of up to `batch` jobs. `store.ack` and `op.ack` accept such a list. */
   batches(): AsyncGenerator<Job<V>[], void>;
-  /** Await the handler for each job. Unless it settles the job, returning acknowledges it, and throwing fails it. */
+  /**
+   * Await the handler for each job. Unless it settles the job, returning acknowledges it, and throwing fails it.
+   * A job also fails if its `op.ack` was not applied. It is released if the store had no room for its results.
+   */
   run(handler: (job: Job<V>) => unknown): Promise<void>;
   /** End the loop after the current job. */
   stop(): void;

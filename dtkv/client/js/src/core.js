@@ -22,6 +22,7 @@ import { Writer, toText } from './wire.js';
 const FRAME_BYTES = 1 << 20; // what piled up travels in frames of about this size
 const CLOSE_DELAY_MS = 1000; // for the nodes to hear that the watches have ended
 const HOPS_AT_ONCE = 4; // from group to group; then a mount point is being changed
+const PROLONG_MIN_MS = 2000; // a timeout that restarts leaves a node time to answer
 const TIMEOUT_MAX_MS = 600000;
 const REVOKED = [codes.DENIED, codes.SESSION_UNKNOWN]; // a revoked key does not see its principal's sessions either
 
@@ -38,6 +39,7 @@ const REVOKED = [codes.DENIED, codes.SESSION_UNKNOWN]; // a revoked key does not
  * @property {LockSessions} [sessions] of a write that needs one of these, in whichever group it goes to
  * @property {bigint} [client] the client id to send, if it is not that of the write's session or of the core
  * @property {number} [timeout] in ms
+ * @property {() => boolean} [persists] while true, the timeout restarts; a write keeps its number, so it learns what it has done
  * @property {Map<number, unknown>} [options] of the protocol
  * @property {(reply: Reply) => void} [push] many replies come, until one has a code
  * @property {(error: Error | undefined, reply: Reply | undefined, sentAt: number) => void} done
@@ -114,14 +116,7 @@ export class Core {
   /** @param {Request} request */
   submit(request) {
     const call = new Call(request);
-    if (request.timeout !== undefined) {
-      call.due = this.alarms.now + request.timeout;
-      call.limit = this.alarms.after(request.timeout, () => {
-        const limit = call.session?.pacer.holds(call) ? call.session.limit : undefined;
-        const why = this.troubleOf(call.group, limit ?? call.refused);
-        this.cancel(call, new DongtingError(codes.TIMEOUT, why));
-      });
-    }
+    if (request.timeout !== undefined) this.#limit(call, request.timeout);
     if (this.closed) this.settle(call, new DongtingError(codes.CLOSED));
     else if (request.body.length > this.frameMax - 1000) {
       this.settle(
@@ -130,6 +125,21 @@ export class Core {
       );
     } else this.route(call);
     return call;
+  }
+
+  /** @param {Call} call @param {number} timeout in ms */
+  #limit(call, timeout) {
+    const first = !call.limit;
+    call.due = this.alarms.now + timeout;
+    call.limit = this.alarms.after(timeout, () => {
+      const limit = call.session?.pacer.holds(call) ? call.session.limit : undefined;
+      const why = this.troubleOf(call.group, limit ?? call.refused);
+      const error = new DongtingError(codes.TIMEOUT, why);
+      if (call.request.persists?.()) {
+        if (first) this.warn?.(`still trying to settle or extend a job: ${error.message}`);
+        this.#limit(call, Math.max(timeout, PROLONG_MIN_MS));
+      } else this.cancel(call, error);
+    });
   }
 
   /** Why a call has timed out; empty if no reason is known. @param {number} group @param {Reply} [refused] its last answer */
@@ -345,6 +355,10 @@ export class Core {
       case codes.STOPPING:
       case codes.TOO_STALE:
         this.nodes.leave(group, link);
+        this.#again(call);
+        return;
+      case codes.TIMEOUT:
+        if (!call.request.persists?.()) break;
         this.#again(call);
         return;
       case codes.BUSY:

@@ -17,6 +17,7 @@ import { operation } from './queues.js';
 export const SETTLE = 148;
 export const ACTIONS = { ack: 0, fail: 1, reject: 2, release: 3 };
 const REASON_BYTES_MAX = 256;
+export const NO_ROOM = [codes.TOPIC_FULL, codes.OVER_QUOTA, codes.NO_SPACE, codes.NO_MEMORY]; // not the fault of a job
 
 /** Text that a node accepts, for anything that can be thrown. @param {unknown} reason */
 export function toReason(reason) {
@@ -30,6 +31,8 @@ export class Job {
   #take;
   #run;
   #settled = false;
+  #explicit = false;
+  #noRoom = '';
   #lost = new AbortController();
 
   /** @param {Take} take @param {Run} run @param {Message<any>} message @param {number} attempt */
@@ -76,7 +79,7 @@ export class Job {
 
   async extend() {
     if (arguments.length) throw new TypeError('extend takes no arguments: pass "lease" to work');
-    if (this.#settled || this.signal.aborted || !(await this.#take.extend())) {
+    if (this.#settled || this.signal.aborted || !(await this.#take.extend(this.#take.working))) {
       throw new DongtingError(codes.NOT_HELD, this.#take.path);
     }
     this.#take.restartTimer();
@@ -99,10 +102,12 @@ export class Job {
     const { path, token } = jobs[0].#take;
     const why = reason === undefined || reason === null ? null : toReason(reason);
     const rest = [token, ACTIONS[action], jobs[0].offset, jobs.length, delay, why];
-    return operation(SETTLE, [path, ...rest], (body, code, index) => {
+    for (const job of jobs) job.#explicit = true;
+    const settle = operation(SETTLE, [path, ...rest], (body, code, index) => {
       for (const job of jobs) job.#settled = true;
       return { index };
     });
+    return { ...settle, jobs };
   }
 
   /** An acknowledgement for each run of consecutive jobs. @param {Job[]} jobs */
@@ -114,6 +119,27 @@ export class Job {
       else runs.push([job]);
     });
     return runs.map((run) => Job.#settling(run, 'ack', {}));
+  }
+
+  /** Its worker has not been stopped. @param {Job} job */
+  static isWanted(job) {
+    return job.#take.working();
+  }
+
+  /** An operation to settle it was made, so it is never acknowledged implicitly. @param {Job} job */
+  static isExplicit(job) {
+    return job.#explicit;
+  }
+
+  /** Record how the latest work on it has ended. @param {Job} job @param {unknown} [error] */
+  static note(job, error) {
+    const isFull = error instanceof DongtingError && NO_ROOM.includes(error.number);
+    job.#noRoom = isFull ? error.message : '';
+  }
+
+  /** The error's message, if the store had no room for its results. @param {Job} job */
+  static noRoom(job) {
+    return job.#noRoom;
   }
 
   /** @param {Job} job @param {string} why */

@@ -83,6 +83,7 @@ const honoured = {
  * @property {string[]} paths that say where it lives
  * @property {boolean} write
  * @property {boolean} [plain] a write that no session makes happen once
+ * @property {import('./job.js').Job[]} [jobs] that it may settle
  * @property {number} [also] a code that is no failure
  * @property {(body: any) => { items: any[][], paths: unknown[] }} [parts] of a reply to many
  * @property {(body: any, code: number, index: number, encoding?: BufferEncoding, applied?: boolean) => T} read
@@ -640,6 +641,7 @@ export function transaction(branches, options = {}) {
     body: [questions.map(holds), asked(then), asked(otherwise), flags('transaction', options)],
     paths: [...questions.map(({ path }) => text(path)), ...all.flatMap(({ paths }) => paths)],
     write,
+    jobs: all.flatMap(({ jobs }) => jobs ?? []),
     /** @type {Operation<any>['parts']} */
     parts: ([succeeded, items]) => ({ items, paths: branch(succeeded).map(({ body }) => body[0]) }),
     /** @type {Operation<{ succeeded: boolean, results: any[], index: number }>['read']} */

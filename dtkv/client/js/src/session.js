@@ -157,6 +157,7 @@ export class Session {
       body: encode([this.ttl]),
       client: this.client,
       group: this.group,
+      persists: () => [...this.#queue].some(({ request }) => request.persists?.()),
       done,
     });
     if (!call.over) this.#opening = call;

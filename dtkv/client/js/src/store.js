@@ -6,7 +6,7 @@ import { Changes } from './changes.js';
 import { Client } from './client.js';
 import { refusal } from './core.js';
 import { DongtingError, codes } from './errors.js';
-import { ack } from './job.js';
+import { Job, ack } from './job.js';
 import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
 import * as op from './operations.js';
@@ -108,7 +108,7 @@ export class Store extends EventEmitter {
     /** @type {Options} */
     const options = optionsAt(given, place);
     const operation = make(ownOptions(options));
-    const { number, body, paths, write, plain, also, read } = operation;
+    const { number, body, paths, write, plain, also, read, jobs } = operation;
     const guards = guardsOf(options);
     const { signal, timeout = this.#timeout, encoding = this.#encoding } = options;
     const request = {
@@ -118,6 +118,7 @@ export class Store extends EventEmitter {
       write,
       plain,
       timeout,
+      persists: jobs && options.timeout === undefined ? () => jobs.some(Job.isWanted) : undefined,
       options: reading(options),
     };
     if (guards.length) {
@@ -131,8 +132,10 @@ export class Store extends EventEmitter {
       if (code !== codes.SUCCESS && code !== codes.SUCCESS_OVERWRITE && code !== also) {
         throw refusal(reply, op.blamed(operation, reply));
       }
+      jobs?.forEach((job) => Job.note(job));
       return read(reply.body, code, index, encoding);
     } catch (error) {
+      jobs?.forEach((job) => Job.note(job, error));
       if (error instanceof DongtingError) Error.captureStackTrace(error); // with who asked
       throw error;
     }

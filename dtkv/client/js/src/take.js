@@ -30,6 +30,15 @@ const TAKE = 144;
 const TAKE_EXTEND = 146;
 const TAKE_END = 147;
 const UNSETTLED = 'the worker left the job unsettled';
+const NOT_APPLIED = 'the transaction or request that should have settled the job was not applied';
+const REST_MS = 1000; // a worker starts no job for so long after the store had no room
+const NO_ROOM_DELAY_MS = 5000; // longer than the rest, so that a job that never fits lets others pass
+
+/** @param {Job[]} jobs */
+function nameJobs(jobs) {
+  if (jobs.length === 1) return `job ${jobs[0].offset}`;
+  return `${jobs.length} jobs from offset ${jobs[0].offset} to ${jobs[jobs.length - 1].offset}`;
+}
 
 /** Is the job lost, or even its queue? @param {any} error */
 const isGone = (error) =>
@@ -44,6 +53,7 @@ export function warn(client, path, text) {
 
 export class Take {
   token = 0;
+  restUntil = 0; // its worker starts no job before this time
   /** @type {Job[]} */ unstarted = []; // read, but not handed to the application
   /** @type {Job[]} */ #started = [];
   #place;
@@ -64,8 +74,10 @@ export class Take {
   /**
    * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number }} options
    * @param {{ wait: number, queueId: number }} request
+   * @param {() => boolean} working its worker has not been stopped
    */
-  constructor(place, path, options, { wait, queueId }) {
+  constructor(place, path, options, { wait, queueId }, working) {
+    this.working = working;
     this.path = path;
     this.#place = place;
     this.#client = place.client;
@@ -91,7 +103,10 @@ export class Take {
   async read(wait, signal) {
     const sent = this.#client.now;
     try {
-      const body = await this.#request(TAKE_READ, [this.token, this.#offset, wait], wait, signal);
+      const body = await this.#request(TAKE_READ, [this.token, this.#offset, wait], {
+        wait,
+        signal,
+      });
       if (this.#keeper || body[4].length) this.#accept(body);
       else this.#renewed = sent;
     } catch (/** @type {any} */ error) {
@@ -117,7 +132,7 @@ export class Take {
     this.#timer = this.#after(jobTimeout, () => void this.end('the job timeout has passed'));
   }
 
-  /** Never rejects. */
+  /** Jobs for whose results the store had no room are released instead. Never rejects. */
   async failUnsettled(reason = UNSETTLED) {
     this.#client.core.alarms.cancel(this.#timer);
     const jobs = this.#started.splice(0).filter((job) => !job.settled);
@@ -125,11 +140,11 @@ export class Take {
     await this.#failing;
   }
 
-  /** False: the jobs are lost. */
-  async extend() {
+  /** False: the jobs are lost. @param {() => boolean} [persists] */
+  async extend(persists) {
     const sent = this.#client.now;
     try {
-      await this.#request(TAKE_EXTEND, [this.token, this.#lease]);
+      await this.#request(TAKE_EXTEND, [this.token, this.#lease], { persists });
     } catch (error) {
       if (!isGone(error)) throw error;
       void this.end('its lease or session has ended, or its queue has changed');
@@ -145,8 +160,11 @@ export class Take {
     return this.#ending;
   }
 
-  /** @param {number} operation @param {unknown[]} rest of the body @param {AbortSignal} [signal] */
-  async #request(operation, rest, wait = 0, signal = undefined) {
+  /**
+   * @param {number} operation @param {unknown[]} rest of the body
+   * @param {{ wait?: number, signal?: AbortSignal, persists?: () => boolean }} options
+   */
+  async #request(operation, rest, { wait = 0, signal, persists } = {}) {
     const [body, timeout] = [encode([this.path, ...rest]), this.#options.timeout + wait];
     const request = {
       operation,
@@ -154,6 +172,7 @@ export class Take {
       paths: [this.path],
       write: operation !== TAKE_READ,
       timeout,
+      persists,
     };
     const reply = await this.#client.request(request, signal);
     if (reply.code) throw refusal(reply, this.path);
@@ -201,17 +220,33 @@ export class Take {
    * @param {Job[]} jobs @param {string} reason
    */
   async #fail(jobs, reason) {
-    const calls = jobs.map((job) => {
-      Job.lose(job, reason);
-      return this.#request(SETTLE, [this.token, ACTIONS.fail, job.offset, 1, null, reason]);
-    });
-    const outcomes = await Promise.allSettled(calls);
-    const errors = outcomes.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []));
-    if (errors.filter(isGone).length < jobs.length) {
-      warn(this.#client, this.path, `job ${jobs[0].offset} has failed: ${reason}`);
+    /** @type {unknown[]} */ const errors = [];
+    const calls = jobs.map((job) =>
+      this.#giveBack(job, reason).catch((error) => {
+        errors.push(error);
+        return isGone(error) ? '' : `may stay held until the lease ends: ${error.message}`;
+      }),
+    );
+    const fates = await Promise.all(calls);
+    for (const fate of new Set(fates.filter(Boolean))) {
+      const alike = jobs.filter((job, i) => fates[i] === fate);
+      warn(this.#client, this.path, `${nameJobs(alike)} ${fate}`);
     }
     if (!errors.every(isGone)) this.#releases = false;
     if (errors.length) void this.end();
+  }
+
+  /** Returns what to say about the job. @param {Job} job @param {string} reason */
+  async #giveBack(job, reason) {
+    const noRoom = Job.noRoom(job);
+    const why = Job.isExplicit(job) && reason === UNSETTLED ? NOT_APPLIED : reason;
+    const how = noRoom
+      ? [ACTIONS.release, job.offset, 1, NO_ROOM_DELAY_MS]
+      : [ACTIONS.fail, job.offset, 1, null, why];
+    if (noRoom) this.restUntil = this.#client.now + REST_MS;
+    Job.lose(job, noRoom || why);
+    await this.#request(SETTLE, [this.token, ...how], { persists: this.working });
+    return noRoom ? `will be retried without using an attempt: ${noRoom}` : `failed: ${why}`;
   }
 
   /** @param {string} reason */

@@ -4,13 +4,12 @@
 
 import { firstOf, pause, until } from './abort.js';
 import { DongtingError, codes } from './errors.js';
-import { toReason } from './job.js';
+import { Job, NO_ROOM, toReason } from './job.js';
 import { signalOfWait } from './options.js';
 import { RETRY_MS, WAIT_MS } from './reader.js';
 import { Take, warn } from './take.js';
 import { BLOCKS } from './topics.js';
 
-/** @import { Job } from './job.js' */
 /** @import { Workplace } from './take.js' */
 /** @import { Queue, WorkOptions } from '../index.js' */
 
@@ -37,6 +36,7 @@ export class Worker {
   #path;
   #options;
   #queueId = 0;
+  #restUntil = 0; // no job starts before this time
   /** @type {Take | undefined} */ #take;
   /** @type {Promise<void> | undefined} */ #ended; // all earlier takes have
   #busy = false; // a caller waits
@@ -71,8 +71,9 @@ export class Worker {
     }
     for await (const job of this) {
       await this.#handle(job, handler).catch((error) => {
-        if (![...PASSING, codes.NOT_HELD].includes(error.number)) throw error;
-        this.#warn(`job ${job.offset} may be delivered again: ${error.message}`);
+        if (![...PASSING, ...NO_ROOM, codes.NOT_HELD].includes(error.number)) throw error;
+        const verb = error.number === codes.OUTCOME_UNKNOWN ? 'may not have been' : 'could not be';
+        this.#warn(`job ${job.offset} ${verb} settled: ${error.message}`);
       });
     }
   }
@@ -102,16 +103,21 @@ export class Worker {
     return this.close();
   }
 
-  /** @param {import('../index.js').Job<any>} job @param {(job: any) => unknown} handler */
+  /**
+   * A job that this leaves unsettled is failed or released by its take.
+   * @param {Job & import('../index.js').Job<any>} job @param {(job: any) => unknown} handler
+   */
   async #handle(job, handler) {
     try {
       await handler(job);
     } catch (error) {
+      Job.note(job, error);
+      if (Job.noRoom(job) && !job.settled && !job.signal.aborted) return;
       const reason = toReason(error);
       this.#warn(`the handler of job ${job.offset} has thrown ${reason}`);
       if (!job.settled) await job.fail({ reason });
     }
-    if (!job.settled) await job.ack();
+    if (!Job.isExplicit(job)) await job.ack();
   }
 
   /** Up to `count` jobs; none if the worker has stopped. @param {number} count @param {AbortSignal} [signal] */
@@ -135,6 +141,9 @@ export class Worker {
   /** @param {number} count @param {AbortSignal} signal */
   async #find(count, signal) {
     if (this.#take) await unlessAborted(this.#take.failUnsettled(), signal);
+    this.#restUntil = this.#take?.restUntil ?? this.#restUntil;
+    const rest = this.#restUntil - this.#place.client.now;
+    if (rest > 0) await pause(rest, signal);
     for (let confirmed = false; ;) {
       signal.throwIfAborted();
       if (this.#place.closing) throw new DongtingError(codes.CLOSED);
@@ -162,7 +171,9 @@ export class Worker {
     // The first take does not wait, so its OVER_QUOTA means that the queue cannot be created.
     const wait = this.#options.drain ? DRAIN_MS : IDLE_MS;
     const request = { wait: this.#queueId ? wait : 0, queueId: this.#queueId };
-    this.#take = new Take(this.#place, this.#path, this.#options, request);
+    const working = () =>
+      !this.#stopped.signal.aborted && !this.#options.signal?.aborted && !this.#place.closing;
+    this.#take = new Take(this.#place, this.#path, this.#options, request, working);
     const [id, , , , missed, block, unfinished] = await unlessAborted(this.#take.asked, signal);
     const blocked = BLOCKS[block];
     if (missed > this.missed) {

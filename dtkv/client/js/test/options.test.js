@@ -14,7 +14,7 @@ import { Store } from '../src/store.js';
 after(() => store.close());
 
 const lock = { path: 'l', token: 7 };
-/** @type {any} */ const part = { path: 't.q', token: 1, offset: 0 };
+/** @type {any} */ const part = { path: 't.q', token: 1, offset: 0, working: () => false };
 const job = new Job(part, part, part, 1);
 const then = [op.put('k', 'v')];
 

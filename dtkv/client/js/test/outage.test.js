@@ -36,6 +36,23 @@ test('after hours without a node the client still tries every two seconds', () =
   assert.equal(outcome.code, 0);
 });
 
+test('a write that persists keeps its number while the hosts of its group are down', () => {
+  const world = new World([A]).up(A);
+  const { outcome } = world.submit({ persists: () => true });
+  const numbers = new Set();
+  for (const code of [codes.OUTCOME_UNKNOWN, codes.TIMEOUT, codes.UNKNOWN_GROUP, codes.SUCCESS]) {
+    assert.equal(outcome.times, 0);
+    for (let i = 0; i < 400; i++) {
+      for (const asked of world.asked(A)) {
+        if (asked.operation === 6) numbers.add(asked.options[1]);
+        world.answer(asked, asked.operation === 6 ? code : 0, { leader: B });
+      }
+      world.pass(100);
+    }
+  }
+  assert.deepEqual([outcome.code, [...numbers]], [0, [1]]);
+});
+
 test('a renewal that was repeated counts from its first attempt', () => {
   const world = new World([A]).up(A);
   const session = renewing(world);

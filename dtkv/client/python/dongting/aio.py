@@ -482,6 +482,7 @@ class Job(BaseJob):
     """One attempt at a message. Its methods raise NotHeld if the worker has lost it, or if it is settled already.
 
     Unless it is settled by then, leaving `async with job:` acknowledges it, or fails it with the exception as reason.
+    It also fails if its `do.ack` was not applied. It is released if the store had no room for its results.
     """
 
     def __init__(self, worker: Worker, delivery: Delivery) -> None:
@@ -521,9 +522,8 @@ class Job(BaseJob):
         trace: Optional[TracebackType],
     ) -> None:
         if not self.settled:
-            store = self._store.using(timeout=release_timeout(self._store._options, error))
             with keeping(error):
-                await store.run(self._outcome(error))
+                await self._store._runner.wait(self._conclude(error, self._store._options))
 
 
 class Worker(BaseWorker):

@@ -29,9 +29,9 @@ from .codes import (
     UNKNOWN_GROUP,
 )
 from .errors import error_of, is_known
-from .kernel import Promise, backoff
+from .kernel import Promise, backoff, log
 from .links import Link
-from .operations import COMMAND, Reply, Request, to_text, to_value
+from .operations import COMMAND, Reply, Request, is_referral, to_text, to_value
 from .places import move_pause
 from .session import LARGE_BYTES, Session
 
@@ -52,6 +52,11 @@ PASSING = (
     DISK_FAILED,
     OUTCOME_UNKNOWN,
 )  # the cluster may recover
+
+
+def is_outage(reply: Reply) -> bool:
+    """May the cluster recover from this outcome? A call ends with a referral if the group's hosts are down."""
+    return reply.code in PASSING or is_referral(reply)
 
 
 class Call:
@@ -79,6 +84,7 @@ class Call:
         self.hops = 0
         self.freezes = 0  # how often the store of the present group has answered BUSY
         self.led = False  # here by a mount point
+        self.overdue = False  # it has continued beyond its timeout
 
     async def run(self) -> Reply:
         """The outcome. A reply of code 77 says that it is not known."""
@@ -90,7 +96,7 @@ class Call:
                 refusal = self.session.refusal if self.session else None
                 if refusal:  # this call may have more time than the attempt to open a session had
                     reply, self.session = refusal, None
-                    pause = self._pause() if refusal.code in PASSING else None
+                    pause = self._pause() if is_outage(refusal) else None
                 else:
                     pause = self._judge(reply)
                 if (
@@ -98,7 +104,9 @@ class Call:
                     or self.engine.kernel.now + pause >= self.deadline
                     or self.engine.closed
                 ):
-                    return self._outcome(reply)
+                    if not self._prolong(reply):
+                        return self._outcome(reply)
+                    pause = PAUSE_S[1]
                 if pause:
                     await self.engine.nap(pause)
                     if self.engine.closed:
@@ -109,6 +117,21 @@ class Call:
                     path.rpartition(b".")[0] for path in self.request.places
                 )
             self._settle()
+
+    def _prolong(self, reply: Optional[Reply]) -> bool:
+        """Restart the timeout if the call is to outlast an outage. It keeps its number, so it learns what it has done."""
+        if not (self.options.persists and self.options.persists()):
+            return False
+        if reply and not is_outage(reply) and reply.code != SESSION_WINDOW_FULL:
+            if reply.code != SESSION_UNKNOWN or self.perhaps:
+                return False
+        if not self.overdue:
+            outcome = self._outcome(reply)
+            error = error_of(outcome.code, to_text(outcome.extras.get(3) or ""))
+            log.warning("still trying to settle or extend a job: %r", error)
+        self.overdue = True
+        self.deadline = self.engine.kernel.now + max(self.options.timeout, ATTEMPT_S)
+        return True
 
     def _settle(self) -> None:
         """Nobody will send it again under its number."""
@@ -216,7 +239,7 @@ class Call:
             self.perhaps = not self.request.reads
             return self._pause(at_once=1)
         links, code = self.engine.links, reply.code
-        if code == NOT_LEADER or (code == UNKNOWN_GROUP and 4 in reply.extras):
+        if code == NOT_LEADER or is_referral(reply):
             return self._redirected(reply)
         if code in (MOVED, SPANS_GROUPS, UNKNOWN_GROUP):
             return self._sent_on(reply)

@@ -4,6 +4,7 @@ from collections import Counter
 from typing import (
     TYPE_CHECKING,
     Any,
+    Callable,
     Dict,
     List,
     NamedTuple,
@@ -16,10 +17,10 @@ from typing import (
 
 from . import operations
 from .arguments import to_ms, to_number, to_seconds
-from .call import PASSING, Call
+from .call import Call, is_outage
 from .codes import DENIED, SPANS_GROUPS, TIMEOUT
 from .endpoints import to_address
-from .errors import error_of
+from .errors import DongtingError, error_of
 from .kernel import Gate, Kernel, Promise
 from .links import Links, Network
 from .operations import PING, SESSION_CLOSE, Reply, Request, Text, to_text
@@ -55,6 +56,7 @@ class Options(NamedTuple):
     wait: float = (
         0.0  # the node may hold the request for this many seconds without counting as silent
     )
+    persists: Optional[Callable[[], bool]] = None  # while true, an outage restarts the timeout
 
 
 class Engine:
@@ -176,7 +178,7 @@ class Engine:
         request = Request(operations.BATCH_REMOVE, [[]], lambda _: None, reads=True)
         call = Call(self, request, Options(), session.group, session.lane)
         call.fields = {2: session.id, 3: session.ack}
-        return (await call.run()).code not in PASSING
+        return not is_outage(await call.run())
 
     async def nap(self, seconds: float) -> None:
         """Sleep, but not beyond the end of the store."""
@@ -190,6 +192,8 @@ class Engine:
 
     async def do(self, request: Request[T], options: Options = Options()) -> T:
         """Carry out a request of the user, in its turn; raises unless it succeeds."""
+        if request.claims:
+            return await self._settle(request, options)
         deadline = self.kernel.now + options.timeout
         if not await self._gate.enter(deadline):
             raise error_of(
@@ -200,6 +204,19 @@ class Engine:
             return await self._do(request, options._replace(timeout=deadline - self.kernel.now))
         finally:
             self._gate.leave()
+
+    async def _settle(self, request: Request[T], options: Options) -> T:
+        """A request that settles jobs outlasts an outage. It does not wait for its turn, which could time out."""
+        claims, refused = request.claims, None
+        persists = options.persists or (lambda: any(claim.working() for claim in claims))
+        try:
+            return await self._do(request, options._replace(persists=persists))
+        except DongtingError as error:
+            refused = error
+            raise
+        finally:
+            for claim in claims:
+                claim.note(refused)
 
     async def _do(self, request: Request[T], options: Options) -> T:
         if options.guards and not request.reads:

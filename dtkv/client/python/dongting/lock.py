@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Optional, Tuple
 import msgpack
 
 from .arguments import to_flag, to_ms, to_number, to_seconds
-from .call import PASSING, Call
+from .call import Call, is_outage
 from .codes import (
     DENIED,
     FENCED,
@@ -147,7 +147,7 @@ class Lock:
                 await kernel.sleep(RETRY_S)
             elif reply.code != LOCK_BY_OTHER:
                 error = error_of(reply.code, to_text(reply.extras.get(3) or ""), to_text(self.path))
-                if reply.code not in PASSING or kernel.now >= deadline:
+                if not is_outage(reply) or kernel.now >= deadline:
                     raise error
                 if not warned:
                     log.warning("still waiting for the lock %s", error)

@@ -121,6 +121,7 @@ class Request(Generic[T]):
         "numbered",
         "apart",
         "owns",
+        "claims",
     )
 
     def __init__(
@@ -135,6 +136,7 @@ class Request(Generic[T]):
         numbered: bool = True,
         apart: "Optional[Callable[[], List[Request[Any]]]]" = None,
         owns: bool = False,
+        claims: Sequence[Claim] = (),
     ) -> None:
         self.operation = operation
         self.body = body
@@ -149,6 +151,7 @@ class Request(Generic[T]):
             apart  # requests whose results make the same list, for paths in different groups
         )
         self.owns = owns  # it may create a key that the store's session owns
+        self.claims = claims  # of the jobs that it may settle
 
     def __bool__(self) -> bool:
         return _warn_of_truth_test("operation")
@@ -976,10 +979,12 @@ def settling(
         for claim in claims:
             claim.settled = True
 
+    for claim in claims:
+        claim.explicit = True
     first, delay_ms = claims[0], to_queue_ms("delay", delay)
     text = None if reason is None else to_reason(reason)
     body = [first.path, first.token, action, first.offset, len(claims), delay_ms, text]
-    return Request(SETTLE, body, read, places=[first.path])
+    return Request(SETTLE, body, read, places=[first.path], claims=claims)
 
 
 def ack(jobs: Union[Claimed, Iterable[Claimed]]) -> Request[None]:
@@ -999,7 +1004,7 @@ def ack(jobs: Union[Claimed, Iterable[Claimed]]) -> Request[None]:
     def read(reply: Reply) -> None:
         whole.read(reply)
 
-    return Request(TRANSACTION, whole.body, read, places=whole.places)
+    return Request(TRANSACTION, whole.body, read, places=whole.places, claims=whole.claims)
 
 
 # --- sessions with client-chosen ids -----------------------------------------------------------
@@ -1209,6 +1214,7 @@ def transaction(
         places=places,
         reads=reads,
         owns=any(request.owns for request in both),
+        claims=[claim for request in both for claim in request.claims],
     )
 
 
@@ -1221,12 +1227,18 @@ def guarded(guards: Sequence[Tuple[bytes, int]], request: Request[T]) -> Request
         places=[path for path, _ in guards] + list(request.places),
         good=request.good,
         owns=request.owns,
+        claims=request.claims,
     )
 
 
 def raw(operation: int, body: List[Any], *, reads: bool = False) -> Request[Reply]:
     """A request whose body begins with its path, and whose result is the whole reply."""
     return Request(operation, body, lambda reply: reply, places=body[:1], reads=reads)
+
+
+def is_referral(reply: Reply) -> bool:
+    """The node does not host the group, but names a node to ask. So the group is not known to be gone."""
+    return reply.code == errors.UnknownGroup.code and 4 in reply.extras
 
 
 def refusal(reply: Reply, path: bytes) -> errors.DongtingError:

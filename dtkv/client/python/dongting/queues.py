@@ -1,7 +1,11 @@
 """The jobs of work queues, and how the store describes queues."""
 
-from dataclasses import dataclass
-from typing import Literal, NamedTuple, Optional
+from dataclasses import dataclass, field
+from typing import Callable, Literal, NamedTuple, Optional
+
+from .errors import NoMemory, NoSpace, OverQuota, TopicFull
+
+NO_ROOM = (TopicFull, OverQuota, NoSpace, NoMemory)  # not the fault of a job
 
 JobState = Literal["held", "delayed", "ready", "dead"]
 
@@ -55,8 +59,17 @@ class Claim:
     path: bytes  # of the queue
     token: int
     offset: int
+    working: Callable[[], bool] = field(compare=False)  # its worker has not been stopped
     settled: bool = False  # by the application
     lost: bool = False  # in any other way
+    explicit: bool = (
+        False  # a request to settle it was made, so it is never acknowledged implicitly
+    )
+    no_room: str = ""  # the error, if the store had no room for the job's results
+
+    def note(self, error: Optional[BaseException]) -> None:
+        """Record how the latest work on the job has ended."""
+        self.no_room = repr(error) if isinstance(error, NO_ROOM) else ""
 
 
 class Claimed:

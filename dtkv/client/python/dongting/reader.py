@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import Deque, Literal, Optional, Tuple, Union
 
 from .arguments import to_flag, to_number
-from .call import PASSING
+from .call import is_outage
 from .codes import SUCCESS, TOO_STALE, TRIMMED, WRONG_CONSUMER
 from .engine import Engine, Options
 from .errors import Closed, DongtingError
@@ -168,7 +168,8 @@ class Reader:
     def _accept(self, reply: Reply) -> None:
         if self._engine.closed:
             raise Closed()
-        if self._follow and self._offset is not None and reply.code in (*PASSING, TOO_STALE):
+        passing = is_outage(reply) or reply.code == TOO_STALE
+        if self._follow and self._offset is not None and passing:
             if not self._stalled:
                 log.warning("still trying to read the topic %s", self._error(reply))
             self._stalled = True

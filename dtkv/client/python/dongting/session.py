@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Deque, Optional, Set
 from .codes import CLOSED, SESSION_UNKNOWN, SESSION_WINDOW_FULL, UNKNOWN_GROUP
 from .errors import error_of
 from .kernel import Promise
-from .operations import SESSION_KEEPALIVE, SESSION_OPEN, Reply, to_text
+from .operations import SESSION_KEEPALIVE, SESSION_OPEN, Reply, is_referral, to_text
 from .pacer import Pacer
 
 if TYPE_CHECKING:
@@ -152,7 +152,8 @@ class Session:
         if reply.code != 0:
             self.refusal = reply._replace(
                 extras={
-                    3: f"cannot open a session: {to_text(reply.extras.get(3) or '') or error_of(reply.code)}"
+                    **reply.extras,
+                    3: f"cannot open a session: {to_text(reply.extras.get(3) or '') or error_of(reply.code)}",
                 }
             )
             self.end()
@@ -170,7 +171,8 @@ class Session:
             if self._next == renewed and not self.ended.known:
                 reply = await ask(SESSION_KEEPALIVE, [self.id], self.group, self.lane)
                 # A group that has been unknown for a whole time to live is taken to be removed.
-                groupless = groupless + 1 if reply.code == UNKNOWN_GROUP else 0
+                unknown = reply.code == UNKNOWN_GROUP and not is_referral(reply)
+                groupless = groupless + 1 if unknown else 0
                 if reply.code == SESSION_UNKNOWN or groupless > 3:
                     self.end()
             renewed = self._next

@@ -27,7 +27,7 @@ from .errors import Closed, DongtingError
 from .kernel import Cancelled, Task
 from .keys import KeyFile
 from .lock import Lock as LockCore
-from .operations import ACK, FAIL, Request, Text, settling, to_path
+from .operations import Text, to_path
 from .publisher import Publisher as PublisherCore
 from .queues import Claimed
 from .reader import Reader as ReaderCore
@@ -229,8 +229,9 @@ class BaseJob(Claimed):
     def __repr__(self) -> str:
         return f"<Job {self.offset} of {self._claim.path!r}, attempt {self.attempt}>"
 
-    def _outcome(self, error: Optional[BaseException]) -> Request[None]:
-        return settling([self._claim], ACK if error is None else FAIL, None, error)
+    async def _conclude(self, error: Optional[BaseException], options: Options) -> None:
+        options = options._replace(timeout=release_timeout(options, error))
+        await self._take.conclude(self._claim, error, options)
 
 
 class BaseWorker:

@@ -500,6 +500,7 @@ class Job(BaseJob):
     """One attempt at a message. Its methods raise NotHeld if the worker has lost it, or if it is settled already.
 
     Unless it is settled by then, leaving `with job:` acknowledges it, or fails it with the exception as reason.
+    It also fails if its `do.ack` was not applied. It is released if the store had no room for its results.
     """
 
     def __init__(self, worker: Worker, delivery: Delivery) -> None:
@@ -537,9 +538,8 @@ class Job(BaseJob):
         trace: Optional[TracebackType],
     ) -> None:
         if not self.settled:
-            store = self._store.using(timeout=release_timeout(self._store._options, error))
             with keeping(error):
-                store.run(self._outcome(error))
+                self._store._runner.wait(self._conclude(error, self._store._options))
 
 
 class Worker(BaseWorker):

@@ -7,20 +7,29 @@ All requests bypass the limit on requests in flight, so that a busy application 
 """
 
 from collections import deque
-from typing import Any, Deque, List, NamedTuple, Optional
+from typing import Any, Callable, Deque, Dict, List, NamedTuple, Optional, Tuple
 
 from . import operations as do
 from .call import Call
 from .codes import CORRUPT, NOT_FOUND, NOT_HELD, NOT_TOPIC, SUCCESS, WRONG_CONSUMER
 from .engine import Engine, Options
-from .kernel import Promise, log
+from .kernel import FOREVER, Promise, log
 from .operations import Reply, raw, to_text
-from .queues import Claim
+from .queues import NO_ROOM, Claim
 from .topics import Message
 
 GONE = (NOT_HELD, NOT_FOUND, NOT_TOPIC, WRONG_CONSUMER)  # the job is lost, or even its queue
 UNSETTLED = "the worker left the job unsettled"
 TIMED_OUT = "the job timeout has passed"
+NOT_APPLIED = "the transaction or request that should have settled the job was not applied"
+REST_S = 1.0  # a worker starts no job for so long after the store had no room
+NO_ROOM_DELAY_MS = 5000  # longer than the rest, so that a job that never fits lets others pass
+
+
+def name_jobs(offsets: List[int]) -> str:
+    if len(offsets) == 1:
+        return f"job {offsets[0]}"
+    return f"{len(offsets)} jobs from offset {offsets[0]} to {offsets[-1]}"
 
 
 class Delivery(NamedTuple):
@@ -32,12 +41,19 @@ class Delivery(NamedTuple):
 
 class Take:
     def __init__(
-        self, engine: Engine, options: Options, body: List[Any], job_timeout: Optional[float]
+        self,
+        engine: Engine,
+        options: Options,
+        body: List[Any],
+        job_timeout: Optional[float],
+        working: Callable[[], bool],
     ) -> None:
         self.unstarted: Deque[Delivery] = deque()  # read, but not handed to the application
         self.holding = False  # it has been given jobs
         self.read_all = False
+        self.rest_until = 0.0  # its worker starts no job before this time
         self.options = options
+        self._working = working
         self._engine = engine
         self._kernel = kernel = engine.kernel
         self._path: bytes = body[0]
@@ -89,28 +105,72 @@ class Take:
         self._started = []
         self.end()
 
-    async def fail_unsettled(self, reason: str = UNSETTLED) -> None:
-        """Each job has its own request: a range would be refused if an ack of unknown outcome had settled one."""
+    def note(self, error: BaseException) -> None:
+        """This exception has ended the work on the started jobs."""
+        for job in self._started:
+            job.claim.note(error)
+
+    async def conclude(
+        self, claim: Claim, error: Optional[BaseException], options: Options
+    ) -> None:
+        """Settle a job at the end of its `with` block."""
+        if error is not None:
+            claim.note(error)
+            if not isinstance(error, Exception):  # Ctrl-C or a cancellation
+                options = options._replace(persists=lambda: False)
+        if isinstance(error, NO_ROOM) or (error is None and claim.explicit):
+            claim.settled |= await self._give_back([claim], UNSETTLED, FOREVER)
+        else:
+            action = do.ACK if error is None else do.FAIL
+            await self._engine.do(do.settling([claim], action, None, error), options)
+
+    async def fail_unsettled(self, reason: str = UNSETTLED, deadline: float = FOREVER) -> None:
+        """Jobs for whose results the store had no room are released instead."""
         self._timer.resolve(False)
         claims = [job.claim for job in self._started if not job.claim.settled]
-        calls = []
-        for claim in claims:
-            claim.lost = True
-            body = [self._path, self._token, do.FAIL, claim.offset, 1, None, reason]
-            calls.append(self._kernel.spawn(self._engine.ask(raw(do.SETTLE, body), self.options)))
-        codes = {(await call).code for call in calls}
+        if claims:
+            await self._give_back(claims, reason, deadline)
         self._started = []
-        if codes.difference(GONE):
-            log.warning("%r: job %d has failed: %s", to_text(self._path), claims[0].offset, reason)
+
+    async def _give_back(self, claims: List[Claim], reason: str, deadline: float) -> bool:
+        """Each job has its own request: a range would be refused if an ack of unknown outcome had settled one."""
+        kernel = self._kernel
+        options = self.options._replace(persists=lambda: self._working() and kernel.now < deadline)
+        calls = [kernel.spawn(self._give_one_back(claim, reason, options)) for claim in claims]
+        fates: Dict[str, List[int]] = {}
+        codes = set()
+        for claim, call in zip(claims, calls):
+            code, fate = await call
+            codes.add(code)
+            if code not in GONE:
+                fates.setdefault(fate, []).append(claim.offset)
+        for fate, offsets in fates.items():
+            log.warning("%r: %s %s", to_text(self._path), name_jobs(offsets), fate)
         if codes.difference(GONE, [SUCCESS]):
             self._releases = False
-        if codes - {SUCCESS}:
+        if codes != {SUCCESS}:
             self.end()
+        return codes == {SUCCESS}
 
-    async def extend(self) -> Reply:
+    async def _give_one_back(self, claim: Claim, reason: str, options: Options) -> Tuple[int, str]:
+        """The code of the reply, and what to log about the job."""
+        claim.lost = True
+        if claim.no_room:
+            self.rest_until = self._kernel.now + REST_S
+            how: List[Any] = [do.RELEASE, claim.offset, 1, NO_ROOM_DELAY_MS]
+            fate = f"will be retried without using an attempt: {claim.no_room}"
+        else:
+            reason = NOT_APPLIED if claim.explicit and reason == UNSETTLED else reason
+            how, fate = [do.FAIL, claim.offset, 1, None, reason], f"failed: {reason}"
+        reply = await self._engine.ask(raw(do.SETTLE, [self._path, self._token, *how]), options)
+        if reply.code != SUCCESS:
+            fate = f"may stay held until the lease ends: {do.refusal(reply, self._path)!r}"
+        return reply.code, fate
+
+    async def extend(self, persists: Optional[Callable[[], bool]] = None) -> Reply:
         sent = self._kernel.now
         request = raw(do.TAKE_EXTEND, [self._path, self._token, self._lease_ms])
-        reply = await self._engine.ask(request, self.options)
+        reply = await self._engine.ask(request, self.options._replace(persists=persists))
         if reply.code == SUCCESS:
             self._renewed = max(self._renewed, sent)
         elif reply.code in GONE:
@@ -120,7 +180,7 @@ class Take:
     async def extend_job(self, claim: Claim) -> None:
         """Restart the lease and the job timeout at the application's request."""
         over = claim.settled or claim.lost
-        reply = Reply(NOT_HELD, 0, None, {}) if over else await self.extend()
+        reply = Reply(NOT_HELD, 0, None, {}) if over else await self.extend(self._working)
         if reply.code != SUCCESS:
             raise do.refusal(reply, self._path)
         self._restart_timer()
@@ -142,7 +202,7 @@ class Take:
     def _accept(self, attempt: int, end: int, first: int, items: List[Any]) -> None:
         self._hold()
         for offset, item in enumerate(items, first):
-            claim = Claim(self._path, self._token, offset)
+            claim = Claim(self._path, self._token, offset, self._working)
             self.unstarted.append(Delivery(self, claim, do.to_message(offset, item), attempt))
         self._unread -= len(items)
         self._offset = first + len(items)

@@ -7,7 +7,7 @@ import math
 from typing import List, Optional, Set
 
 from .arguments import to_flag, to_ms, to_number, to_queue_ms, to_seconds
-from .call import PASSING
+from .call import is_outage
 from .codes import CORRUPT, NOT_HELD, OVER_QUOTA, SESSION_UNKNOWN, SESSION_WINDOW_FULL, SUCCESS
 from .engine import Engine, Options
 from .errors import Closed
@@ -20,7 +20,7 @@ from .take import UNSETTLED, Delivery, Take
 BATCH_MAX = 1000
 IDLE_S = 60.0  # how long a take waits at the node, unless its lease is shorter
 DRAIN_S = 0.5  # the same with drain: only a new take shows that other workers have finished
-RETRIED = (*PASSING, SESSION_UNKNOWN, SESSION_WINDOW_FULL, CORRUPT)
+RETRIED = (SESSION_UNKNOWN, SESSION_WINDOW_FULL, CORRUPT)
 LIMITS = {
     "dead_letters": "it has too many dead letters",
     "group_limit": "its group has too many jobs",
@@ -63,6 +63,7 @@ class Worker:
         )
         self._drain = to_flag("drain", drain)
         self._queue_id = 0
+        self._rest_until = 0.0  # no job starts before this time
         self._take: Optional[Take] = None  # the latest one
         self._takes: Set[Take] = set()  # those that have not ended
         self._search: Optional[Task[Optional[Take]]] = None  # while a caller waits
@@ -109,8 +110,13 @@ class Worker:
         self._end_take(reason)
 
     async def close(self, timeout: float, error: Optional[BaseException] = None) -> None:
+        if self._take and error is not None:
+            self._take.note(error)
         self.abandon(to_reason(UNSETTLED if error is None else error))
         await self._wait_for_takes(timeout)
+
+    def _is_working(self) -> bool:
+        return not self.stopped and not self._engine.closing
 
     def _end_take(self, reason: str = UNSETTLED) -> None:
         if self._take:
@@ -123,9 +129,15 @@ class Worker:
             await self._engine.kernel.wait(take.ended, deadline)
 
     async def _find(self, deadline: float) -> Optional[Take]:
-        """Wait until a take has unstarted jobs. The queue is asked at least once, whatever the deadline."""
+        """Wait until a take has unstarted jobs. Unless the worker rests, the queue is asked at least once."""
         if self._take and not self._take.is_over():
-            await self._take.fail_unsettled()
+            await self._take.fail_unsettled(deadline=deadline)
+        if self._take:
+            self._rest_until = self._take.rest_until
+        if self._is_working() and self._rest_until > self._engine.kernel.now:
+            await self._engine.nap(min(self._rest_until, deadline) - self._engine.kernel.now)
+            if deadline < self._rest_until:
+                return None
         asked = False
         while not self.stopped:
             if self._engine.closing:
@@ -149,7 +161,9 @@ class Worker:
         # The first take does not wait, so its OVER_QUOTA means that the queue cannot be created.
         wait = wait if self._queue_id else 0
         body = [self._path, self._batch, math.ceil(wait * 1000), self._lease_ms, self._queue_id]
-        take = self._take = Take(self._engine, self._options, body, self._job_timeout)
+        take = self._take = Take(
+            self._engine, self._options, body, self._job_timeout, self._is_working
+        )
         self._takes.add(take)
         take.ended.then(lambda: self._takes.discard(take))
         reply = await take.asked
@@ -177,7 +191,7 @@ class Worker:
             return reply.code == SUCCESS
         error = refusal(reply, self._path)
         crowded = reply.code == OVER_QUOTA and self._queue_id  # too many workers wait
-        if reply.code not in RETRIED and not crowded:
+        if reply.code not in RETRIED and not is_outage(reply) and not crowded:
             raise error
         if not self._stalled:
             log.warning("still trying to get a job: %r", error)

@@ -67,6 +67,40 @@ test('run settles a job unless a transaction has, and survives a lost one', asyn
   assert.equal((await store.queueGet('run', 'q')).acknowledged, 3);
 });
 
+test('run fails a job whose acknowledgement was not applied', async () => {
+  await fill('unapplied', 2);
+  await store.work('unapplied', 'q', { drain: true }).run(async (job) => {
+    if (job.offset) await assert.rejects(job.ack({ guard: { path: 'lock', token: 1 } }));
+    else await store.transaction({ if: [{ path: 'none', exists: true }], then: [op.ack(job)] });
+  });
+  const found = await reasons('unapplied');
+  for (const offset of [0, 1]) assert.match(String(found[offset]), /was not applied/);
+});
+
+test('a full topic costs no attempt, and slows the worker', async () => {
+  await fill('full', 2);
+  await store.topicAdd('out', { maxMessages: 1, refuseWhenFull: true });
+  await store.publish('out', 'x');
+  const [worker, began] = [store.work('full', 'q', { batch: 2 }), performance.now()];
+  await worker.run(async (job) => {
+    if (!job.offset) await store.publish('out', 'x');
+    worker.stop();
+    await assert.rejects(store.transaction({ then: [op.ack(job), op.publish('out', 'x')] }));
+  });
+  assert(performance.now() - began > 900);
+  const attempts = (await store.jobList('full', 'q')).map((job) => job.attempts);
+  assert.deepEqual(attempts, [0, 0]);
+});
+
+test('warnings count the failed jobs, and promise no delivery of a lost one', async (t) => {
+  const { mock } = t.mock.method(process, 'emitWarning', () => {});
+  await fill('told', 4);
+  for await (const jobs of store.work('told', 'q', { batch: 3 }).batches()) if (jobs.length) break;
+  await store.work('told', 'q', { drain: true }).run(() => store.queueSeek('told', 'q', 'end'));
+  const said = mock.calls.map((call) => call.arguments[0]).join('\n');
+  assert.match(said, /^.*3 jobs from offset 0 to 2 failed.*\n.*job 3 could not be settled.*$/);
+});
+
 test('every way of leaving a job fails only that job', async () => {
   await fill('left', 9);
   for await (const job of store.work('left', 'q', { batch: 9 })) if (job.offset === 1) break;
@@ -129,7 +163,7 @@ test('a wait that is aborted or closed costs no attempt', async () => {
   assert.deepEqual(getEventListeners(signal, 'abort'), []);
 });
 
-// This test is the last, because the clock jumps back after it.
+// These tests are the last, because the clock jumps back after them.
 test('extensions find a lost job, and the rest of its batch is not handed out', async (t) => {
   await fill('lost', 4);
   await store.queueSet('lost', 'q', { lease: 600000 });
@@ -145,4 +179,26 @@ test('extensions find a lost job, and the rest of its batch is not handed out', 
   await store.queueSeek('lost', 'q', 'end');
   skipped += 600000;
   assert.equal((await worker.next()).done, true);
+});
+
+test('settling outlasts the timeout, unless it has its own or the worker is stopped', async (t) => {
+  await fill('late', 4);
+  const now = performance.now.bind(performance);
+  let skipped = 0;
+  t.mock.method(performance, 'now', () => now() + skipped);
+  const own = await connect(process.argv[2], { timeout: 100000, ttl: HOUR });
+  t.after(() => own.close());
+  /** @param {Promise<unknown>} call */
+  const late = (call) => {
+    skipped += 100001;
+    return Promise.all([call, own.get('none')]);
+  };
+  const worker = own.work('late', 'q');
+  await late((await next(worker)).ack());
+  await late(own.transaction({ then: [op.ack(await next(worker))] }));
+  await assert.rejects(late((await next(worker)).ack({ timeout: 100000 })), /timed out/);
+  const job = await next(worker);
+  await late(job.extend());
+  worker.stop();
+  await assert.rejects(late(job.ack()), /timed out/);
 });
