@@ -92,6 +92,7 @@ static const s_term_t s_terms[] = {
     {.name = "to", .kind = TERM_BYTES},
     {.name = "bytes", .kind = TERM_BYTES},
     {.name = "name", .kind = TERM_BYTES},
+    {.name = "reason", .kind = TERM_BYTES},
     {.name = "text", .kind = TERM_BYTES},
     {.name = "keep", .limit = 1},
     {.name = "peer", .kind = TERM_BYTES},
