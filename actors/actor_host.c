@@ -480,6 +480,11 @@ void actor_host_report (actor_host_t *self)
     (void) fiber_group_post (self->postman, s_report, self); // refused: no fiber is left
 }
 
+void actor_host_post (actor_host_t *self, void (*function) (void *), void *argument)
+{
+    (void) fiber_group_post (self->postman, function, argument);
+}
+
 void actor_host_adopt (actor_host_t *self, actor_t *actor)
 {
     self->actors = dt_realloc (self->actors, (self->actors_count + 1) * sizeof *self->actors);

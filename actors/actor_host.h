@@ -74,6 +74,9 @@ int64_t actor_host_silent_ns (const actor_host_t *self);
 // the thread turns; actor_host_silent_ns tells one that does not.
 void actor_host_report (actor_host_t *self);
 
+// Run a function on the host's thread soon, unless the host has stopped. Any thread.
+void actor_host_post (actor_host_t *self, void (*function) (void *), void *argument);
+
 // For actor.c: take an actor in; put a message into the outgoing mail to another host.
 void actor_host_adopt (actor_host_t *self, actor_t *actor);
 void actor_host_mail (actor_host_t *self, actor_host_t *to, actor_message_t *message);

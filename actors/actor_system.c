@@ -169,6 +169,13 @@ bool actor_system_turns (const actor_system_t *self)
     return true;
 }
 
+void actor_system_post (actor_system_t *self, void (*function) (void *), void *argument)
+{
+    for (unsigned i = 0; i < self->count; i++) {
+        actor_host_post (self->hosts[i], function, argument);
+    }
+}
+
 void actor_system_report (actor_system_t *self)
 {
     for (unsigned i = 0; i < self->count; i++) {

@@ -50,4 +50,7 @@ bool actor_system_turns (const actor_system_t *self);
 // those that do not turn.
 void actor_system_report (actor_system_t *self);
 
+// Run a function on the thread of each host. It does not wait for that.
+void actor_system_post (actor_system_t *self, void (*function) (void *), void *argument);
+
 #endif // ACTOR_SYSTEM_H

@@ -15,6 +15,7 @@
 #endif
 
 enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024, AHEAD_BYTES = 12 * HUGE_PAGE_BYTES };
+enum { KEPT_BYTES = 256 * 1024 * 1024, LARGE_BLOCK_BYTES = 128 * 1024 };
 
 static atomic_bool s_keeps;      // Large blocks come from the heap, and stay in it when freed.
 static atomic_bool s_populating; // A thread is in s_populate.
@@ -23,7 +24,7 @@ void dt_heap_keep (void)
 {
     atomic_store (&s_keeps, true);
     mallopt (M_MMAP_THRESHOLD, 64 * 1024 * 1024);
-    mallopt (M_TRIM_THRESHOLD, 256 * 1024 * 1024);
+    mallopt (M_TRIM_THRESHOLD, KEPT_BYTES);
     // Each arena reserves 64 MiB of address space, and a thread that starts may get a new one. Under
     // `ulimit -v` a few threads would leave nothing for the program, so allow one arena for each GiB.
     struct rlimit limit;
@@ -35,6 +36,20 @@ void dt_heap_keep (void)
 void dt_heap_trim (void)
 {
     malloc_trim (0);
+}
+
+// glibc shortens such a heap only when a large block of it is freed while the threshold allows it.
+void dt_heap_trim_thread (void)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    if (atomic_load (&s_keeps)) {
+        pthread_mutex_lock (&lock);
+        mallopt (M_TRIM_THRESHOLD, LARGE_BLOCK_BYTES);
+        void *volatile block = malloc (LARGE_BLOCK_BYTES);
+        free (block);
+        mallopt (M_TRIM_THRESHOLD, KEPT_BYTES);
+        pthread_mutex_unlock (&lock);
+    }
 }
 
 // The block is in use by others by now. None of these calls changes its content.
@@ -79,6 +94,10 @@ void dt_heap_keep (void)
 }
 
 void dt_heap_trim (void)
+{
+}
+
+void dt_heap_trim_thread (void)
 {
 }
 

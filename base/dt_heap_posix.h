@@ -12,6 +12,9 @@ void dt_heap_keep (void);
 // Give back to the system what is not in use.
 void dt_heap_trim (void);
 
+// Return the free end of the calling thread's heap. dt_heap_trim does that only for the main thread.
+void dt_heap_trim_thread (void);
+
 // A thread that fills gigabytes with small allocations would pay one system call and one page fault
 // for every 4 KiB. With `ahead`, its heap is grown by 24 MiB, which another thread backs with huge
 // pages; call it again after every few MiB. Without `ahead`, what is left of that space is given

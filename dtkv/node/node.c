@@ -556,6 +556,12 @@ net_report_t *node_reports (node_t *self)
     return raft_node_reports (self->node);
 }
 
+static void s_trim_thread (void *argument)
+{
+    (void) argument;
+    dt_heap_trim_thread ();
+}
+
 // The C library keeps the memory of a closed group, and what a new one needed to catch up. Trimming
 // holds up allocations, so a series of such changes shares one trim.
 static void s_trim_after_changes (node_t *self, int64_t now_ns)
@@ -564,6 +570,7 @@ static void s_trim_after_changes (node_t *self, int64_t now_ns)
     if (self->changes_trim_ns != 0 && now_ns >= self->changes_trim_ns) {
         self->changes_trim_ns = 0;
         dt_heap_trim ();
+        actor_system_post (self->hosts.system, s_trim_thread, NULL);
     }
     if (self->changes_trim_ns == 0 && changes != self->group_changes) {
         self->group_changes = changes;
