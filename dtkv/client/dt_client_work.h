@@ -63,7 +63,7 @@ typedef struct {
 typedef struct {
     uint32_t batch;          // Take up to so many jobs at once. 0 is 1.
     uint32_t lease_ms;       // 0: the queue's lease.
-    uint64_t job_timeout_ms; // Stop extending the lease this long after giving a job. 0: never.
+    uint64_t job_timeout_ms; // Fail a job this long after giving it. 0: never.
     uint64_t queue_id;       // Work only on this queue. With 0, a missing queue is created.
     bool drain;              // End when the queue has no unfinished message.
     // Called within the worker's calls, which it must not make itself. NULL prints to stderr.
@@ -109,6 +109,11 @@ DT_PUBLIC int dt_worker_ack (dt_worker_t *self, const dt_call_options_t *options
 // jobs stay unsettled. `txn` is not changed.
 DT_PUBLIC int dt_worker_commit (dt_worker_t *self, const dt_txn_t *txn,
                                 const dt_call_options_t *options, dt_result_t **result_p);
+
+// Whether to repeat a call that settles or extends jobs and has returned `code`. True, after a
+// notice and a pause, for an outage, a read-only group or a lack of space. False once the jobs are
+// lost or have timed out. After dt_worker_stop, it releases them instead of returning true.
+DT_PUBLIC bool dt_worker_retry (dt_worker_t *self, int code);
 
 // Restart the lease and the job timeout now. DT_NOT_HELD.
 DT_PUBLIC int dt_job_extend (const dt_job_t *job, dt_result_t **result_p);

@@ -132,6 +132,35 @@ START_TEST (a_lost_session_is_noticed_long_before_the_lease_ends)
 }
 END_TEST
 
+START_TEST (the_job_timeout_fails_the_given_job_and_releases_the_others)
+{
+    const dt_worker_options_t how = {.batch = 3, .lease_ms = 3600000, .job_timeout_ms = 1};
+    dt_worker_t *slow = dt_worker_open (client, &queue, &how, NULL);
+    ck_assert_int_eq (dt_worker_next (slow, &jobs), 0);
+    while (s_queue ().held > 0) {
+        (void) poll (NULL, 0, 5);
+    }
+    ck_assert_int_eq (dt_job_extend (jobs, NULL), DT_NOT_HELD);
+    ck_assert (!dt_worker_retry (slow, DT_TIMEOUT));
+    ck_assert_int_eq (dt_worker_close (&slow), 0);
+    ck_assert_uint_eq (s_queue ().failures, 1);
+}
+END_TEST
+
+START_TEST (a_job_that_is_not_at_fault_is_retried_and_released_at_a_stop)
+{
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+    ck_assert (!dt_worker_retry (worker, DT_SUCCESS) && !dt_worker_retry (worker, DT_NOT_FOUND));
+    ck_assert (dt_worker_retry (worker, DT_TOPIC_FULL));
+    ck_assert_uint_eq (notices[DT_NOTICE_RETRYING], DT_TOPIC_FULL);
+    ck_assert (dt_worker_retry (worker, DT_READ_ONLY));
+    dt_worker_stop (worker);
+    ck_assert (!dt_worker_retry (worker, DT_TOPIC_FULL) && !dt_job_held (jobs));
+    ck_assert_str_eq (dt_code_text (dt_worker_next (worker, &jobs)), "there is no message");
+    ck_assert_uint_eq (s_queue ().held + s_queue ().failures, 0);
+}
+END_TEST
+
 static void s_answer (dt_operation_t operation, uint32_t code, const char *body, bool held)
 {
     fake_server_rule (fake, (fake_rule_t){.operation = operation,
@@ -198,7 +227,7 @@ END_TEST
 START_TEST (the_lease_is_extended_in_the_background_also_after_a_failure)
 {
     s_answer (DT_OPERATION_TAKE, 0, short_take, false);
-    s_answer (DT_OPERATION_TAKE_EXTEND, DT_OUTCOME_UNKNOWN, "\xc0", false);
+    s_answer (DT_OPERATION_TAKE_EXTEND, _i ? DT_READ_ONLY : DT_OUTCOME_UNKNOWN, "\xc0", false);
     fake_server_rule (fake, (fake_rule_t){.operation = DT_OPERATION_TAKE_EXTEND, .times = 9999});
     s_answer (DT_OPERATION_SETTLE, 0, "\x01", false);
     ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
@@ -217,12 +246,14 @@ int main (void)
     tcase_add_test (real, unsettled_jobs_fail_also_beside_one_that_was_settled_elsewhere);
     tcase_add_test (real, the_rest_of_a_lost_batch_is_not_given);
     tcase_add_test (real, a_lost_session_is_noticed_long_before_the_lease_ends);
+    tcase_add_test (real, the_job_timeout_fails_the_given_job_and_releases_the_others);
+    tcase_add_test (real, a_job_that_is_not_at_fault_is_retried_and_released_at_a_stop);
     TCase *faked = tcase_create ("fake");
     tcase_add_checked_fixture (faked, s_setup_fake, s_teardown_fake);
     tcase_set_timeout (faked, 60);
     tcase_add_test (faked, a_take_that_is_answered_after_the_stop_is_ended);
     tcase_add_loop_test (faked, a_job_that_could_not_be_failed_is_not_released, 0, 2);
-    tcase_add_test (faked, the_lease_is_extended_in_the_background_also_after_a_failure);
+    tcase_add_loop_test (faked, the_lease_is_extended_in_the_background_also_after_a_failure, 0, 2);
     Suite *suite = suite_create ("client_work");
     suite_add_tcase (suite, real);
     suite_add_tcase (suite, faked);

@@ -356,6 +356,27 @@ def test_an_unknown_group_ends_workers_and_followers(workspace: Workspace) -> No
     work(cluster, "true", "--group=6", code=2)
 
 
+def test_workers_outlast_a_read_only_group(workspace: Workspace) -> None:
+    node = Cluster(workspace, 1).start()
+    node.ctl("group", "add", "5")
+    node.ctl("mount", "a", "5")
+    until(lambda: node.ctl("topic", "add", "a.t", code=None).code == 0, "the topic is added")
+    node.ctl("publish", "a.t", "v")
+    queue(node, "add", "--lease=1h")
+    gate, script = gated(workspace)
+    flags = "--txn", "--drain", "--group=5"
+    worker = start(node, f"echo started >&2; {script}; echo incr a.sum", *flags)
+    hears(worker, "started")
+    node.ctl("group", "set", "5", "read-only=yes")
+    os.remove(gate)
+    workers = worker, start(node, "false", "--drain")
+    for each in workers:
+        hears(each, "read-only; still trying")
+    node.ctl("group", "set", "5", "read-only=no")
+    check_equal([each.wait(lib.WAIT_S) for each in workers], [0, 0])
+    check_equal((node.ctl("get", "a.sum").text, counts(node, "failures")), ("1", [0]))
+
+
 def test_a_transaction_waits_for_space(workspace: Workspace) -> None:
     node = node_with_topic(workspace, 2)
     queue(node, "add", "--max-attempts", "1")

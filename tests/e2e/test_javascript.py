@@ -335,7 +335,13 @@ def test_topics_keep_their_order_when_the_leader_is_killed(workspace: lib.Worksp
 
 def test_workers_settle_or_give_back_every_job(workspace: lib.Workspace) -> None:
     npm("--version", cwd=PACKAGE)
-    lib.run(["node", f"{PACKAGE}/test/live/queues.js", workspace.node().endpoint])
+    cluster = lib.Cluster(workspace, 1).start()
+    cluster.ctl("group", "add", "5")
+    cluster.ctl("mount", "five", "5")
+    lib.until(lambda: cluster.ctl("put", "five.k", "v", code=None).code == 0, "group 5 answers")
+    lib.run(
+        ["node", f"{PACKAGE}/test/live/queues.js", cluster.endpoints, workspace.program("dtctl")]
+    )
 
 
 def test_a_worker_thread_may_end_in_any_way(workspace: lib.Workspace) -> None:

@@ -18,6 +18,7 @@ TOKEN, LEASE_S = 8, 3
 TAKEN = [0, 9, [5, TOKEN, 2, LEASE_S * 1000, 0, 0, 2]]
 WAITING = [0, 9, [5, TOKEN, 0, LEASE_S * 1000, 0, 0, 0]]
 NOT_HELD = [codes.NOT_HELD, 9, None]
+READ_ONLY = [codes.READ_ONLY, 0, None]
 REFERRED = [codes.UNKNOWN_GROUP, 0, None, {2: 2, 4: "tcp://down:9332"}]
 
 
@@ -105,6 +106,17 @@ class Workers(unittest.TestCase):
             self.assertEqual(sum(words in line for line in logs.output), 1, words)
         self.assertEqual(waiting.result()[0].message.value, b"a")
 
+    def test_takes_and_extensions_outlast_a_read_only_group(self) -> None:
+        self.answers[do.TAKE] = self.answers[do.TAKE_EXTEND] = READ_ONLY
+        with self.assertLogs("dongting") as logs:
+            waiting = self.world.start(self.worker().next(1))
+            self.world.run(60)
+            self.answers[do.TAKE] = TAKEN
+            self.world.run(LEASE_S)
+        self.assertEqual(["read-only" in line for line in logs.output], [True, True])
+        self.assertGreater(len(self.sent(do.TAKE_EXTEND)), 3)
+        self.assertFalse(waiting.result()[0].claim.lost)
+
     def test_a_crowded_queue_is_asked_again_but_one_over_its_quota_is_not(self) -> None:
         worker = self.worker()
         self.world.result(worker.next(2))
@@ -131,7 +143,7 @@ class Workers(unittest.TestCase):
                 self.assertRaises(dongting.UnknownGroup, wait.result)
 
     def test_settling_outlasts_an_outage_under_one_number(self) -> None:
-        for outage in None, REFERRED, [codes.NOT_LEADER, 0, None]:
+        for outage in None, REFERRED, [codes.NOT_LEADER, 0, None], READ_ONLY:
             self.setUp()
             world, usual = self.world, self.world.answer
             one, two = world.result(self.worker().next(2))

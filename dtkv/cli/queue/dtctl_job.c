@@ -273,7 +273,7 @@ static int s_insist (const s_job_t *self, dt_result_t **result_p, bool *is_uncer
         const int rc = dtctl_exit_of (code, *result_p ? (*result_p)->outcome : DT_OUTCOME_NOT_DONE);
         *is_uncertain |= rc == DTCTL_EXIT_UNKNOWN;
         if (rc != DTCTL_EXIT_UNKNOWN && rc != DTCTL_EXIT_UNAVAILABLE &&
-            code != DT_SESSION_UNKNOWN) {
+            code != DT_SESSION_UNKNOWN && code != DT_READ_ONLY) {
             return code;
         }
         if (atomic_load (&self->options->is_aborting)) {

@@ -10,6 +10,7 @@
 
 enum {
     RETRY_MS = 30,
+    SLOW_RETRY_MS = 200,
     SLEEP_MS_MAX = 1000, // A lost session is noticed after this long.
 };
 
@@ -22,8 +23,10 @@ struct client_job_lease {
     pthread_mutex_t lock; // It guards the fields below, and is not held during a request.
     pthread_cond_t changed;
     client_hold_t hold;
-    int64_t limit_ms; // No extension is sent from then on.
-    int64_t wake_ms;  // When the thread wakes by itself. Short jobs therefore need not wake it.
+    int64_t limit_ms; // The job timeout,
+    uint64_t offset;  // and the jobs that fail then.
+    size_t count;
+    int64_t wake_ms; // When the thread wakes by itself. Short jobs therefore need not wake it.
     bool is_lost;
     bool is_closing;
 };
@@ -42,6 +45,7 @@ bool client_code_is_transient (int code)
     case DT_TIMEOUT:
     case DT_NO_SPACE:
     case DT_NO_MEMORY:
+    case DT_READ_ONLY:
     case DT_STOPPING:
     case DT_DISK_FAILED:
     case DT_OUTCOME_UNKNOWN:
@@ -49,6 +53,12 @@ bool client_code_is_transient (int code)
     default:
         return false;
     }
+}
+
+bool client_code_is_gone (int code)
+{
+    return code == DT_NOT_HELD || code == DT_NOT_FOUND || code == DT_NOT_TOPIC ||
+           code == DT_WRONG_CONSUMER;
 }
 
 uint64_t client_sessions_lost (dt_client_t *client)
@@ -87,9 +97,11 @@ int client_job_lease_extend (client_job_lease_t *self, dt_result_t **result_p)
 
 static int64_t s_due_ms (const client_job_lease_t *self)
 {
-    return self->hold.token == 0 || self->is_lost || client_now_ms () >= self->limit_ms
-               ? CLIENT_NEVER
-               : self->hold.since_ms + self->hold.lease_ms / 3;
+    if (self->hold.token == 0 || self->is_lost) {
+        return CLIENT_NEVER;
+    }
+    const int64_t extend_ms = self->hold.since_ms + self->hold.lease_ms / 3;
+    return extend_ms < self->limit_ms ? extend_ms : self->limit_ms;
 }
 
 // client_now_ms lags behind the clock of the condition variable, so the sleep is a relative one.
@@ -103,12 +115,46 @@ static void s_sleep (client_job_lease_t *self, int64_t ms)
     pthread_cond_timedwait (&self->changed, &self->lock, &until);
 }
 
+// Called with the lock held. Each job has its own request, because some may be settled already.
+// take_end comes last, or it would give them their attempt back.
+static void s_time_out (client_job_lease_t *self)
+{
+    dt_settle_t fail = {.token = self->hold.token,
+                        .offset = self->offset,
+                        .action = DT_SETTLE_FAIL,
+                        .delay_ms = DT_BACKOFF,
+                        .reason = dt_text ("the job timeout has passed")};
+    const uint64_t end = self->offset + self->count;
+    self->is_lost = true;
+    while (fail.offset <= end) {
+        pthread_mutex_unlock (&self->lock);
+        dt_result_t *result = NULL;
+        int code = fail.offset < end
+                       ? dt_client_settle (self->client, self->queue, &fail, self->options, &result)
+                       : dt_client_take_end (self->client, self->queue, fail.token, self->options,
+                                             &result);
+        code = client_outage_as_timeout (code, result);
+        dt_result_free (&result);
+        pthread_mutex_lock (&self->lock);
+        if (code == DT_SUCCESS || client_code_is_gone (code)) {
+            fail.offset++;
+        } else if (client_code_is_transient (code) && !self->is_closing) {
+            s_sleep (self, SLOW_RETRY_MS);
+        } else {
+            return; // The jobs come back when their lease ends.
+        }
+    }
+}
+
 static void *s_run (void *user)
 {
     client_job_lease_t *self = user;
     for (int64_t retry_ms = 0;;) {
         const uint64_t sessions_lost = client_sessions_lost (self->client);
         pthread_mutex_lock (&self->lock);
+        if (s_due_ms (self) != CLIENT_NEVER && client_now_ms () >= self->limit_ms) {
+            s_time_out (self);
+        }
         if (self->is_closing) {
             pthread_mutex_unlock (&self->lock);
             return NULL;
@@ -123,8 +169,9 @@ static void *s_run (void *user)
             s_sleep (self, left_ms < SLEEP_MS_MAX ? left_ms : SLEEP_MS_MAX);
         }
         pthread_mutex_unlock (&self->lock);
-        if (left_ms <= 0 && client_job_lease_extend (self, NULL) != DT_SUCCESS) {
-            retry_ms = client_now_ms () + RETRY_MS;
+        const int code = left_ms > 0 ? DT_SUCCESS : client_job_lease_extend (self, NULL);
+        if (code != DT_SUCCESS) {
+            retry_ms = client_now_ms () + (code == DT_READ_ONLY ? SLOW_RETRY_MS : RETRY_MS);
         }
     }
 }
@@ -190,11 +237,14 @@ void client_job_lease_hold (client_job_lease_t *self, client_hold_t hold)
     s_unlock (self);
 }
 
-void client_job_lease_limit (client_job_lease_t *self, uint64_t timeout_ms)
+void client_job_lease_limit (client_job_lease_t *self, uint64_t timeout_ms, uint64_t offset,
+                             size_t count)
 {
     const bool is_endless = timeout_ms == 0 || timeout_ms > INT64_MAX / 2;
     pthread_mutex_lock (&self->lock);
     self->limit_ms = is_endless ? CLIENT_NEVER : client_now_ms () + (int64_t) timeout_ms;
+    self->offset = offset;
+    self->count = count;
     s_unlock (self);
 }
 

@@ -27,14 +27,16 @@ typedef struct {
 client_job_lease_t *client_job_lease_new (dt_client_t *client, const dt_queue_name_t *queue,
                                           const dt_call_options_t *options);
 
-// Waits for an extension that is in flight. Accepts NULL.
+// Waits for a request that is in flight. Accepts NULL.
 void client_job_lease_destroy (client_job_lease_t **self_p);
 
 // Forget the previous take, and extend this one.
 void client_job_lease_hold (client_job_lease_t *self, client_hold_t hold);
 
-// Stop extending after this time from now. 0: never.
-void client_job_lease_limit (client_job_lease_t *self, uint64_t timeout_ms);
+// After this time from now, fail the `count` jobs from `offset` on, and release the take's other
+// jobs. The take then counts as lost. 0: never.
+void client_job_lease_limit (client_job_lease_t *self, uint64_t timeout_ms, uint64_t offset,
+                             size_t count);
 
 // Extend the lease now, on the caller's thread. A failure that is not transient loses the take.
 int client_job_lease_extend (client_job_lease_t *self, dt_result_t **result_p);
@@ -43,6 +45,9 @@ client_hold_state_t client_job_lease_state (client_job_lease_t *self);
 
 // Whether a worker should repeat a request that has failed with this code.
 bool client_code_is_transient (int code);
+
+// Whether this code says that a job is lost, or even its queue.
+bool client_code_is_gone (int code);
 
 uint64_t client_sessions_lost (dt_client_t *client);
 

@@ -29,6 +29,7 @@ enum {
     DRAIN_WAIT_MS_MAX = 1600,
     READ_WAIT_MS = 1000,
     RETRY_MS = 200,
+    FULL_RETRY_MS = 1000, // Each refusal is an entry in the log.
     REMIND_MS = 60000,
 };
 
@@ -60,7 +61,7 @@ struct dt_worker {
     dt_buffer_t headers; // and into this array of dt_header_t.
     dt_job_t *jobs;      // This array and the next one have how.batch elements.
     bool *is_settled;
-    int end_code; // Of the take_end with which dt_worker_next last gave up, for dt_worker_close.
+    int end_code; // Of the take_end with which the worker last gave up, for dt_worker_close.
 
     uint64_t missed; // This and the next two say what has been reported.
     dt_blocked_t blocked;
@@ -136,12 +137,6 @@ static void s_mark_settled (dt_worker_t *self, size_t place)
     self->is_settled[place] = true;
 }
 
-static bool s_is_gone (int code)
-{
-    return code == DT_NOT_HELD || code == DT_NOT_FOUND || code == DT_NOT_TOPIC ||
-           code == DT_WRONG_CONSUMER;
-}
-
 static int s_settle (const dt_job_t *job, dt_settle_t settle, const dt_call_options_t *options,
                      dt_result_t **result_p)
 {
@@ -156,11 +151,11 @@ static int s_settle (const dt_job_t *job, dt_settle_t settle, const dt_call_opti
     dt_result_free (&own);
     // The caller may have copied the job, so its address says nothing.
     const uint64_t place = settle.offset - self->jobs[0].message.offset;
-    if ((code == DT_SUCCESS || s_is_gone (code)) && job->token == self->take.hold.token &&
+    if ((code == DT_SUCCESS || client_code_is_gone (code)) && job->token == self->take.hold.token &&
         place < self->take.next) {
         s_mark_settled (self, place);
     }
-    if (s_is_gone (code)) {
+    if (client_code_is_gone (code)) {
         (void) client_job_lease_extend (self->lease, NULL); // Are the other jobs lost too?
     }
     return code;
@@ -222,7 +217,7 @@ static int s_commit (dt_worker_t *self, dt_txn_t *txn, const dt_call_options_t *
         for (size_t i = self->take.first; i < self->take.next; i++) {
             s_mark_settled (self, i);
         }
-    } else if (*result_p && s_is_gone (code)) {
+    } else if (*result_p && client_code_is_gone (code)) {
         // One of the caller's own operations may have caused that code.
         (void) client_job_lease_extend (self->lease, NULL);
     }
@@ -255,6 +250,13 @@ static bool s_is_unsettled (const dt_job_t *job)
            !self->is_settled[place];
 }
 
+static void s_restart_timeout (dt_worker_t *self)
+{
+    client_job_lease_limit (self->lease, self->how.job_timeout_ms,
+                            self->jobs[0].message.offset + self->take.first,
+                            self->take.next - self->take.first);
+}
+
 int dt_job_extend (const dt_job_t *job, dt_result_t **result_p)
 {
     dt_worker_t *self = job->worker;
@@ -262,8 +264,10 @@ int dt_job_extend (const dt_job_t *job, dt_result_t **result_p)
     if (rc || !s_is_unsettled (job)) {
         return rc ? rc : DT_NOT_HELD;
     }
-    client_job_lease_limit (self->lease, self->how.job_timeout_ms);
-    return client_job_lease_extend (self->lease, result_p);
+    s_restart_timeout (self);
+    return client_job_lease_state (self->lease).is_lost
+               ? DT_NOT_HELD
+               : client_job_lease_extend (self->lease, result_p);
 }
 
 bool dt_job_held (const dt_job_t *job)
@@ -288,7 +292,7 @@ static int s_fail_unsettled (dt_worker_t *self, dt_result_t **result_p)
             code = dt_job_fail (&self->jobs[self->take.first], DT_BACKOFF,
                                 dt_text ("the worker did not settle the job"), result_p);
             failed += code == DT_SUCCESS;
-            code = s_is_gone (code) ? DT_SUCCESS : code;
+            code = client_code_is_gone (code) ? DT_SUCCESS : code;
         }
         self->take.first += code == DT_SUCCESS;
     }
@@ -317,7 +321,7 @@ static int s_end_take (dt_worker_t *self)
                          : DT_SUCCESS;
     code = client_outage_as_timeout (code, result);
     dt_result_free (&result);
-    return s_is_gone (code) ? DT_SUCCESS : code;
+    return client_code_is_gone (code) ? DT_SUCCESS : code;
 }
 
 static void s_report (dt_worker_t *self, const dt_taken_t *taken)
@@ -462,6 +466,36 @@ static int s_step (dt_worker_t *self, bool *is_ready)
     return code == DT_NOT_HELD ? s_end_take (self) : code;
 }
 
+static void s_pause (dt_worker_t *self, int code, int pause_ms)
+{
+    if (client_now_ms () >= self->remind_ms) {
+        s_notify (self, DT_NOTICE_RETRYING, (uint64_t) code, "%s; still trying",
+                  dt_code_text (code));
+        self->remind_ms = client_now_ms () + REMIND_MS;
+    }
+    (void) poll (NULL, 0, pause_ms);
+}
+
+bool dt_worker_retry (dt_worker_t *self, int code)
+{
+    const bool is_full = code == DT_TOPIC_FULL || code == DT_OVER_QUOTA;
+    if (!(is_full || client_code_is_transient (code)) || s_begin (self, NULL) != 0 ||
+        self->take.first == self->take.next) {
+        return false;
+    }
+    const client_hold_state_t state = client_job_lease_state (self->lease);
+    if (state.is_lost || state.is_overdue) {
+        return false;
+    }
+    if (atomic_load (&self->is_stopped)) {
+        self->take.first = self->take.next; // The caller's jobs are released with the others.
+        self->end_code = s_end_take (self);
+        return false;
+    }
+    s_pause (self, code, is_full ? FULL_RETRY_MS : RETRY_MS);
+    return true;
+}
+
 static int s_wait_for_job (dt_worker_t *self)
 {
     for (bool is_ready = false; !is_ready;) {
@@ -479,12 +513,7 @@ static int s_wait_for_job (dt_worker_t *self)
         if (atomic_load (&self->is_stopped)) {
             return DT_NO_MESSAGE;
         }
-        if (client_now_ms () >= self->remind_ms) {
-            s_notify (self, DT_NOTICE_RETRYING, (uint64_t) code, "%s; still trying",
-                      dt_code_text (code));
-            self->remind_ms = client_now_ms () + REMIND_MS;
-        }
-        (void) poll (NULL, 0, RETRY_MS);
+        s_pause (self, code, RETRY_MS);
     }
     return DT_SUCCESS;
 }
@@ -501,16 +530,17 @@ static int s_next (dt_worker_t *self, const dt_job_t **jobs, bool gives_all)
     if (!self->lease) {
         return client_refuse (DT_INVALID, "the worker's thread cannot be started");
     }
-    client_job_lease_limit (self->lease, 0);
+    client_job_lease_limit (self->lease, 0, 0, 0);
     code = s_wait_for_job (self);
     if (code) {
-        self->end_code = s_end_take (self);
+        self->end_code = self->take.hold.token ? s_end_take (self) : self->end_code;
         return code;
     }
     self->wait_ms = 0;
+    self->end_code = DT_SUCCESS;
     self->take.next = gives_all ? self->take.count : self->take.first + 1;
     *jobs = &self->jobs[self->take.first];
-    client_job_lease_limit (self->lease, self->how.job_timeout_ms);
+    s_restart_timeout (self);
     return DT_SUCCESS;
 }
 

@@ -1,6 +1,7 @@
 // The names and texts of result codes.
 
 #include "dtkv/client/dt_client.h"
+#include "dtkv/client/dt_client_queue.h"
 
 const char *dt_code_name (int code)
 {
@@ -10,6 +11,8 @@ const char *dt_code_name (int code)
         return #name;
         DT_CODE_TABLE (CODE_NAME)
 #undef CODE_NAME
+    case DT_NO_MESSAGE:
+        return "NO_MESSAGE";
     default:
         return "UNKNOWN";
     }
@@ -23,6 +26,8 @@ const char *dt_code_text (int code)
         return text;
         DT_CODE_TABLE (CODE_TEXT)
 #undef CODE_TEXT
+    case DT_NO_MESSAGE:
+        return "there is no message";
     default:
         return "unknown code";
     }

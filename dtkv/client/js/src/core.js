@@ -357,6 +357,7 @@ export class Core {
         this.nodes.leave(group, link);
         this.#again(call);
         return;
+      case codes.READ_ONLY:
       case codes.TIMEOUT:
         if (!call.request.persists?.()) break;
         this.#again(call);

@@ -210,7 +210,7 @@ export class Take {
     if (this.#ending) return;
     this.#keeper = this.#after(since + this.#lease / 3 - this.#client.now, async () => {
       const sent = this.#client.now;
-      await Promise.allSettled([this.extend()]); // a failure makes the take doubtful
+      await Promise.allSettled([this.extend(() => !this.#ending)]); // a failure makes the take doubtful
       this.#keep(sent);
     });
   }

@@ -15,7 +15,13 @@ import { BLOCKS } from './topics.js';
 
 const IDLE_MS = 60000; // how long a take waits at the node, unless its lease is shorter
 const DRAIN_MS = 500; // the same with drain: only a new take shows that other workers have finished
-const PASSING = [codes.TIMEOUT, codes.OUTCOME_UNKNOWN, codes.SESSION_UNKNOWN, codes.CORRUPT];
+const PASSING = [
+  codes.TIMEOUT,
+  codes.OUTCOME_UNKNOWN,
+  codes.SESSION_UNKNOWN,
+  codes.CORRUPT,
+  codes.READ_ONLY,
+];
 /** @type {Map<unknown, string>} */
 const LIMITS = new Map([
   ['deadLetters', 'it has too many dead letters'],

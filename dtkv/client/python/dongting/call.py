@@ -19,6 +19,7 @@ from .codes import (
     NOT_LEADER,
     NOT_READY,
     OUTCOME_UNKNOWN,
+    READ_ONLY,
     SESSION_SEQ_STALE,
     SESSION_UNKNOWN,
     SESSION_WINDOW_FULL,
@@ -122,7 +123,7 @@ class Call:
         """Restart the timeout if the call is to outlast an outage. It keeps its number, so it learns what it has done."""
         if not (self.options.persists and self.options.persists()):
             return False
-        if reply and not is_outage(reply) and reply.code != SESSION_WINDOW_FULL:
+        if reply and not is_outage(reply) and reply.code not in (SESSION_WINDOW_FULL, READ_ONLY):
             if reply.code != SESSION_UNKNOWN or self.perhaps:
                 return False
         if not self.overdue:

@@ -224,7 +224,7 @@ class Take:
         sent = self._renewed
         while not await self._kernel.wait(self._ending, sent + self._lease_ms / 3000):
             sent = self._kernel.now
-            await self.extend()
+            await self.extend(lambda: not self._ending.known)
 
     async def _finish(self) -> None:
         await self.asked

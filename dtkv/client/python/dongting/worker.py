@@ -8,7 +8,15 @@ from typing import List, Optional, Set
 
 from .arguments import to_flag, to_ms, to_number, to_queue_ms, to_seconds
 from .call import is_outage
-from .codes import CORRUPT, NOT_HELD, OVER_QUOTA, SESSION_UNKNOWN, SESSION_WINDOW_FULL, SUCCESS
+from .codes import (
+    CORRUPT,
+    NOT_HELD,
+    OVER_QUOTA,
+    READ_ONLY,
+    SESSION_UNKNOWN,
+    SESSION_WINDOW_FULL,
+    SUCCESS,
+)
 from .engine import Engine, Options
 from .errors import Closed
 from .kernel import FOREVER, Task, log
@@ -20,7 +28,7 @@ from .take import UNSETTLED, Delivery, Take
 BATCH_MAX = 1000
 IDLE_S = 60.0  # how long a take waits at the node, unless its lease is shorter
 DRAIN_S = 0.5  # the same with drain: only a new take shows that other workers have finished
-RETRIED = (SESSION_UNKNOWN, SESSION_WINDOW_FULL, CORRUPT)
+RETRIED = (SESSION_UNKNOWN, SESSION_WINDOW_FULL, CORRUPT, READ_ONLY)
 LIMITS = {
     "dead_letters": "it has too many dead letters",
     "group_limit": "its group has too many jobs",

@@ -1,6 +1,7 @@
-// Workers at a real node. tests/e2e/test_javascript.py runs `node queues.js ENDPOINT`.
+// Workers at a real node. tests/e2e/test_javascript.py runs `node queues.js ENDPOINT DTCTL`.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { getEventListeners, once } from 'node:events';
 import { after, test } from 'node:test';
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises';
@@ -161,6 +162,21 @@ test('a wait that is aborted or closed costs no attempt', async () => {
   assert.equal((await wait).done, true);
   assert.equal((await store.queueGet('abort', 'q')).waiting, 0);
   assert.deepEqual(getEventListeners(signal, 'abort'), []);
+});
+
+test('takes, extensions and commits outlast a read-only group', async () => {
+  const set = (/** @type {string} */ setting) =>
+    execFileSync(process.argv[3], ['-e', process.argv[2], '-t1m', 'group', 'set', '5', setting]);
+  await fill('five.t', 3);
+  const take = () => next(store.work('five.t', 'q'));
+  const [one, two] = [await take(), await take()];
+  set('read-only=yes');
+  const calls = Promise.all([one.extend(), store.transaction({ then: [op.ack(two)] }), take()]);
+  assert.match((await once(process, 'warning'))[0].message, /still trying.*read-only/);
+  await assert.rejects(store.publish('five.t', 'x'), { code: 'READ_ONLY' });
+  set('read-only=no');
+  await store.ack([one, (await calls)[2]]);
+  assert.equal((await store.queueGet('five.t', 'q')).acknowledged, 3);
 });
 
 // These tests are the last, because the clock jumps back after them.
