@@ -65,7 +65,9 @@
     X (BEYOND_END, 51, "the offset is beyond the end of the topic")                                \
     X (TOPIC_FULL, 52, "the topic is full")                                                        \
     X (NOT_HELD, 53, "the worker no longer holds the job")                                         \
-    X (WRONG_CONSUMER, 54, "a work queue was used as a position, or the other way round")
+    X (WRONG_CONSUMER, 54, "a work queue was used as a position, or the other way round")          \
+    X (DUPLICATE, 55, "the producer has already published these messages")                         \
+    X (OUT_OF_SEQUENCE, 56, "the sequence number is not the producer's next one")
 
 // All of them: from 64 on those of requests that did not reach the store, or not certainly.
 #define PROTOCOL_CODE_TABLE(X)                                                                     \

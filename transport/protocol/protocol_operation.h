@@ -59,7 +59,7 @@ typedef enum {
 typedef enum {
     PROTOCOL_PATHS_NONE,    // Its permission is checked at the root.
     PROTOCOL_PATHS_ONE,     // The first argument.
-    PROTOCOL_PATHS_TWO,     // The first argument, and the second, which is written to.
+    PROTOCOL_PATHS_TWO,     // The first argument, and the second, which a move writes to.
     PROTOCOL_PATHS_ITEMS,   // One in each item of the first argument.
     PROTOCOL_PATHS_GUARDS,  // One in each guard, and those of the write that it contains.
     PROTOCOL_PATHS_NESTED,  // One in each condition, and those of the operations that it contains.
@@ -258,15 +258,15 @@ typedef enum {
     X (TOPIC_LIST,        136, topic_list,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, items-max ?, after ? ]") \
     X (PUBLISH,           137, publish,           WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, ANY,     \
-       "[ path, [ message ... ] ]; at least one message, each an array of a value, an optional key, and the names " \
-       "and values of at most 128 headers") \
+       "[ path, [ message ... ], [ producer-name, epoch, sequence, next-sequence, checkpoint ? ] ? ]; at least one " \
+       "message, each an array of a value, an optional key, and the names and values of at most 128 headers") \
     X (TOPIC_READ,        138, topic_read,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, start, number, items-max ?, bytes-max ?, wait-ms ?, topic-id ? ]; start 0 to 3, wait-ms at most 60000") \
     X (POSITION_SET,      139, position_set,      WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, SMALL,   \
        "[ path, offset or nil, topic-id ? ]") \
     X (QUEUE_SET,         142, queue_set,         WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
-       "[ path, mode, [ lease-ms ?, max-attempts ?, backoff-ms ?, max-backoff-ms ?, max-open ?, paused ? ], offset ? ]; " \
-       "mode 0 to 3") \
+       "[ path, mode, [ lease-ms ?, max-attempts ?, backoff-ms ?, max-backoff-ms ?, max-open ?, paused ?, " \
+       "order-by-key ? ], offset ? ]; mode 0 to 3") \
     X (QUEUE_REMOVE,      143, queue_remove,      WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
        "[ path, queue-id ? ]") \
     X (TAKE,              144, take,              WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, SMALL,   \
@@ -283,7 +283,23 @@ typedef enum {
     X (JOB_LIST,          149, job_list,          READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, states ?, offset ?, items-max ? ]; states at most 15") \
     X (DEAD_SETTLE,       150, dead_settle,       WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, action, offset ?, count ? ]; action 0 or 1")
+       "[ path, action, offset ?, count ? ]; action 0 or 1") \
+    X (TIMER_SET,         151, timer_set,         WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, ANY,     \
+       "[ path, name or nil, [ message ... ] or nil, delay-ms, time-ms ?, mode ? ]; a name or a message, mode 0 to 3") \
+    X (TIMER_CANCEL,      152, timer_cancel,      WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, NONE,    \
+       "[ path, name ]") \
+    X (TIMER_GET,         153, timer_get,         READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, name ]") \
+    X (TIMER_LIST,        154, timer_list,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, items-max ?, after ? ]") \
+    X (PRODUCER_OPEN,     155, producer_open,     WRITE,  WRITE,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
+       "[ path, name ]") \
+    X (PRODUCER_REMOVE,   156, producer_remove,   WRITE,  WRITE,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
+       "[ path, name ]") \
+    X (PRODUCER_LIST,     157, producer_list,     READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, items-max ?, after ? ]") \
+    X (TOPIC_SOURCE,      158, topic_source,      WRITE,  ADMIN,   NO,         TOPICS,   TWO,     NO,          YES,    SMALL,   \
+       "[ path, source or nil ]")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \

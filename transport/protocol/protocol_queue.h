@@ -29,6 +29,7 @@ typedef enum {
     PROTOCOL_QUEUE_BACKOFF_MS_MAX,
     PROTOCOL_QUEUE_OPEN_MAX, // Jobs that have been started, and are neither finished nor dead.
     PROTOCOL_QUEUE_PAUSED,
+    PROTOCOL_QUEUE_ORDER_BY_KEY,
     PROTOCOL_QUEUE_SETTINGS,
 } protocol_queue_setting_t;
 
@@ -48,6 +49,7 @@ static inline protocol_queue_range_t protocol_queue_range (protocol_queue_settin
         {"max-backoff-ms", 3600000, 0, PROTOCOL_QUEUE_MS_MAX},
         {"max-open", 10000, 1, 100000},
         {"paused", 0, 0, 1},
+        {"order-by-key", 0, 0, 1},
     };
     return ranges[setting];
 }
@@ -64,7 +66,7 @@ typedef enum {
 typedef enum {
     PROTOCOL_JOB_HELD = 0,    // A worker has it.
     PROTOCOL_JOB_DELAYED = 1, // It waits for its next attempt.
-    PROTOCOL_JOB_READY = 2,   // It waits for a worker.
+    PROTOCOL_JOB_READY = 2,   // It waits for a worker, or for the earlier jobs of its key.
     PROTOCOL_JOB_DEAD = 3,
     PROTOCOL_JOB_STATES,
 } protocol_job_state_t;

@@ -15,7 +15,22 @@ enum {
     PROTOCOL_TOPIC_BYTES_MIN = 64 * 1024,           // The lowest limit on a topic's size.
     PROTOCOL_TOPIC_KEEP_MS_MIN = 1000,              // The lowest limit on a message's age.
     PROTOCOL_TOPIC_WAIT_MS_MAX = 60000,             // A read waits no longer.
+    PROTOCOL_TIMER_NAME_BYTES_MAX = 255,            // Also of a producer's name.
+    PROTOCOL_TIMER_EXTRA_BYTES = 128 * 1024,        // A timer can be so much larger than a value.
+    PROTOCOL_CHECKPOINT_BYTES_MAX = 256,
+    PROTOCOL_PRODUCER_BATCHES = 5, // A producer remembers so many publishes.
+    PROTOCOL_FEEDS_MAX = 100,      // In one group.
+    PROTOCOL_OVERLAPPING_FEEDS_MAX = 4,
+    PROTOCOL_PARTITIONS_MAX = 256,
 };
+
+// The children of a topic that are not consumers.
+#define PROTOCOL_TOPIC_TIMERS "@timers"
+#define PROTOCOL_TOPIC_PRODUCERS "@producers"
+#define PROTOCOL_TOPIC_SOURCE "@source"
+
+// The key that marks a directory as a partitioned topic.
+#define PROTOCOL_PARTITIONS_KEY "partitions"
 
 // The modes of topic_set and queue_set.
 typedef enum {

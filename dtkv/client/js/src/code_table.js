@@ -58,6 +58,8 @@ export const table = [
   [52, "TOPIC_FULL", "the topic is full"],
   [53, "NOT_HELD", "the worker no longer holds the job"],
   [54, "WRONG_CONSUMER", "a work queue was used as a position, or the other way round"],
+  [55, "DUPLICATE", "the producer has already published these messages"],
+  [56, "OUT_OF_SEQUENCE", "the sequence number is not the producer's next one"],
   [64, "MALFORMED", "malformed message"],
   [65, "PROTOCOL_VERSION", "protocol version not supported"],
   [66, "UNKNOWN_OPERATION", "unknown operation"],

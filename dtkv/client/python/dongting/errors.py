@@ -91,6 +91,8 @@ BeyondEnd = _error(51, "BEYOND_END", "the offset is beyond the end of the topic"
 TopicFull = _error(52, "TOPIC_FULL", "the topic is full")
 NotHeld = _error(53, "NOT_HELD", "the worker no longer holds the job")
 WrongConsumer = _error(54, "WRONG_CONSUMER", "a work queue was used as a position, or the other way round")
+Duplicate = _error(55, "DUPLICATE", "the producer has already published these messages")
+OutOfSequence = _error(56, "OUT_OF_SEQUENCE", "the sequence number is not the producer's next one")
 Malformed = _error(64, "MALFORMED", "malformed message")
 ProtocolVersion = _error(65, "PROTOCOL_VERSION", "protocol version not supported")
 UnknownOperation = _error(66, "UNKNOWN_OPERATION", "unknown operation")
@@ -170,6 +172,8 @@ __all__ = [
     "TopicFull",
     "NotHeld",
     "WrongConsumer",
+    "Duplicate",
+    "OutOfSequence",
     "Malformed",
     "ProtocolVersion",
     "UnknownOperation",
