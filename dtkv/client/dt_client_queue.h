@@ -45,11 +45,16 @@ typedef struct {
     uint64_t time_ms; // When the newest message was published, since 1970.
     dt_topic_settings_t settings;
     dt_iterator_t consumers; // For dt_consumer_next. It points into the result.
+    uint64_t timers;         // The number of its timers.
+    uint64_t producers;      // The number of its named producers.
+    dt_bytes_t
+        source; // Of a change feed, and otherwise its data is NULL. It points into the result.
 } dt_topic_t;
 
 #define DT_QUEUE_UNCHANGED                                                                         \
     {                                                                                              \
-        DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED         \
+        DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED,        \
+            DT_UNCHANGED                                                                           \
     }
 
 // The settings of a work queue (dt_client_work.h). Initialize them with DT_QUEUE_UNCHANGED, which
@@ -61,6 +66,7 @@ typedef struct {
     uint64_t max_backoff_ms; // The longest such delay.
     uint64_t max_open;       // No new job starts while so many are held or wait for a retry.
     uint64_t paused;         // 1: hand out no jobs.
+    uint64_t order_by_key;   // 1: a job waits until the earlier jobs with its key are finished.
 } dt_queue_settings_t;
 
 // Why a queue starts no new jobs.
@@ -111,6 +117,15 @@ DT_PUBLIC int dt_client_topic_ensure (dt_client_t *self, dt_bytes_t path,
 DT_PUBLIC int dt_client_topic_set (dt_client_t *self, dt_bytes_t path,
                                    const dt_topic_settings_t *settings,
                                    const dt_call_options_t *options, dt_result_t **result_p);
+
+// Make a topic a change feed of the key or directory `source`, which must be in the topic's group.
+// If source.data is NULL, make it an ordinary topic again. dt_result_offset gives the offset of the
+// next message. This call does not accept guards.
+DT_PUBLIC int dt_client_topic_source (dt_client_t *self, dt_bytes_t path, dt_bytes_t source,
+                                      const dt_call_options_t *options, dt_result_t **result_p);
+DT_PUBLIC int dt_client_topic_source_async (dt_client_t *self, dt_bytes_t path, dt_bytes_t source,
+                                            const dt_call_options_t *options,
+                                            dt_callback_t *callback, void *user);
 
 // Describe a topic. Read the result with dt_result_topic, and its consumers with dt_consumer_next.
 DT_PUBLIC int dt_client_topic_get (dt_client_t *self, dt_bytes_t path,

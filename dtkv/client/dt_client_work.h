@@ -43,6 +43,7 @@ typedef struct {
     uint64_t attempt; // From 1.
     uint64_t token;
     dt_worker_t *worker;
+    dt_bytes_t topic; // The path of its topic or partition. Valid until the worker is closed.
 } dt_job_t;
 
 typedef enum {
@@ -57,6 +58,7 @@ typedef struct {
     dt_notice_kind_t kind;
     uint64_t number;
     const char *text; // A sentence for a log.
+    dt_bytes_t topic; // The path of the topic or partition that it is about.
 } dt_notice_t;
 
 // A zeroed struct, or NULL, means the defaults.
@@ -89,6 +91,9 @@ DT_PUBLIC int dt_worker_next_batch (dt_worker_t *self, const dt_job_t **jobs, si
 
 // The reply that made the last dt_worker_next fail, or NULL. The worker owns it.
 DT_PUBLIC const dt_result_t *dt_worker_failure (const dt_worker_t *self);
+
+// The path of the topic or partition that the last job or failure came from.
+DT_PUBLIC dt_bytes_t dt_worker_topic (const dt_worker_t *self);
 
 // Settle a job. DT_NOT_HELD: it is lost, or was settled before. dt_result_count says whether it has
 // become a dead letter. With `options` NULL, those of the worker apply.
@@ -189,7 +194,7 @@ DT_PUBLIC int dt_client_queue_remove_async (dt_client_t *self, const dt_queue_na
 typedef enum {
     DT_JOB_HELD = 0,    // A worker has it.
     DT_JOB_DELAYED = 1, // It waits for its next attempt.
-    DT_JOB_READY = 2,   // It waits for a worker.
+    DT_JOB_READY = 2,   // It waits for a worker, or for the earlier jobs with its key.
     DT_JOB_DEAD = 3,
 } dt_job_state_t;
 

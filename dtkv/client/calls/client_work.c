@@ -49,9 +49,9 @@ int dt_client_queue_set_async (dt_client_t *self, const dt_queue_name_t *queue,
 {
     const dt_queue_settings_t given =
         settings ? *settings : (dt_queue_settings_t) DT_QUEUE_UNCHANGED;
-    const uint64_t numbers[PROTOCOL_QUEUE_SETTINGS] = {given.lease_ms,   given.max_attempts,
-                                                       given.backoff_ms, given.max_backoff_ms,
-                                                       given.max_open,   given.paused};
+    const uint64_t numbers[PROTOCOL_QUEUE_SETTINGS] = {
+        given.lease_ms, given.max_attempts, given.backoff_ms,  given.max_backoff_ms,
+        given.max_open, given.paused,       given.order_by_key};
     uint8_t body[(3 + PROTOCOL_QUEUE_SETTINGS) * MSGPACK_HEADER_BYTES_MAX];
     uint8_t *end = msgpack_put_array (msgpack_put_uint (body, mode), PROTOCOL_QUEUE_SETTINGS);
     for (size_t i = 0; i < PROTOCOL_QUEUE_SETTINGS; i++) {

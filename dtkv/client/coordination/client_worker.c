@@ -108,7 +108,7 @@ s_notify (dt_worker_t *self, dt_notice_kind_t kind, uint64_t number, const char 
     (void) vsnprintf (text, sizeof text, format, arguments);
     va_end (arguments);
     if (self->how.notice) {
-        self->how.notice (self->how.user, &(dt_notice_t){kind, number, text});
+        self->how.notice (self->how.user, &(dt_notice_t){kind, number, text, self->queue.topic});
         return;
     }
     dt_buffer_t name = {0};
@@ -392,7 +392,8 @@ static int s_keep_page (dt_worker_t *self, dt_topic_page_t *page, uint64_t attem
     for (dt_message_t message; dt_message_next (page, &message); take->count++) {
         dt_buffer_append (&self->headers, message.headers,
                           message.header_count * sizeof (dt_header_t));
-        self->jobs[take->count] = (dt_job_t){message, attempt, take->hold.token, self};
+        self->jobs[take->count] =
+            (dt_job_t){message, attempt, take->hold.token, self, self->queue.topic};
         self->is_settled[take->count] = false;
     }
     const dt_header_t *headers = (const void *) self->headers.data;
