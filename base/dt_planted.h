@@ -195,6 +195,12 @@
        "a move that has switched is reported as cancelled")                                        \
     X (SUBTREE_SENDER_BELIEVED, "subtree-sender-believed",                                         \
        "a key is taken over by a client id that only the leader knows")                            \
+    X (SUBTREE_TOPIC_UNFROZEN, "subtree-topic-unfrozen",                                           \
+       "a subtree switches although a topic has changed after the last page")                      \
+    X (SUBTREE_FILE_NAME_KEPT, "subtree-file-name-kept",                                           \
+       "a moved topic names its files as it did in the source")                                    \
+    X (SUBTREE_TOPIC_TIME_KEPT, "subtree-topic-time-kept",                                         \
+       "moved messages and jobs keep the cluster times of the source")                             \
     X (SUBTREE_NOT_RESUMED, "subtree-not-resumed", "a new leader does not continue a move")        \
     X (SUBTREE_COPY_KEPT, "subtree-copy-kept",                                                     \
        "the target keeps the copy of a move that was given up")                                    \

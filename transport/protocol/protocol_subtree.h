@@ -36,6 +36,7 @@ typedef struct {
     uint64_t attempt;     // Identifies the copy that is being made; 0 before the first one.
     uint64_t keys;        // Below the path. 0 once the move has ended.
     uint64_t bytes;       // Of their names and values.
+    uint64_t disk_bytes;  // Of the messages of its topics.
     msgpack_slice_t path; // Empty if the move was cancelled before it began.
     msgpack_slice_t note; // What the move waits for, or why it has failed. May be empty.
     uint32_t phase;       // A protocol_subtree_phase_t.
@@ -45,8 +46,9 @@ typedef struct {
 
 // The subtree that is being copied into the group.
 typedef struct {
-    uint64_t keys;  // That have arrived so far.
-    uint64_t bytes; // Of their names and values.
+    uint64_t keys;       // That have arrived so far.
+    uint64_t bytes;      // Of their names and values.
+    uint64_t disk_bytes; // Of the messages that have arrived.
     msgpack_slice_t path;
     uint32_t source; // 0 if nothing is arriving.
 } protocol_arrival_t;
@@ -70,11 +72,19 @@ typedef struct {
     uint64_t leased_keys; // In the source: the keys below the path whose sessions are named by id.
     uint64_t keys_free;   // In the target: what its quotas at or above the path still allow,
     uint64_t bytes_free;  // or UINT64_MAX if they set no limit.
+    uint64_t disk_bytes;  // Like `bytes`, for the messages of topics.
+    uint64_t disk_free;   // Like `bytes_free`, for those messages.
 } protocol_subtree_check_t;
 
 static inline bool protocol_subtree_is_running (uint32_t phase)
 {
     return phase >= PROTOCOL_SUBTREE_COPYING && phase <= PROTOCOL_SUBTREE_SWITCHED;
+}
+
+// The work of a copy, counted in keys, for showing its progress.
+static inline uint64_t protocol_subtree_work (uint64_t keys, uint64_t disk_bytes)
+{
+    return keys + disk_bytes / 1024;
 }
 
 void protocol_subtree_status_write (const protocol_subtree_status_t *self, dt_buffer_t *out);
