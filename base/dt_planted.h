@@ -219,6 +219,14 @@
        "a topic deletes a dead letter before the queue has a copy")                                \
     X (QUEUE_COPY_MISPLACED, "queue-copy-misplaced",                                               \
        "the copy of a message is given to the next job")                                           \
+    X (QUEUE_RETRY_FREES_KEY, "queue-retry-frees-key",                                             \
+       "a job that waits for its retry does not hold up its key")                                  \
+    X (TIMER_FIRES_TWICE, "timer-fires-twice",                                                     \
+       "a timer publishes its messages twice")                                                     \
+    X (PRODUCER_SEQUENCE_UNCHECKED, "producer-sequence-unchecked",                                 \
+       "a named producer can publish under an old sequence number")                                \
+    X (FEED_KEEPS_ABORTED, "feed-keeps-aborted",                                                   \
+       "a change feed gets the changes of a transaction that has failed")                          \
     X (TOPIC_SNAPSHOT_EARLY, "topic-snapshot-early",                                               \
        "a snapshot is saved before its message files are written")                                 \
     X (TOPIC_DIRECTORY_UNSYNCED, "topic-directory-unsynced",                                       \

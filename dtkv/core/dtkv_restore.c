@@ -39,7 +39,7 @@ struct dtkv_restore {
     uint32_t replies_left;      // of the session
     uint64_t sessions;          // read so far
     dt_buffer_t preface;        // What came before the header (dtkv_topic_record.h).
-    uint64_t topic_nodes;       // Topics and consumers that no topic record has claimed yet.
+    uint64_t topic_nodes;       // Nodes of topics that no topic record has claimed yet.
     dtkv_topic_t *topic;        // Owned: the one whose queues are being read; or NULL.
     bool header_read;
     bool complete; // the end was read and all is well
@@ -335,10 +335,13 @@ static bool s_add_topic (dtkv_restore_t *self)
         !dtkv_topic_is_sound (topic) || !dtkv_topic_is_in_tree (topic, tree)) {
         return false;
     }
-    self->topic_nodes -= 1 + dtkv_topic_consumers (topic, tree)->nodes;
+    const dtkv_directory_t *directory = dtkv_topic_directory (topic, tree);
+    self->topic_nodes -= 1 + directory->descendants;
+    topic->timers = directory->sums.temporaries;
     self->topic = NULL;
     dtkv_topic_count_disk (topic, tree, topic->bytes);
     dtkv_topics_add (topics, topic);
+    dtkv_feeds_update (&self->store->tree, topic->path, topic->path_bytes);
     return true;
 }
 

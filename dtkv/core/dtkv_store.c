@@ -477,7 +477,10 @@ static bool s_may_be_act (const dtkv_store_t *self, uint16_t operation, int code
 static int s_take_copies (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
 {
     msgpack_write_nil (body);
-    return dtkv_job_copy_apply (&self->topics, entry->payload, entry->payload_bytes) ? DTKV_SUCCESS : DTKV_CLIENT_REQ_ERROR;
+    const dtkv_topic_now_t now = {entry->wall_ms, self->cluster_time_ms};
+    return dtkv_job_copy_apply (&self->topics, entry->payload, entry->payload_bytes, now)
+               ? DTKV_SUCCESS
+               : DTKV_CLIENT_REQ_ERROR;
 }
 
 // An operation that no client can send.

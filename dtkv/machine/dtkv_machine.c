@@ -351,10 +351,14 @@ raft_topic_outbox_t *dtkv_machine_outbox (dt_machine_t *self)
     return self->ops == &s_ops ? &s_of (self)->outbox : NULL;
 }
 
-bool dtkv_machine_has_jobs (const dt_machine_t *self)
+raft_copies_wanted_t dtkv_machine_wants_copies (const dt_machine_t *self)
 {
     const dtkv_topic_sums_t *sums = &dtkv_store_tree (s_of_const (self)->store)->topics->sums;
-    return sums->open_jobs + sums->dead_letters > 0;
+    if (sums->queues_low > 0) {
+        return RAFT_COPIES_URGENT;
+    }
+    return sums->open_jobs + sums->dead_letters + sums->queues_behind > 0 ? RAFT_COPIES_MAYBE
+                                                                          : RAFT_COPIES_NONE;
 }
 
 // Copies must never be the reason why workers cannot commit their results.
@@ -367,12 +371,12 @@ static bool s_has_memory_for_copies (const s_machine_t *machine)
 
 uint16_t dtkv_machine_plan_copy (dt_machine_t *self, dt_buffer_t *plan, dt_buffer_t *payload)
 {
-    if (!s_has_memory_for_copies (s_of (self))) {
-        return 0;
-    }
+    const bool may_copy = s_has_memory_for_copies (s_of (self));
     const dtkv_store_t *store = s_of (self)->store;
     const uint64_t now_ms = dtkv_store_cluster_time_ms (store);
-    return dtkv_job_copy_plan (dtkv_store_tree (store)->topics, now_ms, plan, payload) ? DTKV_JOB_COPY : 0;
+    return dtkv_job_copy_plan (dtkv_store_tree (store)->topics, now_ms, may_copy, plan, payload)
+               ? DTKV_JOB_COPY
+               : 0;
 }
 
 raft_feed_t *dtkv_machine_feed (dt_machine_t *self)

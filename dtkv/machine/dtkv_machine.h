@@ -8,7 +8,7 @@
 #include "dtkv/machine/rules_board.h"
 #include "raft/group/raft_memory.h"
 #include "raft/machine/dt_machine.h"
-#include "raft/machine/raft_feed.h"
+#include "raft/machine/raft_machine_talk.h"
 #include "transport/protocol/protocol_hello.h"
 
 // Create a machine around an empty store.
@@ -60,7 +60,7 @@ raft_feed_t *dtkv_machine_feed (dt_machine_t *self);
 struct raft_topic_outbox *dtkv_machine_outbox (dt_machine_t *self);
 
 // For a machine that has an outbox: may_want_copies and plan_copy of raft_machine_talk_t.
-bool dtkv_machine_has_jobs (const dt_machine_t *self);
+raft_copies_wanted_t dtkv_machine_wants_copies (const dt_machine_t *self);
 uint16_t dtkv_machine_plan_copy (dt_machine_t *self, dt_buffer_t *plan, dt_buffer_t *payload);
 
 #endif // DTKV_MACHINE_H

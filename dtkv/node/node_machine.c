@@ -248,7 +248,7 @@ const raft_machine_talk_t node_machine_talk = {
     .index_offset = dtkv_machine_index_offset,
     .feed = dtkv_machine_feed,
     .outbox = dtkv_machine_outbox,
-    .may_want_copies = dtkv_machine_has_jobs,
+    .may_want_copies = dtkv_machine_wants_copies,
     .plan_copy = dtkv_machine_plan_copy,
     .publishes = dtkv_room_publishes,
 };

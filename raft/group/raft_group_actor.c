@@ -231,7 +231,7 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
     raft_group_replay_more (self);
     raft_orphans_on_applied (self);
     if (applied->may_want_copies) {
-        raft_copies_ask (self);
+        raft_copies_ask (self, applied->may_want_copies == RAFT_COPIES_URGENT);
     }
 }
 

@@ -8,7 +8,7 @@
 // question always follows the last entry.
 enum { PAUSE_NS = 100 * 1000 * 1000 };
 
-void raft_copies_ask (raft_group_t *group)
+void raft_copies_ask (raft_group_t *group, bool is_urgent)
 {
     raft_copies_t *self = &group->copies;
     if (group->leader != group->options.node_id) {
@@ -16,7 +16,7 @@ void raft_copies_ask (raft_group_t *group)
         return;
     }
     if (!self->is_asking && !group->stop_told && group->applied >= self->proposed &&
-        group->env->now_ns (group->env) >= self->next_ns) {
+        ((is_urgent && !self->has_failed) || group->env->now_ns (group->env) >= self->next_ns)) {
         self->is_asking = true;
         actor_answer (group->actor, group->machine, raft_machine_message_new (MACHINE_COPY));
     }
@@ -41,12 +41,14 @@ void raft_copies_propose (raft_group_t *group, machine_copy_t *copy)
 {
     const uint64_t before = raft_group_last_as_leader (group);
     if (copy->is_read && before > 0) {
-        raft_group_step (group, &(raft_event_t){.kind = RAFT_EVENT_PROPOSE,
-                                                .propose = {.batch = s_new_batch (copy),
-                                                            .needs = RAFT_ROOM_ANY}});
+        const raft_room_t needs = copy->is_reduced ? RAFT_ROOM_REMOVALS : RAFT_ROOM_ANY;
+        raft_group_step (group,
+                         &(raft_event_t){.kind = RAFT_EVENT_PROPOSE,
+                                         .propose = {.batch = s_new_batch (copy), .needs = needs}});
     }
     const uint64_t last = raft_group_last_as_leader (group);
     group->copies = last > before
                         ? (raft_copies_t){.proposed = last}
-                        : (raft_copies_t){.next_ns = group->env->now_ns (group->env) + PAUSE_NS};
+                        : (raft_copies_t){.next_ns = group->env->now_ns (group->env) + PAUSE_NS,
+                                          .has_failed = copy->operation != 0};
 }

@@ -14,10 +14,12 @@ typedef struct {
     uint64_t proposed; // The index of the last copy. The next one waits until that is applied.
     int64_t next_ns;   // After an answer that led to no entry, the next question waits until then.
     bool is_asking;
+    bool has_failed; // The last copy could not be read or proposed.
 } raft_copies_t;
 
 // Call it when a machine that may want copies has reported applied entries.
-void raft_copies_ask (raft_group_t *group);
+// An urgent question skips the pause, unless the last copy has failed.
+void raft_copies_ask (raft_group_t *group, bool is_urgent);
 
 // Handle the answer. It takes the payload out of the message.
 void raft_copies_propose (raft_group_t *group, machine_copy_t *copy);

@@ -136,7 +136,8 @@ static void s_tell_applied (raft_machine_host_t *self, bool stopped)
     applied->due_ms = self->machine->ops->due_ms (self->machine);
     applied->index_offset = s_index_offset (self);
     applied->stopped = stopped;
-    applied->may_want_copies = self->outbox && self->talk.may_want_copies (self->machine);
+    applied->may_want_copies =
+        self->outbox ? self->talk.may_want_copies (self->machine) : RAFT_COPIES_NONE;
     applied->mark_index = self->mark_index;
     applied->mark_digest = self->mark_digest;
     self->mark_told = true;

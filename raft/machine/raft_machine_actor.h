@@ -91,6 +91,7 @@ typedef struct {
     dt_buffer_t payload; // Owned: of the entry to propose.
     uint16_t operation;  // Of that entry.
     bool is_read;        // The messages have been appended to the payload.
+    bool is_reduced;     // Only a summary has, so the entry goes through when disk or memory are full.
 } machine_copy_t;
 
 typedef struct {
@@ -127,7 +128,7 @@ typedef struct {
     bool stopped;         // the machine cannot carry out the next one
     uint64_t mark_index;  // what the state was lately: after this entry, 0: not said,
     uint64_t mark_digest; // its digest
-    bool may_want_copies; // See raft_machine_talk_t.
+    raft_copies_wanted_t may_want_copies; // See raft_machine_talk_t.
 } machine_applied_t;
 
 typedef struct {

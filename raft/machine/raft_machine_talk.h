@@ -12,6 +12,12 @@
 #include "raft/machine/raft_pacer.h"
 #include "transport/net/net_actor.h"
 
+typedef enum {
+    RAFT_COPIES_NONE,
+    RAFT_COPIES_MAYBE,
+    RAFT_COPIES_URGENT, // Clients may be waiting for them.
+} raft_copies_wanted_t;
+
 // Any may be NULL, and each is called with machines of every kind.
 typedef struct {
     // The group's time, before reads.
@@ -53,7 +59,7 @@ typedef struct {
     // Such a machine can get messages from its files through the log (raft_group_copies.h). plan_copy
     // appends the plan of a read and the start of an entry's payload, and returns the entry's operation,
     // or 0 if it needs nothing. Both are set if `outbox` is, and are called only for such machines.
-    bool (*may_want_copies) (const dt_machine_t *machine);
+    raft_copies_wanted_t (*may_want_copies) (const dt_machine_t *machine);
     uint16_t (*plan_copy) (dt_machine_t *machine, dt_buffer_t *plan, dt_buffer_t *payload);
 } raft_machine_talk_t;
 

@@ -69,6 +69,9 @@ typedef struct {
     uint64_t file_end;          // The offset after the file's last message.
     uint64_t items_max;
     uint64_t bytes_max; // The first message may exceed it.
+    // For a copy (raft_group_copies.h): a pure function that appends a short summary of the page to the
+    // entry's payload. If it is NULL, the page itself is appended.
+    void (*reduce) (const uint8_t *page, size_t bytes, dt_buffer_t *payload);
 } raft_topic_plan_t;
 
 #endif // RAFT_TOPIC_OUTBOX_H

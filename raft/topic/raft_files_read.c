@@ -86,7 +86,12 @@ static void s_answer (raft_files_t *self, raft_topic_read_t *read, net_answer_t 
         s_answer_client (self, read, answer);
     } else {
         read->copy->is_read = answer.code == 0;
-        dt_buffer_append (&read->copy->payload, answer.body, answer.body_bytes);
+        read->copy->is_reduced = read->copy->is_read && read->plan.reduce;
+        if (read->copy->is_reduced) {
+            read->plan.reduce (answer.body, answer.body_bytes, &read->copy->payload);
+        } else {
+            dt_buffer_append (&read->copy->payload, answer.body, answer.body_bytes);
+        }
         actor_answer (self->options.actor, self->options.group, &read->copy->message);
         read->copy = NULL;
     }

@@ -83,8 +83,8 @@ static int s_planned_copy (void)
 {
     dt_buffer_t plan = {0};
     dt_buffer_t payload = {0};
-    const bool is_planned =
-        dtkv_job_copy_plan (s_topics (), dtkv_store_cluster_time_ms (s_kv.store), &plan, &payload);
+    const bool is_planned = dtkv_job_copy_plan (
+        s_topics (), dtkv_store_cluster_time_ms (s_kv.store), true, &plan, &payload);
     const int offset =
         is_planned ? (int) ((const raft_topic_plan_t *) (void *) plan.data)->page.offset : -1;
     dt_buffer_deinit (&plan);

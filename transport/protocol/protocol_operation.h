@@ -299,7 +299,7 @@ typedef enum {
     X (PRODUCER_LIST,     157, producer_list,     READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, items-max ?, after ? ]") \
     X (TOPIC_SOURCE,      158, topic_source,      WRITE,  ADMIN,   NO,         TOPICS,   TWO,     NO,          YES,    SMALL,   \
-       "[ path, source or nil ]")
+       "[ path, source-path or nil ]")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \

@@ -25,9 +25,9 @@ enum {
 };
 
 // The children of a topic that are not consumers.
-#define PROTOCOL_TOPIC_TIMERS "@timers"
-#define PROTOCOL_TOPIC_PRODUCERS "@producers"
-#define PROTOCOL_TOPIC_SOURCE "@source"
+#define PROTOCOL_TOPIC_TIMERS     "@timers"
+#define PROTOCOL_TOPIC_PRODUCERS  "@producers"
+#define PROTOCOL_TOPIC_SOURCE_KEY "@source"
 
 // The key that marks a directory as a partitioned topic.
 #define PROTOCOL_PARTITIONS_KEY "partitions"

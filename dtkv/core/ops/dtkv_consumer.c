@@ -2,6 +2,16 @@
 
 #include "dtkv/core/ops/dtkv_quota.h"
 
+bool dtkv_consumer_has_valid_name (const dtkv_path_t *path, dt_buffer_t *why)
+{
+    if (path->bytes > 0 && *dtkv_path_name (path) != '@') {
+        return true;
+    }
+    (void) dtkv_topic_refuse (why, DTKV_INVALID_KEY,
+                              "a consumer needs a name that does not begin with @");
+    return false;
+}
+
 int dtkv_consumer_add (dtkv_context_t *self, const dtkv_path_t *path, const char *value,
                        size_t bytes)
 {
@@ -12,7 +22,7 @@ int dtkv_consumer_add (dtkv_context_t *self, const dtkv_path_t *path, const char
                                   "the name of a consumer can have at most %d bytes",
                                   PROTOCOL_CONSUMER_NAME_BYTES_MAX);
     }
-    if (topic->children.nodes >= PROTOCOL_CONSUMERS_MAX) {
+    if (dtkv_topic_count_consumers (topic) >= PROTOCOL_CONSUMERS_MAX) {
         return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
                                   "the topic already has %d consumers, which is the limit",
                                   PROTOCOL_CONSUMERS_MAX);
@@ -32,7 +42,7 @@ int dtkv_consumer_find_queue (const dtkv_tree_t *tree, const dtkv_request_t *req
                               dt_buffer_t *why, dtkv_found_queue_t *found)
 {
     *found = (dtkv_found_queue_t){0};
-    if (request->path.bytes == 0) {
+    if (!dtkv_consumer_has_valid_name (&request->path, why)) {
         return DTKV_INVALID_KEY;
     }
     const dtkv_path_t parent = dtkv_path_parent (&request->path);

@@ -11,6 +11,9 @@ typedef struct {
     size_t at; // Among the topic's queues.
 } dtkv_found_queue_t;
 
+// If it has not, `why` gets the text for DTKV_INVALID_KEY.
+bool dtkv_consumer_has_valid_name (const dtkv_path_t *path, dt_buffer_t *why);
+
 // Create a consumer's key in a topic that exists. Returns 0 or the code of the refusal.
 int dtkv_consumer_add (dtkv_context_t *self, const dtkv_path_t *path, const char *value,
                        size_t bytes);

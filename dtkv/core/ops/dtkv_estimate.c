@@ -103,6 +103,7 @@ uint64_t dtkv_estimate_operation (const dtkv_tree_t *tree, const dtkv_limits_t *
     case PROTOCOL_MOVE:
         return ITEM_NS + s_move_ns (tree, request);
     case PROTOCOL_PUBLISH:
+    case PROTOCOL_TIMER_SET:
         return ITEM_NS + (uint64_t) request->item_count * LISTED_NS +
                request->bytes_max / BYTES_PER_NS;
     case PROTOCOL_SETTLE:

@@ -7,6 +7,7 @@
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/topic/dtkv_queues.h"
+#include "dtkv/core/topic/dtkv_timer.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 
 // Nodes and sessions removed by one entry, about: part of the state machine. Whole owners and
@@ -30,9 +31,10 @@ static uint64_t s_remove (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, dt
         dtkv_hidden_remove (tree, node, &budget);
         return UINT64_MAX - budget;
     }
-    if (tree->audit) {
+    if (tree->audit && !dtkv_node_is_timer (node)) {
         s_tell_audit (tree->audit, node);
     }
+    tree->topics->feeds.expiry_index = change->index;
     if (dtkv_node_is_lock (node)) {
         return dtkv_lock_leave (tree, sessions, change, now_ms, node);
     }
@@ -46,6 +48,9 @@ static uint64_t s_remove (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, dt
     path.parent_bytes -= path.parent_bytes > 0; // the dot
     uint64_t nodes =
         1 + (dtkv_node_is_directory (node) ? dtkv_node_directory (node)->descendants : 0);
+    if (dtkv_node_is_timer (node)) {
+        nodes += dtkv_timer_fire (tree, node, (dtkv_topic_now_t){change->wall_ms, now_ms});
+    }
     dtkv_tree_remove (tree, change, node, &path);
     dt_buffer_deinit (&bytes);
     return nodes;

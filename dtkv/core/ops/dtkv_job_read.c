@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_consumer.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 
@@ -26,6 +27,7 @@ static bool s_is_readable (const dtkv_found_queue_t *found, const dtkv_job_t *jo
 static int s_reply (const dtkv_topic_t *topic, const dtkv_job_t *jobs,
                     const raft_topic_plan_t *plan, dt_buffer_t *reply)
 {
+    dt_assert (jobs[plan->items_max - 1].offset == plan->page.offset + plan->items_max - 1);
     if (!jobs->copy) {
         dtkv_topic_write_plan (topic, plan, reply);
         return RAFT_READ_PLANNED;

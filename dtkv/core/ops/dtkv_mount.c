@@ -98,6 +98,11 @@ int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
                                      : dtkv_reply_moved (self->body, mount);
     }
     int code = node ? s_may_replace (self, node, path, request->flags) : 0;
+    if (!code && dtkv_feeds_separated (&self->tree->topics->feeds, path)) {
+        code = dtkv_topic_refuse (self->why, DTKV_IS_TOPIC,
+                                  "a change feed gets the changes at this path, so the path must "
+                                  "stay in the feed's group (see dtctl topic list)");
+    }
     if (!code && self->tree->mounts.count >= self->limits->batch_items_max) {
         code = DTKV_BATCH_TOO_LARGE;
     }

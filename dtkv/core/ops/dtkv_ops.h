@@ -38,6 +38,7 @@ typedef struct {
     dtkv_lifetime_t lifetime;        // of the node that a put or mkdir creates, and of a value that
                                      // is attached in place of what was there
     bool is_reply_full; // The current operation has hit body_bytes_max.
+    uint32_t unnamed_timers; // How many names the request has made up for timers.
 } dtkv_context_t;
 
 // What a read works on.

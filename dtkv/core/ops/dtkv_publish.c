@@ -1,25 +1,20 @@
 // publish and position_set: the writes of a topic's users. Transactions can contain them.
 
+#include "dtkv/core/ops/dtkv_publish.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "dtkv/core/ops/dtkv_consumer.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 #include "dtkv/core/topic/dtkv_message.h"
 
-// In the request, items_max is the number of messages, and bytes_max what they add to the topic's size.
-int dtkv_decode_publish (dtkv_request_t *request, dtkv_decoder_t *decoder)
+bool dtkv_publish_decode_messages (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     msgpack_cursor_t *cursor = &decoder->cursor;
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
     request->item_count = msgpack_cursor_array (cursor);
     request->items_max = request->item_count;
     request->items = *cursor;
-    if (request->item_count == 0) {
-        msgpack_cursor_fail (cursor);
-    }
     uint64_t headers = 0;
     for (uint64_t i = 0; i < request->items_max && cursor->rc == 0; i++) {
         const dtkv_message_t message = dtkv_message_read (cursor);
@@ -31,8 +26,40 @@ int dtkv_decode_publish (dtkv_request_t *request, dtkv_decoder_t *decoder)
         headers += message.headers;
         request->item_count = (uint32_t) (request->items_max + headers / PROTOCOL_HEADERS_PER_ITEM);
         if (cursor->rc == 0 && request->item_count > decoder->limits->batch_items_max) {
-            return DTKV_BATCH_TOO_LARGE; // Reading millions of messages would hold up other clients.
+            return false; // Reading millions of messages would hold up other clients.
         }
+    }
+    return true;
+}
+
+// In the request, the number is the sequence, and the value is the checkpoint.
+static void s_decode_producer (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    msgpack_cursor_t *cursor = &decoder->cursor;
+    const uint32_t elements = msgpack_cursor_array (cursor);
+    request->name = msgpack_cursor_bytes (cursor);
+    request->epoch = msgpack_cursor_uint (cursor);
+    request->number = msgpack_cursor_uint_max (cursor, INT64_MAX);
+    request->next_sequence = msgpack_cursor_uint_max (cursor, INT64_MAX);
+    if (elements == 5 && !msgpack_cursor_take_nil (cursor)) {
+        request->value = msgpack_cursor_bytes (cursor);
+    }
+    if (elements != 4 && elements != 5) {
+        msgpack_cursor_fail (cursor);
+    }
+}
+
+int dtkv_decode_publish (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 2);
+    dtkv_decoder_path (decoder, &request->path);
+    if (!dtkv_publish_decode_messages (request, decoder)) {
+        return DTKV_BATCH_TOO_LARGE;
+    }
+    if (dtkv_decoder_more (decoder)) {
+        s_decode_producer (request, decoder);
+    } else if (request->items_max == 0) {
+        msgpack_cursor_fail (&decoder->cursor);
     }
     return dtkv_decoder_close (decoder);
 }
@@ -56,19 +83,45 @@ static int s_judge_space (const dtkv_topic_t *topic, const dtkv_request_t *reque
                               by_bytes ? bytes_max : messages_max);
 }
 
-int dtkv_publish (dtkv_context_t *self, const dtkv_request_t *request)
+int dtkv_publish_judge (const dtkv_context_t *self, const dtkv_topic_t *topic,
+                        const dtkv_request_t *request)
+{
+    if (dtkv_topic_is_feed (self->tree, topic)) {
+        return dtkv_topic_refuse (
+            self->why, DTKV_IS_TOPIC,
+            "the topic is a change feed, so only its source can add messages");
+    }
+    if (request->items_max == 0) {
+        return 0;
+    }
+    const int code = s_judge_space (topic, request, self->why);
+    return code ? code : dtkv_quota_judge_publish (self, &request->path);
+}
+
+void dtkv_publish_accept (dtkv_context_t *self, const dtkv_topic_t *topic,
+                          const dtkv_request_t *request)
 {
     dtkv_topics_t *topics = self->tree->topics;
+    msgpack_write_uint (self->body, topic->end + topic->staged_count);
+    if (request->items_max > 0) {
+        dtkv_topics_stage (topics,
+                           &(dtkv_publish_t){dtkv_topics_open (topics, topic), request->items,
+                                             request->items_max, request->bytes_max});
+    }
+}
+
+int dtkv_publish (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    if (request->name.data) {
+        return dtkv_publish_in_sequence (self, request);
+    }
     const dtkv_topic_t *topic;
     int code = dtkv_topic_lookup (self->tree, &request->path, 0, self->why, &topic);
-    code = code ? code : s_judge_space (topic, request, self->why);
-    code = code ? code : dtkv_quota_judge_publish (self, &request->path);
+    code = code ? code : dtkv_publish_judge (self, topic, request);
     if (code) {
         return dtkv_reply_nil (self, code);
     }
-    msgpack_write_uint (self->body, topic->end + topic->staged_count);
-    dtkv_topics_stage (topics, &(dtkv_publish_t){dtkv_topics_open (topics, topic), request->items,
-                                                 request->items_max, request->bytes_max});
+    dtkv_publish_accept (self, topic, request);
     return DTKV_SUCCESS;
 }
 
@@ -108,7 +161,7 @@ static int s_set_position (dtkv_context_t *self, const dtkv_request_t *request)
 
 int dtkv_position_set (dtkv_context_t *self, const dtkv_request_t *request)
 {
-    if (request->path.bytes == 0) {
+    if (!dtkv_consumer_has_valid_name (&request->path, self->why)) {
         return dtkv_reply_nil (self, DTKV_INVALID_KEY);
     }
     const dtkv_path_t parent = dtkv_path_parent (&request->path);

@@ -44,6 +44,20 @@ int dtkv_decode_queue_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
     return dtkv_decoder_close (decoder);
 }
 
+// The queue would not know the keys of the jobs that it has.
+static int s_judge_order (const dtkv_queue_t *queue, msgpack_cursor_t cursor, dt_buffer_t *why)
+{
+    uint64_t settings[PROTOCOL_QUEUE_SETTINGS] = {0};
+    (void) s_read_settings (&cursor, settings, NULL);
+    if (settings[PROTOCOL_QUEUE_ORDER_BY_KEY] > queue->settings[PROTOCOL_QUEUE_ORDER_BY_KEY] &&
+        dtkv_jobs_from (&queue->jobs, 0)) {
+        return dtkv_topic_refuse (why, DTKV_CLIENT_REQ_ERROR,
+                                  "order by key can be turned on only while the queue has no "
+                                  "unfinished jobs and no dead letters");
+    }
+    return 0;
+}
+
 static int s_set (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_found_queue_t found;
@@ -61,7 +75,10 @@ static int s_set (dtkv_context_t *self, const dtkv_request_t *request)
     }
     code =
         request->value_nil ? 0 : dtkv_topic_judge_start (found.topic, request->number, self->why);
-    code = code || !creates ? code : dtkv_consumer_add_queue (self, &request->path, &found);
+    if (code == 0) {
+        code = creates ? dtkv_consumer_add_queue (self, &request->path, &found)
+                       : s_judge_order (found.queue, request->items, self->why);
+    }
     if (code) {
         return code;
     }

@@ -20,7 +20,7 @@ const char *dtkv_refusal_text (uint32_t operation, int code)
         return "the path is longer than key_bytes_max or has more names than depth_max (see "
                "dtctl info)";
     case DTKV_VALUE_TOO_LONG:
-        return operation == PROTOCOL_PUBLISH
+        return operation == PROTOCOL_PUBLISH || operation == PROTOCOL_TIMER_SET
                    ? "a message's value is longer than value_bytes_max (see dtctl info), or its key "
                      "and headers are longer than 64 KiB together"
                    : "the value is longer than value_bytes_max (see dtctl info)";

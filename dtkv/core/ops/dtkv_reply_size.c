@@ -6,9 +6,10 @@
 #include "transport/protocol/protocol_operation.h"
 
 enum {
-    RESULT_BYTES = 64, // The result of an operation, without paths and values.
-    ITEM_BYTES = 8,    // The same for an item of a batch.
-    NODE_BYTES = 128,  // The metadata of a key.
+    RESULT_BYTES = 64,    // The result of an operation, without paths and values.
+    ITEM_BYTES = 8,       // The same for an item of a batch.
+    NODE_BYTES = 128,     // The metadata of a key.
+    PRODUCER_BYTES = 384, // The value of a named producer.
 };
 
 typedef struct {
@@ -50,8 +51,16 @@ static void s_add (void *context, uint16_t operation, msgpack_slice_t body)
         dtkv_transaction_visit (request.items, s_skip_condition, s_add, self);
         return;
     }
-    if (operation == PROTOCOL_PUBLISH) {
-        return; // Its reply is one offset.
+    // The reply has no part for each message. A later operation may read a timer's or a producer's key.
+    if (operation == PROTOCOL_PUBLISH || operation == PROTOCOL_TIMER_SET ||
+        operation == PROTOCOL_PRODUCER_OPEN) {
+        const uint64_t key_bytes = operation == PROTOCOL_TIMER_SET ? request.bytes_max
+                                   : request.name.data             ? PRODUCER_BYTES
+                                                                   : 0;
+        self->bytes +=
+            request.name.bytes + (operation == PROTOCOL_PRODUCER_OPEN ? PRODUCER_BYTES : 0);
+        self->written_bytes = key_bytes > self->written_bytes ? key_bytes : self->written_bytes;
+        return;
     }
     self->bytes += (uint64_t) request.item_count * ITEM_BYTES;
     self->bytes += request.flags & PROTOCOL_FLAG_SEQUENTIAL ? request.path.bytes : 0;

@@ -23,13 +23,17 @@ typedef struct {
     bool value_nil;           // compare_and_set: remove
     bool expect_absent;       // compare_and_set: the node must not exist
     uint32_t condition;       // compare_and_set: dtkv_condition_t
-    msgpack_slice_t expected; // condition VALUE
+    union {
+        msgpack_slice_t expected; // condition VALUE
+        msgpack_slice_t name;     // Of a timer or a producer. Its data is NULL if there is none.
+    };
     uint64_t number;          // expected version or index; session id; ttl in ms; get_at, diff,
                               // range_list: index; mount, unmount: group
     union {
         uint64_t to_index; // diff
         uint64_t topic_id; // The id that the topic must have; 0 accepts any.
         uint64_t queue_id; // Likewise.
+        uint64_t next_sequence; // Of a named producer.
     };
     bool any_group;           // unmount: none is given in `number`
     uint64_t items_max;       // list, clamped to the limit
@@ -42,6 +46,7 @@ typedef struct {
     union {
         uint64_t permits; // lock: of a semaphore
         uint64_t token;   // Of a take.
+        uint64_t epoch;   // Of a named producer.
     };
     uint16_t operation;       // guarded: the write
     msgpack_slice_t body;     // guarded: its body, checked

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_consumer.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
@@ -9,6 +10,7 @@
 
 static dtkv_queue_context_t s_context (const dtkv_context_t *self, const dtkv_found_queue_t *found)
 {
+    dt_assert (found->topic->is_open);
     return dtkv_topics_context (self->tree->topics, found->topic,
                                 (dtkv_topic_now_t){self->change.wall_ms, self->now_ms});
 }

@@ -36,7 +36,7 @@ static int s_may_create (const dtkv_context_t *self, const dtkv_path_t *path)
 {
     const dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
     const dtkv_departure_t *departure = &self->tree->migration.departure;
-    if (node && (node->flags & DTKV_NODE_TOPIC) && dtkv_node_is_directory (node)) {
+    if (dtkv_topics_find (self->tree->topics, path->data, path->bytes)) {
         return dtkv_topic_refuse (self->why, DTKV_IS_TOPIC, "the topic already exists");
     }
     if (node) {
@@ -98,8 +98,17 @@ int dtkv_topic_set (dtkv_context_t *self, const dtkv_request_t *request)
     if (code) {
         return dtkv_reply_nil (self, code);
     }
-    msgpack_cursor_t settings = request->items;
-    (void) s_read_settings (&settings, dtkv_topics_open (self->tree->topics, topic)->settings);
+    uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
+    msgpack_cursor_t cursor = request->items;
+    memcpy (settings, topic->settings, sizeof settings);
+    (void) s_read_settings (&cursor, settings);
+    code = dtkv_topic_is_feed (self->tree, topic)
+               ? dtkv_feed_judge_settings (self->tree, path, settings, self->why)
+               : 0;
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    memcpy (dtkv_topics_open (self->tree->topics, topic)->settings, settings, sizeof settings);
     return dtkv_reply_nil (self, creates ? DTKV_SUCCESS : DTKV_SUCCESS_OVERWRITE);
 }
 
@@ -145,6 +154,7 @@ int dtkv_topic_remove (dtkv_context_t *self, const dtkv_request_t *request)
         dtkv_topics_remove (self->tree->topics, topic);
         dtkv_tree_remove (self->tree, &self->change,
                           dtkv_tree_find (self->tree, path->data, path->bytes), path);
+        dtkv_feeds_update (self->tree, path->data, path->bytes);
     }
     return dtkv_reply_nil (self, code);
 }

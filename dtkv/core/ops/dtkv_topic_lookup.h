@@ -27,6 +27,16 @@ static inline bool dtkv_topic_is_below (const dtkv_tree_t *tree, const dtkv_path
     return tree->topics->count > 0 && dtkv_topics_below (tree->topics, path->data, path->bytes);
 }
 
+static inline bool dtkv_topic_is_feed (const dtkv_tree_t *tree, const dtkv_topic_t *topic)
+{
+    return tree->topics->feeds.count > 0 &&
+           dtkv_topic_child (dtkv_topic_directory (topic, tree), PROTOCOL_TOPIC_SOURCE_KEY);
+}
+
+// 0, or why a change feed at this path cannot have these settings (dtkv_topic_source.c).
+int dtkv_feed_judge_settings (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                              const uint64_t *settings, dt_buffer_t *why);
+
 // Locks, topics and their children have operations of their own. Returns the code with which other
 // writes are refused, or 0 for any other node and for NULL.
 static inline int dtkv_node_refusal (const dtkv_node_t *node)

@@ -27,24 +27,17 @@ static void s_describe_queue (const dtkv_queue_t *queue, const dtkv_topics_t *to
     }
 }
 
-// A transaction sees its own publishes in the end and the size, but not its own settlements.
-static void s_describe (const dtkv_topic_t *topic, const dtkv_tree_t *tree, dt_buffer_t *reply)
+static void s_describe_consumers (const dtkv_topic_t *topic, const dtkv_directory_t *directory,
+                                  const dtkv_tree_t *tree, dt_buffer_t *reply)
 {
-    msgpack_write_array (reply, 7);
-    msgpack_write_uint (reply, topic->id);
-    msgpack_write_uint (reply, topic->first);
-    msgpack_write_uint (reply, topic->end + topic->staged_count);
-    msgpack_write_uint (reply, topic->bytes + topic->staged_bytes);
-    msgpack_write_uint (reply, topic->time_ms);
-    msgpack_write_array (reply, PROTOCOL_TOPIC_SETTINGS);
-    for (size_t i = 0; i < PROTOCOL_TOPIC_SETTINGS; i++) {
-        msgpack_write_uint (reply, topic->settings[i]);
-    }
-    const dtkv_order_t *consumers = dtkv_topic_consumers (topic, tree);
-    msgpack_write_array (reply, (uint32_t) consumers->nodes);
+    const dtkv_order_t *consumers = &directory->children;
+    msgpack_write_array (reply, (uint32_t) dtkv_topic_count_consumers (directory));
     dtkv_position_t at = {0};
     for (const dtkv_node_t *node; (node = dtkv_order_at (consumers, at));
          at = dtkv_order_next (consumers, at)) {
+        if (!dtkv_topic_child_is_consumer (node)) {
+            continue;
+        }
         const dtkv_queue_t *queue =
             dtkv_consumer_is_queue (node)
                 ? topic->queues[dtkv_topic_find_queue (topic, node->create_index)]
@@ -57,6 +50,31 @@ static void s_describe (const dtkv_topic_t *topic, const dtkv_tree_t *tree, dt_b
         if (queue) {
             s_describe_queue (queue, tree->topics, reply);
         }
+    }
+}
+
+// A transaction sees its own publishes in the end and the size, but not its own settlements.
+static void s_describe (const dtkv_topic_t *topic, const dtkv_tree_t *tree, dt_buffer_t *reply)
+{
+    msgpack_write_array (reply, 10);
+    msgpack_write_uint (reply, topic->id);
+    msgpack_write_uint (reply, topic->first);
+    msgpack_write_uint (reply, topic->end + topic->staged_count);
+    msgpack_write_uint (reply, topic->bytes + topic->staged_bytes);
+    msgpack_write_uint (reply, topic->time_ms);
+    msgpack_write_array (reply, PROTOCOL_TOPIC_SETTINGS);
+    for (size_t i = 0; i < PROTOCOL_TOPIC_SETTINGS; i++) {
+        msgpack_write_uint (reply, topic->settings[i]);
+    }
+    const dtkv_directory_t *directory = dtkv_topic_directory (topic, tree);
+    const dtkv_node_t *source = dtkv_topic_child (directory, PROTOCOL_TOPIC_SOURCE_KEY);
+    s_describe_consumers (topic, directory, tree, reply);
+    msgpack_write_uint (reply, dtkv_topic_members (directory, PROTOCOL_TOPIC_TIMERS)->nodes);
+    msgpack_write_uint (reply, dtkv_topic_members (directory, PROTOCOL_TOPIC_PRODUCERS)->nodes);
+    if (source) {
+        msgpack_write_bin (reply, dtkv_node_value (source), source->value_bytes);
+    } else {
+        msgpack_write_nil (reply);
     }
 }
 

@@ -248,7 +248,7 @@ uint32_t dtkv_transaction_level (const void *body, size_t bytes)
 static uint32_t s_publishes (const dtkv_transaction_item_t *item, unsigned nested)
 {
     if (item->operation != PROTOCOL_TRANSACTION || nested == DTKV_TRANSACTION_NESTED_MAX) {
-        return item->operation == PROTOCOL_PUBLISH;
+        return item->operation == PROTOCOL_PUBLISH || item->operation == PROTOCOL_TIMER_SET;
     }
     return s_highest (item->body.data, item->body.bytes, s_publishes, 1, nested + 1);
 }

@@ -134,7 +134,12 @@ static void s_visit_request (s_visit_t *self, uint16_t operation, const dtkv_req
     case PROTOCOL_PATHS_TWO:
         dt_assert (request->paths <= 2);
         s_visit_path (self, operation, request->flags, &request->path, NULL);
-        s_visit_target (self, operation, request);
+        if (operation != PROTOCOL_TOPIC_SOURCE) {
+            s_visit_target (self, operation, request);
+        } else if (!request->value_nil) {
+            s_visit_asked (self, operation, (msgpack_slice_t){request->to.data, request->to.bytes},
+                           PROTOCOL_RIGHT_READ | PROTOCOL_RIGHT_WATCH);
+        }
         break;
     case PROTOCOL_PATHS_ITEMS:
         dt_assert (request->paths == 0);

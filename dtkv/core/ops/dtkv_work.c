@@ -141,6 +141,13 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
     case PROTOCOL_BATCH_PUT:
         s_add_batch_put (self, &cursor, elements);
         break;
+    case PROTOCOL_TIMER_SET:
+        (void) msgpack_cursor_bytes (&items);
+        msgpack_cursor_skip (&items, INNER_DEPTH);
+        self->items += msgpack_cursor_take_nil (&items)
+                           ? 0
+                           : msgpack_cursor_array (&items) / MESSAGES_PER_ITEM;
+        break;
     case PROTOCOL_PUBLISH:
         (void) msgpack_cursor_bytes (&items);
         self->items += 1 + msgpack_cursor_array (&items) / MESSAGES_PER_ITEM;

@@ -1,12 +1,15 @@
 #include "dtkv/core/topic/dtkv_job_copy.h"
 
+#include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/topic/dtkv_message.h"
 #include "dtkv/core/topic/dtkv_queues.h"
+#include "dtkv/core/topic/dtkv_words.h"
 
 enum {
     STUCK_MS = 1000,
     PAGE_BYTES_MAX = 256 * 1024,
+    KEYS_PAGE_BYTES_MAX = 1024 * 1024,
     GAP_MAX = 16, // One page covers jobs that are up to so many offsets apart.
 };
 
@@ -58,8 +61,49 @@ static void s_plan (const dtkv_topic_t *topic, const dtkv_queue_t *queue, dtkv_j
         plan);
 }
 
-bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, dt_buffer_t *plan,
-                         dt_buffer_t *payload)
+static uint64_t s_keys_wanted (const dtkv_topics_t *topics, const dtkv_topic_t *topic,
+                               const dtkv_queue_t *queue)
+{
+    const uint64_t wanted =
+        dtkv_queue_keys_wanted (queue, dtkv_topics_totals (topics)->jobs_and_takes);
+    return wanted < topic->end - queue->next ? wanted : topic->end - queue->next;
+}
+
+static void s_reduce_to_keys (const uint8_t *page, size_t bytes, dt_buffer_t *payload)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, page, bytes);
+    const uint32_t elements = msgpack_cursor_array (&cursor);
+    dt_assert (elements == 5);
+    msgpack_write_array (payload, 3);
+    msgpack_write_uint (payload, msgpack_cursor_uint (&cursor));
+    (void) msgpack_cursor_uint (&cursor);
+    (void) msgpack_cursor_uint (&cursor);
+    msgpack_write_uint (payload, msgpack_cursor_uint (&cursor));
+    dt_buffer_t keys = {0};
+    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0; left--) {
+        (void) msgpack_cursor_array (&cursor);
+        (void) msgpack_cursor_uint (&cursor);
+        const dtkv_message_t message = dtkv_message_read (&cursor);
+        dtkv_words_write (&(uint64_t){dtkv_message_key_hash (&message)}, 1, &keys);
+    }
+    msgpack_write_bin (payload, keys.data, (uint32_t) keys.bytes);
+    dt_buffer_deinit (&keys);
+}
+
+static void s_plan_keys (const dtkv_topic_t *topic, const dtkv_queue_t *queue, uint64_t count,
+                         dt_buffer_t *plan)
+{
+    dtkv_topic_write_plan (topic,
+                           &(raft_topic_plan_t){.page = {.topic = queue->id, .offset = queue->next},
+                                                .items_max = count,
+                                                .bytes_max = KEYS_PAGE_BYTES_MAX,
+                                                .reduce = s_reduce_to_keys},
+                           plan);
+}
+
+bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, bool may_copy,
+                         dt_buffer_t *plan, dt_buffer_t *payload)
 {
     size_t count;
     const size_t *positions = dtkv_queues_topics (topics, &count);
@@ -68,14 +112,20 @@ bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, dt_buffer_t
         const dtkv_topic_t *topic = topics->items[positions[turn % count]];
         for (size_t j = 0; j < topic->queue_count; j++) {
             const dtkv_queue_t *queue = topic->queues[(turn / count + j) % topic->queue_count];
-            dtkv_job_t *job =
-                s_has_space (topics, queue) ? s_choose (topic, queue, cluster_ms) : NULL;
-            if (job) {
+            dtkv_job_t *job = may_copy && s_has_space (topics, queue)
+                                  ? s_choose (topic, queue, cluster_ms)
+                                  : NULL;
+            const uint64_t keys = s_keys_wanted (topics, topic, queue);
+            if (keys > 0 && (!job || dt_hash_mix (turn) % 2 == 0)) {
+                s_plan_keys (topic, queue, keys, plan);
+            } else if (job) {
                 s_plan (topic, queue, job, cluster_ms, plan);
-                msgpack_write_array (payload, 2);
-                msgpack_write_bin (payload, topic->path, (uint32_t) topic->path_bytes);
-                return true;
+            } else {
+                continue;
             }
+            msgpack_write_array (payload, 2);
+            msgpack_write_bin (payload, topic->path, (uint32_t) topic->path_bytes);
+            return true;
         }
     }
     return false;
@@ -86,7 +136,8 @@ void dtkv_job_copy_note_due (dtkv_topics_t *topics, const dtkv_topic_t *topic, u
     const uint64_t due_ms = cluster_ms + STUCK_MS;
     for (size_t i = 0; i < topic->queue_count && due_ms < topics->queues_due_ms; i++) {
         const dtkv_queue_t *queue = topic->queues[i];
-        if (s_has_space (topics, queue) && s_choose (topic, queue, UINT64_MAX)) {
+        if ((s_has_space (topics, queue) && s_choose (topic, queue, UINT64_MAX)) ||
+            s_keys_wanted (topics, topic, queue) > 0) {
             topics->queues_due_ms = due_ms;
         }
     }
@@ -121,7 +172,48 @@ static void s_attach (dtkv_jobs_t *jobs, uint64_t offset, msgpack_slice_t item)
     }
 }
 
-bool dtkv_job_copy_apply (dtkv_topics_t *topics, const uint8_t *payload, size_t bytes)
+// `topic` is NULL if the queue is gone.
+static bool s_apply_copies (dtkv_topics_t *topics, const dtkv_topic_t *topic, size_t at,
+                            msgpack_cursor_t *cursor)
+{
+    (void) msgpack_cursor_uint (cursor);
+    (void) msgpack_cursor_uint (cursor);
+    const uint64_t offset = msgpack_cursor_uint_max (cursor, INT64_MAX);
+    const uint32_t count = msgpack_cursor_array (cursor);
+    msgpack_cursor_t items = *cursor;
+    for (uint32_t i = 0; i < count && cursor->rc == 0; i++) {
+        (void) s_read_item (cursor);
+    }
+    if (msgpack_cursor_finished (cursor) && topic && s_has_space (topics, topic->queues[at])) {
+        dtkv_queue_t *queue = dtkv_topic_open_queue (dtkv_topics_open (topics, topic), at);
+        for (uint32_t i = 0; i < count; i++) {
+            s_attach (&queue->jobs, offset + i, s_read_item (&items));
+        }
+    }
+    return msgpack_cursor_finished (cursor);
+}
+
+// Retention or a seek may have moved the queue since the read.
+static bool s_apply_keys (dtkv_topics_t *topics, const dtkv_topic_t *topic, size_t at,
+                          msgpack_cursor_t *cursor, dtkv_topic_now_t now)
+{
+    const uint64_t offset = msgpack_cursor_uint_max (cursor, INT64_MAX);
+    const msgpack_slice_t keys = msgpack_cursor_bytes (cursor);
+    if (msgpack_cursor_finished (cursor) && topic) {
+        dtkv_topic_t *open = dtkv_topics_open (topics, topic);
+        dtkv_queue_t *queue = dtkv_topic_open_queue (open, at);
+        const dtkv_queue_context_t context = dtkv_topics_context (topics, open, now);
+        for (uint64_t left = s_keys_wanted (topics, open, queue);
+             left > 0 && queue->next - offset < keys.bytes / 8; left--) {
+            dtkv_queue_add_key (queue, bytes_get_u64 (keys.data + 8 * (queue->next - offset)),
+                                &context);
+        }
+    }
+    return msgpack_cursor_finished (cursor);
+}
+
+bool dtkv_job_copy_apply (dtkv_topics_t *topics, const uint8_t *payload, size_t bytes,
+                          dtkv_topic_now_t now)
 {
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, payload, bytes);
@@ -129,24 +221,13 @@ bool dtkv_job_copy_apply (dtkv_topics_t *topics, const uint8_t *payload, size_t 
     const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
     const uint32_t page_elements = msgpack_cursor_array (&cursor);
     const uint64_t id = msgpack_cursor_uint (&cursor);
-    (void) msgpack_cursor_uint (&cursor);
-    (void) msgpack_cursor_uint (&cursor);
-    const uint64_t offset = msgpack_cursor_uint_max (&cursor, INT64_MAX);
-    const uint32_t count = msgpack_cursor_array (&cursor);
-    msgpack_cursor_t items = cursor;
-    for (uint32_t i = 0; i < count && cursor.rc == 0; i++) {
-        (void) s_read_item (&cursor);
-    }
-    if (elements != 2 || page_elements != 5 || !msgpack_cursor_finished (&cursor)) {
+    if (elements != 2 || cursor.rc != 0) {
         return false;
     }
     const dtkv_topic_t *topic = dtkv_topics_find (topics, path.data, path.bytes);
     const size_t at = topic ? dtkv_topic_find_queue (topic, id) : 0;
-    if (topic && at < topic->queue_count && s_has_space (topics, topic->queues[at])) {
-        dtkv_queue_t *queue = dtkv_topic_open_queue (dtkv_topics_open (topics, topic), at);
-        for (uint32_t i = 0; i < count; i++) {
-            s_attach (&queue->jobs, offset + i, s_read_item (&items));
-        }
-    }
-    return true;
+    topic = topic && at < topic->queue_count ? topic : NULL;
+    return page_elements == 5
+               ? s_apply_copies (topics, topic, at, &cursor)
+               : page_elements == 3 && s_apply_keys (topics, topic, at, &cursor, now);
 }

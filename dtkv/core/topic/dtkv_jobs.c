@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/topic/dtkv_words.h"
 
@@ -20,6 +21,7 @@ void dtkv_jobs_deinit (dtkv_jobs_t *self)
 // Move the jobs of a tidy set to a new array. Returns the old one.
 static dtkv_job_t *s_move (dtkv_jobs_t *self)
 {
+    dt_assert (self->dropped_end == 0);
     dtkv_job_t *old = self->items;
     self->end -= self->begin;
     self->capacity = self->end + self->end / 2 + SPARE_JOBS;
@@ -94,8 +96,8 @@ static void s_sum (dtkv_job_sums_t *sums, const dtkv_job_t *job, int64_t sign)
     const uint64_t state = job->state | (uint64_t) job->cause << 8;
     const uint64_t words[] = {job->offset,     job->token,   job->session, job->due_ms,
                               job->started_ms, job->time_ms, attempt,      state};
-    sums->digest += (uint64_t) sign *
-                    dtkv_words_hash (seed + job->copy_digest, words, sizeof words / sizeof *words);
+    sums->digest += (uint64_t) sign * dtkv_words_hash (seed + job->copy_digest + job->key, words,
+                                                       sizeof words / sizeof *words);
     sums->copied_bytes += (uint64_t) sign * (job->copy ? dt_blob_bytes (job->copy) : 0);
     sums->reason_bytes += (uint64_t) sign * reason_bytes;
     for (int kind = 0; kind < DTKV_JOB_KINDS; kind++) {
@@ -105,6 +107,7 @@ static void s_sum (dtkv_job_sums_t *sums, const dtkv_job_t *job, int64_t sign)
 
 void dtkv_jobs_edit (dtkv_jobs_t *self, const dtkv_job_t *job)
 {
+    dt_assert (job->state != DTKV_JOB_DROPPED);
     s_sum (&self->sums, job, -1);
 }
 
@@ -189,6 +192,7 @@ dt_blob_t *dtkv_job_blob (const uint8_t *data, size_t bytes)
 
 void dtkv_job_set_copy (dtkv_job_t *job, const uint8_t *data, size_t bytes)
 {
+    dt_assert (!job->copy);
     job->copy = dtkv_job_blob (data, bytes);
     job->copy_digest = job->copy ? dt_hash64 (data, bytes, 1) : 0;
 }

@@ -13,6 +13,7 @@
 
 typedef struct {
     uint64_t offset;
+    uint64_t key;        // In an ordered queue, the hash of its key; otherwise 0.
     uint64_t token;      // Of the take that holds it; otherwise 0.
     uint64_t session;    // Of that take, or 0.
     uint64_t due_ms;     // The cluster time at which its lease or delay ends; otherwise 0.

@@ -1,6 +1,7 @@
 #include "dtkv/core/topic/dtkv_message.h"
 
 #include "base/dt_assert.h"
+#include "base/dt_hash.h"
 #include "transport/protocol/protocol_topic.h"
 
 enum { BIN_8 = 0xc4, BIN_32 = 0xc6 };
@@ -55,4 +56,19 @@ msgpack_slice_t dtkv_message_stored (const dtkv_message_t *self, dt_buffer_t *sc
     }
     dt_assert (scratch->bytes == self->stored_bytes);
     return (msgpack_slice_t){scratch->data, scratch->bytes};
+}
+
+uint64_t dtkv_message_key_hash (const dtkv_message_t *self)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, self->encoded.data, self->encoded.bytes);
+    if (msgpack_cursor_array (&cursor) < 2) {
+        return 0;
+    }
+    msgpack_cursor_skip (&cursor, 1);
+    if (msgpack_cursor_take_nil (&cursor)) {
+        return 0;
+    }
+    const msgpack_slice_t key = msgpack_cursor_bytes (&cursor);
+    return dt_hash64 (key.data, key.bytes, 0) | 1;
 }

@@ -24,4 +24,7 @@ dtkv_message_t dtkv_message_read (msgpack_cursor_t *cursor);
 // The bytes to store. They are the client's own, or are in `scratch`.
 msgpack_slice_t dtkv_message_stored (const dtkv_message_t *self, dt_buffer_t *scratch);
 
+// A hash of the key, or 0 if there is none. It is replicated state, so it must never change.
+uint64_t dtkv_message_key_hash (const dtkv_message_t *self);
+
 #endif // DTKV_MESSAGE_H

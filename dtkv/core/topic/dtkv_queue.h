@@ -93,6 +93,13 @@ static inline void dtkv_queue_note_due (dtkv_queue_t *self, uint64_t due_ms)
 
 protocol_blocked_t dtkv_queue_blocked (const dtkv_queue_t *self, uint64_t group_jobs);
 
+// An ordered queue makes a job of a message as soon as it knows the key. This says how many keys it
+// wants now, from `next` on. It is 0 for other queues.
+uint64_t dtkv_queue_keys_wanted (const dtkv_queue_t *self, uint64_t group_jobs);
+
+// Make a ready job of the message at `next`.
+void dtkv_queue_add_key (dtkv_queue_t *self, uint64_t key, const dtkv_queue_context_t *context);
+
 // Give a take the jobs that are available now. Returns their number.
 uint32_t dtkv_queue_hand_out (dtkv_queue_t *self, const dtkv_take_t *take,
                               const dtkv_queue_context_t *context);

@@ -1,12 +1,13 @@
 #include "dtkv/core/topic/dtkv_queue_record.h"
 
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "dtkv/core/topic/dtkv_words.h"
 
 enum {
     QUEUE_WORDS = 6,
     TAKE_WORDS = 4,
-    JOB_WORDS = 9,
+    JOB_WORDS = 10,
     QUEUE_BYTES = 8 * (QUEUE_WORDS + PROTOCOL_QUEUE_SETTINGS),
     JOB_BYTES = 8 * JOB_WORDS,
 };
@@ -42,6 +43,7 @@ static msgpack_slice_t s_slice (const dt_blob_t *blob)
 
 static void s_write_job (const dtkv_job_t *job, dt_buffer_t *out)
 {
+    dt_assert (job->state < PROTOCOL_JOB_STATES && !job->is_settling);
     const msgpack_slice_t reason = s_slice (job->reason);
     const msgpack_slice_t copy = s_slice (job->copy);
     const uint64_t words[JOB_WORDS] = {
@@ -53,7 +55,8 @@ static void s_write_job (const dtkv_job_t *job, dt_buffer_t *out)
         job->session,
         job->due_ms,
         job->started_ms,
-        job->time_ms};
+        job->time_ms,
+        job->key};
     dtkv_words_write (words, JOB_WORDS, out);
     dt_buffer_append (out, reason.data, reason.bytes);
     dt_buffer_append (out, copy.data, copy.bytes);
@@ -128,6 +131,7 @@ static int64_t s_read_job (dtkv_queue_t *queue, const uint8_t *data, size_t byte
         .due_ms = words[6],
         .started_ms = words[7],
         .time_ms = words[8],
+        .key = words[9],
         .reason = dtkv_job_blob (data, reason_bytes),
         .attempts = (uint32_t) words[2],
         .lease_ms = (uint32_t) (words[2] >> 32),

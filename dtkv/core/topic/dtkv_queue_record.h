@@ -1,9 +1,9 @@
 // dtkv_queue_record - work queues in a snapshot stream. They follow the record of their topic.
 //
-//     queue  u32 5, u32 takes; u64 x 5: id, next, acknowledged, failures, missed; u64 x 6: the settings;
+//     queue  u32 5, u32 takes; u64 x 5: id, next, acknowledged, failures, missed; u64 x 7: the settings;
 //            and for each waiting take u64 x 3: token, session, due; u32 x 2: count, lease
 //     job    for each job of that queue: u32 6, u32 copy bytes; u16 x 2: state, cause; u32 x 3: reason
-//            bytes, attempts, lease; u64 x 6: offset, token, session, due, started, time; reason; copy
+//            bytes, attempts, lease; u64 x 7: offset, token, session, due, started, time, key; reason; copy
 
 #ifndef DTKV_QUEUE_RECORD_H
 #define DTKV_QUEUE_RECORD_H

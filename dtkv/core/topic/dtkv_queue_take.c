@@ -1,11 +1,36 @@
 // dtkv_queue_take - hands a queue's jobs to takes, and keeps the takes that wait.
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
+#include "dtkv/core/topic/dtkv_key_set.h"
 #include "dtkv/core/topic/dtkv_queue.h"
 #include "dtkv/core/topic/dtkv_words.h"
 
-// One entry looks at no more jobs of a queue to keep suspects apart. Later entries continue.
-enum { LOOKS_MAX = 1000000 };
+enum {
+    LOOKS_MAX =
+        1000000, // One entry looks at no more jobs for waiting takes. Later entries continue.
+    KEYS_AHEAD = 10000, // How far an ordered queue looks ahead while it has running jobs.
+};
+
+// The search for the jobs of one take.
+typedef struct {
+    dtkv_key_set_t keys; // Those of held jobs, and of the open jobs that it has passed.
+    uint64_t looks;      // At how many jobs it has looked.
+    bool has_passed_suspect;
+} s_search_t;
+
+static bool s_is_ordered (const dtkv_queue_t *self)
+{
+    return self->settings[PROTOCOL_QUEUE_ORDER_BY_KEY];
+}
+
+// The jobs that count towards max-open. Most ready jobs of an ordered queue have never been started.
+static uint64_t s_started_jobs (const dtkv_queue_t *self)
+{
+    return dtkv_queue_open_jobs (self) -
+           (s_is_ordered (self) ? self->jobs.sums.counts[PROTOCOL_JOB_READY] : 0);
+}
 
 protocol_blocked_t dtkv_queue_blocked (const dtkv_queue_t *self, uint64_t group_jobs)
 {
@@ -17,7 +42,7 @@ protocol_blocked_t dtkv_queue_blocked (const dtkv_queue_t *self, uint64_t group_
     if (dead >= PROTOCOL_DEAD_LETTERS_MAX) {
         return PROTOCOL_BLOCKED_DEAD;
     }
-    if (open >= self->settings[PROTOCOL_QUEUE_OPEN_MAX]) {
+    if (s_started_jobs (self) >= self->settings[PROTOCOL_QUEUE_OPEN_MAX]) {
         return PROTOCOL_BLOCKED_OPEN;
     }
     return group_jobs >= PROTOCOL_GROUP_JOBS_MAX && open + dead >= PROTOCOL_QUEUE_JOBS_ASSURED
@@ -25,9 +50,40 @@ protocol_blocked_t dtkv_queue_blocked (const dtkv_queue_t *self, uint64_t group_
                : PROTOCOL_BLOCKED_NOT;
 }
 
+// Looking ahead uses at most half of the group's jobs. The extra eighth keeps the reads from being tiny.
+uint64_t dtkv_queue_keys_wanted (const dtkv_queue_t *self, uint64_t group_jobs)
+{
+    const protocol_blocked_t blocked = dtkv_queue_blocked (self, group_jobs);
+    if (!s_is_ordered (self) || (blocked && blocked != PROTOCOL_BLOCKED_OPEN)) {
+        return 0;
+    }
+    const uint64_t open = dtkv_queue_open_jobs (self);
+    const uint64_t open_max = self->settings[PROTOCOL_QUEUE_OPEN_MAX];
+    uint64_t ahead = open_max > KEYS_AHEAD ? open_max : KEYS_AHEAD;
+    if (group_jobs >= PROTOCOL_GROUP_JOBS_MAX / 2) {
+        ahead = PROTOCOL_QUEUE_JOBS_ASSURED;
+    } else if (s_started_jobs (self) == 0) {
+        ahead = PROTOCOL_TAKE_MAX;
+    }
+    const uint64_t wanted = open < ahead ? ahead + ahead / 8 - open : 0;
+    return wanted < KEYS_AHEAD ? wanted : KEYS_AHEAD;
+}
+
+void dtkv_queue_add_key (dtkv_queue_t *self, uint64_t key, const dtkv_queue_context_t *context)
+{
+    dt_assert (s_is_ordered (self) && self->next < context->end);
+    dtkv_jobs_append (&self->jobs, &(dtkv_job_t){.offset = self->next++,
+                                                 .key = key,
+                                                 .started_ms = context->cluster_ms,
+                                                 .time_ms = context->wall_ms,
+                                                 .state = PROTOCOL_JOB_READY});
+    ++*context->group_jobs;
+}
+
 static void s_hold (dtkv_queue_t *self, dtkv_job_t *job, const dtkv_take_t *take,
                     const dtkv_queue_context_t *context)
 {
+    dt_assert (job->token == 0 && take->token != 0);
     job->state = PROTOCOL_JOB_HELD;
     job->token = take->token;
     job->session = take->session;
@@ -39,19 +95,27 @@ static void s_hold (dtkv_queue_t *self, dtkv_job_t *job, const dtkv_take_t *take
 }
 
 // A job that has failed goes alone. If it crashes its worker again, no other job loses an attempt.
-static bool s_continues_batch (const dtkv_job_t *job)
+static bool s_continues_batch (const dtkv_queue_t *self, const dtkv_job_t *job, s_search_t *search)
 {
     return job->state == PROTOCOL_JOB_READY && job->attempts == 0 && job[-1].attempts == 1 &&
-           job->offset == job[-1].offset + 1;
+           job->offset == job[-1].offset + 1 &&
+           (!s_is_ordered (self) || dtkv_key_set_claim (&search->keys, job->key));
+}
+
+static bool s_has_room_for (const dtkv_queue_t *self, const dtkv_job_t *ready)
+{
+    const bool is_new = s_is_ordered (self) && ready->attempts == 0;
+    return (is_new ? s_started_jobs (self) : self->jobs.sums.counts[PROTOCOL_JOB_HELD]) <
+           self->settings[PROTOCOL_QUEUE_OPEN_MAX];
 }
 
 static uint32_t s_hand_out_ready (dtkv_queue_t *self, dtkv_job_t *job, const dtkv_take_t *take,
-                                  const dtkv_queue_context_t *context)
+                                  const dtkv_queue_context_t *context, s_search_t *search)
 {
     dtkv_jobs_t *jobs = &self->jobs;
     uint32_t count = 0;
-    while (job && count < take->count && (count == 0 || s_continues_batch (job)) &&
-           jobs->sums.counts[PROTOCOL_JOB_HELD] < self->settings[PROTOCOL_QUEUE_OPEN_MAX]) {
+    while (job && count < take->count && (count == 0 || s_continues_batch (self, job, search)) &&
+           s_has_room_for (self, job)) {
         dtkv_jobs_edit (jobs, job);
         s_hold (self, job, take, context);
         dtkv_jobs_keep (jobs, job);
@@ -62,7 +126,7 @@ static uint32_t s_hand_out_ready (dtkv_queue_t *self, dtkv_job_t *job, const dtk
     return count;
 }
 
-// A suspect may be what kills its workers. One lost worker is no evidence, unless only one attempt is left.
+// A suspect may be what kills its workers: it has lost one, and has used two attempts or has one left.
 static bool s_is_suspect (const dtkv_queue_t *self, const dtkv_job_t *job)
 {
     const uint32_t used = job->attempts - (job->state == PROTOCOL_JOB_HELD);
@@ -80,24 +144,59 @@ static bool s_holds_suspect (const dtkv_queue_t *self, uint64_t session)
 }
 
 // The parallel workers of one process die together, so their session gets one suspect at a time.
-static dtkv_job_t *s_first_ready (const dtkv_queue_t *self, uint64_t session)
+static bool s_suits (const dtkv_queue_t *self, const dtkv_job_t *job, uint64_t session,
+                     s_search_t *search)
 {
-    dtkv_job_t *job = dtkv_jobs_find (&self->jobs, PROTOCOL_JOB_READY, 0);
-    if (job && s_is_suspect (self, job) && s_holds_suspect (self, session)) {
-        while (job && (job->state != PROTOCOL_JOB_READY || s_is_suspect (self, job))) {
-            job = dtkv_jobs_next (&self->jobs, job);
+    if (job->state != PROTOCOL_JOB_READY || !s_is_suspect (self, job)) {
+        return job->state == PROTOCOL_JOB_READY;
+    }
+    if (!search->has_passed_suspect) {
+        search->looks += self->jobs.end - self->jobs.begin;
+        search->has_passed_suspect = s_holds_suspect (self, session);
+    }
+    return !search->has_passed_suspect;
+}
+
+// Held jobs claim their keys first, because a redriven job can be older than the held one of its key.
+static dtkv_job_t *s_first_of_free_key (const dtkv_queue_t *self, uint64_t session,
+                                        s_search_t *search)
+{
+    const dtkv_jobs_t *jobs = &self->jobs;
+    dtkv_job_t *job = dtkv_jobs_find (jobs, PROTOCOL_JOB_HELD, 0);
+    for (uint64_t left = jobs->sums.counts[PROTOCOL_JOB_HELD]; left > 0; job++, search->looks++) {
+        if (job->state == PROTOCOL_JOB_HELD) {
+            (void) dtkv_key_set_claim (&search->keys, job->key);
+            left--;
+        }
+    }
+    for (job = dtkv_jobs_from (jobs, dtkv_queue_position (self)); job;
+         job = dtkv_jobs_next (jobs, job), search->looks++) {
+        const bool waits =
+            job->state == PROTOCOL_JOB_READY ||
+            (job->state == PROTOCOL_JOB_DELAYED && !dt_planted (DT_PLANTED_QUEUE_RETRY_FREES_KEY));
+        if (waits && dtkv_key_set_claim (&search->keys, job->key) &&
+            s_suits (self, job, session, search)) {
+            break;
         }
     }
     return job;
 }
 
-uint32_t dtkv_queue_hand_out (dtkv_queue_t *self, const dtkv_take_t *take,
-                              const dtkv_queue_context_t *context)
+static dtkv_job_t *s_first_ready (const dtkv_queue_t *self, uint64_t session, s_search_t *search)
 {
-    dtkv_job_t *ready = s_first_ready (self, take->session);
-    if (ready && !self->settings[PROTOCOL_QUEUE_PAUSED]) {
-        return s_hand_out_ready (self, ready, take, context);
+    dtkv_job_t *job = dtkv_jobs_find (&self->jobs, PROTOCOL_JOB_READY, 0);
+    if (job && s_is_ordered (self)) {
+        return s_first_of_free_key (self, session, search);
     }
+    while (job && !s_suits (self, job, session, search)) {
+        job = dtkv_jobs_next (&self->jobs, job);
+    }
+    return job;
+}
+
+static uint32_t s_hand_out_new (dtkv_queue_t *self, const dtkv_take_t *take,
+                                const dtkv_queue_context_t *context)
+{
     uint32_t count = 0;
     for (; count < take->count && self->next < context->end &&
            !dtkv_queue_blocked (self, *context->group_jobs);
@@ -108,6 +207,27 @@ uint32_t dtkv_queue_hand_out (dtkv_queue_t *self, const dtkv_take_t *take,
         ++*context->group_jobs;
     }
     return count;
+}
+
+static uint32_t s_hand_out (dtkv_queue_t *self, const dtkv_take_t *take,
+                            const dtkv_queue_context_t *context, s_search_t *search)
+{
+    dt_assert (self->references == 1);
+    if (self->settings[PROTOCOL_QUEUE_PAUSED]) {
+        return 0;
+    }
+    dtkv_job_t *ready = s_first_ready (self, take->session, search);
+    const uint32_t count = ready || s_is_ordered (self)
+                               ? s_hand_out_ready (self, ready, take, context, search)
+                               : s_hand_out_new (self, take, context);
+    dtkv_key_set_deinit (&search->keys);
+    return count;
+}
+
+uint32_t dtkv_queue_hand_out (dtkv_queue_t *self, const dtkv_take_t *take,
+                              const dtkv_queue_context_t *context)
+{
+    return s_hand_out (self, take, context, &(s_search_t){0});
 }
 
 static uint64_t s_digest (const dtkv_take_t *take)
@@ -197,16 +317,15 @@ static void s_serve_takes (dtkv_queue_t *self, const dtkv_queue_context_t *conte
             *--passed = take;
             continue;
         }
-        const dtkv_job_t *ready = dtkv_jobs_find (&self->jobs, PROTOCOL_JOB_READY, 0);
-        const bool is_suspect = ready && s_is_suspect (self, ready);
-        looks += is_suspect ? self->jobs.end - self->jobs.begin : 0;
-        if (take.due_ms <= context->cluster_ms || dtkv_queue_hand_out (self, &take, context) > 0) {
+        s_search_t search = {0};
+        if (take.due_ms <= context->cluster_ms || s_hand_out (self, &take, context, &search) > 0) {
             s_end_wait (self, &take, context->outbox);
-        } else if (is_suspect && s_holds_suspect (self, take.session)) {
+        } else if (search.has_passed_suspect) {
             *--passed = take;
         } else {
             break;
         }
+        looks += search.looks;
     }
     memmove (self->takes + count, passed, (size_t) (end - passed) * sizeof *passed);
     s_keep_takes (self, count + (size_t) (end - passed));

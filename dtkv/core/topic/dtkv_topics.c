@@ -7,7 +7,7 @@
 #include "dtkv/core/topic/dtkv_message.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 
-enum { POSITION_DIGITS_MAX = 19, KEPT_SCRATCH_BYTES = 4096, EXPIRED_TOPICS_MAX = 1000 };
+enum { KEPT_SCRATCH_BYTES = 4096, EXPIRED_TOPICS_MAX = 1000 };
 
 void dtkv_topics_init (dtkv_topics_t *self, raft_topic_outbox_t *outbox)
 {
@@ -23,6 +23,7 @@ void dtkv_topics_deinit (dtkv_topics_t *self)
     dt_buffer_deinit (&self->open);
     dt_buffer_deinit (&self->staged);
     dt_buffer_deinit (&self->with_queues);
+    dtkv_feeds_deinit (&self->feeds);
 }
 
 size_t dtkv_topics_before (const dtkv_topics_t *self, const uint8_t *path, size_t bytes)
@@ -60,6 +61,7 @@ static void s_sum (dtkv_topic_sums_t *sums, dtkv_topic_t *topic, int64_t sign)
     sums->memory += (uint64_t) sign * dtkv_topic_memory (topic);
     sums->bytes += (uint64_t) sign * topic->bytes;
     sums->messages += (uint64_t) sign * (topic->end - topic->first);
+    sums->timers += (uint64_t) sign * topic->timers;
     for (size_t i = 0; i < topic->queue_count; i++) {
         const dtkv_queue_t *queue = topic->queues[i];
         const uint64_t open = dtkv_queue_open_jobs (queue);
@@ -67,6 +69,11 @@ static void s_sum (dtkv_topic_sums_t *sums, dtkv_topic_t *topic, int64_t sign)
         sums->digest += (uint64_t) sign * dtkv_queue_digest (queue);
         sums->memory += (uint64_t) sign * dtkv_queue_memory (queue);
         sums->queues += (uint64_t) sign;
+        if (queue->settings[PROTOCOL_QUEUE_ORDER_BY_KEY] && queue->next < topic->end) {
+            sums->queues_behind += (uint64_t) sign;
+            sums->queues_low +=
+                (uint64_t) sign * (dtkv_queue_keys_wanted (queue, PROTOCOL_GROUP_JOBS_MAX / 2) > 0);
+        }
         sums->missed += (uint64_t) sign * queue->missed;
         sums->open_jobs += (uint64_t) sign * open;
         sums->dead_letters += (uint64_t) sign * dead;
@@ -222,54 +229,11 @@ void dtkv_topics_open_expired (dtkv_topics_t *self, uint64_t cluster_ms)
     self->due_ms = next_ms;
 }
 
-static dtkv_directory_t *s_directory (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
-{
-    return dtkv_node_directory (dtkv_tree_find (tree, topic->path, topic->path_bytes));
-}
-
-void dtkv_topic_count_disk (const dtkv_topic_t *topic, const dtkv_tree_t *tree, uint64_t bytes)
-{
-    dtkv_directory_t *directory = s_directory (topic, tree);
-    for (const uint64_t growth = bytes - directory->disk_bytes; directory;
-         directory = directory->node.parent) {
-        directory->disk_bytes += growth;
-    }
-}
-
-const dtkv_order_t *dtkv_topic_consumers (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
-{
-    return &s_directory (topic, tree)->children;
-}
-
-uint64_t dtkv_consumer_position (const dtkv_node_t *consumer)
-{
-    const uint32_t digits = consumer->value_bytes;
-    if (consumer->flags != DTKV_NODE_TOPIC || digits == 0 || digits > POSITION_DIGITS_MAX) {
-        return UINT64_MAX;
-    }
-    uint64_t position = 0;
-    for (uint32_t i = 0; i < digits; i++) {
-        const uint8_t digit = dtkv_node_value (consumer)[i] - '0';
-        if (digit > 9) {
-            return UINT64_MAX;
-        }
-        position = position * 10 + digit;
-    }
-    return position;
-}
-
-bool dtkv_consumer_is_queue (const dtkv_node_t *consumer)
-{
-    return consumer->flags == DTKV_NODE_TOPIC &&
-           consumer->value_bytes == strlen (PROTOCOL_QUEUE_VALUE) &&
-           memcmp (dtkv_node_value (consumer), PROTOCOL_QUEUE_VALUE, consumer->value_bytes) == 0;
-}
-
 // The lowest offset that a consumer needs. It is 0 without consumers, so such a topic keeps its messages.
-static uint64_t s_needed_from (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
+static uint64_t s_needed_from (const dtkv_topic_t *topic, const dtkv_directory_t *directory)
 {
-    const dtkv_order_t *consumers = dtkv_topic_consumers (topic, tree);
-    uint64_t lowest = consumers->nodes > 0 ? UINT64_MAX : 0;
+    const dtkv_order_t *consumers = &directory->children;
+    uint64_t lowest = UINT64_MAX;
     dtkv_position_t at = {0};
     for (const dtkv_node_t *node; (node = dtkv_order_at (consumers, at));
          at = dtkv_order_next (consumers, at)) {
@@ -280,31 +244,57 @@ static uint64_t s_needed_from (const dtkv_topic_t *topic, const dtkv_tree_t *tre
         const uint64_t offset = dtkv_queue_needed_from (topic->queues[i], topic->first);
         lowest = offset < lowest ? offset : lowest;
     }
-    return lowest;
+    return lowest == UINT64_MAX ? 0 : lowest;
 }
 
-static void s_append (dtkv_topics_t *self, dtkv_publish_t publish, dtkv_topic_now_t now,
-                      raft_pacer_t *pacer)
+// An ordered queue that has caught up takes the keys from the publish, so nothing has to be read.
+static void s_pass_keys (dtkv_topics_t *self, const dtkv_publish_t *publish, dtkv_topic_now_t now,
+                         raft_pacer_t *pacer)
 {
+    dtkv_topic_t *topic = publish->topic;
+    const dtkv_queue_context_t context = dtkv_topics_context (self, topic, now);
+    for (size_t i = 0; i < topic->queue_count; i++) {
+        const uint64_t wanted = topic->queues[i]->next + publish->count == topic->end
+                                    ? dtkv_queue_keys_wanted (topic->queues[i], *context.group_jobs)
+                                    : 0;
+        msgpack_cursor_t messages = publish->messages;
+        for (uint64_t j = 0; j < wanted && j < publish->count; j++) {
+            const dtkv_message_t message = dtkv_message_read (&messages);
+            dtkv_queue_add_key (dtkv_topic_open_queue (topic, i), dtkv_message_key_hash (&message),
+                                &context);
+            raft_pacer_charge (pacer,
+                               DTKV_COST_VISIT_NS + message.other_bytes / DTKV_COST_BYTES_PER_NS);
+        }
+    }
+}
+
+void dtkv_topics_append (dtkv_topics_t *self, const dtkv_publish_t *publish, dtkv_topic_now_t now,
+                         raft_pacer_t *pacer)
+{
+    dt_assert (publish->topic->is_open);
     dt_buffer_t scratch = {0};
-    for (uint64_t i = 0; i < publish.count; i++) {
-        const dtkv_message_t message = dtkv_message_read (&publish.messages);
+    msgpack_cursor_t messages = publish->messages;
+    for (uint64_t i = 0; i < publish->count; i++) {
+        const dtkv_message_t message = dtkv_message_read (&messages);
         const msgpack_slice_t stored = dtkv_message_stored (&message, &scratch);
-        dtkv_topic_append (publish.topic, stored.data, stored.bytes, now, self->outbox);
+        dtkv_topic_append (publish->topic, stored.data, stored.bytes, now, self->outbox);
         raft_pacer_charge (pacer, DTKV_COST_VISIT_NS + stored.bytes / DTKV_COST_BYTES_PER_NS);
     }
     dt_buffer_deinit (&scratch);
-    self->published += publish.count;
-    s_wake (self, publish.topic);
+    self->published += publish->count;
+    s_pass_keys (self, publish, now, pacer);
+    s_wake (self, publish->topic);
 }
 
 static void s_close (dtkv_topics_t *self, dtkv_topic_t *topic, const dtkv_tree_t *tree,
                      dtkv_topic_now_t now)
 {
+    const dtkv_directory_t *directory = dtkv_topic_directory (topic, tree);
+    topic->timers = directory->sums.temporaries;
     // The limits come first, because they can delete the job that holds back consumed messages.
     dtkv_topic_retain (topic, now.cluster_ms, self->outbox);
     if (topic->settings[PROTOCOL_TOPIC_UNTIL_CONSUMED]) {
-        dtkv_topic_delete_before (topic, s_needed_from (topic, tree), self->outbox);
+        dtkv_topic_delete_before (topic, s_needed_from (topic, directory), self->outbox);
     }
     for (size_t i = 0; i < topic->queue_count; i++) {
         const dtkv_queue_context_t context = dtkv_topics_context (self, topic, now);
@@ -325,8 +315,9 @@ void dtkv_topics_settle (dtkv_topics_t *self, const dtkv_tree_t *tree, dtkv_topi
 {
     const dtkv_publish_t *publishes = (const void *) self->staged.data;
     for (size_t i = 0; i < self->staged.bytes / sizeof *publishes; i++) {
-        s_append (self, publishes[i], now, tree->pacer);
+        dtkv_topics_append (self, &publishes[i], now, tree->pacer);
     }
+    dtkv_feeds_flush (&self->feeds, tree, now);
     dtkv_topic_t *const *open = (const void *) self->open.data;
     for (size_t i = 0; i < self->open.bytes / sizeof *open; i++) {
         s_close (self, open[i], tree, now);
@@ -334,36 +325,6 @@ void dtkv_topics_settle (dtkv_topics_t *self, const dtkv_tree_t *tree, dtkv_topi
     }
     s_clear (&self->staged);
     s_clear (&self->open);
-}
-
-static bool s_has_sound_consumers (const dtkv_topic_t *topic, const dtkv_order_t *consumers)
-{
-    bool is_found[PROTOCOL_TOPIC_QUEUES_MAX] = {0};
-    size_t queues = 0;
-    dtkv_position_t at = {0};
-    for (const dtkv_node_t *node; (node = dtkv_order_at (consumers, at));
-         at = dtkv_order_next (consumers, at)) {
-        if (dtkv_consumer_position (node) <= topic->end) {
-            continue;
-        }
-        const size_t queue = dtkv_topic_find_queue (topic, node->create_index);
-        if (!dtkv_consumer_is_queue (node) || queue == topic->queue_count || is_found[queue]) {
-            return false;
-        }
-        is_found[queue] = true;
-        queues++;
-    }
-    return queues == topic->queue_count;
-}
-
-bool dtkv_topic_is_in_tree (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
-{
-    const dtkv_node_t *node = dtkv_tree_find (tree, topic->path, topic->path_bytes);
-    if (!node || node->flags != (DTKV_NODE_DIRECTORY | DTKV_NODE_TOPIC) ||
-        node->create_index != topic->create_index || dtkv_tree_temporary_above (node->parent)) {
-        return false;
-    }
-    return s_has_sound_consumers (topic, dtkv_topic_consumers (topic, tree));
 }
 
 void dtkv_topics_check (const dtkv_topics_t *self, const dtkv_tree_t *tree)
@@ -375,6 +336,7 @@ void dtkv_topics_check (const dtkv_topics_t *self, const dtkv_tree_t *tree)
         dt_assert (dtkv_topics_before (self, topic->path, topic->path_bytes) == i);
         dt_assert (dtkv_topic_is_sound (topic));
         dt_assert (dtkv_topic_is_in_tree (topic, tree));
+        dt_assert (topic->timers == dtkv_topic_directory (topic, tree)->sums.temporaries);
         dt_assert (dtkv_topic_due_ms (topic) >= self->due_ms);
         for (size_t j = 0; j < topic->queue_count; j++) {
             dt_assert (topic->queues[j]->due_ms >= self->queues_due_ms);

@@ -1,8 +1,7 @@
 // dtkv_topics - the topics of one group.
 //
-// In the tree, a topic is a directory with the flag DTKV_NODE_TOPIC. Its children have that flag too.
-// They are its consumers, and the value of each is its position in decimal, or PROTOCOL_QUEUE_VALUE.
-// Everything else is kept here, so publishes and jobs change no key, and leave nothing in the history.
+// A part of each topic is in the tree (dtkv_topic_nodes.h). Everything else is kept here, so messages
+// and jobs change no key, and leave nothing in the history.
 //
 // A publish is only staged while its entry runs. The messages are appended by dtkv_topics_settle, when
 // the entry can no longer fail, so nothing ever has to be taken out of a file.
@@ -10,8 +9,8 @@
 #ifndef DTKV_TOPICS_H
 #define DTKV_TOPICS_H
 
-#include "dtkv/core/topic/dtkv_topic.h"
-#include "dtkv/core/tree/dtkv_tree.h"
+#include "dtkv/core/topic/dtkv_feeds.h"
+#include "dtkv/core/topic/dtkv_topic_nodes.h"
 
 typedef struct {
     uint64_t digest;
@@ -24,6 +23,9 @@ typedef struct {
     uint64_t jobs_and_takes; // The two above, and the waiting takes.
     uint64_t copied_bytes;
     uint64_t missed;
+    uint64_t timers;
+    uint64_t queues_behind; // Ordered queues that do not know the keys of all messages yet.
+    uint64_t queues_low;    // Those of them that are running out of jobs.
 } dtkv_topic_sums_t;
 
 typedef struct dtkv_topics {
@@ -35,9 +37,11 @@ typedef struct dtkv_topics {
     uint64_t due_ms;             // No file expires before this cluster time.
     uint64_t changes;            // How many entries have changed a topic.
     uint64_t published;          // How many messages this store has appended.
-    dt_buffer_t open;            // The topics that the current entry is changing.
-    dt_buffer_t staged;          // Its publishes.
-    dtkv_topic_sums_t before;    // The sums when it began, with the jobs that it has started.
+    uint64_t fired;              // How many timers have fired in it.
+    dtkv_feeds_t feeds;
+    dt_buffer_t open;         // The topics that the current entry is changing.
+    dt_buffer_t staged;       // Its publishes.
+    dtkv_topic_sums_t before; // The sums when it began, with the jobs that it has started.
 
     // These are for dtkv_queues.h and dtkv_job_copy.h.
     dt_buffer_t settlements; // Of the current entry.
@@ -99,6 +103,10 @@ typedef struct {
 
 void dtkv_topics_stage (dtkv_topics_t *self, const dtkv_publish_t *publish);
 
+// Append messages now, because the entry can no longer fail. `bytes` is not used.
+void dtkv_topics_append (dtkv_topics_t *self, const dtkv_publish_t *publish, dtkv_topic_now_t now,
+                         struct raft_pacer *pacer);
+
 // Forget all that is staged, because the entry's transaction has failed.
 void dtkv_topics_unstage (dtkv_topics_t *self);
 
@@ -107,18 +115,6 @@ void dtkv_topics_open_expired (dtkv_topics_t *self, uint64_t cluster_ms);
 
 // End an entry that has opened topics: append what is staged, apply their retention, and hand out jobs.
 void dtkv_topics_settle (dtkv_topics_t *self, const dtkv_tree_t *tree, dtkv_topic_now_t now);
-
-// The consumers of a topic, and the position of one. It is UINT64_MAX if the value is not a position.
-const dtkv_order_t *dtkv_topic_consumers (const dtkv_topic_t *topic, const dtkv_tree_t *tree);
-uint64_t dtkv_consumer_position (const dtkv_node_t *consumer);
-bool dtkv_consumer_is_queue (const dtkv_node_t *consumer);
-
-// Record a topic's size in its directory and in those above, for quotas. Such directories cannot be moved
-// or removed, so the tree never has to adjust these sums.
-void dtkv_topic_count_disk (const dtkv_topic_t *topic, const dtkv_tree_t *tree, uint64_t bytes);
-
-// Whether the tree has the topic's directory, with valid consumers and nothing else in it.
-bool dtkv_topic_is_in_tree (const dtkv_topic_t *topic, const dtkv_tree_t *tree);
 
 // Assert the whole invariant, between two entries.
 void dtkv_topics_check (const dtkv_topics_t *self, const dtkv_tree_t *tree);

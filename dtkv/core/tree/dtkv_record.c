@@ -383,7 +383,8 @@ static bool s_sound_lifetime (const dtkv_node_record_t *record)
 static bool s_sound_flags (const dtkv_node_record_t *record)
 {
     const uint32_t all = DTKV_NODE_DIRECTORY | DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY;
-    if ((record->flags & ~DTKV_NODE_DIRECTORY) == DTKV_NODE_TOPIC) {
+    if ((record->flags & ~DTKV_NODE_DIRECTORY) == DTKV_NODE_TOPIC ||
+        record->flags == (DTKV_NODE_TOPIC | DTKV_NODE_TEMPORARY)) {
         return record->depth > 0;
     }
     if (record->flags == DTKV_NODE_MOUNT ||

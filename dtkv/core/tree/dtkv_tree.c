@@ -395,6 +395,15 @@ static void s_bump (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_directo
     s_bump_by (self, change, directory, path, path_bytes, 1);
 }
 
+static inline void s_notify (const dtkv_tree_t *self, dtkv_notice_kind_t kind,
+                             const dtkv_change_t *change, const dtkv_node_t *node,
+                             const dtkv_path_t *path)
+{
+    if (__builtin_expect (self->listener != NULL, 0)) {
+        self->listener (self, &(dtkv_notice_t){kind, change->index, node, path, NULL});
+    }
+}
+
 void dtkv_tree_create (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_directory_t *parent,
                        const dtkv_path_t *path, dtkv_node_t *node)
 {
@@ -409,6 +418,7 @@ void dtkv_tree_create (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_dire
     if (self->undo) {
         dtkv_undo_add (self->undo, DTKV_UNDO_CREATED, path->data, path->bytes);
     }
+    s_notify (self, DTKV_TREE_CREATED, change, node, path);
     if (self->history) {
         dtkv_tree_record_come (self, change, node, path->data, path->bytes);
     }
@@ -484,6 +494,7 @@ void dtkv_tree_overwrite_for (dtkv_tree_t *self, const dtkv_change_t *change, dt
         dtkv_node_t *moved = dtkv_node_copy_with_value (node, value, value_bytes, lifetime);
         s_stamp (moved, change);
         dtkv_tree_record_end (self, change, moved);
+        s_notify (self, DTKV_TREE_UPDATED, change, moved, path);
         dtkv_tree_substitute (self, node, path->data, path->bytes, moved);
         s_retire (self, DTKV_UNDO_REPLACED, node, path);
         return;
@@ -499,6 +510,7 @@ void dtkv_tree_overwrite_for (dtkv_tree_t *self, const dtkv_change_t *change, dt
         s_set_lifetime (self, node, lifetime, change->index);
     }
     dtkv_tree_record_end (self, change, node);
+    s_notify (self, DTKV_TREE_UPDATED, change, node, path);
     if (!dtkv_tree_digest_owe (self, node)) {
         dtkv_tree_digest_renew (self, node, path->data, path->bytes);
     }
@@ -528,6 +540,7 @@ void dtkv_tree_convert (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_nod
     s_stamp (node, change);
     dtkv_node_directory (node)->changed_index = change->index;
     dtkv_tree_record_end (self, change, node);
+    s_notify (self, DTKV_TREE_UPDATED, change, node, path);
     dtkv_tree_digest_renew (self, node, path->data, path->bytes);
 }
 
@@ -559,8 +572,8 @@ static void s_remove_subtree (dtkv_tree_t *self, const dtkv_change_t *change, dt
     s_bump (self, change, parent, path->data, path->parent_bytes);
 }
 
-void dtkv_tree_remove (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t *node,
-                       const dtkv_path_t *path)
+static void s_remove (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t *node,
+                      const dtkv_path_t *path)
 {
     if (dtkv_node_is_directory (node) &&
         dtkv_node_directory (node)->descendants * SUBTREE_WEIGHT >= self->large_removal &&
@@ -576,7 +589,14 @@ void dtkv_tree_remove (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node
     s_bump (self, change, parent, path->data, path->parent_bytes);
 }
 
-// Call dtkv_tree_remove for each value of a span, or only record that it goes.
+void dtkv_tree_remove (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t *node,
+                       const dtkv_path_t *path)
+{
+    s_notify (self, DTKV_TREE_REMOVING, change, node, path);
+    s_remove (self, change, node, path);
+}
+
+// Remove each value of a span, or only record that it goes.
 static void s_each_value (dtkv_tree_t *self, const dtkv_change_t *change,
                           const dtkv_directory_t *directory, const dtkv_path_t *path,
                           dtkv_range_span_t span, bool removes)
@@ -600,7 +620,7 @@ static void s_each_value (dtkv_tree_t *self, const dtkv_change_t *change,
                                    .parent_bytes = path->bytes,
                                    .depth = path->depth + 1};
         if (removes) {
-            dtkv_tree_remove (self, change, node, &child);
+            s_remove (self, change, node, &child);
         } else {
             dtkv_tree_record_gone (self, change, node, child.data, child.bytes);
         }
@@ -627,6 +647,10 @@ void dtkv_tree_remove_span (dtkv_tree_t *self, const dtkv_change_t *change,
     if (span->values == 0) {
         return;
     }
+    if (self->listener) {
+        self->listener (
+            self, &(dtkv_notice_t){DTKV_TREE_REMOVING, change->index, &directory->node, path, span});
+    }
     if (span->values < self->large_removal || !s_goes_at_once (self, path, span->values) ||
         (path->bytes == 0 && s_root_has_special_value (self))) {
         s_each_value (self, change, directory, path, *span, true);
@@ -644,6 +668,7 @@ void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t
                      const dtkv_path_t *from, dtkv_directory_t *parent, const dtkv_path_t *to)
 {
     dtkv_directory_t *before = node->parent;
+    s_notify (self, DTKV_TREE_REMOVING, change, node, from);
     if (dtkv_recording_admit_subtree (self, node, from)) {
         dtkv_tree_record_gone (self, change, node, from->data, from->bytes);
     }
@@ -660,6 +685,7 @@ void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t
         dtkv_node_directory (moved)->moved_index = change->index;
     }
     dtkv_tree_attach (self, parent, to->data, to->bytes, moved);
+    s_notify (self, DTKV_TREE_CREATED, change, moved, to);
     if (dtkv_recording_admit_subtree (self, moved, to)) {
         dtkv_tree_record_come (self, change, moved, to->data, to->bytes);
     }

@@ -36,6 +36,24 @@ typedef void (dtkv_observe_fn) (void *context, const uint8_t *path, size_t path_
 typedef bool (dtkv_observe_many_fn) (void *context, const uint8_t *path, size_t path_bytes,
                                      uint64_t count);
 
+typedef enum {
+    DTKV_TREE_CREATED,  // The node has come, with all that is below it.
+    DTKV_TREE_UPDATED,  // The node has changed.
+    DTKV_TREE_REMOVING, // The node is about to go with all that is below it, or only its span is.
+    DTKV_TREE_UNDONE,   // What was done under the undo log has been taken back. Nothing else is set.
+} dtkv_notice_kind_t;
+
+typedef struct {
+    dtkv_notice_kind_t kind;
+    uint64_t index;
+    const dtkv_node_t *node;
+    const dtkv_path_t *path;
+    const dtkv_range_span_t *span; // Of the node's children; or NULL.
+} dtkv_notice_t;
+
+// Told of each change. Unlike the history, it gets the same notices on every replica.
+typedef void (dtkv_listener_fn) (const struct dtkv_tree *tree, const dtkv_notice_t *notice);
+
 typedef struct dtkv_tree {
     dtkv_table_t table;             // every node but the root, by the hash of its path
     dtkv_directory_t *root;         // owned; its path is empty
@@ -70,6 +88,7 @@ typedef struct dtkv_tree {
     uint64_t large_removal;  // A range of at least so many values uses dtkv_removal.h.
     dtkv_recording_t recording; // The events of the entry that is being applied.
     struct dtkv_topics *topics; // Borrowed from the store. The tree itself does not use them.
+    dtkv_listener_fn *listener; // NULL unless the group has a change feed.
 } dtkv_tree_t;
 
 // Which entry changes the tree.

@@ -148,5 +148,8 @@ void dtkv_undo_rollback (dtkv_undo_t *self, dtkv_tree_t *tree)
         raft_pacer_charge (tree->pacer, dtkv_cost_of_item (copies ? record->node->value_bytes : 0));
     }
     dtkv_recording_take_back (tree, self->events);
+    if (tree->listener) {
+        tree->listener (tree, &(dtkv_notice_t){.kind = DTKV_TREE_UNDONE});
+    }
     s_clear (self);
 }

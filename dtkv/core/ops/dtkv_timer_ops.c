@@ -1,0 +1,201 @@
+// timer_set, timer_cancel, timer_get and timer_list.
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/dt_assert.h"
+#include "dtkv/core/ops/dtkv_publish.h"
+#include "dtkv/core/ops/dtkv_quota.h"
+#include "dtkv/core/ops/dtkv_topic_member.h"
+#include "dtkv/core/topic/dtkv_message.h"
+#include "dtkv/core/topic/dtkv_timer.h"
+
+// In the request, wait_ms is the delay, and the number is the time at which it starts.
+int dtkv_decode_timer_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    msgpack_cursor_t *cursor = &decoder->cursor;
+    dtkv_decoder_open (decoder, 4);
+    dtkv_decoder_path (decoder, &request->path);
+    if (!msgpack_cursor_take_nil (cursor)) {
+        request->name = msgpack_cursor_bytes (cursor);
+    }
+    request->value_nil = msgpack_cursor_take_nil (cursor);
+    if (!request->value_nil && !dtkv_publish_decode_messages (request, decoder)) {
+        return DTKV_BATCH_TOO_LARGE;
+    }
+    if (request->value_nil ? !request->name.data : request->items_max == 0) {
+        msgpack_cursor_fail (cursor);
+    }
+    request->wait_ms = msgpack_cursor_uint (cursor);
+    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->mode = dtkv_decoder_optional (decoder, PROTOCOL_TOPIC_CREATE_OR_KEEP);
+    return dtkv_decoder_close (decoder);
+}
+
+static int s_refuse_missing (dt_buffer_t *why)
+{
+    return dtkv_topic_refuse (why, DTKV_NOT_FOUND,
+                              "the topic has no such timer; it may have fired or been cancelled");
+}
+
+static int s_lifetime (const dtkv_context_t *self, const dtkv_request_t *request,
+                       dtkv_lifetime_t *lifetime)
+{
+    const uint64_t wall_ms = self->change.wall_ms;
+    uint64_t due_ms;
+    if (__builtin_add_overflow (request->number ? request->number : wall_ms, request->wait_ms,
+                                &due_ms) ||
+        due_ms > wall_ms + DTKV_TTL_MS_MAX) {
+        return dtkv_topic_refuse (self->why, DTKV_INVALID_TTL,
+                                  "a timer must be due within 100 years");
+    }
+    lifetime->ttl_ms = due_ms > wall_ms ? due_ms - wall_ms : 1;
+    lifetime->deadline_ms = self->now_ms + lifetime->ttl_ms;
+    return 0;
+}
+
+static void s_pack (const dtkv_request_t *request, dt_buffer_t *value)
+{
+    dt_buffer_t scratch = {0};
+    msgpack_cursor_t cursor = request->items;
+    msgpack_write_array (value, (uint32_t) request->items_max);
+    for (uint64_t i = 0; i < request->items_max; i++) {
+        const dtkv_message_t message = dtkv_message_read (&cursor);
+        const msgpack_slice_t stored = dtkv_message_stored (&message, &scratch);
+        dt_buffer_append (value, stored.data, stored.bytes);
+    }
+    dt_assert (cursor.rc == 0);
+    dt_buffer_deinit (&scratch);
+}
+
+static int s_store (dtkv_context_t *self, dtkv_member_t *timer, const dtkv_request_t *request,
+                    const dtkv_lifetime_t *lifetime)
+{
+    size_t limit = (size_t) self->limits->value_bytes_max + PROTOCOL_TIMER_EXTRA_BYTES;
+    limit = limit < DTKV_VALUE_BYTES_CEILING ? limit : DTKV_VALUE_BYTES_CEILING;
+    dt_buffer_t value = {0};
+    s_pack (request, &value);
+    int code = 0;
+    if (value.bytes > limit) {
+        code = dtkv_topic_refuse (
+            self->why, DTKV_VALUE_TOO_LONG,
+            "the timer's messages have %zu bytes, but the limit is %zu; use several timers",
+            value.bytes, limit);
+    } else if (timer->node) {
+        code = dtkv_quota_judge_value (self, timer->node, &timer->path, value.bytes);
+    }
+    code = code ? code : dtkv_member_store (timer, self, &value, lifetime);
+    dt_buffer_deinit (&value);
+    (void) dtkv_topics_open (self->tree->topics, timer->topic); // It counts its timers again.
+    return code;
+}
+
+static int s_set (dtkv_context_t *self, dtkv_member_t *timer, const dtkv_request_t *request)
+{
+    const bool exists = timer->node != NULL;
+    if (!exists && (request->value_nil || request->mode == PROTOCOL_TOPIC_CHANGE)) {
+        return s_refuse_missing (self->why);
+    }
+    if (exists && request->mode == PROTOCOL_TOPIC_CREATE) {
+        return dtkv_topic_refuse (self->why, DTKV_IS_TOPIC, "the timer already exists");
+    }
+    if (exists && request->mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
+        return DTKV_SUCCESS_OVERWRITE;
+    }
+    dtkv_lifetime_t lifetime = {0};
+    int code = request->name.data ? dtkv_member_judge_name (timer, self->why) : 0;
+    code = code ? code : s_lifetime (self, request, &lifetime);
+    code = code ? code : dtkv_publish_judge (self, timer->topic, request);
+    if (code == 0 && request->value_nil) {
+        dtkv_tree_renew (self->tree, &self->change, timer->node, &timer->path, &lifetime);
+    } else if (code == 0) {
+        code = s_store (self, timer, request, &lifetime);
+    }
+    return code == 0 && exists ? DTKV_SUCCESS_OVERWRITE : code;
+}
+
+// Timers of one entry that are due together fire in the order of their names, so the counter is padded.
+int dtkv_timer_set (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_request_t named = *request;
+    char name[40];
+    if (!request->name.data) {
+        const int bytes = snprintf (name, sizeof name, "@%" PRIu64 "-%06" PRIu32,
+                                    self->change.index, self->unnamed_timers++);
+        named.name = (msgpack_slice_t){(const uint8_t *) name, (size_t) bytes};
+    }
+    dtkv_member_t timer;
+    int code = dtkv_member_find (&timer, self->tree, &named, PROTOCOL_TOPIC_TIMERS, self->why);
+    code = code ? code : s_set (self, &timer, request);
+    dtkv_member_deinit (&timer);
+    if (code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE) {
+        return dtkv_reply_nil (self, code);
+    }
+    msgpack_write_bin (self->body, named.name.data, (uint32_t) named.name.bytes);
+    return code;
+}
+
+int dtkv_decode_timer_cancel (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    return dtkv_member_decode (request, decoder);
+}
+
+int dtkv_timer_cancel (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_member_t timer;
+    const int code =
+        dtkv_member_find (&timer, self->tree, request, PROTOCOL_TOPIC_TIMERS, self->why);
+    if (code == 0) {
+        msgpack_write_bool (self->body, timer.node != NULL);
+    }
+    if (timer.node) {
+        dtkv_tree_remove (self->tree, &self->change, timer.node, &timer.path);
+        (void) dtkv_topics_open (self->tree->topics, timer.topic);
+    }
+    dtkv_member_deinit (&timer);
+    return code ? dtkv_reply_nil (self, code) : DTKV_SUCCESS;
+}
+
+static void s_describe (const dtkv_view_t *view, const dtkv_node_t *node, dt_buffer_t *out)
+{
+    const uint64_t due_ms = dtkv_node_lifetime (node).deadline_ms;
+    msgpack_cursor_t messages;
+    msgpack_write_array (out, 5);
+    msgpack_write_bin (out, dtkv_node_name (node), node->name_bytes);
+    msgpack_write_uint (out, due_ms > view->now_ms ? due_ms - view->now_ms : 0);
+    msgpack_write_uint (out, dtkv_timer_messages (node, &messages));
+    msgpack_write_uint (out, node->value_bytes);
+    msgpack_write_uint (out, node->modify_ms);
+}
+
+int dtkv_decode_timer_get (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    return dtkv_member_decode (request, decoder);
+}
+
+int dtkv_timer_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    dtkv_member_t timer;
+    const int code =
+        dtkv_member_find (&timer, view->tree, request, PROTOCOL_TOPIC_TIMERS, view->why);
+    const dtkv_node_t *node = timer.node;
+    dtkv_member_deinit (&timer);
+    if (!node) {
+        msgpack_write_nil (reply);
+        return code ? code : s_refuse_missing (view->why);
+    }
+    msgpack_write_array (reply, 2);
+    s_describe (view, node, reply);
+    dt_buffer_append (reply, dtkv_node_value (node), node->value_bytes);
+    return DTKV_SUCCESS;
+}
+
+int dtkv_decode_timer_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    return dtkv_member_decode_list (request, decoder);
+}
+
+int dtkv_timer_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    return dtkv_member_list (view, request, PROTOCOL_TOPIC_TIMERS, s_describe, reply);
+}

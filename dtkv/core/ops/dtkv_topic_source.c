@@ -1,0 +1,155 @@
+// topic_source: makes a topic a change feed, or an ordinary topic again.
+
+#include <inttypes.h>
+
+#include "base/dt_assert.h"
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+
+int dtkv_decode_topic_source (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 2);
+    dtkv_decoder_path (decoder, &request->path);
+    request->value_nil = msgpack_cursor_take_nil (&decoder->cursor);
+    if (!request->value_nil) {
+        dtkv_decoder_path (decoder, &request->to);
+    }
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_feed_judge_settings (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                              const uint64_t *settings, dt_buffer_t *why)
+{
+    if (settings[PROTOCOL_TOPIC_REFUSE_WHEN_FULL]) {
+        return dtkv_topic_refuse (
+            why, DTKV_CLIENT_REQ_ERROR,
+            "a change feed never makes a write fail, so it cannot refuse messages when it is full");
+    }
+    const uint64_t bytes_max = settings[PROTOCOL_TOPIC_BYTES_MAX];
+    for (const dtkv_quota_t *quota = dtkv_quotas_above (&tree->quotas, path->data, path->bytes);
+         quota; quota = quota->above) {
+        const uint64_t limit = quota->limits.disk_max;
+        if (limit != PROTOCOL_QUOTA_NONE && (bytes_max == 0 || bytes_max > limit)) {
+            return dtkv_topic_refuse (
+                why, DTKV_OVER_QUOTA,
+                "a change feed under a disk quota needs a max-bytes within the quota's %" PRIu64
+                " bytes",
+                limit);
+        }
+    }
+    return 0;
+}
+
+static bool s_is_in_topic (const dtkv_tree_t *tree, dtkv_path_t path)
+{
+    while (path.bytes > 0 && !dtkv_topics_find (tree->topics, path.data, path.bytes)) {
+        path = dtkv_path_parent (&path);
+    }
+    return path.bytes > 0;
+}
+
+static bool s_is_moving (const dtkv_tree_t *tree, const dtkv_path_t *path)
+{
+    const dt_buffer_t *moved = &tree->migration.departure.path;
+    return dtkv_departure_is_copying (&tree->migration.departure) &&
+           (dtkv_path_is_below (path->data, path->bytes, moved->data, moved->bytes) ||
+            dtkv_path_is_below (moved->data, moved->bytes, path->data, path->bytes));
+}
+
+// Whether the source, or one inside it, would be inside the sources of too many feeds.
+static bool s_is_crowded (const dtkv_feeds_t *feeds, const dtkv_request_t *request, size_t *others)
+{
+    const dtkv_feed_t *near[PROTOCOL_FEEDS_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < feeds->count && count < PROTOCOL_FEEDS_MAX; i++) {
+        const dtkv_feed_t *feed = &feeds->items[i];
+        if (dtkv_bytes_compare (feed->topic.data, feed->topic.bytes, request->path.data,
+                                request->path.bytes) != 0) {
+            ++*others;
+            near[count] = feed;
+            count += dtkv_feed_overlaps (feed, &request->to);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        size_t above = 0;
+        for (size_t j = 0; j < count; j++) {
+            above += dtkv_path_is_below (near[i]->source.data, near[i]->source.bytes,
+                                         near[j]->source.data, near[j]->source.bytes);
+        }
+        if (above >= PROTOCOL_OVERLAPPING_FEEDS_MAX) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int s_judge (const dtkv_context_t *self, const dtkv_topic_t *topic,
+                    const dtkv_request_t *request)
+{
+    const dtkv_tree_t *tree = self->tree;
+    const dtkv_path_t *source = &request->to;
+    size_t others = 0;
+    if (source->bytes == 0 || *source->data == '@' || s_is_in_topic (tree, *source)) {
+        return dtkv_topic_refuse (
+            self->why, DTKV_INVALID_KEY,
+            "a source cannot be the root, begin with @, or be a topic or inside one");
+    }
+    if (dtkv_mounts_below (&tree->mounts, source->data, source->bytes)) {
+        return dtkv_topic_refuse (self->why, DTKV_MOUNT_POINT,
+                                  "the source contains a mount point, but a change feed gets only "
+                                  "the changes of its own group");
+    }
+    if (s_is_moving (tree, source) || s_is_moving (tree, &request->path)) {
+        return dtkv_topic_refuse (self->why, DTKV_MOUNT_POINT,
+                                  "the topic or the source is being moved to another group; try "
+                                  "again when the move has ended");
+    }
+    if (topic->timers > 0) {
+        return dtkv_topic_refuse (
+            self->why, DTKV_IS_TOPIC,
+            "a topic with timers cannot become a change feed; cancel them first");
+    }
+    if (s_is_crowded (&tree->topics->feeds, request, &others) || others >= PROTOCOL_FEEDS_MAX) {
+        return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
+                                  "a group can have %d change feeds, and a key can be in %d of "
+                                  "them; add consumers to an existing feed instead",
+                                  PROTOCOL_FEEDS_MAX, PROTOCOL_OVERLAPPING_FEEDS_MAX);
+    }
+    return dtkv_feed_judge_settings (tree, &request->path, topic->settings, self->why);
+}
+
+// The key is a setting, and a group has few of them, so no quota refuses it.
+static void s_store (dtkv_context_t *self, dtkv_directory_t *topic, const dtkv_path_t *path,
+                     const dtkv_request_t *request)
+{
+    dt_assert (!self->tree->undo);
+    dtkv_node_t *node = dtkv_topic_child (topic, PROTOCOL_TOPIC_SOURCE_KEY);
+    if (node) {
+        dtkv_tree_remove (self->tree, &self->change, node, path);
+    }
+    if (!request->value_nil) {
+        node = dtkv_node_new_value (dtkv_path_name (path), dtkv_path_name_bytes (path),
+                                    request->to.data, request->to.bytes);
+        node->flags |= DTKV_NODE_TOPIC;
+        dtkv_tree_create (self->tree, &self->change, topic, path, node);
+    }
+    dtkv_feeds_update (self->tree, request->path.data, request->path.bytes);
+}
+
+int dtkv_topic_source (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    const dtkv_topic_t *topic;
+    int code = dtkv_topic_lookup (self->tree, &request->path, 0, self->why, &topic);
+    code = code || request->value_nil ? code : s_judge (self, topic, request);
+    dt_buffer_t text = {0};
+    dtkv_path_t path;
+    dt_buffer_append (&text, request->path.data, request->path.bytes);
+    dt_buffer_printf (&text, ".%s", PROTOCOL_TOPIC_SOURCE_KEY);
+    code = code ? code : dtkv_path_parse (&path, text.data, text.bytes, self->limits);
+    if (code == 0) {
+        s_store (self, dtkv_topic_directory (topic, self->tree), &path, request);
+        msgpack_write_uint (self->body, topic->end);
+    }
+    dt_buffer_deinit (&text);
+    return code ? dtkv_reply_nil (self, code) : DTKV_SUCCESS;
+}

@@ -1,0 +1,246 @@
+// dtkv_feed_changes - turns the changes of an entry into the messages of its change feeds.
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "base/dt_planted.h"
+#include "dtkv/core/topic/dtkv_topics.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_walk.h"
+
+enum { KEPT_BYTES = 4096 }; // A feed keeps a buffer of up to this size between entries.
+
+// Writes the messages of one notice to one feed.
+typedef struct {
+    const dtkv_tree_t *tree;
+    dtkv_feeds_t *feeds;
+    dtkv_feed_t *feed;
+    const char *change;
+    bool has_values;
+    char index[24];
+} s_writer_t;
+
+static s_writer_t s_writer (const dtkv_tree_t *tree, dtkv_feed_t *feed, const char *change)
+{
+    s_writer_t self = {.tree = tree, .feeds = &tree->topics->feeds, .feed = feed, .change = change};
+    snprintf (self.index, sizeof self.index, "%" PRIu64, self.feeds->index);
+    return self;
+}
+
+static void s_write_header (dt_buffer_t *out, const char *name, const char *value)
+{
+    msgpack_write_bin (out, name, (uint32_t) strlen (name));
+    msgpack_write_bin (out, value, (uint32_t) strlen (value));
+}
+
+// `node` is NULL for a reload of a path at which nothing is.
+static void s_write (const s_writer_t *self, const dtkv_node_t *node, msgpack_slice_t path)
+{
+    dt_buffer_t *out = &self->feed->messages;
+    const bool is_key = node && !dtkv_node_is_directory (node);
+    const bool is_lock = node && (node->flags & DTKV_NODE_LOCK);
+    msgpack_write_array (out, 8);
+    if (is_key && self->has_values) {
+        msgpack_write_bin (out, dtkv_node_value (node), node->value_bytes);
+    } else {
+        msgpack_write_nil (out);
+    }
+    msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
+    s_write_header (out, "change", self->change);
+    s_write_header (out, "kind", is_lock ? "lock" : is_key ? "key" : "directory");
+    s_write_header (out, "index", self->index);
+}
+
+// Whether `count` more messages fit. Otherwise the feed has overflowed.
+static bool s_fits (const s_writer_t *self, uint64_t count)
+{
+    self->feed->collected.has_overflowed |=
+        self->feeds->messages + count > DTKV_FEED_MESSAGES_MAX ||
+        self->feeds->bytes > DTKV_FEED_BYTES_MAX;
+    return !self->feed->collected.has_overflowed;
+}
+
+static void s_add (const s_writer_t *self, const dtkv_node_t *node, msgpack_slice_t path)
+{
+    if (!s_fits (self, 1)) {
+        return;
+    }
+    dtkv_feed_extent_t *collected = &self->feed->collected;
+    s_write (self, node, path);
+    const size_t bytes = self->feed->messages.bytes - collected->bytes;
+    collected->count++;
+    collected->bytes += bytes;
+    self->feeds->messages++;
+    self->feeds->bytes += bytes;
+    raft_pacer_charge (self->tree->pacer, DTKV_COST_NODE_NS + bytes / DTKV_COST_BYTES_PER_NS);
+}
+
+static void s_add_node (const s_writer_t *self, const dtkv_node_t *node, dt_buffer_t *scratch)
+{
+    dt_buffer_clear (scratch);
+    dtkv_node_path (node, scratch);
+    s_add (self, node, (msgpack_slice_t){scratch->data, scratch->bytes});
+}
+
+// A directory is created before what is in it, and removed after it.
+static void s_add_subtree (const s_writer_t *self, const dtkv_node_t *top)
+{
+    const uint64_t count = dtkv_node_subtree_nodes (top);
+    if (!s_fits (self, count)) {
+        return;
+    }
+    const dtkv_node_t **nodes = dt_malloc (count * sizeof *nodes);
+    dtkv_walk_t walk;
+    dtkv_walk_init (&walk, dtkv_node_directory (top), NULL, 0);
+    for (uint64_t i = 0; i < count; i++) {
+        nodes[i] = i == 0 ? top : dtkv_walk_next (&walk);
+    }
+    for (uint64_t i = 0; i < count && s_fits (self, 1); i++) {
+        s_add_node (self, nodes[self->has_values ? i : count - 1 - i], &walk.path);
+    }
+    dtkv_walk_deinit (&walk);
+    free (nodes);
+}
+
+static void s_add_span (const s_writer_t *self, const dtkv_node_t *parent, dtkv_range_span_t span)
+{
+    dt_buffer_t scratch = {0};
+    while (span.values > 0 && s_fits (self, span.values)) {
+        s_add_node (self, dtkv_range_span_take (&span, &dtkv_node_directory (parent)->children),
+                    &scratch);
+    }
+    dt_buffer_deinit (&scratch);
+}
+
+static dtkv_topic_t *s_open (const dtkv_tree_t *tree, const dtkv_feed_t *feed)
+{
+    const dtkv_topic_t *topic =
+        dtkv_topics_find (tree->topics, feed->topic.data, feed->topic.bytes);
+    dt_assert (topic);
+    return dtkv_topics_open (tree->topics, topic);
+}
+
+// Both paths are in the source, so the search ends there at the latest.
+static void s_cover (dtkv_feed_t *feed, msgpack_slice_t path)
+{
+    size_t *bytes = &feed->collected.cover_bytes;
+    if (*bytes == 0) {
+        dt_buffer_clear (&feed->first_path);
+        dt_buffer_append (&feed->first_path, path.data, path.bytes);
+        *bytes = path.bytes;
+    }
+    const uint8_t *first = feed->first_path.data;
+    while (!dtkv_path_is_below (path.data, path.bytes, first, *bytes)) {
+        *bytes = (size_t) ((const uint8_t *) memrchr (first, '.', *bytes) - first);
+    }
+}
+
+// The notice is about the source or about something in it.
+static void s_collect (const dtkv_tree_t *tree, dtkv_feed_t *feed, const dtkv_notice_t *notice)
+{
+    static const char *const changes[] = {"create", "update", "remove"};
+    dtkv_feeds_t *feeds = &tree->topics->feeds;
+    const msgpack_slice_t path = {notice->path->data, notice->path->bytes};
+    const bool removes = notice->kind == DTKV_TREE_REMOVING;
+    if (feed->collected.cover_bytes == 0) {
+        (void) s_open (tree, feed);
+    }
+    feeds->index = notice->index;
+    s_cover (feed, path);
+    s_writer_t writer = s_writer (
+        tree, feed,
+        removes && feeds->expiry_index == notice->index ? "expire" : changes[notice->kind]);
+    writer.has_values = !removes;
+    if (notice->span) {
+        s_add_span (&writer, notice->node, *notice->span);
+    } else if (notice->kind != DTKV_TREE_UPDATED && dtkv_node_subtree_nodes (notice->node) > 1) {
+        s_add_subtree (&writer, notice->node);
+    } else {
+        s_add (&writer, notice->node, path);
+    }
+    if (!tree->undo) {
+        feed->certain = feed->collected;
+    }
+}
+
+static int s_compare_names (const dtkv_node_t *one, const dtkv_node_t *other)
+{
+    return dtkv_bytes_compare (dtkv_node_name (one), one->name_bytes, dtkv_node_name (other),
+                               other->name_bytes);
+}
+
+static bool s_is_in_span (const dtkv_node_t *node, const dtkv_notice_t *notice)
+{
+    const dtkv_directory_t *parent = dtkv_node_directory (notice->node);
+    const dtkv_node_t *end = dtkv_order_at (&parent->children, notice->span->end);
+    return node->parent == parent && !dtkv_node_is_directory (node) &&
+           s_compare_names (node, dtkv_order_at (&parent->children, notice->span->begin)) >= 0 &&
+           (!end || s_compare_names (node, end) < 0);
+}
+
+// The notice is about a directory above the source.
+static void s_collect_source (const dtkv_tree_t *tree, dtkv_feed_t *feed,
+                              const dtkv_notice_t *notice)
+{
+    const dtkv_path_t path = {.data = feed->source.data, .bytes = (uint32_t) feed->source.bytes};
+    const dtkv_node_t *source = dtkv_tree_find (tree, path.data, path.bytes);
+    if (source && notice->kind != DTKV_TREE_UPDATED &&
+        (!notice->span || s_is_in_span (source, notice))) {
+        s_collect (tree, feed, &(dtkv_notice_t){notice->kind, notice->index, source, &path, NULL});
+    }
+}
+
+void dtkv_feeds_listen (const dtkv_tree_t *tree, const dtkv_notice_t *notice)
+{
+    const dtkv_feeds_t *self = &tree->topics->feeds;
+    const bool is_undone = notice->kind == DTKV_TREE_UNDONE;
+    if (is_undone ? dt_planted (DT_PLANTED_FEED_KEEPS_ABORTED)
+                  : (notice->node->flags & (DTKV_NODE_TOPIC | DTKV_NODE_MOUNT)) != 0) {
+        return;
+    }
+    for (dtkv_feed_t *feed = self->items; feed < self->items + self->count; feed++) {
+        if (is_undone) {
+            feed->collected = feed->certain;
+            feed->messages.bytes = feed->certain.bytes;
+        } else if (!dtkv_feed_overlaps (feed, notice->path)) {
+            continue;
+        } else if (notice->path->bytes >= feed->source.bytes) {
+            s_collect (tree, feed, notice);
+        } else {
+            s_collect_source (tree, feed, notice);
+        }
+    }
+}
+
+static void s_replace_by_reload (const dtkv_tree_t *tree, dtkv_feed_t *feed)
+{
+    const s_writer_t writer = s_writer (tree, feed, "reload");
+    const msgpack_slice_t path = {feed->first_path.data, feed->collected.cover_bytes};
+    dt_buffer_clear (&feed->messages);
+    s_write (&writer, dtkv_tree_find (tree, path.data, path.bytes), path);
+    feed->collected.count = 1;
+    writer.feeds->reloads++;
+}
+
+void dtkv_feeds_flush (dtkv_feeds_t *self, const dtkv_tree_t *tree, dtkv_topic_now_t now)
+{
+    for (size_t i = 0; self->index != 0 && i < self->count; i++) {
+        dtkv_feed_t *feed = &self->items[i];
+        if (feed->collected.has_overflowed) {
+            s_replace_by_reload (tree, feed);
+        }
+        if (feed->collected.count > 0) {
+            dtkv_publish_t publish = {.topic = s_open (tree, feed), .count = feed->collected.count};
+            msgpack_cursor_init (&publish.messages, feed->messages.data, feed->messages.bytes);
+            dtkv_topics_append (tree->topics, &publish, now, tree->pacer);
+        }
+        feed->collected = feed->certain = (dtkv_feed_extent_t){0};
+        dt_buffer_clear (&feed->messages);
+        if (feed->messages.capacity > KEPT_BYTES) {
+            dt_buffer_deinit (&feed->messages);
+        }
+    }
+    self->index = self->messages = self->bytes = 0;
+}

@@ -1,0 +1,86 @@
+#include "dtkv/core/topic/dtkv_feeds.h"
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/core/topic/dtkv_topics.h"
+
+static void s_remove (dtkv_feeds_t *self, size_t at)
+{
+    dt_assert (at < self->count);
+    dtkv_feed_t *feed = &self->items[at];
+    dt_buffer_deinit (&feed->topic);
+    dt_buffer_deinit (&feed->source);
+    dt_buffer_deinit (&feed->messages);
+    dt_buffer_deinit (&feed->first_path);
+    memmove (feed, feed + 1, (--self->count - at) * sizeof *feed);
+}
+
+void dtkv_feeds_deinit (dtkv_feeds_t *self)
+{
+    while (self->count > 0) {
+        s_remove (self, self->count - 1);
+    }
+    free (self->items);
+    self->items = NULL;
+}
+
+void dtkv_feeds_update (dtkv_tree_t *tree, const uint8_t *path, size_t bytes)
+{
+    dtkv_feeds_t *self = &tree->topics->feeds;
+    size_t at = self->count;
+    int order;
+    while (at > 0 &&
+           (order = dtkv_path_compare (self->items[at - 1].topic.data,
+                                       self->items[at - 1].topic.bytes, path, bytes)) >= 0) {
+        at--;
+        if (order == 0) {
+            s_remove (self, at);
+        }
+    }
+    const dtkv_topic_t *topic = dtkv_topics_find (tree->topics, path, bytes);
+    const dtkv_node_t *source =
+        topic ? dtkv_topic_child (dtkv_topic_directory (topic, tree), PROTOCOL_TOPIC_SOURCE_KEY)
+              : NULL;
+    if (source) {
+        self->items = dt_realloc (self->items, (self->count + 1) * sizeof *self->items);
+        dtkv_feed_t *feed = &self->items[at];
+        memmove (feed + 1, feed, (self->count++ - at) * sizeof *feed);
+        *feed = (dtkv_feed_t){0};
+        dt_buffer_append (&feed->topic, path, bytes);
+        dt_buffer_append (&feed->source, dtkv_node_value (source), source->value_bytes);
+    }
+    tree->listener = self->count > 0 ? dtkv_feeds_listen : NULL;
+}
+
+void dtkv_feeds_build (dtkv_tree_t *tree)
+{
+    dtkv_topics_t *topics = tree->topics;
+    dtkv_feeds_deinit (&topics->feeds);
+    tree->listener = NULL;
+    for (size_t i = 0; i < topics->count; i++) {
+        dtkv_feeds_update (tree, topics->items[i]->path, topics->items[i]->path_bytes);
+    }
+}
+
+static bool s_is_inside (const dt_buffer_t *inner, const dtkv_path_t *path)
+{
+    return dtkv_path_is_below (inner->data, inner->bytes, path->data, path->bytes);
+}
+
+bool dtkv_feed_overlaps (const dtkv_feed_t *feed, const dtkv_path_t *path)
+{
+    return s_is_inside (&feed->source, path) ||
+           dtkv_path_is_below (path->data, path->bytes, feed->source.data, feed->source.bytes);
+}
+
+const dtkv_feed_t *dtkv_feeds_separated (const dtkv_feeds_t *self, const dtkv_path_t *path)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        const dtkv_feed_t *feed = &self->items[i];
+        if (s_is_inside (&feed->topic, path) ? !s_is_inside (&feed->source, path)
+                                             : dtkv_feed_overlaps (feed, path)) {
+            return feed;
+        }
+    }
+    return NULL;
+}

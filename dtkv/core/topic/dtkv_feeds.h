@@ -1,0 +1,66 @@
+// dtkv_feeds - the change feeds of a group: topics that get a message for each change of a subtree.
+//
+// The list is derived from the topics' @source keys. Messages are collected while an entry runs, and
+// appended when it can no longer fail.
+
+#ifndef DTKV_FEEDS_H
+#define DTKV_FEEDS_H
+
+#include "dtkv/core/topic/dtkv_topic.h"
+#include "dtkv/core/tree/dtkv_tree.h"
+
+// One entry makes no more for all feeds together. A feed that does not fit gets a reload message.
+enum { DTKV_FEED_MESSAGES_MAX = 40000, DTKV_FEED_BYTES_MAX = 32 * 1024 * 1024 };
+
+typedef struct {
+    uint64_t count;
+    size_t bytes;
+    size_t cover_bytes; // So much of `first_path` is above all changes; 0 if there are none.
+    bool has_overflowed;
+} dtkv_feed_extent_t;
+
+typedef struct {
+    dt_buffer_t topic; // Its path.
+    dt_buffer_t source;
+
+    // These are about the current entry.
+    dt_buffer_t messages;
+    dt_buffer_t first_path;
+    dtkv_feed_extent_t collected;
+    dtkv_feed_extent_t certain; // The part that no undo log covers.
+} dtkv_feed_t;
+
+// A zeroed list is empty.
+typedef struct {
+    dtkv_feed_t *items; // Owned, in the order of the topics' paths.
+    size_t count;
+    uint64_t index;    // Of the entry whose changes have been collected; or 0.
+    uint64_t messages; // What that entry has used of the two limits.
+    uint64_t bytes;
+    uint64_t expiry_index; // The removals of the entry with this index are expiries.
+    uint64_t reloads;      // How many reload messages this store has appended.
+} dtkv_feeds_t;
+
+void dtkv_feeds_deinit (dtkv_feeds_t *self);
+
+// Call this when the topic at a path has come or gone, or its source has changed.
+void dtkv_feeds_update (dtkv_tree_t *tree, const uint8_t *path, size_t bytes);
+
+// The same for all topics.
+void dtkv_feeds_build (dtkv_tree_t *tree);
+
+// Whether the source is at, above or below a path.
+bool dtkv_feed_overlaps (const dtkv_feed_t *feed, const dtkv_path_t *path);
+
+// A feed that would lose a part of its source if a path were in another group, or NULL.
+const dtkv_feed_t *dtkv_feeds_separated (const dtkv_feeds_t *self, const dtkv_path_t *path);
+
+// --- dtkv_feed_changes.c ---
+
+// It opens the topics of the feeds that a change concerns.
+dtkv_listener_fn dtkv_feeds_listen;
+
+// Append the entry's messages to their topics.
+void dtkv_feeds_flush (dtkv_feeds_t *self, const dtkv_tree_t *tree, dtkv_topic_now_t now);
+
+#endif // DTKV_FEEDS_H

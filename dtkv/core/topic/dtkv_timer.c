@@ -1,0 +1,45 @@
+#include "dtkv/core/topic/dtkv_timer.h"
+
+#include "base/dt_assert.h"
+#include "base/dt_planted.h"
+#include "dtkv/core/topic/dtkv_message.h"
+
+enum { MESSAGES_PER_KEY = 16, BYTES_PER_KEY = 8192 };
+
+uint32_t dtkv_timer_messages (const dtkv_node_t *timer, msgpack_cursor_t *cursor)
+{
+    dt_assert (dtkv_node_is_timer (timer));
+    msgpack_cursor_init (cursor, dtkv_node_value (timer), timer->value_bytes);
+    return msgpack_cursor_array (cursor);
+}
+
+uint64_t dtkv_timer_fire (const dtkv_tree_t *tree, const dtkv_node_t *timer, dtkv_topic_now_t now)
+{
+    dt_buffer_t path = {0};
+    dtkv_node_path (&timer->parent->node.parent->node, &path);
+    const dtkv_topic_t *topic = dtkv_topics_find (tree->topics, path.data, path.bytes);
+    dt_buffer_deinit (&path);
+    dt_assert (topic);
+    dtkv_publish_t publish = {.topic = dtkv_topics_open (tree->topics, topic)};
+    publish.count = dtkv_timer_messages (timer, &publish.messages);
+    dtkv_topics_append (tree->topics, &publish, now, tree->pacer);
+    if (dt_planted (DT_PLANTED_TIMER_FIRES_TWICE)) {
+        dtkv_topics_append (tree->topics, &publish, now, tree->pacer);
+    }
+    tree->topics->fired++;
+    return publish.count / MESSAGES_PER_KEY + timer->value_bytes / BYTES_PER_KEY;
+}
+
+bool dtkv_timer_is_sound (const dtkv_node_t *node)
+{
+    if (!dtkv_node_is_timer (node) || dtkv_node_lifetime (node).owner != 0) {
+        return false;
+    }
+    msgpack_cursor_t cursor;
+    const uint32_t count = dtkv_timer_messages (node, &cursor);
+    bool has_text = false;
+    for (uint32_t i = 0; i < count && cursor.rc == 0; i++) {
+        has_text |= dtkv_message_read (&cursor).has_text;
+    }
+    return count > 0 && !has_text && msgpack_cursor_finished (&cursor);
+}
