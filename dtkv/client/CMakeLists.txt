@@ -7,7 +7,7 @@ include (CMakePackageConfigHelpers)
 add_library (dt_client_objects OBJECT
     wire/client_code.c wire/client_endpoints.c wire/client_files.c wire/client_frame.c wire/client_key_file.c
     wire/client_plan.c wire/client_result.c wire/client_secret.c wire/client_wire_plain.c wire/client_wire_zmq.c
-    wire/client_topic_body.c wire/client_work_body.c
+    wire/client_partition_rule.c wire/client_timer_body.c wire/client_topic_body.c wire/client_work_body.c
     connection/client_fork.c connection/client_hello.c connection/client_hints.c connection/client_link.c
     connection/client_loop.c connection/client_loops.c connection/client_members.c connection/client_nearest.c
     request/client_complete.c request/client_doubt.c request/client_hooks.c request/client_io.c request/client_places.c
@@ -17,7 +17,8 @@ add_library (dt_client_objects OBJECT
     calls/client_list.c calls/client_lock_call.c calls/client_mount.c calls/client_past.c calls/client_range.c
     calls/client_sync.c calls/client_temp.c calls/client_topic.c calls/client_topic_list.c calls/client_txn.c
     calls/client_publisher.c calls/client_reader.c calls/client_work.c
-    coordination/client_job_lease.c coordination/client_worker.c
+    calls/client_named.c calls/client_partitioned.c calls/client_producer.c calls/client_producer_call.c calls/client_timer.c
+    coordination/client_job_lease.c coordination/client_job_search.c coordination/client_thread.c coordination/client_worker.c
     coordination/client_election.c coordination/client_lock_object.c coordination/client_lock_state.c
     coordination/client_objects.c coordination/client_watch_body.c coordination/client_watch_object.c
     coordination/client_watch_piece.c coordination/client_watch_state.c

@@ -32,7 +32,8 @@ DT_PUBLIC uint32_t dt_partitions_parse (dt_bytes_t value);
 // left as they are, so the call can be repeated after a failure. `settings` may be NULL. The flag
 // DT_PARENTS applies.
 //   DT_SUCCESS_OVERWRITE  The partitioned topic existed, with this count.
-//   DT_IS_TOPIC           It has another count, or the path is an ordinary topic.
+//   DT_VALUE_EXISTS       It has another count, or a key is in the way.
+//   DT_IS_TOPIC           The path is an ordinary topic.
 DT_PUBLIC int dt_client_partitioned_add (dt_client_t *self, dt_bytes_t path, uint32_t count,
                                          const dt_topic_settings_t *settings,
                                          const dt_call_options_t *options, dt_result_t **result_p);
@@ -41,8 +42,8 @@ DT_PUBLIC int dt_client_partitioned_add (dt_client_t *self, dt_bytes_t path, uin
 typedef struct dt_partitioned dt_partitioned_t;
 
 // Read the number of partitions, and set *self_p on success. The client must outlive it.
-//   DT_NOT_FOUND  There is no key PATH.partitions. That is also so for an ordinary topic.
-//   DT_NOT_TOPIC  The key does not have a valid number.
+//   DT_NOT_FOUND      There is no key PATH.partitions. That is also so for an ordinary topic.
+//   DT_INVALID_VALUE  The key does not have a valid number.
 DT_PUBLIC int dt_partitioned_open (dt_client_t *client, dt_bytes_t path,
                                    const dt_call_options_t *options, dt_partitioned_t **self_p,
                                    dt_result_t **result_p);

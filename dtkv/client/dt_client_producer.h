@@ -47,8 +47,8 @@ DT_PUBLIC uint64_t dt_producer_epoch (const dt_producer_t *self);
 // Publish 1 to batch_items_max messages together with a checkpoint, or with none if its data is
 // NULL. Failed nodes and lost sessions are retried until the timeout. `offsets` is NULL, or gets an
 // offset or DT_NO_OFFSET for each message. On success, *result_p is NULL.
-//   DT_FENCED   The name has been opened again or removed, or a guard is lost.
-//   DT_INVALID  An argument is invalid, or the producer is in doubt.
+//   DT_FENCED           The name has been opened again or removed, or a guard is lost.
+//   DT_OUTCOME_UNKNOWN  The producer is in doubt, since this call or an earlier one.
 DT_PUBLIC int dt_producer_publish (dt_producer_t *self, const dt_message_t *messages, size_t count,
                                    dt_bytes_t checkpoint, uint64_t *offsets,
                                    dt_result_t **result_p);

@@ -187,6 +187,19 @@ static const struct {
     {"job", call_job, NULL},
     {"settle", call_settle, NULL},
     {"stop_work", call_stop_work, NULL},
+    {"timer_set", NULL, call_timer_set},
+    {"timer_move", NULL, call_timer_move},
+    {"timer_cancel", NULL, call_timer_cancel},
+    {"timer_get", NULL, call_timer_get},
+    {"timer_list", NULL, call_timer_list},
+    {"topic_source", NULL, call_topic_source},
+    {"producer", NULL, call_producer},
+    {"produce", call_produce, NULL},
+    {"producer_list", NULL, call_producer_list},
+    {"producer_remove", NULL, call_producer_remove},
+    {"partitioned_add", NULL, call_partitioned_add},
+    {"partitioned", NULL, call_partitioned},
+    {"partitioned_publish", NULL, call_partitioned_publish},
 };
 
 static int s_call (call_t *self)

@@ -7,8 +7,8 @@
 
 #include <jansson.h>
 
+#include "dtkv/client/dt_client_partition.h"
 #include "dtkv/client/dt_client_range.h"
-#include "dtkv/client/dt_client_work.h"
 
 // One call on its way.
 typedef struct {
@@ -68,8 +68,21 @@ typedef struct {
 runner_worker_t *runner_worker (const call_t *self);
 int runner_worker_close (runner_worker_t *self);
 
+// The same for its producer, which is NULL until it opens one.
+dt_producer_t **runner_producer (const call_t *self);
+
+typedef struct {
+    dt_message_t *messages;
+    size_t count;
+} runner_batch_t;
+
+// The argument `messages`. The caller frees it.
+runner_batch_t runner_batch (const call_t *self);
+void runner_batch_free (runner_batch_t batch);
+
 // A setting of a topic or queue. DT_UNCHANGED if it is not given.
 uint64_t runner_setting (const call_t *self, const char *name);
+dt_topic_settings_t runner_topic_settings (const call_t *self);
 void runner_give_number (call_t *self, const char *name, uint64_t number);
 json_t *runner_message (const dt_message_t *message);
 dt_reader_options_t runner_reader_options (const call_t *self);
@@ -123,5 +136,18 @@ int call_dead_settle (call_t *self, dt_bytes_t path);
 int call_job (call_t *self);
 int call_settle (call_t *self);
 int call_stop_work (call_t *self);
+int call_timer_set (call_t *self, dt_bytes_t path);
+int call_timer_move (call_t *self, dt_bytes_t path);
+int call_timer_cancel (call_t *self, dt_bytes_t path);
+int call_timer_get (call_t *self, dt_bytes_t path);
+int call_timer_list (call_t *self, dt_bytes_t path);
+int call_topic_source (call_t *self, dt_bytes_t path);
+int call_producer (call_t *self, dt_bytes_t path);
+int call_produce (call_t *self);
+int call_producer_list (call_t *self, dt_bytes_t path);
+int call_producer_remove (call_t *self, dt_bytes_t path);
+int call_partitioned_add (call_t *self, dt_bytes_t path);
+int call_partitioned (call_t *self, dt_bytes_t path);
+int call_partitioned_publish (call_t *self, dt_bytes_t path);
 
 #endif // RUNNER_H

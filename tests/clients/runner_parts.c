@@ -27,6 +27,7 @@ typedef struct {
     dt_client_t *open;     // PART_CLIENT
     runner_reader_t read;  // PART_CLIENT
     runner_worker_t work;  // PART_CLIENT
+    dt_producer_t *named;  // PART_CLIENT
     dt_lock_t *lock;       // PART_LOCK
     int lost;              // why the lock was lost; 0: it was not
     dt_watch_t *watch;     // PART_WATCH
@@ -87,6 +88,7 @@ static void s_part_end (part_t *part)
     dt_lock_destroy (&part->lock);
     dt_watch_destroy (&part->watch);
     (void) runner_worker_close (&part->work);
+    dt_producer_close (&part->named);
     dt_reader_close (&part->read.reader);
     dt_client_close (&part->open);
     json_decref (part->changes);
@@ -125,6 +127,11 @@ runner_reader_t *runner_reader (const call_t *self)
 runner_worker_t *runner_worker (const call_t *self)
 {
     return &s_part (self, PART_CLIENT, "")->work;
+}
+
+dt_producer_t **runner_producer (const call_t *self)
+{
+    return &s_part (self, PART_CLIENT, "")->named;
 }
 
 int call_open (call_t *self)

@@ -16,9 +16,10 @@ int call_queue_change (call_t *self, dt_bytes_t path)
 {
     const dt_queue_name_t queue = s_name (self, path);
     const dt_queue_settings_t settings = {
-        runner_setting (self, "lease_ms"),   runner_setting (self, "max_attempts"),
-        runner_setting (self, "backoff_ms"), runner_setting (self, "max_backoff_ms"),
-        runner_setting (self, "max_open"),   runner_setting (self, "paused")};
+        runner_setting (self, "lease_ms"),    runner_setting (self, "max_attempts"),
+        runner_setting (self, "backoff_ms"),  runner_setting (self, "max_backoff_ms"),
+        runner_setting (self, "max_open"),    runner_setting (self, "paused"),
+        runner_setting (self, "order_by_key")};
     const dt_topic_read_t read = runner_reader_options (self).read;
     const dt_queue_start_t start = {read.from, read.number};
     dt_result_t *result;
@@ -60,6 +61,7 @@ int call_queue_get (call_t *self, dt_bytes_t path)
         runner_give_number (self, "max_backoff_ms", queue->settings.max_backoff_ms);
         runner_give_number (self, "max_open", queue->settings.max_open);
         runner_give (self, "paused", json_boolean (queue->settings.paused));
+        runner_give (self, "order_by_key", json_boolean (queue->settings.order_by_key));
     }
     return runner_end (self, &result, code);
 }
@@ -147,9 +149,18 @@ int call_job (call_t *self)
         (void) runner_worker_close (kept);
         kept->queue.topic = runner_bytes (runner_argument (self, "path"));
         kept->queue.consumer = runner_bytes (runner_argument (self, "consumer"));
-        kept->worker =
-            dt_worker_open (self->client, &kept->queue, &how,
-                            &(dt_call_options_t){.timeout_ms = self->options.timeout_ms});
+        const dt_call_options_t options = {.timeout_ms = self->options.timeout_ms};
+        dt_partitioned_t *topic = NULL;
+        const int code =
+            json_is_true (runner_argument (self, "partitioned"))
+                ? dt_partitioned_open (self->client, kept->queue.topic, &options, &topic, NULL)
+                : DT_SUCCESS;
+        if (code) {
+            return code;
+        }
+        kept->worker = topic ? dt_partitioned_work (topic, kept->queue.consumer, &how, &options)
+                             : dt_worker_open (self->client, &kept->queue, &how, &options);
+        dt_partitioned_close (&topic);
     }
     kept->job = NULL;
     const int code = dt_worker_next (kept->worker, &kept->job);
@@ -159,6 +170,7 @@ int call_job (call_t *self)
     }
     if (!code) {
         runner_give (self, "message", runner_message (&kept->job->message));
+        runner_give (self, "topic", runner_text (kept->job->topic));
         runner_give_number (self, "offset", kept->job->message.offset);
         runner_give_number (self, "attempt", kept->job->attempt);
     }

@@ -10,7 +10,7 @@ uint64_t runner_setting (const call_t *self, const char *name)
     return !given ? DT_UNCHANGED : json_is_true (given) ? 1 : runner_integer (self, name);
 }
 
-static dt_topic_settings_t s_settings (const call_t *self)
+dt_topic_settings_t runner_topic_settings (const call_t *self)
 {
     return (dt_topic_settings_t){
         runner_setting (self, "keep_ms"), runner_setting (self, "max_bytes"),
@@ -26,7 +26,7 @@ void runner_give_number (call_t *self, const char *name, uint64_t number)
 int call_topic_set (call_t *self, dt_bytes_t path)
 {
     dt_result_t *result;
-    const dt_topic_settings_t settings = s_settings (self);
+    const dt_topic_settings_t settings = runner_topic_settings (self);
     const bool adds = !strcmp (runner_word (self, "do"), "topic_add");
     const bool keeps = json_is_true (runner_argument (self, "exist_ok"));
     int code =
@@ -51,6 +51,9 @@ int call_topic_get (call_t *self, dt_bytes_t path)
         runner_give_number (self, "id", topic.id);
         runner_give_number (self, "first", topic.first);
         runner_give_number (self, "end", topic.end);
+        runner_give_number (self, "timers", topic.timers);
+        runner_give_number (self, "producers", topic.producers);
+        runner_give (self, "source", topic.source.data ? runner_text (topic.source) : json_null ());
         runner_give_number (self, "keep_ms", topic.settings.keep_ms);
         runner_give_number (self, "max_bytes", topic.settings.max_bytes);
         runner_give_number (self, "max_messages", topic.settings.max_messages);
@@ -153,7 +156,7 @@ json_t *runner_message (const dt_message_t *message)
                       pairs);
 }
 
-int call_publish (call_t *self, dt_bytes_t path)
+runner_batch_t runner_batch (const call_t *self)
 {
     const json_t *list = runner_argument (self, "messages");
     const size_t count = json_array_size (list);
@@ -161,16 +164,28 @@ int call_publish (call_t *self, dt_bytes_t path)
     for (size_t i = 0; i < count; i++) {
         messages[i] = s_message (json_array_get (list, i));
     }
+    return (runner_batch_t){messages, count};
+}
+
+void runner_batch_free (runner_batch_t batch)
+{
+    for (size_t i = 0; i < batch.count; i++) {
+        s_message_free (&batch.messages[i]);
+    }
+    free (batch.messages);
+}
+
+int call_publish (call_t *self, dt_bytes_t path)
+{
+    const runner_batch_t batch = runner_batch (self);
     dt_result_t *result;
     uint64_t offset = 0;
-    int code = count == 1 ? dt_client_publish (self->client, path, messages, &self->options,
-                                               &offset, &result)
-                          : dt_client_publish_many (self->client, path, messages, count,
-                                                    &self->options, &offset, &result);
-    for (size_t i = 0; i < count; i++) {
-        s_message_free (&messages[i]);
-    }
-    free (messages);
+    int code = batch.count == 1
+                   ? dt_client_publish (self->client, path, batch.messages, &self->options, &offset,
+                                        &result)
+                   : dt_client_publish_many (self->client, path, batch.messages, batch.count,
+                                             &self->options, &offset, &result);
+    runner_batch_free (batch);
     runner_give_number (self, "offset", offset);
     return runner_end (self, &result, code);
 }

@@ -104,7 +104,7 @@ static void s_add (dt_txn_t *txn, const json_t *list,
         dt_bytes_t path = runner_bytes (json_array_get (item, 1));
         if (s_is (item, "ack") && s_worker->job) {
             const dt_job_t *job = s_worker->job;
-            dt_txn_settle (txn, &s_worker->queue,
+            dt_txn_settle (txn, &(dt_queue_name_t){job->topic, s_worker->queue.consumer},
                            &(dt_settle_t){.token = job->token, .offset = job->message.offset});
         } else if (!runner_add_topic_item (txn, path, item)) {
             add (txn, path, item);

@@ -38,6 +38,21 @@ dt_result_t *client_result_copy (const dt_result_t *result)
     return copy;
 }
 
+int client_return_failure (int code, dt_result_t **last_p, dt_result_t **result_p)
+{
+    dt_result_t *last = last_p ? *last_p : NULL;
+    if (last) {
+        *last_p = NULL;
+        if (!result_p || dt_code_is_success (code) || last->code != code) {
+            dt_result_free (&last);
+        }
+    }
+    if (result_p) {
+        *result_p = last;
+    }
+    return code;
+}
+
 void client_waiter_done (void *user, const dt_result_t *result)
 {
     client_waiter_t *self = user;

@@ -32,4 +32,8 @@ int client_waiter_wait (client_waiter_t *self, int submitted);
 // The result and all it points to, in one allocation.
 dt_result_t *client_result_copy (const dt_result_t *result);
 
+// End a call that has made several requests. It consumes *last_p, which the caller gets only if it
+// is the failure `code`. Both pointers may be NULL. Returns `code`.
+int client_return_failure (int code, dt_result_t **last_p, dt_result_t **result_p);
+
 #endif // CLIENT_SYNC_H

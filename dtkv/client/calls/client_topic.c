@@ -134,6 +134,33 @@ int dt_client_topic_set (dt_client_t *self, dt_bytes_t path, const dt_topic_sett
     WAIT_FOR (self, result_p, s_topic_set, path, PROTOCOL_TOPIC_CHANGE, settings, options);
 }
 
+int dt_client_topic_source_async (dt_client_t *self, dt_bytes_t path, dt_bytes_t source,
+                                  const dt_call_options_t *options, dt_callback_t *callback,
+                                  void *user)
+{
+    if (!client_bytes_valid (source)) {
+        return client_refuse (DT_INVALID, CLIENT_NO_BYTES);
+    }
+    s_body_t body = {.call = s_call (DT_OPERATION_TOPIC_SOURCE, options, callback, user),
+                     .elements = 2,
+                     .room = client_room (source)};
+    if (source.data) {
+        client_route_call (self, &body.call, source);
+    }
+    const int rc = s_begin (&body, self, path);
+    if (rc) {
+        return rc;
+    }
+    body.place = source.data ? client_put_bytes (body.place, source) : msgpack_put_nil (body.place);
+    return s_end (&body);
+}
+
+int dt_client_topic_source (dt_client_t *self, dt_bytes_t path, dt_bytes_t source,
+                            const dt_call_options_t *options, dt_result_t **result_p)
+{
+    WAIT_FOR (self, result_p, dt_client_topic_source_async, path, source, options);
+}
+
 int dt_client_topic_get_async (dt_client_t *self, dt_bytes_t path, const dt_call_options_t *options,
                                dt_callback_t *callback, void *user)
 {

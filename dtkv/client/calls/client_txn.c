@@ -10,6 +10,7 @@
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
+#include "dtkv/client/wire/client_timer_body.h"
 #include "dtkv/client/wire/client_work_body.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -304,15 +305,37 @@ void dt_txn_range_remove (dt_txn_t *self, dt_bytes_t path, const dt_range_t *ran
 
 void dt_txn_publish (dt_txn_t *self, dt_bytes_t path, const dt_message_t *messages, size_t count)
 {
-    const size_t room = client_messages_room (messages, count);
-    if (room == 0 || room > UINT32_MAX) {
-        self->invalid = true;
-        return;
-    }
     dt_buffer_t *packed = s_operation (self, DT_OPERATION_PUBLISH, 2, path, 0);
-    msgpack_write_array (packed, (uint32_t) count);
-    const uint8_t *end = client_put_messages (dt_buffer_reserve (packed, room), messages, count);
-    packed->bytes = (size_t) (end - packed->data);
+    self->invalid |= !client_write_messages (packed, messages, count);
+}
+
+static void s_timer (dt_txn_t *self, dt_bytes_t path, const dt_timer_set_t *timer, bool moves)
+{
+    dt_buffer_t *packed =
+        s_operation (self, DT_OPERATION_TIMER_SET, 1 + CLIENT_TIMER_ELEMENTS, path, 0);
+    self->invalid |= client_write_timer (packed, timer, moves) != NULL;
+}
+
+void dt_txn_timer_set (dt_txn_t *self, dt_bytes_t path, const dt_timer_set_t *timer)
+{
+    s_timer (self, path, timer, false);
+}
+
+void dt_txn_publish_later (dt_txn_t *self, dt_bytes_t path, const dt_message_t *messages,
+                           size_t count, dt_due_t due)
+{
+    s_timer (self, path, &(dt_timer_set_t){.messages = messages, .count = count, .due = due},
+             false);
+}
+
+void dt_txn_timer_move (dt_txn_t *self, dt_bytes_t path, dt_bytes_t name, dt_due_t due)
+{
+    s_timer (self, path, &(dt_timer_set_t){.name = name, .due = due}, true);
+}
+
+void dt_txn_timer_cancel (dt_txn_t *self, dt_bytes_t path, dt_bytes_t name)
+{
+    s_add_bytes (self, s_operation (self, DT_OPERATION_TIMER_CANCEL, 2, path, 0), name);
 }
 
 static void s_position (dt_txn_t *self, const dt_position_t *position, bool removes)

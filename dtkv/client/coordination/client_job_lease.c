@@ -1,12 +1,13 @@
 #include "dtkv/client/coordination/client_job_lease.h"
 
-#include <signal.h>
 #include <stdlib.h>
-#include <time.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_topic.h"
+#include "dtkv/client/coordination/client_thread.h"
 #include "dtkv/client/request/client_submit.h"
+#include "dtkv/client/wire/client_code.h"
 
 enum {
     RETRY_MS = 30,
@@ -18,41 +19,30 @@ struct client_job_lease {
     dt_client_t *client;
     const dt_queue_name_t *queue;
     const dt_call_options_t *options;
-    pthread_t thread;
 
-    pthread_mutex_t lock; // It guards the fields below, and is not held during a request.
-    pthread_cond_t changed;
+    client_thread_t thread; // Its lock guards the fields below, and is not held during a request.
     client_hold_t hold;
     int64_t limit_ms; // The job timeout,
     uint64_t offset;  // and the jobs that fail then.
     size_t count;
     int64_t wake_ms; // When the thread wakes by itself. Short jobs therefore need not wake it.
     bool is_lost;
+    bool is_idle;    // The thread sleeps, and has no request to repeat.
+    bool is_leaving; // The worker waits for it to be idle.
     bool is_closing;
 };
 
-bool client_code_is_transient (int code)
+bool client_worker_retries (int code)
 {
-    switch (code) {
-    case DT_INSTALL_SNAPSHOT:
-    case DT_SESSION_UNKNOWN:
-    case DT_SESSION_SEQ_STALE:
-    case DT_SESSION_WINDOW_FULL:
-    case DT_TOO_MANY_SESSIONS:
-    case DT_NOT_LEADER:
-    case DT_NOT_READY:
-    case DT_BUSY:
-    case DT_TIMEOUT:
-    case DT_NO_SPACE:
-    case DT_NO_MEMORY:
-    case DT_READ_ONLY:
-    case DT_STOPPING:
-    case DT_DISK_FAILED:
-    case DT_OUTCOME_UNKNOWN:
-        return true;
-    default:
-        return false;
-    }
+    // A lock reports these three to its caller, but a worker waits until they pass.
+    return client_code_is_transient (code) || code == DT_INSTALL_SNAPSHOT ||
+           code == DT_TOO_MANY_SESSIONS || code == DT_READ_ONLY;
+}
+
+bool client_take_retries (int code, uint64_t queue_id)
+{
+    // At a queue that exists, a quota can only mean that too many workers are waiting.
+    return client_worker_retries (code) || (code == DT_OVER_QUOTA && queue_id);
 }
 
 bool client_code_is_gone (int code)
@@ -71,9 +61,9 @@ uint64_t client_sessions_lost (dt_client_t *client)
 
 int client_job_lease_extend (client_job_lease_t *self, dt_result_t **result_p)
 {
-    pthread_mutex_lock (&self->lock);
+    pthread_mutex_lock (&self->thread.lock);
     client_hold_t hold = self->hold;
-    pthread_mutex_unlock (&self->lock);
+    pthread_mutex_unlock (&self->thread.lock);
     if (hold.token == 0) {
         return DT_NOT_HELD;
     }
@@ -85,13 +75,13 @@ int client_job_lease_extend (client_job_lease_t *self, dt_result_t **result_p)
                                       self->options, result_p);
     code = client_outage_as_timeout (code, *result_p);
     dt_result_free (&own);
-    pthread_mutex_lock (&self->lock);
+    pthread_mutex_lock (&self->thread.lock);
     if (self->hold.token == hold.token && code == DT_SUCCESS) {
         self->hold = hold;
-    } else if (self->hold.token == hold.token && !client_code_is_transient (code)) {
+    } else if (self->hold.token == hold.token && !client_worker_retries (code)) {
         self->is_lost = true;
     }
-    pthread_mutex_unlock (&self->lock);
+    pthread_mutex_unlock (&self->thread.lock);
     return code;
 }
 
@@ -104,15 +94,10 @@ static int64_t s_due_ms (const client_job_lease_t *self)
     return extend_ms < self->limit_ms ? extend_ms : self->limit_ms;
 }
 
-// client_now_ms lags behind the clock of the condition variable, so the sleep is a relative one.
 static void s_sleep (client_job_lease_t *self, int64_t ms)
 {
-    struct timespec now;
-    clock_gettime (CLOCK_MONOTONIC, &now);
-    const int64_t ns = now.tv_nsec + ms * 1000000;
-    const struct timespec until = {now.tv_sec + ns / 1000000000, ns % 1000000000};
     self->wake_ms = client_now_ms () + ms;
-    pthread_cond_timedwait (&self->changed, &self->lock, &until);
+    client_thread_wait (&self->thread, ms);
 }
 
 // Called with the lock held. Each job has its own request, because some may be settled already.
@@ -127,7 +112,7 @@ static void s_time_out (client_job_lease_t *self)
     const uint64_t end = self->offset + self->count;
     self->is_lost = true;
     while (fail.offset <= end) {
-        pthread_mutex_unlock (&self->lock);
+        pthread_mutex_unlock (&self->thread.lock);
         dt_result_t *result = NULL;
         int code = fail.offset < end
                        ? dt_client_settle (self->client, self->queue, &fail, self->options, &result)
@@ -135,10 +120,10 @@ static void s_time_out (client_job_lease_t *self)
                                              &result);
         code = client_outage_as_timeout (code, result);
         dt_result_free (&result);
-        pthread_mutex_lock (&self->lock);
+        pthread_mutex_lock (&self->thread.lock);
         if (code == DT_SUCCESS || client_code_is_gone (code)) {
             fail.offset++;
-        } else if (client_code_is_transient (code) && !self->is_closing) {
+        } else if (client_worker_retries (code) && !self->is_closing && !self->is_leaving) {
             s_sleep (self, SLOW_RETRY_MS);
         } else {
             return; // The jobs come back when their lease ends.
@@ -151,12 +136,12 @@ static void *s_run (void *user)
     client_job_lease_t *self = user;
     for (int64_t retry_ms = 0;;) {
         const uint64_t sessions_lost = client_sessions_lost (self->client);
-        pthread_mutex_lock (&self->lock);
+        pthread_mutex_lock (&self->thread.lock);
         if (s_due_ms (self) != CLIENT_NEVER && client_now_ms () >= self->limit_ms) {
             s_time_out (self);
         }
         if (self->is_closing) {
-            pthread_mutex_unlock (&self->lock);
+            pthread_mutex_unlock (&self->thread.lock);
             return NULL;
         }
         int64_t due_ms = s_due_ms (self);
@@ -166,9 +151,12 @@ static void *s_run (void *user)
         }
         const int64_t left_ms = due_ms - client_now_ms ();
         if (left_ms > 0) {
+            self->is_idle = true;
+            pthread_cond_signal (&self->thread.changed);
             s_sleep (self, left_ms < SLEEP_MS_MAX ? left_ms : SLEEP_MS_MAX);
+            self->is_idle = false;
         }
-        pthread_mutex_unlock (&self->lock);
+        pthread_mutex_unlock (&self->thread.lock);
         const int code = left_ms > 0 ? DT_SUCCESS : client_job_lease_extend (self, NULL);
         if (code != DT_SUCCESS) {
             retry_ms = client_now_ms () + (code == DT_READ_ONLY ? SLOW_RETRY_MS : RETRY_MS);
@@ -176,31 +164,13 @@ static void *s_run (void *user)
     }
 }
 
-static void s_free (client_job_lease_t *self)
-{
-    pthread_cond_destroy (&self->changed);
-    pthread_mutex_destroy (&self->lock);
-    free (self);
-}
-
 client_job_lease_t *client_job_lease_new (dt_client_t *client, const dt_queue_name_t *queue,
                                           const dt_call_options_t *options)
 {
     client_job_lease_t *self = dt_malloc (sizeof *self);
     *self = (client_job_lease_t){.client = client, .queue = queue, .options = options};
-    pthread_condattr_t monotonic;
-    pthread_condattr_init (&monotonic);
-    pthread_condattr_setclock (&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init (&self->changed, &monotonic);
-    pthread_condattr_destroy (&monotonic);
-    pthread_mutex_init (&self->lock, NULL);
-    sigset_t all, before;
-    sigfillset (&all);
-    pthread_sigmask (SIG_SETMASK, &all, &before);
-    const int error = pthread_create (&self->thread, NULL, s_run, self);
-    pthread_sigmask (SIG_SETMASK, &before, NULL);
-    if (error) {
-        s_free (self);
+    if (!client_thread_start (&self->thread, s_run, self)) {
+        free (self);
         return NULL;
     }
     return self;
@@ -209,9 +179,9 @@ client_job_lease_t *client_job_lease_new (dt_client_t *client, const dt_queue_na
 static void s_unlock (client_job_lease_t *self)
 {
     if (self->is_closing || s_due_ms (self) < self->wake_ms) {
-        pthread_cond_signal (&self->changed);
+        pthread_cond_signal (&self->thread.changed);
     }
-    pthread_mutex_unlock (&self->lock);
+    pthread_mutex_unlock (&self->thread.lock);
 }
 
 void client_job_lease_destroy (client_job_lease_t **self_p)
@@ -221,27 +191,39 @@ void client_job_lease_destroy (client_job_lease_t **self_p)
         return;
     }
     *self_p = NULL;
-    pthread_mutex_lock (&self->lock);
+    pthread_mutex_lock (&self->thread.lock);
     self->is_closing = true;
     s_unlock (self);
-    pthread_join (self->thread, NULL);
-    s_free (self);
+    client_thread_join (&self->thread);
+    free (self);
 }
 
 void client_job_lease_hold (client_job_lease_t *self, client_hold_t hold)
 {
-    pthread_mutex_lock (&self->lock);
+    pthread_mutex_lock (&self->thread.lock);
     self->hold = hold;
     self->is_lost = false;
     self->limit_ms = CLIENT_NEVER;
     s_unlock (self);
 }
 
+void client_job_lease_leave (client_job_lease_t *self)
+{
+    pthread_mutex_lock (&self->thread.lock);
+    dt_assert (self->hold.token == 0);
+    self->is_leaving = true;
+    while (!self->is_idle) {
+        pthread_cond_wait (&self->thread.changed, &self->thread.lock);
+    }
+    self->is_leaving = false;
+    pthread_mutex_unlock (&self->thread.lock);
+}
+
 void client_job_lease_limit (client_job_lease_t *self, uint64_t timeout_ms, uint64_t offset,
                              size_t count)
 {
     const bool is_endless = timeout_ms == 0 || timeout_ms > INT64_MAX / 2;
-    pthread_mutex_lock (&self->lock);
+    pthread_mutex_lock (&self->thread.lock);
     self->limit_ms = is_endless ? CLIENT_NEVER : client_now_ms () + (int64_t) timeout_ms;
     self->offset = offset;
     self->count = count;
@@ -252,13 +234,13 @@ client_hold_state_t client_job_lease_state (client_job_lease_t *self)
 {
     const uint64_t sessions_lost = client_sessions_lost (self->client);
     const int64_t now_ms = client_now_ms ();
-    pthread_mutex_lock (&self->lock);
+    pthread_mutex_lock (&self->thread.lock);
     const client_hold_state_t state = {
         .is_lost = self->is_lost,
         .is_in_doubt = sessions_lost > self->hold.sessions_lost ||
                        now_ms >= self->hold.since_ms + self->hold.lease_ms,
         .is_overdue = now_ms >= self->limit_ms,
     };
-    pthread_mutex_unlock (&self->lock);
+    pthread_mutex_unlock (&self->thread.lock);
     return state;
 }

@@ -33,6 +33,10 @@ void client_job_lease_destroy (client_job_lease_t **self_p);
 // Forget the previous take, and extend this one.
 void client_job_lease_hold (client_job_lease_t *self, client_hold_t hold);
 
+// With no take to extend, wait until no request is in flight. The borrowed queue name may then
+// change until the next take.
+void client_job_lease_leave (client_job_lease_t *self);
+
 // After this time from now, fail the `count` jobs from `offset` on, and release the take's other
 // jobs. The take then counts as lost. 0: never.
 void client_job_lease_limit (client_job_lease_t *self, uint64_t timeout_ms, uint64_t offset,
@@ -44,7 +48,10 @@ int client_job_lease_extend (client_job_lease_t *self, dt_result_t **result_p);
 client_hold_state_t client_job_lease_state (client_job_lease_t *self);
 
 // Whether a worker should repeat a request that has failed with this code.
-bool client_code_is_transient (int code);
+bool client_worker_retries (int code);
+
+// The same while it looks for a job. `queue_id` is 0 until the queue is known to exist.
+bool client_take_retries (int code, uint64_t queue_id);
 
 // Whether this code says that a job is lost, or even its queue.
 bool client_code_is_gone (int code);

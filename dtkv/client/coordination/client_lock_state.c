@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/client/dt_client_types.h"
+#include "dtkv/client/wire/client_code.h"
 
 #define S_MS INT64_C (1000000)
 
@@ -164,25 +165,10 @@ static bool s_is_final (const client_lock_state_t *self, const client_lock_answe
     if (answer->uncertain) {
         return false;
     }
-    switch (answer->code) {
-    case DT_SESSION_UNKNOWN:
-    case DT_SESSION_SEQ_STALE:
-    case DT_SESSION_WINDOW_FULL:
-    case DT_NOT_LEADER:
-    case DT_NOT_READY:
-    case DT_BUSY:
-    case DT_TIMEOUT:
-    case DT_NO_SPACE:
-    case DT_NO_MEMORY:
-    case DT_STOPPING:
-    case DT_DISK_FAILED:
-    case DT_OUTCOME_UNKNOWN:
-        return false;
-    case DT_MOVED:
+    if (answer->code == DT_MOVED) {
         return self->failures >= MOVED_FAILURES_MAX;
-    default:
-        return true;
     }
+    return !client_code_is_transient (answer->code);
 }
 
 static client_lock_tell_t s_granted (client_lock_state_t *self, int64_t now_ns, uint64_t token)

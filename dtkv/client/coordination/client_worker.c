@@ -5,6 +5,8 @@
 //
 // take_end releases whatever the token still holds. So it is sent only when the caller's jobs are
 // known to be settled. Otherwise the take is left to its lease, which counts as a failed attempt.
+//
+// In a partitioned topic, each take comes from a search, and the worker turns to its partition.
 
 #include <inttypes.h>
 #include <poll.h>
@@ -14,27 +16,24 @@
 
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_partitioned.h"
 #include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/calls/client_txn.h"
 #include "dtkv/client/connection/client_fork.h"
-#include "dtkv/client/coordination/client_job_lease.h"
+#include "dtkv/client/coordination/client_job_search.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_work_body.h"
 #include "transport/protocol/protocol_queue.h"
 
 enum {
-    TAKE_WAIT_MS = 30000,
-    DRAIN_WAIT_MS_MIN = 50, // Only a new take shows that other workers have finished the last jobs.
-    DRAIN_WAIT_MS_MAX = 1600,
-    READ_WAIT_MS = 1000,
     RETRY_MS = 200,
     FULL_RETRY_MS = 1000, // Each refusal is an entry in the log.
     REMIND_MS = 60000,
 };
 
 typedef struct {
-    client_hold_t hold; // Its token is 0 if there is no take.
+    client_hold_t hold; // While the worker has no take, hold.token is 0.
     bool is_waiting;    // It has not had any jobs yet.
     bool has_more;      // A page remains to be read, from `offset` on.
     uint64_t offset;
@@ -44,14 +43,26 @@ typedef struct {
     size_t count;
 } s_take_t;
 
+// What the application has been told about one partition.
+typedef struct {
+    uint64_t missed;
+    dt_blocked_t blocked;
+    int64_t remind_ms; // When a failure is worth another notice.
+} s_reported_t;
+
 struct dt_worker {
     dt_client_t *client;
     dt_buffer_t path;
-    dt_queue_name_t queue; // It points into `path`.
+    uint32_t partitions; // 0 for an ordinary topic.
+    dt_bytes_t *topics;  // This array and the next have an element for each partition, or just one.
+    s_reported_t *reported;
+    uint32_t partition;    // The current one. It changes only while there is no take.
+    dt_queue_name_t queue; // Of that partition. It points into `topics` and `path`.
     dt_worker_options_t how;
     dt_call_options_t options;
     const char *invalid; // NULL, or why the worker cannot be used.
     client_job_lease_t *lease;
+    client_job_search_t *search; // NULL for an ordinary topic.
     atomic_bool is_stopped;
 
     s_take_t take;
@@ -62,14 +73,10 @@ struct dt_worker {
     dt_job_t *jobs;      // This array and the next one have how.batch elements.
     bool *is_settled;
     int end_code; // Of the take_end with which the worker last gave up, for dt_worker_close.
-
-    uint64_t missed; // This and the next two say what has been reported.
-    dt_blocked_t blocked;
-    int64_t remind_ms;
 };
 
-dt_worker_t *dt_worker_open (dt_client_t *client, const dt_queue_name_t *queue,
-                             const dt_worker_options_t *how, const dt_call_options_t *options)
+static dt_worker_t *s_open (dt_client_t *client, const dt_queue_name_t *queue, uint32_t partitions,
+                            const dt_worker_options_t *how, const dt_call_options_t *options)
 {
     dt_worker_t *self = dt_zalloc (1, sizeof *self);
     self->client = client;
@@ -89,14 +96,32 @@ dt_worker_t *dt_worker_open (dt_client_t *client, const dt_queue_name_t *queue,
         self->invalid = "a worker's lease must be from 100 ms to 7 days";
     } else if (options && (options->guard_count || options->session || options->flags)) {
         self->invalid = "a worker takes no flags, session or guards; give guards to dt_job_ack";
+    } else if (partitions && self->how.queue_id) {
+        self->invalid = "each partition's queue has its own id, so queue_id must be 0";
     } else {
-        self->queue.topic = dt_bytes (self->path.data, queue->topic.bytes);
+        self->partitions = partitions;
+        self->topics = client_partition_paths (queue->topic, partitions);
+        self->reported = dt_zalloc (partitions ? partitions : 1, sizeof *self->reported);
+        self->queue.topic = self->topics[0];
         self->queue.consumer =
             dt_bytes (self->path.data + queue->topic.bytes + 1, queue->consumer.bytes);
         self->jobs = dt_zalloc (self->how.batch, sizeof *self->jobs);
         self->is_settled = dt_zalloc (self->how.batch, sizeof *self->is_settled);
     }
     return self;
+}
+
+dt_worker_t *dt_worker_open (dt_client_t *client, const dt_queue_name_t *queue,
+                             const dt_worker_options_t *how, const dt_call_options_t *options)
+{
+    return s_open (client, queue, 0, how, options);
+}
+
+dt_worker_t *dt_partitioned_work (const dt_partitioned_t *self, dt_bytes_t consumer,
+                                  const dt_worker_options_t *how, const dt_call_options_t *options)
+{
+    return s_open (self->client, &(dt_queue_name_t){self->path, consumer}, self->count, how,
+                   options);
 }
 
 __attribute__ ((format (printf, 4, 5))) static void
@@ -112,7 +137,9 @@ s_notify (dt_worker_t *self, dt_notice_kind_t kind, uint64_t number, const char 
         return;
     }
     dt_buffer_t name = {0};
-    dt_escape (&name, self->path.data, self->path.bytes, "\\");
+    dt_escape (&name, self->queue.topic.data, self->queue.topic.bytes, "\\");
+    dt_buffer_append (&name, ".", 1);
+    dt_escape (&name, self->queue.consumer.data, self->queue.consumer.bytes, "\\");
     (void) fprintf (stderr, "dongting: queue %.*s: %s\n", (int) name.bytes, (char *) name.data,
                     text);
     dt_buffer_deinit (&name);
@@ -137,6 +164,13 @@ static void s_mark_settled (dt_worker_t *self, size_t place)
     self->is_settled[place] = true;
 }
 
+// Different partitions can hand out the same token.
+static bool s_is_of_take (const dt_job_t *job)
+{
+    const dt_worker_t *self = job->worker;
+    return job->token == self->take.hold.token && job->topic.data == self->queue.topic.data;
+}
+
 static int s_settle (const dt_job_t *job, dt_settle_t settle, const dt_call_options_t *options,
                      dt_result_t **result_p)
 {
@@ -145,13 +179,14 @@ static int s_settle (const dt_job_t *job, dt_settle_t settle, const dt_call_opti
     settle.offset = job->message.offset;
     dt_result_t *own = NULL;
     result_p = result_p ? result_p : &own;
-    int code = dt_client_settle (self->client, &self->queue, &settle,
-                                 options ? options : &self->options, result_p);
+    const dt_queue_name_t queue = {job->topic, self->queue.consumer};
+    int code = dt_client_settle (self->client, &queue, &settle, options ? options : &self->options,
+                                 result_p);
     code = client_outage_as_timeout (code, *result_p);
     dt_result_free (&own);
     // The caller may have copied the job, so its address says nothing.
     const uint64_t place = settle.offset - self->jobs[0].message.offset;
-    if ((code == DT_SUCCESS || client_code_is_gone (code)) && job->token == self->take.hold.token &&
+    if ((code == DT_SUCCESS || client_code_is_gone (code)) && s_is_of_take (job) &&
         place < self->take.next) {
         s_mark_settled (self, place);
     }
@@ -246,8 +281,7 @@ static bool s_is_unsettled (const dt_job_t *job)
 {
     const dt_worker_t *self = job->worker;
     const uint64_t place = job->message.offset - self->jobs[0].message.offset;
-    return job->token == self->take.hold.token && place < self->take.next &&
-           !self->is_settled[place];
+    return s_is_of_take (job) && place < self->take.next && !self->is_settled[place];
 }
 
 static void s_restart_timeout (dt_worker_t *self)
@@ -315,6 +349,11 @@ static int s_end_take (dt_worker_t *self)
     const bool is_needed = (take.is_waiting || take.open > 0) && take.first == take.next &&
                            !client_job_lease_state (self->lease).is_lost;
     s_forget_take (self);
+    if (is_needed && self->search) {
+        client_job_search_release (self->search, self->partition);
+        client_job_search_end (self->search);
+        return DT_SUCCESS;
+    }
     dt_result_t *result = NULL;
     int code = is_needed ? dt_client_take_end (self->client, &self->queue, take.hold.token,
                                                &self->options, &result)
@@ -326,12 +365,13 @@ static int s_end_take (dt_worker_t *self)
 
 static void s_report (dt_worker_t *self, const dt_taken_t *taken)
 {
-    if (taken->missed > self->missed) {
+    s_reported_t *reported = &self->reported[self->partition];
+    if (taken->missed > reported->missed) {
         s_notify (self, DT_NOTICE_MISSED, taken->missed,
                   "messages were deleted before they were finished: %" PRIu64 " in all",
                   taken->missed);
     }
-    if (taken->blocked != self->blocked &&
+    if (taken->blocked != reported->blocked &&
         (taken->blocked == DT_BLOCKED_PAUSED || taken->blocked >= DT_BLOCKED_DEAD)) {
         s_notify (self, DT_NOTICE_BLOCKED, taken->blocked, "no new jobs start, because %s",
                   taken->blocked == DT_BLOCKED_PAUSED ? "the queue is paused"
@@ -339,22 +379,13 @@ static void s_report (dt_worker_t *self, const dt_taken_t *taken)
                       ? "the queue has too many dead letters; redrive or discard them"
                       : "the group has too many jobs and dead letters");
     }
-    self->missed = taken->missed;
-    self->blocked = taken->blocked;
-}
-
-static uint32_t s_next_wait_ms (const dt_worker_t *self)
-{
-    if (!self->how.drain) {
-        return TAKE_WAIT_MS;
-    }
-    const uint32_t wait_ms = self->wait_ms ? 2 * self->wait_ms : DRAIN_WAIT_MS_MIN;
-    return wait_ms < DRAIN_WAIT_MS_MAX ? wait_ms : DRAIN_WAIT_MS_MAX;
+    reported->missed = taken->missed;
+    reported->blocked = taken->blocked;
 }
 
 static int s_take (dt_worker_t *self)
 {
-    self->wait_ms = s_next_wait_ms (self);
+    self->wait_ms = client_take_wait_ms (&self->how, self->wait_ms);
     const dt_take_t take = {self->how.batch, self->wait_ms, self->how.lease_ms, self->how.queue_id};
     client_hold_t hold = {.since_ms = client_now_ms (),
                           .sessions_lost = client_sessions_lost (self->client)};
@@ -379,6 +410,50 @@ static int s_take (dt_worker_t *self)
         return DT_NO_MESSAGE;
     }
     return taken.token ? DT_SUCCESS : DT_MALFORMED;
+}
+
+static void s_remind (dt_worker_t *self, int code)
+{
+    s_reported_t *reported = &self->reported[self->partition];
+    if (client_now_ms () >= reported->remind_ms) {
+        s_notify (self, DT_NOTICE_RETRYING, (uint64_t) code, "%s; still trying",
+                  dt_code_text (code));
+        reported->remind_ms = client_now_ms () + REMIND_MS;
+    }
+}
+
+static int s_search (dt_worker_t *self)
+{
+    client_job_lease_leave (self->lease);
+    const client_search_event_t event = client_job_search_next (self->search);
+    if (event.kind == CLIENT_SEARCH_NOTHING || event.kind == CLIENT_SEARCH_DRAINED) {
+        return event.kind == CLIENT_SEARCH_DRAINED ? DT_NO_MESSAGE : DT_SUCCESS;
+    }
+    self->partition = event.partition;
+    self->queue.topic = self->topics[event.partition];
+    self->reply = event.failure;
+    switch (event.kind) {
+    case CLIENT_SEARCH_ANSWERED:
+        if (event.taken.count == 0) { // Otherwise it has recovered only once its jobs can be read.
+            self->reported[self->partition].remind_ms = 0;
+        }
+        s_report (self, &event.taken);
+        return DT_SUCCESS;
+    case CLIENT_SEARCH_RETRYING:
+        s_remind (self, event.failure->code);
+        return DT_SUCCESS;
+    case CLIENT_SEARCH_FOUND:
+        self->take = (s_take_t){.hold = event.hold,
+                                .is_waiting = event.taken.count == 0,
+                                .has_more = true,
+                                .open = event.taken.count};
+        client_job_lease_hold (self->lease, event.hold);
+        // If the job crashes the process, other partitions' jobs must not lose an attempt.
+        client_job_search_end (self->search);
+        return DT_SUCCESS;
+    default:
+        return event.failure->code;
+    }
 }
 
 static int s_keep_page (dt_worker_t *self, dt_topic_page_t *page, uint64_t attempt)
@@ -409,8 +484,7 @@ static int s_read (dt_worker_t *self)
 {
     s_take_t *take = &self->take;
     const dt_take_read_t read = {take->hold.token, take->offset,
-                                 self->wait_ms && self->wait_ms < READ_WAIT_MS ? self->wait_ms
-                                                                               : READ_WAIT_MS};
+                                 client_take_read_wait_ms (self->wait_ms)};
     const int64_t asked_ms = client_now_ms ();
     const int code =
         dt_client_take_read (self->client, &self->queue, &read, &self->options, &self->reply);
@@ -453,7 +527,7 @@ static int s_step (dt_worker_t *self, bool *is_ready)
         return DT_NO_MESSAGE;
     }
     if (take->hold.token == 0) {
-        return s_take (self);
+        return self->search ? s_search (self) : s_take (self);
     }
     const client_hold_state_t state = client_job_lease_state (self->lease);
     if (state.is_lost || (take->next == take->count && !take->has_more)) {
@@ -469,18 +543,14 @@ static int s_step (dt_worker_t *self, bool *is_ready)
 
 static void s_pause (dt_worker_t *self, int code, int pause_ms)
 {
-    if (client_now_ms () >= self->remind_ms) {
-        s_notify (self, DT_NOTICE_RETRYING, (uint64_t) code, "%s; still trying",
-                  dt_code_text (code));
-        self->remind_ms = client_now_ms () + REMIND_MS;
-    }
+    s_remind (self, code);
     (void) poll (NULL, 0, pause_ms);
 }
 
 bool dt_worker_retry (dt_worker_t *self, int code)
 {
     const bool is_full = code == DT_TOPIC_FULL || code == DT_OVER_QUOTA;
-    if (!(is_full || client_code_is_transient (code)) || s_begin (self, NULL) != 0 ||
+    if (!(is_full || client_worker_retries (code)) || s_begin (self, NULL) != 0 ||
         self->take.first == self->take.next) {
         return false;
     }
@@ -504,15 +574,19 @@ static int s_wait_for_job (dt_worker_t *self)
         int code = s_step (self, &is_ready);
         code = client_outage_as_timeout (code, self->reply);
         if (code == DT_SUCCESS) {
-            self->remind_ms = 0;
+            if (!self->search || is_ready) {
+                self->reported[self->partition].remind_ms = 0;
+            }
             continue;
         }
-        // At a queue that exists, a quota can only mean that too many workers are waiting.
-        if (!client_code_is_transient (code) && !(code == DT_OVER_QUOTA && self->how.queue_id)) {
+        if (!client_take_retries (code, self->how.queue_id)) {
             return code;
         }
         if (atomic_load (&self->is_stopped)) {
             return DT_NO_MESSAGE;
+        }
+        if (self->search) {
+            (void) s_end_take (self); // The other partitions must not wait for this one.
         }
         s_pause (self, code, RETRY_MS);
     }
@@ -528,13 +602,21 @@ static int s_next (dt_worker_t *self, const dt_job_t **jobs, bool gives_all)
     if (!self->lease) {
         self->lease = client_job_lease_new (self->client, &self->queue, &self->options);
     }
-    if (!self->lease) {
+    if (self->partitions && !self->search) {
+        self->search = client_job_search_new (
+            &(client_search_config_t){self->client, self->topics, self->partitions,
+                                      self->queue.consumer, &self->how, &self->options});
+    }
+    if (!self->lease || (self->partitions && !self->search)) {
         return client_refuse (DT_INVALID, "the worker's thread cannot be started");
     }
     client_job_lease_limit (self->lease, 0, 0, 0);
     code = s_wait_for_job (self);
     if (code) {
         self->end_code = self->take.hold.token ? s_end_take (self) : self->end_code;
+        if (self->search) {
+            client_job_search_end (self->search);
+        }
         return code;
     }
     self->wait_ms = 0;
@@ -562,6 +644,11 @@ const dt_result_t *dt_worker_failure (const dt_worker_t *self)
     return self->reply && self->reply->code != DT_SUCCESS ? self->reply : NULL;
 }
 
+dt_bytes_t dt_worker_topic (const dt_worker_t *self)
+{
+    return self->queue.topic;
+}
+
 void dt_worker_stop (dt_worker_t *self)
 {
     atomic_store (&self->is_stopped, true);
@@ -580,6 +667,7 @@ int dt_worker_close (dt_worker_t **self_p)
         code = code ? code : s_end_take (self);
         code = code ? code : self->end_code;
     }
+    const int search_code = client_job_search_destroy (&self->search);
     client_job_lease_destroy (&self->lease);
     dt_result_free (&self->reply);
     dt_result_free (&self->page);
@@ -587,6 +675,8 @@ int dt_worker_close (dt_worker_t **self_p)
     dt_buffer_deinit (&self->path);
     free (self->jobs);
     free (self->is_settled);
+    free (self->reported);
+    free (self->topics);
     free (self);
-    return code;
+    return code ? code : search_code;
 }

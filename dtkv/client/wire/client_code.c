@@ -1,4 +1,6 @@
-// The names and texts of result codes.
+// The names, texts and kinds of result codes.
+
+#include "dtkv/client/wire/client_code.h"
 
 #include "dtkv/client/dt_client.h"
 #include "dtkv/client/dt_client_queue.h"
@@ -30,5 +32,26 @@ const char *dt_code_text (int code)
         return "there is no message";
     default:
         return "unknown code";
+    }
+}
+
+bool client_code_is_transient (int code)
+{
+    switch (code) {
+    case DT_SESSION_UNKNOWN:
+    case DT_SESSION_SEQ_STALE:
+    case DT_SESSION_WINDOW_FULL:
+    case DT_NOT_LEADER:
+    case DT_NOT_READY:
+    case DT_BUSY:
+    case DT_TIMEOUT:
+    case DT_NO_SPACE:
+    case DT_NO_MEMORY:
+    case DT_STOPPING:
+    case DT_DISK_FAILED:
+    case DT_OUTCOME_UNKNOWN:
+        return true;
+    default:
+        return false;
     }
 }

@@ -53,6 +53,27 @@ uint8_t *client_put_messages (uint8_t *place, const dt_message_t *messages, size
     return place;
 }
 
+bool client_write_messages (dt_buffer_t *body, const dt_message_t *messages, size_t count)
+{
+    const size_t room = client_messages_room (messages, count);
+    if (room == 0 || room > UINT32_MAX) {
+        return false;
+    }
+    msgpack_write_array (body, (uint32_t) count);
+    const uint8_t *end = client_put_messages (dt_buffer_reserve (body, room), messages, count);
+    body->bytes = (size_t) (end - body->data);
+    return true;
+}
+
+void client_write_value (dt_buffer_t *body, dt_bytes_t value)
+{
+    if (value.data) {
+        msgpack_write_bin (body, value.data, (uint32_t) value.bytes);
+    } else {
+        msgpack_write_nil (body);
+    }
+}
+
 bool client_consumer_is_valid (dt_bytes_t name)
 {
     return name.data && name.bytes > 0 && name.bytes <= PROTOCOL_CONSUMER_NAME_BYTES_MAX &&
@@ -72,7 +93,7 @@ bool client_consumer_path (dt_buffer_t *path, dt_bytes_t topic, dt_bytes_t consu
 
 bool client_read_topic (msgpack_cursor_t *cursor, dt_topic_t *topic)
 {
-    const uint32_t more = client_cursor_enter (cursor, 7);
+    const uint32_t more = client_cursor_enter (cursor, 10);
     topic->id = msgpack_cursor_uint (cursor);
     topic->first = msgpack_cursor_uint (cursor);
     topic->end = msgpack_cursor_uint (cursor);
@@ -87,6 +108,9 @@ bool client_read_topic (msgpack_cursor_t *cursor, dt_topic_t *topic)
     client_cursor_skip (cursor, more_settings);
     topic->consumers = client_cursor_items (cursor);
     client_cursor_skip (cursor, topic->consumers.left);
+    topic->timers = msgpack_cursor_uint (cursor);
+    topic->producers = msgpack_cursor_uint (cursor);
+    topic->source = client_cursor_value (cursor);
     client_cursor_skip (cursor, more);
     return cursor->rc == 0;
 }
@@ -113,13 +137,14 @@ static void s_read_queue (msgpack_cursor_t *cursor, dt_queue_t *queue)
     queue->waiting_takes = msgpack_cursor_uint (cursor);
     queue->blocked = (dt_blocked_t) msgpack_cursor_uint (cursor);
     queue->copied_bytes = msgpack_cursor_uint (cursor);
-    const uint32_t more_settings = client_cursor_enter (cursor, 6);
+    const uint32_t more_settings = client_cursor_enter (cursor, 7);
     queue->settings.lease_ms = msgpack_cursor_uint (cursor);
     queue->settings.max_attempts = msgpack_cursor_uint (cursor);
     queue->settings.backoff_ms = msgpack_cursor_uint (cursor);
     queue->settings.max_backoff_ms = msgpack_cursor_uint (cursor);
     queue->settings.max_open = msgpack_cursor_uint (cursor);
     queue->settings.paused = msgpack_cursor_uint (cursor);
+    queue->settings.order_by_key = msgpack_cursor_uint (cursor);
     client_cursor_skip (cursor, more_settings);
     client_cursor_skip (cursor, more);
 }
@@ -178,6 +203,37 @@ bool dt_result_topic_page (const dt_result_t *result, dt_topic_page_t *page)
     return cursor.rc == 0;
 }
 
+bool client_read_listing (const dt_result_t *result, dt_iterator_t *iterator, bool *more)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    (void) client_cursor_enter (&cursor, 2);
+    *iterator = client_cursor_items (&cursor);
+    client_cursor_skip (&cursor, iterator->left);
+    *more = msgpack_cursor_bool (&cursor);
+    return cursor.rc == 0;
+}
+
+void client_read_message (msgpack_cursor_t *cursor, dt_message_t *message, dt_header_t *headers)
+{
+    *message = (dt_message_t){.headers = headers};
+    const uint32_t after_value = client_cursor_enter (cursor, 1);
+    if ((after_value > 0 && after_value % 2 == 0) || after_value / 2 > DT_HEADERS_MAX) {
+        msgpack_cursor_fail (cursor);
+    }
+    message->value = client_cursor_value (cursor);
+    message->is_nil = !message->value.data;
+    if (after_value > 0) {
+        message->key = client_cursor_value (cursor);
+    }
+    while (cursor->rc == 0 && message->header_count < after_value / 2) {
+        dt_header_t *header = &headers[message->header_count++];
+        header->name = client_cursor_bytes (cursor);
+        header->value = client_cursor_value (cursor);
+        header->is_nil = !header->value.data;
+    }
+}
+
 bool dt_message_next (dt_topic_page_t *page, dt_message_t *message)
 {
     msgpack_cursor_t cursor;
@@ -185,23 +241,10 @@ bool dt_message_next (dt_topic_page_t *page, dt_message_t *message)
         return false;
     }
     const uint32_t more = client_cursor_enter (&cursor, 2);
-    *message = (dt_message_t){
-        .headers = page->headers, .offset = page->offset, .time_ms = msgpack_cursor_uint (&cursor)};
-    const uint32_t after_value = client_cursor_enter (&cursor, 1);
-    if ((after_value > 0 && after_value % 2 == 0) || after_value / 2 > DT_HEADERS_MAX) {
-        msgpack_cursor_fail (&cursor);
-    }
-    message->value = client_cursor_value (&cursor);
-    message->is_nil = !message->value.data;
-    if (after_value > 0) {
-        message->key = client_cursor_value (&cursor);
-    }
-    while (cursor.rc == 0 && message->header_count < after_value / 2) {
-        dt_header_t *header = &page->headers[message->header_count++];
-        header->name = client_cursor_bytes (&cursor);
-        header->value = client_cursor_value (&cursor);
-        header->is_nil = !header->value.data;
-    }
+    const uint64_t time_ms = msgpack_cursor_uint (&cursor);
+    client_read_message (&cursor, message, page->headers);
+    message->offset = page->offset;
+    message->time_ms = time_ms;
     client_cursor_skip (&cursor, more);
     page->offset += cursor.rc == 0;
     return client_cursor_suspend (&page->messages, &cursor);

@@ -17,6 +17,24 @@ size_t client_messages_room (const dt_message_t *messages, size_t count);
 // Write valid messages, without an array header before them. Returns their end.
 uint8_t *client_put_messages (uint8_t *place, const dt_message_t *messages, size_t count);
 
+// Append an array of messages. False, with nothing appended, if there are none or one is invalid.
+bool client_write_messages (dt_buffer_t *body, const dt_message_t *messages, size_t count);
+
+// Whether client_write_value can write the name. The node decides whether it is a valid one.
+static inline bool client_name_is_encodable (dt_bytes_t name)
+{
+    return client_bytes_valid (name) && name.bytes <= UINT32_MAX;
+}
+
+// Append bytes, or nil if their data is NULL.
+void client_write_value (dt_buffer_t *body, dt_bytes_t value);
+
+// Read a message without its offset and time. `headers` has space for DT_HEADERS_MAX elements.
+void client_read_message (msgpack_cursor_t *cursor, dt_message_t *message, dt_header_t *headers);
+
+// Open the reply [ [ item ... ], more ].
+bool client_read_listing (const dt_result_t *result, dt_iterator_t *iterator, bool *more);
+
 bool client_consumer_is_valid (dt_bytes_t name);
 
 // Append the path of a consumer to `path`. False, with nothing appended, if an argument is invalid.

@@ -69,13 +69,7 @@ bool dt_result_take_page (const dt_result_t *result, dt_topic_page_t *page, uint
 
 bool dt_result_jobs (const dt_result_t *result, dt_iterator_t *iterator, bool *more)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
-    (void) client_cursor_enter (&cursor, 2);
-    *iterator = client_cursor_items (&cursor);
-    client_cursor_skip (&cursor, iterator->left);
-    *more = msgpack_cursor_bool (&cursor);
-    return cursor.rc == 0;
+    return client_read_listing (result, iterator, more);
 }
 
 bool dt_job_info_next (dt_iterator_t *iterator, dt_job_info_t *job)

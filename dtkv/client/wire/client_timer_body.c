@@ -1,0 +1,87 @@
+#include "dtkv/client/wire/client_timer_body.h"
+
+#include "dtkv/client/wire/client_cursor.h"
+#include "transport/protocol/protocol_topic.h"
+
+const char *client_write_timer (dt_buffer_t *body, const dt_timer_set_t *timer, bool moves)
+{
+    if (!timer || !client_name_is_encodable (timer->name) || (moves && !timer->name.data)) {
+        return "the timer or its name is NULL";
+    }
+    client_write_value (body, timer->name);
+    if (moves) {
+        msgpack_write_nil (body);
+    } else if (!client_write_messages (body, timer->messages, timer->count)) {
+        return CLIENT_BAD_MESSAGES;
+    }
+    msgpack_write_uint (body, timer->due.delay_ms);
+    msgpack_write_uint (body, timer->due.at_ms);
+    msgpack_write_uint (body, moves                  ? PROTOCOL_TOPIC_CHANGE
+                              : timer->keep_existing ? PROTOCOL_TOPIC_CREATE_OR_KEEP
+                                                     : PROTOCOL_TOPIC_CREATE_OR_CHANGE);
+    return NULL;
+}
+
+bool dt_result_timer_name (const dt_result_t *result, dt_bytes_t *name)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    *name = client_cursor_bytes (&cursor);
+    return cursor.rc == 0;
+}
+
+bool dt_result_timer_existed (const dt_result_t *result, bool *existed)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    *existed = msgpack_cursor_bool (&cursor);
+    return cursor.rc == 0;
+}
+
+static void s_read_timer (msgpack_cursor_t *cursor, dt_timer_t *timer)
+{
+    const uint32_t more = client_cursor_enter (cursor, 5);
+    timer->name = client_cursor_bytes (cursor);
+    timer->left_ms = msgpack_cursor_uint (cursor);
+    timer->count = msgpack_cursor_uint (cursor);
+    timer->bytes = msgpack_cursor_uint (cursor);
+    timer->time_ms = msgpack_cursor_uint (cursor);
+    client_cursor_skip (cursor, more);
+}
+
+bool dt_result_timer (const dt_result_t *result, dt_timer_t *timer, dt_timer_page_t *page)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    (void) client_cursor_enter (&cursor, 2);
+    s_read_timer (&cursor, timer);
+    if (page) {
+        page->messages = client_cursor_items (&cursor);
+    }
+    return cursor.rc == 0;
+}
+
+bool dt_timer_message_next (dt_timer_page_t *page, dt_message_t *message)
+{
+    msgpack_cursor_t cursor;
+    if (!client_cursor_resume (&page->messages, &cursor)) {
+        return false;
+    }
+    client_read_message (&cursor, message, page->headers);
+    return client_cursor_suspend (&page->messages, &cursor);
+}
+
+bool dt_result_timers (const dt_result_t *result, dt_iterator_t *iterator, bool *more)
+{
+    return client_read_listing (result, iterator, more);
+}
+
+bool dt_timer_next (dt_iterator_t *iterator, dt_timer_t *timer)
+{
+    msgpack_cursor_t cursor;
+    if (!client_cursor_resume (iterator, &cursor)) {
+        return false;
+    }
+    s_read_timer (&cursor, timer);
+    return client_cursor_suspend (iterator, &cursor);
+}
