@@ -125,6 +125,14 @@ static const s_case_t s_cases[] = {
     {PROTOCOL_JOB_LIST, "['secret.q.w']"},
     {PROTOCOL_DEAD_SETTLE, "['secret.q.w' 0]"},
     {PROTOCOL_QUEUE_REMOVE, "['secret.q.w']"},
+    {PROTOCOL_TIMER_SET, "['secret.q' 'a' [['v']] 9]"},
+    {PROTOCOL_TIMER_GET, "['secret.q' 'a']"},
+    {PROTOCOL_TIMER_LIST, "['secret.q']"},
+    {PROTOCOL_TIMER_CANCEL, "['secret.q' 'a']"},
+    {PROTOCOL_PRODUCER_OPEN, "['secret.q' 'p']"},
+    {PROTOCOL_PRODUCER_LIST, "['secret.q']"},
+    {PROTOCOL_PRODUCER_REMOVE, "['secret.q' 'p']"},
+    {PROTOCOL_TOPIC_SOURCE, "['secret.q' nil]"},
     {PROTOCOL_TOPIC_TRIM, "['secret.q' 1]"},
     {PROTOCOL_TOPIC_REMOVE, "['secret.q']"},
     {PROTOCOL_SUBTREE_STATUS, "[]"},
@@ -170,6 +178,18 @@ START_TEST (permissions_on_a_queue_alone_do_not_open_its_topic)
     ck_assert_int_eq (s_do (PROTOCOL_TAKE, "['t.q' 1]"), DTKV_SUCCESS);
     ck_assert_int_eq (s_do (PROTOCOL_TAKE, "['t.other' 1]"), DTKV_DENIED);
     ck_assert_int_eq (s_do (PROTOCOL_DEAD_SETTLE, "['t.q' 0]"), DTKV_DENIED);
+}
+END_TEST
+
+START_TEST (a_change_feed_needs_the_permissions_to_read_and_to_watch_its_source)
+{
+    s_ask_as (BOB);
+    s_rules ("@access.who.bob", KEY ("bb") "\nadmin t\nread r\nread both\nwatch both");
+    ck_assert_int_eq (s_do (PROTOCOL_TOPIC_SET, "['t' 0 []]"), DTKV_SUCCESS);
+    ck_assert_int_eq (s_do (PROTOCOL_TOPIC_SOURCE, "['t' 'r']"), DTKV_DENIED);
+    ck_assert_int_eq (s_do (PROTOCOL_TOPIC_SOURCE, "['t' 'secret']"), DTKV_DENIED);
+    ck_assert_int_eq (s_do (PROTOCOL_TOPIC_SOURCE, "['t' 'both']"), DTKV_SUCCESS);
+    ck_assert_int_eq (s_do (PROTOCOL_TOPIC_SOURCE, "['t' nil]"), DTKV_SUCCESS);
 }
 END_TEST
 
@@ -648,6 +668,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_begin, s_end);
     tcase_add_test (tcase, no_operation_gets_through_without_its_right);
     tcase_add_test (tcase, permissions_on_a_queue_alone_do_not_open_its_topic);
+    tcase_add_test (tcase, a_change_feed_needs_the_permissions_to_read_and_to_watch_its_source);
     tcase_add_test (tcase, no_client_can_name_what_nodes_write_of_the_rules);
     tcase_add_test (tcase, every_operation_of_the_tree_is_among_the_cases);
     tcase_add_test (tcase, what_is_granted_is_done_at_once);

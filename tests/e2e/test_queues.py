@@ -1,14 +1,27 @@
 """Work queues on real nodes and disks, through the protocol: waiting, stuck jobs, restarts and backups."""
 
+import itertools
 from pathlib import Path
 
 import dongting_client as wire
 import lib
 from lib import check, check_equal, until
 from test_backup_topics import _restored
-from test_topics import GET, NOT_FOUND, REMOVE, SET, SNAPSHOT_TAKE, Topic, files, flip, value
+from test_topics import (
+    GET,
+    NOT_FOUND,
+    PUBLISH,
+    REMOVE,
+    SET,
+    SNAPSHOT_TAKE,
+    Topic,
+    files,
+    flip,
+    value,
+)
 
 QUEUE_SET, QUEUE_REMOVE, TAKE, TAKE_READ, EXTEND, END, SETTLE, JOBS, DEAD_SETTLE = range(142, 151)
+TIMER_SET = 151
 ACK, FAIL, REJECT = range(3)
 NOT_HELD = 53
 HOUR_MS = 3600000
@@ -108,6 +121,45 @@ def test_damaged_messages_become_dead_letters_and_stop_no_worker(workspace):
     queue = Queue(node)
     check_equal([job[:2] for job in queue.call(JOBS, ["t.q"])[0]], [[1, 3]])
     check_equal(queue.call(GET, ["t"])[6][0][3][6], 5, "acknowledged jobs")
+
+
+def test_an_ordered_queue_learns_the_keys_of_a_backlog_while_the_memory_is_full(workspace):
+    node = workspace.node(memory_max="8MiB")
+    queue = Queue(node)
+    queue.call(SET, ["t", 1, []])
+    keys = 500
+    for turn in range(30):  # This is more than a queue looks ahead.
+        queue.call(PUBLISH, ["t", [[b"%d" % turn, b"%d" % key] for key in range(keys)]])
+    queue.call(SNAPSHOT_TAKE, None)
+    node.kill()
+    node.start()
+    queue = Queue(node)
+    queue.call(QUEUE_SET, ["t.q", 1, [None] * 5 + [1, 1]])
+    names = map(str, itertools.count())
+    until(lambda: queue.ask(wire.PUT, [next(names), bytes(200000)]).code, "a full memory")
+    queue.call(QUEUE_SET, ["t.q", 2, [None] * 5 + [0]])
+    done = 0
+    while done < 30 * keys:
+        token = queue.call(TAKE, ["t.q", 1000, HOUR_MS, HOUR_MS])[1]
+        *_, first, page = queue.call(TAKE_READ, ["t.q", token, 0, 20000])
+        check(first == done and 0 < len(page) <= keys, f"{len(page)} jobs from {first}")
+        if len(page) == keys:
+            check_equal(queue.call(TAKE, ["t.q", 1])[2], 0, "jobs while every key is held")
+        queue.call(SETTLE, ["t.q", token, ACK, first, len(page)])
+        done += len(page)
+
+
+def test_a_timer_survives_a_crash_and_reaches_a_waiting_worker(workspace):
+    node = workspace.node()
+    Queue(node).call(SET, ["t", 1, []])
+    name = Queue(node).call(TIMER_SET, ["t", None, [["late"]], HOUR_MS])
+    node.kill()
+    node.start()
+    queue = Queue(node)
+    _, token, count, *_ = queue.call(TAKE, ["t.q", 1, HOUR_MS, HOUR_MS])
+    check_equal(count, 0)
+    queue.call(TIMER_SET, ["t", name, None, 300])
+    check_equal(queue.call(TAKE_READ, ["t.q", token, 0, 20000])[4][0][1], [b"late"])
 
 
 def test_a_backup_has_the_jobs_and_dead_letters_of_its_moment(workspace):
