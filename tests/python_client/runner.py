@@ -23,7 +23,7 @@ import dongting  # noqa: E402  after the path
 from dongting import If, Range, aio, do  # noqa: E402
 
 Json = Dict[str, Any]
-NOT_ARGUMENTS = ("id", "do", "client", "timeout_ms", "guard", "action")
+NOT_ARGUMENTS = ("id", "do", "client", "timeout_ms", "guard", "action", "partitioned")
 
 
 async def got(value: Any) -> Any:
@@ -79,6 +79,16 @@ def message(item: Any) -> Json:
         "key": data(key),
         "headers": [[*map(data, pair)] for pair in headers],
     }
+
+
+def batch(call: Json) -> List[dongting.Message]:
+    return [dongting.Message(**message(item)) for item in call["messages"]]
+
+
+def due(call: Json) -> Json:
+    if "time_ms" in call:
+        return {"at": datetime.fromtimestamp(call["time_ms"] / 1000, timezone.utc)}
+    return {"delay": call["delay_ms"] / 1000}
 
 
 def shown_message(read: dongting.Message) -> Any:
@@ -166,6 +176,7 @@ class Client:
         self.reader: Any = None
         self.worker: Any = None
         self.last_job: Any = None
+        self.last_producer: Any = None
         self.watches: Dict[str, Any] = {}
 
     def options(self, call: Json) -> Any:
@@ -413,8 +424,7 @@ class Client:
         store, path, items = self.options(call), data(call["path"]), call["messages"]
         if len(items) == 1:
             return {"offset": await got(store.publish(path, **message(items[0])))}
-        messages = [dongting.Message(**message(item)) for item in items]
-        return {"offset": await got(store.publish_many(path, messages))}
+        return {"offset": await got(store.publish_many(path, batch(call)))}
 
     async def publisher(self, call: Json) -> Json:
         publisher, failure = self.options(call).publisher(data(call["path"])), None
@@ -478,11 +488,19 @@ class Client:
     async def job(self, call: Json) -> Json:
         if "path" in call:
             await self.stop_work(call)
-            self.worker = self.options(call).work(**of_queue(call))
+            owner, arguments = self.options(call), of_queue(call)
+            if call.get("partitioned"):
+                owner = await got(owner.partitioned(arguments.pop("path")))
+            self.worker = owner.work(**arguments)
         job = self.last_job = await got(self.worker.next())
         if not job:
             return {"ended": True}
-        return {"message": shown_message(job.message), "offset": job.offset, "attempt": job.attempt}
+        return {
+            "message": shown_message(job.message),
+            "topic": text(job.topic),
+            "offset": job.offset,
+            "attempt": job.attempt,
+        }
 
     async def settle(self, call: Json) -> None:
         if "guard" in call:
@@ -493,6 +511,73 @@ class Client:
     async def stop_work(self, _: Json) -> None:
         if self.worker:
             await got(self.worker.close())
+
+    async def _at_path(self, call: Json, *arguments: Any, **named: Any) -> Any:
+        method = getattr(self.options(call), call["do"])
+        return await got(method(data(call["path"]), *arguments, **named))
+
+    async def timer_set(self, call: Json) -> Json:
+        options = due(call) | given(call, "keep_existing")
+        name, created = await self._at_path(call, data(call.get("name")), batch(call), **options)
+        return {"name": text(name), "created": created}
+
+    async def timer_move(self, call: Json) -> None:
+        await self._at_path(call, data(call["name"]), **due(call))
+
+    async def timer_cancel(self, call: Json) -> Json:
+        return {"existed": await self._at_path(call, data(call["name"]))}
+
+    async def timer_get(self, call: Json) -> Json:
+        timer = await self._at_path(call, data(call["name"]))
+        return {"messages": [*map(shown_message, timer.messages)]}
+
+    async def timer_list(self, call: Json) -> Json:
+        timers = await self._at_path(call)
+        return {"timers": [[text(each.name), each.message_count] for each in timers]}
+
+    async def topic_source(self, call: Json) -> Json:
+        return {"offset": await self._at_path(call, data(call["source"]))}
+
+    def _progress(self) -> Json:
+        producer = self.last_producer
+        return {"sequence": producer.sequence, "checkpoint": text(producer.checkpoint)}
+
+    async def producer(self, call: Json) -> Json:
+        if call.get("partitioned"):
+            topic = await got(self.options(call).partitioned(data(call["path"])))
+            self.last_producer = await got(topic.producer(data(call["name"])))
+        else:
+            self.last_producer = await self._at_path(call, data(call["name"]))
+        return self._progress()
+
+    async def produce(self, call: Json) -> Json:
+        await got(self.last_producer.publish(batch(call), data(call.get("checkpoint"))))
+        return self._progress()
+
+    async def producer_list(self, call: Json) -> Json:
+        found = await self._at_path(call)
+        return {
+            "producers": [[text(one.name), one.sequence, text(one.checkpoint)] for one in found]
+        }
+
+    async def producer_remove(self, call: Json) -> None:
+        await self._at_path(call, data(call["name"]))
+
+    async def partitioned_add(self, call: Json) -> None:
+        await self._at_path(call, call["count"], **settings(call))
+
+    async def partitioned(self, call: Json) -> Json:
+        topic = await self._at_path(call)
+        paths = [text(topic.path_for(data(key))) for key in call["keys"]]
+        return {"count": len(topic.paths), "paths": paths}
+
+    async def partitioned_publish(self, call: Json) -> Json:
+        topic = await got(self.options(call).partitioned(data(call["path"])))
+        try:
+            results = await got(topic.publish_many(batch(call)))
+        except dongting.PartlyPublished as error:
+            results = error.results
+        return {"errors": [getattr(result, "name", None) for result in results]}
 
     async def unwatch(self, call: Json) -> None:
         self.watches.pop(call["name"]).close()

@@ -316,6 +316,10 @@ export interface Topic extends Required<TopicSettings> {
   time: Date;
   /** By name: the offset of the next message to read, and when it was set. A work queue also has `queue`. */
   consumers: Map<string, { position: number; time: Date; queue?: Queue }>;
+  timers: number;
+  producers: number;
+  /** The path whose changes a change feed gets. */
+  source: string | null;
 }
 
 export interface SameTopic {
@@ -403,6 +407,8 @@ export interface QueueSettings {
   maxOpen?: number;
   /** Hand out no jobs. */
   paused?: boolean;
+  /** Start a job only when all earlier jobs with the same key are finished. */
+  orderByKey?: boolean;
 }
 
 export type JobState = 'held' | 'delayed' | 'ready' | 'dead';
@@ -445,6 +451,8 @@ export interface JobInfo {
 
 /** One attempt at a message. Its methods fail with NOT_HELD if the worker has lost it, or if it is settled already. */
 export interface Job<V> extends Readonly<Message<V>> {
+  /** The path of the topic or partition that it is from. */
+  readonly topic: string;
   /** The message alone, which can be published again. */
   readonly message: Message<V>;
   /** Starts at 1. */
@@ -486,6 +494,8 @@ export interface Worker<V> extends AsyncIterableIterator<Job<V>, undefined> {
   readonly missed: number;
   /** The queue's `blocked`, as of the last take. */
   readonly blocked: Queue['blocked'];
+  /** The topics or partitions at which its last request failed, and which it keeps trying. */
+  readonly stalled: string[];
   /** A wait that is aborted costs no job an attempt, and leaves the worker open. */
   next(options?: { signal?: AbortSignal }): Promise<IteratorResult<Job<V>, undefined>>;
   /** Lists of up to `batch` jobs. `store.ack` and `op.ack` accept such a list. */
@@ -500,6 +510,69 @@ export interface Worker<V> extends AsyncIterableIterator<Job<V>, undefined> {
   /** Stop, fail the jobs that you have not settled, and release those that you have not been given. */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** When a timer fires: after `delay` ms, or `at` a time. */
+export type Due = { delay: number; at?: undefined } | { at: Date; delay?: undefined };
+
+export interface Timer {
+  name: string;
+  /** How long until it is due, in ms. */
+  left: number;
+  messageCount: number;
+  bytes: number;
+  /** When it was last set or moved. */
+  time: Date;
+}
+
+export interface ProducerInfo<V> {
+  name: string;
+  /** Changes whenever the name is opened. For a partitioned topic, it is that of partition 0. */
+  epoch: number;
+  /** How many messages have been published under this name. */
+  sequence: number;
+  /** The checkpoint that was given with the last of those messages. */
+  checkpoint: V | null;
+  /** When it last changed. */
+  time: Date;
+}
+
+/** Publishes each message once, even across restarts of the program. Continue from `sequence` or `checkpoint`. */
+export interface Producer<V> extends Readonly<Omit<ProducerInfo<V>, 'name' | 'time'>> {
+  /**
+   * Publish a batch and store the checkpoint. Returns the first offset, or undefined with several partitions.
+   * If the call fails after a message may have been published, all later calls fail with CLOSED.
+   */
+  publish(
+    messages: Iterable<NewMessage>,
+    options?: { checkpoint?: Value | null } & Omit<CallOptions, 'encoding'>,
+  ): Promise<number | undefined>;
+}
+
+/** Where a message of a partitioned topic is. */
+export interface Published {
+  /** The path of its partition. */
+  topic: string;
+  offset: number;
+}
+
+/** A partitioned topic. Messages with the same key go to the same partition. */
+export interface Partitioned<V> {
+  /** The partitions, which are ordinary topics. */
+  readonly paths: readonly string[];
+  pathFor(key: Value): string;
+  publish(value: Value | null, options?: MessageOptions & GuardOptions): Promise<Published>;
+  /** Atomic within each partition. A PartlyPublishedError says which messages have failed. */
+  publishMany(messages: Iterable<NewMessage>, options?: GuardOptions): Promise<Published[]>;
+  /** Open a named producer for all partitions. After a restart, it must get the same messages in the same order. */
+  producer(name: Path, options?: GuardOptions): Promise<Producer<V>>;
+  /** Call the store's `queueAdd` for each partition. `created` is true if any queue is new. */
+  queueAdd(
+    consumer: Path,
+    options?: Parameters<Store['queueAdd']>[2],
+  ): Promise<{ created: boolean }>;
+  /** The jobs of all partitions in turn. */
+  work(consumer: Path, options?: WorkOptions): Worker<V>;
 }
 
 type Entries = Iterable<[Path, Value]> | Record<string, Value>;
@@ -625,6 +698,50 @@ export interface Store<V = Buffer> {
     consumer: Path,
     options?: SameTopic & GuardOptions,
   ): Promise<{ index: number }>;
+
+  /** Make a topic the change feed of a key or directory, and return the offset of its next message. null ends that. */
+  topicSource(path: Path, source: Path | null, options?: GuardOptions): Promise<number>;
+  /** Publish a message later, and return the name of its timer. */
+  publishLater(
+    path: Path,
+    value: Value | null,
+    options: Due & MessageOptions & GuardOptions,
+  ): Promise<string>;
+  /** Publish messages later. This replaces a timer with the same name, unless `keepExisting`. null generates a name. */
+  timerSet(
+    path: Path,
+    name: Path | null,
+    messages: Iterable<NewMessage>,
+    options: Due & { keepExisting?: boolean } & GuardOptions,
+  ): Promise<{ index: number; name: string; created: boolean }>;
+  /** Fails with NOT_FOUND if the timer has fired or does not exist. */
+  timerMove(path: Path, name: Path, options: Due & GuardOptions): Promise<{ index: number }>;
+  /** Returns false if the timer has fired or does not exist. */
+  timerCancel(path: Path, name: Path, options?: GuardOptions): Promise<boolean>;
+  /** Fails with NOT_FOUND if the timer has fired or does not exist. */
+  timerGet(
+    path: Path,
+    name: Path,
+    options?: ReadOptions,
+  ): Promise<Timer & { messages: Omit<Message<V>, 'offset' | 'time'>[] }>;
+  /** The timers of a topic, sorted by name. */
+  timerList(path: Path, options?: ReadOptions): Promise<Timer[]>;
+  /** Open a named producer, and fence the previous one. All options but `signal` also apply to its publishes. */
+  producer(path: Path, name: Path, options?: GuardOptions): Promise<Producer<V>>;
+  /** The named producers of a topic, sorted by name. */
+  producerList(path: Path, options?: ReadOptions): Promise<ProducerInfo<V>[]>;
+  producerRemove(path: Path, name: Path, options?: GuardOptions): Promise<{ index: number }>;
+  /**
+   * Create a topic with 1 to 256 partitions. Repeat the call after a failure: existing partitions stay unchanged.
+   * Fails with VALUE_EXISTS if the count differs.
+   */
+  partitionedAdd(
+    path: Path,
+    count: number,
+    options?: TopicSettings & GuardOptions,
+  ): Promise<{ created: boolean }>;
+  /** Open a partitioned topic. Fails with NOT_FOUND if it does not exist. */
+  partitioned(path: Path, options?: Omit<ReadOptions, 'encoding'>): Promise<Partitioned<V>>;
 
   /** The jobs of a topic's work queue, which is created if it is missing. */
   work(path: Path, consumer: Path, options?: WorkOptions): Worker<V>;
@@ -755,6 +872,15 @@ export const op: {
   topicGet(path: Path): Operation<Topic>;
   publish(path: Path, value: Value | null, options?: MessageOptions): Operation<number>;
   publishMany(path: Path, messages: Iterable<NewMessage>): Operation<number>;
+  publishLater(path: Path, value: Value | null, options: Due & MessageOptions): Operation<string>;
+  timerSet(
+    path: Path,
+    name: Path | null,
+    messages: Iterable<NewMessage>,
+    options: Due & { keepExisting?: boolean },
+  ): Operation<{ index: number; name: string; created: boolean }>;
+  timerMove(path: Path, name: Path, options: Due): Operation<{ index: number }>;
+  timerCancel(path: Path, name: Path): Operation<boolean>;
   positionSet(
     path: Path,
     consumer: Path,
@@ -777,6 +903,12 @@ export class DongtingError extends Error {
 
 /** A write that may or may not have happened. */
 export class OutcomeUnknownError extends DongtingError {}
+
+/** A part of a batch for a partitioned topic was or may have been published. */
+export class PartlyPublishedError extends OutcomeUnknownError {
+  /** For each message, where it is or why it has failed. */
+  readonly results: (Published | Error)[];
+}
 
 /** Messages were deleted before a reader got them. The code is TRIMMED. */
 export class TrimmedError extends DongtingError {

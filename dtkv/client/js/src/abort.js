@@ -68,3 +68,10 @@ export class Waiters {
     for (const wake of this.#waiting) wake();
   }
 }
+
+/** The signal ends only the wait. @template T @param {Promise<T>} promise @param {AbortSignal} signal */
+export async function unlessAborted(promise, signal) {
+  const settled = Promise.allSettled([promise]);
+  await until(signal, (wake) => void settled.then(wake));
+  return promise;
+}

@@ -43,3 +43,13 @@ export class TrimmedError extends DongtingError {
     this.missed = missed;
   }
 }
+
+/** A part of a batch for a partitioned topic was or may have been published. */
+export class PartlyPublishedError extends OutcomeUnknownError {
+  /** @param {string} details @param {(import('../index.js').Published | Error)[]} results by message */
+  constructor(details, results) {
+    super(details);
+    this.name = 'PartlyPublishedError';
+    this.results = results;
+  }
+}

@@ -6,7 +6,7 @@ import { inspect } from 'node:util';
 import { DongtingError, codes } from './errors.js';
 import { transaction } from './operations.js';
 import { checkOptions, checkSurplus, itemsOf, unlessIndex } from './options.js';
-import { operation } from './queues.js';
+import { operation, topicOf } from './queues.js';
 
 /** @import { Message } from '../index.js' */
 /** @import { Operation } from './operations.js' */
@@ -51,6 +51,10 @@ export class Job {
   get message() {
     const { value, key, headers, offset, time } = this;
     return { value, key, headers, offset, time };
+  }
+
+  get topic() {
+    return topicOf(this.#take.path);
   }
 
   get settled() {

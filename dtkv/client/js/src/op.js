@@ -2,4 +2,5 @@
 
 export { ack } from './job.js';
 export * from './operations.js';
+export { publishLater, timerCancel, timerMove, timerSet } from './timers.js';
 export { positionRemove, positionSet, publish, publishMany, topicGet } from './topics.js';

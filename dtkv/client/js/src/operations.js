@@ -46,6 +46,7 @@ export const WISHED = 1n << 63n;
 const DIRECTORY = 1;
 const MOUNT = 8;
 const TOPIC = 32;
+const RESERVED = /\.@(source|(timers|producers)(\.[^.]+)?)$/; // inside a topic
 
 /** The options that each operation honours. `parents` is true of one that creates nothing, whatever its value. */
 const honoured = {
@@ -117,12 +118,15 @@ function checked(value, what) {
 /** @param {Path} path */
 export const text = (path) => toText(checked(path, 'a path'));
 
-/** @param {unknown} consumer */
-export function consumerName(consumer) {
-  const name = toText(checked(consumer, 'a consumer'));
+/** @param {unknown} given @param {string} what */
+export function nameOf(given, what) {
+  const name = toText(checked(given, what));
   if (name && !name.includes('.')) return name;
-  throw new TypeError(`a consumer must be a name without dots, not "${name}"`);
+  throw new TypeError(`${what} must be a name without dots, not "${name}"`);
 }
+
+/** @param {unknown} consumer */
+export const consumerName = (consumer) => nameOf(consumer, 'a consumer');
 
 /** @param {Value | null} bytes */
 const data = (bytes) => checked(bytes, 'a value');
@@ -167,10 +171,10 @@ export function bareNode([kind, bytes], encoding) {
 }
 
 /** A node as users see it. @param {any} item @param {BufferEncoding} [encoding] */
-export function node(item, encoding) {
+export function node(item, encoding, path = '') {
   if (!item) return undefined;
   const result = nodeWithMeta(item, encoding);
-  return item[0] & TOPIC ? { ...result, topic: true } : result;
+  return item[0] & TOPIC && !RESERVED.test(path) ? { ...result, topic: true } : result;
 }
 
 /** @param {any} item @param {BufferEncoding} [encoding] */
@@ -223,11 +227,11 @@ export function blamed({ body, parts }, reply) {
 
 /** Items of a directory as users see them. @param {string} path @param {any[][]} items @param {BufferEncoding} [encoding] */
 function children(path, items, encoding) {
-  return items.map(([name, item]) => ({
-    name: toText(name),
-    path: path ? `${path}.${toText(name)}` : toText(name),
-    ...node(item, encoding),
-  }));
+  return items.map(([bytes, item]) => {
+    const name = toText(bytes);
+    const at = path ? `${path}.${name}` : name;
+    return { name, path: at, ...node(item, encoding, at) };
+  });
 }
 
 /** What a write did to a node. @param {any} body @param {number} index @param {BufferEncoding} [encoding] */
@@ -374,7 +378,7 @@ export function stat(path, options = {}) {
     write: false,
     also: codes.NOT_FOUND,
     /** @type {Operation<any>['read']} */
-    read: (body, code, index, encoding) => node(body, encoding),
+    read: (body, code, index, encoding) => node(body, encoding, at),
   };
 }
 

@@ -96,6 +96,9 @@ const KINDS = new Map(
     batch: between(1, 1000),
     jobTimeout: ['a number of milliseconds above 0', (value) => TIME[1](value) && value > 0],
     paused: FLAG,
+    orderByKey: FLAG,
+    keepExisting: FLAG,
+    checkpoint: CHECKED_WHERE_USED,
     drain: FLAG,
     state: [
       "'held', 'delayed', 'ready' or 'dead'",

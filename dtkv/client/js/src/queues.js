@@ -18,12 +18,23 @@ const JOB_LIST = 149;
 const DEAD_SETTLE = 150;
 
 // In the order of the protocol's numbers.
-const SETTINGS = ['lease', 'maxAttempts', 'backoff', 'maxBackoff', 'maxOpen', 'paused'];
+const SETTINGS = [
+  'lease',
+  'maxAttempts',
+  'backoff',
+  'maxBackoff',
+  'maxOpen',
+  'paused',
+  'orderByKey',
+];
 /** @type {JobState[]} */ const STATES = ['held', 'delayed', 'ready', 'dead'];
 /** @type {JobInfo['cause'][]} */ const CAUSES = [null, 'failed', 'rejected', 'lease', 'session'];
 
 /** @param {Path} path @param {Path} consumer */
 export const queuePath = (path, consumer) => `${text(path)}.${consumerName(consumer)}`;
+
+/** @param {string} queue its path */
+export const topicOf = (queue) => queue.slice(0, queue.lastIndexOf('.'));
 
 /**
  * @template T

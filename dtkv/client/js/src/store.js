@@ -11,9 +11,12 @@ import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
 import * as op from './operations.js';
 import { checkOptions, guardsOf, optionsAt, ownOptions, reading } from './options.js';
+import { Partitioned, partitionedAdd } from './partitions.js';
+import { PRODUCER_LIST, Producer, producerRemove, toProducer } from './producer.js';
 import { Publisher } from './publisher.js';
 import * as queues from './queues.js';
 import { Reader } from './reader.js';
+import * as timers from './timers.js';
 import * as topics from './topics.js';
 import { encode, toText } from './wire.js';
 import { Worker } from './worker.js';
@@ -562,11 +565,110 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['work']} */
   work(path, consumer) {
-    const options = optionsAt(arguments, 2);
+    return this.#work([path], consumer, optionsAt(arguments, 2));
+  }
+
+  /** @param {readonly Path[]} paths @param {Path} consumer @param {import('../index.js').WorkOptions} options */
+  #work(paths, consumer, options) {
     checkOptions('work', options, WORKING);
     const { timeout = this.#timeout, encoding = this.#encoding } = options;
-    const at = queues.queuePath(path, consumer);
+    const at = paths.map((path) => queues.queuePath(path, consumer));
     return new Worker(this.#workplace, at, { ...options, timeout, encoding });
+  }
+
+  /** @type {Interface<any>['topicSource']} */
+  topicSource(path, source) {
+    return this.#run((own) => topics.topicSource(path, source, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['publishLater']} */
+  publishLater(path, value) {
+    return this.#run((own) => timers.publishLater(path, value, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['timerSet']} */
+  timerSet(path, name, messages) {
+    return this.#run((own) => timers.timerSet(path, name, messages, own), arguments, 3);
+  }
+
+  /** @type {Interface<any>['timerMove']} */
+  timerMove(path, name) {
+    return this.#run((own) => timers.timerMove(path, name, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['timerCancel']} */
+  timerCancel(path, name) {
+    return this.#run((own) => timers.timerCancel(path, name, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['timerGet']} */
+  timerGet(path, name) {
+    return this.#run((own) => timers.timerGet(path, name, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['timerList']} */
+  timerList(path) {
+    return this.#byName('timerList', timers.TIMER_LIST, path, arguments, timers.toTimer);
+  }
+
+  /** @type {Interface<any>['producerList']} */
+  producerList(path) {
+    return this.#byName('producerList', PRODUCER_LIST, path, arguments, toProducer);
+  }
+
+  /**
+   * All pages of a topic's timers or producers.
+   * @template {{ name: string }} T
+   * @param {string} call @param {number} number @param {Path} path @param {IArguments} given
+   * @param {(item: any[], encoding?: BufferEncoding) => T} convert
+   */
+  async #byName(call, number, path, given, convert) {
+    /** @type {T[]} */ const found = [];
+    /** @type {Operation<boolean>['read']} */
+    const read = ([items, more], code, index, encoding) => {
+      for (const item of items) found.push(convert(item, encoding));
+      return more;
+    };
+    const page = (/** @type {object} */ own) => {
+      checkOptions(call, own, []);
+      const after = found.at(-1)?.name ?? null;
+      return { ...topics.operation(number, [op.text(path), null, after], read), write: false };
+    };
+    for (;;) if (!(await this.#run(page, given, 1))) return found;
+  }
+
+  /** @type {Interface<any>['producerRemove']} */
+  producerRemove(path, name) {
+    return this.#run((own) => producerRemove(path, name, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['producer']} */
+  async producer(path, name) {
+    return this.#producer([op.text(path)], name, optionsAt(arguments, 2));
+  }
+
+  /** @param {readonly string[]} paths @param {Path} name @param {Options} options */
+  #producer(paths, name, options) {
+    checkOptions('producer', options, ['guard', 'timeout', 'signal', 'encoding']);
+    const { timeout = this.#timeout, encoding = this.#encoding, signal } = options;
+    const guard = 'guard' in options && { guard: options.guard };
+    return Producer.open(this.#workplace.run, paths, name, { ...guard, timeout, encoding, signal });
+  }
+
+  /** @type {Interface<any>['partitionedAdd']} */
+  async partitionedAdd(path, count) {
+    return partitionedAdd(this.#workplace.run, op.text(path), count, optionsAt(arguments, 2));
+  }
+
+  /** @type {Interface<any>['partitioned']} */
+  async partitioned(path) {
+    const services = {
+      run: this.#workplace.run,
+      queueAdd: this.queueAdd.bind(this),
+      producer: this.#producer.bind(this),
+      work: this.#work.bind(this),
+    };
+    return Partitioned.open(services, op.text(path), optionsAt(arguments, 1));
   }
 
   /** @type {Interface<any>['watch']} */

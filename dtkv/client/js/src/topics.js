@@ -15,12 +15,13 @@ const TOPIC_REMOVE = 133;
 const TOPIC_TRIM = 134;
 const TOPIC_GET = 135;
 const TOPIC_LIST = 136;
-const PUBLISH = 137;
+export const PUBLISH = 137;
 const POSITION_SET = 139;
+const TOPIC_SOURCE = 158;
 
-export const [ADD, CHANGE, ENSURE] = [1, 2, 3];
+export const [EITHER, ADD, CHANGE, ENSURE] = [0, 1, 2, 3];
 const PARENTS = 1;
-const SETTINGS = ['keep', 'maxBytes', 'maxMessages', 'untilConsumed', 'refuseWhenFull'];
+export const SETTINGS = ['keep', 'maxBytes', 'maxMessages', 'untilConsumed', 'refuseWhenFull'];
 
 /** In the order of the protocol's numbers. @type {Queue['blocked'][]} */
 export const BLOCKS = [null, 'paused', 'maxOpen', 'deadLetters', 'groupLimit'];
@@ -30,7 +31,7 @@ export const BLOCKS = [null, 'paused', 'maxOpen', 'deadLetters', 'groupLimit'];
  * @param {number} number @param {[string, ...unknown[]]} body @param {Operation<T>['read']} read
  * @returns {Operation<T>}
  */
-function operation(number, body, read) {
+export function operation(number, body, read) {
   const write = number !== TOPIC_GET && number !== TOPIC_LIST;
   return { number, body, paths: [body[0]], write, read };
 }
@@ -51,7 +52,7 @@ const isRecord = (given) =>
   !(Symbol.asyncIterator in given);
 
 /** A copy, because a publisher sends it later. @param {unknown} given @param {string} what */
-function field(given, what) {
+export function field(given, what) {
   if (given === null) return null;
   if (typeof given === 'string') return toBytes(given);
   if (given instanceof Uint8Array) return Buffer.from(given);
@@ -96,7 +97,7 @@ function toQueue(queue, end) {
   const [acknowledged, failures, missed, waiting, block, copiedBytes] = queue
     .slice(6, 12)
     .map(exact);
-  const [lease, maxAttempts, backoff, maxBackoff, maxOpen, paused] = queue[12].map(Number);
+  const [lease, maxAttempts, backoff, maxBackoff, maxOpen, paused, byKey] = queue[12].map(Number);
   return {
     id,
     next,
@@ -117,6 +118,7 @@ function toQueue(queue, end) {
     maxBackoff,
     maxOpen,
     paused: !!paused,
+    orderByKey: !!byKey,
   };
 }
 
@@ -146,6 +148,9 @@ function toTopic(path, topic) {
     untilConsumed: !!untilConsumed,
     refuseWhenFull: !!refuseWhenFull,
     consumers,
+    timers: exact(topic[7]),
+    producers: exact(topic[8]),
+    source: topic[9] === null ? null : toText(topic[9]),
   };
 }
 
@@ -221,13 +226,25 @@ export function publish(path, bytes, options = {}) {
 export function publishMany(path, messages, options = {}) {
   checkSurplus(arguments, 2);
   checkOptions('publishMany', options, []);
+  return publishing(path, toBatch(messages));
+}
+
+/** @param {Iterable<NewMessage>} messages */
+export function toBatch(messages) {
   const batch = itemsOf(messages, 'messages', 'an array').map((message) => {
     if (!isRecord(message)) return toFields(message, {});
     know(message, ['value', 'key', 'headers', ...('offset' in message ? ['offset', 'time'] : [])]);
     return toFields(message.value, { key: message.key, headers: message.headers });
   });
   if (!batch.length) throw new TypeError('messages must contain at least one message');
-  return publishing(path, batch);
+  return batch;
+}
+
+/** @param {Path} path @param {Path | null} source @param {object} options */
+export function topicSource(path, source, options) {
+  checkOptions('topicSource', options, []);
+  const paths = source === null ? [text(path)] : [text(path), text(source)];
+  return { ...operation(TOPIC_SOURCE, [paths[0], paths[1] ?? null], exact), paths };
 }
 
 /** @param {Path} path @param {Path} consumer @param {number} offset @param {SameTopic} options */

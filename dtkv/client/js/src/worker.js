@@ -2,58 +2,48 @@
 //
 // No take waits at the node unless a caller waits here, so a worker that nobody asks is given no jobs.
 
-import { firstOf, pause, until } from './abort.js';
-import { DongtingError, codes } from './errors.js';
+import { firstOf, pause, unlessAborted } from './abort.js';
+import { codes } from './errors.js';
 import { Job, NO_ROOM, toReason } from './job.js';
 import { signalOfWait } from './options.js';
-import { RETRY_MS, WAIT_MS } from './reader.js';
-import { Take, warn } from './take.js';
-import { BLOCKS } from './topics.js';
+import { topicOf } from './queues.js';
+import { Rotation } from './rotation.js';
+import { PASSING, Source } from './source.js';
+import { warn } from './take.js';
 
-/** @import { Workplace } from './take.js' */
-/** @import { Queue, WorkOptions } from '../index.js' */
-
-const IDLE_MS = 60000; // how long a take waits at the node, unless its lease is shorter
-const DRAIN_MS = 500; // the same with drain: only a new take shows that other workers have finished
-const PASSING = [
-  codes.TIMEOUT,
-  codes.OUTCOME_UNKNOWN,
-  codes.SESSION_UNKNOWN,
-  codes.CORRUPT,
-  codes.READ_ONLY,
-];
-/** @type {Map<unknown, string>} */
-const LIMITS = new Map([
-  ['deadLetters', 'it has too many dead letters'],
-  ['groupLimit', 'its group has too many jobs'],
-]);
-
-/** The signal ends only the wait. @template T @param {Promise<T>} promise @param {AbortSignal} signal */
-async function unlessAborted(promise, signal) {
-  const settled = Promise.allSettled([promise]);
-  await until(signal, (wake) => void settled.then(wake));
-  return promise;
-}
+/** @import { Take, Workplace } from './take.js' */
+/** @import { WorkOptions } from '../index.js' */
 
 export class Worker {
-  missed = 0;
-  /** @type {Queue['blocked']} */ blocked = null;
   #place;
-  #path;
   #options;
-  #queueId = 0;
-  #restUntil = 0; // no job starts before this time
-  /** @type {Take | undefined} */ #take;
-  /** @type {Promise<void> | undefined} */ #ended; // all earlier takes have
+  #sources;
+  #supply;
+  /** @type {Take | undefined} */ #take; // that of the jobs that were handed out last
   #busy = false; // a caller waits
-  #stalled = false; // an outage has been warned of, and has not ended
   #stopped = new AbortController();
 
-  /** @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number }} options */
-  constructor(place, path, options) {
+  /** @param {Workplace} place @param {string[]} paths of its queues @param {WorkOptions & { timeout: number }} options */
+  constructor(place, paths, options) {
+    const { signal } = this.#stopped;
+    const working = () => !signal.aborted && !options.signal?.aborted && !place.closing;
     this.#place = place;
-    this.#path = path;
     this.#options = options;
+    this.#sources = paths.map((path) => new Source(place, path, options, working));
+    this.#supply =
+      paths.length > 1 ? new Rotation(place.client, this.#sources, signal) : this.#sources[0];
+  }
+
+  get missed() {
+    return this.#sources.reduce((sum, source) => sum + source.missed, 0);
+  }
+
+  get blocked() {
+    return this.#sources.find((source) => source.blocked)?.blocked ?? null;
+  }
+
+  get stalled() {
+    return this.#sources.filter((source) => source.stalled).map(({ path }) => topicOf(path));
   }
 
   /** Takes `{ signal }`. @returns {Promise<IteratorResult<Job, undefined>>} */
@@ -90,8 +80,7 @@ export class Worker {
 
   async close() {
     this.stop();
-    this.#endTake();
-    await this.#ended;
+    await this.#endTakes();
   }
 
   /** The loop was left. @returns {Promise<IteratorResult<Job, undefined>>} */
@@ -134,9 +123,9 @@ export class Worker {
     try {
       return await this.#find(count, first.signal);
     } catch (error) {
-      this.#endTake();
+      const ended = this.#endTakes();
       if (!this.#stopped.signal.aborted || error !== this.#stopped.signal.reason) throw error;
-      await this.#ended;
+      await ended;
       return [];
     } finally {
       first.forget();
@@ -147,59 +136,26 @@ export class Worker {
   /** @param {number} count @param {AbortSignal} signal */
   async #find(count, signal) {
     if (this.#take) await unlessAborted(this.#take.failUnsettled(), signal);
-    this.#restUntil = this.#take?.restUntil ?? this.#restUntil;
-    const rest = this.#restUntil - this.#place.client.now;
+    const rest = (this.#take?.restUntil ?? 0) - this.#place.client.now;
     if (rest > 0) await pause(rest, signal);
-    for (let confirmed = false; ;) {
+    for (;;) {
+      const take = await this.#supply.find(signal);
+      if (!take) this.stop();
       signal.throwIfAborted();
-      if (this.#place.closing) throw new DongtingError(codes.CLOSED);
-      if (this.#take?.spent) this.#endTake();
-      const take = this.#take;
-      if (take?.unstarted.length && (confirmed || !take.doubtful)) return take.start(count);
-      confirmed = false;
-      try {
-        if (!take) await this.#ask(signal);
-        else if (take.unstarted.length) confirmed = await unlessAborted(take.extend(), signal);
-        else await take.read(this.#options.drain ? DRAIN_MS : WAIT_MS, signal);
-        this.#stalled = false;
-      } catch (/** @type {any} */ error) {
-        const crowded = error?.number === codes.OVER_QUOTA && this.#queueId; // too many workers wait
-        if (!PASSING.includes(error?.number) && !crowded) throw error;
-        if (!this.#stalled) this.#warn(`still trying to get a job: ${error.message}`);
-        this.#stalled = true;
-        await pause(RETRY_MS, signal);
-      }
+      if (!take || take.spent) continue;
+      this.#take = take;
+      return take.start(count);
     }
   }
 
-  /** @param {AbortSignal} signal */
-  async #ask(signal) {
-    // The first take does not wait, so its OVER_QUOTA means that the queue cannot be created.
-    const wait = this.#options.drain ? DRAIN_MS : IDLE_MS;
-    const request = { wait: this.#queueId ? wait : 0, queueId: this.#queueId };
-    const working = () =>
-      !this.#stopped.signal.aborted && !this.#options.signal?.aborted && !this.#place.closing;
-    this.#take = new Take(this.#place, this.#path, this.#options, request, working);
-    const [id, , , , missed, block, unfinished] = await unlessAborted(this.#take.asked, signal);
-    const blocked = BLOCKS[block];
-    if (missed > this.missed) {
-      this.#warn(`${missed} messages in all were deleted before they were finished`);
-    }
-    if (blocked !== this.blocked && LIMITS.has(blocked)) {
-      this.#warn(`the queue starts no new jobs, because ${LIMITS.get(blocked)}`);
-    }
-    [this.#queueId, this.missed, this.blocked] = [id, missed, blocked];
-    if (this.#options.drain && !unfinished) this.stop();
+  /** Never rejects. */
+  #endTakes() {
+    for (const source of this.#sources) source.endTake();
+    return Promise.all(this.#sources.flatMap((source) => [...source.ending]));
   }
 
-  #endTake() {
-    const earlier = this.#ended;
-    if (this.#take) this.#ended = this.#take.end().then(() => earlier);
-    this.#take = undefined;
-  }
-
-  /** @param {string} text */
+  /** @param {string} text about the latest jobs */
   #warn(text) {
-    warn(this.#place.client, this.#path, text);
+    if (this.#take) warn(this.#place.client, this.#take.path, text);
   }
 }

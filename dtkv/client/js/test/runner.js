@@ -2,7 +2,7 @@
 
 import { Buffer } from 'node:buffer';
 import { createInterface } from 'node:readline';
-import { DongtingError, TrimmedError, connect, op } from '../src/index.js';
+import { DongtingError, PartlyPublishedError, TrimmedError, connect, op } from '../src/index.js';
 import { toBytes } from '../src/wire.js';
 
 /** @import { Changes, Condition, Lock, Message, Operation, Outcome, Range, Reader, Store, Worker } from '../index.js' */
@@ -13,6 +13,7 @@ import { toBytes } from '../src/wire.js';
 /** @type {Map<string, Reader<Buffer>>} */ const readers = new Map(); // by client
 /** @type {Map<string, Worker<Buffer>>} */ const workers = new Map(); // by client
 /** @type {Map<string, any>} */ const lastJobs = new Map(); // by client
+/** @type {Map<string, any>} */ const producers = new Map(); // by client
 
 /** @param {string} text */
 const bytes = (text) => Buffer.from(text, 'latin1');
@@ -62,6 +63,7 @@ const ofQueue = (call) => ({
   maxBackoff: call.max_backoff_ms,
   maxOpen: call.max_open,
   paused: call.paused,
+  orderByKey: call.order_by_key,
   existOk: call.exist_ok,
   batch: call.batch,
   jobTimeout: call.job_timeout_ms,
@@ -70,6 +72,16 @@ const ofQueue = (call) => ({
   reason: call.reason && bytes(call.reason).toString(),
 });
 
+/** The options of a call about a timer. @param {any} call */
+const ofTimer = (call) => ({
+  ...ofQueue(call),
+  at: startOf(call),
+  keepExisting: call.keep_existing,
+});
+
+/** @param {{ sequence: number, checkpoint: Buffer | null }} producer */
+const progress = ({ sequence, checkpoint }) => ({ sequence, checkpoint: text(checkpoint) });
+
 /** @param {any} item */
 function message(item) {
   const [value, key, pairs] = Array.isArray(item) ? item : [item, null, []];
@@ -77,7 +89,7 @@ function message(item) {
   return { value: maybe(value), key: maybe(key), headers };
 }
 
-/** @param {Message<Buffer>} message */
+/** @param {Omit<Message<Buffer>, 'offset' | 'time'>} message */
 function shownMessage({ value, key, headers }) {
   const pairs = headers.map(([name, each]) => [text(toBytes(name)), text(each)]);
   return key || pairs.length ? [text(value), text(key), pairs] : text(value);
@@ -417,6 +429,7 @@ const calls = {
       backoff_ms: queue.backoff,
       max_backoff_ms: queue.maxBackoff,
       max_open: queue.maxOpen,
+      order_by_key: queue.orderByKey,
     };
   },
   async job_list({ path, consumer, state, options }, store) {
@@ -443,12 +456,20 @@ const calls = {
   async job({ client, path, consumer, ...call }, store) {
     if (path) {
       await workers.get(client)?.close();
-      workers.set(client, store.work(path, consumer, ofQueue(call)));
+      const worker = call.partitioned
+        ? (await store.partitioned(path)).work(consumer, ofQueue(call))
+        : store.work(path, consumer, ofQueue(call));
+      workers.set(client, worker);
     }
     const job = (await workers.get(client)?.next())?.value;
     lastJobs.set(client, job);
     if (!job) return { ended: true };
-    return { message: shownMessage(job.message), offset: job.offset, attempt: job.attempt };
+    return {
+      message: shownMessage(job.message),
+      topic: job.topic,
+      offset: job.offset,
+      attempt: job.attempt,
+    };
   },
   async settle({ client, action, ...call }) {
     const job = lastJobs.get(client);
@@ -456,6 +477,58 @@ const calls = {
   },
   async stop_work({ client }) {
     await workers.get(client)?.close();
+  },
+  async timer_set({ path, name = null, messages, ...call }, store) {
+    return store.timerSet(path, name, messages.map(message), ofTimer(call));
+  },
+  async timer_move(call, store) {
+    await store.timerMove(call.path, call.name, ofTimer(call));
+  },
+  async timer_cancel(call, store) {
+    return { existed: await store.timerCancel(call.path, call.name, ofTopic(call)) };
+  },
+  async timer_get({ path, name, options }, store) {
+    return { messages: (await store.timerGet(path, name, options)).messages.map(shownMessage) };
+  },
+  async timer_list({ path, options }, store) {
+    const timers = await store.timerList(path, options);
+    return { timers: timers.map((timer) => [timer.name, timer.messageCount]) };
+  },
+  async topic_source({ path, source, options }, store) {
+    return { offset: await store.topicSource(path, maybe(source), options) };
+  },
+  async producer({ client, path, name, partitioned, options }, store) {
+    const producer = partitioned
+      ? await (await store.partitioned(path)).producer(name, options)
+      : await store.producer(path, name, options);
+    producers.set(client, producer);
+    return progress(producer);
+  },
+  async produce({ client, messages, checkpoint = null }) {
+    await producers.get(client).publish(messages.map(message), { checkpoint: maybe(checkpoint) });
+    return progress(producers.get(client));
+  },
+  async producer_list({ path, options }, store) {
+    const found = await store.producerList(path, options);
+    return { producers: found.map((one) => [one.name, one.sequence, text(one.checkpoint)]) };
+  },
+  async producer_remove({ path, name, options }, store) {
+    await store.producerRemove(path, name, options);
+  },
+  async partitioned_add(call, store) {
+    await store.partitionedAdd(call.path, call.count, ofTopic(call));
+  },
+  async partitioned({ path, keys, options }, store) {
+    const topic = await store.partitioned(path, options);
+    return { count: topic.paths.length, paths: keys.map(bytes).map(topic.pathFor, topic) };
+  },
+  async partitioned_publish({ path, messages, options }, store) {
+    const topic = await store.partitioned(path, options);
+    const results = await topic.publishMany(messages.map(message), options).catch((error) => {
+      if (error instanceof PartlyPublishedError) return error.results;
+      throw error;
+    });
+    return { errors: results.map((one) => (one instanceof DongtingError ? one.code : null)) };
   },
   async unwatch({ client, name }) {
     watches.get(client + name)?.close();
@@ -478,7 +551,7 @@ async function answer(line) {
   } catch (error) {
     if (error instanceof DongtingError) said = { fails: error.code, says: error.message };
     else if (
-      (name === 'open' || 'consumer' in call || call.messages) &&
+      (name === 'open' || name === 'partitioned_add' || 'consumer' in call || call.messages) &&
       error instanceof TypeError
     ) {
       said = { fails: 'INVALID', says: error.message };

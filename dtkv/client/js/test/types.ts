@@ -55,4 +55,13 @@ await texts.work('t', 'q', { batch: 10 }).run(async (job) => {
 // @ts-expect-error: an offset or 'all'
 await store.discard('t', 'q');
 
+const events = await texts.partitioned('events');
+const producer = await events.producer('import');
+await producer.publish([{ value: 'a', key: 'k' }], { checkpoint: producer.checkpoint?.trim() });
+await events.work('q').run(async (job) => {
+  await texts.transaction({ then: [op.ack(job), op.publishLater(job.topic, 'a', { delay: 1 })] });
+});
+// @ts-expect-error: a delay or a time
+await store.timerMove('t', 'x', { delay: 1, at: new Date() });
+
 export { stat, sum, text, value };

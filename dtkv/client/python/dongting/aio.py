@@ -35,10 +35,14 @@ from .keys import KeyFile
 from .listing import Listing
 from .lock import Lock as LockCore
 from .operations import Node, Request
+from .partitions import Partitions, partitioned_add
+from .producer import Producer as ProducerCore
 from .publisher import Publisher as PublisherCore
 from .reader import Reader as ReaderCore
 from .shell import (
     BaseJob,
+    BasePartitioned,
+    BaseProducer,
     BaseWorker,
     Cursor,
     Endpoints,
@@ -56,8 +60,8 @@ from .shell import (
 )
 from .sockets import Sockets
 from .take import Delivery
-from .topic_listing import list_topics
-from .topics import Message, Topic
+from .topic_listing import list_topics, producer_list, timer_list
+from .topics import Message, Published, Topic
 from .watch import Change, Watch as WatchCore
 from .worker import BATCH_MAX, Worker as WorkerCore
 
@@ -300,6 +304,19 @@ class Store(View):
         """Make a publisher, which sends many messages to a topic in order without waiting for each."""
         return Publisher(self, PublisherCore(self._runner.engine, self._options, path))
 
+    async def producer(self, path: do.Text, name: do.Text) -> Producer:
+        """Open a named producer of a topic. This fences the previous one with that name."""
+        return await self._producer([path], name)
+
+    async def _producer(self, paths: List[do.Text], name: do.Text) -> Producer:
+        core = ProducerCore(self._runner.engine, self._options, paths, name)
+        return Producer(self, await self._runner.wait(core.open()))
+
+    async def partitioned(self, path: do.Text) -> Partitioned:
+        """Open a partitioned topic. Raises NotFound if it does not exist."""
+        opening = Partitions.open(self._runner.engine, self._options, path)
+        return Partitioned(self, await self._runner.wait(opening))
+
     async def close(self) -> None:
         """Close the store's sessions and connections. This releases its locks and removes its owned keys.
 
@@ -356,6 +373,16 @@ class Store(View):
     topic_remove = _doing(do.topic_remove)
     publish = _doing(do.publish)
     publish_many = _doing(do.publish_many)
+    publish_later = _doing(do.publish_later)
+    topic_source = _doing(do.topic_source)
+    timer_set = _doing(do.timer_set)
+    timer_move = _doing(do.timer_move)
+    timer_cancel = _doing(do.timer_cancel)
+    timer_get = _doing(do.timer_get)
+    producer_remove = _doing(do.producer_remove)
+    timer_list = _calling(timer_list)
+    producer_list = _calling(producer_list)
+    partitioned_add = _calling(partitioned_add)
     position_set = _doing(do.position_set)
     position_remove = _doing(do.position_remove)
     queue_add = _calling(queue_admin.queue_add)
@@ -476,6 +503,56 @@ class Publisher(Progress):
         if error is None or isinstance(error, Exception):  # Ctrl-C and cancellations do not wait
             with keeping(error):
                 await self.flush()
+
+
+class Producer(BaseProducer):
+    """Publishes each message once, even across restarts of the program. Continue from `sequence` or `checkpoint`."""
+
+    def __init__(self, store: Store, core: ProducerCore) -> None:
+        super().__init__(core)
+        self._store = store
+
+    async def publish(
+        self, messages: do.Messages, checkpoint: Optional[do.Text] = None
+    ) -> Optional[int]:
+        """Publish a batch and store the checkpoint. Returns the first offset, or None with several partitions.
+
+        If the call fails or is cancelled after a message may have been published, all later calls raise Closed.
+        """
+        sending = self._core.publish(do.to_batch(messages), checkpoint)
+        return await self._store._runner.wait(sending, self._core.undo)
+
+
+class Partitioned(BasePartitioned):
+    """A partitioned topic. Messages with the same key go to the same partition."""
+
+    def __init__(self, store: Store, core: Partitions) -> None:
+        super().__init__(core)
+        self._store = store
+
+    async def publish(
+        self, value: Optional[do.Text], *, key: Optional[do.Text] = None, headers: do.Headers = ()
+    ) -> Published:
+        """Append a message, and return its partition and offset."""
+        batch = [do.to_fields(value, key, headers)]
+        (published,) = await self._store._runner.wait(self._core.publish(batch))
+        return published
+
+    async def publish_many(self, messages: do.Messages) -> List[Published]:
+        """Append several messages, atomically within each partition. PartlyPublished says which ones have failed."""
+        return await self._store._runner.wait(self._core.publish(do.to_batch(messages)))
+
+    async def producer(self, name: do.Text) -> Producer:
+        """Open a named producer for all partitions. After a restart, it must get the same messages in the same order."""
+        return await self._store._producer([*self.paths], name)
+
+    async def queue_add(self, consumer: do.Text, **settings: Any) -> bool:
+        """Call `Store.queue_add` for each partition, and return whether any queue is new."""
+        return await self._store._runner.wait(self._core.queue_add(consumer, settings))
+
+    def work(self, consumer: do.Text, **options: Any) -> Worker:
+        """Iterate over the jobs of all partitions in turn. The options are those of `Store.work`."""
+        return Worker(self._store, self._core.work(consumer, options))
 
 
 class Job(BaseJob):

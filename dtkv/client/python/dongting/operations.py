@@ -4,7 +4,10 @@
 requests. A path consists of names joined by dots, as str or bytes. Values are bytes; a str is encoded as UTF-8.
 """
 
+import math
+import re
 import warnings
+from datetime import datetime
 from typing import (
     Any,
     Callable,
@@ -26,10 +29,19 @@ from typing import (
 import msgpack
 
 from . import errors
-from .arguments import to_default_flag, to_flag, to_items, to_list, to_ms, to_number, to_queue_ms
+from .arguments import (
+    to_default_flag,
+    to_flag,
+    to_items,
+    to_list,
+    to_ms,
+    to_number,
+    to_queue_ms,
+    to_seconds,
+)
 from .codes import BATCH_TOO_LARGE, CAS_MISMATCH, DIR_EXISTS, NOT_FOUND, NOT_TEMP_NODE, VALUE_EXISTS
 from .queues import BLOCKS, Claim, Claimed, Queue
-from .topics import Consumer, Message, Topic
+from .topics import Consumer, Message, ProducerInfo, Timer, TimerSet, Topic
 
 T = TypeVar("T")
 Text = Union[str, bytes]
@@ -61,6 +73,8 @@ TOPIC_SET, TOPIC_REMOVE, TOPIC_TRIM, TOPIC_GET, TOPIC_LIST = 132, 133, 134, 135,
 PUBLISH, TOPIC_READ, POSITION_SET = 137, 138, 139
 QUEUE_SET, QUEUE_REMOVE, TAKE, TAKE_READ, TAKE_EXTEND, TAKE_END = 142, 143, 144, 145, 146, 147
 SETTLE, JOB_LIST, DEAD_SETTLE = 148, 149, 150
+TIMER_SET, TIMER_CANCEL, TIMER_GET, TIMER_LIST = 151, 152, 153, 154
+PRODUCER_OPEN, PRODUCER_REMOVE, PRODUCER_LIST, TOPIC_SOURCE = 155, 156, 157, 158
 
 (
     PARENTS,
@@ -78,6 +92,8 @@ SETTLE, JOB_LIST, DEAD_SETTLE = 148, 149, 150
 MOUNTS_ONLY, ABSENT_OK, REVERSE = 8192, 16384, 32768
 
 _REPLY_LIMIT = "the reply would exceed the limit of 4 MiB; ask for fewer values in one request"
+
+_RESERVED = re.compile(r"\.@(source|(timers|producers)(\.[^.]+)?)\Z")  # inside a topic
 
 ONLY_CREATED = (0,)  # the good codes of a mkdir whose directory must not exist
 
@@ -204,7 +220,7 @@ class Node(NamedTuple):
     @property
     def is_topic(self) -> bool:
         """True for a topic, which is a directory, and for its consumers, which are keys."""
-        return bool(self.flags & 32)
+        return bool(self.flags & 32) and not _RESERVED.search(self.path)
 
 
 class Range(NamedTuple):
@@ -755,18 +771,20 @@ Fields = List[
     Optional[bytes]
 ]  # a message as it is sent: value, key, and the names and values of headers
 
-ADD, CHANGE, ENSURE = 1, 2, 3  # the modes of topic_set and queue_set
+Messages = Iterable[Union[None, Text, Message]]
+
+EITHER, ADD, CHANGE, ENSURE = range(4)  # the modes of topic_set, queue_set and timer_set
 _KEEP_S_MAX = 100 * 365 * 86400
 
 
-def _to_field(name: str, value: Optional[Text]) -> Optional[bytes]:
+def to_field(name: str, value: Optional[Text]) -> Optional[bytes]:
     if value is not None and not isinstance(value, (str, bytes, bytearray, memoryview)):
         raise TypeError(f"{name} must be str, bytes or None, not {type(value).__name__}")
     return None if value is None else to_value(value)
 
 
 def to_fields(value: Optional[Text], key: Optional[Text], headers: Headers) -> Fields:
-    fields = [_to_field("a value", value), _to_field("key", key)]
+    fields = [to_field("a value", value), to_field("key", key)]
     pairs: Iterable[Any] = headers.items() if hasattr(headers, "items") else headers
     for pair in to_items("headers", pairs, "(name, value)"):
         if (
@@ -775,7 +793,7 @@ def to_fields(value: Optional[Text], key: Optional[Text], headers: Headers) -> F
             or not isinstance(pair[0], (str, bytes))
         ):
             raise TypeError(f"headers must contain (name, value) pairs, not {pair!r}")
-        fields += [to_value(pair[0]), _to_field("a header's value", pair[1])]
+        fields += [to_value(pair[0]), to_field("a header's value", pair[1])]
     return fields
 
 
@@ -788,10 +806,10 @@ def to_message(offset: int, item: Sequence[Any]) -> Message:
 def _to_queue(end: int, queue: Optional[Sequence[Any]] = None) -> Optional[Queue]:
     if not queue:
         return None
-    lease, attempts, backoff, max_backoff, max_open, paused = queue[12][:6]
+    lease, attempts, backoff, max_backoff, max_open, paused, by_key = queue[12][:7]
     settings = lease / 1000, attempts, backoff / 1000, max_backoff / 1000, max_open, bool(paused)
     blocked, unfinished = BLOCKS.get(queue[10], "unknown"), sum(queue[2:5]) + end - queue[1]
-    return Queue._make([*queue[:10], blocked, queue[11], unfinished, *settings])
+    return Queue._make([*queue[:10], blocked, queue[11], unfinished, *settings, bool(by_key)])
 
 
 def to_topic(path: bytes, topic: Sequence[Any]) -> Topic:
@@ -801,15 +819,20 @@ def to_topic(path: bytes, topic: Sequence[Any]) -> Topic:
         to_text(item[0]): Consumer(item[1], item[2], _to_queue(topic[2], *item[3:4]))
         for item in topic[6]
     }
-    return Topic._make([to_text(path), *topic[:5], *settings, consumers])
+    source = None if topic[9] is None else to_text(topic[9])
+    return Topic._make([to_text(path), *topic[:5], *settings, consumers, *topic[7:9], source])
+
+
+def to_name(what: str, name: Text) -> bytes:
+    if not isinstance(name, (str, bytes)):
+        raise TypeError(f"{what} must be str or bytes, not {type(name).__name__}")
+    if not name or b"." in to_path(name):
+        raise ValueError(f"{what} must be a name without dots, not {name!r}")
+    return to_path(name)
 
 
 def to_consumer(name: Text) -> bytes:
-    if not isinstance(name, (str, bytes)):
-        raise TypeError(f"consumer must be str or bytes, not {type(name).__name__}")
-    if not name or b"." in to_path(name):
-        raise ValueError(f"consumer must be a name without dots, not {name!r}")
-    return to_path(name)
+    return to_name("consumer", name)
 
 
 def consumer_path(path: Text, consumer: Text) -> bytes:
@@ -918,8 +941,7 @@ def publish(
     return publishing(to_path(path), [to_fields(value, key, headers)])
 
 
-def publish_many(path: Text, messages: Iterable[Union[None, Text, Message]]) -> Request[int]:
-    """Append several messages atomically, and return the offset of the first. Each is a value or a Message."""
+def to_batch(messages: Messages) -> List[Fields]:
     if isinstance(messages, (Message, Mapping)):
         raise TypeError(f"messages must be a list, not {type(messages).__name__}")
     batch = [
@@ -928,7 +950,19 @@ def publish_many(path: Text, messages: Iterable[Union[None, Text, Message]]) -> 
     ]
     if not batch:
         raise ValueError("messages must contain at least one message")
-    return publishing(to_path(path), batch)
+    return batch
+
+
+def publish_many(path: Text, messages: Messages) -> Request[int]:
+    """Append several messages atomically, and return the offset of the first. Each is a value or a Message."""
+    return publishing(to_path(path), to_batch(messages))
+
+
+def topic_source(path: Text, source: Optional[Text]) -> Request[int]:
+    """Make a topic the change feed of a key or directory, and return the offset of its next message. None ends that."""
+    key, origin = to_path(path), None if source is None else to_path(source)
+    places = [key] if origin is None else [key, origin]
+    return Request(TOPIC_SOURCE, [key, origin], lambda reply: int(reply.body), places=places)
 
 
 def position_set(path: Text, consumer: Text, offset: int, *, topic_id: int = 0) -> Request[None]:
@@ -947,6 +981,98 @@ def position_remove(path: Text, consumer: Text, *, topic_id: int = 0) -> Request
     return Request(
         POSITION_SET, [key, None, to_number("topic_id", topic_id)], _nothing, places=[key]
     )
+
+
+# --- timers and named producers -------------------------------------------------------------------
+
+
+def _due(delay: Optional[float], at: Optional[datetime]) -> List[int]:
+    if (delay is None) == (at is None):
+        raise TypeError("a timer needs either `delay` or `at`")
+    if delay is not None:
+        if isinstance(delay, bool) or not 0 <= to_seconds("delay", delay) <= _KEEP_S_MAX:
+            raise ValueError(f"delay must be from 0 seconds to 100 years, not {delay}")
+        return [math.ceil(delay * 1000), 0]
+    if not isinstance(at, datetime):
+        raise TypeError(f"`at` must be a datetime, not {type(at).__name__}")
+    return [0, max(1, math.ceil(at.timestamp() * 1000))]
+
+
+def to_timer(timer: Sequence[Any]) -> Timer:
+    return Timer(to_text(timer[0]), *timer[1:5])
+
+
+def to_producer(producer: Sequence[Any]) -> ProducerInfo:
+    return ProducerInfo(to_text(producer[0]), *producer[1:5])
+
+
+def timer_set(
+    path: Text,
+    name: Optional[Text],
+    messages: Messages,
+    *,
+    delay: Optional[float] = None,
+    at: Optional[datetime] = None,
+    keep_existing: bool = False,
+) -> Request[TimerSet]:
+    """Publish messages to a topic after `delay` seconds or `at` a time. Returns the timer's name and whether it is new.
+
+    name: replaces the timer with that name. None generates a name.
+    keep_existing: if the timer exists, leave it unchanged.
+    """
+    key, named = to_path(path), None if name is None else to_name("name", name)
+    mode = ENSURE if to_flag("keep_existing", keep_existing) else EITHER
+    body = [key, named, to_batch(messages), *_due(delay, at), mode]
+    return Request(
+        TIMER_SET, body, lambda reply: TimerSet(to_text(reply.body), reply.code == 0), places=[key]
+    )
+
+
+def publish_later(
+    path: Text,
+    value: Optional[Text],
+    *,
+    delay: Optional[float] = None,
+    at: Optional[datetime] = None,
+    key: Optional[Text] = None,
+    headers: Headers = (),
+) -> Request[str]:
+    """Publish a message after `delay` seconds or `at` a time, and return the name of its timer."""
+    topic = to_path(path)
+    body = [topic, None, [to_fields(value, key, headers)], *_due(delay, at)]
+    return Request(TIMER_SET, body, lambda reply: to_text(reply.body), places=[topic])
+
+
+def timer_move(
+    path: Text, name: Text, *, delay: Optional[float] = None, at: Optional[datetime] = None
+) -> Request[None]:
+    """Change when a timer is due. Raises NotFound if it has fired or does not exist."""
+    key = to_path(path)
+    body = [key, to_name("name", name), None, *_due(delay, at), CHANGE]
+    return Request(TIMER_SET, body, _nothing, places=[key])
+
+
+def timer_cancel(path: Text, name: Text) -> Request[bool]:
+    """Remove a timer. Returns False if it has fired or does not exist."""
+    body = [to_path(path), to_name("name", name)]
+    return Request(TIMER_CANCEL, body, lambda reply: bool(reply.body), places=body[:1])
+
+
+def timer_get(path: Text, name: Text) -> Request[Timer]:
+    """Return a timer with its messages. Raises NotFound if it has fired or does not exist."""
+
+    def read(reply: Reply) -> Timer:
+        messages = [to_message(0, [0, fields]) for fields in reply.body[1]]
+        return to_timer(reply.body[0])._replace(messages=messages)
+
+    body = [to_path(path), to_name("name", name)]
+    return Request(TIMER_GET, body, read, places=body[:1], reads=True)
+
+
+def producer_remove(path: Text, name: Text) -> Request[None]:
+    """Make a topic forget a named producer. Raises NotFound if it does not exist."""
+    body = [to_path(path), to_name("name", name)]
+    return Request(PRODUCER_REMOVE, body, _nothing, places=body[:1])
 
 
 # --- jobs of work queues -------------------------------------------------------------------------
@@ -1247,6 +1373,8 @@ def refusal(reply: Reply, path: bytes) -> errors.DongtingError:
 
 def blamed(request: Request[Any], reply: Reply) -> str:
     """What a refusal is about: the item of a batch or transaction that failed, or the path."""
+    if reply.code == errors.SpansGroups.code and reply.body:
+        return " and ".join(to_text(path) for path, *_ in reply.body)
     operation, body = (
         request.body[1:3]
         if request.operation == GUARDED and request.body

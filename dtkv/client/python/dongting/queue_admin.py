@@ -25,6 +25,7 @@ def _settings(
     max_backoff: Optional[float],
     max_open: Optional[int],
     paused: Optional[bool],
+    order_by_key: Optional[bool],
 ) -> List[Optional[int]]:
     return [
         to_queue_ms("lease", lease, do.LEASE_S_MIN),
@@ -33,6 +34,7 @@ def _settings(
         to_queue_ms("max_backoff", max_backoff),
         None if max_open is None else to_number("max_open", max_open, 1),
         None if paused is None else int(to_flag("paused", paused)),
+        None if order_by_key is None else int(to_flag("order_by_key", order_by_key)),
     ]
 
 
@@ -57,6 +59,7 @@ async def queue_add(
     max_backoff: Optional[float] = None,
     max_open: Optional[int] = None,
     paused: Optional[bool] = None,
+    order_by_key: Optional[bool] = None,
     exist_ok: bool = False,
 ) -> bool:
     """Create a work queue on a topic, and return whether it is new. Times are in seconds.
@@ -67,10 +70,11 @@ async def queue_add(
     backoff: the delay after the first failure; 1 by default. It doubles up to `max_backoff`, an hour by default.
     max_open: no new job starts while so many are held or wait for a retry; 10000 by default.
     paused: hand out no jobs.
+    order_by_key: start a job only when all earlier jobs with the same key are finished.
     exist_ok: if the queue exists, leave it unchanged and return False instead of raising IsTopic.
     """
     key, mode = consumer_path(path, consumer), do.adding(exist_ok)
-    settings = _settings(lease, max_attempts, backoff, max_backoff, max_open, paused)
+    settings = _settings(lease, max_attempts, backoff, max_backoff, max_open, paused, order_by_key)
     offset = None if start == "first" else await _offset_of(engine, options, path, start)
     reply = await engine.do(raw(do.QUEUE_SET, [key, mode, settings, offset]), options)
     return reply.code == SUCCESS
@@ -88,10 +92,11 @@ async def queue_set(
     max_backoff: Optional[float] = None,
     max_open: Optional[int] = None,
     paused: Optional[bool] = None,
+    order_by_key: Optional[bool] = None,
 ) -> None:
     """Change the given settings of a queue; see `queue_add`."""
     key = consumer_path(path, consumer)
-    settings = _settings(lease, max_attempts, backoff, max_backoff, max_open, paused)
+    settings = _settings(lease, max_attempts, backoff, max_backoff, max_open, paused, order_by_key)
     await engine.do(raw(do.QUEUE_SET, [key, do.CHANGE, settings]), options)
 
 

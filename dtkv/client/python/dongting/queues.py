@@ -36,6 +36,7 @@ class Queue(NamedTuple):
     max_backoff: float
     max_open: int
     paused: bool
+    order_by_key: bool
 
 
 class JobInfo(NamedTuple):

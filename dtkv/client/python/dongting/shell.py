@@ -27,7 +27,9 @@ from .errors import Closed, DongtingError
 from .kernel import Cancelled, Task
 from .keys import KeyFile
 from .lock import Lock as LockCore
-from .operations import Text, to_path
+from .operations import Text, to_path, to_text, to_value
+from .partitions import Partitions
+from .producer import Producer as ProducerCore
 from .publisher import Publisher as PublisherCore
 from .queues import Claimed
 from .reader import Reader as ReaderCore
@@ -216,6 +218,44 @@ class Progress:
         return self._core.last_offset
 
 
+class BaseProducer:
+    """How far a named producer has come."""
+
+    def __init__(self, core: ProducerCore) -> None:
+        self._core = core
+
+    @property
+    def sequence(self) -> int:
+        """How many messages have been published under this name."""
+        return self._core.sequence
+
+    @property
+    def checkpoint(self) -> Optional[bytes]:
+        """The checkpoint that was given with the last of those messages."""
+        return self._core.checkpoint
+
+    @property
+    def epoch(self) -> int:
+        """Changes whenever the name is opened. For a partitioned topic, it is that of partition 0."""
+        return self._core.epoch
+
+
+class BasePartitioned:
+    """The part of a partitioned topic that never waits."""
+
+    def __init__(self, core: Partitions) -> None:
+        self._core = core
+        self.paths = core.paths  # of the partitions, which are ordinary topics
+
+    def path_for(self, key: Text) -> str:
+        """Return the path of the partition for messages with this key."""
+        return self._core.path_for(to_value(key))
+
+
+def _topic_of(queue: bytes) -> str:
+    return to_text(queue.rpartition(b".")[0])
+
+
 class BaseJob(Claimed):
     """What is known of a job without asking anybody."""
 
@@ -225,6 +265,11 @@ class BaseJob(Claimed):
         self.message = delivery.message
         self.value, self.key, self.headers, self.offset, self.time_ms = delivery.message
         self.attempt = delivery.attempt  # starts at 1
+
+    @property
+    def topic(self) -> str:
+        """The path of the topic or partition that the job is from."""
+        return _topic_of(self._claim.path)
 
     def __repr__(self) -> str:
         return f"<Job {self.offset} of {self._claim.path!r}, attempt {self.attempt}>"
@@ -250,12 +295,17 @@ class BaseWorker:
     @property
     def missed(self) -> int:
         """How many of the queue's messages were deleted unfinished, as of the last take."""
-        return self._core.missed
+        return sum(source.missed for source in self._core.sources)
 
     @property
     def blocked(self) -> Optional[str]:
         """Why the queue started no new jobs at the last take; see `Queue.blocked`."""
-        return self._core.blocked
+        return next((source.blocked for source in self._core.sources if source.blocked), None)
+
+    @property
+    def stalled(self) -> List[str]:
+        """The topics or partitions at which the worker's last request failed, and which it keeps trying."""
+        return [_topic_of(source.path) for source in self._core.sources if source.stalled]
 
     def stop(self) -> None:
         """End the loop after the current job. Any thread or signal handler may call this."""

@@ -38,3 +38,41 @@ class Topic(NamedTuple):
     until_consumed: bool
     refuse_when_full: bool
     consumers: Dict[str, Consumer]
+    timers: int
+    producers: int
+    source: Optional[str]  # of a change feed
+
+
+class Timer(NamedTuple):
+    """Messages that will be published later."""
+
+    name: str
+    left_ms: int  # until it is due
+    message_count: int
+    bytes: int
+    time_ms: int  # when it was last set or moved
+    messages: Optional[Sequence[Message]] = None  # only from `timer_get`
+
+
+class TimerSet(NamedTuple):
+    """The result of `timer_set`."""
+
+    name: str
+    created: bool
+
+
+class ProducerInfo(NamedTuple):
+    """What a topic remembers of a named producer."""
+
+    name: str
+    epoch: int  # changes whenever it is opened
+    sequence: int  # the number of its next message
+    checkpoint: Optional[bytes]
+    time_ms: int  # when it last changed
+
+
+class Published(NamedTuple):
+    """Where a message of a partitioned topic is."""
+
+    topic: str  # the path of its partition
+    offset: int

@@ -1,0 +1,121 @@
+// One work queue as a worker sees it: asks for takes, and outlasts outages.
+
+import { pause, unlessAborted } from './abort.js';
+import { DongtingError, codes } from './errors.js';
+import { RETRY_MS, WAIT_MS } from './reader.js';
+import { Take, warn } from './take.js';
+import { BLOCKS } from './topics.js';
+
+/** @import { Workplace } from './take.js' */
+/** @import { Queue, WorkOptions } from '../index.js' */
+
+const IDLE_MS = 60000; // how long a take waits at the node, unless its lease is shorter
+const DRAIN_MS = 500; // the same with drain: only a new take shows that other workers have finished
+export const PASSING = [
+  codes.TIMEOUT,
+  codes.OUTCOME_UNKNOWN,
+  codes.SESSION_UNKNOWN,
+  codes.CORRUPT,
+  codes.READ_ONLY,
+];
+/** @type {Map<unknown, string>} */
+const LIMITS = new Map([
+  ['deadLetters', 'it has too many dead letters'],
+  ['groupLimit', 'its group has too many jobs'],
+]);
+
+export class Source {
+  missed = 0;
+  /** @type {Queue['blocked']} */ blocked = null;
+  /** @type {Set<Promise<void>>} */ ending = new Set(); // of earlier takes
+  askedAt = -Infinity;
+  drained = false; // with drain: a take that was still wanted has found nothing unfinished
+  hadJobs = false; // the latest take was given some
+  silent = false; // other partitions do not wait for it until it has answered
+  stalled = false; // an outage has been warned of, and has not ended
+  #place;
+  #options;
+  #working;
+  #queueId = 0;
+  /** @type {Take | undefined} */ #take;
+
+  /**
+   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number }} options
+   * @param {() => boolean} working its worker has not been stopped
+   */
+  constructor(place, path, options, working) {
+    this.path = path;
+    this.#place = place;
+    this.#options = options;
+    this.#working = working;
+  }
+
+  /** The take that has or may get jobs to hand out. A spent one is ended. */
+  current() {
+    if (this.#take?.spent) this.endTake();
+    return this.#take;
+  }
+
+  endTake() {
+    if (!this.#take) return;
+    /** @type {Promise<void>} */
+    const ended = this.#take.end().then(() => void this.ending.delete(ended));
+    this.ending.add(ended);
+    this.#take = undefined;
+  }
+
+  /** Wait until a take has unstarted jobs, or the queue is drained. @param {AbortSignal} signal */
+  async find(signal) {
+    let take;
+    while (!take && !this.drained) take = await this.step(signal);
+    return take;
+  }
+
+  /** Send the next request, if one is needed. Returns the take once its jobs can start. @param {AbortSignal} signal */
+  async step(signal) {
+    signal.throwIfAborted();
+    if (this.#place.closing) throw new DongtingError(codes.CLOSED);
+    const take = this.current();
+    if (take?.unstarted.length && !take.doubtful) return take;
+    let confirmed = false;
+    try {
+      if (!take) await this.#ask(signal);
+      else if (take.unstarted.length) confirmed = await unlessAborted(take.extend(), signal);
+      else await take.read(this.#options.drain ? DRAIN_MS : WAIT_MS, signal);
+      if (take?.unstarted.length) this.hadJobs = true;
+      this.stalled = this.silent = false;
+    } catch (/** @type {any} */ error) {
+      const crowded = error?.number === codes.OVER_QUOTA && this.#queueId; // too many workers wait
+      if (!PASSING.includes(error?.number) && !crowded) throw error;
+      if (!this.stalled) this.#warn(`still trying to get a job: ${error.message}`);
+      this.stalled = this.silent = true;
+      await pause(RETRY_MS, signal);
+    }
+    return confirmed ? take : undefined;
+  }
+
+  /** @param {AbortSignal} signal */
+  async #ask(signal) {
+    // The first take does not wait, so its OVER_QUOTA means that the queue cannot be created.
+    const wait = this.#options.drain ? DRAIN_MS : IDLE_MS;
+    const request = { wait: this.#queueId ? wait : 0, queueId: this.#queueId };
+    const take = new Take(this.#place, this.path, this.#options, request, this.#working);
+    this.#take = take;
+    const [id, , count, , missed, block, unfinished] = await unlessAborted(take.asked, signal);
+    const blocked = BLOCKS[block];
+    if (missed > this.missed) {
+      this.#warn(`${missed} messages in all were deleted before they were finished`);
+    }
+    if (blocked !== this.blocked && LIMITS.has(blocked)) {
+      this.#warn(`the queue starts no new jobs, because ${LIMITS.get(blocked)}`);
+    }
+    [this.#queueId, this.missed, this.blocked] = [id, missed, blocked];
+    [this.askedAt, this.hadJobs] = [this.#place.client.now, count > 0];
+    if (take === this.#take) this.drained = Boolean(this.#options.drain) && !unfinished;
+  }
+
+  /** @param {string} text */
+  #warn(text) {
+    warn(this.#place.client, this.path, text);
+  }
+}

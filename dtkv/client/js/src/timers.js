@@ -1,0 +1,93 @@
+// The operations on timers, in the form of operations.js.
+
+import { nameOf, text } from './operations.js';
+import { checkObject, checkOptions, checkSurplus, isWhole } from './options.js';
+import { CHANGE, EITHER, ENSURE, done, operation, toBatch, toFields, toMessage } from './topics.js';
+import { exact, toText } from './wire.js';
+
+/** @import { Due, MessageOptions, NewMessage, Path, Timer, Value } from '../index.js' */
+
+const TIMER_SET = 151;
+const TIMER_CANCEL = 152;
+const TIMER_GET = 153;
+export const TIMER_LIST = 154;
+const DELAY_MS_MAX = 100 * 365 * 86400000;
+
+/**
+ * Checks a call's options, and returns the delay and the time. Elsewhere, `at` is an index and `delay` is shorter.
+ * @param {string} call @param {Due} options @param {string[]} names of its other options
+ */
+function dueOf(call, options, names) {
+  checkObject(options, `the last argument of ${call}`, '{ delay } or { at }');
+  const { delay, at } = options;
+  checkOptions(call, Object.create(options, { delay: {}, at: {} }), names); // hides the two
+  if ((delay === undefined) === (at === undefined)) {
+    throw new TypeError(`${call} needs either the option "delay" or "at"`);
+  }
+  if (delay !== undefined) {
+    if (isWhole(delay) && delay <= DELAY_MS_MAX) return [delay, 0];
+    throw new TypeError(`option "delay" must be whole milliseconds up to 100 years, not ${delay}`);
+  }
+  if (at instanceof Date && !Number.isNaN(at.getTime())) return [0, Math.max(at.getTime(), 1)];
+  throw new TypeError(`option "at" must be a Date, not ${at}`);
+}
+
+/** @param {any[]} timer @returns {Timer} */
+export function toTimer(timer) {
+  const [left, messageCount, bytes, time] = timer.slice(1, 5).map(exact);
+  return { name: toText(timer[0]), left, messageCount, bytes, time: new Date(time) };
+}
+
+/**
+ * @param {Path} path @param {Path | null} name @param {Iterable<NewMessage>} messages
+ * @param {Due & { keepExisting?: boolean }} options
+ */
+export function timerSet(path, name, messages, options) {
+  checkSurplus(arguments, 3);
+  const due = dueOf('timerSet', options, ['keepExisting']);
+  const named = name === null ? null : nameOf(name, 'a timer');
+  return operation(
+    TIMER_SET,
+    [text(path), named, toBatch(messages), ...due, options.keepExisting ? ENSURE : EITHER],
+    (body, code, index) => ({ index, name: toText(body), created: code === 0 }),
+  );
+}
+
+/** @param {Path} path @param {Value | null} bytes @param {Due & MessageOptions} options */
+export function publishLater(path, bytes, options) {
+  checkSurplus(arguments, 2);
+  const due = dueOf('publishLater', options, ['key', 'headers']);
+  const fields = toFields(bytes, { key: options.key, headers: options.headers });
+  return operation(TIMER_SET, [text(path), null, [fields], ...due], (body) => toText(body));
+}
+
+/** @param {Path} path @param {Path} name @param {Due} options */
+export function timerMove(path, name, options) {
+  checkSurplus(arguments, 2);
+  const due = dueOf('timerMove', options, []);
+  return operation(TIMER_SET, [text(path), nameOf(name, 'a timer'), null, ...due, CHANGE], done);
+}
+
+/** @param {Path} path @param {Path} name */
+export function timerCancel(path, name, options = {}) {
+  checkSurplus(arguments, 2);
+  checkOptions('timerCancel', options, []);
+  return operation(TIMER_CANCEL, [text(path), nameOf(name, 'a timer')], Boolean);
+}
+
+/** @param {Path} path @param {Path} name @param {object} options */
+export function timerGet(path, name, options) {
+  checkOptions('timerGet', options, []);
+  const lookup = operation(
+    TIMER_GET,
+    [text(path), nameOf(name, 'a timer')],
+    ([timer, batch], code, index, encoding) => ({
+      ...toTimer(timer),
+      messages: batch.map((/** @type {any[]} */ fields) => {
+        const { value, key, headers } = toMessage([0, fields], 0, encoding);
+        return { value, key, headers };
+      }),
+    }),
+  );
+  return { ...lookup, write: false };
+}

@@ -1,0 +1,140 @@
+"""One work queue as a worker sees it: asks for takes, and outlasts outages. Pure."""
+
+import math
+from typing import Callable, NamedTuple, Optional, Set
+
+from .call import is_outage
+from .codes import (
+    CORRUPT,
+    NOT_HELD,
+    OVER_QUOTA,
+    READ_ONLY,
+    SESSION_UNKNOWN,
+    SESSION_WINDOW_FULL,
+    SUCCESS,
+)
+from .engine import Engine, Options
+from .errors import Closed
+from .kernel import FOREVER, log
+from .operations import Reply, refusal, to_text
+from .queues import BLOCKS
+from .reader import RETRY_S, WAIT_S
+from .take import UNSETTLED, Take
+
+IDLE_S = 60.0  # how long a take waits at the node, unless its lease is shorter
+DRAIN_S = 0.5  # the same with drain: only a new take shows that other workers have finished
+RETRIED = (SESSION_UNKNOWN, SESSION_WINDOW_FULL, CORRUPT, READ_ONLY)
+LIMITS = {
+    "dead_letters": "it has too many dead letters",
+    "group_limit": "its group has too many jobs",
+}
+
+
+class Terms(NamedTuple):
+    """How a worker takes jobs."""
+
+    options: Options
+    batch: int
+    lease_ms: Optional[int]
+    job_timeout: Optional[float]
+    drain: bool
+    working: Callable[[], bool]  # it has not been stopped
+
+
+class Source:
+    def __init__(self, engine: Engine, terms: Terms, path: bytes) -> None:
+        self.path = path
+        self.missed = 0
+        self.blocked: Optional[str] = None
+        self.takes: Set[Take] = set()  # those that have not ended
+        self.asked_at = -FOREVER
+        self.answered = False  # a take was answered while it was still wanted
+        self.drained = False  # with drain: that answer said that nothing is unfinished
+        self.had_jobs = False  # the latest take was given some
+        self.silent = False  # other partitions do not wait for it until it has answered
+        self.stalled = False  # an outage has been logged, and has not ended
+        self._engine = engine
+        self._terms = terms
+        self._queue_id = 0
+        self._take: Optional[Take] = None  # the latest one
+
+    def current(self) -> Optional[Take]:
+        """The take that has or may get jobs to hand out. A spent one is ended."""
+        take = self._take
+        if take and (take.is_over() or (take.read_all and not take.unstarted)):
+            self.end_take()
+        return self._take
+
+    def end_take(self, reason: str = UNSETTLED) -> None:
+        if self._take:
+            self._take.end(reason)
+        self._take = None
+
+    async def find(self, deadline: float) -> Optional[Take]:
+        """Wait until a take has unstarted jobs, or the queue is drained. It is asked at least once."""
+        asked = False
+        while not self.drained:
+            take, left = self.current(), max(0.0, deadline - self._engine.kernel.now)
+            if not left and asked and (self.stalled or not take or not take.holding):
+                break
+            if await self.step(left):
+                return take
+            asked |= self.stalled or not take
+        return None
+
+    async def step(self, wait: float) -> Optional[Take]:
+        """Send the next request, if one is needed. Returns the take once its jobs can start."""
+        if self._engine.closing:
+            raise Closed()
+        take, wait = self.current(), min(wait, DRAIN_S if self._terms.drain else IDLE_S)
+        if not take:
+            await self._ask(wait)
+        elif not take.unstarted:
+            await self._check(await take.read(min(wait, WAIT_S)))
+            self.had_jobs = take.holding
+        elif not take.is_doubtful() or await self._check(await take.extend()):
+            return take
+        return None
+
+    async def _ask(self, wait: float) -> None:
+        # The first take does not wait, so its OVER_QUOTA means that the queue cannot be created.
+        wait, terms = wait if self._queue_id else 0, self._terms
+        body = [self.path, terms.batch, math.ceil(wait * 1000), terms.lease_ms, self._queue_id]
+        take = self._take = Take(
+            self._engine, terms.options, body, terms.job_timeout, terms.working
+        )
+        self.takes.add(take)
+        take.ended.then(lambda: self.takes.discard(take))
+        reply = await take.asked
+        self.asked_at, self.had_jobs = self._engine.kernel.now, take.holding
+        if not await self._check(reply):
+            return
+        self._queue_id, _, _, _, missed, blocked, unfinished = reply.body[:7]
+        self._report(missed, BLOCKS.get(blocked, "unknown"))
+        if take is self._take:
+            self.answered, self.drained = True, terms.drain and not unfinished
+
+    def _report(self, missed: int, blocked: Optional[str]) -> None:
+        name = to_text(self.path)
+        if missed > self.missed:
+            log.warning(
+                "%r: %d messages in all were deleted before they were finished", name, missed
+            )
+        if blocked != self.blocked and blocked in LIMITS:
+            log.warning("%r: the queue starts no new jobs, because %s", name, LIMITS[blocked])
+        self.missed, self.blocked = missed, blocked
+
+    async def _check(self, reply: Reply) -> bool:
+        """Has the request succeeded? Raises unless the worker can continue."""
+        if reply.code in (SUCCESS, NOT_HELD):
+            self.stalled = self.silent = False
+            return reply.code == SUCCESS
+        error = refusal(reply, self.path)
+        crowded = reply.code == OVER_QUOTA and self._queue_id  # too many workers wait
+        if reply.code not in RETRIED and not is_outage(reply) and not crowded:
+            raise error
+        if not self.stalled:
+            log.warning("still trying to get a job: %r", error)
+        self.stalled = self.silent = True
+        await self._engine.nap(RETRY_S)
+        return False
