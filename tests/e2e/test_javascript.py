@@ -344,6 +344,19 @@ def test_workers_settle_or_give_back_every_job(workspace: lib.Workspace) -> None
     )
 
 
+def test_timers_producers_and_partitions(workspace: lib.Workspace) -> None:
+    npm("--version", cwd=PACKAGE)
+    cluster = lib.Cluster(workspace, 3).start()
+    host = cluster.leader() % 3 + 1
+    cluster.ctl("group", "add", "5", "--voters", str(host))
+    cluster.ctl("mkdir", "down")
+    for path in "five", "down.1":
+        cluster.ctl("mount", path, "5")
+    lib.until(lambda: cluster.ctl("put", "five.k", "v", code=None).code == 0, "group 5 answers")
+    pid = str(cluster.nodes[host].process.pid)
+    lib.run(["node", f"{PACKAGE}/test/live/publishing.js", cluster.endpoints, pid])
+
+
 def test_a_worker_thread_may_end_in_any_way(workspace: lib.Workspace) -> None:
     cluster, alice = key_files(workspace)
     program = program_file(

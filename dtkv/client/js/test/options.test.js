@@ -51,6 +51,18 @@ const calls = {
   redrive: ['t', 'q', 1],
   discard: ['t', 'q', 1],
   ack: [job],
+  topicSource: ['t', 'k'],
+  publishLater: ['t', 'v'],
+  timerSet: ['t', 'n', ['v']],
+  timerMove: ['t', 'n'],
+  timerCancel: ['t', 'n'],
+  timerGet: ['t', 'n'],
+  timerList: ['t'],
+  producer: ['t', 'n'],
+  producerList: ['t'],
+  producerRemove: ['t', 'n'],
+  partitionedAdd: ['p', 2],
+  partitioned: ['p'],
   putMany: [{ k: 'v' }],
   mkdir: ['k'],
   remove: ['k'],
@@ -78,6 +90,10 @@ const calls = {
 
 /** @param {string} name @param {unknown} options */
 async function call(name, options) {
+  const needsTime = ['publishLater', 'timerSet', 'timerMove'].includes(name);
+  if (needsTime && Object.getPrototypeOf(options ?? {}) === Object.prototype) {
+    options = Object.assign({ delay: 1 }, options);
+  }
   const result = store[name](...calls[name], options);
   return Symbol.asyncIterator in result ? result.next() : result;
 }
