@@ -17,7 +17,9 @@ with dongting.connect(sys.argv[1], timeout=60, connect_timeout=60) as store:
     if sys.argv[2] == "produce":
         producer = events.producer("python")
         lines = itertools.islice(sys.stdin, producer.sequence, None)
-        while batch := [dongting.Message(**json.loads(line)) for line in itertools.islice(lines, 10)]:
+        while batch := [
+            dongting.Message(**json.loads(line)) for line in itertools.islice(lines, 10)
+        ]:
             producer.publish(batch)
     else:
         limit = int(sys.argv[3])

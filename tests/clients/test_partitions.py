@@ -59,7 +59,9 @@ class User:
             command += ["work", "events", "--consumer=q", "--txn", *["--drain"] * (not limit)]
             command += ["--", "sh", "-c", SCRIPT, f"{self.output}.jobs", str(limit)]
         with self.output.open("wb") as output:
-            self.process: Any = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output, stderr=output)
+            self.process: Any = subprocess.Popen(
+                command, stdin=subprocess.PIPE, stdout=output, stderr=output
+            )
         workspace.processes.append(self.process)
 
     def feed(self, messages: list[dict[str, str]]) -> None:
@@ -141,7 +143,11 @@ class Trial:
         for path, values in stored.items():
             check(values, f"{path} has messages")
             for language in LANGUAGES:
-                sent = [one["value"] for one in self.input(language) if self.events.path_for(one["key"]) == path]
+                sent = [
+                    one["value"]
+                    for one in self.input(language)
+                    if self.events.path_for(one["key"]) == path
+                ]
                 check_equal([value for value in values if f"/{language}/" in value], sent, path)
         published = [value.split()[1] for values in stored.values() for value in values]
         done = [value.rpartition("/") for log in range(3) for value in self.values(f"log.{log}")]

@@ -349,10 +349,8 @@ def test_timers_producers_and_partitions(workspace: lib.Workspace) -> None:
     cluster = lib.Cluster(workspace, 3).start()
     host = cluster.leader() % 3 + 1
     cluster.ctl("group", "add", "5", "--voters", str(host))
-    cluster.ctl("mkdir", "down")
-    for path in "five", "down.1":
-        cluster.ctl("mount", path, "5")
-    lib.until(lambda: cluster.ctl("put", "five.k", "v", code=None).code == 0, "group 5 answers")
+    cluster.ctl("topic", "add", "down", "--partitions=3", "--groups=1,5", timeout="1m")
+    cluster.ctl("mount", "five", "5")
     pid = str(cluster.nodes[host].process.pid)
     lib.run(["node", f"{PACKAGE}/test/live/publishing.js", cluster.endpoints, pid])
 

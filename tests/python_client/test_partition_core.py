@@ -89,7 +89,9 @@ class Requests(unittest.TestCase):
 
     def test_timers_and_producers_are_not_topics(self) -> None:
         paths = ["t", "t.q", "t.@timers", "t.@producers.n", "t.@source"]
-        self.assertEqual([path for path in paths if dongting.Node(path, 32, None).is_topic], paths[:2])
+        self.assertEqual(
+            [path for path in paths if dongting.Node(path, 32, None).is_topic], paths[:2]
+        )
 
     def test_a_time_that_would_be_misread_raises(self) -> None:
         for due in {}, {"delay": -1}, {"delay": "1"}, {"at": 5}, {"delay": 0, "at": datetime.now()}:

@@ -53,3 +53,11 @@ export class PartlyPublishedError extends OutcomeUnknownError {
     this.results = results;
   }
 }
+
+/** Make an error say which partition it is about. A node's own message may not. @template T @param {T} error @param {string} path */
+export function naming(error, path) {
+  if (error instanceof DongtingError && !error.message.endsWith(`: ${path}`)) {
+    error.message += `: ${path}`;
+  }
+  return error;
+}

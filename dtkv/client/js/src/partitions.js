@@ -1,6 +1,12 @@
 // Partitioned topics, a convention of the clients (docs/PROTOCOL.md, "Partitions").
 
-import { DongtingError, OutcomeUnknownError, PartlyPublishedError, codes } from './errors.js';
+import {
+  DongtingError,
+  OutcomeUnknownError,
+  PartlyPublishedError,
+  codes,
+  naming,
+} from './errors.js';
 import { partitionOf } from './murmur.js';
 import { compareAndSet, stat } from './operations.js';
 import { checkOptions, guardsOf, optionsAt, ownOptions } from './options.js';
@@ -143,7 +149,7 @@ export class Partitioned {
         for (const i of part) results[i] = { topic, offset: offset++ };
         published += part.length;
       } catch (cause) {
-        errors.push(cause);
+        errors.push(naming(cause, topic));
         const error = cause instanceof Error ? cause : new Error('aborted', { cause });
         for (const i of part) results[i] = error;
       }

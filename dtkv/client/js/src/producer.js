@@ -3,7 +3,7 @@
 // Its numbers stand for one batch only. So once a batch may be in a topic without the caller knowing, it sends no other.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { DongtingError, OutcomeUnknownError, codes } from './errors.js';
+import { DongtingError, OutcomeUnknownError, codes, naming } from './errors.js';
 import { partitionOf } from './murmur.js';
 import { nameOf, text, value } from './operations.js';
 import { checkOptions, optionsAt } from './options.js';
@@ -151,6 +151,7 @@ export class Producer {
       try {
         return await this.#run(() => ({ ...publish, also }), [{ ...options, timeout: left() }], 0);
       } catch (/** @type {any} */ error) {
+        naming(error, body[0]);
         if (!(error instanceof OutcomeUnknownError)) {
           throw maybeSent ? new OutcomeUnknownError(error?.message, { cause: error }) : error;
         }

@@ -7,6 +7,7 @@
 // even while other partitions win every race.
 
 import { until } from './abort.js';
+import { naming } from './errors.js';
 
 /** @import { Client } from './client.js' */
 /** @import { Source } from './source.js' */
@@ -110,7 +111,7 @@ export class Rotation {
       if (!result) continue;
       this.#results.delete(source);
       this.#stepping.delete(source);
-      if (result.status === 'rejected') throw result.reason;
+      if (result.status === 'rejected') throw naming(result.reason, source.path);
       if (!take && result.value && !result.value.spent) [take, this.#last] = [result.value, source];
     }
     return take;

@@ -39,7 +39,13 @@ test('timers obey guards, refuse unclear times, and are not topics', async () =>
   await guard.release();
   await assert.rejects(store.timerCancel('five.t', 'x', { guard }), { code: 'FENCED' });
   await assert.rejects(producer.publish(['b']), { code: 'FENCED' });
-  for (const due of [{}, { at: 5 }, { delay: -1 }, { delay: 0, at: new Date() }, { delay: 1, ttl: 1 }]) {
+  for (const due of [
+    {},
+    { at: 5 },
+    { delay: -1 },
+    { delay: 0, at: new Date() },
+    { delay: 1, ttl: 1 },
+  ]) {
     await assert.rejects(store.timerMove('five.t', 'x', /** @type {any} */ (due)), TypeError);
   }
   const flags = [];
@@ -65,7 +71,9 @@ test('an aborted publish is neither lost nor repeated', async () => {
   let producer = await store.producer('abort', 'n');
   for (let turns = 0; producer.sequence < 10; turns++) {
     const abort = new AbortController();
-    const call = producer.publish([`${producer.sequence}`], { signal: abort.signal }).catch((error) => error);
+    const call = producer
+      .publish([`${producer.sequence}`], { signal: abort.signal })
+      .catch((error) => error);
     for (let i = 0; i < turns; i++) await turn();
     abort.abort();
     if ((await call).code !== 'OUTCOME_UNKNOWN') continue;
@@ -106,7 +114,9 @@ test('a worker waits at all partitions until an abort or the removal of a queue'
 
 test('a partition that is down stops no other, is reported, and is awaited by drain', async () => {
   const { topic } = await fill('down', 5);
-  await store.queueSet('down.1', 'q', { lease: 1000, backoff: 0, maxAttempts: 0 });
+  for (const path of topic.paths) {
+    await store.queueSet(path, 'q', { lease: 1000, backoff: 0, maxAttempts: 0 });
+  }
   process.kill(Number(process.argv[3]), 'SIGSTOP');
   const [worker, done] = [topic.work('q', { drain: true, timeout: 1000 }), new Set()];
   const running = worker.run((job) => done.add(`${job.topic} ${job.offset}`));
