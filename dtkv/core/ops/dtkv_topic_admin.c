@@ -3,21 +3,32 @@
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 
-// Replace the settings that the request gives. False if one of them is invalid.
-static bool s_read_settings (msgpack_cursor_t *cursor,
-                             uint64_t settings[static PROTOCOL_TOPIC_SETTINGS])
+// Replace the settings that the request gives. Returns what is wrong with one of them, or NULL.
+static const char *s_read_settings (msgpack_cursor_t *cursor,
+                                    uint64_t settings[static PROTOCOL_TOPIC_SETTINGS])
 {
     const uint32_t count = msgpack_cursor_array (cursor);
-    bool is_valid = count <= PROTOCOL_TOPIC_SETTINGS;
-    for (uint32_t i = 0; is_valid && i < count; i++) {
-        if (!msgpack_cursor_take_nil (cursor)) {
-            settings[i] = msgpack_cursor_uint (cursor);
-            is_valid = dtkv_topic_setting_is_valid (i, settings[i]);
+    const char *wrong = NULL;
+    if (count > PROTOCOL_TOPIC_SETTINGS) {
+        msgpack_cursor_fail (cursor);
+        return NULL;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        if (msgpack_cursor_take_nil (cursor)) {
+            continue;
+        }
+        settings[i] =
+            msgpack_cursor_uint_max (cursor, i >= PROTOCOL_TOPIC_UNTIL_CONSUMED ? 1 : UINT64_MAX);
+        if (!dtkv_topic_setting_is_valid (i, settings[i])) {
+            wrong = i == PROTOCOL_TOPIC_KEEP_MS
+                        ? "the time to keep messages must be from 1 s to 100 years"
+                        : "the limit on a topic's size must be at least 65536 bytes";
         }
     }
-    return is_valid;
+    return wrong;
 }
 
+// The ranges are checked when the request is applied, where the refusal can name the setting.
 int dtkv_decode_topic_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
@@ -25,9 +36,7 @@ int dtkv_decode_topic_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
     dtkv_decoder_path (decoder, &request->path);
     request->mode = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TOPIC_CREATE_OR_KEEP);
     request->items = decoder->cursor;
-    if (!s_read_settings (&decoder->cursor, settings)) {
-        msgpack_cursor_fail (&decoder->cursor);
-    }
+    (void) s_read_settings (&decoder->cursor, settings);
     request->flags = dtkv_decoder_flags (decoder);
     return dtkv_decoder_close (decoder);
 }
@@ -88,6 +97,16 @@ int dtkv_topic_set (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const dtkv_path_t *path = &request->path;
     const dtkv_topic_t *topic = dtkv_topics_find (self->tree->topics, path->data, path->bytes);
+    uint64_t settings[PROTOCOL_TOPIC_SETTINGS] = {0};
+    if (topic) {
+        memcpy (settings, topic->settings, sizeof settings);
+    }
+    msgpack_cursor_t cursor = request->items;
+    const char *wrong = s_read_settings (&cursor, settings);
+    if (wrong) {
+        return dtkv_reply_nil (self, dtkv_topic_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
+                                                        "%s, or 0 for no limit", wrong));
+    }
     if (topic && request->mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
         return dtkv_reply_nil (self, DTKV_SUCCESS_OVERWRITE);
     }
@@ -98,10 +117,6 @@ int dtkv_topic_set (dtkv_context_t *self, const dtkv_request_t *request)
     if (code) {
         return dtkv_reply_nil (self, code);
     }
-    uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
-    msgpack_cursor_t cursor = request->items;
-    memcpy (settings, topic->settings, sizeof settings);
-    (void) s_read_settings (&cursor, settings);
     code = dtkv_topic_is_feed (self->tree, topic)
                ? dtkv_feed_judge_settings (self->tree, path, settings, self->why)
                : 0;
