@@ -9,12 +9,11 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_export.h"
-#include "dtkv/core/dtkv_long_read.h"
 #include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/ops/dtkv_ops.h"
-#include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_rules.h"
@@ -27,8 +26,6 @@
 enum {
     FORESEEN_MAX = 32, // requests at once
     PACE_MS = 1000,    // the history is to reach back so far
-    AWAKE_MS = 5000,   // the history does not rest for so long after a move or a long page
-    LONG_PAGE_BYTES = 64 * 1024,
     EVENT_BYTES = 300, // what a change takes beside its values
 };
 
@@ -130,22 +127,9 @@ bool dtkv_store_attaches (const dtkv_store_t *self)
     return self->tree.temporaries.attached > 0 || self->sessions.client_chosen > 0;
 }
 
-static dtkv_permit_t s_permit (const dtkv_store_t *self, const dtkv_access_t *access,
-                               const dtkv_principal_t *who)
-{
-    return (dtkv_permit_t){
-        .tree = &self->tree,
-        .access = access,
-        .limits = &self->limits,
-        .who = who,
-        .why = self->why,
-        .takes_limits = self->agreed.reply_shares, // Both came with the same level.
-    };
-}
-
 int dtkv_store_permit_anything (const dtkv_store_t *self)
 {
-    const dtkv_permit_t permit = s_permit (self, &self->access, self->who);
+    const dtkv_permit_t permit = dtkv_store_permit (self, &self->access, self->who);
     return dtkv_permit_anything (&permit);
 }
 
@@ -155,7 +139,7 @@ static int s_permit_group (const dtkv_store_t *self, const dtkv_access_t *access
 {
     char name[32];
     int bytes = snprintf (name, sizeof name, "group:%u", self->group_id);
-    const dtkv_permit_t permit = s_permit (self, access, who);
+    const dtkv_permit_t permit = dtkv_store_permit (self, access, who);
     return dtkv_permit_path (&permit, right, (const uint8_t *) name, (size_t) bytes);
 }
 
@@ -267,7 +251,7 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     int code = dtkv_request_decode (&request, operation, entry->payload, entry->payload_bytes,
                                     &self->limits);
     if (!code && self->who) {
-        const dtkv_permit_t permit = s_permit (self, &self->access, self->who);
+        const dtkv_permit_t permit = dtkv_store_permit (self, &self->access, self->who);
         code = dtkv_permit (&permit, operation, &request);
     }
     if (!code && !dt_planted (DT_PLANTED_MOUNT_NOT_CHECKED)) {
@@ -399,7 +383,7 @@ static void s_pace_history (dtkv_store_t *self, const dt_entry_t *entry)
 
 void dtkv_store_wake_history (dtkv_store_t *self)
 {
-    self->history_awake_ms = self->cluster_time_ms + AWAKE_MS;
+    self->history_awake_ms = self->cluster_time_ms + DTKV_HISTORY_AWAKE_MS;
     // It may have begun to rest with this very entry, whose changes are recorded after all.
     if (self->history.rests && self->history.floor == self->applied_index) {
         self->history.floor--;
@@ -432,15 +416,6 @@ void dtkv_store_keep_history_awake (dtkv_store_t *self, uint64_t duration_ms)
         self->history_awake_ms = awake_ms;
     }
     dtkv_store_let_history_rest (self, false);
-}
-
-// A client that gets a long page of a range is likely to ask for the next one at the same index.
-static int s_expect_next_page (const dtkv_store_t *self, const dt_buffer_t *reply, int code)
-{
-    if (reply->bytes >= LONG_PAGE_BYTES) {
-        dtkv_store_keep_history_awake ((dtkv_store_t *) self, AWAKE_MS); // It changes no result.
-    }
-    return code;
 }
 
 static void s_tell_audit (const dtkv_store_t *self, const dt_entry_t *entry,
@@ -568,8 +543,9 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         }
         dtkv_pasts_forget (self->pasts, dtkv_history_oldest (&self->history));
     }
-    return entry->operation == PROTOCOL_TRANSACTION ? s_expect_next_page (self, body, outcome->code)
-                                                    : outcome->code;
+    return entry->operation == PROTOCOL_TRANSACTION
+               ? dtkv_store_expect_page (self, body, outcome->code)
+               : outcome->code;
 }
 
 void dtkv_store_foresee (const dtkv_store_t *self, const dt_coming_t *coming, size_t count)
@@ -590,103 +566,6 @@ void dtkv_store_foresee (const dtkv_store_t *self, const dt_coming_t *coming, si
             dtkv_tree_foresee_node (&self->tree, hashes[i]);
         }
     }
-}
-
-static int s_read_transaction (const dtkv_store_t *self, const dtkv_request_t *request,
-                               dt_buffer_t *reply)
-{
-    if (request->writes) {
-        msgpack_write_nil (reply);
-        return DTKV_CLIENT_REQ_ERROR;
-    }
-    return dtkv_long_read (self, request, reply);
-}
-
-// Does a request about the past name an index that is still to come? Its answer would change.
-static bool s_is_to_come (const dtkv_store_t *self, uint16_t operation,
-                          const dtkv_request_t *request)
-{
-    bool at = operation == PROTOCOL_GET_AT || operation == PROTOCOL_RANGE_LIST;
-    return (at && request->number > self->applied_index) ||
-           (operation == PROTOCOL_DIFF && request->to_index > self->applied_index);
-}
-
-// Translate the indexes of a read of the past across the moves of subtrees. False if the data that it
-// asks about was in another group then.
-static bool s_look_back (const dtkv_store_t *self, uint16_t operation, dtkv_request_t *request)
-{
-    const dtkv_switches_t *switches = &self->switches;
-    const dtkv_path_t *path = &request->path;
-    if (operation == PROTOCOL_DIFF) {
-        return dtkv_switches_look_back (switches, path->data, path->bytes, true, &request->number);
-    }
-    const bool is_past = operation == PROTOCOL_GET_AT ||
-                         (operation == PROTOCOL_RANGE_LIST && request->number != 0);
-    return !is_past ||
-           dtkv_switches_look_back (switches, path->data, path->bytes, false, &request->number);
-}
-
-int dtkv_store_read (const dtkv_store_t *self, uint16_t operation, const void *body, size_t bytes,
-                     dt_buffer_t *reply)
-{
-    return dtkv_store_read_at (self, operation, body, bytes, 0, reply);
-}
-
-int dtkv_store_read_at (const dtkv_store_t *self, uint16_t operation, const void *body,
-                        size_t bytes, uint64_t now_ms, dt_buffer_t *reply)
-{
-    return dtkv_store_read_for (self, DTKV_ACCESS_LOCAL, operation, body, bytes, now_ms, reply);
-}
-
-int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operation,
-                         const void *body, size_t bytes, uint64_t now_ms, dt_buffer_t *reply)
-{
-    dtkv_request_t request;
-    int code = dtkv_request_decode (&request, operation, body, bytes, &self->limits);
-    if (!code && s_is_to_come (self, operation, &request)) {
-        code = DTKV_CLIENT_REQ_ERROR;
-    }
-    dt_buffer_clear (self->why);
-    const dtkv_access_t *access = dtkv_store_access (self);
-    dtkv_permit_t permit;
-    if (!code && access->in_force) {
-        permit = s_permit (self, access, dtkv_access_who (access, who));
-        if (dtkv_own_name (&permit, operation, &request, reply)) {
-            return DTKV_SUCCESS;
-        }
-        code = dtkv_permit (&permit, operation, &request);
-    }
-    if (code) {
-        msgpack_write_nil (reply);
-        return code;
-    }
-    int elsewhere = dtkv_route (&self->tree, operation, &request, &self->limits, reply);
-    if (elsewhere) {
-        return elsewhere;
-    }
-    if (operation == PROTOCOL_TRANSACTION) {
-        return s_expect_next_page (self, reply, s_read_transaction (self, &request, reply));
-    }
-    if (__builtin_expect (self->switches.count > 0, 0) && !s_look_back (self, operation, &request)) {
-        msgpack_write_nil (reply);
-        return DTKV_COMPACTED;
-    }
-    const dtkv_view_t view = {
-        .tree = &self->tree,
-        .limits = &self->limits,
-        .sessions = &self->sessions,
-        .history = &self->history,
-        .pasts = self->pasts,
-        .applied_index = self->applied_index,
-        // A clock entry is behind the group's time, or ahead of what this node heard.
-        .now_ms = now_ms > self->cluster_time_ms ? now_ms : self->cluster_time_ms,
-        .shows_left = now_ms > 0,
-        .permit = access->in_force ? &permit : NULL,
-        .own_access = &self->access,
-        .why = self->why,
-    };
-    code = dtkv_run_read (&view, operation, &request, reply);
-    return operation == PROTOCOL_RANGE_LIST ? s_expect_next_page (self, reply, code) : code;
 }
 
 uint64_t dtkv_store_applied_index (const dtkv_store_t *self)

@@ -1,0 +1,115 @@
+#include "dtkv/core/dtkv_store_read.h"
+
+#include "dtkv/core/dtkv_long_read.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_own.h"
+#include "dtkv/core/ops/dtkv_route.h"
+
+enum { LONG_PAGE_BYTES = 64 * 1024 };
+
+int dtkv_store_expect_page (const dtkv_store_t *self, const dt_buffer_t *reply, int code)
+{
+    if (reply->bytes >= LONG_PAGE_BYTES) {
+        dtkv_store_keep_history_awake ((dtkv_store_t *) self,
+                                       DTKV_HISTORY_AWAKE_MS); // It changes no result.
+    }
+    return code;
+}
+
+static int s_read_transaction (const dtkv_store_t *self, const dtkv_request_t *request,
+                               dt_buffer_t *reply)
+{
+    if (request->writes) {
+        msgpack_write_nil (reply);
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    return dtkv_long_read (self, request, reply);
+}
+
+// Does a request about the past name an index that is still to come? Its answer would change.
+static bool s_is_to_come (const dtkv_store_t *self, uint16_t operation,
+                          const dtkv_request_t *request)
+{
+    bool at = operation == PROTOCOL_GET_AT || operation == PROTOCOL_RANGE_LIST;
+    return (at && request->number > self->applied_index) ||
+           (operation == PROTOCOL_DIFF && request->to_index > self->applied_index);
+}
+
+// Translate the indexes of a read of the past across the moves of subtrees. False if the data that it
+// asks about was in another group then.
+static bool s_look_back (const dtkv_store_t *self, uint16_t operation, dtkv_request_t *request)
+{
+    const dtkv_switches_t *switches = &self->switches;
+    const dtkv_path_t *path = &request->path;
+    if (operation == PROTOCOL_DIFF) {
+        return dtkv_switches_look_back (switches, path->data, path->bytes, true, &request->number);
+    }
+    const bool is_past =
+        operation == PROTOCOL_GET_AT || (operation == PROTOCOL_RANGE_LIST && request->number != 0);
+    return !is_past ||
+           dtkv_switches_look_back (switches, path->data, path->bytes, false, &request->number);
+}
+
+int dtkv_store_read (const dtkv_store_t *self, uint16_t operation, const void *body, size_t bytes,
+                     dt_buffer_t *reply)
+{
+    return dtkv_store_read_at (self, operation, body, bytes, 0, reply);
+}
+
+int dtkv_store_read_at (const dtkv_store_t *self, uint16_t operation, const void *body,
+                        size_t bytes, uint64_t now_ms, dt_buffer_t *reply)
+{
+    return dtkv_store_read_for (self, DTKV_ACCESS_LOCAL, operation, body, bytes, now_ms, reply);
+}
+
+int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operation,
+                         const void *body, size_t bytes, uint64_t now_ms, dt_buffer_t *reply)
+{
+    dtkv_request_t request;
+    int code = dtkv_request_decode (&request, operation, body, bytes, &self->limits);
+    if (!code && s_is_to_come (self, operation, &request)) {
+        code = DTKV_CLIENT_REQ_ERROR;
+    }
+    dt_buffer_clear (self->why);
+    const dtkv_access_t *access = dtkv_store_access (self);
+    dtkv_permit_t permit;
+    if (!code && access->in_force) {
+        permit = dtkv_store_permit (self, access, dtkv_access_who (access, who));
+        if (dtkv_own_name (&permit, operation, &request, reply)) {
+            return DTKV_SUCCESS;
+        }
+        code = dtkv_permit (&permit, operation, &request);
+    }
+    if (code) {
+        msgpack_write_nil (reply);
+        return code;
+    }
+    int elsewhere = dtkv_route (&self->tree, operation, &request, &self->limits, reply);
+    if (elsewhere) {
+        return elsewhere;
+    }
+    if (operation == PROTOCOL_TRANSACTION) {
+        return dtkv_store_expect_page (self, reply, s_read_transaction (self, &request, reply));
+    }
+    if (__builtin_expect (self->switches.count > 0, 0) &&
+        !s_look_back (self, operation, &request)) {
+        msgpack_write_nil (reply);
+        return DTKV_COMPACTED;
+    }
+    const dtkv_view_t view = {
+        .tree = &self->tree,
+        .limits = &self->limits,
+        .sessions = &self->sessions,
+        .history = &self->history,
+        .pasts = self->pasts,
+        .applied_index = self->applied_index,
+        // A clock entry is behind the group's time, or ahead of what this node heard.
+        .now_ms = now_ms > self->cluster_time_ms ? now_ms : self->cluster_time_ms,
+        .shows_left = now_ms > 0,
+        .permit = access->in_force ? &permit : NULL,
+        .own_access = &self->access,
+        .why = self->why,
+    };
+    code = dtkv_run_read (&view, operation, &request, reply);
+    return operation == PROTOCOL_RANGE_LIST ? dtkv_store_expect_page (self, reply, code) : code;
+}

@@ -1,0 +1,30 @@
+// dtkv_store_read - what the store's reads share with its writes. dtkv_store.h declares the reads.
+
+#ifndef DTKV_STORE_READ_H
+#define DTKV_STORE_READ_H
+
+#include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/ops/dtkv_permit.h"
+
+// The history does not rest for so long after a move or a long page.
+enum { DTKV_HISTORY_AWAKE_MS = 5000 };
+
+static inline dtkv_permit_t dtkv_store_permit (const dtkv_store_t *self,
+                                               const dtkv_access_t *access,
+                                               const dtkv_principal_t *who)
+{
+    return (dtkv_permit_t){
+        .tree = &self->tree,
+        .access = access,
+        .limits = &self->limits,
+        .who = who,
+        .why = self->why,
+        .takes_limits = self->agreed.reply_shares, // Both came with the same level.
+    };
+}
+
+// A client that gets a long page of a range is likely to ask for the next one at the same index.
+// Returns the code.
+int dtkv_store_expect_page (const dtkv_store_t *self, const dt_buffer_t *reply, int code);
+
+#endif // DTKV_STORE_READ_H
