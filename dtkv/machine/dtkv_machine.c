@@ -371,10 +371,10 @@ static bool s_has_memory_for_copies (const s_machine_t *machine)
 
 uint16_t dtkv_machine_plan_copy (dt_machine_t *self, dt_buffer_t *plan, dt_buffer_t *payload)
 {
-    const bool may_copy = s_has_memory_for_copies (s_of (self));
+    const bool has_memory = s_has_memory_for_copies (s_of (self));
     const dtkv_store_t *store = s_of (self)->store;
     const uint64_t now_ms = dtkv_store_cluster_time_ms (store);
-    return dtkv_job_copy_plan (dtkv_store_tree (store)->topics, now_ms, may_copy, plan, payload)
+    return dtkv_job_copy_plan (dtkv_store_tree (store)->topics, now_ms, has_memory, plan, payload)
                ? DTKV_JOB_COPY
                : 0;
 }

@@ -138,13 +138,16 @@ START_TEST (a_full_topic_refuses_new_timers_and_fires_the_accepted_ones)
 }
 END_TEST
 
-START_TEST (the_timers_of_a_removed_topic_do_not_fire_in_its_successor)
+START_TEST (many_timers_delay_no_other_expiry_and_go_with_their_topic)
 {
     for (int i = 0; i < 3000; i++) {
         APPLY (TIMER_SET, SUCCESS, "['t' nil [['old']] %d]", 1 + i / 1000);
     }
-    s_pass (1);
+    APPLY (PUT_TEMP, SUCCESS, "['lease' '' 5]");
+    s_pass (5);
     ck_assert_uint_eq (s_topic ()->end, 512); // One entry does a bounded amount of work.
+    ck_assert_int_eq (kv_get (&s_kv, "lease", 0), DTKV_NOT_FOUND);
+    APPLY (PUT_TEMP, SUCCESS, "['lease' '' 500]");
     APPLY (TOPIC_REMOVE, SUCCESS, "['t']");
     APPLY (TOPIC_SET, SUCCESS, "['t' 1 []]");
     s_pass (10);
@@ -296,7 +299,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, timers_fire_once_as_their_last_transaction_left_them);
     tcase_add_test (tcase, a_full_topic_refuses_new_timers_and_fires_the_accepted_ones);
-    tcase_add_test (tcase, the_timers_of_a_removed_topic_do_not_fire_in_its_successor);
+    tcase_add_test (tcase, many_timers_delay_no_other_expiry_and_go_with_their_topic);
     tcase_add_test (tcase, a_producer_publishes_each_batch_once_and_fences_its_predecessor);
     tcase_add_test (tcase, a_feed_gets_every_change_of_its_source_and_no_other);
     tcase_add_test (tcase, a_change_that_is_too_large_for_a_feed_becomes_one_reload);

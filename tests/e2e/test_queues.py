@@ -127,8 +127,8 @@ def test_an_ordered_queue_learns_the_keys_of_a_backlog_while_the_memory_is_full(
     node = workspace.node(memory_max="8MiB")
     queue = Queue(node)
     queue.call(SET, ["t", 1, []])
-    keys = 500
-    for turn in range(30):  # This is more than a queue looks ahead.
+    keys = 50
+    for turn in range(200):  # So many jobs would not fit into the memory.
         queue.call(PUBLISH, ["t", [[b"%d" % turn, b"%d" % key] for key in range(keys)]])
     queue.call(SNAPSHOT_TAKE, None)
     node.kill()
@@ -139,7 +139,7 @@ def test_an_ordered_queue_learns_the_keys_of_a_backlog_while_the_memory_is_full(
     until(lambda: queue.ask(wire.PUT, [next(names), bytes(200000)]).code, "a full memory")
     queue.call(QUEUE_SET, ["t.q", 2, [None] * 5 + [0]])
     done = 0
-    while done < 30 * keys:
+    while done < 200 * keys:
         token = queue.call(TAKE, ["t.q", 1000, HOUR_MS, HOUR_MS])[1]
         *_, first, page = queue.call(TAKE_READ, ["t.q", token, 0, 20000])
         check(first == done and 0 < len(page) <= keys, f"{len(page)} jobs from {first}")

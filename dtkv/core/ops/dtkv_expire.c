@@ -48,9 +48,6 @@ static uint64_t s_remove (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, dt
     path.parent_bytes -= path.parent_bytes > 0; // the dot
     uint64_t nodes =
         1 + (dtkv_node_is_directory (node) ? dtkv_node_directory (node)->descendants : 0);
-    if (dtkv_node_is_timer (node)) {
-        nodes += dtkv_timer_fire (tree, node, (dtkv_topic_now_t){change->wall_ms, now_ms});
-    }
     dtkv_tree_remove (tree, change, node, &path);
     dt_buffer_deinit (&bytes);
     return nodes;
@@ -95,16 +92,34 @@ static bool s_node_first (const dtkv_node_t *node, const dtkv_session_t *session
                                                : node->create_index < session->opened;
 }
 
+static void s_fire_timers (dtkv_tree_t *tree, const dtkv_change_t *change, uint64_t now_ms)
+{
+    for (uint64_t work = 0; work < EXPIRE_MAX; work++) {
+        dtkv_node_t *node = dtkv_temporaries_first_due (&tree->temporaries, true, now_ms, tree->pacer);
+        if (!node) {
+            return;
+        }
+        if (dtkv_hidden_has (&tree->hidden, node)) {
+            s_postpone (tree, node, change, now_ms);
+        } else {
+            work += dtkv_timer_fire (tree, node, (dtkv_topic_now_t){change->wall_ms, now_ms});
+            (void) s_remove (tree, NULL, node, change, now_ms);
+        }
+    }
+}
+
 void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_change_t *change,
                   uint64_t now_ms)
 {
     uint64_t work = 0;
     uint64_t until_ms = now_ms + (dt_planted (DT_PLANTED_TTL_EARLY) ? 1000 : 0);
+    s_fire_timers (tree, change, now_ms);
     while (work < EXPIRE_MAX && dtkv_expire_due_ms (tree, sessions) <= until_ms) {
-        dtkv_node_t *node = dtkv_temporaries_first_due (&tree->temporaries, until_ms, tree->pacer);
+        dtkv_node_t *node =
+            dtkv_temporaries_first_due (&tree->temporaries, false, until_ms, tree->pacer);
         dtkv_session_t *session = dtkv_sessions_first (sessions);
         if (!node && (!session || session->deadline_ms > until_ms)) {
-            return; // Only removed nodes were due.
+            return; // Only timers and removed nodes were due.
         }
         if (!node || (session && !s_node_first (node, session))) {
             work += 1 + dtkv_end_session (tree, sessions, session, change, now_ms);

@@ -102,7 +102,7 @@ static void s_plan_keys (const dtkv_topic_t *topic, const dtkv_queue_t *queue, u
                            plan);
 }
 
-bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, bool may_copy,
+bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, bool has_memory,
                          dt_buffer_t *plan, dt_buffer_t *payload)
 {
     size_t count;
@@ -112,10 +112,13 @@ bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, bool may_co
         const dtkv_topic_t *topic = topics->items[positions[turn % count]];
         for (size_t j = 0; j < topic->queue_count; j++) {
             const dtkv_queue_t *queue = topic->queues[(turn / count + j) % topic->queue_count];
-            dtkv_job_t *job = may_copy && s_has_space (topics, queue)
+            dtkv_job_t *job = has_memory && s_has_space (topics, queue)
                                   ? s_choose (topic, queue, cluster_ms)
                                   : NULL;
-            const uint64_t keys = s_keys_wanted (topics, topic, queue);
+            uint64_t keys = s_keys_wanted (topics, topic, queue);
+            if (!has_memory && keys > dtkv_queue_keys_needed (queue)) {
+                keys = dtkv_queue_keys_needed (queue);
+            }
             if (keys > 0 && (!job || dt_hash_mix (turn) % 2 == 0)) {
                 s_plan_keys (topic, queue, keys, plan);
             } else if (job) {

@@ -18,10 +18,10 @@ enum {
     DTKV_GROUP_COPIED_BYTES_MAX = 256 * 1024 * 1024,
 };
 
-// If keys are needed, or a copy is and `may_copy`,
-// append the plan of its read, and the part of the payload before the page.
+// If a copy or keys are needed, append the plan of the read, and the part of the payload before the page.
+// Without `has_memory`, only the fewest keys are.
 // Queues take turns, so a message that cannot be read stops no other queue's copies.
-bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, bool may_copy,
+bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, bool has_memory,
                          dt_buffer_t *plan, dt_buffer_t *payload);
 
 // The leader looks for copies only after an entry. So ask for a CLOCK entry if a queue may need a copy

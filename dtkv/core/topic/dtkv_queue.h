@@ -97,6 +97,12 @@ protocol_blocked_t dtkv_queue_blocked (const dtkv_queue_t *self, uint64_t group_
 // wants now, from `next` on. It is 0 for other queues.
 uint64_t dtkv_queue_keys_wanted (const dtkv_queue_t *self, uint64_t group_jobs);
 
+// The same when space is short.
+static inline uint64_t dtkv_queue_keys_needed (const dtkv_queue_t *self)
+{
+    return dtkv_queue_keys_wanted (self, PROTOCOL_GROUP_JOBS_MAX / 2);
+}
+
 // Make a ready job of the message at `next`.
 void dtkv_queue_add_key (dtkv_queue_t *self, uint64_t key, const dtkv_queue_context_t *context);
 

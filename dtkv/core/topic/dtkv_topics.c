@@ -71,8 +71,7 @@ static void s_sum (dtkv_topic_sums_t *sums, dtkv_topic_t *topic, int64_t sign)
         sums->queues += (uint64_t) sign;
         if (queue->settings[PROTOCOL_QUEUE_ORDER_BY_KEY] && queue->next < topic->end) {
             sums->queues_behind += (uint64_t) sign;
-            sums->queues_low +=
-                (uint64_t) sign * (dtkv_queue_keys_wanted (queue, PROTOCOL_GROUP_JOBS_MAX / 2) > 0);
+            sums->queues_low += (uint64_t) sign * (dtkv_queue_keys_needed (queue) > 0);
         }
         sums->missed += (uint64_t) sign * queue->missed;
         sums->open_jobs += (uint64_t) sign * open;

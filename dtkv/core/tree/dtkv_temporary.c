@@ -9,10 +9,27 @@
 
 enum { OWNERS_MIN = 16, PURGED_AT_ONCE = 32 };
 
+static uint32_t s_records (const dtkv_temporaries_t *self)
+{
+    return dtkv_deadlines_count (&self->deadlines) + dtkv_deadlines_count (&self->timers);
+}
+
+static dtkv_temporary_t *s_record_at (const dtkv_temporaries_t *self, uint32_t position)
+{
+    const uint32_t others = dtkv_deadlines_count (&self->deadlines);
+    return position < others ? dtkv_deadlines_at (&self->deadlines, position)
+                             : dtkv_deadlines_at (&self->timers, position - others);
+}
+
+static dtkv_deadlines_t *s_deadlines (dtkv_temporaries_t *self, bool of_timers)
+{
+    return of_timers ? &self->timers : &self->deadlines;
+}
+
 void dtkv_temporaries_deinit (dtkv_temporaries_t *self)
 {
-    for (uint32_t i = 0; i < dtkv_deadlines_count (&self->deadlines); i++) {
-        dtkv_deadlines_at (&self->deadlines, i)->node = NULL;
+    for (uint32_t i = 0; i < s_records (self); i++) {
+        s_record_at (self, i)->node = NULL;
     }
     dtkv_temporaries_abandon (self);
 }
@@ -20,13 +37,14 @@ void dtkv_temporaries_deinit (dtkv_temporaries_t *self)
 void dtkv_temporaries_abandon (dtkv_temporaries_t *self)
 {
     dtkv_deadlines_deinit (&self->deadlines);
+    dtkv_deadlines_deinit (&self->timers);
     free (self->owners);
     *self = (dtkv_temporaries_t){0};
 }
 
 static bool s_has_removed (const dtkv_temporaries_t *self)
 {
-    return dtkv_deadlines_count (&self->deadlines) > self->count;
+    return s_records (self) > self->count;
 }
 
 bool dtkv_temporaries_is_in_tree (const dtkv_temporaries_t *self, const dtkv_temporary_t *temporary)
@@ -125,7 +143,7 @@ void dtkv_temporaries_add (dtkv_temporaries_t *self, dtkv_node_t *node)
 {
     dtkv_temporary_t *temporary = dtkv_node_temporary (node);
     temporary->node = node;
-    dtkv_deadlines_add (&self->deadlines, temporary);
+    dtkv_deadlines_add (s_deadlines (self, node->flags & DTKV_NODE_TOPIC), temporary);
     self->directories += dtkv_node_is_directory (node);
     s_count (self, dtkv_sums_of_temporary (node));
     if (temporary->lifetime.owner) {
@@ -140,7 +158,7 @@ static void s_take_out (dtkv_temporaries_t *self, dtkv_node_t *node)
     if (temporary->lifetime.owner) {
         s_owner_remove (self, temporary);
     }
-    dtkv_deadlines_remove (&self->deadlines, temporary);
+    dtkv_deadlines_remove (s_deadlines (self, node->flags & DTKV_NODE_TOPIC), temporary);
     self->directories -= dtkv_node_is_directory (node);
     temporary->node = NULL;
 }
@@ -157,6 +175,7 @@ void dtkv_temporaries_count_many (dtkv_temporaries_t *self, dtkv_sums_t sums)
         s_count (self, sums);
         self->epoch++;
         dtkv_deadlines_forget_paths (&self->deadlines);
+        dtkv_deadlines_forget_paths (&self->timers);
     }
 }
 
@@ -174,8 +193,9 @@ void dtkv_temporaries_purge (dtkv_temporaries_t *self, dtkv_node_t *node)
 void dtkv_temporaries_purge_earliest (dtkv_temporaries_t *self)
 {
     for (int i = 0; i < PURGED_AT_ONCE && self->count > 0 && s_has_removed (self); i++) {
-        dtkv_node_t *node = self->deadlines.waiting.items[0]->node;
-        if (dtkv_node_is_in_tree (node)) {
+        const dtkv_deadline_heap_t *heap = &self->deadlines.waiting;
+        dtkv_node_t *node = heap->count > 0 ? heap->items[0]->node : NULL;
+        if (!node || dtkv_node_is_in_tree (node)) {
             return;
         }
         dtkv_temporaries_purge (self, node);
@@ -184,15 +204,20 @@ void dtkv_temporaries_purge_earliest (dtkv_temporaries_t *self)
 
 uint64_t dtkv_temporaries_due_ms (const dtkv_temporaries_t *self)
 {
-    return self->count ? dtkv_deadlines_earliest_ms (&self->deadlines) : UINT64_MAX;
+    if (self->count == 0) {
+        return UINT64_MAX;
+    }
+    const uint64_t others_ms = dtkv_deadlines_earliest_ms (&self->deadlines);
+    const uint64_t timers_ms = dtkv_deadlines_earliest_ms (&self->timers);
+    return others_ms < timers_ms ? others_ms : timers_ms;
 }
 
-dtkv_node_t *dtkv_temporaries_first_due (dtkv_temporaries_t *self, uint64_t until_ms,
+dtkv_node_t *dtkv_temporaries_first_due (dtkv_temporaries_t *self, bool of_timers, uint64_t until_ms,
                                          raft_pacer_t *pacer)
 {
     while (self->count > 0) {
         const dtkv_temporary_t *first =
-            dtkv_deadlines_next (&self->deadlines, until_ms, s_has_removed (self));
+            dtkv_deadlines_next (s_deadlines (self, of_timers), until_ms, s_has_removed (self));
         if (!first || first->is_due) {
             return first ? first->node : NULL;
         }
@@ -284,8 +309,9 @@ void dtkv_temporaries_check (const dtkv_temporaries_t *self)
     uint32_t owned = 0;
     uint32_t in_tree = 0;
     dtkv_deadlines_check (&self->deadlines);
-    for (uint32_t i = 0; i < dtkv_deadlines_count (&self->deadlines); i++) {
-        const dtkv_temporary_t *temporary = dtkv_deadlines_at (&self->deadlines, i);
+    dtkv_deadlines_check (&self->timers);
+    for (uint32_t i = 0; i < s_records (self); i++) {
+        const dtkv_temporary_t *temporary = s_record_at (self, i);
         const bool is_in_tree = dtkv_node_is_in_tree (temporary->node);
         in_tree += is_in_tree;
         dt_assert (dtkv_node_temporary (temporary->node) == temporary);

@@ -38,6 +38,7 @@ typedef struct {
 
 typedef struct {
     dtkv_deadlines_t deadlines;
+    dtkv_deadlines_t timers; // Those of topics are apart, so that very many delay no lock.
     uint64_t epoch; // Rises whenever a large removal is made or taken back.
     uint32_t count;
     uint32_t directories;     // Temporary ones, including those that are removed.
@@ -77,8 +78,8 @@ void dtkv_temporaries_purge_earliest (dtkv_temporaries_t *self);
 uint64_t dtkv_temporaries_due_ms (const dtkv_temporaries_t *self);
 
 // The node that expires first, or NULL if none does by `until_ms`. Not during a transaction. The work
-// is charged to `pacer`, which may be NULL.
-dtkv_node_t *dtkv_temporaries_first_due (dtkv_temporaries_t *self, uint64_t until_ms,
+// is charged to `pacer`, which may be NULL. It looks either at the timers or at all other nodes.
+dtkv_node_t *dtkv_temporaries_first_due (dtkv_temporaries_t *self, bool of_timers, uint64_t until_ms,
                                          struct raft_pacer *pacer);
 
 // How many nodes a session owns. After a large removal, the first call has to visit them.
