@@ -148,12 +148,12 @@ START_TEST (each_message_gets_its_offset_in_its_partition)
 {
     const dt_message_t keyed[] = {{.key = {"a", 1}}, {.key = {"f", 1}}, {.key = {"a", 1}}};
     dt_published_t published[3];
-    uint64_t offsets[4];
+    uint64_t offsets[4] = {0};
     ck_assert_int_eq (dt_partitioned_publish (topic, keyed, 3, NULL, published, NULL), 0);
     ck_assert (published[2].partition == 1 && published[2].offset == 1 && published[1].offset == 0);
     ck_assert_int_eq (dt_partitioned_producer (topic, name, NULL, &producer, NULL), 0);
     ck_assert_int_eq (dt_producer_publish (producer, blanks, 4, none, offsets, NULL), 0);
-    ck_assert_mem_eq (offsets, ((uint64_t[]){1, 2, 0, 2}), sizeof offsets);
+    ck_assert (offsets[0] == 1 && offsets[1] == 2 && offsets[2] == 0 && offsets[3] == 2);
 }
 END_TEST
 
