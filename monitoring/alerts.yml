@@ -289,6 +289,14 @@ groups:
           summary: "The queue {{ $labels.consumer }} of {{ $labels.topic }} has {{ $value }} unfinished messages and makes no progress"
           description: "Check that its workers run and succeed. See docs/TROUBLESHOOTING.md."
 
+      # Only the leader counts, because a restarted follower replays old reloads from its log.
+      - alert: DongtingFeedReloaded
+        expr: max by (group) (increase(dongting_group_topic_feed_reloads_total[1h]) and dongting_group_role_leader == 1) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "A change feed in group {{ $labels.group }} got a reload message instead of the changes of a large write"
+          description: "Check that the feed's readers have read the subtree again. See docs/MONITORING.md."
+
       - alert: DongtingTopicsLeftOut
         expr: dongting_topic_series_complete == 0
         for: 15m

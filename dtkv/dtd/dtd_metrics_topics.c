@@ -73,6 +73,9 @@ static bool s_add_topic (void *user, dt_bytes_t path, const dt_topic_t *topic)
     s_add (self, "topic_messages", topic->end - topic->first);
     s_add (self, "topic_bytes", topic->bytes);
     s_add (self, "topic_published_total", topic->end);
+    if (topic->timers > 0) {
+        s_add (self, "topic_timers", topic->timers);
+    }
     const size_t shared_bytes = self->labels.bytes;
     dt_iterator_t consumers = topic->consumers;
     for (dt_consumer_t consumer; dt_consumer_next (&consumers, &consumer);) {

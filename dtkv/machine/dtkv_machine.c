@@ -167,6 +167,9 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "topic_messages", tree->topics->sums.messages);
     protocol_status_add_uint (map, "topic_bytes", tree->topics->sums.bytes);
     protocol_status_add_uint (map, "topic_published", tree->topics->published);
+    protocol_status_add_uint (map, "topic_timers", tree->topics->sums.timers);
+    protocol_status_add_uint (map, "topic_timers_fired", tree->topics->fired);
+    protocol_status_add_uint (map, "topic_feed_reloads", tree->topics->feeds.reloads);
     protocol_status_add_uint (map, "queues", tree->topics->sums.queues);
     protocol_status_add_uint (map, "queue_jobs", tree->topics->sums.open_jobs);
     protocol_status_add_uint (map, "queue_dead_letters", tree->topics->sums.dead_letters);
@@ -177,13 +180,13 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
         protocol_status_add_uint (map, "index_offset", tree->migration.index_offset);
     }
     if (!s_of_const (self)->watches) {
-        return 19 + has_offset;
+        return 22 + has_offset;
     }
     protocol_status_add_uint (map, "history_bytes",
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
-    return 21 + has_offset;
+    return 24 + has_offset;
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)
@@ -365,8 +368,9 @@ raft_copies_wanted_t dtkv_machine_wants_copies (const dt_machine_t *self)
 static bool s_has_memory_for_copies (const s_machine_t *machine)
 {
     const uint64_t bytes_max = machine->memory ? machine->memory->bytes_max : 0;
-    return bytes_max == 0 || (dtkv_store_tree (machine->store)->topics->sums.copied_bytes < bytes_max / 4 &&
-                              atomic_load (&machine->memory->bytes) < bytes_max / 4 * 3);
+    return bytes_max == 0 ||
+           (dtkv_store_tree (machine->store)->topics->sums.copied_bytes < bytes_max / 4 &&
+            atomic_load (&machine->memory->bytes) < bytes_max / 4 * 3);
 }
 
 uint16_t dtkv_machine_plan_copy (dt_machine_t *self, dt_buffer_t *plan, dt_buffer_t *payload)
