@@ -15,4 +15,5 @@ dt_library (dt_console
             console_overview.c console_seen.c console_usage.c console_write_headers.c
             console_messages.c console_publish.c console_topic_list.c console_topics.c
             console_fields.c console_jobs.c console_queues.c console_take.c
+            console_batch.c console_partitions.c console_producers.c console_sources.c console_timers.c console_transaction.c
     LINK dt_console_pure dt_admin dt_client dt_http dt_base PkgConfig::JANSSON Threads::Threads)

@@ -69,6 +69,19 @@ static const s_route_t s_routes[] = {
     {"DELETE", "/v1/queues/", console_queues_delete},
     {"GET", "/v1/jobs/", console_jobs_get},
     {"POST", "/v1/jobs/", console_jobs_post},
+    {"GET", "/v1/timers/", console_timers_get},
+    {"PUT", "/v1/timers/", console_timers_put},
+    {"POST", "/v1/timers/", console_timers_post},
+    {"DELETE", "/v1/timers/", console_timers_delete},
+    {"GET", "/v1/producers/", console_producers_get},
+    {"POST", "/v1/producers/", console_producers_post},
+    {"DELETE", "/v1/producers/", console_producers_delete},
+    {"PUT", "/v1/sources/", console_sources_put},
+    {"DELETE", "/v1/sources/", console_sources_delete},
+    {"GET", "/v1/partitions/", console_partitions_get},
+    {"PUT", "/v1/partitions/", console_partitions_put},
+    {"POST", "/v1/partitions/", console_partitions_post},
+    {"POST", "/v1/transaction", console_transaction},
 };
 
 // Whether a route is at an address; then *rest is what follows. What nothing follows may end with a
@@ -236,6 +249,7 @@ static void s_answer (void *argument, const http_request_t *request, http_answer
         http_answer_header (answer, "Content-Security-Policy", "default-src 'none'; sandbox");
         s_answer_route (&call);
     }
+    json_decref (call.error_fields);
     dt_buffer_deinit (&call.path);
     dt_buffer_deinit (&match);
     dt_buffer_deinit (&none_match);

@@ -233,8 +233,8 @@ bool console_call_consumer (console_call_t *self, dt_bytes_t *topic, dt_bytes_t 
     const uint8_t *dot = self->directory ? NULL : memrchr (path->data, '.', path->bytes);
     if (!dot) {
         console_refuse (self, 400, DT_INVALID_KEY,
-                        "the URL must end with the topic's path, a slash and the name of its "
-                        "consumer or queue");
+                        "give the topic's path, a slash and the name of its consumer, queue, timer "
+                        "or producer");
         return false;
     }
     *topic = dt_bytes (path->data, (size_t) (dot - path->data));
@@ -259,9 +259,10 @@ bool console_call_check_consumer (console_call_t *self, dt_bytes_t name)
 {
     if (name.bytes == 0 || name.bytes > PROTOCOL_CONSUMER_NAME_BYTES_MAX ||
         memchr (name.data, '.', name.bytes)) {
-        console_refuse (self, 400, DT_INVALID_KEY,
-                        "the name of a consumer must have 1 to %d bytes, and no dot",
-                        PROTOCOL_CONSUMER_NAME_BYTES_MAX);
+        console_refuse (
+            self, 400, DT_INVALID_KEY,
+            "the name of a consumer, timer or producer must have 1 to %d bytes, and no dot",
+            PROTOCOL_CONSUMER_NAME_BYTES_MAX);
         return false;
     }
     return true;
@@ -306,7 +307,15 @@ static void s_fail (console_call_t *self, int status, int code, dt_outcome_t out
     if (status == 503) {
         http_answer_header (self->answer, "Retry-After", "1");
     }
-    console_answer_json (self, status, console_json_error (code, outcome, detail));
+    json_t *error = console_json_error (code, outcome, detail);
+    json_object_update (error, self->error_fields);
+    console_answer_json (self, status, error);
+}
+
+void console_error_field (console_call_t *self, const char *name, json_t *value)
+{
+    self->error_fields = self->error_fields ? self->error_fields : json_object ();
+    json_object_set_new (self->error_fields, name, value);
 }
 
 void console_fail (console_call_t *self, int code, const dt_result_t *result)
@@ -328,6 +337,17 @@ void console_finish (console_call_t *self, int code, dt_result_t **result_p, int
         console_answer_empty (self, status);
     } else {
         console_fail (self, code, *result_p);
+    }
+    dt_result_free (result_p);
+}
+
+void console_finish_json (console_call_t *self, int code, dt_result_t **result_p, int status,
+                          json_t *json)
+{
+    if (json) {
+        console_answer_json (self, status, json);
+    } else {
+        console_fail (self, dt_code_is_success (code) ? DT_MALFORMED : code, *result_p);
     }
     dt_result_free (result_p);
 }

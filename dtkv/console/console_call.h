@@ -43,6 +43,7 @@ typedef struct {
     bool directory;                // it ended with a slash
     bool has_turn;                 // The request holds one of `turns`.
     console_condition_t condition; // All lines of If-Match and If-None-Match.
+    json_t *error_fields;          // What console_error_field has collected, or NULL. Owned.
 } console_call_t;
 
 static inline dt_bytes_t console_call_path (const console_call_t *self)
@@ -98,7 +99,7 @@ bool console_call_take_turn (console_call_t *self);
 // Give up the request's turn, if it has one.
 void console_call_leave_turn (console_call_t *self);
 
-// Split the path into that of a topic and the name of its consumer.
+// Split the path into that of a topic and the name of its consumer, timer or producer.
 bool console_call_consumer (console_call_t *self, dt_bytes_t *topic, dt_bytes_t *name);
 
 // A parameter that is the id of a topic or queue; *id is 0 if there is none.
@@ -130,6 +131,13 @@ int console_ask_page (console_call_t *self, dt_admin_t operation, dt_buffer_t *b
 
 // Answer a write with `status` if it has succeeded, and free its result.
 void console_finish (console_call_t *self, int code, dt_result_t **result_p, int status);
+
+// The same with a body. `json` is NULL if the request has failed or its reply is malformed.
+void console_finish_json (console_call_t *self, int code, dt_result_t **result_p, int status,
+                          json_t *json);
+
+// Set a field of the error that the request may get later. Takes ownership of `value`.
+void console_error_field (console_call_t *self, const char *name, json_t *value);
 
 // Answer why something was not done. result may be NULL.
 void console_fail (console_call_t *self, int code, const dt_result_t *result);

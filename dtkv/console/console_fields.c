@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "dtkv/console/console_path.h"
+
 static bool s_allow_field (console_call_t *call, const char *field, const char *const *names)
 {
     dt_buffer_t known = {0};
@@ -79,6 +81,23 @@ bool console_fields_text (const console_fields_t *self, const char *name, dt_byt
     return true;
 }
 
+bool console_fields_path (const console_fields_t *self, const char *name, dt_buffer_t *path)
+{
+    const json_t *value = json_object_get (self->body, name);
+    const char *text = json_string_value (value);
+    bool is_directory;
+    dt_buffer_clear (path);
+    if (!text || strlen (text) != json_string_length (value) ||
+        !console_path_read (path, text, &is_directory) || is_directory) {
+        console_refuse (
+            self->call, 400, DT_INVALID_KEY,
+            "%s must be a percent-encoded path such as \"app/db\", without a slash at the end",
+            name);
+        return false;
+    }
+    return true;
+}
+
 static const console_action_t *s_find (const console_fields_t *self, const console_action_t *action)
 {
     const json_t *value = json_object_get (self->body, "do");
@@ -90,8 +109,8 @@ static const console_action_t *s_find (const console_fields_t *self, const conso
     }
     if (!action->name) {
         console_refuse (self->call, 400, DT_INVALID,
-                        "the body must be an object whose field \"do\" is one of: %.*s",
-                        (int) known.bytes, (char *) known.data);
+                        "expected an object whose field \"do\" is one of: %.*s", (int) known.bytes,
+                        (char *) known.data);
     }
     dt_buffer_deinit (&known);
     return action->name ? action : NULL;
@@ -109,6 +128,15 @@ static bool s_has_required (const console_fields_t *self, const console_action_t
     return true;
 }
 
+const console_action_t *console_fields_choose (const console_fields_t *self,
+                                               const console_action_t *actions)
+{
+    const console_action_t *action = s_find (self, actions);
+    const bool is_valid =
+        action && console_fields_allow (self, action->fields) && s_has_required (self, action);
+    return is_valid ? action : NULL;
+}
+
 void console_fields_dispatch (console_call_t *call, const console_action_t *actions)
 {
     static const char *const parameters[] = {NULL};
@@ -118,8 +146,8 @@ void console_fields_dispatch (console_call_t *call, const console_action_t *acti
         !console_call_json (call, JSON_ALLOW_NUL, &self.body)) {
         return;
     }
-    const console_action_t *action = s_find (&self, actions);
-    if (action && console_fields_allow (&self, action->fields) && s_has_required (&self, action)) {
+    const console_action_t *action = console_fields_choose (&self, actions);
+    if (action) {
         action->run (&self, action->variant);
     }
     json_decref (self.body);

@@ -1,4 +1,4 @@
-// console_fields - reads the fields of a JSON body strictly, for the routes of work queues.
+// console_fields - reads the fields of a JSON body strictly.
 //
 // A function that returns false has answered the request. A missing field leaves the output as it is.
 
@@ -10,7 +10,7 @@
 
 typedef struct {
     console_call_t *call;
-    dt_queue_name_t queue; // Points into the call's path.
+    dt_queue_name_t queue; // Or the producer. Points into the call's path.
     json_t *body;          // An object, or NULL if the request has no body.
 } console_fields_t;
 
@@ -26,6 +26,10 @@ typedef struct {
 // Answer a POST with the action that it names. `actions` ends with a NULL name.
 void console_fields_dispatch (console_call_t *call, const console_action_t *actions);
 
+// The action that the body names, if its fields suit it. Returns NULL after answering the request.
+const console_action_t *console_fields_choose (const console_fields_t *self,
+                                               const console_action_t *actions);
+
 // The body is an object, and has no field outside `names`, which end with NULL.
 bool console_fields_allow (const console_fields_t *self, const char *const *names);
 
@@ -38,6 +42,9 @@ bool console_fields_flag (const console_fields_t *self, const char *name, uint64
 
 // A string. It points into the body.
 bool console_fields_text (const console_fields_t *self, const char *name, dt_bytes_t *text);
+
+// A path as in a URL, without a slash at its end. This field must be present. It replaces *path.
+bool console_fields_path (const console_fields_t *self, const char *name, dt_buffer_t *path);
 
 // Answer with {name: the result's count}, or with the error. Frees the result.
 void console_answer_count (console_call_t *call, const char *name, int code,

@@ -45,6 +45,10 @@ static bool s_read_from (console_call_t *call, dt_topic_read_t *read)
 // The read gets the topic's id, so that the position is not used in a topic that replaces this one.
 static bool s_find_position (console_call_t *call, dt_bytes_t name, dt_topic_read_t *read)
 {
+    if (*(const char *) name.data == '@') {
+        console_refuse (call, 400, DT_INVALID_KEY, "the name of a consumer cannot begin with @");
+        return false;
+    }
     dt_result_t *result = NULL;
     dt_topic_t topic;
     const int code = dt_client_topic_get (call->client, console_call_path (call), NULL, &result);

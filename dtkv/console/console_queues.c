@@ -61,9 +61,9 @@ static bool s_has_start (const console_fields_t *fields)
 static bool s_read_settings (const console_fields_t *fields, dt_queue_settings_t *settings)
 {
     // Both lists begin in the order of protocol_queue_setting_t.
-    static const char *const names[] = {"lease_ms",       "max_attempts", "backoff_ms",
-                                        "max_backoff_ms", "max_open",     "paused",
-                                        "from",           "time_ms",      NULL};
+    static const char *const names[] = {
+        "lease_ms", "max_attempts", "backoff_ms", "max_backoff_ms", "max_open",
+        "paused",   "order_by_key", "from",       "time_ms",        NULL};
     uint64_t *const places[] = {&settings->lease_ms, &settings->max_attempts, &settings->backoff_ms,
                                 &settings->max_backoff_ms, &settings->max_open};
     bool is_valid = console_fields_allow (fields, names);
@@ -76,7 +76,8 @@ static bool s_read_settings (const console_fields_t *fields, dt_queue_settings_t
             is_valid = console_fields_number (fields, names[i], range.min, range.max, places[i]);
         }
     }
-    return is_valid && console_fields_flag (fields, "paused", &settings->paused);
+    return is_valid && console_fields_flag (fields, "paused", &settings->paused) &&
+           console_fields_flag (fields, "order_by_key", &settings->order_by_key);
 }
 
 // The start applies only to a new queue, so that repeating the request forgets no jobs.

@@ -4,6 +4,7 @@
 #ifndef CONSOLE_ROUTES_H
 #define CONSOLE_ROUTES_H
 
+#include "dtkv/client/dt_client_queue.h"
 #include "dtkv/console/console_call.h"
 
 // /v1/keys/
@@ -47,6 +48,20 @@ void console_topics_delete (console_call_t *self);
 // A page of topics, when the address ends with a slash.
 void console_topic_list (console_call_t *self);
 
+// Read a topic's settings from the body. Returns false after answering with an error.
+bool console_topic_settings (console_call_t *self, dt_topic_settings_t *settings);
+
+// Answer with a page of a topic's timers or producers, which `ask` requests and `show` formats.
+typedef int (console_page_fn) (dt_client_t *client, dt_bytes_t topic, dt_bytes_t after,
+                               uint32_t items_max, const dt_call_options_t *options,
+                               dt_result_t **result_p);
+void console_topic_children (console_call_t *self, console_page_fn *ask,
+                             json_t *(*show) (dt_bytes_t topic, const dt_result_t *result));
+
+// Read the messages in the body. If they are valid, `send` publishes them and answers.
+typedef void (console_send_fn) (console_call_t *self, const dt_message_t *messages, size_t count);
+void console_publish (console_call_t *self, console_send_fn *send);
+
 // /v1/messages/
 void console_messages_get (console_call_t *self);
 void console_messages_post (console_call_t *self);
@@ -65,6 +80,29 @@ void console_queues_delete (console_call_t *self);
 // /v1/jobs/
 void console_jobs_get (console_call_t *self);
 void console_jobs_post (console_call_t *self);
+
+// /v1/timers/
+void console_timers_get (console_call_t *self);
+void console_timers_put (console_call_t *self);
+void console_timers_post (console_call_t *self);
+void console_timers_delete (console_call_t *self);
+
+// /v1/producers/
+void console_producers_get (console_call_t *self);
+void console_producers_post (console_call_t *self);
+void console_producers_delete (console_call_t *self);
+
+// /v1/sources/
+void console_sources_put (console_call_t *self);
+void console_sources_delete (console_call_t *self);
+
+// /v1/partitions/
+void console_partitions_get (console_call_t *self);
+void console_partitions_put (console_call_t *self);
+void console_partitions_post (console_call_t *self);
+
+// /v1/transaction
+void console_transaction (console_call_t *self);
 
 // /v1/slow
 void console_slow (console_call_t *self);

@@ -47,6 +47,10 @@ int console_status (int code, dt_outcome_t outcome)
     case DT_BEYOND_END:
     case DT_NOT_HELD:
     case DT_WRONG_CONSUMER:
+    case DT_FENCED:
+    case DT_DUPLICATE:
+    case DT_OUT_OF_SEQUENCE:
+    case DT_NOT_A_COUNTER:
     case DT_BATCH_TOO_LARGE:
     case DT_MOVED:
     case DT_MOUNT_POINT:

@@ -9,7 +9,6 @@ enum {
     LOOK_MS = 1000, // A wait checks this often whether its client has left or the node is stopping.
     REGISTER_MS = 10000,      // If this node dies, its takes can get jobs for no longer than this.
     PAGE_BYTES = 1024 * 1024, // An answer ends after so many bytes of messages.
-    HEADER_BYTES = 256,       // What a header counts in addition, because it is large as a json_t.
     MS_NS = 1000000,
 };
 
@@ -101,15 +100,6 @@ static int s_poll (s_poll_t *self)
     return DT_NO_MESSAGE;
 }
 
-static size_t s_message_bytes (const dt_message_t *message)
-{
-    size_t bytes = message->key.bytes + message->value.bytes;
-    for (uint32_t i = 0; i < message->header_count; i++) {
-        bytes += HEADER_BYTES + message->headers[i].name.bytes + message->headers[i].value.bytes;
-    }
-    return bytes;
-}
-
 // Collect the jobs that fit into one answer, and release the others.
 static int s_collect (s_poll_t *self, json_t *items)
 {
@@ -125,7 +115,7 @@ static int s_collect (s_poll_t *self, json_t *items)
         json_t *item = console_json_message (&message);
         json_object_set_new (item, "attempt", console_json_number (self->attempt));
         json_array_append_new (items, item);
-        bytes += s_message_bytes (&message);
+        bytes += console_message_bytes (&message);
     }
     if (page->offset >= page->end) {
         return DT_SUCCESS;

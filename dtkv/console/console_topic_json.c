@@ -4,6 +4,8 @@
 
 #define COUNT(array) (sizeof (array) / sizeof *(array))
 
+enum { HEADER_BYTES = 256 }; // What a header counts in addition, because it is large as a json_t.
+
 static const char *const s_states[] = {"held", "delayed", "ready", "dead"};
 static const char *const s_causes[] = {NULL, "failed", "rejected", "lease", "session"};
 static const char *const s_blocks[] = {NULL, "paused", "max_open", "dead_letters", "group_jobs"};
@@ -48,6 +50,7 @@ static json_t *s_show_queue_settings (const dt_queue_settings_t *settings)
     s_set (self, "max_backoff_ms", settings->max_backoff_ms);
     s_set (self, "max_open", settings->max_open);
     json_object_set_new (self, "paused", json_boolean (settings->paused));
+    json_object_set_new (self, "order_by_key", json_boolean (settings->order_by_key));
     return self;
 }
 
@@ -115,6 +118,11 @@ json_t *console_json_topic (dt_bytes_t path, const dt_topic_t *topic)
     json_object_set_new (self, "time_ms",
                          topic->end > 0 ? console_json_number (topic->time_ms) : json_null ());
     json_object_set_new (self, "settings", s_show_settings (&topic->settings));
+    s_set (self, "timers", topic->timers);
+    s_set (self, "producers", topic->producers);
+    json_object_set_new (self, "source",
+                         topic->source.data ? console_json_path (topic->source, false)
+                                            : json_null ());
     json_object_set_new (self, "consumers", s_show_consumers (path, topic));
     return self;
 }
@@ -140,6 +148,88 @@ json_t *console_json_message (const dt_message_t *message)
     json_object_set_new (self, "value", s_show_part (message->value, message->is_nil));
     json_object_set_new (self, "headers", headers);
     return self;
+}
+
+size_t console_message_bytes (const dt_message_t *message)
+{
+    size_t bytes = message->key.bytes + message->value.bytes;
+    for (uint32_t i = 0; i < message->header_count; i++) {
+        bytes += HEADER_BYTES + message->headers[i].name.bytes + message->headers[i].value.bytes;
+    }
+    return bytes;
+}
+
+json_t *console_json_child (dt_bytes_t topic, dt_bytes_t name)
+{
+    dt_buffer_t path = {0};
+    dt_buffer_append (&path, topic.data, topic.bytes);
+    dt_buffer_append (&path, ".", 1);
+    dt_buffer_append (&path, name.data, name.bytes);
+    json_t *self = console_json_key (dt_bytes (path.data, path.bytes), false);
+    dt_buffer_deinit (&path);
+    return self;
+}
+
+json_t *console_json_timer (dt_bytes_t topic, const dt_timer_t *timer)
+{
+    json_t *self = console_json_child (topic, timer->name);
+    s_set (self, "left_ms", timer->left_ms);
+    s_set (self, "count", timer->count);
+    s_set (self, "bytes", timer->bytes);
+    s_set (self, "modify_time_ms", timer->time_ms);
+    return self;
+}
+
+json_t *console_json_producer (dt_bytes_t topic, const dt_producer_info_t *producer)
+{
+    json_t *self = console_json_child (topic, producer->name);
+    json_object_set_new (self, "epoch", console_json_digits (producer->epoch));
+    s_set (self, "sequence", producer->sequence);
+    json_object_set_new (self, "checkpoint",
+                         s_show_part (producer->checkpoint, !producer->checkpoint.data));
+    s_set (self, "modify_time_ms", producer->time_ms);
+    return self;
+}
+
+static json_t *s_show_page (json_t *items, const dt_iterator_t *list, const dt_bytes_t *next)
+{
+    if (list->malformed) {
+        json_decref (items);
+        return NULL;
+    }
+    return json_pack ("{s:o, s:o}", "next", next ? console_json_path (*next, false) : json_null (),
+                      "items", items);
+}
+
+json_t *console_json_timers (dt_bytes_t topic, const dt_result_t *result)
+{
+    dt_iterator_t list;
+    bool has_more;
+    if (!dt_result_timers (result, &list, &has_more)) {
+        return NULL;
+    }
+    json_t *items = json_array ();
+    dt_bytes_t last = {0};
+    for (dt_timer_t timer; dt_timer_next (&list, &timer); last = timer.name) {
+        json_array_append_new (items, console_json_timer (topic, &timer));
+    }
+    return s_show_page (items, &list, has_more ? &last : NULL);
+}
+
+json_t *console_json_producers (dt_bytes_t topic, const dt_result_t *result)
+{
+    dt_iterator_t list;
+    bool has_more;
+    if (!dt_result_producers (result, &list, &has_more)) {
+        return NULL;
+    }
+    json_t *items = json_array ();
+    dt_bytes_t last = {0};
+    for (dt_producer_info_t producer; dt_producer_info_next (&list, &producer);
+         last = producer.name) {
+        json_array_append_new (items, console_json_producer (topic, &producer));
+    }
+    return s_show_page (items, &list, has_more ? &last : NULL);
 }
 
 json_t *console_json_job (const dt_job_info_t *job)

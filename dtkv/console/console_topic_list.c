@@ -102,6 +102,20 @@ static int s_list_group (s_listing_t *self, dt_bytes_t path, dt_call_options_t o
     return code;
 }
 
+// One group can have many partitions, and each of them would cost another timeout.
+static bool s_has_timed_out (const json_t *left_out, uint32_t group)
+{
+    for (size_t i = 0; i < json_array_size (left_out); i++) {
+        const json_t *item = json_array_get (left_out, i);
+        if (json_integer_value (json_object_get (item, "group")) == group &&
+            strcmp (json_string_value (json_object_get (item, "error")),
+                    dt_code_name (DT_TIMEOUT)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // Returns the subtrees that could not be listed.
 static json_t *s_list_mounted (s_listing_t *self)
 {
@@ -111,7 +125,9 @@ static json_t *s_list_mounted (s_listing_t *self)
         memcpy (&mount, self->pending.data + self->pending.bytes, sizeof mount);
         const dt_bytes_t path = dt_bytes (mount.path.data, mount.path.bytes);
         const dt_call_options_t options = {.group = mount.group, .timeout_ms = MOUNTED_MS};
-        const int code = s_list_group (self, path, options, NULL);
+        const int code = s_has_timed_out (left_out, mount.group)
+                             ? DT_TIMEOUT
+                             : s_list_group (self, path, options, NULL);
         if (code != DT_SUCCESS) {
             json_array_append_new (left_out, json_pack ("{s:o, s:I, s:s}", "path",
                                                         console_json_path (path, true), "group",

@@ -32,6 +32,24 @@ void console_topics_get (console_call_t *call)
     dt_result_free (&result);
 }
 
+void console_topic_children (console_call_t *call, console_page_fn *ask,
+                             json_t *(*show) (dt_bytes_t topic, const dt_result_t *result))
+{
+    static const char *const parameters[] = {"limit", "after", NULL};
+    dt_buffer_t after = {0};
+    uint64_t limit;
+    if (console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
+        console_call_limit (call, &limit) && console_call_text (call, "after", &after)) {
+        const dt_bytes_t topic = console_call_path (call);
+        dt_result_t *result = NULL;
+        const int code = ask (call->client, topic, dt_bytes (after.data, after.bytes),
+                              (uint32_t) limit, NULL, &result);
+        console_finish_json (call, code, &result, 200,
+                             code == DT_SUCCESS ? show (topic, result) : NULL);
+    }
+    dt_buffer_deinit (&after);
+}
+
 static bool s_read_limit (console_call_t *call, const char *name, const json_t *value,
                           uint64_t least, uint64_t *limit)
 {
@@ -82,7 +100,7 @@ static bool s_read_setting (console_call_t *call, const char *name, const json_t
     return false;
 }
 
-static bool s_read_settings (console_call_t *call, dt_topic_settings_t *settings)
+bool console_topic_settings (console_call_t *call, dt_topic_settings_t *settings)
 {
     json_t *body;
     if (!console_call_json (call, 0, &body)) {
@@ -111,7 +129,7 @@ void console_topics_put (console_call_t *call)
     const char *match = call->condition.match, *none_match = call->condition.none_match;
     dt_topic_settings_t settings = DT_TOPIC_UNCHANGED;
     if (!console_call_has_no_tag (call) || !console_call_allows (call, s_no_parameters) ||
-        (call->request->body.bytes > 0 && !s_read_settings (call, &settings))) {
+        (call->request->body.bytes > 0 && !console_topic_settings (call, &settings))) {
         return;
     }
     const dt_bytes_t path = console_call_path (call);

@@ -54,9 +54,9 @@ await see('Dead letters (20)');
 await page.keyboard.press('Enter');
 await see('Redrive dead letter 3?');
 await click('Redrive');
-await see('Retries (2)');
+await see('Waiting jobs (2)');
 await click('Redrive all dead letters', 'Redrive');
-await see('Retries (21)');
+await see('Waiting jobs (21)');
 await see('There are no dead letters.');
 
 await page.request.delete(queue);

@@ -197,6 +197,7 @@ def start_healthy(cluster: Cluster) -> None:
     )
     Api(cluster.nodes[1]).fill("jobs", 1, reader=0)
     Api(cluster.nodes[1])(201, "PUT queues/jobs/workers", {"from": "end"})
+    Api(cluster.nodes[1])(201, "POST timers/jobs/", {"delay_ms": 10**8, "messages": {"value": ""}})
 
 
 # What changes for an alarm to ring: metrics, a part of their labels, and what they become. Of counters
@@ -254,6 +255,7 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
     "DongtingQueueMissedMessages": [("dongting_group_queue_missed_messages", "", "+1")],
     "DongtingQueueBlocked": [("dongting_queue_blocked", "", "3")],
     "DongtingQueueStalled": [("dongting_topic_consumer_lag_messages", "workers", "2")],
+    "DongtingFeedReloaded": [("dongting_group_topic_feed_reloads_total", "", "+1")],
     "DongtingTopicsLeftOut": [("dongting_topic_series_complete", 'instance="db2"', "0")],
     "DongtingClocksDiffer": [("dongting_group_clocks_ok", "", "0")],
     "DongtingRefusedConnections": [("dongting_connections_refused_total", 'at="clients"', "+120")],

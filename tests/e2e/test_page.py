@@ -130,6 +130,28 @@ def test_the_page_shows_a_queue_and_settles_its_dead_letters(workspace: lib.Work
     lib.run(["node", script, *arguments], wait_s=180)
 
 
+def test_the_page_shows_timers_producers_feeds_and_partitions(workspace: lib.Workspace) -> None:
+    chromium = find_chromium()
+    api = Api(workspace.node(console="tcp://127.0.0.1:*"))
+    for name, count in ("events", 11), ("broken", 2):
+        api(201, f"PUT partitions/{name}?count={count}")
+    api(204, "DELETE topics/broken/0")
+    api(201, "POST partitions/events", [{"key": str(i), "value": ""} for i in range(70)])
+    for topic in "mail", "rooms/0":
+        api.fill(topic, 1)
+    api(201, "PUT topics/feed")
+    api(200, "PUT sources/feed", {"source": "shop/%3Cb%3E"})
+    api(201, "PUT queues/mail/senders", {"order_by_key": True})
+    for name in *range(20), "%3Cb%3E%2F", "late":
+        api(201, f"PUT timers/mail/{name}", {"delay_ms": 9000000, "messages": {"value": "<i>hi"}})
+    epoch = api(200, "POST producers/mail/import", {"do": "open"})["epoch"]
+    batch = {"epoch": epoch, "sequence": 0, "checkpoint": "<u>7", "messages": {"value": "ann"}}
+    api(201, "POST producers/mail/import", {"do": "publish", **batch})
+    script = os.path.join(lib.ROOT, "tests/console/publishing.js")
+    arguments = [chromium, f"http://{api.http.address}/", os.environ.get("DT_SCREENSHOT", "")]
+    lib.run(["node", script, *arguments], wait_s=180)
+
+
 def test_the_page_judges_the_whole_cluster(workspace: lib.Workspace) -> None:
     chromium = find_chromium()
     cluster = lib.Cluster(workspace, spare=1, console="tcp://127.0.0.1:*", zone="rack-a").start()

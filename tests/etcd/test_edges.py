@@ -218,9 +218,22 @@ def test_the_gateway_treats_a_topic_as_a_directory(workspace: Workspace) -> None
     api = Api(node)
     revision = put(server, "ka", "1")
     api.fill("etcd/k", 2, reader=1)
+    for name, delay_ms in ("pending", 3600000), ("fired", 0):
+        api(201, f"PUT timers/etcd/k/{name}", {"delay_ms": delay_ms, "messages": {"value": ""}})
+    check_equal(api.offsets("etcd/k?from=2&wait_ms=60000"), [2])
+    api(200, "POST producers/etcd/k/p", {"do": "open"})
+    check_equal(server.lines("lease", "list"), ["found 0 leases"])
     topic = api(200, "GET topics/etcd/k")
     inside = Gateway(workspace, node.endpoint, "inside", "--root", "etcd.k").start()
-    for gateway, command in (server, "put k v"), (inside, "put new 0"), (inside, "del reader"):
+    timers = Gateway(workspace, node.endpoint, "timers", "--root", "etcd.k.@timers").start()
+    for gateway, command in (
+        (server, "put k v"),
+        (inside, "put new 0"),
+        (inside, "del reader"),
+        (inside, "put @source a"),
+        (timers, "put pending 0"),
+        (timers, "del --prefix p"),
+    ):
         said = gateway.ctl(*command.split(), code=1).err
         check("would change a topic" in said, f"{command}: {said}")
     check_equal(server.lines("get", "k"), [])

@@ -69,6 +69,25 @@ export const typed = (text) => text.split(/[/.]/).filter(Boolean).map(encodeURIC
 /** The directory that has this path. @param {string} path */
 export const parent = (path) => path.replace(/[^/]+\/?$/, '');
 
+/** How far below its topic each kind of item is. @type {Record<string, number>} */
+const DEPTHS = {
+  topic: 0,
+  consumer: 1,
+  'feed source': 1,
+  'timer directory': 1,
+  'producer directory': 1,
+  timer: 2,
+  producer: 2,
+};
+
+/** The path of the topic that an item is or belongs to, or null. @param {any} item */
+export function topicOf(item) {
+  const depth = DEPTHS[item?.kind];
+  if (depth === undefined) return null;
+  const names = item.path.split('/').filter(Boolean);
+  return names.slice(0, names.length - depth).join('/');
+}
+
 /** @param {{ text?: string, base64?: string } | undefined} value @returns {Uint8Array<ArrayBuffer>} */
 export function bytes(value) {
   return value?.base64 === undefined

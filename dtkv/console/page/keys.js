@@ -2,7 +2,7 @@
 
 import { ask, get, pages, watch } from './api.js';
 import { ask as dialog, h, stored, tell } from './dom.js';
-import { count, name, parent, shown, size, typed } from './format.js';
+import { count, name, parent, shown, size, typed, topicOf } from './format.js';
 import { longList } from './list.js';
 import { showValue } from './value.js';
 
@@ -45,8 +45,9 @@ export async function showKeys(path, signal) {
   const open = path === directory ? null : path;
   // If this request fails, the listing either works without it or shows the same error.
   const meta = directory && (await get(`keys/${directory}?meta`, signal).catch(() => null));
-  const isTopic = meta?.kind === 'topic';
-  const empty = isTopic ? 'This topic has no consumers.' : 'This directory is empty.';
+  const topic = topicOf(meta);
+  const empty =
+    meta?.kind === 'topic' ? 'This topic has no consumers.' : 'This directory is empty.';
   let sought = '';
   const sum = h('span.dim', { role: 'status' });
   const place = h('div.listing');
@@ -119,10 +120,10 @@ export async function showKeys(path, signal) {
         'div.tools',
         {},
         search,
-        isTopic
-          ? h('a', { href: `#/topics/${directory.slice(0, -1)}` }, 'Open topic')
+        topic
+          ? h('a', { href: `#/topics/${topic}` }, 'Open topic')
           : h('button', { type: 'button', onclick: () => create(directory) }, 'New key'),
-        !isTopic &&
+        !topic &&
           directory &&
           h(
             'button.quiet',

@@ -9,7 +9,7 @@ const PREVIEW_MAX = 60; // characters in the table
 const WHOLE_MAX = 256 * 1024; // characters in the dialog
 
 /** A key, a value or a part of a header. @param {any} part @param {number} most characters */
-function preview(part, most) {
+export function preview(part, most) {
   if (part === null) return h('i.dim', {}, 'nil');
   if (part.text === undefined) return h('i.dim', {}, `${size(bytes(part).length)} of binary data`);
   if (part.text === '') return h('i.dim', {}, 'empty');

@@ -28,6 +28,10 @@ export const queueState = ({ blocked }) =>
     BLOCKED[blocked] ?? blocked ?? 'active',
   );
 
+/** @param {any} queue */
+export const queueOrder = ({ settings }) =>
+  settings.max_open === 1 ? 'strict' : settings.order_by_key ? 'by key' : 'any';
+
 /** A number that should be 0. @param {number} number */
 export const alarming = (number) => h(number > 0 ? 'span.bad' : 'span', {}, count(number));
 
@@ -36,7 +40,7 @@ const failure = ({ cause, reason }) =>
   h('div.reason', {}, CAUSES[cause] ?? cause ?? '–', reason && [': ', stored(reason)]);
 
 /** @param {string} what @param {string} text @param {() => void} onclick @param {string} [label] */
-const button = (what, text, onclick, label) =>
+export const button = (what, text, onclick, label) =>
   h(what, { type: 'button', onclick, 'aria-label': label }, text);
 
 function graphs() {
@@ -73,8 +77,9 @@ function drawFacts({ queue, lag, missed }) {
     ['State', queueState(queue)],
     [
       'Unfinished',
-      `${count(lag)} (${count(fresh)} not started, ${count(held)} held, ${count(delayed)} delayed, ${count(ready)} ready again)`,
+      `${count(lag)} (${count(fresh)} not started, ${count(held)} held, ${count(delayed)} delayed, ${count(ready)} ${settings.order_by_key ? 'waiting for a worker or their key' : 'ready again'})`,
     ],
+    ['Order', queueOrder(queue)],
     ['Waiting workers', count(queue.waiting_takes)],
     ['Acknowledged', count(queue.acknowledged)],
     ['Failed attempts', count(queue.failures)],
@@ -94,8 +99,8 @@ function drawFacts({ queue, lag, missed }) {
 
 /** @typedef {{ path: string, from: Record<string, number>, refresh: () => Promise<void> }} View */
 
-/** Report the result of a change, and show its effect. @param {View} view @param {Promise<string>} change */
-async function report(view, change) {
+/** Report the result of a change, and show its effect. @param {{ refresh: () => Promise<void> }} view @param {Promise<string>} change */
+export async function report(view, change) {
   tell(
     await change.catch((error) =>
       error.unknown ? `The change may or may not have been made: ${error.message}` : error.message,
@@ -216,13 +221,13 @@ function draw(view, { consumer, held, waiting, dead }) {
       ['Since', 'Held by', '#Lease left', 'Last failure'],
       (job) => [moment(job.time_ms), holder(job), left(job), failure(job)],
     ),
-    h('h2', {}, `Retries (${count(queue.delayed + queue.ready)})`),
+    h('h2', {}, `Waiting jobs (${count(queue.delayed + queue.ready)})`),
     ...drawJobs(
       view,
-      'retries',
+      'waiting jobs',
       waiting,
       ['Since', 'State', '#Delay left', 'Last failure'],
-      (job) => [moment(job.time_ms), job.state, left(job), failure(job)],
+      (job) => [job.time_ms ? moment(job.time_ms) : '–', job.state, left(job), failure(job)],
     ),
   ];
 }
@@ -237,7 +242,7 @@ async function load({ path, from }, signal) {
   const [consumer, held, waiting, dead] = await Promise.all([
     get(`queues/${path}`, signal),
     list('held', from['held jobs']),
-    list('delayed,ready', from.retries),
+    list('delayed,ready', from['waiting jobs']),
     list('dead', from['dead letters']),
   ]);
   return { consumer, held, waiting, dead };

@@ -7,9 +7,11 @@ import { graph } from './graph.js';
 import { leftOut } from './lists.js';
 import { live } from './live.js';
 import { messageBrowser } from './messages.js';
-import { alarming, queueState, showQueue } from './queue.js';
+import { countPartitions, groupPartitions } from './partitions.js';
+import { drawPublishing, loadTopic } from './publishing.js';
+import { alarming, queueOrder, queueState, showQueue } from './queue.js';
 
-const PAGE = 200;
+const PAGE = 256; // All partitions of a topic fit on one page.
 
 /** @param {any} settings */
 const retention = (settings) =>
@@ -54,12 +56,32 @@ function graphs() {
   };
 }
 
-/** @param {string} route @param {(answer: any) => any[]} draw @param {AbortSignal} signal */
-const follow = async (route, draw, signal) =>
-  (await live((stop) => get(route, stop), graphs(), draw, signal)).parts;
-
 /** @param {any} topic @returns {any[]} */
 const queuesOf = (topic) => topic.consumers.filter((/** @type {any} */ each) => each.queue);
+
+/**
+ * The cells of one topic, or of several partitions together.
+ * @param {string} path @param {any[]} topics @param {any} note
+ */
+function listCells(path, topics, note) {
+  const sum = (/** @type {string} */ field) => topics.reduce((all, topic) => all + topic[field], 0);
+  const retentions = new Set(topics.map((topic) => retention(topic.settings)));
+  const consumers = topics
+    .flatMap((topic) => topic.consumers)
+    .map((each) => each.path.split('/').pop());
+  const lastMs = Math.max(...topics.map((topic) => topic.time_ms));
+  return [
+    [h('a', { href: `#/topics/${path}` }, stored(shown(path))), ' ', note],
+    count(sum('messages')),
+    size(sum('bytes')),
+    retentions.size === 1 ? [...retentions] : 'differs',
+    count(new Set(consumers).size),
+    count(largestLag(topics) ?? '–'),
+    alarming(topics.flatMap(queuesOf).reduce((all, { queue }) => all + queue.dead, 0)),
+    count(sum('timers')),
+    lastMs ? moment(lastMs) : 'never',
+  ];
+}
 
 /** @param {string} directory @param {any} page */
 function drawList(directory, page) {
@@ -71,20 +93,23 @@ function drawList(directory, page) {
     '#Consumers',
     '#Largest lag',
     '#Dead letters',
+    '#Timers',
     'Last publish',
   ];
-  const rows = page.items.map((/** @type {any} */ topic) =>
-    row(heads, [
-      h('a', { href: `#/topics/${topic.path}` }, stored(shown(topic.path))),
-      count(topic.messages),
-      size(topic.bytes),
-      retention(topic.settings),
-      count(topic.consumers.length),
-      count(largestLag([topic]) ?? '–'),
-      alarming(queuesOf(topic).reduce((sum, { queue }) => sum + queue.dead, 0)),
-      topic.time_ms ? moment(topic.time_ms) : 'never',
-    ]),
-  );
+  const single = (/** @type {any} */ topic) =>
+    row(heads, listCells(topic.path, [topic], topic.source && h('span.dim', {}, 'change feed')));
+  const rows = groupPartitions(page.items, page.partitions).flatMap(([path, topics]) => {
+    if (!path.endsWith('/')) return topics.map(single);
+    const total = page.partitions[path];
+    const note =
+      topics.length < total
+        ? h('span.bad', {}, `only ${topics.length} of ${total} partitions listed`)
+        : h('span.dim', {}, total === 1 ? '1 partition' : `${total} partitions`);
+    return [
+      row(heads, listCells(path, topics, note)),
+      ...(path === directory ? topics.map(single) : []),
+    ];
+  });
   return [
     ...page.left_out.map(leftOut),
     rows.length > 0 && table(heads, rows),
@@ -104,6 +129,7 @@ function drawQueues(queues) {
     '#Waiting workers',
     '#Dead letters',
     '#Missed',
+    'Order',
   ];
   const rows = queues.map(({ name, path, lag, missed, queue }) =>
     row(heads, [
@@ -114,6 +140,7 @@ function drawQueues(queues) {
       count(queue.waiting_takes),
       alarming(queue.dead),
       alarming(missed),
+      queueOrder(queue),
     ]),
   );
   return rows.length > 0 && table(heads, rows);
@@ -150,6 +177,14 @@ function drawTopic(topic, browse) {
         ['Messages', `${count(topic.messages)} (${offsets})`],
         ['Size', size(topic.bytes)],
         ['Retention', retention(topic.settings)],
+        ...(topic.source
+          ? [
+              [
+                'Change feed of',
+                h('a', { href: `#/watch/${topic.source}` }, stored(shown(topic.source))),
+              ],
+            ]
+          : []),
         ['Last publish', topic.time_ms ? moment(topic.time_ms) : 'never'],
       ].map(([what, is]) => [h('dt', {}, what), h('dd', {}, is)]),
     ),
@@ -166,10 +201,21 @@ export async function showTopics(address, signal) {
   const [path, after] = address.split('?after=');
   if (path === '' || path.endsWith('/')) {
     const route = `topics/${path}?limit=${PAGE}${after ? `&after=${after}` : ''}`;
-    const list = await follow(route, (page) => drawList(path, page), signal);
-    return h('div', {}, h('h1', {}, 'Topics', path && [' in ', stored(shown(path))]), list);
+    const load = async (/** @type {AbortSignal} */ stop) => {
+      const page = await get(route, stop);
+      return { ...page, partitions: await countPartitions(page.items, stop) };
+    };
+    const list = await live(load, graphs(), (page) => drawList(path, page), signal);
+    return h('div', {}, h('h1', {}, 'Topics', path && [' in ', stored(shown(path))]), list.parts);
   }
   const browser = messageBrowser(path, signal);
-  const details = await follow(`topics/${path}`, (topic) => drawTopic(topic, browser.show), signal);
-  return h('div', {}, h('h1', {}, 'Topic ', stored(shown(path))), details, browser.box);
+  /** @type {import('./publishing.js').View} */
+  const view = { path, after: {}, refresh: () => details.refresh() };
+  const details = await live(
+    (stop) => loadTopic(view, stop),
+    graphs(),
+    (topic) => [...drawTopic(topic, browser.show), ...drawPublishing(view, topic)],
+    signal,
+  );
+  return h('div', {}, h('h1', {}, 'Topic ', stored(shown(path))), details.parts, browser.box);
 }

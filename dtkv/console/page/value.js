@@ -3,7 +3,7 @@
 import { Refusal, ask, get } from './api.js';
 import { ask as dialog, download, h, stored, tell } from './dom.js';
 import { diff } from './diff.js';
-import { bytes, count, moment, name, shown, size, span } from './format.js';
+import { bytes, count, moment, name, shown, size, span, topicOf } from './format.js';
 
 const WHOLE_MAX = 256 * 1024; // bytes that are shown at once
 
@@ -161,7 +161,7 @@ export async function showValue(panel, path, signal) {
           ? h('p', {}, `${size(version.bytes)} of binary data.`)
           : changes(before?.value.text ?? '', text),
         ...(version.removed ||
-        [version.kind, node?.kind].includes('consumer') ||
+        [version, node].some(topicOf) ||
         (node && version.index === node.index)
           ? []
           : [
@@ -232,7 +232,8 @@ export async function showValue(panel, path, signal) {
   function draw() {
     const text = node.value?.text;
     const whole = node.bytes <= WHOLE_MAX;
-    const editable = node.kind !== 'consumer';
+    const topic = topicOf(node);
+    const editable = !topic;
     const area =
       editable &&
       text !== undefined &&
@@ -275,6 +276,15 @@ export async function showValue(panel, path, signal) {
       h('h1', {}, stored(name(last))),
       h('p.error', { role: 'alert', hidden: true }),
       area ||
+        (topic &&
+          node.kind !== 'consumer' &&
+          h(
+            'p',
+            {},
+            `This ${node.kind} belongs to the topic `,
+            h('a', { href: `#/topics/${topic}` }, stored(shown(topic))),
+            '.',
+          )) ||
         (!editable &&
           text === 'queue' &&
           h(
@@ -317,7 +327,10 @@ export async function showValue(panel, path, signal) {
           ['Modified', `${moment(node.modify_time_ms)}, index ${count(node.index)}`],
           ['Created', `${moment(node.create_time_ms)}, index ${count(node.create_index)}`],
           ['Written by', node.writer_name ?? node.writer],
-          node.left_ms !== undefined && ['Expires in', span(Number(node.left_ms))],
+          node.left_ms !== undefined && [
+            topic ? 'Due in' : 'Expires in',
+            span(Number(node.left_ms)),
+          ],
           node.owner_session && [
             'Owned by',
             h('a', { href: `#/sessions/${node.owner_session}` }, `session ${node.owner_session}`),
