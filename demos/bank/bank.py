@@ -19,36 +19,53 @@ import dongting  # noqa: E402  not needed where the package is installed
 from dongting import do  # noqa: E402
 
 TRANSFERS, RECEIPTS, CONSUMER = "bank.transfers", "bank.receipts", "tellers"
+LETTERS, LEDGER = "bank.letters", "bank.ledger"
 OPENING = dict.fromkeys(["ann", "bob", "eve", "joe"], 10000)
 POISONED = 5  # the number of the transfer that no teller can book
 
 
 def parse(message: dongting.Message) -> Tuple[str, str, int]:
-    payer, payee, amount = (message.value or b"").decode().split()
+    _, payer, payee, amount = (message.value or b"").decode().split()
     return payer, payee, int(amount)
+
+
+def number_of(message: dongting.Message) -> int:
+    return int((message.value or b"").split()[0])
 
 
 def open_bank(store: dongting.Store) -> None:
     store.put_many({f"bank.accounts.{name}": str(money) for name, money in OPENING.items()})
     store.put("bank.booked", "0")
-    store.topic_add(TRANSFERS)
-    store.topic_add(RECEIPTS)
-    store.queue_add(TRANSFERS, CONSUMER, lease=2, max_attempts=10, backoff=0.01, max_backoff=0.1)
+    for topic in TRANSFERS, RECEIPTS, LETTERS, LEDGER:
+        store.topic_add(topic)
+    store.topic_source(LEDGER, "bank.accounts")
+    store.queue_add(
+        TRANSFERS,
+        CONSUMER,
+        lease=2,
+        max_attempts=10,
+        backoff=0.01,
+        max_backoff=0.1,
+        order_by_key=True,
+    )
 
 
 def order(store: dongting.Store) -> None:
     """Publish numbered transfers until SIGTERM arrives, and record how many there were."""
-    stopped, count = [], 0
+    stopped = []
     signal.signal(signal.SIGTERM, lambda *_: stopped.append(True))
-    with store.publisher(TRANSFERS) as publisher:
-        while not stopped:
-            payer, payee = random.sample(list(OPENING), 2)
-            amount = "plenty" if count == POISONED else random.randint(1, 99)
-            publisher.publish(f"{payer} {payee} {amount}", key=str(count))
-            count += 1
-            if count % 5 == 0:  # in bursts, so that every teller gets some
-                time.sleep(0.1)
-    store.put("bank.ordered", str(count))
+    producer = store.producer(TRANSFERS, "customer")
+    print(f"continues with transfer {producer.sequence}", flush=True)
+    while not stopped:
+        number = producer.sequence
+        payer, payee = random.sample(list(OPENING), 2)
+        amount = "plenty" if number == POISONED else random.randint(1, 99)
+        producer.publish(
+            [dongting.Message(f"{number} {payer} {payee} {amount}".encode(), payer.encode())]
+        )
+        if number % 5 == 0:  # in bursts, so that every teller gets some
+            time.sleep(0.1)
+    store.put("bank.ordered", str(producer.sequence))
 
 
 def book(store: dongting.Store) -> None:
@@ -74,6 +91,7 @@ def book(store: dongting.Store) -> None:
                         do.increment(f"bank.accounts.{payee}", amount),
                         do.increment(f"bank.bookings.{job.offset}"),
                         do.publish(RECEIPTS, job.value, key=job.key),
+                        do.timer_set(LETTERS, str(job.offset), [job.value], delay=0.5),
                         do.increment("bank.booked"),
                     ],
                 )
@@ -88,13 +106,15 @@ def expect(what: str, found: object, expected: object) -> None:
 
 
 def audit(store: dongting.Store) -> None:
-    """Wait for the tellers, and compare the transfers with the receipts, dead letters and balances."""
+    """Wait for the tellers and timers, and compare the transfers with all of their effects."""
     deadline = time.monotonic() + 120
-    while store.queue_get(TRANSFERS, CONSUMER).unfinished and time.monotonic() < deadline:
+    while time.monotonic() < deadline and (
+        store.queue_get(TRANSFERS, CONSUMER).unfinished or store.topic_get(LETTERS).timers
+    ):
         time.sleep(0.1)
     numbers = list(range(int(store.get("bank.ordered") or 0)))
     transfers = list(store.read(TRANSFERS))
-    ordered = [int(transfer.key or b"") for transfer in transfers]
+    ordered = list(map(number_of, transfers))
     expect(f"each of {len(numbers)} transfers is in the topic once", ordered, numbers)
 
     jobs = store.job_list(TRANSFERS, CONSUMER)
@@ -105,13 +125,22 @@ def audit(store: dongting.Store) -> None:
 
     bookings = {int(node.name): node.value for node in store.list("bank.bookings")}
     expect("each of the others is booked once", bookings, dict.fromkeys(numbers, b"1"))
-    receipts = sorted(int(receipt.key or b"") for receipt in store.read(RECEIPTS))
-    expect("each of them has one receipt", receipts, numbers)
+    receipts = list(store.read(RECEIPTS))
+    expect("each of them has one receipt", sorted(map(number_of, receipts)), numbers)
+    booked, sent = (
+        [each.value for each in sorted(messages, key=lambda each: each.key or b"")]
+        for messages in (receipts, transfers)
+    )
+    expect("each payer's transfers are booked in their order", booked, sent)
+    expect("each timer has sent one letter", sorted(map(number_of, store.read(LETTERS))), numbers)
 
-    expected, total = dict(OPENING), sum(OPENING.values())
-    for payer, payee, amount in map(parse, transfers):
-        expected[payer] -= amount
-        expected[payee] += amount
+    expected, total, steps = dict(OPENING), sum(OPENING.values()), []
+    for payer, payee, amount in map(parse, receipts):
+        for name, change in (payer, -amount), (payee, amount):
+            expected[name] += change
+            steps.append((f"bank.accounts.{name}".encode(), expected[name]))
+    ledger = [(entry.key, int(entry.value or 0)) for entry in store.read(LEDGER)]
+    expect("the change feed has every change of a balance, in order", ledger, steps)
     found = {node.name: int(node.value or 0) for node in store.list("bank.accounts")}
     expect(f"the balances still add up to {total}", sum(found.values()), total)
     expect(f"the balances are {expected}", found, expected)

@@ -57,6 +57,12 @@ for _ in $(seq "$rounds"); do
     await_takeover
     start teller2 book
 
+    say "The customer is killed, and starts again under the same name"
+    crash customer
+    start customer order
+    until_true 60 grep -q continues "$place/customer.log" || fail "the customer does not start"
+    echo "   it $(grep continues "$place/customer.log")"
+
     old=$(leader 1,2,3)
     say "The leader, node $old, is killed"
     crash "$old"
