@@ -197,7 +197,6 @@ def start_healthy(cluster: Cluster) -> None:
     )
     Api(cluster.nodes[1]).fill("jobs", 1, reader=0)
     Api(cluster.nodes[1])(201, "PUT queues/jobs/workers", {"from": "end"})
-    Api(cluster.nodes[1])(201, "POST timers/jobs/", {"delay_ms": 10**8, "messages": {"value": ""}})
 
 
 # What changes for an alarm to ring: metrics, a part of their labels, and what they become. Of counters

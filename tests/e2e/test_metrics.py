@@ -84,6 +84,8 @@ def telling_cluster(workspace):
     check_equal(console.put("/v1/topics/t", b"").status, 201)
     check_equal(console.put("/v1/positions/t/c", b'{"offset": 0}', Content_Type=JSON).status, 204)
     check_equal(console.put("/v1/queues/t/q", b"").status, 201)
+    timer = b'{"delay_ms": 3600000, "messages": [{"value": ""}]}'
+    check_equal(console.put("/v1/timers/t/later", timer, Content_Type=JSON).status, 201)
     return cluster
 
 
