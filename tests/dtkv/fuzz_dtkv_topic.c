@@ -2,6 +2,7 @@
 //
 // Input: records of u8 operation, u8 length and that many bytes of payload. Operation 0 lets a second
 // pass, and 255 is DTKV_JOB_COPY. A refused request changes nothing, and the state survives a snapshot.
+// A twin without a history, which is restored before each request, must reach the same state.
 
 #include "base/dt_assert.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
@@ -30,6 +31,18 @@ static void s_request (kv_fixture_t *kv, uint8_t operation, const uint8_t *body,
     }
 }
 
+static kv_fixture_t s_twin (const kv_fixture_t *kv)
+{
+    kv_fixture_t twin = {.context = kv->context};
+    dt_buffer_t stream = {0};
+    kv_snapshot (kv->store, 1000, &stream);
+    const int rc = kv_restore (&stream, 777, &DTKV_LIMITS_DEFAULT, &twin.store);
+    dt_assert (rc == 0);
+    dtkv_store_keep_history (twin.store, 0);
+    dt_buffer_deinit (&stream);
+    return twin;
+}
+
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
 {
     kv_fixture_t kv;
@@ -37,17 +50,16 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
     (void) kv_apply_text (&kv, PROTOCOL_TOPIC_SET, "['d.t' 1 [] 1]");
     const int code = kv_apply_text (&kv, PROTOCOL_POSITION_SET, "['d.t.c' 0]");
     dt_assert (code == DTKV_SUCCESS);
+    kv_fixture_t twin = s_twin (&kv);
     for (size_t at = 0; at + 2 <= bytes && at + 2 + data[at + 1] <= bytes; at += 2 + data[at + 1]) {
         s_request (&kv, data[at], data + at + 2, data[at + 1]);
+        s_request (&twin, data[at], data + at + 2, data[at + 1]);
+        dt_assert (dtkv_store_digest (twin.store) == dtkv_store_digest (kv.store));
+        dtkv_store_check (kv.store);
+        kv_fixture_deinit (&twin);
+        twin = s_twin (&kv);
     }
-    dtkv_store_check (kv.store);
-    dt_buffer_t stream = {0};
-    dtkv_store_t *again = NULL;
-    kv_snapshot (kv.store, 1000, &stream);
-    const int rc = kv_restore (&stream, 777, &DTKV_LIMITS_DEFAULT, &again);
-    dt_assert (rc == 0);
-    dtkv_store_destroy (&again);
-    dt_buffer_deinit (&stream);
+    kv_fixture_deinit (&twin);
     kv_fixture_deinit (&kv);
     return 0;
 }

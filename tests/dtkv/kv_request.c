@@ -273,6 +273,11 @@ static const char *s_pack (dt_buffer_t *out, const char *text)
     return end;
 }
 
+void kv_pack (dt_buffer_t *out, const char *text)
+{
+    s_pack (out, text);
+}
+
 int kv_apply_text (kv_fixture_t *self, uint16_t operation, const char *body)
 {
     dt_buffer_clear (&self->body);

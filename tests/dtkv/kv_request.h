@@ -61,6 +61,9 @@ int kv_session (kv_fixture_t *self, uint16_t operation, uint64_t number);
 int kv_apply_text (kv_fixture_t *self, uint16_t operation, const char *body);
 int kv_read_text (kv_fixture_t *self, uint16_t operation, const char *body);
 
+// Append the object that such a text describes.
+void kv_pack (dt_buffer_t *out, const char *text);
+
 // The last reply as text: nil, true, false, numbers, "bytes", [ ... ] with single spaces. Valid
 // until the next.
 const char *kv_reply (kv_fixture_t *self);

@@ -77,7 +77,7 @@ target_compile_definitions (dtsim_topics_planted PRIVATE DT_PLANTED_BUGS)
 
 # The same world with work queues.
 dt_library (dt_sim_queues
-    SOURCES sim_queues.c sim_queues_history.c sim_queues_operator.c sim_queues_worker.c
+    SOURCES sim_queues.c sim_queues_history.c sim_queues_operator.c sim_queues_order.c sim_queues_worker.c
     LINK dt_sim_topics)
 dt_test (test_sim_queues SOURCES test_sim_queues.c LINK dt_sim_few dt_sim_queues)
 dt_program (dtsim_queues SOURCES dtsim_queues.c LINK dt_sim_queues)
@@ -85,6 +85,17 @@ dt_program (dtsim_queues_planted
     SOURCES dtsim_queues.c sim_main.c sim_planted.c $<TARGET_OBJECTS:dt_dtkv_planted>
     LINK dt_sim_queues)
 target_compile_definitions (dtsim_queues_planted PRIVATE DT_PLANTED_BUGS)
+
+# The same world with timers, named producers and change feeds.
+dt_library (dt_sim_publishing
+    SOURCES sim_publishing.c sim_publishing_feed.c sim_publishing_producer.c sim_publishing_source.c
+            sim_publishing_timer.c
+    LINK dt_sim_topics)
+dt_program (dtsim_publishing SOURCES dtsim_publishing.c LINK dt_sim_publishing)
+dt_program (dtsim_publishing_planted
+    SOURCES dtsim_publishing.c sim_main.c sim_planted.c $<TARGET_OBJECTS:dt_dtkv_planted>
+    LINK dt_sim_publishing)
+target_compile_definitions (dtsim_publishing_planted PRIVATE DT_PLANTED_BUGS)
 
 # The size and the speed of a large cluster.
 dt_program (dtsim_scale SOURCES dtsim_scale.c LINK dt_sim)
@@ -156,6 +167,8 @@ add_test (NAME dtsim_topics_sample COMMAND dtsim_topics --seeds 6)
 add_test (NAME dtsim_topics_many COMMAND dtsim_topics --once --from 7 --seeds 50)
 add_test (NAME dtsim_queues_sample COMMAND dtsim_queues --seeds 4)
 add_test (NAME dtsim_queues_many COMMAND dtsim_queues --once --from 5 --seeds 30)
+add_test (NAME dtsim_publishing_sample COMMAND dtsim_publishing --seeds 3)
+add_test (NAME dtsim_publishing_many COMMAND dtsim_publishing --once --from 4 --seeds 25)
 add_test (NAME dtsim_scale_small COMMAND dtsim_scale 9 30)
 add_test (NAME dtsim_access_sample COMMAND dtsim_access --once --seeds 40)
 # Seed 18: a node without an address at its hubs was not answered for three seconds after a restart.
@@ -212,8 +225,11 @@ endforeach ()
 foreach (bug abort-publishes snapshot-early directory-unsynced removed-early not-fetched block-unverified)
     sim_planted (dtsim_topics topic-${bug})
 endforeach ()
-foreach (bug token-unchecked abort-settles session-keeps-jobs dead-not-kept copy-misplaced)
+foreach (bug token-unchecked abort-settles session-keeps-jobs dead-not-kept copy-misplaced retry-frees-key)
     sim_planted (dtsim_queues queue-${bug})
+endforeach ()
+foreach (bug timer-fires-twice producer-sequence-unchecked feed-keeps-aborted)
+    sim_planted (dtsim_publishing ${bug})
 endforeach ()
 foreach (bug ack-before-sync skip-directory-sync no-crc-chain retry-sync snapshot-without-sessions
              no-noop truncate-on-stale-append commit-uncapped vote-before-durable no-stickiness
@@ -236,5 +252,5 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-
 endforeach ()
 
 dt_schedule ("^dtsim_" LABEL simulation)
-dt_schedule ("planted|shrinks|^dtsim_(plans|moves|topics|queues)_(many|regression)" LABEL extended)
+dt_schedule ("planted|shrinks|^dtsim_(plans|moves|topics|queues|publishing)_(many|regression)" LABEL extended)
 dt_schedule ("_sample$|_in_two_processes$" COST 10)

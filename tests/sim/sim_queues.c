@@ -117,6 +117,7 @@ static void s_before_faults (sim_topics_t *world)
                                              .queue = &self->queues[i % SIM_QUEUES]};
     }
     self->queues->stuck = 1;
+    self->queues[1].is_ordered = world->cluster->seed % 5 != 0;
     s_call (self->users, sim_queues_limit_topic);
     s_open_queues (self);
     for (int i = 0; i < OVERTAKING_PUBLISHES; i++) {
@@ -162,6 +163,9 @@ static void s_judge_queues (sim_queues_t *self)
     for (size_t i = 0; i < SIM_QUEUES; i++) {
         s_call (&self->users[i], sim_queues_list);
         sim_queues_judge_history (self->users->world, &self->queues[i]);
+        if (self->queues[i].is_ordered && sim_topics_is_fine (self->users->world)) {
+            sim_queues_judge_order (self->users->world, &self->queues[i]);
+        }
     }
 }
 

@@ -46,6 +46,7 @@ typedef struct {
 typedef struct {
     const char *path;
     uint64_t lease_ms, attempts_max;
+    bool is_ordered;       // By key.
     uint64_t stuck;        // How many jobs are being held for ever.
     uint64_t acknowledged; // The queue's own count, at the last topic_get.
     dt_buffer_t dead;      // A uint64_t for each dead letter of the last job_list.
@@ -142,5 +143,10 @@ void sim_queues_note (sim_queues_user_t *self, sim_job_event_t event, uint64_t c
 
 // Check the events of every job. The queue must have been drained, and then listed and described.
 void sim_queues_judge_history (sim_topics_t *world, sim_queue_t *queue);
+
+// --- sim_queues_order.c
+
+// Check the order of each key's jobs. The queue's history must have passed its check.
+void sim_queues_judge_order (sim_topics_t *world, sim_queue_t *queue);
 
 #endif // SIM_QUEUES_H

@@ -36,7 +36,7 @@ void sim_queues_set (sim_queues_user_t *self, bool is_paused)
     sim_topics_write_path (body, 3, self->queue->path);
     msgpack_write_uint (body, PROTOCOL_TOPIC_CREATE_OR_CHANGE);
     SIM_QUEUES_WRITE (body, NULL, self->queue->lease_ms, self->queue->attempts_max, backoff_ms, 300,
-                      open_max, is_paused);
+                      open_max, is_paused, self->queue->is_ordered);
 }
 
 static void s_described (sim_queues_user_t *self, const protocol_reply_t *reply,

@@ -8,6 +8,7 @@
 
 enum {
     CLEAN_WITHIN_S = 700, // The scrub, and a snapshot that frees little, wait for ten minutes.
+    HISTORY_BYTES = 70000,
     MEMORY_MAX =
         512 * 1024, // This leaves 32 KiB for blocks, so that writers and readers use the disk.
 };
@@ -105,6 +106,9 @@ static void s_configure (void *argument, const sim_cluster_node_t *node,
 {
     const sim_topics_t *self = argument;
     options->memory_max = (self->cluster->seed / 2 + node->id) % 3 ? self->workload.memory_max : 0;
+    if ((self->cluster->seed / 6 + node->id) % 3 == 0) { // Only some replicas have a history.
+        options->store.history_bytes_max = options->store.history_bytes_max ? 0 : HISTORY_BYTES;
+    }
 }
 
 static void s_told (void *argument, uint32_t from, uint32_t to, const peer_part_t *part)

@@ -21,6 +21,7 @@ typedef enum {
 
 enum {
     SIM_TOPICS_CLIENTS = 8, // At most.
+    SIM_TOPICS_KEYS = 6,
     SIM_TOPICS_MAX = 256,
     SIM_TOPICS_MESSAGES_MAX = 32768,
     SIM_TOPICS_REST_S = 90, // Without faults, nothing that a client waits for takes longer.
@@ -150,7 +151,8 @@ bool sim_topics_is_member (const sim_topics_t *self, uint32_t id);
 void sim_topics_write_path (dt_buffer_t *body, uint32_t elements, const char *path);
 dt_buffer_t *sim_topics_write_pair (dt_buffer_t *body, uint32_t kind);
 
-// Write the body of a publish of new messages, and note them in the call.
+// Write an array of new messages, or the body of their publish, and note them in the call.
+void sim_topics_write_messages (sim_topics_t *self, sim_topics_call_t *call, dt_buffer_t *body);
 void sim_topics_write_publish (sim_topics_t *self, sim_topics_call_t *call, dt_buffer_t *body);
 
 // Give an idle client a call. The caller writes its body to the buffer that is returned.
@@ -172,6 +174,9 @@ void sim_topics_take (sim_topics_t *self, const protocol_reply_t *reply);
 // Find a topic, or add it.
 sim_topic_t *sim_topics_get (sim_topics_t *self, uint64_t id);
 void sim_topics_write_message (uint32_t serial, dt_buffer_t *out);
+
+// The number of a message's key, below SIM_TOPICS_KEYS. 0 if it has none.
+uint32_t sim_topics_key (uint32_t serial);
 
 // Move to the body of the next result in the reply to a transaction.
 msgpack_cursor_t *sim_topics_next_result (msgpack_cursor_t *cursor);

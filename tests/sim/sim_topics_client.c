@@ -22,17 +22,22 @@ dt_buffer_t *sim_topics_write_pair (dt_buffer_t *body, uint32_t kind)
     return body;
 }
 
-void sim_topics_write_publish (sim_topics_t *self, sim_topics_call_t *call, dt_buffer_t *body)
+void sim_topics_write_messages (sim_topics_t *self, sim_topics_call_t *call, dt_buffer_t *body)
 {
     call->serial = self->serial + 1;
     call->count = 1 + (uint32_t) sim_topics_below (self, 4);
     self->serial += call->count;
     dt_assert (self->serial < SIM_TOPICS_MESSAGES_MAX);
-    sim_topics_write_path (body, 2, sim_topics_name (call->path));
     msgpack_write_array (body, call->count);
     for (uint32_t i = 0; i < call->count; i++) {
         sim_topics_write_message (call->serial + i, body);
     }
+}
+
+void sim_topics_write_publish (sim_topics_t *self, sim_topics_call_t *call, dt_buffer_t *body)
+{
+    sim_topics_write_path (body, 2, sim_topics_name (call->path));
+    sim_topics_write_messages (self, call, body);
 }
 
 static void s_transaction (sim_topics_t *self, sim_topics_client_t *client)

@@ -32,11 +32,21 @@ static uint32_t s_value (uint64_t serial, uint64_t words[WORDS_MAX])
     return bytes;
 }
 
+uint32_t sim_topics_key (uint32_t serial)
+{
+    return (uint32_t) (dt_hash_mix (serial) >> 32) % SIM_TOPICS_KEYS;
+}
+
+// The keys differ only in their length, and the first one is empty.
 void sim_topics_write_message (uint32_t serial, dt_buffer_t *out)
 {
     uint64_t words[WORDS_MAX];
-    msgpack_write_array (out, 1);
+    const uint32_t key = sim_topics_key (serial);
+    msgpack_write_array (out, key ? 2 : 1);
     msgpack_write_bin (out, words, s_value (serial, words));
+    if (key) {
+        msgpack_write_bin (out, (uint8_t[SIM_TOPICS_KEYS]){0}, key - 1);
+    }
 }
 
 // 0 if no client has sent this value.
@@ -143,6 +153,9 @@ static uint64_t s_take_position (msgpack_cursor_t *cursor, ptrdiff_t client)
         msgpack_cursor_uint (cursor);
         position = name.bytes == 1 && name.data[0] == '0' + client ? offset : position;
     }
+    for (int i = 0; i < 3; i++) {
+        msgpack_cursor_skip (cursor, 0);
+    }
     return position;
 }
 
@@ -187,10 +200,12 @@ uint64_t sim_topics_judge_message (sim_topics_t *self, sim_topic_t *topic, uint6
 {
     msgpack_cursor_array (cursor);
     const uint64_t time_ms = msgpack_cursor_uint (cursor);
-    msgpack_cursor_array (cursor);
+    const uint32_t elements = msgpack_cursor_array (cursor);
     const uint32_t serial = s_serial_of (self, msgpack_cursor_bytes (cursor));
+    const size_t key = elements > 1 ? msgpack_cursor_bytes (cursor).bytes + 1 : 0;
     sim_message_t *message = &self->messages[serial];
     s_place (self, serial, topic, offset);
+    sim_topics_expect (self, key == sim_topics_key (serial));
     sim_topics_expect (self, message->time_ms == 0 || message->time_ms == time_ms);
     message->time_ms = time_ms;
     return time_ms;
