@@ -38,7 +38,6 @@ static kv_fixture_t s_twin (const kv_fixture_t *kv)
     kv_snapshot (kv->store, 1000, &stream);
     const int rc = kv_restore (&stream, 777, &DTKV_LIMITS_DEFAULT, &twin.store);
     dt_assert (rc == 0);
-    dtkv_store_keep_history (twin.store, 0);
     dt_buffer_deinit (&stream);
     return twin;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/core/topic/dtkv_words.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -232,6 +233,18 @@ int kv_session (kv_fixture_t *self, uint16_t operation, uint64_t number)
     return kv_apply (self, operation);
 }
 
+static const char *s_pack_words (dt_buffer_t *out, const char *text)
+{
+    dt_buffer_t words = {0};
+    for (char *end; *text != '}'; text = end + strspn (end, " ")) {
+        dtkv_words_write (&(uint64_t){strtoull (text, &end, 10)}, 1, &words);
+        dt_assert (end > text);
+    }
+    msgpack_write_bin (out, words.data, (uint32_t) words.bytes);
+    dt_buffer_deinit (&words);
+    return text + 1;
+}
+
 // Pack the object a text begins with; what stands behind it.
 static const char *s_pack (dt_buffer_t *out, const char *text)
 {
@@ -259,6 +272,9 @@ static const char *s_pack (dt_buffer_t *out, const char *text)
         msgpack_write_bin (out, inner.data, (uint32_t) inner.bytes);
         dt_buffer_deinit (&inner);
         return strchr (text, '>') + 1;
+    }
+    if (*text == '{') {
+        return s_pack_words (out, text + 1);
     }
     if (*text == 'n') {
         msgpack_write_nil (out);

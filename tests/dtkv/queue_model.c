@@ -29,12 +29,43 @@ int queue_model_open (const model_queue_t *queue)
            queue_model_count (queue, PROTOCOL_JOB_READY);
 }
 
+static bool s_is_ordered (const model_queue_t *queue)
+{
+    return queue->settings[PROTOCOL_QUEUE_ORDER_BY_KEY];
+}
+
+static int s_started (const model_queue_t *queue)
+{
+    return queue_model_open (queue) -
+           (s_is_ordered (queue) ? queue_model_count (queue, PROTOCOL_JOB_READY) : 0);
+}
+
 int queue_model_blocked (const model_queue_t *queue)
 {
-    return queue->settings[PROTOCOL_QUEUE_PAUSED] ? PROTOCOL_BLOCKED_PAUSED
-           : queue_model_open (queue) >= queue->settings[PROTOCOL_QUEUE_OPEN_MAX]
-               ? PROTOCOL_BLOCKED_OPEN
-               : PROTOCOL_BLOCKED_NOT;
+    return queue->settings[PROTOCOL_QUEUE_PAUSED]                          ? PROTOCOL_BLOCKED_PAUSED
+           : s_started (queue) >= queue->settings[PROTOCOL_QUEUE_OPEN_MAX] ? PROTOCOL_BLOCKED_OPEN
+                                                                           : PROTOCOL_BLOCKED_NOT;
+}
+
+void queue_model_learn_keys (const queue_model_t *self, model_queue_t *queue, int from, int to)
+{
+    while (s_is_ordered (queue) && !queue->settings[PROTOCOL_QUEUE_PAUSED] && from <= queue->next &&
+           queue->next < to) {
+        queue->jobs[queue->next++] =
+            (model_job_t){.exists = true, .state = PROTOCOL_JOB_READY, .time_ms = self->wall_ms};
+    }
+}
+
+static bool s_waits_for_key (const queue_model_t *self, const model_queue_t *queue, int offset)
+{
+    for (int i = 0; s_is_ordered (queue) && self->keys[offset] && i < queue->next; i++) {
+        const model_job_t *other = &queue->jobs[i];
+        if (other->exists && self->keys[i] == self->keys[offset] &&
+            (i < offset ? other->state != PROTOCOL_JOB_DEAD : other->state == PROTOCOL_JOB_HELD)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool s_is_suspect (const model_queue_t *queue, const model_job_t *job)
@@ -57,12 +88,18 @@ static bool s_may_get (const model_queue_t *queue, const model_job_t *job, int s
 int queue_model_take (const queue_model_t *self, model_queue_t *queue, model_take_t take)
 {
     int start = 0;
-    while (start < queue->next && !s_may_get (queue, &queue->jobs[start], take.session)) {
+    while (start < queue->next && (!s_may_get (queue, &queue->jobs[start], take.session) ||
+                                   s_waits_for_key (self, queue, start))) {
         start++;
     }
     const bool are_new = start == queue->next;
+    if (are_new && s_is_ordered (queue)) {
+        return 0;
+    }
+    const bool are_first_attempts =
+        are_new || (s_is_ordered (queue) && queue->jobs[start].attempts == 0);
     const int used =
-        are_new ? queue_model_open (queue) : queue_model_count (queue, PROTOCOL_JOB_HELD);
+        are_first_attempts ? s_started (queue) : queue_model_count (queue, PROTOCOL_JOB_HELD);
     const int wanted = MIN (take.count, queue->settings[PROTOCOL_QUEUE_OPEN_MAX] - used);
     int count = 0;
     for (; !queue->settings[PROTOCOL_QUEUE_PAUSED] && count < wanted && start + count < self->end;
@@ -72,7 +109,8 @@ int queue_model_take (const queue_model_t *self, model_queue_t *queue, model_tak
             *job = (model_job_t){.exists = true};
             queue->next++;
         } else if (count > 0 && (!s_is (job, PROTOCOL_JOB_READY) || job->attempts > 0 ||
-                                 queue->jobs[start].attempts > 1)) {
+                                 queue->jobs[start].attempts > 1 ||
+                                 s_waits_for_key (self, queue, start + count))) {
             break;
         }
         job->state = PROTOCOL_JOB_HELD;
@@ -209,6 +247,10 @@ static bool s_is_consumed (const queue_model_t *self, int offset)
 
 void queue_model_finish_entry (queue_model_t *self)
 {
+    for (int i = 0; i < MODEL_QUEUES; i++) {
+        queue_model_learn_keys (self, &self->queues[i], self->old_end, self->end);
+    }
+    self->old_end = self->end;
     while ((self->messages_max && self->end - self->first > self->messages_max) ||
            (self->until_consumed && s_is_consumed (self, self->first))) {
         self->first++;

@@ -41,6 +41,8 @@ typedef struct {
 typedef struct {
     int now_ms, wall_ms;
     int first, end;
+    int old_end;             // Before the current entry.
+    int keys[MODEL_OFFSETS]; // 0 for a message without one.
     int messages_max, until_consumed;
     model_queue_t queues[MODEL_QUEUES];
     model_session_t sessions[MODEL_SESSIONS];
@@ -59,6 +61,9 @@ int queue_model_count (const model_queue_t *queue, int state);
 int queue_model_open (const model_queue_t *queue);
 int queue_model_blocked (const model_queue_t *queue);
 
+// Tell a queue the keys at these offsets. The limit of its look-ahead is beyond MODEL_OFFSETS.
+void queue_model_learn_keys (const queue_model_t *self, model_queue_t *queue, int from, int to);
+
 // Returns the number of jobs that the take gets now.
 int queue_model_take (const queue_model_t *self, model_queue_t *queue, model_take_t take);
 
@@ -74,7 +79,7 @@ void queue_model_end_session (queue_model_t *self, model_session_t *session);
 // Apply a CLOCK entry. Returns whether it has ended a lease or a delay.
 bool queue_model_expire (queue_model_t *self);
 
-// After each entry: apply retention, and serve the waiting takes.
+// After each entry: pass on the new keys, apply retention, and serve the waiting takes.
 void queue_model_finish_entry (queue_model_t *self);
 
 #endif // QUEUE_MODEL_H

@@ -4,18 +4,20 @@
 // while further entries are applied.
 
 #include <check.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <sys/param.h>
 
 #include "base/dt_random.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
+#include "dtkv/core/topic/dtkv_message.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/dtkv/queue_model.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"
 
 // All times are multiples of TICK_MS, so that requests often meet a deadline exactly.
-enum { SEEDS = 40, ENTRIES = 800, TICK_MS = 100, SESSION_MS = 1500, TEXT_BYTES = 256 };
+enum { SEEDS = 60, ENTRIES = 800, TICK_MS = 100, SESSION_MS = 1500, TEXT_BYTES = 512 };
 
 typedef struct {
     dt_entry_t context;
@@ -23,7 +25,11 @@ typedef struct {
     uint64_t digest; // After it.
 } s_entry_t;
 
+static const char *const s_messages[] = {"['v']", "['v' '']", "['v' 'a']",
+                                         "[nil 'b' 'h' 'a']"}; // By key.
+
 static queue_model_t s_model;
+static bool s_prefers_order;   // In this run.
 static model_queue_t *s_queue; // The one that the current request is for.
 static dt_random_t s_random;
 static kv_fixture_t s_kv, s_twin;
@@ -235,7 +241,8 @@ static int s_write_publish (void)
     EXPECT ("%d", s_model.end);
     ASK ("['t' [");
     for (int count = 1 + s_below (4); count > 0; count--) {
-        ASK ("['%d']", s_model.end++);
+        s_model.keys[s_model.end] = s_below (sizeof s_messages / sizeof *s_messages);
+        ASK ("%s", s_messages[s_model.keys[s_model.end++]]);
     }
     ASK ("]]");
     return 0;
@@ -337,13 +344,53 @@ static void s_copy (void)
     s_apply (DTKV_JOB_COPY, 0);
 }
 
-static int s_code_of_set (int mode, int offset)
+static uint64_t s_hash_of_key (int offset)
+{
+    dt_buffer_t packed = {0};
+    msgpack_cursor_t cursor;
+    kv_pack (&packed, s_messages[s_model.keys[offset]]);
+    msgpack_cursor_init (&cursor, packed.data, packed.bytes);
+    const dtkv_message_t message = dtkv_message_read (&cursor);
+    const uint64_t hash = dtkv_message_key_hash (&message);
+    dt_buffer_deinit (&packed);
+    return hash;
+}
+
+// The queue may have moved either way since the leader read these keys.
+static void s_read_ahead (void)
+{
+    const int near = s_queue->next + (s_below (3) ? 0 : s_below (8) - 5);
+    const int from = MAX (0, near);
+    const int wanted = from + 1 + s_below (16);
+    const int to = MIN (wanted, s_model.end);
+    const int id = s_below (10) ? s_queue->id : 1;
+    ASK ("['t' [%d %d {", id, from);
+    for (int i = from; i < to; i++) {
+        ASK ("%" PRIu64 " ", s_hash_of_key (i));
+    }
+    ASK ("}]]");
+    if (id == s_queue->id) {
+        queue_model_learn_keys (&s_model, s_queue, from, to);
+    }
+    s_apply (DTKV_JOB_COPY, 0);
+}
+
+static bool s_refuses_order (void)
+{
+    return !s_queue->settings[PROTOCOL_QUEUE_ORDER_BY_KEY] &&
+           queue_model_open (s_queue) + queue_model_count (s_queue, PROTOCOL_JOB_DEAD) > 0;
+}
+
+static int s_code_of_set (int mode, int offset, bool orders)
 {
     if (mode == (s_queue->id ? PROTOCOL_TOPIC_CREATE : PROTOCOL_TOPIC_CHANGE)) {
         return s_if_found (DTKV_IS_TOPIC);
     }
     if (offset == MODEL_NIL || (s_queue->id && mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) ||
         (offset >= s_model.first && offset <= s_model.end)) {
+        if (orders && mode != PROTOCOL_TOPIC_CREATE_OR_KEEP && s_refuses_order ()) {
+            return DTKV_CLIENT_REQ_ERROR;
+        }
         return s_queue->id ? DTKV_SUCCESS_OVERWRITE : DTKV_SUCCESS;
     }
     return offset < s_model.first ? DTKV_TRIMMED : DTKV_BEYOND_END;
@@ -351,14 +398,18 @@ static int s_code_of_set (int mode, int offset)
 
 static void s_set (void)
 {
-    static const int values[PROTOCOL_QUEUE_SETTINGS][5] = {
+    static const int values[PROTOCOL_QUEUE_ORDER_BY_KEY][5] = {
         {MODEL_NIL, 100, 500, 1000, 5000}, {MODEL_NIL, 0, 1, 2, 4},
         {MODEL_NIL, 0, 100, 100, 300},     {MODEL_NIL, 0, 300, 500, 5000},
         {MODEL_NIL, 1, 5, 20, 100},        {MODEL_NIL, 0, 0, 0, 1}};
     const int mode = s_below (4);
     const int offset =
         s_below (4) ? MODEL_NIL : s_model.first - 1 + s_below (s_model.end - s_model.first + 3);
-    const int code = s_code_of_set (mode, offset);
+    const bool is_usual = s_below (20) > 0;
+    const int order = !is_usual                           ? !s_prefers_order
+                      : s_refuses_order () && s_below (4) ? MODEL_NIL
+                                                          : s_prefers_order;
+    const int code = s_code_of_set (mode, offset, order == 1);
     const bool changes =
         code == 0 || (code == DTKV_SUCCESS_OVERWRITE && mode != PROTOCOL_TOPIC_CREATE_OR_KEEP);
     if (code == 0) {
@@ -367,7 +418,7 @@ static void s_set (void)
     s_ask_queue ();
     ASK ("%d [", mode);
     for (int i = 0; i < PROTOCOL_QUEUE_SETTINGS; i++) {
-        const int value = values[i][s_below (5)];
+        const int value = i == PROTOCOL_QUEUE_ORDER_BY_KEY ? order : values[i][s_below (5)];
         s_ask_number (value);
         s_queue->settings[i] = changes && value != MODEL_NIL ? value : s_queue->settings[i];
     }
@@ -498,8 +549,28 @@ static void s_describe (void)
             s_expect_queue (&s_model.queues[i]);
         }
     }
-    EXPECT ("]]");
+    EXPECT ("] 0 0 nil]");
     s_read (PROTOCOL_TOPIC_GET, 0);
+}
+
+// An ordered queue would stall unless the leader both wakes up and reads the keys that it lacks.
+static void s_check_plan (void)
+{
+    bool lacks_keys = false;
+    for (const model_queue_t *queue = s_model.queues; queue < s_model.queues + MODEL_QUEUES;
+         queue++) {
+        lacks_keys |= queue->settings[PROTOCOL_QUEUE_ORDER_BY_KEY] && queue->next < s_model.end &&
+                      !queue->settings[PROTOCOL_QUEUE_PAUSED];
+    }
+    dt_buffer_t plan = {0}, payload = {0};
+    const bool has_plan = dtkv_job_copy_plan (dtkv_store_tree (s_kv.store)->topics, s_kv.now_ms,
+                                              false, &plan, &payload);
+    if (has_plan != lacks_keys ||
+        (lacks_keys && dtkv_store_due_ms (s_twin.store) > s_kv.now_ms + 1000)) {
+        ck_abort_msg ("the leader reads ahead wrongly after entry %d", s_next_index () - 1);
+    }
+    dt_buffer_deinit (&plan);
+    dt_buffer_deinit (&payload);
 }
 
 static void s_list (void)
@@ -590,10 +661,10 @@ static void s_write (void)
     static const struct {
         void (*write) (void);
         int percent;
-    } writes[] = {{s_take, 21},  {s_settle_nothing, 1}, {s_settle, 20}, {s_transact, 10},
-                  {s_clock, 11}, {s_publish, 7},        {s_set, 6},     {s_copy, 6},
+    } writes[] = {{s_take, 20},  {s_settle_nothing, 1}, {s_settle, 19}, {s_transact, 10},
+                  {s_clock, 10}, {s_publish, 7},        {s_set, 6},     {s_copy, 5},
                   {s_extend, 4}, {s_session, 4},        {s_end, 3},     {s_settle_dead, 3},
-                  {s_retain, 2}, {s_trim, 1},           {s_remove, 1}};
+                  {s_retain, 2}, {s_trim, 1},           {s_remove, 1},  {s_read_ahead, 4}};
     size_t at = 0;
     for (int percent = s_below (100); percent >= writes[at].percent; at++) {
         percent -= writes[at].percent;
@@ -601,7 +672,7 @@ static void s_write (void)
     s_model.now_ms += s_below (30) ? (s_below (4) == 0) * TICK_MS : 8 * TICK_MS;
     s_model.wall_ms = s_below (100000);
     s_queue = &s_model.queues[s_below (MODEL_QUEUES)];
-    writes[at].write ();
+    (s_prefers_order && !s_queue->id ? s_set : writes[at].write) ();
 }
 
 START_TEST (queues_behave_like_their_model)
@@ -611,6 +682,7 @@ START_TEST (queues_behave_like_their_model)
     kv_fixture_init (&s_kv, &DTKV_LIMITS_DEFAULT);
     kv_fixture_init (&s_twin, &DTKV_LIMITS_DEFAULT);
     s_model = (queue_model_t){.now_ms = TICK_MS};
+    s_prefers_order = _i % 2;
     s_retain ();
     while (s_kv.context.index < ENTRIES && s_model.end < MODEL_OFFSETS - SPARE_OFFSETS) {
         s_write ();
@@ -619,6 +691,7 @@ START_TEST (queues_behave_like_their_model)
         s_read_jobs ();
         dtkv_store_check (s_kv.store);
         s_follow ();
+        s_check_plan ();
     }
     dtkv_snapshot_destroy (&s_snapshot);
     dt_buffer_deinit (&s_stream);

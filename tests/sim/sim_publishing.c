@@ -90,9 +90,14 @@ static void s_follow (sim_publisher_t *self)
 
 static void s_draw (sim_topics_t *world, sim_topics_client_t *client)
 {
-    static void (*const roles[SIM_TOPICS_CLIENTS]) (sim_publisher_t *) = {
-        s_follow,           sim_timers_draw,         sim_producers_draw,      sim_producers_draw,
-        sim_feeds_observe, sim_feeds_change_source, sim_feeds_change_source, sim_feeds_change_source};
+    static void (*const roles[SIM_TOPICS_CLIENTS]) (sim_publisher_t *) = {s_follow,
+                                                                          sim_timers_draw,
+                                                                          sim_producers_draw,
+                                                                          sim_producers_draw,
+                                                                          sim_feeds_observe,
+                                                                          sim_feeds_change_source,
+                                                                          sim_feeds_change_source,
+                                                                          sim_feeds_change_source};
     sim_publishing_t *self = world->workload.state;
     sim_publisher_t *user = &self->users[client - world->clients];
     if (world->cluster->calm) {

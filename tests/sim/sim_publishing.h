@@ -12,8 +12,8 @@ enum { SIM_TIMER_NAMES = 4, SIM_PRODUCERS = 2, SIM_FEEDS = 3 };
 
 typedef struct {
     sim_topics_totals_t topics;
-    uint64_t fired, moved, cancelled;       // Timers.
-    uint64_t produced, duplicates, fenced;  // Batches of producers.
+    uint64_t fired, moved, cancelled;        // Timers.
+    uint64_t produced, duplicates, fenced;   // Batches of producers.
     uint64_t changes, expiries, comparisons; // Of feeds.
 } sim_publishing_totals_t;
 
@@ -65,7 +65,8 @@ struct sim_publisher {
     uint64_t session, seq;         // A short session, which it often loses.
     uint64_t subject;              // The number of the timer or feed that the call is about.
     uint64_t delay_ms, mode;       // Of a timer_set.
-    uint32_t timers[SIM_TIMER_NAMES + 1]; // Each one's first serial number, or 0. The last has no name.
+    uint32_t
+        timers[SIM_TIMER_NAMES + 1]; // Each one's first serial number, or 0. The last has no name.
     sim_process_t process;
     uint64_t token; // Of its last lock.
 };

@@ -70,8 +70,9 @@ static void s_published (sim_publisher_t *self, const protocol_reply_t *reply,
         sim_topics_expect (self->world, reply->code == DTKV_OUT_OF_SEQUENCE);
         sim_topics_expect (self->world, !has_number || number == process->sequence);
     } else {
-        sim_topics_expect (self->world, reply->code == DTKV_DUPLICATE ||
-                                            (reply->code == 0 && process->from == process->sequence));
+        sim_topics_expect (self->world,
+                           reply->code == DTKV_DUPLICATE ||
+                               (reply->code == 0 && process->from == process->sequence));
         if (has_number) {
             s_acknowledge (self, number);
         }
@@ -145,8 +146,9 @@ void sim_producers_check (sim_publisher_t *self)
             const bool is_read = messages[input[i]].seen_ns != 0;
             if (is_read != (i < self->process.sequence) ||
                 (is_read && i > 0 && messages[input[i]].offset < messages[input[i - 1]].offset)) {
-                sim_topics_fail (self->world, "message %zu of the %" PRIu64 " of producer %u is %s", i,
-                                 self->process.sequence, name, is_read ? "out of order" : "lost");
+                sim_topics_fail (self->world, "message %zu of the %" PRIu64 " of producer %u is %s",
+                                 i, self->process.sequence, name,
+                                 is_read ? "out of order" : "lost");
             }
         }
     }

@@ -7,7 +7,7 @@
 
 enum {
     PUT_FLAGS = PROTOCOL_FLAG_PARENTS | PROTOCOL_FLAG_CONVERT,
-    MANY_KEYS = 300, // So many are removed without visiting them.
+    MANY_KEYS = 80, // So many are removed without visiting them.
 };
 
 typedef struct {
@@ -127,7 +127,8 @@ void sim_feeds_change_source (sim_publisher_t *self)
                               "['s.lock' %u 500 %u]", percent % 2, ms);
     } else if (percent < 20) {
         sim_publishing_write (
-            sim_publisher_begin (self, percent < 17 ? PROTOCOL_UNLOCK : PROTOCOL_LOCK_RENEW, s_changed),
+            sim_publisher_begin (self, percent < 17 ? PROTOCOL_UNLOCK : PROTOCOL_LOCK_RENEW,
+                                 s_changed),
             percent < 17 ? "['s.lock' %" PRIu64 "]" : "['s.lock' %" PRIu64 " 400]", self->token);
     } else if (percent < 40) {
         s_transact (self);

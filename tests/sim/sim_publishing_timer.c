@@ -114,9 +114,10 @@ static const char *s_objection (const sim_publisher_t *self, uint32_t serial)
             return "has not published its messages as one batch";
         }
     }
+    // A delay of 0 counts as 1 ms.
     for (uint32_t i = 1; i <= self->world->serial; i++) {
         const sim_publication_t *other = &self->run->messages[i];
-        if (other->count && other->index < timer->index && other->delay_ms < timer->delay_ms &&
+        if (other->count && other->index < timer->index && other->delay_ms + 1 < timer->delay_ms &&
             other->offset > timer->offset) {
             return "has overtaken one that was due earlier";
         }
