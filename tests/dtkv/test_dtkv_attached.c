@@ -69,6 +69,19 @@ START_TEST (attached_node_goes_with_its_session_and_is_everybodys_until_then)
 }
 END_TEST
 
+START_TEST (a_key_below_a_temporary_directory_cannot_be_attached)
+{
+    assert_apply (SESSION_OPEN_AS, "[" ONE " 5000]", SUCCESS);
+    assert_apply (MKDIR_TEMP, "['d' 5000]", SUCCESS);
+    assert_apply (PUT, "['d.e.k' '1' 1]", SUCCESS);
+    assert_apply (PUT_ATTACHED, "['d.e.k' '2' " ONE "]", UNDER_TEMP_DIR);
+    assert_apply (PUT_ATTACHED, "['d.e.k' '2' " ONE " 512]", UNDER_TEMP_DIR);
+    assert_apply (PUT_ATTACHED, "['d.e.k' '2' " ONE " 256]", SUCCESS_OVERWRITE); // Only the value.
+    assert_apply (PUT_ATTACHED, "['d.e.k' '3' 0]", SUCCESS_OVERWRITE);
+    s_restore (DTKV_SNAPSHOT_ATTACHED);
+}
+END_TEST
+
 START_TEST (put_that_attaches_to_nothing_takes_the_node_out)
 {
     assert_apply (SESSION_OPEN_AS, "[" ONE " 5000]", SUCCESS);
@@ -199,6 +212,7 @@ int main (void)
     TCase *tcase = tcase_create ("attached");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, attached_node_goes_with_its_session_and_is_everybodys_until_then);
+    tcase_add_test (tcase, a_key_below_a_temporary_directory_cannot_be_attached);
     tcase_add_test (tcase, put_that_attaches_to_nothing_takes_the_node_out);
     tcase_add_test (tcase, attaching_has_its_refusals);
     tcase_add_test (tcase, one_transaction_attaches_to_several_sessions_or_to_none_of_them);

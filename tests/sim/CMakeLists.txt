@@ -169,6 +169,10 @@ add_test (NAME dtsim_queues_sample COMMAND dtsim_queues --seeds 4)
 add_test (NAME dtsim_queues_many COMMAND dtsim_queues --once --from 5 --seeds 30)
 add_test (NAME dtsim_publishing_sample COMMAND dtsim_publishing --seeds 3)
 add_test (NAME dtsim_publishing_many COMMAND dtsim_publishing --once --from 4 --seeds 25)
+# A key below a temporary directory was attached to a session. With seed 51, no snapshot could be loaded
+# after that. With seed 230, the end of the session crashed the node.
+add_test (NAME dtsim_publishing_regression_51 COMMAND dtsim_publishing --once --seed 51)
+add_test (NAME dtsim_publishing_regression_230 COMMAND dtsim_publishing --once --seed 230)
 add_test (NAME dtsim_scale_small COMMAND dtsim_scale 9 30)
 add_test (NAME dtsim_access_sample COMMAND dtsim_access --once --seeds 40)
 # Seed 18: a node without an address at its hubs was not answered for three seconds after a restart.
