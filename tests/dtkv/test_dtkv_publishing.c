@@ -235,6 +235,20 @@ START_TEST (feeds_are_limited_for_a_key_and_for_a_group)
 }
 END_TEST
 
+START_TEST (the_feeds_under_a_disk_quota_fit_into_it_together)
+{
+    dtkv_store_agree (s_kv.store, &(dtkv_agreed_t){.quotas = true, .large_removals = true});
+    APPLY (PUT, SUCCESS, "['@quota.d' 'disk 200000' 1]");
+    APPLY (TOPIC_SET, SUCCESS, "['d.a' 1 [0 100000] 1]");
+    APPLY (TOPIC_SET, SUCCESS, "['d.b' 1 []]");
+    APPLY (TOPIC_SOURCE, SUCCESS, "['d.a' 's']");
+    APPLY (TOPIC_SOURCE, OVER_QUOTA, "['d.b' 's']");
+    APPLY (TOPIC_SET, SUCCESS_OVERWRITE, "['d.b' 2 [0 100000]]");
+    APPLY (TOPIC_SOURCE, SUCCESS, "['d.b' 's']");
+    APPLY (TOPIC_SET, OVER_QUOTA, "['d.b' 2 [0 100001]]");
+}
+END_TEST
+
 static const struct {
     uint16_t operation;
     int code;
@@ -304,6 +318,7 @@ int main (void)
     tcase_add_test (tcase, a_feed_gets_every_change_of_its_source_and_no_other);
     tcase_add_test (tcase, a_change_that_is_too_large_for_a_feed_becomes_one_reload);
     tcase_add_test (tcase, feeds_are_limited_for_a_key_and_for_a_group);
+    tcase_add_test (tcase, the_feeds_under_a_disk_quota_fit_into_it_together);
     tcase_add_loop_test (tcase, a_refused_request_changes_no_timer_producer_or_feed, 0,
                          sizeof s_refusals / sizeof *s_refusals);
     Suite *suite = suite_create ("dtkv_publishing");

@@ -17,6 +17,24 @@ int dtkv_decode_topic_source (dtkv_request_t *request, dtkv_decoder_t *decoder)
     return dtkv_decoder_close (decoder);
 }
 
+// What the limits of the other feeds leave of a disk quota.
+static uint64_t s_unclaimed (const dtkv_topics_t *topics, const dtkv_quota_t *quota,
+                             const dtkv_path_t *path)
+{
+    const dtkv_topic_t *own = dtkv_topics_find (topics, path->data, path->bytes);
+    uint64_t left = quota->limits.disk_max;
+    for (size_t i = 0; i < topics->feeds.count; i++) {
+        const dt_buffer_t *name = &topics->feeds.items[i].topic;
+        const dtkv_topic_t *other = dtkv_topics_find (topics, name->data, name->bytes);
+        if (other != own &&
+            dtkv_path_is_below (name->data, name->bytes, quota->path, quota->path_bytes)) {
+            const uint64_t claimed = other->settings[PROTOCOL_TOPIC_BYTES_MAX];
+            left -= claimed < left ? claimed : left;
+        }
+    }
+    return left;
+}
+
 int dtkv_feed_judge_settings (const dtkv_tree_t *tree, const dtkv_path_t *path,
                               const uint64_t *settings, dt_buffer_t *why)
 {
@@ -28,13 +46,13 @@ int dtkv_feed_judge_settings (const dtkv_tree_t *tree, const dtkv_path_t *path,
     const uint64_t bytes_max = settings[PROTOCOL_TOPIC_BYTES_MAX];
     for (const dtkv_quota_t *quota = dtkv_quotas_above (&tree->quotas, path->data, path->bytes);
          quota; quota = quota->above) {
-        const uint64_t limit = quota->limits.disk_max;
-        if (limit != PROTOCOL_QUOTA_NONE && (bytes_max == 0 || bytes_max > limit)) {
+        const uint64_t left = s_unclaimed (tree->topics, quota, path);
+        if (quota->limits.disk_max != PROTOCOL_QUOTA_NONE && (bytes_max == 0 || bytes_max > left)) {
             return dtkv_topic_refuse (
                 why, DTKV_OVER_QUOTA,
-                "a change feed under a disk quota needs a max-bytes within the quota's %" PRIu64
-                " bytes",
-                limit);
+                "a change feed under a disk quota needs a max-bytes, and the quota has %" PRIu64
+                " bytes left for feeds",
+                left);
         }
     }
     return 0;

@@ -119,7 +119,8 @@ void dtkv_queue_end_takes (dtkv_queue_t *self, const dtkv_take_t *pattern,
                            raft_topic_outbox_t *outbox);
 
 // At the end of an entry: count what the topic has deleted as missed, and serve the waiting takes.
-void dtkv_queue_serve (dtkv_queue_t *self, const dtkv_queue_context_t *context);
+// Returns at how many jobs it has looked for them.
+uint64_t dtkv_queue_serve (dtkv_queue_t *self, const dtkv_queue_context_t *context);
 
 // --- the end of an attempt: dtkv_queue_settle.c ---
 

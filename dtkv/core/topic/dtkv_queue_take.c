@@ -306,18 +306,19 @@ static void s_count_missed (dtkv_queue_t *self, uint64_t first)
 
 // The newest take goes first, because its worker is the most likely one to be still alive. Those that are
 // passed over gather at the end of the array.
-static void s_serve_takes (dtkv_queue_t *self, const dtkv_queue_context_t *context)
+static uint64_t s_serve_takes (dtkv_queue_t *self, const dtkv_queue_context_t *context)
 {
     dtkv_take_t *const end = self->takes + self->take_count;
     dtkv_take_t *passed = end;
     size_t count = self->take_count;
-    for (uint64_t looks = 0; count > 0 && looks < LOOKS_MAX; count--) {
+    s_search_t search = {0};
+    for (; count > 0 && search.looks < LOOKS_MAX; count--) {
         const dtkv_take_t take = self->takes[count - 1];
         if (passed < end && passed->session == take.session) {
             *--passed = take;
             continue;
         }
-        s_search_t search = {0};
+        search = (s_search_t){.looks = search.looks};
         if (take.due_ms <= context->cluster_ms || s_hand_out (self, &take, context, &search) > 0) {
             s_end_wait (self, &take, context->outbox);
         } else if (search.has_passed_suspect) {
@@ -325,17 +326,15 @@ static void s_serve_takes (dtkv_queue_t *self, const dtkv_queue_context_t *conte
         } else {
             break;
         }
-        looks += search.looks;
     }
     memmove (self->takes + count, passed, (size_t) (end - passed) * sizeof *passed);
     s_keep_takes (self, count + (size_t) (end - passed));
+    return search.looks;
 }
 
-void dtkv_queue_serve (dtkv_queue_t *self, const dtkv_queue_context_t *context)
+uint64_t dtkv_queue_serve (dtkv_queue_t *self, const dtkv_queue_context_t *context)
 {
     s_count_missed (self, context->first);
     dtkv_jobs_tidy (&self->jobs);
-    if (self->take_count > 0) {
-        s_serve_takes (self, context);
-    }
+    return self->take_count > 0 ? s_serve_takes (self, context) : 0;
 }

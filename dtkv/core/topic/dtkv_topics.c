@@ -298,9 +298,9 @@ static void s_close (dtkv_topics_t *self, dtkv_topic_t *topic, const dtkv_tree_t
     for (size_t i = 0; i < topic->queue_count; i++) {
         const dtkv_queue_context_t context = dtkv_topics_context (self, topic, now);
         const uint64_t jobs = *context.group_jobs;
-        dtkv_queue_serve (dtkv_topic_open_queue (topic, i), &context);
-        raft_pacer_charge (tree->pacer,
-                           DTKV_COST_NODE_NS + (*context.group_jobs - jobs) * DTKV_COST_VISIT_NS);
+        const uint64_t looks = dtkv_queue_serve (dtkv_topic_open_queue (topic, i), &context);
+        raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS + (looks + *context.group_jobs - jobs) *
+                                                                DTKV_COST_VISIT_NS);
     }
     topic->staged_count = topic->staged_bytes = 0;
     topic->is_open = false;
