@@ -171,7 +171,7 @@ static bool s_fits (dtkv_directory_t *parent, const dtkv_node_t *node, bool is_h
     if (is_hidden) {
         return dtkv_lock_fits (parent, node);
     }
-    return !((is_mount || dtkv_node_is_temporary (node)) && dtkv_tree_temporary_above (parent)) &&
+    return !((is_mount || !dtkv_temporary_may_nest (node)) && dtkv_tree_temporary_above (parent)) &&
            dtkv_lock_is_sound (parent, node);
 }
 

@@ -108,11 +108,6 @@ int kv_model_put (kv_model_t *self, msgpack_slice_t path, msgpack_slice_t value,
     if (node->directory) {
         return kv_model_nil (body, DTKV_DIR_EXISTS);
     }
-    const bool keep = (flags & PROTOCOL_FLAG_KEEP_TTL) || !(node->attached || self->attaches);
-    if (self->attaches && ((flags & PROTOCOL_FLAG_CONVERT) || !keep) &&
-        kv_model_temporary_above (self, path.data, kv_model_parent_bytes (path.data, path.bytes))) {
-        return kv_model_nil (body, DTKV_UNDER_TEMP_DIR);
-    }
     if (kv_model_temporary (node) && !node->attached) {
         if (!(flags & (PROTOCOL_FLAG_KEEP_TTL | PROTOCOL_FLAG_CONVERT))) {
             return kv_model_nil (body, DTKV_IS_TEMP_NODE);
@@ -128,6 +123,7 @@ int kv_model_put (kv_model_t *self, msgpack_slice_t path, msgpack_slice_t value,
     node->value = dt_memdup (value.data, value.bytes);
     node->value_bytes = value.bytes;
     kv_model_stamp (self, node);
+    const bool keep = (flags & PROTOCOL_FLAG_KEEP_TTL) || !(node->attached || self->attaches);
     if ((flags & PROTOCOL_FLAG_CONVERT) || !keep) {
         s_begin_life (self, node);
     }

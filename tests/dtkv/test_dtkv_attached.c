@@ -69,16 +69,17 @@ START_TEST (attached_node_goes_with_its_session_and_is_everybodys_until_then)
 }
 END_TEST
 
-START_TEST (a_key_below_a_temporary_directory_cannot_be_attached)
+START_TEST (an_attached_key_below_a_temporary_directory_survives_a_snapshot_and_ends_with_it)
 {
     assert_apply (SESSION_OPEN_AS, "[" ONE " 5000]", SUCCESS);
-    assert_apply (MKDIR_TEMP, "['d' 5000]", SUCCESS);
+    s_kv.context.session_id = strtoull (ONE, NULL, 10);
+    assert_apply (MKDIR_TEMP, "['d' 0 128]", SUCCESS);
+    s_kv.context.session_id = 0;
     assert_apply (PUT, "['d.e.k' '1' 1]", SUCCESS);
-    assert_apply (PUT_ATTACHED, "['d.e.k' '2' " ONE "]", UNDER_TEMP_DIR);
-    assert_apply (PUT_ATTACHED, "['d.e.k' '2' " ONE " 512]", UNDER_TEMP_DIR);
-    assert_apply (PUT_ATTACHED, "['d.e.k' '2' " ONE " 256]", SUCCESS_OVERWRITE); // Only the value.
-    assert_apply (PUT_ATTACHED, "['d.e.k' '3' 0]", SUCCESS_OVERWRITE);
+    assert_apply (PUT_ATTACHED, "['d.e.k' '2' " ONE "]", SUCCESS_OVERWRITE);
     s_restore (DTKV_SNAPSHOT_ATTACHED);
+    assert_apply (SESSION_CLOSE, "[" ONE "]", SUCCESS);
+    ck_assert_uint_eq (dtkv_store_nodes (s_kv.store), 0);
 }
 END_TEST
 
@@ -212,7 +213,8 @@ int main (void)
     TCase *tcase = tcase_create ("attached");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, attached_node_goes_with_its_session_and_is_everybodys_until_then);
-    tcase_add_test (tcase, a_key_below_a_temporary_directory_cannot_be_attached);
+    tcase_add_test (
+        tcase, an_attached_key_below_a_temporary_directory_survives_a_snapshot_and_ends_with_it);
     tcase_add_test (tcase, put_that_attaches_to_nothing_takes_the_node_out);
     tcase_add_test (tcase, attaching_has_its_refusals);
     tcase_add_test (tcase, one_transaction_attaches_to_several_sessions_or_to_none_of_them);

@@ -53,6 +53,19 @@ static uint64_t s_remove (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, dt
     return nodes;
 }
 
+// A key goes with its directory if the session owns that too. Returns how many nodes are left.
+static uint32_t s_omit_nested (dtkv_node_t **nodes, uint32_t count, uint64_t session)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const dtkv_directory_t *above = dtkv_tree_temporary_above (nodes[i]->parent);
+        if (!above || above->temporary->lifetime.owner != session) {
+            nodes[kept++] = nodes[i];
+        }
+    }
+    return kept;
+}
+
 uint64_t dtkv_end_session (dtkv_tree_t *tree, dtkv_sessions_t *sessions, dtkv_session_t *session,
                            const dtkv_change_t *change, uint64_t now_ms)
 {
@@ -61,6 +74,7 @@ uint64_t dtkv_end_session (dtkv_tree_t *tree, dtkv_sessions_t *sessions, dtkv_se
     uint32_t count = dtkv_temporaries_owned (&tree->temporaries, session->id);
     dtkv_node_t **nodes = dt_zalloc (count + 1, sizeof nodes[0]);
     dtkv_temporaries_list (&tree->temporaries, session->id, nodes);
+    count = s_omit_nested (nodes, count, session->id);
     count -= count > 1 && dt_planted (DT_PLANTED_SESSION_NODES_LEFT);
     for (uint32_t i = 0; i < count; i++) {
         removed += s_remove (tree, sessions, nodes[i], change, now_ms);

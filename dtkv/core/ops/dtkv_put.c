@@ -187,10 +187,6 @@ int dtkv_put_value (dtkv_context_t *self, const dtkv_path_t *path, msgpack_slice
             return dtkv_reply_nil (self, DTKV_DIR_EXISTS);
         }
         int refusal = dtkv_may_put_temporary (self, node, flags);
-        if (self->lifetime.attached && !s_keeps_lifetime (self, node, flags) &&
-            dtkv_tree_temporary_above (node->parent)) {
-            refusal = DTKV_UNDER_TEMP_DIR;
-        }
         if (!refusal) {
             refusal = dtkv_quota_judge_value (self, node, path, value.bytes);
         }

@@ -49,6 +49,13 @@ typedef struct {
     uint32_t owners_count;
 } dtkv_temporaries_t;
 
+// put_attached can make a key temporary that is already below a temporary directory. No other node
+// there can end by itself.
+static inline bool dtkv_temporary_may_nest (const dtkv_node_t *node)
+{
+    return !dtkv_node_is_temporary (node) || (node->flags & ~DTKV_NODE_ATTACHED) == DTKV_NODE_TEMPORARY;
+}
+
 // A zeroed index is an empty one. The nodes outlive it.
 void dtkv_temporaries_deinit (dtkv_temporaries_t *self);
 

@@ -761,7 +761,7 @@ void dtkv_tree_check (const dtkv_tree_t *self)
         dt_assert (node->create_index <= node->modify_index);
         temporaries += dtkv_node_is_temporary (node);
         const bool is_hidden = dtkv_hidden_has (&self->hidden, node);
-        dt_assert (is_hidden || !dtkv_node_is_temporary (node) ||
+        dt_assert (is_hidden || dtkv_temporary_may_nest (node) ||
                    !dtkv_tree_temporary_above (node->parent));
         if (dtkv_node_is_mount (node)) {
             const dtkv_mount_t *mount = dtkv_mounts_above (
