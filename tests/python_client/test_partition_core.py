@@ -111,6 +111,8 @@ class Workers(unittest.TestCase):
             self.world.engine.places.learn(path, 5)
 
     def answer(self, asked: Asked) -> Answer:
+        if asked.operation in (do.SETTLE, do.TAKE_EXTEND):
+            return self.faults.get(int(asked.body[0].split(b".")[1]), DONE)
         if asked.operation not in (do.TAKE, do.TAKE_READ, do.TAKE_END):
             return DONE
         place, token = int(asked.body[0].split(b".")[1]), asked.body[1]
@@ -191,6 +193,18 @@ class Workers(unittest.TestCase):
         self.world.run(20)
         self.assertEqual(sorted(self.work(2)), [1, 3])
         self.assertEqual((self.world.result(self.worker.next(1)), self.worker.stopped), ([], True))
+
+    def test_a_job_is_given_up_when_its_group_is_down_for_a_whole_lease(self) -> None:
+        self.backlog[1] = 1
+        self.start()
+        (job,) = self.world.result(self.worker.next(1))
+        self.faults[1], self.backlog[0], self.held = [codes.NOT_LEADER, 0, None], 1, {}
+        ack = self.world.start(job.take.conclude(job.claim, None, Options()))
+        self.world.run(29)
+        self.assertFalse(ack.known)
+        self.world.run(30)
+        self.assertRaises(dongting.NotHeld, ack.result)
+        self.assertEqual(self.work(1), [0])
 
     def test_a_removed_queue_raises_although_other_partitions_have_jobs(self) -> None:
         self.backlog[0] = 99

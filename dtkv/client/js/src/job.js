@@ -83,7 +83,11 @@ export class Job {
 
   async extend() {
     if (arguments.length) throw new TypeError('extend takes no arguments: pass "lease" to work');
-    if (this.#settled || this.signal.aborted || !(await this.#take.extend(this.#take.working))) {
+    const extend = () =>
+      this.#take.extend(this.#take.working).catch((error) => {
+        throw Job.explain([this], error);
+      });
+    if (this.#settled || this.signal.aborted || !(await extend())) {
       throw new DongtingError(codes.NOT_HELD, this.#take.path);
     }
     this.#take.restartTimer();
@@ -133,6 +137,12 @@ export class Job {
   /** An operation to settle it was made, so it is never acknowledged implicitly. @param {Job} job */
   static isExplicit(job) {
     return job.#explicit;
+  }
+
+  /** What to throw for an error of a request about jobs, which may have been given up meanwhile. @param {Job[]} jobs @param {any} error */
+  static explain(jobs, error) {
+    if (![codes.TIMEOUT, codes.READ_ONLY].includes(error?.number)) return error;
+    return jobs.find((job) => job.signal.aborted)?.signal.reason ?? error;
   }
 
   /** Record how the latest work on it has ended. @param {Job} job @param {unknown} [error] */

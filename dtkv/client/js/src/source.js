@@ -40,7 +40,7 @@ export class Source {
   /** @type {Take | undefined} */ #take;
 
   /**
-   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number }} options
+   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number, partitioned: boolean }} options
    * @param {() => boolean} working its worker has not been stopped
    */
   constructor(place, path, options, working) {

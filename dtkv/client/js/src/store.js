@@ -140,7 +140,7 @@ export class Store extends EventEmitter {
     } catch (error) {
       jobs?.forEach((job) => Job.note(job, error));
       if (error instanceof DongtingError) Error.captureStackTrace(error); // with who asked
-      throw error;
+      throw jobs ? Job.explain(jobs, error) : error;
     }
   }
 

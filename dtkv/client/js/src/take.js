@@ -72,12 +72,12 @@ export class Take {
   /** @type {Promise<void> | undefined} */ #ending;
 
   /**
-   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number }} options
+   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number, partitioned: boolean }} options
    * @param {{ wait: number, queueId: number }} request
    * @param {() => boolean} working its worker has not been stopped
    */
   constructor(place, path, options, { wait, queueId }, working) {
-    this.working = working;
+    this.working = () => working() && !(options.partitioned && this.#ending);
     this.path = path;
     this.#place = place;
     this.#client = place.client;
@@ -210,9 +210,16 @@ export class Take {
     if (this.#ending) return;
     this.#keeper = this.#after(since + this.#lease / 3 - this.#client.now, async () => {
       const sent = this.#client.now;
-      await Promise.allSettled([this.extend(() => !this.#ending)]); // a failure makes the take doubtful
+      await this.extend(() => !this.#ending && !this.#overdue).catch(() => {
+        if (this.#overdue) void this.end('its partition was unavailable for a whole lease');
+      }); // any other failure makes the take doubtful
       this.#keep(sent);
     });
+  }
+
+  /** A worker that has other partitions to serve waits for this one only as long as the lease. */
+  get #overdue() {
+    return this.#options.partitioned && this.#client.now > this.#renewed + this.#lease;
   }
 
   /**

@@ -29,9 +29,11 @@ export class Worker {
     const working = () => !signal.aborted && !options.signal?.aborted && !place.closing;
     this.#place = place;
     this.#options = options;
-    this.#sources = paths.map((path) => new Source(place, path, options, working));
-    this.#supply =
-      paths.length > 1 ? new Rotation(place.client, this.#sources, signal) : this.#sources[0];
+    const terms = { ...options, partitioned: paths.length > 1 };
+    this.#sources = paths.map((path) => new Source(place, path, terms, working));
+    this.#supply = terms.partitioned
+      ? new Rotation(place.client, this.#sources, signal)
+      : this.#sources[0];
   }
 
   get missed() {

@@ -17,8 +17,16 @@ from typing import (
 
 from . import operations
 from .arguments import to_ms, to_number, to_seconds
-from .call import Call, is_outage
-from .codes import DENIED, SPANS_GROUPS, TIMEOUT
+from .call import PASSING, Call, is_outage
+from .codes import (
+    DENIED,
+    NOT_HELD,
+    OUTCOME_UNKNOWN,
+    READ_ONLY,
+    SPANS_GROUPS,
+    TIMEOUT,
+    UNKNOWN_GROUP,
+)
 from .endpoints import to_address
 from .errors import DongtingError, error_of
 from .kernel import Gate, Kernel, Promise
@@ -41,6 +49,7 @@ GOODBYE_S = 1.0  # at most, for closing sessions
 OPENING_S = (
     0.75  # the part of GOODBYE_S that may be spent waiting for a session that is being opened
 )
+UNAVAILABLE = {*PASSING, UNKNOWN_GROUP, READ_ONLY} - {OUTCOME_UNKNOWN}
 ANY_GROUP = -1  # the scope of a wait_lost without a path; other scopes are groups
 
 
@@ -213,6 +222,8 @@ class Engine:
             return await self._do(request, options._replace(persists=persists))
         except DongtingError as error:
             refused = error
+            if error.code in UNAVAILABLE and any(claim.lost for claim in claims):
+                raise error_of(NOT_HELD, f"the worker has given the job up ({error})") from error
             raise
         finally:
             for claim in claims:

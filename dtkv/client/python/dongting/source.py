@@ -39,6 +39,7 @@ class Terms(NamedTuple):
     job_timeout: Optional[float]
     drain: bool
     working: Callable[[], bool]  # it has not been stopped
+    partitioned: bool = False  # it has several queues
 
 
 class Source:
@@ -101,7 +102,7 @@ class Source:
         wait, terms = wait if self._queue_id else 0, self._terms
         body = [self.path, terms.batch, math.ceil(wait * 1000), terms.lease_ms, self._queue_id]
         take = self._take = Take(
-            self._engine, terms.options, body, terms.job_timeout, terms.working
+            self._engine, terms.options, body, terms.job_timeout, terms.working, terms.partitioned
         )
         self.takes.add(take)
         take.ended.then(lambda: self.takes.discard(take))

@@ -21,6 +21,7 @@ from .topics import Message
 GONE = (NOT_HELD, NOT_FOUND, NOT_TOPIC, WRONG_CONSUMER)  # the job is lost, or even its queue
 UNSETTLED = "the worker left the job unsettled"
 TIMED_OUT = "the job timeout has passed"
+GIVEN_UP = "its partition was unavailable for a whole lease"
 NOT_APPLIED = "the transaction or request that should have settled the job was not applied"
 REST_S = 1.0  # a worker starts no job for so long after the store had no room
 NO_ROOM_DELAY_MS = 5000  # longer than the rest, so that a job that never fits lets others pass
@@ -47,13 +48,15 @@ class Take:
         body: List[Any],
         job_timeout: Optional[float],
         working: Callable[[], bool],
+        partitioned: bool,
     ) -> None:
         self.unstarted: Deque[Delivery] = deque()  # read, but not handed to the application
         self.holding = False  # it has been given jobs
         self.read_all = False
         self.rest_until = 0.0  # its worker starts no job before this time
         self.options = options
-        self._working = working
+        self._working = lambda: working() and not (partitioned and self._ending.known)
+        self._partitioned = partitioned
         self._engine = engine
         self._kernel = kernel = engine.kernel
         self._path: bytes = body[0]
@@ -182,7 +185,7 @@ class Take:
         over = claim.settled or claim.lost
         reply = Reply(NOT_HELD, 0, None, {}) if over else await self.extend(self._working)
         if reply.code != SUCCESS:
-            raise do.refusal(reply, self._path)
+            raise do.refusal(reply._replace(code=NOT_HELD) if claim.lost else reply, self._path)
         self._restart_timer()
 
     def end(self, reason: str = UNSETTLED) -> None:
@@ -224,7 +227,13 @@ class Take:
         sent = self._renewed
         while not await self._kernel.wait(self._ending, sent + self._lease_ms / 3000):
             sent = self._kernel.now
-            await self.extend(lambda: not self._ending.known)
+            reply = await self.extend(lambda: not self._ending.known and not self._is_overdue())
+            if reply.code != SUCCESS and self._is_overdue():
+                self.end(GIVEN_UP)
+
+    def _is_overdue(self) -> bool:
+        """A worker that has other partitions to serve waits for this one only as long as the lease."""
+        return self._partitioned and self._kernel.now > self._renewed + self._lease_ms / 1000
 
     async def _finish(self) -> None:
         await self.asked

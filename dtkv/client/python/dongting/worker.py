@@ -56,9 +56,10 @@ class Worker:
 
     def serve(self, queues: List[bytes]) -> None:
         """Choose the queues, before the first `next`."""
-        self.sources = [Source(self._engine, self._terms, queue) for queue in queues]
+        terms = self._terms._replace(partitioned=len(queues) > 1)
+        self.sources = [Source(self._engine, terms, queue) for queue in queues]
         self._supply: Union[Source, Rotation] = (
-            Rotation(self._engine, self.sources) if len(queues) > 1 else self.sources[0]
+            Rotation(self._engine, self.sources) if terms.partitioned else self.sources[0]
         )
 
     async def next(self, count: int, timeout: float = FOREVER) -> List[Delivery]:

@@ -117,11 +117,23 @@ test('a partition that is down stops no other, is reported, and is awaited by dr
   for (const path of topic.paths) {
     await store.queueSet(path, 'q', { lease: 1000, backoff: 0, maxAttempts: 0 });
   }
-  process.kill(Number(process.argv[3]), 'SIGSTOP');
-  const [worker, done] = [topic.work('q', { drain: true, timeout: 1000 }), new Set()];
-  const running = worker.run((job) => done.add(`${job.topic} ${job.offset}`));
-  await until(() => done.size === 10 && worker.stalled.join() === 'down.1');
+  /** @type {any} */ let hasty;
+  await until(
+    async () => (hasty = await connect(process.argv[2], { timeout: 1000 }).catch(() => {})),
+  );
+  /** @type {typeof topic} */ const same = await hasty.partitioned('down', { timeout: HOUR });
+  const [worker, done] = [same.work('q', { drain: true }), new Set()];
+  let frozen = false;
+  const running = worker.run(async (job) => {
+    if (job.topic === 'down.1' && !frozen) {
+      await store.publish('down.0', 'comes after the job that cannot be acknowledged');
+      frozen = process.kill(Number(process.argv[3]), 'SIGSTOP');
+    }
+    done.add(`${job.topic} ${job.offset}`);
+  });
+  await until(() => done.size >= 12 && worker.stalled.join() === 'down.1');
   process.kill(Number(process.argv[3]), 'SIGCONT');
   await running;
-  assert.equal(done.size, 15);
+  await hasty.close();
+  assert.equal(done.size, 16);
 });
