@@ -22,7 +22,7 @@
 
 #define S_ENDPOINT_DEFAULT "127.0.0.1"
 
-enum { S_TIMEOUT_MS_MAX = 600000 };
+enum { S_TIMEOUT_MS_MAX = 600000, S_RETRY_MS = 500, S_REMIND_MS = 60000, S_READ_ONLY = -1 };
 
 static char *s_endpoints (const char *text)
 {
@@ -285,7 +285,8 @@ bool dtctl_is_telling (int code, const char *error)
     return code == DT_DENIED || dtctl_is_over_connections (code, error) || strncmp (error, "host '", strlen ("host '")) == 0;
 }
 
-int dtctl_connect (dtctl_t *self)
+// With `may_wait`, a read-only group gives S_READ_ONLY and no complaint.
+static int s_connect (dtctl_t *self, bool may_wait)
 {
     if (s_may_share (self)) {
         int rc = self->shell->client ? 0 : dtctl_connect (self->shell);
@@ -312,6 +313,9 @@ int dtctl_connect (dtctl_t *self)
     if (code == DT_SUCCESS) {
         return 0;
     }
+    if (code == DT_READ_ONLY && may_wait) {
+        return S_READ_ONLY;
+    }
     if (code == DT_DENIED) {
         return s_fail_key (self, error);
     }
@@ -337,6 +341,32 @@ int dtctl_connect (dtctl_t *self)
     dtctl_complain ("cannot connect to %s: %s%s%s", self->endpoints, dt_code_text (code),
                     *error ? ": " : "", error);
     return dtctl_exit_of (code, DT_OUTCOME_NOT_DONE);
+}
+
+int dtctl_connect (dtctl_t *self)
+{
+    return s_connect (self, false);
+}
+
+int dtctl_connect_when_writable (dtctl_t *self)
+{
+    int rc = s_connect (self, true);
+    if (rc == S_READ_ONLY) {
+        dtctl_catch_signals ();
+    }
+    // Once a node has answered, the address is known to be right, so an outage is waited for too.
+    for (uint64_t remind_ms = 0;
+         rc == S_READ_ONLY || (remind_ms > 0 && rc == DTCTL_EXIT_UNAVAILABLE);) {
+        if (rc == S_READ_ONLY && dtctl_now_ms () >= remind_ms) {
+            dtctl_complain ("%s: %s; still trying", self->command->name,
+                            dt_code_text (DT_READ_ONLY));
+            remind_ms = dtctl_now_ms () + S_REMIND_MS;
+        }
+        dtctl_nap (S_RETRY_MS);
+        rc = s_connect (self, true);
+        rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : rc;
+    }
+    return rc;
 }
 
 dt_call_options_t dtctl_call_options (dtctl_t *self, uint32_t flags)
@@ -417,9 +447,9 @@ const dtctl_command_t *dtctl_take_command (dtctl_t *self, const char *word)
     if (command) {
         return command;
     }
-    const char *names[64] = {0};
-    for (size_t i = 0; dtctl_commands[i].name && i < 63; i++) {
-        names[i] = dtctl_commands[i].name;
+    const char *names[DTCTL_COMMANDS_MAX + 1] = {0};
+    for (size_t i = 0; dtctl_commands ()[i].name; i++) {
+        names[i] = dtctl_commands ()[i].name;
     }
     const char *ours = s_translate (word);
     const char *nearest = dt_word_nearest (word, names);

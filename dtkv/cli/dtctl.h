@@ -42,6 +42,7 @@ typedef enum {
 } dtctl_exit_t;
 
 enum {
+    DTCTL_COMMANDS_MAX = 80,
     DTCTL_GUARDS_MAX = 16,   // the protocol's limit
     DTCTL_ERROR_BYTES = 400, // of what dt_client_open says
 };
@@ -89,7 +90,7 @@ struct dtctl {
 };
 
 // The commands, ending at one without a name, and the flags that all of them take.
-extern const dtctl_command_t dtctl_commands[];
+const dtctl_command_t *dtctl_commands (void);
 extern const dtctl_flag_t dtctl_global_flags[];
 
 // The command of a name, NULL if there is none.
@@ -152,6 +153,9 @@ int dtctl_run (dtctl_t *shell, int count, char **arguments);
 
 // Open the client, or take the shell's. Returns 0, or an exit code after complaining.
 int dtctl_connect (dtctl_t *self);
+
+// The same, but wait for as long as a read-only group refuses the session.
+int dtctl_connect_when_writable (dtctl_t *self);
 
 // Does dt_client_open say more than that nobody answers: that a host is unknown, or that nodes turn us
 // away?
@@ -228,7 +232,9 @@ int dtctl_begin_line (dtctl_t *line, dtctl_t *self, int count, char *const *word
 void dtctl_end_line (dtctl_t *line);
 
 // The fields of a node in a record: what it is, its value (if asked), and its meta data.
-void dtctl_record_node (dtctl_t *self, const dt_node_t *node, bool with_value);
+// Its path is `top` followed by `name`. Either may be empty.
+void dtctl_record_node (dtctl_t *self, dt_bytes_t top, dt_bytes_t name, const dt_node_t *node,
+                        bool with_value);
 
 // Say how long something still lives, at the end of its line, to people on a terminal: scripts find
 // names and values at the end of lines. DT_LEFT_UNKNOWN: nothing.

@@ -52,3 +52,47 @@ int dtctl_check_consumer (dtctl_t *self, const char *where, dt_bytes_t name)
     }
     return 0;
 }
+
+int dtctl_check_name (dtctl_t *self, const char *where, dt_bytes_t name)
+{
+    if (name.bytes == 0 || name.bytes > PROTOCOL_TIMER_NAME_BYTES_MAX ||
+        memchr (name.data, '.', name.bytes)) {
+        return dtctl_usage (self, "%s: the name must have 1 to %d bytes and no dots", where,
+                            PROTOCOL_TIMER_NAME_BYTES_MAX);
+    }
+    return 0;
+}
+
+// Take the last segment off a path.
+static dt_bytes_t s_pop (dt_bytes_t *path)
+{
+    const dt_bytes_t whole = *path;
+    const char *dot = whole.bytes ? memrchr (whole.data, '.', whole.bytes) : NULL;
+    path->bytes = dot ? (size_t) (dot - (const char *) whole.data) : 0;
+    return dot ? dt_bytes (dot + 1, whole.bytes - path->bytes - 1) : whole;
+}
+
+static bool s_is (dt_bytes_t name, const char *text)
+{
+    return name.bytes == strlen (text) && memcmp (name.data, text, name.bytes) == 0;
+}
+
+dtctl_topic_part_t dtctl_topic_part (dt_bytes_t top, dt_bytes_t name, const dt_node_t *node)
+{
+    const dt_bytes_t last = s_pop (name.bytes ? &name : &top);
+    const dt_bytes_t parent = s_pop (name.bytes ? &name : &top);
+    const bool is_key = !(node->flags & DT_NODE_DIRECTORY);
+    if (s_is (is_key ? parent : last, PROTOCOL_TOPIC_TIMERS)) {
+        return is_key ? (dtctl_topic_part_t){"timer", "timer show", '-'}
+                      : (dtctl_topic_part_t){"timer directory", "timer list", 'd'};
+    }
+    if (s_is (is_key ? parent : last, PROTOCOL_TOPIC_PRODUCERS)) {
+        return is_key ? (dtctl_topic_part_t){"producer", "producer list", '-'}
+                      : (dtctl_topic_part_t){"producer directory", "producer list", 'd'};
+    }
+    if (is_key && s_is (last, PROTOCOL_TOPIC_SOURCE_KEY)) {
+        return (dtctl_topic_part_t){"feed source", "topic show", '-'};
+    }
+    return is_key ? (dtctl_topic_part_t){"consumer", "topic show", 'c'}
+                  : (dtctl_topic_part_t){"topic", "read", 'q'};
+}

@@ -17,4 +17,17 @@ bool dtctl_note_topic (dtctl_t *self, dt_bytes_t path, const char *consequence);
 // Check the name of a consumer. Returns 0, or an exit code after complaining.
 int dtctl_check_consumer (dtctl_t *self, const char *where, dt_bytes_t name);
 
+// The same for a timer or a producer.
+int dtctl_check_name (dtctl_t *self, const char *where, dt_bytes_t name);
+
+// What a key or directory with DT_NODE_TOPIC is.
+typedef struct {
+    const char *kind;    // Such as "topic" or "timer".
+    const char *command; // The one that shows it.
+    char letter;         // Its type in ls -l. Only a topic has 'q'.
+} dtctl_topic_part_t;
+
+// The node's path is `top` followed by `name`. Either may be empty.
+dtctl_topic_part_t dtctl_topic_part (dt_bytes_t top, dt_bytes_t name, const dt_node_t *node);
+
 #endif // DTCTL_TOPICS_H

@@ -8,17 +8,18 @@
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_range.h"
+#include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_past.h"
 
-static const char *s_kind (const dt_node_t *node)
+static const char *s_kind (dt_bytes_t top, dt_bytes_t name, const dt_node_t *node)
 {
     if (node->flags & DT_NODE_MOUNT) {
         return "mount point";
     }
     if (node->flags & DT_NODE_TOPIC) {
-        return node->flags & DT_NODE_DIRECTORY ? "topic" : "consumer";
+        return dtctl_topic_part (top, name, node).kind;
     }
     if (node->flags & DT_NODE_LOCK) {
         return "lock";
@@ -29,10 +30,11 @@ static const char *s_kind (const dt_node_t *node)
     return node->flags & DT_NODE_TEMPORARY ? "temporary" : "value";
 }
 
-void dtctl_record_node (dtctl_t *self, const dt_node_t *node, bool with_value)
+void dtctl_record_node (dtctl_t *self, dt_bytes_t top, dt_bytes_t name, const dt_node_t *node,
+                        bool with_value)
 {
     dtctl_output_t *out = self->out;
-    dtctl_output_text (out, "kind", s_kind (node));
+    dtctl_output_text (out, "kind", s_kind (top, name, node));
     if (with_value && node->has_value) {
         dtctl_output_bytes (out, "value", node->value.data, node->value.bytes);
     } else if (with_value) {
@@ -63,14 +65,14 @@ static bool s_is_directory (const dt_node_t *node)
 }
 
 // A long line's meta data, before the name.
-static void s_simple_meta (dtctl_t *self, const dt_node_t *node)
+static void s_simple_meta (dtctl_t *self, dt_bytes_t top, dt_bytes_t name, const dt_node_t *node)
 {
     dt_buffer_t text = {0};
     dtctl_text_time (&text, node->meta.modify_time_ms);
     dtctl_output_simple (self->out, "%c%c %10" PRIu64 " v%-5" PRIu64 " @%-10" PRIu64 " %.*s ",
                          node->flags & DT_NODE_MOUNT       ? 'm'
                          : node->flags & DT_NODE_LOCK      ? 'l'
-                         : node->flags & DT_NODE_TOPIC     ? (s_is_directory (node) ? 'q' : 'c')
+                         : node->flags & DT_NODE_TOPIC     ? dtctl_topic_part (top, name, node).letter
                          : node->flags & DT_NODE_DIRECTORY ? 'd'
                                                            : '-',
                          node->flags & DT_NODE_TEMPORARY ? 't' : '-', (uint64_t) node->value.bytes,
@@ -124,14 +126,21 @@ int dtctl_get (dtctl_t *self)
         return dtctl_fail_answer ("get");
     }
     bool simple = dtctl_output_format (self->out) == DTCTL_FORMAT_SIMPLE;
+    const dt_bytes_t root = {0};
+    const bool in_topic = node.flags & DT_NODE_TOPIC;
+    const dtctl_topic_part_t part = dtctl_topic_part (root, path, &node);
+    if (simple && !meta && in_topic && part.letter == '-') {
+        dtctl_complain ("note: this is how a topic stores a %s; see dtctl %s", part.kind,
+                        part.command);
+    }
     if (simple && !meta && !node.has_value) {
         dtctl_complain (
-            "get %s: a %s has no value; %s, or show its metadata with get -l",
-            self->args.arguments[0], s_kind (&node),
-            node.flags & DT_NODE_TOPIC ? "read it with dtctl read" : "list it with dtctl ls");
+            "get %s: a %s has no value; %s it with dtctl %s, or show its metadata with get -l",
+            self->args.arguments[0], s_kind (root, path, &node), in_topic ? "read" : "list",
+            in_topic ? part.command : "ls");
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (simple && meta) {
-        s_simple_meta (self, &node);
+        s_simple_meta (self, root, path, &node);
         dtctl_output_simple_bytes (self->out, path.data, path.bytes);
         dtctl_simple_left (self, dt_result_left_ms (result));
         dtctl_output_simple (self->out, "\n");
@@ -143,7 +152,7 @@ int dtctl_get (dtctl_t *self)
         dtctl_output_simple_raw (self->out, node.value.data, node.value.bytes);
         dtctl_output_begin (self->out);
         dtctl_output_bytes (self->out, "key", path.data, path.bytes);
-        dtctl_record_node (self, &node, true);
+        dtctl_record_node (self, root, path, &node, true);
         dtctl_output_duration (self->out, "left", dt_result_left_ms (result));
         dtctl_output_number (self->out, "index", result->index);
         dtctl_output_number (self->out, "node", result->node_id);
@@ -154,12 +163,12 @@ int dtctl_get (dtctl_t *self)
 }
 
 // One item of ls.
-static void s_list_item (dtctl_t *self, const dt_list_item_t *item, uint64_t left_ms, bool longer,
-                         bool values)
+static void s_list_item (dtctl_t *self, dt_bytes_t top, const dt_list_item_t *item,
+                         uint64_t left_ms, bool longer, bool values)
 {
     bool directory = item->has_node && s_is_directory (&item->node);
     if (longer && item->has_node) {
-        s_simple_meta (self, &item->node);
+        s_simple_meta (self, top, item->name, &item->node);
     }
     if (directory && self->color_out) {
         dtctl_output_simple (self->out, "\033[1;34m");
@@ -184,7 +193,7 @@ static void s_list_item (dtctl_t *self, const dt_list_item_t *item, uint64_t lef
     dtctl_output_begin (self->out);
     dtctl_output_bytes (self->out, "name", item->name.data, item->name.bytes);
     if (item->has_node) {
-        dtctl_record_node (self, &item->node, values);
+        dtctl_record_node (self, top, item->name, &item->node, values);
         if (item->node.has_meta) {
             dtctl_output_duration (self->out, "left", left_ms);
         }
@@ -298,7 +307,7 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
     dt_list_item_t item;
     int code = DT_SUCCESS;
     while (limit > 0 && (code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        s_list_item (self, &item, dt_list_left_ms (list), longer, values);
+        s_list_item (self, path, &item, dt_list_left_ms (list), longer, values);
         limit = dtctl_output_is_unread (self->out) ? 0 : limit - 1;
     }
     rc = s_is_to_come (range, code) ? s_fail_to_come (self, range)
@@ -343,7 +352,7 @@ typedef struct {
     uint32_t depth_max;
 } s_drawing_t;
 
-static void s_drawing_add (s_drawing_t *self, const dt_list_item_t *item)
+static void s_drawing_add (s_drawing_t *self, dt_bytes_t top, const dt_list_item_t *item)
 {
     const char *name = item->name.data;
     size_t bytes = item->name.bytes;
@@ -356,7 +365,8 @@ static void s_drawing_add (s_drawing_t *self, const dt_list_item_t *item)
     }
     self->branches[self->count++] =
         (s_branch_t){self->text.bytes, bytes - skip, depth, s_is_directory (&item->node), false,
-                     s_is_directory (&item->node) && item->node.flags & DT_NODE_TOPIC};
+                     item->node.flags & DT_NODE_TOPIC &&
+                         dtctl_topic_part (top, item->name, &item->node).letter == 'q'};
     self->depth_max = depth > self->depth_max ? depth : self->depth_max;
     dt_buffer_append (&self->text, name + skip, bytes - skip);
 }
@@ -431,10 +441,10 @@ int dtctl_tree (dtctl_t *self)
     int code;
     while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
         if (dtctl_path_depth (item.name.data, item.name.bytes) <= depth_max) {
-            s_drawing_add (&drawing, &item);
+            s_drawing_add (&drawing, path, &item);
             dtctl_output_begin (self->out);
             dtctl_output_bytes (self->out, "name", item.name.data, item.name.bytes);
-            dtctl_output_text (self->out, "kind", s_kind (&item.node));
+            dtctl_output_text (self->out, "kind", s_kind (path, item.name, &item.node));
             dtctl_output_end (self->out);
         }
     }

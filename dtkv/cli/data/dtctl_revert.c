@@ -216,7 +216,8 @@ int dtctl_revert (dtctl_t *self)
             s_show (&revert, self);
         }
         if (revert.topics > 0) {
-            dtctl_complain ("revert: topics and consumers are not rolled back (%zu skipped)",
+            dtctl_complain ("revert: topics, consumers, timers and producers are not rolled back "
+                            "(%zu skipped)",
                             revert.topics);
         } else {
             (void) dtctl_note_topic (self, path, "topics are not rolled back");

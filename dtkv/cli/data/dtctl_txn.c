@@ -391,7 +391,7 @@ static void s_print (dtctl_t *self, const dtctl_statements_t *statements,
     dtctl_output_bytes (out, "path", path.data, path.bytes);
     dtctl_output_text (out, "result", dt_code_name (result->code));
     if (json && has_node) {
-        dtctl_record_node (self, &node, true);
+        dtctl_record_node (self, dt_bytes (NULL, 0), path, &node, true);
     } else if (counted) {
         dtctl_output_signed (out, json ? "sum" : "value", sum);
     } else if (published) {

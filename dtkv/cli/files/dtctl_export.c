@@ -16,7 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/dtctl_progress.h"
 #include "dtkv/cli/files/dtctl_name.h"
 #include "dtkv/cli/text/dtctl_target.h"
@@ -328,7 +328,11 @@ static void s_take (s_export_t *self, const dt_list_item_t *item)
     bool directory = (item->node.flags & (DT_NODE_DIRECTORY | DT_NODE_MOUNT)) != 0;
     bool link_allowed = !s_has_file (self, key) && !directory && s_is_target (item->node.value);
     if (item->node.flags & DT_NODE_TOPIC) {
-        s_skip (self, key, directory ? S_TOPIC : "a consumer of a topic");
+        // Timers and producers may be many, so their topic stands for them.
+        const char letter = dtctl_topic_part (dt_bytes (NULL, 0), key, &item->node).letter;
+        if (letter == 'q' || letter == 'c') {
+            s_skip (self, key, directory ? S_TOPIC : "a consumer of a topic");
+        }
         return;
     }
     if (!s_enter_parent (self, key, parent_bytes)) {
@@ -428,7 +432,11 @@ static int s_check_source (dtctl_t *dtctl, dt_bytes_t path)
     } else if (!dt_code_is_success (code)) {
         rc = dtctl_fail ("export", path, code, result);
     } else if (s_is_topic (dtctl, path)) {
-        dtctl_complain ("export %s: this is " S_TOPIC, dtctl->args.arguments[0]);
+        const dtctl_topic_part_t part =
+            dtctl_topic_part (dt_bytes (NULL, 0), path, &(dt_node_t){.flags = DT_NODE_DIRECTORY});
+        dtctl_complain ("export %s: this is a %s; save its %s with dtctl %s -o json",
+                        dtctl->args.arguments[0], part.kind,
+                        part.letter == 'q' ? "messages" : "entries", part.command);
         rc = DTCTL_EXIT_PRECONDITION;
     }
     dt_result_free (&result);

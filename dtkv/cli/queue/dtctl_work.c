@@ -243,7 +243,7 @@ int dtctl_work (dtctl_t *dtctl)
     dtctl->session_ttl_ms = DTCTL_QUEUE_SESSION_MS;
     int rc = s_take_flags (&self, &how);
     rc = rc ? rc : dtctl_job_check_command (dtctl->args.arguments[1]);
-    rc = rc ? rc : dtctl_connect (dtctl);
+    rc = rc ? rc : dtctl_connect_when_writable (dtctl);
     rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[0], false, &queue->topic);
     if (rc) {
         return rc;

@@ -2,20 +2,16 @@
 
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "dtkv/cli/cluster/dtctl_level.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/cluster/dtctl_subtree.h"
-#include "dtkv/cli/dtctl.h"
-#include "dtkv/cli/queue/dtctl_queue.h"
+#include "dtkv/cli/shell/dtctl_commands.h"
 #include "dtkv/cli/shell/dtctl_flags.h"
 #include "transport/protocol/protocol_settings.h"
 
 // Headings in the help. The commands of one heading must be adjacent in the table.
-static const char s_keys[] = "Read and write keys";
-static const char s_transactions[] = "Transactions and batches";
-static const char s_history[] = "Watches and history";
-static const char s_topics[] = "Topics and messages";
 static const char s_locks[] = "Locks and sessions";
 static const char s_backup[] = "Backup and migration";
 static const char s_monitoring[] = "Monitoring and troubleshooting";
@@ -29,312 +25,7 @@ static const char s_self[] = "Help and shell";
 
 // Each line of help is one line here, which the formatter would split.
 // clang-format off
-const dtctl_command_t dtctl_commands[] = {
-    {"get", s_keys, "KEY", "print the value of a key",
-     "Writes the exact bytes of the value and nothing else. On a terminal, it escapes control\n"
-     "characters and adds a newline.\n"
-     "\n"
-     "  dtctl get app.db.url\n"
-     "  dtctl get app.logo > logo.png\n"
-     "  dtctl get -o json app.db.url\n"
-     "  dtctl get -l app.db.url            show its size, version, index and time\n"
-     "  dtctl get --at 1234 app.db.url     show the value that it had at index 1234\n",
-     dtctl_get_flags, 1, 1, dtctl_get},
-    {"put", s_keys, "KEY VALUE | KEY - | KEY --file FILE", "set the value of a key",
-     "A key is a path of names joined by dots, such as app.db.url. VALUE may be empty ('').\n"
-     "Use - to read the value from standard input. Standard input and --file accept any bytes.\n"
-     "\n"
-     "  dtctl put -p app.db.url postgres://db/app\n"
-     "  dtctl put app.logo --file logo.png\n"
-     "  date | dtctl put app.started -\n"
-     "  dtctl put -s queue.job- work       create queue.job-00000000000000000042 and print that key\n"
-     "  dtctl put --ttl 30s services.web.10-0-0-7 up\n",
-     dtctl_put_flags, 1, 2, dtctl_put},
-    {"ls", s_keys, "[PATH]", "list a directory",
-     "Lists names in byte order. The name of a directory ends with a dot. Control characters and\n"
-     "bytes that are not valid UTF-8 are escaped. Without PATH, it lists the root directory.\n"
-     "With -l, a topic has the type q, and its consumers have the type c.\n"
-     "\n"
-     "  dtctl ls\n"
-     "  dtctl ls -lR app\n"
-     "  dtctl ls -Rv app                   print names and values, separated by a tab\n"
-     "  dtctl ls -R --count-only app       count the entries; a mount point counts as one entry\n"
-     "  dtctl ls -o json app | jq -r .name.text\n"
-     "  dtctl ls app.users --prefix adm\n"
-     "  dtctl ls app.jobs --from 2026-01-31 --to 2026-02 --reverse --limit 10\n",
-     dtctl_list_flags, 0, 1, dtctl_list},
-    {"rm", s_keys, "KEY", "remove a key or a directory",
-     "To remove a directory that is not empty, give -r, and confirm on the terminal or with -y.\n"
-     "A subtree with more temporary entries than batch_items_max (see dtctl info) is removed in\n"
-     "several steps. Below feature level 10, permanent entries count too.\n"
-     "If the subtree contains a topic, nothing is removed; use dtctl topic rm first.\n"
-     "With --prefix, --from or --to, KEY names a directory. Only the matching keys in that directory\n"
-     "are removed. The directory itself and its subdirectories are kept.\n"
-     "\n"
-     "  dtctl rm app.db.url\n"
-     "  dtctl rm -rn app                   count what would be removed\n"
-     "  dtctl rm -ry app\n"
-     "  dtctl rm app.jobs --to 2026-01-01 -y\n",
-     dtctl_remove_flags, 1, 1, dtctl_remove},
-    {"tree", s_keys, "[PATH]", "show a directory and its contents as a tree",
-     "  dtctl tree app\n"
-     "  dtctl tree -L 2\n",
-     dtctl_tree_flags, 0, 1, dtctl_tree},
-    {"mkdir", s_keys, "PATH", "create a directory",
-     "With -p, it also creates missing parent directories, and succeeds if the directory exists.\n"
-     "\n"
-     "  dtctl mkdir -p app.db\n",
-     dtctl_mkdir_flags, 1, 1, dtctl_mkdir},
-    {"mv", s_keys, "KEY NEW-KEY", "move or rename a key or a directory",
-     "The move is atomic: readers see either the old or the new state. NEW-KEY must not exist (exit\n"
-     "code 4) and must not be inside KEY. A move of more than batch_items_max keys (see dtctl info)\n"
-     "fails with exit code 8. Locks and temporary keys cannot be moved.\n"
-     "\n"
-     "  dtctl mv app.next app.current\n"
-     "  dtctl mv -p app archive.2026.app\n",
-     dtctl_parents_flags, 2, 2, dtctl_move},
-    {"incr", s_keys, "KEY [NUMBER]", "add to a counter",
-     "Adds NUMBER (default: 1; may be negative) to the decimal number stored in KEY, and prints the\n"
-     "sum. A missing key counts as 0. The exit code is 4 if the stored value is not a number or the\n"
-     "sum would overflow.\n"
-     "\n"
-     "  dtctl incr app.visits\n"
-     "  dtctl incr -p app.stock.bolts 500\n"
-     "  dtctl incr app.stock.bolts -12\n",
-     dtctl_parents_flags, 1, 2, dtctl_increment},
-    {"ttl", s_keys, "KEY [DURATION]", "show or renew the time to live of a temporary key",
-     "Without DURATION, it prints the time left until the key or directory expires. With DURATION,\n"
-     "it sets the time left. A renewal does not change the key's version or index.\n"
-     "\n"
-     "  dtctl ttl services.web.10-0-0-7\n"
-     "  dtctl ttl services.web.10-0-0-7 30s\n",
-     NULL, 1, 2, dtctl_ttl},
-    {"cas", s_transactions, "KEY CONDITION NEW | --remove",
-     "compare and swap: set or remove a key if a condition holds",
-     "Give exactly one CONDITION: --value V, --version N, --index N or --absent. If the condition\n"
-     "does not hold, nothing is changed and the exit code is 4.\n"
-     "\n"
-     "  dtctl cas app.leader --absent node-1\n"
-     "  dtctl cas app.leader --value node-1 node-2\n"
-     "  dtctl cas app.leader --version 7 --remove\n",
-     dtctl_cas_flags, 1, 2, dtctl_cas},
-    {"txn", s_transactions, "LINE... | -",
-     "run an atomic if/then/else transaction",
-     "Each line is `if CONDITION`, `then OPERATION` or `else OPERATION`. A line without one of these\n"
-     "words continues the current section. Quotes and comments work as in dtctl batch.\n"
-     "\n"
-     "Conditions:\n"
-     "  exists KEY           absent KEY             value KEY VALUE\n"
-     "  version KEY N        index KEY N            create-index KEY N\n"
-     "  owner KEY SESSION    child-version KEY N    lock KEY TOKEN\n"
-     "  topic-end TOPIC OFFSET                      position TOPIC CONSUMER OFFSET\n"
-     "To compare, write =, !=, < or > before VALUE, N or SESSION. In a comparison with N, a missing\n"
-     "key counts as 0. Write --children before KEY to test all children of a directory.\n"
-     "\n"
-     "Operations:\n"
-     "  get KEY              put [-p] [--previous] [--attach=ID] KEY VALUE\n"
-     "  ls [-r] KEY          rm [-r] [--previous] KEY\n"
-     "  mkdir [-p] KEY       mv [-p] FROM TO        incr [-p] KEY [N]\n"
-     "  publish TOPIC VALUE  position TOPIC CONSUMER OFFSET\n"
-     "\n"
-     "`ls` returns one page: at most 10,000 keys, or 1 MiB with their values. If there are more,\n"
-     "dtctl says so on standard error, and the JSON field `truncated` is true.\n"
-     "\n"
-     "The transaction may also be JSON: {\"if\": [...], \"then\": [...], \"else\": [...]}. An item looks\n"
-     "like {\"verb\": \"put\", \"path\": \"a\", \"value\": {\"base64\": \"AA==\"}}. Other fields of an item include\n"
-     "\"number\", \"to\", \"consumer\" and \"parents\".\n"
-     "\n"
-     "The exit code is 0 if the conditions held, and 10 if they did not and the `else` section ran.\n"
-     "\n"
-     "  dtctl txn 'if version app.db 7' 'then put app.db new' 'else get app.db'\n"
-     "  dtctl txn 'if absent app.old' 'then put -p app.a \"two words\"' 'incr app.count'\n"
-     "  dtctl txn 'if version --children app.jobs < 2' 'then put app.state new'\n"
-     "  dtctl txn -f change.txt\n"
-     "  dtctl txn -o json - < change.json\n",
-     dtctl_transaction_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_transaction},
-    {"batch", s_transactions, "FILE | -", "run many put, rm and get operations from a file",
-     "Each line is `put KEY VALUE`, `rm KEY` or `get KEY`. A # starts a comment. Quote words that\n"
-     "contain spaces: '...' is taken literally, and \"...\" allows the escapes \\\\ \\\" \\n \\r \\t \\0 \\xNN.\n"
-     "The file may also be a table saved by a spreadsheet, with the columns put, KEY and VALUE.\n"
-     "The file's encoding must be UTF-8 or UTF-16.\n"
-     "\n"
-     "Each line succeeds or fails separately. The exit code is that of the first failure.\n"
-     "\n"
-     "  printf 'put app.a 1\\nput app.b \"two words\"\\nget app.a\\n' | dtctl batch -p -\n"
-     "  dtctl batch --atomic changes.txt\n",
-     dtctl_batch_flags, 1, 1, dtctl_batch},
-    {"watch", s_history, "PATH [-- COMMAND...]", "print changes as they happen",
-     "Prints one line per change: the index, the kind of change (put or remove), the path, and the\n"
-     "value. The path of a directory ends with a dot. PATH does not have to exist. The watch survives\n"
-     "restarts and failovers, and reports each change exactly once. To resume later, pass the last\n"
-     "printed index to --from. The exit code is 12 if no node's history reaches back that far.\n"
-     "\n"
-     "If you give a COMMAND, it runs once per change, one run at a time, with the value on its\n"
-     "standard input. Its environment has DONGTING_WATCH_INDEX, DONGTING_WATCH_CHANGE,\n"
-     "DONGTING_WATCH_PATH, DONGTING_WATCH_VALUE (at most 64 KiB) and DONGTING_WATCH_COUNT.\n"
-     "If the command fails, dtctl exits with the command's exit code.\n"
-     "\n"
-     "A watch covers one group. It reports nothing from subtrees that are mounted below PATH, not even\n"
-     "with --initial, so watch each mount point separately. If you have permission to list PATH, a\n"
-     "note on standard error names the mount points that exist when the watch begins.\n"
-     "\n"
-     "  dtctl watch app\n"
-     "  dtctl watch -i app.db -o json | jq -r .path.text\n"
-     "  dtctl watch app --from 1234 --only remove\n"
-     "  dtctl watch app.users --prefix adm\n"
-     "  dtctl watch app.flag -n 1 -w 30s             wait up to 30 seconds for one change\n"
-     "  dtctl watch -i services.web --together -- ./reload.sh\n"
-     "  dtctl watch --list -o table\n",
-     dtctl_watch_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_watch},
-    {"diff", s_history, "PATH FROM [TO]", "show what changed in a subtree between two indexes",
-     "An index is the position of a write in the group's log, like a revision in etcd. Without TO,\n"
-     "diff compares the state at FROM with the current state. Nodes keep only recent history.\n"
-     "\n"
-     "Prints one line per key or directory that differs: + (created), - (removed) or ~ (changed), the\n"
-     "path, and the old and new values. The path of a directory ends with a dot. A key that was\n"
-     "created and removed again between the two indexes is not shown.\n"
-     "\n"
-     "  dtctl diff app 1234\n"
-     "  dtctl diff -o json . 1234 2000\n",
-     dtctl_diff_flags, 2, 3, dtctl_diff},
-    {"revert", s_history, "PATH INDEX", "roll a subtree back to its state at an earlier index",
-     "The rollback is atomic. If the subtree changes while revert runs, nothing is written and the\n"
-     "exit code is 4. A rollback of more than batch_items_max keys (see dtctl info) fails with exit\n"
-     "code 8. Locks and temporary keys are not touched. INDEX must be recent enough to be in the\n"
-     "history. You can undo a revert with another revert.\n"
-     "Topics, their consumers and the directories above them stay as they are.\n"
-     "\n"
-     "  dtctl revert -n app 1234           show what would change\n"
-     "  dtctl revert app 1234\n",
-     dtctl_revert_flags, 2, 2, dtctl_revert},
-    {"forget", s_history, "INDEX", "discard the history up to an index (etcd: compact)",
-     "Applies to all nodes of the group. Afterwards, get --at, diff and watch fail if they ask for an\n"
-     "older state. Current keys and values are not affected.\n"
-     "\n"
-     "  dtctl forget 123456\n",
-     NULL, 1, 1, dtctl_forget},
-    {"topic", s_topics, "add|set|show|list|trim|rm [PATH]",
-     "create, inspect or remove a topic",
-     "add     create a topic and its parent directories. Without limits, it keeps every message\n"
-     "set     change the settings that you give. The value `none` removes a limit\n"
-     "show    print the offsets, the settings and the consumers. A consumer's lag is the number of\n"
-     "        messages that it can still read; `missed` counts those that were deleted unread\n"
-     "list    print the topics at or below PATH, group by group. It follows mount points\n"
-     "trim    delete the messages before a PLACE (see dtctl read --help)\n"
-     "rm      remove a topic and its consumers. If it has messages, jobs or dead letters, confirm on the\n"
-     "        terminal or with -y\n"
-     "\n"
-     "  dtctl topic add jobs.resize --keep 7d --max-bytes 100GiB\n"
-     "  dtctl topic set jobs.resize --keep none --until-consumed yes\n"
-     "  dtctl topic show jobs.resize\n"
-     "  dtctl topic trim jobs.resize --before 2d\n",
-     dtctl_topic_flags, 1, 2, dtctl_topic},
-    {"publish", s_topics, "PATH [VALUE]",
-     "append messages to a topic",
-     "Publishes each line of standard input as one message, in order and as soon as it arrives. An\n"
-     "empty line is an empty message. With VALUE, --file or --nil, it publishes one message instead.\n"
-     "The VALUE - stands for all of standard input, byte for byte.\n"
-     "\n"
-     "text    lines end with LF or CRLF, and a byte order mark before the first line is dropped\n"
-     "raw     lines end with LF, and every other byte is kept\n"
-     "json    each line is like {\"value\": \"v\", \"key\": \"k\", \"headers\": [{\"name\": \"n\", \"value\": \"v\"}]}.\n"
-     "        Only \"value\" is required. Write nil as null, and binary data as {\"base64\": \"AA==\"}\n"
-     "Choose the format with --input. The default is text.\n"
-     "\n"
-     "A change of leader neither repeats nor reorders messages. At the first failure, publish stops and\n"
-     "reports how many lines were published.\n"
-     "\n"
-     "  seq 1000 | dtctl publish jobs.resize\n"
-     "  dtctl publish jobs.resize --file photo.jpg -k user-17 -H type=image/jpeg\n"
-     "  dtctl read -o json jobs.resize | dtctl publish jobs.copy --input json\n",
-     dtctl_publish_flags, 1, 2, dtctl_publish},
-    {"read", s_topics, "PATH",
-     "print the messages of a topic",
-     "Prints each value and a newline. Control characters are escaped on a terminal and with --long.\n"
-     "Use -o json if values may be nil or contain newlines. Without --follow, read stops at the end\n"
-     "that the topic had when it began. With --follow, it keeps trying while the cluster is down.\n"
-     "\n"
-     "A PLACE is first, last (the newest message), end (after the newest message), an offset, an age\n"
-     "such as 90s or 2h, or a time such as 2026-01-31 or 2026-01-31T12:00:00+01:00 (default zone: UTC).\n"
-     "\n"
-     "With --consumer, the position is saved after the messages have been written, so a crash can\n"
-     "repeat messages. A message in a pipe counts as written: use --count rather than head. --from\n"
-     "applies only if the consumer is new. To share messages among several readers, use dtctl work.\n"
-     "\n"
-     "If messages were deleted before they were read, read reports their number and exits with 12.\n"
-     "\n"
-     "  dtctl read jobs.resize --from first --follow\n"
-     "  dtctl read jobs.resize --from 2h -l\n"
-     "  dtctl read jobs.resize --consumer archive --count 100 >> archive.txt\n",
-     dtctl_read_flags, 1, 1, dtctl_read},
-    {"position", s_topics, "set|rm PATH NAME [PLACE]",
-     "move or remove a topic's consumer",
-     "set     create the consumer NAME or move it. It reads the message at PLACE next (see dtctl read\n"
-     "        --help). Stop its reader first, because a running reader saves its own position\n"
-     "rm      remove the consumer\n"
-     "\n"
-     "dtctl topic show lists the consumers with their positions and lag.\n"
-     "\n"
-     "  dtctl position set jobs.resize archive first\n"
-     "  dtctl position rm jobs.resize archive\n",
-     NULL, 3, 4, dtctl_position},
-    {"work", s_topics, "PATH -- COMMAND...",
-     "run a command for each job of a work queue",
-     "Workers with the same --consumer share the topic's messages. The first one creates the queue. The\n"
-     "command gets the value on standard input. Its environment has DONGTING_JOB_TOPIC, _CONSUMER,\n"
-     "_OFFSET, _ATTEMPT and _TIME_MS, and DONGTING_JOB_KEY if the message has a key without NUL bytes.\n"
-     "\n"
-     "Exit code 0 acknowledges the job, and 65 makes it a dead letter at once. Any other code fails it,\n"
-     "so that it is retried. If the command cannot be started, the job is given back without losing an\n"
-     "attempt, and dtctl exits with 126 or 127.\n"
-     "\n"
-     "With --txn, the command prints a transaction (see dtctl txn --help) without an else section. It\n"
-     "takes effect exactly once. If it is invalid or fails, or a condition does not hold, the job fails.\n"
-     "So does a command that prints more than a transaction may have (32 MiB by default). If a topic,\n"
-     "quota, disk or memory is full, dtctl keeps the job and retries the transaction. It fails that job\n"
-     "at --job-timeout, and gives it back after a signal.\n"
-     "\n"
-     "dtctl extends the lease while the command runs, and keeps trying while the cluster is down. After\n"
-     "SIGINT or SIGTERM, it finishes the running jobs. Another signal, at least a second later, stops\n"
-     "the commands and fails their jobs. A command is also stopped if its job is lost or dtctl is\n"
-     "killed. It and its child processes then get SIGTERM, and SIGKILL after 5 seconds.\n"
-     "\n"
-     "dtctl exits with 1 if --drain ends with dead letters in the queue, or if --count is reached and\n"
-     "one of the jobs was not acknowledged. --drain exits with 12 if unfinished messages were deleted\n"
-     "while it ran. Earlier losses are reported, but do not change the exit code.\n"
-     "\n"
-     "With -o json, dtctl prints a record for each job, and the command's output goes to standard error.\n"
-     "\n"
-     "  dtctl work jobs.resize --consumer thumbnails --parallel 8 -- ./resize.sh\n"
-     "  dtctl work jobs.resize --consumer counter --drain --txn -- echo incr jobs.count\n",
-     dtctl_work_flags, 2, DTCTL_ARGUMENTS_MAX, dtctl_work},
-    {"queue", s_topics,
-     "add|set|show|ls|rm|pause|resume|seek|jobs|dead|redrive|discard PATH NAME [PLACE]",
-     "manage a work queue and its dead letters",
-     "add      create the queue NAME of the topic PATH\n"
-     "set      change the given settings\n"
-     "show     print the state, the numbers of jobs and the settings\n"
-     "ls       print the queues of the topics at or below PATH (default: all). It takes no NAME\n"
-     "rm       remove the queue with its jobs and dead letters\n"
-     "pause    hand out no more jobs. Workers can finish those that they hold\n"
-     "resume   hand out jobs again\n"
-     "seek     continue at PLACE (see dtctl read --help). The queue forgets all open jobs, and the dead\n"
-     "         letters from there on. A seek to the topic's oldest offset keeps the open jobs before it,\n"
-     "         because they exist only as the queue's copies. dtctl says how many stay\n"
-     "jobs     print the open jobs: offset, state, attempts, and the cause and reason of the last failure.\n"
-     "         With an offset after NAME, print only that job\n"
-     "dead     the same for dead letters\n"
-     "redrive  retry the dead letter at an offset, or --all. Its attempts start again\n"
-     "discard  delete the dead letter at an offset, or --all\n"
-     "\n"
-     "If rm, seek or discard --all could drop messages, confirm on the terminal or with -y.\n"
-     "\n"
-     "  dtctl queue add jobs.resize thumbnails --from end --lease 2m --max-attempts 10\n"
-     "  dtctl queue show jobs.resize thumbnails\n"
-     "  dtctl queue dead jobs.resize thumbnails --values\n"
-     "  dtctl queue redrive jobs.resize thumbnails --all\n"
-     "  dtctl queue discard jobs.resize thumbnails 17\n",
-     dtctl_queue_flags, 1, 4, dtctl_queue},
+static const dtctl_command_t s_other_commands[] = {
     {"lock", s_locks, "PATH [-- COMMAND...]", "run a command while holding a lock",
      "Waits for the lock, runs the command, and releases the lock when the command exits. Without a\n"
      "command, it prints the lock's fencing token and holds the lock until you interrupt it.\n"
@@ -906,9 +597,26 @@ const dtctl_command_t dtctl_commands[] = {
 };
 // clang-format on
 
+const dtctl_command_t *dtctl_commands (void)
+{
+    static dtctl_command_t all[DTCTL_COMMANDS_MAX + 1];
+    if (all[0].name) {
+        return all;
+    }
+    const dtctl_command_t *parts[] = {dtctl_data_commands, dtctl_topic_commands, s_other_commands,
+                                      NULL};
+    for (size_t i = 0, count = 0; parts[i]; i++) {
+        for (const dtctl_command_t *command = parts[i]; command->name; command++) {
+            dt_assert (count < DTCTL_COMMANDS_MAX);
+            all[count++] = *command;
+        }
+    }
+    return all;
+}
+
 const dtctl_command_t *dtctl_command_find (const char *name)
 {
-    const dtctl_command_t *command = dtctl_commands;
+    const dtctl_command_t *command = dtctl_commands ();
     while (command->name && strcmp (command->name, name) != 0) {
         command++;
     }

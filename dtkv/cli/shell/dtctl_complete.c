@@ -113,7 +113,7 @@ bool dtctl_complete_line (dtctl_t *self, int count, char *const *words, bool raw
 {
     const char *word = words[count - 1];
     dtctl_complete_t kind =
-        dtctl_completion (dtctl_commands, dtctl_global_flags, count, words, out);
+        dtctl_completion (dtctl_commands (), dtctl_global_flags, count, words, out);
     if (kind == DTCTL_COMPLETE_KEYS) {
         dtctl_t line;
         int rc = dtctl_begin_line (&line, self, count - 1, words);

@@ -53,7 +53,7 @@ static void s_help_all (dtctl_t *self)
     s_text (self, "dtctl - the command line client of Dongting\n\nusage: dtctl [flags] COMMAND "
                   "[arguments]\n");
     const char *section = "";
-    for (const dtctl_command_t *command = dtctl_commands; command->name; command++) {
+    for (const dtctl_command_t *command = dtctl_commands (); command->name; command++) {
         if (strcmp (command->section, section) != 0) {
             section = command->section;
             dtctl_output_simple (self->out, "\n%s\n", section);
