@@ -89,6 +89,8 @@ int dtctl_exit_of (int code, dt_outcome_t outcome)
     case DT_BEYOND_END:
     case DT_NOT_HELD:
     case DT_WRONG_CONSUMER:
+    case DT_DUPLICATE:
+    case DT_OUT_OF_SEQUENCE:
         return DTCTL_EXIT_PRECONDITION;
     case DT_INVALID_KEY:
     case DT_INVALID_VALUE:
@@ -163,13 +165,14 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     case DT_SPANS_GROUPS:
         return "dtctl mounts shows which group stores each subtree";
     case DT_IS_TOPIC:
-        return "use dtctl topic to list, change or remove topics, and dtctl position or dtctl "
-               "queue for consumers";
+        return "use dtctl topic to list, change or remove topics, dtctl position or dtctl "
+               "queue for consumers, and dtctl timer or dtctl producer for the rest";
     case DT_WRONG_CONSUMER:
         return "dtctl work and dtctl queue are for queues; dtctl read and dtctl position are for "
                "positions";
     case DT_NOT_TOPIC:
-        return "dtctl topic list shows the topics";
+        return "dtctl topic list shows the topics; to use all partitions of one, you must be "
+               "allowed to read its key `partitions`";
     case DT_TRIMMED:
         return "to continue after the gap, move a consumer with dtctl position set PATH NAME "
                "first; without a consumer, read with --from first";
@@ -302,6 +305,8 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
     explained |= code == DT_BATCH_TOO_LARGE && result && result->message.bytes > 0 &&
                  (memmem (result->message.data, result->message.bytes, "-work-max", 9) ||
                   memmem (result->message.data, result->message.bytes, "the reply would", 15));
+    // The general advice about topics and mount points does not fit change feeds.
+    explained |= s_says (result, "change feed");
     // A move also causes MOUNT_POINT, and then there is nothing to unmount.
     static const char moving[] = "is being moved";
     bool is_moving =

@@ -1,6 +1,7 @@
 #include "dtkv/cli/dtctl_topics.h"
 
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/dt_client_partition.h"
 #include "transport/protocol/protocol_topic.h"
 
 int dtctl_topic_get (dtctl_t *self, dt_bytes_t path, dt_topic_t *topic, dt_result_t **result_p)
@@ -16,6 +17,7 @@ int dtctl_topic_get (dtctl_t *self, dt_bytes_t path, dt_topic_t *topic, dt_resul
         *result_p = result;
     } else {
         topic->consumers = (dt_iterator_t){0};
+        topic->source = dt_bytes (NULL, 0);
         dt_result_free (&result);
     }
     return rc;
@@ -61,6 +63,22 @@ int dtctl_check_name (dtctl_t *self, const char *where, dt_bytes_t name)
                             PROTOCOL_TIMER_NAME_BYTES_MAX);
     }
     return 0;
+}
+
+int dtctl_need_one_partition (dtctl_t *self, dt_bytes_t path, int rc)
+{
+    const dt_call_options_t options = {.group = self->group};
+    dt_partitioned_t *topic = NULL;
+    if (rc == DTCTL_EXIT_PRECONDITION && path.bytes > 0 &&
+        dt_partitioned_open (self->client, path, &options, &topic, NULL) == DT_SUCCESS) {
+        const int bytes = (int) path.bytes;
+        const char *text = path.data;
+        dtctl_complain ("%.*s is a partitioned topic, but this needs one partition: give one of "
+                        "%.*s.0 to %.*s.%u",
+                        bytes, text, bytes, text, bytes, text, dt_partitioned_count (topic) - 1);
+    }
+    dt_partitioned_close (&topic);
+    return rc;
 }
 
 // Take the last segment off a path.

@@ -6,8 +6,8 @@
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/client/dt_client_queue.h"
 
-// Describe a topic. On success, its consumers point into *result_p, which the caller frees. If
-// result_p is NULL, it has none. Returns 0, or an exit code after complaining.
+// Describe a topic. On success, its consumers and source point into *result_p, which the caller
+// frees. If result_p is NULL, it has none. Returns 0, or an exit code after complaining.
 int dtctl_topic_get (dtctl_t *self, dt_bytes_t path, dt_topic_t *topic, dt_result_t **result_p);
 
 // If there is a topic at or below a path, print "PATH is a topic; " and the consequence on standard
@@ -19,6 +19,10 @@ int dtctl_check_consumer (dtctl_t *self, const char *where, dt_bytes_t name);
 
 // The same for a timer or a producer.
 int dtctl_check_name (dtctl_t *self, const char *where, dt_bytes_t name);
+
+// After a command that works on one topic has ended with `rc`: if that is because the path is a
+// partitioned topic, name its partitions. Returns `rc`.
+int dtctl_need_one_partition (dtctl_t *self, dt_bytes_t path, int rc);
 
 // What a key or directory with DT_NODE_TOPIC is.
 typedef struct {

@@ -16,6 +16,13 @@ static void s_check_same (const dtctl_statements_t *a, const dtctl_statement_t *
     dt_assert (one->parents == other->parents);
     dt_assert (one->recursive == other->recursive);
     dt_assert (one->previous == other->previous);
+    dt_assert (one->due.is_given == other->due.is_given);
+    dt_assert (one->due.delay_ms == other->due.delay_ms);
+    dt_assert (one->due.at_ms == other->due.at_ms);
+    dt_assert (one->keep_existing == other->keep_existing);
+    dt_assert (one->has_key == other->has_key);
+    dt_assert (one->key_bytes == other->key_bytes);
+    dt_assert (one->name_bytes == other->name_bytes);
     dt_assert (one->path_bytes == other->path_bytes);
     dt_assert (one->value_bytes == other->value_bytes);
     dt_assert (memcmp (a->words.data + one->path_at, b->words.data + other->path_at,

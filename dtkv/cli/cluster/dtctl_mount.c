@@ -37,7 +37,7 @@ static void s_show (dtctl_t *self, dt_bytes_t path, const char *what, uint32_t g
 
 // Commands rely on the catalog's mount points when the group that holds one is down. Without this
 // request, the catalog would learn of the new one within seconds.
-static void s_update_catalog (dtctl_t *self)
+void dtctl_mount_update_catalog (dtctl_t *self)
 {
     admin_cluster_call_t call = {.client = self->client, .timeout_ms = S_CATALOG_WAIT_MS};
     cluster_catalog_t catalog = {0};
@@ -79,7 +79,7 @@ int dtctl_mount (dtctl_t *self)
     } else if (!dt_code_is_success (code)) {
         return dtctl_fail_free ("mount", path, code, &result);
     } else {
-        s_update_catalog (self);
+        dtctl_mount_update_catalog (self);
         s_show (self, path, "lives in group", (uint32_t) group);
     }
     dt_result_free (&result);

@@ -36,4 +36,7 @@ void dtctl_places_deinit (dtctl_places_t *self);
 int dtctl_places_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtctl_explore_t mode,
                           const char *action);
 
+// Make the catalog learn of new mount points now.
+void dtctl_mount_update_catalog (dtctl_t *self);
+
 #endif // DTCTL_MOUNT_H

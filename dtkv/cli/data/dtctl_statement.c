@@ -35,7 +35,12 @@ static const struct {
     [DTCTL_DO_MKDIR] = {"mkdir", {.parents = true}},
     [DTCTL_DO_MOVE] = {"mv", {.value = true, .parents = true}},
     [DTCTL_DO_INCREMENT] = {"incr", {.number = true, .number_optional = true, .parents = true}},
-    [DTCTL_DO_PUBLISH] = {"publish", {.value = true}},
+    [DTCTL_DO_PUBLISH] = {"publish", {.value = true, .due = true, .key = true}},
+    [DTCTL_DO_TIMER_SET] =
+        {"timer-set",
+         {.value = true, .timer = true, .due = true, .key = true, .keep_existing = true}},
+    [DTCTL_DO_TIMER_MOVE] = {"timer-move", {.timer = true, .due = true}},
+    [DTCTL_DO_TIMER_CANCEL] = {"timer-cancel", {.timer = true}},
     [DTCTL_DO_POSITION] = {"position", {.value = true, .number = true, .consumer = true}},
 };
 
@@ -135,8 +140,8 @@ static bool s_take_verb (dtctl_statements_t *self, dtctl_words_t *words, const d
     if (word->bytes == 0 || item->verb == DTCTL_VERBS) {
         problem = conditions ? "unknown condition; use exists, absent, value, version, index, "
                                "create-index, child-version, owner, lock, topic-end or position"
-                             : "unknown operation; use get, ls, put, rm, mkdir, mv, incr, publish "
-                               "or position";
+                             : "unknown operation; use get, ls, put, rm, mkdir, mv, incr, publish, "
+                               "position, timer-set, timer-move or timer-cancel";
     } else if (conditions && !dtctl_verb_is_condition (item->verb)) {
         problem =
             "an operation is not allowed in the `if` section; write `then` before the operation";
@@ -165,11 +170,65 @@ static bool s_take_attach (dtctl_words_t *words, const dtctl_word_t *word, dtctl
     return dtctl_parse_number (text, UINT64_MAX, &item->attach) == 0 && item->attach > 0;
 }
 
+// Whether the word is this flag. Its value follows = or is the next word. If it is missing, the
+// words have a problem.
+static bool s_is_flag (dtctl_words_t *words, const dtctl_word_t *word, const char *flag,
+                       dtctl_word_t *value)
+{
+    const size_t bytes = strlen (flag);
+    const uint8_t *text = words->out->data + word->at;
+    if (word->bytes < bytes || memcmp (text, flag, bytes) != 0) {
+        return false;
+    }
+    if (word->bytes > bytes) {
+        *value = (dtctl_word_t){word->at + bytes + 1, word->bytes - bytes - 1, true, word->written};
+        return text[bytes] == '=';
+    }
+    if (!dtctl_words_next_value (words, value) && !words->problem) {
+        (void) dtctl_words_fail (words, "the flag's value is missing");
+    }
+    return true;
+}
+
+static bool s_take_due (dtctl_words_t *words, const dtctl_word_t *value, bool is_time,
+                        dtctl_statement_t *item)
+{
+    if (item->due.is_given) {
+        return dtctl_words_fail (words, "give only one --delay or --at");
+    }
+    return dtctl_parse_due (dt_bytes (words->out->data + value->at, value->bytes), is_time,
+                            &item->due) == 0 ||
+           dtctl_words_fail (words, is_time ? "--at needs " DTCTL_AT_FORM
+                                            : "--delay needs " DTCTL_DELAY_FORM);
+}
+
+static bool s_take_key (dtctl_words_t *words, const dtctl_word_t *value, dtctl_statement_t *item)
+{
+    if (item->has_key) {
+        return dtctl_words_fail (words, "a message has only one key");
+    }
+    item->has_key = true;
+    item->key_at = value->at;
+    item->key_bytes = value->bytes;
+    return true;
+}
+
 // Take a flag. False with a problem if the verb has no such flag.
 static bool s_take_flag (dtctl_words_t *words, const dtctl_word_t *word, dtctl_statement_t *item)
 {
     dtctl_verb_needs_t needs = dtctl_verb_needs (item->verb);
-    if (needs.parents && dtctl_words_is (words, word, "-p")) {
+    dtctl_word_t value = {0};
+    const bool is_time = needs.due && s_is_flag (words, word, "--at", &value);
+    if (is_time || (needs.due && s_is_flag (words, word, "--delay", &value))) {
+        return !words->problem && s_take_due (words, &value, is_time, item);
+    }
+    if (needs.key && (s_is_flag (words, word, "-k", &value) ||
+                      s_is_flag (words, word, "--message-key", &value))) {
+        return !words->problem && s_take_key (words, &value, item);
+    }
+    if (needs.keep_existing && dtctl_words_is (words, word, "--keep-existing")) {
+        item->keep_existing = true;
+    } else if (needs.parents && dtctl_words_is (words, word, "-p")) {
         item->parents = true;
     } else if (needs.recursive &&
                (dtctl_words_is (words, word, "-r") || dtctl_words_is (words, word, "-R"))) {
@@ -281,6 +340,20 @@ static bool s_take_value (dtctl_words_t *words, dtctl_statement_t *item)
     return true;
 }
 
+static bool s_take_timer (dtctl_words_t *words, dtctl_statement_t *item)
+{
+    dtctl_word_t word;
+    if (dtctl_verb_needs (item->verb).due && !item->due.is_given) {
+        return dtctl_words_fail (words, "write --delay or --at before the topic's path");
+    }
+    if (!dtctl_words_next (words, &word)) {
+        return !words->problem && dtctl_words_fail (words, "the timer's name is missing");
+    }
+    item->name_at = word.at;
+    item->name_bytes = word.bytes;
+    return true;
+}
+
 static bool s_take_end (dtctl_words_t *words)
 {
     dtctl_word_t word;
@@ -317,7 +390,8 @@ static bool s_read (dtctl_statements_t *self, dtctl_words_t *words, dtctl_statem
     if (needs.compares) {
         s_take_relation (words, item);
     }
-    return (!needs.value || s_take_value (words, item)) &&
+    return (!needs.timer || s_take_timer (words, item)) &&
+           (!needs.value || s_take_value (words, item)) &&
            (!needs.number || s_take_number (words, item)) && s_take_end (words);
 }
 
@@ -397,8 +471,22 @@ void dtctl_statement_write (const dtctl_statements_t *self, const dtctl_statemen
     if (item->attach) {
         dt_buffer_printf (out, " --attach=%" PRIu64, item->attach);
     }
-    dt_buffer_printf (out, " ");
+    if (item->due.at_ms) {
+        dt_buffer_printf (out, " --at=");
+        dtctl_text_time (out, item->due.at_ms);
+    } else if (item->due.is_given) {
+        dt_buffer_printf (out, " --delay=%" PRIu64 "ms", item->due.delay_ms);
+    }
+    if (item->has_key) {
+        dt_buffer_printf (out, " -k ");
+        dtctl_text_quote (out, self->words.data + item->key_at, item->key_bytes);
+    }
+    dt_buffer_printf (out, "%s ", item->keep_existing ? " --keep-existing" : "");
     dtctl_text_quote (out, self->words.data + item->path_at, item->path_bytes);
+    if (needs.timer) {
+        dt_buffer_printf (out, " ");
+        dtctl_text_quote (out, self->words.data + item->name_at, item->name_bytes);
+    }
     if (item->relation) {
         dt_buffer_printf (out, " %s", dtctl_relation_name (item->relation));
     }

@@ -11,7 +11,11 @@
 //     compared  = [ "--children" ] path [ "=" / "!=" / "<" / ">" ]
 //     operation = "get" path / "ls" [ "-r" ] path / "put" flags path bytes / "rm" flags path
 //               / "mkdir" flags path / "mv" [ "-p" ] path path / "incr" flags path [ number ]
-//               / "publish" path bytes / "position" path consumer number
+//               / "publish" [ due ] [ key ] path bytes / "position" path consumer number
+//               / "timer-set" due [ key ] [ "--keep-existing" ] path name bytes
+//               / "timer-move" due path name / "timer-cancel" path name
+//     due       = "--delay" duration / "--at" time        also with = instead of the blank
+//     key       = ( "-k" / "--message-key" ) bytes
 //     flags     = *( "-p" / "-r" / "--previous" / "--attach=" session )
 //                 behind the verb; -r for rm, --attach for put, -p for the others
 //
@@ -23,7 +27,8 @@
 //
 //     { "verb": "put", "path": bytes, "value": bytes, "to": bytes, "number": n,
 //       "parents": bool, "recursive": bool, "previous": bool, "attach": n, "relation": "<",
-//       "children": bool, "consumer": bytes }
+//       "children": bool, "consumer": bytes, "name": bytes, "key": bytes, "delay": "10m",
+//       "at": "2031-05-01T09:00:00Z", "keep_existing": bool }
 //
 // with what its verb needs; bytes = "text" / { "base64": "..." } / { "hex": "..." } (as -o json
 // gives them: "text" beside them is not looked at), n = a number or a string of digits.
@@ -36,6 +41,7 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
+#include "dtkv/cli/text/dtctl_parse.h"
 
 typedef enum {
     DTCTL_SECTION_IF,
@@ -64,6 +70,9 @@ typedef enum {
     DTCTL_DO_INCREMENT,
     DTCTL_DO_PUBLISH,
     DTCTL_DO_POSITION,
+    DTCTL_DO_TIMER_SET,
+    DTCTL_DO_TIMER_MOVE,
+    DTCTL_DO_TIMER_CANCEL,
     DTCTL_VERBS,
 } dtctl_verb_t;
 
@@ -95,6 +104,13 @@ typedef struct {
     size_t value_bytes;
     uint64_t number; // of a condition; of incr the delta, as int64_t
     uint64_t line;   // where it stood, from 1; in JSON its place in its list
+    size_t name_at;  // Of a timer.
+    size_t name_bytes;
+    size_t key_at; // Of a message, if has_key.
+    size_t key_bytes;
+    dtctl_due_t due;
+    bool has_key;
+    bool keep_existing;
 } dtctl_statement_t;
 
 typedef struct {
@@ -153,6 +169,10 @@ typedef struct {
     bool compares; // a relation, and --children
     bool attach;
     bool consumer; // the value is the name of one
+    bool timer;    // A timer's name follows the path.
+    bool due;      // It takes --delay or --at. With `timer`, it needs one of them.
+    bool key;
+    bool keep_existing;
 } dtctl_verb_needs_t;
 dtctl_verb_needs_t dtctl_verb_needs (dtctl_verb_t verb);
 

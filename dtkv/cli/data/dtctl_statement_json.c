@@ -127,6 +127,30 @@ static bool s_attach (s_reader_t *self, const json_t *value, dtctl_statement_t *
            s_fail (self, "`attach` must be a session id");
 }
 
+// The fields of timers and messages.
+static bool s_publishing (s_reader_t *self, const json_t *object, dtctl_statement_t *item)
+{
+    const dtctl_verb_needs_t needs = dtctl_verb_needs (item->verb);
+    const json_t *at = json_object_get (object, "at");
+    const json_t *delay = json_object_get (object, "delay");
+    const json_t *due = at ? at : delay;
+    if ((at && delay) || (!due && needs.due && needs.timer)) {
+        return s_fail (self, "give either `delay` or `at`");
+    }
+    if (due && dtctl_parse_due (dt_bytes (json_string_value (due), json_string_length (due)),
+                                at != NULL, &item->due) != 0) {
+        return s_fail (self, "`%s` must be a string with %s", at ? "at" : "delay",
+                       at ? DTCTL_AT_FORM : DTCTL_DELAY_FORM);
+    }
+    const json_t *key = json_object_get (object, "key");
+    item->has_key = key && !json_is_null (key);
+    return (!item->has_key || s_bytes (self, key, "key", &item->key_at, &item->key_bytes)) &&
+           (!needs.timer || s_bytes (self, json_object_get (object, "name"), "name", &item->name_at,
+                                     &item->name_bytes)) &&
+           s_flag (self, json_object_get (object, "keep_existing"), "keep_existing",
+                   &item->keep_existing);
+}
+
 // Whatever an item's verb does not take must not be there: it would be lost silently.
 static bool s_check_names (s_reader_t *self, json_t *object, dtctl_verb_t verb)
 {
@@ -139,6 +163,11 @@ static bool s_check_names (s_reader_t *self, json_t *object, dtctl_verb_t verb)
                  {"path", true},
                  {"value", needs.value && !move && !needs.consumer},
                  {"consumer", needs.consumer},
+                 {"name", needs.timer},
+                 {"key", needs.key},
+                 {"delay", needs.due},
+                 {"at", needs.due},
+                 {"keep_existing", needs.keep_existing},
                  {"to", move},
                  {"number", needs.number},
                  {"parents", needs.parents},
@@ -190,7 +219,8 @@ static bool s_item (s_reader_t *self, json_t *object, dtctl_section_t section)
         s_flag (self, json_object_get (object, "previous"), "previous", &item.previous) &&
         s_flag (self, json_object_get (object, "children"), "children", &item.children) &&
         s_relation (self, json_object_get (object, "relation"), &item) &&
-        s_attach (self, json_object_get (object, "attach"), &item);
+        s_attach (self, json_object_get (object, "attach"), &item) &&
+        s_publishing (self, object, &item);
     if (good && !dtctl_statements_add (self->statements, &item)) {
         return s_fail (self, "the transaction has more than %d conditions and operations",
                        DTCTL_STATEMENTS_MAX);

@@ -10,6 +10,7 @@
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
+#include "dtkv/client/dt_client_timer.h"
 #include "dtkv/client/dt_client_txn.h"
 
 enum { S_ITEM_OVERHEAD = 32 }; // msgpack around a path and a value, generously
@@ -22,6 +23,11 @@ static dt_bytes_t s_path (const dtctl_statements_t *self, const dtctl_statement_
 static dt_bytes_t s_value (const dtctl_statements_t *self, const dtctl_statement_t *item)
 {
     return dt_bytes (self->words.data + item->value_at, item->value_bytes);
+}
+
+static dt_bytes_t s_timer (const dtctl_statements_t *self, const dtctl_statement_t *item)
+{
+    return dt_bytes (self->words.data + item->name_at, item->name_bytes);
 }
 
 // Reading ------------------------------------------------------------------------------------
@@ -124,6 +130,9 @@ static int s_check (dtctl_t *self, const dtctl_statements_t *statements)
         char where[64];
         s_name (item, where, sizeof where);
         int rc = dtctl_check_key (self, where, s_path (statements, item), reads);
+        if (rc == 0 && dtctl_verb_needs (item->verb).timer) {
+            rc = dtctl_check_name (self, where, s_timer (statements, item));
+        }
         if (rc == 0 && item->verb == DTCTL_DO_MOVE) {
             rc = dtctl_check_key (self, where, s_value (statements, item), false);
         } else if (rc == 0 && dtctl_verb_needs (item->verb).consumer) {
@@ -214,6 +223,26 @@ static void s_add_condition (dt_txn_t *txn, const dtctl_statements_t *statements
     }
 }
 
+static void s_add_message (dt_txn_t *txn, const dtctl_statements_t *statements,
+                           const dtctl_statement_t *item)
+{
+    const dt_bytes_t path = s_path (statements, item);
+    const dt_due_t due = {item->due.delay_ms, item->due.at_ms};
+    dt_message_t message = {.value = s_value (statements, item)};
+    if (item->has_key) {
+        message.key = dt_bytes (statements->words.data + item->key_at, item->key_bytes);
+    }
+    if (item->verb == DTCTL_DO_TIMER_SET) {
+        const dt_timer_set_t timer = {s_timer (statements, item), &message, 1, due,
+                                      item->keep_existing};
+        dt_txn_timer_set (txn, path, &timer);
+    } else if (item->due.is_given) {
+        dt_txn_publish_later (txn, path, &message, 1, due);
+    } else {
+        dt_txn_publish (txn, path, &message, 1);
+    }
+}
+
 static void s_add_operation (dt_txn_t *txn, const dtctl_statements_t *statements,
                              const dtctl_statement_t *item)
 {
@@ -245,7 +274,15 @@ static void s_add_operation (dt_txn_t *txn, const dtctl_statements_t *statements
         dt_txn_move (txn, path, value, flags);
         break;
     case DTCTL_DO_PUBLISH:
-        dt_txn_publish (txn, path, &(dt_message_t){.value = value}, 1);
+    case DTCTL_DO_TIMER_SET:
+        s_add_message (txn, statements, item);
+        break;
+    case DTCTL_DO_TIMER_MOVE:
+        dt_txn_timer_move (txn, path, s_timer (statements, item),
+                           (dt_due_t){item->due.delay_ms, item->due.at_ms});
+        break;
+    case DTCTL_DO_TIMER_CANCEL:
+        dt_txn_timer_cancel (txn, path, s_timer (statements, item));
         break;
     case DTCTL_DO_POSITION:
         dt_txn_position_set (txn, &(dt_position_t){path, value, item->number, 0});
@@ -371,12 +408,22 @@ static void s_print (dtctl_t *self, const dtctl_statements_t *statements,
     bool has_node =
         success && (item->verb == DTCTL_DO_GET || item->previous) && dt_result_node (result, &node);
     bool listed = success && item->verb == DTCTL_DO_LIST;
+    dt_bytes_t timer = {0};
+    bool is_timer = success && item->due.is_given && dt_result_timer_name (result, &timer);
+    bool existed = false;
+    bool cancels = success && item->verb == DTCTL_DO_TIMER_CANCEL &&
+                   dt_result_timer_existed (result, &existed);
 
     dtctl_output_simple (out, "%zu\t%s\t", number, dtctl_verb_name (item->verb));
     dtctl_output_simple_bytes (out, path.data, path.bytes);
     dtctl_output_simple (out, "\t%s", dt_code_name (result->code));
     if (counted) {
         dtctl_output_simple (out, "\t%" PRId64, sum);
+    } else if (is_timer) {
+        dtctl_output_simple (out, "\t");
+        dtctl_output_simple_bytes (out, timer.data, timer.bytes);
+    } else if (cancels) {
+        dtctl_output_simple (out, "\t%s", existed ? "cancelled" : "absent");
     } else if (published) {
         dtctl_output_simple (out, "\t%" PRIu64, offset);
     } else if (has_node && node.has_value) {
@@ -394,6 +441,10 @@ static void s_print (dtctl_t *self, const dtctl_statements_t *statements,
         dtctl_record_node (self, dt_bytes (NULL, 0), path, &node, true);
     } else if (counted) {
         dtctl_output_signed (out, json ? "sum" : "value", sum);
+    } else if (is_timer) {
+        dtctl_output_bytes (out, json ? "timer" : "value", timer.data, timer.bytes);
+    } else if (cancels) {
+        dtctl_output_bool (out, json ? "existed" : "value", existed);
     } else if (published) {
         dtctl_output_number (out, json ? "offset" : "value", offset);
     } else if (has_node && node.has_value) {
@@ -475,6 +526,9 @@ static int s_send (dtctl_t *self, const dtctl_statements_t *statements)
         }
         rc = dtctl_fail (action, failed ? s_path (statements, failed) : dt_bytes (NULL, 0), code,
                          result);
+        if (failed && code == DT_NOT_TOPIC) {
+            rc = dtctl_need_one_partition (self, s_path (statements, failed), rc);
+        }
     } else {
         rc = !readable ? dtctl_fail_written ("txn") : succeeded ? DTCTL_EXIT_OK : DTCTL_EXIT_ELSE;
     }

@@ -110,7 +110,7 @@ static int s_become_command (void *user)
     const dtctl_args_t *args = &self->options->dtctl->args;
     const char *words[DTCTL_ARGUMENTS_MAX] = {NULL};
     memcpy (words, args->arguments + 1, (args->arguments_count - 1) * sizeof *words);
-    s_set_bytes ("DONGTING_JOB_TOPIC", self->options->queue.topic);
+    s_set_bytes ("DONGTING_JOB_TOPIC", self->job->topic);
     s_set_bytes ("DONGTING_JOB_CONSUMER", self->options->queue.consumer);
     s_set_bytes ("DONGTING_JOB_KEY", self->job->message.key);
     s_set_number ("DONGTING_JOB_OFFSET", self->job->message.offset);
@@ -280,8 +280,8 @@ static int s_insist (const s_job_t *self, dt_result_t **result_p, bool *is_uncer
             return DT_NOT_HELD; // The job is given up, and goes with the session.
         }
         if (dtctl_now_ms () >= remind_ms) {
-            dtctl_complain ("work: job %" PRIu64 " is not settled yet: %s; still trying",
-                            self->job->message.offset, dt_code_text (code));
+            dtctl_complain ("work: %s is not settled yet: %s; still trying", self->end.name,
+                            dt_code_text (code));
             remind_ms = dtctl_now_ms () + S_REMIND_MS;
         }
     }
@@ -295,8 +295,8 @@ static int s_explain (s_job_t *self, int code, const dt_result_t *result)
     (void) snprintf (self->end.reason, sizeof self->end.reason, "the %s failed%s%s: %s",
                      self->txn ? "transaction" : "acknowledgement", *statement ? " at " : "",
                      statement, dt_code_text (code));
-    (void) snprintf (action, sizeof action, "work: job %" PRIu64 "%s%s", self->job->message.offset,
-                     *statement ? ", " : "", statement);
+    (void) snprintf (action, sizeof action, "work: %s%s%s", self->end.name, *statement ? ", " : "",
+                     statement);
     return dtctl_fail (action, dt_bytes (NULL, 0), code, result);
 }
 
@@ -328,8 +328,7 @@ static int s_insist_on_space (s_job_t *self, dt_result_t **result_p, bool *is_un
     while (self->action == DT_SETTLE_ACK && s_lacks_space (code)) {
         if (dtctl_now_ms () >= remind_ms) {
             (void) s_explain (self, code, *result_p);
-            dtctl_complain ("work: job %" PRIu64 " waits for space; still trying",
-                            self->job->message.offset);
+            dtctl_complain ("work: %s waits for space; still trying", self->end.name);
             remind_ms = dtctl_now_ms () + S_REMIND_MS;
         }
         s_pause (self, pause_ms);
@@ -368,7 +367,8 @@ static dtctl_job_result_t s_settle (s_job_t *self)
         code = s_insist (self, &result, &is_uncertain);
     }
     if (code != DT_SUCCESS && code != DT_NOT_HELD && self->end.exit_code == 0) {
-        self->end.exit_code = dtctl_queue_fail ("work", &self->options->queue, code, result);
+        const dt_queue_name_t queue = {self->job->topic, self->options->queue.consumer};
+        self->end.exit_code = dtctl_queue_fail ("work", &queue, code, result);
     }
     uint64_t dead = 0;
     const bool is_dead = code == DT_SUCCESS && dt_result_count (result, &dead) && dead > 0;
@@ -382,10 +382,21 @@ static dtctl_job_result_t s_settle (s_job_t *self)
                                                : DTCTL_JOB_FAILED;
 }
 
+static void s_name (s_job_t *self)
+{
+    const dt_bytes_t topic = self->job->topic;
+    const size_t parent = self->options->queue.topic.bytes + 1;
+    const size_t digits = topic.bytes > parent ? topic.bytes - parent : 0;
+    (void) snprintf (self->end.name, sizeof self->end.name, "job %" PRIu64 "%s%.*s",
+                     self->job->message.offset, digits ? " of partition " : "", (int) digits,
+                     (const char *) topic.data + topic.bytes - digits);
+}
+
 dtctl_job_end_t dtctl_job_run (const dtctl_job_options_t *options, const dt_job_t *job)
 {
     s_job_t self = {
         .options = options, .job = job, .input = -1, .output = -1, .action = DT_SETTLE_ACK};
+    s_name (&self);
     dtctl_statements_init (&self.statements);
     const int error = s_run (&self);
     if (error) {

@@ -32,6 +32,7 @@ typedef struct {
     dtctl_job_result_t result;
     int exit_code;    // Unless it is 0, dtctl cannot go on working.
     char reason[400]; // What went wrong. It may be empty.
+    char name[64];    // Such as "job 17", or "job 17 of partition 3".
 } dtctl_job_end_t;
 
 // Look for the command as execvp will. Returns 0, or an exit code after complaining.

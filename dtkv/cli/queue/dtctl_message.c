@@ -56,14 +56,18 @@ void dtctl_message_record (dtctl_output_t *out, const dt_message_t *message, boo
     dtctl_output_end (out);
 }
 
-// The columns before the value. The last tab is left out if there is no value.
-static void s_print_details (dtctl_output_t *out, const dt_message_t *message)
+static void s_print_place (dtctl_output_t *out, const dt_message_t *message)
 {
     dt_buffer_t time = {0};
     dtctl_text_time (&time, message->time_ms);
     dtctl_output_simple (out, "%" PRIu64 "\t%.*s\t", message->offset, (int) time.bytes,
                          (char *) time.data);
     dt_buffer_deinit (&time);
+}
+
+// The key and the headers. The last tab is left out if there is no value.
+static void s_print_details (dtctl_output_t *out, const dt_message_t *message)
+{
     if (message->key.data) {
         dtctl_output_simple_bytes (out, message->key.data, message->key.bytes);
     }
@@ -87,6 +91,9 @@ void dtctl_message_print (dtctl_t *self, const dt_message_t *message, dtctl_mess
         return;
     }
     if (form == DTCTL_MESSAGE_LONG) {
+        s_print_place (self->out, message);
+    }
+    if (form == DTCTL_MESSAGE_LONG || form == DTCTL_MESSAGE_PENDING) {
         s_print_details (self->out, message);
     }
     if (form == DTCTL_MESSAGE_RAW) {
@@ -207,4 +214,23 @@ bool dtctl_message_parse (dtctl_message_t *self, dt_bytes_t line)
     dt_assert (self->bytes.data == start);
     json_decref (root);
     return is_valid;
+}
+
+int dtctl_message_take_flags (dtctl_message_t *self, dtctl_t *dtctl)
+{
+    dt_message_t *message = &self->message;
+    message->headers = self->headers;
+    message->key = dt_text (dtctl_args_value (&dtctl->args, "message-key"));
+    message->is_nil = dtctl_args_has (&dtctl->args, "nil");
+    for (const char *text = NULL; (text = dtctl_args_next (&dtctl->args, "header", text));) {
+        const size_t bytes = strlen (text);
+        const size_t name = strcspn (text, "=");
+        if (name == 0 || name == bytes || message->header_count == DT_HEADERS_MAX) {
+            return dtctl_usage (dtctl, "--header: give NAME=VALUE, at most %d times",
+                                DT_HEADERS_MAX);
+        }
+        self->headers[message->header_count++] = (dt_header_t){
+            .name = dt_bytes (text, name), .value = dt_bytes (text + name + 1, bytes - name - 1)};
+    }
+    return 0;
 }

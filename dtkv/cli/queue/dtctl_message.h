@@ -15,6 +15,7 @@ typedef enum {
     DTCTL_MESSAGE_RAW,     // The value as it is.
     DTCTL_MESSAGE_ESCAPED, // The value on one line.
     DTCTL_MESSAGE_LONG,    // All parts on one line.
+    DTCTL_MESSAGE_PENDING, // The same without offset and time, which it does not have yet.
 } dtctl_message_form_t;
 
 void dtctl_message_print (dtctl_t *self, const dt_message_t *message, dtctl_message_form_t form);
@@ -34,5 +35,8 @@ typedef struct {
 
 // Replace the message by that of a JSON line. False if the line is invalid.
 bool dtctl_message_parse (dtctl_message_t *self, dt_bytes_t line);
+
+// Read --message-key, --header and --nil. Returns 0, or an exit code after complaining.
+int dtctl_message_take_flags (dtctl_message_t *self, dtctl_t *dtctl);
 
 #endif // DTCTL_MESSAGE_H

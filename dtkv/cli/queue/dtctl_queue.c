@@ -48,6 +48,13 @@ static int s_take_settings (dtctl_t *self, dt_queue_settings_t *settings)
     const uint64_t attempts_max = protocol_queue_range (PROTOCOL_QUEUE_ATTEMPTS_MAX).max;
     const uint64_t open_max = protocol_queue_range (PROTOCOL_QUEUE_OPEN_MAX).max;
     *settings = (dt_queue_settings_t) DT_QUEUE_UNCHANGED;
+    const char *order = dtctl_args_value (&self->args, "order-by-key");
+    if (order) {
+        settings->order_by_key = strcmp (order, "yes") == 0;
+        if (!settings->order_by_key && strcmp (order, "no") != 0) {
+            return dtctl_usage (self, "--order-by-key %s: give yes or no", order);
+        }
+    }
     int rc = dtctl_queue_take_duration (self, "lease", PROTOCOL_LEASE_MS_MIN, &settings->lease_ms);
     rc = rc ? rc : dtctl_queue_take_duration (self, "backoff", 0, &settings->backoff_ms);
     rc = rc ? rc : dtctl_queue_take_duration (self, "max-backoff", 0, &settings->max_backoff_ms);
@@ -74,6 +81,7 @@ static int s_report (dtctl_t *self, const dt_queue_name_t *queue, const char *do
         return rc;
     }
     uint64_t jobs;
+    dtctl_partitions_label (self, queue->topic, ": ");
     dtctl_output_simple (self->out, "%s", done);
     dtctl_output_begin (self->out);
     dtctl_output_bytes (self->out, "topic", queue->topic.data, queue->topic.bytes);
@@ -90,36 +98,73 @@ static int s_report (dtctl_t *self, const dt_queue_name_t *queue, const char *do
     return 0;
 }
 
-// Ask before dead letters, or unfinished messages too, may be dropped. Sets *id if it had to look.
-static int s_confirm (dtctl_t *self, const dt_queue_name_t *queue, bool drops_unfinished,
-                      uint64_t *id)
+// An action on the queue of one name in each partition, or in an ordinary topic.
+typedef struct {
+    dt_bytes_t name;
+    bool is_partitioned;
+    dt_queue_settings_t settings;
+    dt_queue_start_t start;
+    const char *done;    // The word for a change of settings.
+    uint32_t written;    // So many queues have been created or removed.
+    uint64_t unfinished; // These three are set by s_confirm, if it has to look.
+    uint64_t dead;
+    uint64_t ids[DT_PARTITIONS_MAX];
+    bool is_new[DT_PARTITIONS_MAX];
+} s_change_t;
+
+static int s_count_losses (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
+{
+    s_change_t *change = user;
+    const dt_queue_name_t queue = {path, change->name};
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result;
+    dt_topic_t topic;
+    dt_consumer_t consumer;
+    int rc = 0;
+    const int code = dt_client_queue_get (self->client, &queue, &options, &consumer, &result);
+    if (code == DT_SUCCESS && dt_result_topic (result, &topic)) {
+        change->ids[number] = consumer.queue.id;
+        change->unfinished += dtctl_queue_unfinished (&topic, &consumer.queue);
+        change->dead += consumer.queue.dead;
+    } else if (code != DT_NOT_FOUND || !change->is_partitioned) {
+        rc = code ? dtctl_queue_fail ("queue", &queue, code, result) : dtctl_fail_answer ("queue");
+    }
+    dt_result_free (&result);
+    return rc;
+}
+
+// Ask before dead letters, or unfinished messages too, may be dropped.
+static int s_confirm (dtctl_t *self, const dtctl_partitions_t *topics, s_change_t *change,
+                      bool drops_unfinished)
 {
     if (dtctl_args_has (&self->args, "yes")) {
         return 0;
     }
-    dt_topic_t topic;
-    dt_consumer_t consumer;
-    const int rc = dtctl_queue_get (self, queue, &topic, &consumer);
+    const int rc = dtctl_partitions_each (topics, self, s_count_losses, change);
     if (rc) {
         return rc;
     }
-    *id = consumer.queue.id;
-    const uint64_t unfinished = dtctl_queue_unfinished (&topic, &consumer.queue);
     const char *action = self->args.arguments[0];
     char question[160];
     const int facts =
         snprintf (question, sizeof question,
                   "the queue has %" PRIu64 " unfinished messages and %" PRIu64 " dead letters",
-                  unfinished, consumer.queue.dead);
+                  change->unfinished, change->dead);
     (void) snprintf (question + facts, sizeof question - (size_t) facts, "; %s %s?", action,
                      drops_unfinished ? "anyway" : "the dead letters");
-    if ((consumer.queue.dead > 0 || (drops_unfinished && unfinished > 0)) &&
+    if ((change->dead > 0 || (drops_unfinished && change->unfinished > 0)) &&
         !dtctl_confirm (question)) {
         dtctl_complain ("queue %s: nothing was changed, because %.*s; give --yes to go ahead",
                         action, facts, question);
         return DTCTL_EXIT_USAGE;
     }
     return 0;
+}
+
+static int s_confirm_one (dtctl_t *self, const dt_queue_name_t *queue, bool drops_unfinished)
+{
+    const dtctl_partitions_t topic = {.path = queue->topic, .count = 1};
+    return s_confirm (self, &topic, &(s_change_t){.name = queue->consumer}, drops_unfinished);
 }
 
 // The setting that was not given counts too. A user who may not read it gets no note.
@@ -138,53 +183,81 @@ static void s_note_backoff (dtctl_t *self, const dt_queue_name_t *queue)
     }
 }
 
-static int s_add (dtctl_t *self, const dt_queue_name_t *queue)
+static int s_change_one (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
 {
-    dt_queue_settings_t settings;
-    dt_queue_start_t start;
-    int rc = s_take_settings (self, &settings);
-    rc = rc ? rc : s_take_start (self, dtctl_args_value (&self->args, "from"), &start);
-    if (rc) {
-        return rc;
+    const s_change_t *change = user;
+    if (change->is_new[number]) {
+        return 0;
     }
+    const dt_queue_name_t queue = {path, change->name};
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;
     const int code =
-        dt_client_queue_add (self->client, queue, &settings, &start, false, &options, &result);
-    if (dt_code_is_success (code)) {
-        s_note_backoff (self, queue);
+        dt_client_queue_set (self->client, &queue, &change->settings, &options, &result);
+    if (dt_code_is_success (code) && number == 0) {
+        s_note_backoff (self, &queue);
     }
-    return s_report (self, queue, "created", code, &result);
+    return s_report (self, &queue, change->done, code, &result);
 }
 
-static int s_change (dtctl_t *self, const dt_queue_name_t *queue,
-                     const dt_queue_settings_t *settings, const char *done)
+static int s_add_one (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
 {
+    s_change_t *change = user;
+    const dt_queue_name_t queue = {path, change->name};
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;
-    const int code = dt_client_queue_set (self->client, queue, settings, &options, &result);
-    if (dt_code_is_success (code)) {
-        s_note_backoff (self, queue);
+    const int code = dt_client_queue_add (self->client, &queue, &change->settings, &change->start,
+                                          true, &options, &result);
+    if (code == DT_SUCCESS_OVERWRITE) {
+        dt_result_free (&result);
+        return 0;
     }
-    return s_report (self, queue, done, code, &result);
+    change->is_new[number] = code == DT_SUCCESS;
+    if (code == DT_SUCCESS && change->written++ == 0) {
+        s_note_backoff (self, &queue);
+    }
+    return s_report (self, &queue, "created", code, &result);
 }
 
-static int s_set (dtctl_t *self, const dt_queue_name_t *queue)
+static int s_add (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t name)
+{
+    s_change_t change = {.name = name, .done = "changed"};
+    const char *from = dtctl_args_value (&self->args, "from");
+    int rc = s_take_settings (self, &change.settings);
+    rc = rc ? rc : s_take_start (self, from, &change.start);
+    if (rc == 0 && topics->partitioned && change.start.from == DT_FROM_OFFSET) {
+        return dtctl_usage (
+            self, "--from %s: each partition has its own offsets; give first, end or a time", from);
+    }
+    rc = rc ? rc : dtctl_partitions_each (topics, self, s_add_one, &change);
+    if (rc == 0 && change.written == 0) {
+        return dtctl_queue_fail ("queue", &(dt_queue_name_t){topics->path, name}, DT_IS_TOPIC,
+                                 NULL);
+    }
+    if (rc == 0 && from && change.written < topics->count) {
+        dtctl_complain ("note: --from does not move the queues that already existed");
+    }
+    // A worker may have created some of the queues, with the default settings.
+    return rc ? rc : dtctl_partitions_each (topics, self, s_change_one, &change);
+}
+
+static int s_set (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t name)
 {
     static const dt_queue_settings_t unchanged = DT_QUEUE_UNCHANGED;
-    dt_queue_settings_t settings;
-    const int rc = s_take_settings (self, &settings);
-    if (rc == 0 && memcmp (&settings, &unchanged, sizeof settings) == 0) {
+    s_change_t change = {.name = name, .done = "changed"};
+    const int rc = s_take_settings (self, &change.settings);
+    if (rc == 0 && memcmp (&change.settings, &unchanged, sizeof unchanged) == 0) {
         return dtctl_usage (self, "queue set needs a setting, such as --lease 2m");
     }
-    return rc ? rc : s_change (self, queue, &settings, "changed");
+    return rc ? rc : dtctl_partitions_each (topics, self, s_change_one, &change);
 }
 
-static int s_pause (dtctl_t *self, const dt_queue_name_t *queue)
+static int s_pause (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t name)
 {
-    dt_queue_settings_t settings = DT_QUEUE_UNCHANGED;
-    settings.paused = strcmp (self->args.arguments[0], "pause") == 0;
-    return s_change (self, queue, &settings, settings.paused ? "paused" : "resumed");
+    s_change_t change = {.name = name, .settings = DT_QUEUE_UNCHANGED};
+    change.settings.paused = strcmp (self->args.arguments[0], "pause") == 0;
+    change.done = change.settings.paused ? "paused" : "resumed";
+    return dtctl_partitions_each (topics, self, s_change_one, &change);
 }
 
 // Count the open jobs before an offset. False if they cannot be listed.
@@ -230,9 +303,8 @@ static void s_note_kept (dtctl_t *self, const dt_queue_name_t *queue)
 static int s_seek (dtctl_t *self, const dt_queue_name_t *queue)
 {
     dt_queue_start_t start;
-    uint64_t id;
     int rc = s_take_start (self, self->args.arguments[3], &start);
-    rc = rc ? rc : s_confirm (self, queue, true, &id);
+    rc = rc ? rc : s_confirm_one (self, queue, true);
     if (rc) {
         return rc;
     }
@@ -245,17 +317,30 @@ static int s_seek (dtctl_t *self, const dt_queue_name_t *queue)
     return s_report (self, queue, "moved", code, &result);
 }
 
-static int s_remove (dtctl_t *self, const dt_queue_name_t *queue)
+static int s_remove_one (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
 {
-    uint64_t id = 0;
-    const int rc = s_confirm (self, queue, true, &id);
-    if (rc) {
-        return rc;
-    }
+    s_change_t *change = user;
+    const dt_queue_name_t queue = {path, change->name};
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;
-    const int code = dt_client_queue_remove (self->client, queue, id, &options, &result);
-    return s_report (self, queue, "removed", code, &result);
+    const int code =
+        dt_client_queue_remove (self->client, &queue, change->ids[number], &options, &result);
+    if (code == DT_NOT_FOUND && change->is_partitioned && change->ids[number] == 0) {
+        dt_result_free (&result);
+        return 0;
+    }
+    change->written += code == DT_SUCCESS;
+    return s_report (self, &queue, "removed", code, &result);
+}
+
+static int s_remove (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t name)
+{
+    s_change_t change = {.name = name, .is_partitioned = topics->partitioned != NULL};
+    int rc = s_confirm (self, topics, &change, true);
+    rc = rc ? rc : dtctl_partitions_each (topics, self, s_remove_one, &change);
+    return rc || change.written ? rc
+                                : dtctl_queue_fail ("queue", &(dt_queue_name_t){topics->path, name},
+                                                    DT_NOT_FOUND, NULL);
 }
 
 static int s_settle_dead (dtctl_t *self, const dt_queue_name_t *queue)
@@ -269,8 +354,8 @@ static int s_settle_dead (dtctl_t *self, const dt_queue_name_t *queue)
         (!is_all && dtctl_parse_number (words[3], INT64_MAX, &settle.offset) != 0)) {
         return dtctl_usage (self, "queue %s needs either an offset or --all", words[0]);
     }
-    uint64_t id, count;
-    const int rc = discards && is_all ? s_confirm (self, queue, false, &id) : 0;
+    uint64_t count;
+    const int rc = discards && is_all ? s_confirm_one (self, queue, false) : 0;
     if (rc) {
         return rc;
     }
@@ -287,7 +372,8 @@ static int s_settle_dead (dtctl_t *self, const dt_queue_name_t *queue)
 
 typedef struct {
     const char *name;
-    int (*run) (dtctl_t *self, const dt_queue_name_t *queue);
+    int (*run) (dtctl_t *self, const dt_queue_name_t *queue); // NULL if it has run_all.
+    int (*run_all) (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t name);
     const char *flags; // The names of those that it takes.
     const char *arguments;
     size_t arguments_min;
@@ -311,25 +397,39 @@ static int s_run (dtctl_t *self, const s_action_t *action)
     rc = rc ? rc : dtctl_connect (self);
     rc = rc ? rc
             : dtctl_take_path (self, count ? self->args.arguments[1] : ".", lists, &queue.topic);
-    return rc ? rc : action->run (self, &queue);
+    if (rc || lists) {
+        return rc ? rc : action->run (self, &queue);
+    }
+    dtctl_partitions_t topics;
+    rc = dtctl_partitions_open (&topics, self, queue.topic);
+    if (rc == 0) {
+        rc = action->run_all ? action->run_all (self, &topics, queue.consumer)
+             : topics.partitioned
+                 ? dtctl_need_one_partition (self, queue.topic, DTCTL_EXIT_PRECONDITION)
+                 : action->run (self, &queue);
+    }
+    dtctl_partitions_close (&topics);
+    return rc;
 }
 
 int dtctl_queue (dtctl_t *self)
 {
     static const s_action_t actions[] = {
-        {"add", s_add, "lease max-attempts backoff max-backoff max-open from", "PATH NAME", 2, 2},
-        {"set", s_set, "lease max-attempts backoff max-backoff max-open", "PATH NAME", 2, 2},
-        {"show", dtctl_queue_show, "", "PATH NAME", 2, 2},
-        {"ls", dtctl_queue_list, "", "[PATH]", 0, 1},
-        {"list", dtctl_queue_list, "", "[PATH]", 0, 1},
-        {"rm", s_remove, "yes", "PATH NAME", 2, 2},
-        {"pause", s_pause, "", "PATH NAME", 2, 2},
-        {"resume", s_pause, "", "PATH NAME", 2, 2},
-        {"seek", s_seek, "yes", "PATH NAME PLACE", 3, 3},
-        {"jobs", dtctl_queue_jobs, "values", "PATH NAME [OFFSET]", 2, 3},
-        {"dead", dtctl_queue_jobs, "values", "PATH NAME [OFFSET]", 2, 3},
-        {"redrive", s_settle_dead, "all", "PATH NAME OFFSET", 2, 3},
-        {"discard", s_settle_dead, "all yes", "PATH NAME OFFSET", 2, 3},
+        {"add", NULL, s_add, "lease max-attempts backoff max-backoff max-open order-by-key from",
+         "PATH NAME", 2, 2},
+        {"set", NULL, s_set, "lease max-attempts backoff max-backoff max-open order-by-key",
+         "PATH NAME", 2, 2},
+        {"show", NULL, dtctl_queue_show, "", "PATH NAME", 2, 2},
+        {"ls", dtctl_queue_list, NULL, "", "[PATH]", 0, 1},
+        {"list", dtctl_queue_list, NULL, "", "[PATH]", 0, 1},
+        {"rm", NULL, s_remove, "yes", "PATH NAME", 2, 2},
+        {"pause", NULL, s_pause, "", "PATH NAME", 2, 2},
+        {"resume", NULL, s_pause, "", "PATH NAME", 2, 2},
+        {"seek", s_seek, NULL, "yes", "PATH NAME PLACE", 3, 3},
+        {"jobs", dtctl_queue_jobs, NULL, "values", "PATH NAME [OFFSET]", 2, 3},
+        {"dead", dtctl_queue_jobs, NULL, "values", "PATH NAME [OFFSET]", 2, 3},
+        {"redrive", s_settle_dead, NULL, "all", "PATH NAME OFFSET", 2, 3},
+        {"discard", s_settle_dead, NULL, "all yes", "PATH NAME OFFSET", 2, 3},
     };
     for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
         if (strcmp (self->args.arguments[0], actions[i].name) == 0) {

@@ -5,27 +5,24 @@
 #ifndef DTCTL_QUEUE_H
 #define DTCTL_QUEUE_H
 
-#include "dtkv/cli/dtctl.h"
-#include "dtkv/client/dt_client_work.h"
+#include "dtkv/cli/queue/dtctl_partitions.h"
+#include "dtkv/cli/text/dtctl_parse.h"
 
 // publish, read and work write under a session, so that they can retry when the leader fails.
 enum { DTCTL_QUEUE_SESSION_MS = 60000 };
 
-dtctl_run_fn dtctl_topic, dtctl_publish, dtctl_read, dtctl_position, dtctl_queue, dtctl_work;
+dtctl_run_fn dtctl_topic, dtctl_publish, dtctl_read, dtctl_position, dtctl_queue, dtctl_work,
+    dtctl_timer, dtctl_producer;
 
-int dtctl_topic_show (dtctl_t *self, dt_bytes_t path);
-int dtctl_topic_list (dtctl_t *self, dt_bytes_t path);
+int dtctl_topic_show (dtctl_t *self, const dtctl_partitions_t *topics);
+int dtctl_topic_list (dtctl_t *self, const dtctl_partitions_t *below);
 
 // Fail if a listed path does not exist, which a listing of topics does not tell.
 int dtctl_check_listed (dtctl_t *self, const char *action, dt_bytes_t path);
 
-int dtctl_queue_show (dtctl_t *self, const dt_queue_name_t *queue);
+int dtctl_queue_show (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t name);
 int dtctl_queue_list (dtctl_t *self, const dt_queue_name_t *below);
 int dtctl_queue_jobs (dtctl_t *self, const dt_queue_name_t *queue);
-
-// Describe a queue, and its topic without the consumers.
-int dtctl_queue_get (dtctl_t *self, const dt_queue_name_t *queue, dt_topic_t *topic,
-                     dt_consumer_t *consumer);
 
 // The messages that are neither acknowledged nor dead.
 uint64_t dtctl_queue_unfinished (const dt_topic_t *topic, const dt_queue_t *queue);
@@ -36,5 +33,8 @@ int dtctl_queue_fail (const char *action, const dt_queue_name_t *queue, int code
 
 // Read a flag of at most 7 days. *ms stays as it is if the flag was not given.
 int dtctl_queue_take_duration (dtctl_t *self, const char *flag, uint64_t min_ms, uint64_t *ms);
+
+// Read --delay or --at. *due stays as it is if neither was given.
+int dtctl_take_due (dtctl_t *self, dtctl_due_t *due);
 
 #endif // DTCTL_QUEUE_H

@@ -11,20 +11,6 @@ uint64_t dtctl_queue_unfinished (const dt_topic_t *topic, const dt_queue_t *queu
     return topic->end - queue->next + queue->held + queue->delayed + queue->ready;
 }
 
-int dtctl_queue_get (dtctl_t *self, const dt_queue_name_t *queue, dt_topic_t *topic,
-                     dt_consumer_t *consumer)
-{
-    const dt_call_options_t options = dtctl_call_options (self, 0);
-    dt_result_t *result;
-    const int code = dt_client_queue_get (self->client, queue, &options, consumer, &result);
-    const int rc = code ? dtctl_queue_fail ("queue", queue, code, result)
-                   : dt_result_topic (result, topic) ? 0
-                                                     : dtctl_fail_answer ("queue");
-    topic->consumers = (dt_iterator_t){0};
-    dt_result_free (&result);
-    return rc;
-}
-
 // A word, and its explanation.
 static const char *const *s_state (const dt_queue_t *queue)
 {
@@ -85,20 +71,37 @@ static void s_print (dtctl_output_t *out, dt_bytes_t path, const dt_topic_t *top
         }
         dt_buffer_printf (&text, "\n");
     }
+    dtctl_output_bool (out, "order_by_key", queue->settings.order_by_key);
+    dt_buffer_printf (&text, "%-14s%s\n", "order-by-key",
+                      queue->settings.order_by_key ? "yes" : "no");
     dtctl_output_end (out);
     dtctl_output_simple_raw (out, text.data, is_long ? text.bytes : 0);
     dt_buffer_deinit (&text);
 }
 
-int dtctl_queue_show (dtctl_t *self, const dt_queue_name_t *queue)
+static int s_show (dtctl_t *self, dt_bytes_t path, uint32_t number, void *name)
 {
+    const dt_queue_name_t queue = {path, *(dt_bytes_t *) name};
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result;
     dt_topic_t topic = {0};
     dt_consumer_t consumer;
-    const int rc = dtctl_queue_get (self, queue, &topic, &consumer);
+    const int code = dt_client_queue_get (self->client, &queue, &options, &consumer, &result);
+    const int rc = code ? dtctl_queue_fail ("queue", &queue, code, result)
+                   : dt_result_topic (result, &topic) ? 0
+                                                      : dtctl_fail_answer ("queue");
     if (rc == 0) {
-        s_print (self->out, queue->topic, &topic, &consumer, true);
+        dtctl_output_simple_raw (self->out, "\n", number > 0);
+        dtctl_partitions_label (self, path, ":\n");
+        s_print (self->out, path, &topic, &consumer, true);
     }
+    dt_result_free (&result);
     return rc;
+}
+
+int dtctl_queue_show (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t name)
+{
+    return dtctl_partitions_each (topics, self, s_show, &name);
 }
 
 static bool s_list_topic (void *user, dt_bytes_t path, const dt_topic_t *topic)

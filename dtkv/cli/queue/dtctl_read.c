@@ -184,7 +184,7 @@ int dtctl_read (dtctl_t *dtctl)
     rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[0], false, &self.position.topic);
     rc = rc ? rc : s_note_override (&self);
     if (rc) {
-        return rc;
+        return dtctl_need_one_partition (dtctl, self.position.topic, rc);
     }
     dt_call_options_t options = dtctl_call_options (dtctl, 0);
     options.timeout_ms = dtctl->timeout_ms;
@@ -192,5 +192,5 @@ int dtctl_read (dtctl_t *dtctl)
     dtctl_catch_signals ();
     rc = s_run (&self);
     dt_reader_close (&self.reader);
-    return rc;
+    return dtctl_need_one_partition (dtctl, self.position.topic, rc);
 }

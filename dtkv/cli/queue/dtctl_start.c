@@ -1,43 +1,9 @@
 #include "dtkv/cli/queue/dtctl_start.h"
 
-#include <ctype.h>
 #include <time.h>
 
 #include "base/dt_quantity.h"
 #include "dtkv/cli/text/dtctl_parse.h"
-
-// HH:MM[:SS[.fraction]][zone]. Returns the rest of the text, or NULL.
-static const char *s_parse_clock (const char *text, struct tm *parts, int64_t *extra_ms)
-{
-    text = strptime (text, "%H:%M", parts);
-    if (text && *text == ':') {
-        text = strptime (text, ":%S", parts);
-        if (text && *text == '.' && isdigit ((unsigned char) text[1])) {
-            for (int64_t unit = 100; isdigit ((unsigned char) *++text); unit /= 10) {
-                *extra_ms += (*text - '0') * unit;
-            }
-        }
-    }
-    if (text && *text) {
-        text = strptime (text, "%z", parts);
-        *extra_ms -= parts->tm_gmtoff * 1000;
-    }
-    return text;
-}
-
-static bool s_parse_time (const char *text, uint64_t *time_ms)
-{
-    struct tm parts = {0};
-    int64_t ms = 0;
-    text = strptime (text, "%Y-%m-%d", &parts);
-    if (text && (*text == 'T' || *text == ' ')) {
-        text = s_parse_clock (text + 1, &parts, &ms);
-    }
-    const int day = parts.tm_mday; // timegm turns 30 February into a day in March.
-    ms += (int64_t) timegm (&parts) * 1000;
-    *time_ms = (uint64_t) ms;
-    return text && !*text && parts.tm_mday == day && ms >= 0;
-}
 
 static bool s_parse_age (const char *text, uint64_t *time_ms)
 {
@@ -63,7 +29,7 @@ int dtctl_start_parse (dtctl_t *self, const char *text, dt_topic_read_t *start)
         start->from = DT_FROM_END;
     } else if (dtctl_parse_number (text, UINT64_MAX, &start->number) == 0) {
         start->from = DT_FROM_OFFSET;
-    } else if (s_parse_age (text, &start->number) || s_parse_time (text, &start->number)) {
+    } else if (s_parse_age (text, &start->number) || dtctl_parse_time (text, &start->number) == 0) {
         start->from = DT_FROM_TIME;
     } else {
         return dtctl_usage (self,

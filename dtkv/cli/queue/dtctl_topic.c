@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/dt_quantity.h"
+#include "dtkv/cli/queue/dtctl_layout.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/queue/dtctl_start.h"
 #include "dtkv/cli/text/dtctl_parse.h"
@@ -75,11 +76,13 @@ static int s_report (dtctl_t *self, dt_bytes_t path, const char *done, int code,
         return dtctl_fail_free (action, path, code, result_p);
     }
     uint64_t messages;
+    dtctl_partitions_label (self, path, ": ");
     dtctl_output_simple (self->out, "%s", done);
     dtctl_output_begin (self->out);
     dtctl_output_bytes (self->out, "topic", path.data, path.bytes);
     dtctl_output_text (self->out, "result", done);
-    if (dt_result_offset (*result_p, &messages)) {
+    if ((*result_p)->operation != DT_OPERATION_TOPIC_SOURCE &&
+        dt_result_offset (*result_p, &messages)) {
         dtctl_output_simple (self->out, " %" PRIu64, messages);
         dtctl_output_number (self->out, "messages", messages);
     }
@@ -111,42 +114,122 @@ static void s_review (dtctl_t *self, dt_bytes_t path)
     dt_result_free (&result);
 }
 
-static int s_add (dtctl_t *self, dt_bytes_t path)
+// source->data stays NULL without --source.
+static int s_take_source (dtctl_t *self, bool is_partitioned, dt_bytes_t *source)
 {
+    const char *text = dtctl_args_value (&self->args, "source");
+    const bool ends = dtctl_args_has (&self->args, "no-source");
+    if (text && ends) {
+        return dtctl_usage (self, "give only one of --source and --no-source");
+    }
+    if ((text || ends) && is_partitioned) {
+        return dtctl_usage (self, "a partitioned topic cannot be a change feed");
+    }
+    if ((text || ends) && self->guard_count > 0) {
+        return dtctl_usage (self, "a lock cannot guard the change of a source: give --guard ''");
+    }
+    return text ? dtctl_take_path (self, text, false, source) : 0;
+}
+
+// Remove the topic that has just been added, unless somebody has used it.
+static bool s_undo_add (dtctl_t *self, dt_bytes_t path)
+{
+    const dt_call_options_t options = {.group = self->group};
+    dt_result_t *result;
+    dt_topic_t topic = {0};
+    const int code = dt_client_topic_get (self->client, path, &options, &result);
+    const bool is_unused =
+        code == DT_DENIED ||
+        (code == DT_SUCCESS && dt_result_topic (result, &topic) && topic.end + topic.timers == 0);
+    dt_result_free (&result);
+    return is_unused &&
+           dt_client_topic_remove (self->client, path, topic.id, &options, NULL) == DT_SUCCESS;
+}
+
+static int s_set_source (dtctl_t *self, dt_bytes_t path, dt_bytes_t source, const char *done)
+{
+    const dt_call_options_t options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    const int code = dt_client_topic_source (self->client, path, source, &options, &result);
+    if (source.data && dt_code_is_success (code) &&
+        dt_client_get (self->client, source, &(dt_call_options_t){.group = self->group}, NULL) ==
+            DT_NOT_FOUND) {
+        dtctl_complain ("note: the source %.*s does not exist yet", (int) source.bytes,
+                        (const char *) source.data);
+    }
+    return s_report (self, path, done, code, &result);
+}
+
+static int s_add (dtctl_t *self, const dtctl_partitions_t *topics)
+{
+    const dt_bytes_t path = topics->path;
+    const bool is_partitioned =
+        dtctl_args_has (&self->args, "partitions") || dtctl_args_has (&self->args, "groups");
     dt_topic_settings_t settings = {0};
-    const int rc = s_take_settings (self, &settings, false);
+    dt_bytes_t source = {0};
+    int rc = s_take_settings (self, &settings, false);
+    rc = rc ? rc : s_take_source (self, is_partitioned, &source);
     if (rc) {
         return rc;
+    }
+    dtctl_note_slashes (path);
+    s_warn_if_never_full (&settings);
+    if (is_partitioned) {
+        return dtctl_layout_add (self, path, &settings);
     }
     const dt_call_options_t options = dtctl_write_options (self, DT_PARENTS);
     dt_result_t *result;
     const int code = dt_client_topic_add (self->client, path, &settings, &options, &result);
-    if (code == DT_SUCCESS) {
-        dtctl_note_slashes (path);
-        s_warn_if_never_full (&settings);
+    if (code != DT_SUCCESS || !source.data) {
+        return s_report (self, path, "created", code, &result);
     }
-    return s_report (self, path, "created", code, &result);
+    dt_result_free (&result);
+    rc = s_set_source (self, path, source, "created");
+    if (rc) {
+        dtctl_complain ("topic add: %s",
+                        rc != DTCTL_EXIT_UNKNOWN && s_undo_add (self, path)
+                            ? "the source could not be set, so the new topic has been removed"
+                            : "the topic may exist without its source; run dtctl topic set "
+                              "--source, or dtctl topic rm");
+    }
+    return rc;
 }
 
-static int s_set (dtctl_t *self, dt_bytes_t path)
+static int s_set_one (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
 {
-    dt_topic_settings_t settings = DT_TOPIC_UNCHANGED;
-    const int rc = s_take_settings (self, &settings, true);
-    if (rc) {
-        return rc;
-    }
+    const dt_topic_settings_t *settings = user;
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;
-    const int code = dt_client_topic_set (self->client, path, &settings, &options, &result);
-    if (dt_code_is_success (code) &&
-        (settings.refuse_when_full == 1 || !settings.max_bytes || !settings.max_messages)) {
+    const int code = dt_client_topic_set (self->client, path, settings, &options, &result);
+    if (dt_code_is_success (code) && number == 0 &&
+        (settings->refuse_when_full == 1 || !settings->max_bytes || !settings->max_messages)) {
         s_review (self, path);
     }
     return s_report (self, path, "changed", code, &result);
 }
 
-static int s_trim (dtctl_t *self, dt_bytes_t path)
+// A feed allows only some settings, so it ends before they change and starts afterwards.
+static int s_set (dtctl_t *self, const dtctl_partitions_t *topics)
 {
+    static const dt_topic_settings_t unchanged = DT_TOPIC_UNCHANGED;
+    dt_topic_settings_t settings = unchanged;
+    dt_bytes_t source = {0};
+    const bool ends = dtctl_args_has (&self->args, "no-source");
+    int rc = s_take_source (self, topics->partitioned != NULL, &source);
+    rc = rc ? rc : s_take_settings (self, &settings, !source.data && !ends);
+    rc = rc || !ends ? rc : s_set_source (self, topics->path, source, "source removed");
+    if (rc == 0 && memcmp (&settings, &unchanged, sizeof settings) != 0) {
+        rc = dtctl_partitions_each (topics, self, s_set_one, &settings);
+    }
+    return rc || !source.data ? rc : s_set_source (self, topics->path, source, "source set");
+}
+
+static int s_trim (dtctl_t *self, const dtctl_partitions_t *topics)
+{
+    const dt_bytes_t path = topics->path;
+    if (topics->partitioned) {
+        return dtctl_need_one_partition (self, path, DTCTL_EXIT_PRECONDITION);
+    }
     const char *before = dtctl_args_value (&self->args, "before");
     dt_position_t place = {.topic = path};
     const int rc = before ? dtctl_start_find (self, before, &place)
@@ -161,53 +244,104 @@ static int s_trim (dtctl_t *self, dt_bytes_t path)
     return s_report (self, path, "trimmed", code, &result);
 }
 
-// Queues keep copies of their jobs, so even a topic without messages may have something to lose.
-static int s_confirm_removal (dtctl_t *self, dt_bytes_t path, dt_topic_t *topic)
+// What a removal would lose. Queues keep copies of their jobs, so messages are not all.
+typedef struct {
+    bool is_partitioned;
+    uint32_t found; // The topics that exist.
+    uint64_t messages;
+    uint64_t open;
+    uint64_t dead;
+    uint64_t timers;
+    uint64_t ids[DT_PARTITIONS_MAX]; // 0 unless the topic has been looked at.
+} s_removal_t;
+
+// Whether an interrupted removal has already got to this partition.
+static bool s_is_gone (const dtctl_t *self, const s_removal_t *removal, int code)
 {
+    return removal->is_partitioned &&
+           (code == DT_NOT_FOUND || code == DT_NOT_TOPIC || (code == DT_MOVED && self->group == 0));
+}
+
+static int s_count_losses (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
+{
+    s_removal_t *removal = user;
+    const dt_call_options_t options = dtctl_call_options (self, 0);
     dt_result_t *result;
-    const int rc = dtctl_topic_get (self, path, topic, &result);
-    if (rc) {
-        return rc;
+    dt_topic_t topic = {0};
+    const int code = dt_client_topic_get (self->client, path, &options, &result);
+    if (code && (code == DT_MOVED || !s_is_gone (self, removal, code))) {
+        return dtctl_fail_free ("topic rm", path, code, &result);
     }
-    uint64_t open = 0, dead = 0;
-    for (dt_consumer_t each; dt_consumer_next (&topic->consumers, &each);) {
-        open += each.queue.held + each.queue.delayed + each.queue.ready;
-        dead += each.queue.dead;
+    const int rc = code || dt_result_topic (result, &topic) ? 0 : dtctl_fail_answer ("topic rm");
+    for (dt_consumer_t each; code == 0 && dt_consumer_next (&topic.consumers, &each);) {
+        removal->open += each.queue.held + each.queue.delayed + each.queue.ready;
+        removal->dead += each.queue.dead;
     }
+    removal->found += code == 0;
+    removal->messages += topic.end - topic.first;
+    removal->timers += topic.timers;
+    removal->ids[number] = topic.id;
     dt_result_free (&result);
-    const uint64_t messages = topic->end - topic->first;
-    char jobs[80] = "", question[160];
-    if (open + dead > 0) {
-        (void) snprintf (jobs, sizeof jobs, ", %" PRIu64 " open jobs and %" PRIu64 " dead letters",
-                         open, dead);
+    return rc;
+}
+
+static int s_confirm_removal (dtctl_t *self, const s_removal_t *removal)
+{
+    // Any directory may have a key with that name.
+    if (removal->found == 0) {
+        dtctl_complain (
+            "topic rm %s: none of its partitions exists; give --yes to remove its key `partitions`",
+            self->args.arguments[1]);
+        return DTCTL_EXIT_USAGE;
     }
-    (void) snprintf (question, sizeof question, "remove the topic and its %" PRIu64 " messages%s?",
-                     messages, jobs);
-    if (messages + open + dead > 0 && !dtctl_confirm (question)) {
+    char timers[40] = "", jobs[80] = "", question[200];
+    if (removal->timers > 0) {
+        (void) snprintf (timers, sizeof timers, ", %" PRIu64 " timers", removal->timers);
+    }
+    if (removal->open + removal->dead > 0) {
+        (void) snprintf (jobs, sizeof jobs, ", %" PRIu64 " open jobs and %" PRIu64 " dead letters",
+                         removal->open, removal->dead);
+    }
+    (void) snprintf (question, sizeof question,
+                     "remove the topic and its %" PRIu64 " messages%s%s?", removal->messages,
+                     timers, jobs);
+    if ((removal->messages > 0 || *timers || *jobs) && !dtctl_confirm (question)) {
         dtctl_complain ("topic rm %s: not removed, because it has %" PRIu64
-                        " messages%s; give --yes to remove them",
-                        self->args.arguments[1], messages, jobs);
+                        " messages%s%s; give --yes to remove them",
+                        self->args.arguments[1], removal->messages, timers, jobs);
         return DTCTL_EXIT_USAGE;
     }
     return 0;
 }
 
-static int s_remove (dtctl_t *self, dt_bytes_t path)
+static int s_remove_one (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
 {
-    dt_topic_t topic = {0};
-    const int rc = dtctl_args_has (&self->args, "yes") ? 0 : s_confirm_removal (self, path, &topic);
-    if (rc) {
-        return rc;
-    }
+    const s_removal_t *removal = user;
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;
-    const int code = dt_client_topic_remove (self->client, path, topic.id, &options, &result);
-    return s_report (self, path, "removed", code, &result);
+    const int code =
+        dt_client_topic_remove (self->client, path, removal->ids[number], &options, &result);
+    const int rc =
+        s_is_gone (self, removal, code) ? 0 : s_report (self, path, "removed", code, &result);
+    dt_result_free (&result);
+    return rc || !removal->is_partitioned ? rc : dtctl_layout_unmount (self, path);
+}
+
+static int s_remove (dtctl_t *self, const dtctl_partitions_t *topics)
+{
+    s_removal_t removal = {.is_partitioned = topics->partitioned != NULL};
+    int rc = 0;
+    if (!dtctl_args_has (&self->args, "yes")) {
+        rc = dtctl_partitions_each (topics, self, s_count_losses, &removal);
+        rc = rc ? rc : s_confirm_removal (self, &removal);
+    }
+    rc = rc ? rc : dtctl_partitions_each (topics, self, s_remove_one, &removal);
+    return rc || !removal.is_partitioned ? rc : dtctl_layout_remove (self, topics->path);
 }
 
 typedef struct {
     const char *name;
-    int (*run) (dtctl_t *self, dt_bytes_t path);
+    int (*run) (dtctl_t *self, const dtctl_partitions_t *topics);
     const char *flags; // The names of those that it takes.
 } s_action_t;
 
@@ -223,19 +357,29 @@ static int s_run (dtctl_t *self, const s_action_t *action)
     if (!has_path && !lists) {
         return dtctl_usage (self, "topic %s needs the path of a topic", action->name);
     }
-    dt_bytes_t path;
+    dtctl_partitions_t topics = {0};
     int rc = dtctl_connect (self);
-    rc = rc ? rc : dtctl_take_path (self, has_path ? self->args.arguments[1] : ".", lists, &path);
-    return rc ? rc : action->run (self, path);
+    rc = rc ? rc
+            : dtctl_take_path (self, has_path ? self->args.arguments[1] : ".", lists, &topics.path);
+    if (rc == 0 && !lists && action->run != s_add) {
+        rc = dtctl_partitions_open (&topics, self, topics.path);
+    }
+    rc = rc ? rc : action->run (self, &topics);
+    dtctl_partitions_close (&topics);
+    return rc;
 }
+
+#define S_SETTINGS "keep max-bytes max-messages until-consumed refuse-when-full source"
 
 int dtctl_topic (dtctl_t *self)
 {
-    static const char settings[] = "keep max-bytes max-messages until-consumed refuse-when-full";
     static const s_action_t actions[] = {
-        {"add", s_add, settings},       {"set", s_set, settings},
-        {"show", dtctl_topic_show, ""}, {"list", dtctl_topic_list, ""},
-        {"ls", dtctl_topic_list, ""},   {"trim", s_trim, "before"},
+        {"add", s_add, S_SETTINGS " partitions groups"},
+        {"set", s_set, S_SETTINGS " no-source"},
+        {"show", dtctl_topic_show, ""},
+        {"list", dtctl_topic_list, ""},
+        {"ls", dtctl_topic_list, ""},
+        {"trim", s_trim, "before"},
         {"rm", s_remove, "yes"},
     };
     for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {

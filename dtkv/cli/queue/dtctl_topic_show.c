@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "dtkv/cli/dtctl_topics.h"
+#include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
@@ -74,6 +75,9 @@ static void s_record (dtctl_t *self, dt_bytes_t path, const dt_topic_t *topic)
     dtctl_output_number (out, "max_messages", topic->settings.max_messages);
     dtctl_output_bool (out, "until_consumed", topic->settings.until_consumed);
     dtctl_output_bool (out, "refuse_when_full", topic->settings.refuse_when_full);
+    dtctl_output_number (out, "timers", topic->timers);
+    dtctl_output_number (out, "producers", topic->producers);
+    dtctl_message_field (out, "source", topic->source, !topic->source.data);
     s_record_consumers (self, topic);
     dtctl_output_end (out);
 }
@@ -107,6 +111,8 @@ static void s_print_fields (dtctl_output_t *out, const dt_topic_t *topic)
         {"max-messages", topic->settings.max_messages, s_digits, true},
         {"until-consumed", topic->settings.until_consumed, s_yes, false},
         {"refuse-when-full", topic->settings.refuse_when_full, s_yes, false},
+        {"timers", topic->timers, s_digits, false},
+        {"producers", topic->producers, s_digits, false},
     };
     dt_buffer_t text = {0};
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -122,8 +128,9 @@ static void s_print_fields (dtctl_output_t *out, const dt_topic_t *topic)
     dt_buffer_deinit (&text);
 }
 
-int dtctl_topic_show (dtctl_t *self, dt_bytes_t path)
+static int s_show (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
 {
+    (void) user;
     dt_topic_t topic;
     dt_result_t *result;
     const int rc = dtctl_topic_get (self, path, &topic, &result);
@@ -131,7 +138,14 @@ int dtctl_topic_show (dtctl_t *self, dt_bytes_t path)
         return rc;
     }
     s_record (self, path, &topic);
+    dtctl_output_simple_raw (self->out, "\n", number > 0);
+    dtctl_partitions_label (self, path, ":\n");
     s_print_fields (self->out, &topic);
+    if (topic.source.data) {
+        dtctl_output_simple (self->out, "%-18s", "source");
+        dtctl_output_simple_bytes (self->out, topic.source.data, topic.source.bytes);
+        dtctl_output_simple (self->out, "\n");
+    }
     for (dt_consumer_t consumer; dt_consumer_next (&topic.consumers, &consumer);) {
         dtctl_output_simple (self->out, "%-18s", consumer.is_queue ? "queue" : "consumer");
         dtctl_output_simple_bytes (self->out, consumer.name.data, consumer.name.bytes);
@@ -149,13 +163,25 @@ int dtctl_topic_show (dtctl_t *self, dt_bytes_t path)
     return topic.consumers.malformed ? dtctl_fail_answer ("topic show") : 0;
 }
 
+int dtctl_topic_show (dtctl_t *self, const dtctl_partitions_t *topics)
+{
+    return dtctl_partitions_each (topics, self, s_show, NULL);
+}
+
 static bool s_list_one (void *user, dt_bytes_t path, const dt_topic_t *topic)
 {
     dtctl_t *self = user;
     dtctl_output_simple_bytes (self->out, path.data, path.bytes);
     dtctl_output_simple (self->out,
-                         "\t%" PRIu64 " messages\t%" PRIu64 " bytes\t%" PRIu32 " consumers\n",
+                         "\t%" PRIu64 " messages\t%" PRIu64 " bytes\t%" PRIu32 " consumers",
                          topic->end - topic->first, topic->bytes, topic->consumers.left);
+    dtctl_output_simple (self->out, "\t%" PRIu64 " timers\t%" PRIu64 " producers", topic->timers,
+                         topic->producers);
+    if (topic->source.data) {
+        dtctl_output_simple (self->out, "\tsource ");
+        dtctl_output_simple_bytes (self->out, topic->source.data, topic->source.bytes);
+    }
+    dtctl_output_simple (self->out, "\n");
     s_record (self, path, topic);
     return !dtctl_output_is_unread (self->out);
 }
@@ -168,8 +194,9 @@ int dtctl_check_listed (dtctl_t *self, const char *action, dt_bytes_t path)
     return is_missing ? dtctl_fail (action, path, DT_NOT_FOUND, NULL) : 0;
 }
 
-int dtctl_topic_list (dtctl_t *self, dt_bytes_t path)
+int dtctl_topic_list (dtctl_t *self, const dtctl_partitions_t *below)
 {
+    const dt_bytes_t path = below->path;
     const dt_call_options_t options = dtctl_call_options (self, 0);
     dt_result_t *result;
     const int code = dt_client_topic_list (self->client, path, s_list_one, self, &options, &result);

@@ -17,10 +17,17 @@ enum {
 };
 
 typedef struct {
+    uint64_t number;
+    uint64_t until_ms;
+} s_notice_t;
+
+typedef struct {
+    dtctl_partitions_t topics;
     dtctl_job_options_t options;
     uint64_t parallel;
-    uint64_t count;  // Of the jobs to run.
-    uint64_t missed; // The queue's counter when the drain began, or 0 if it could not be read.
+    uint64_t count; // Of the jobs to run.
+    // Each queue's counter when the drain began, or 0 if it could not be read.
+    uint64_t missed[DT_PARTITIONS_MAX];
     dt_worker_t *workers[S_PARALLEL_MAX];
     _Atomic (uint64_t) started_threads;
     _Atomic (uint64_t) ended_threads;
@@ -29,10 +36,7 @@ typedef struct {
     pthread_mutex_t lock; // It guards the output and the fields below.
     int exit_code;        // Of the first failure that stops the work.
     uint64_t results[DTCTL_JOB_RESULTS];
-    struct {
-        uint64_t number;
-        uint64_t until_ms;
-    } notices[DT_NOTICE_DAMAGED + 1]; // The last one of each kind.
+    s_notice_t notices[DT_PARTITIONS_MAX][DT_NOTICE_DAMAGED + 1]; // The last one of each kind.
 } s_work_t;
 
 static atomic_int s_signal; // The last one that the main thread has not seen yet, or 0.
@@ -50,15 +54,27 @@ static void s_stop (s_work_t *self)
     }
 }
 
+static uint32_t s_partition (const s_work_t *self, dt_bytes_t topic)
+{
+    for (uint32_t i = 1; i < self->topics.count; i++) {
+        const dt_bytes_t path = dtctl_partitions_path (&self->topics, i);
+        if (path.bytes == topic.bytes && memcmp (path.data, topic.data, path.bytes) == 0) {
+            return i;
+        }
+    }
+    return 0;
+}
+
 static void s_notice (void *user, const dt_notice_t *notice)
 {
     s_work_t *self = user;
     pthread_mutex_lock (&self->lock);
-    if (self->notices[notice->kind].number != notice->number ||
-        self->notices[notice->kind].until_ms <= dtctl_now_ms ()) {
-        self->notices[notice->kind].number = notice->number;
-        self->notices[notice->kind].until_ms = dtctl_now_ms () + S_ECHO_MS;
-        dtctl_complain ("work: %s", notice->text);
+    s_notice_t *last = &self->notices[s_partition (self, notice->topic)][notice->kind];
+    if (last->number != notice->number || last->until_ms <= dtctl_now_ms ()) {
+        last->number = notice->number;
+        last->until_ms = dtctl_now_ms () + S_ECHO_MS;
+        dtctl_complain ("work %.*s: %s", (int) notice->topic.bytes,
+                        (const char *) notice->topic.data, notice->text);
     }
     pthread_mutex_unlock (&self->lock);
 }
@@ -75,10 +91,11 @@ static void s_report (s_work_t *self, const dt_job_t *job, const dtctl_job_end_t
     };
     dtctl_output_t *out = self->options.dtctl->out;
     if (end->result != DTCTL_JOB_ACKNOWLEDGED) {
-        dtctl_complain ("work: job %" PRIu64 " (attempt %" PRIu64 ") %s%s%s", job->message.offset,
-                        job->attempt, words[end->result][1], *end->reason ? ": " : "", end->reason);
+        dtctl_complain ("work: %s (attempt %" PRIu64 ") %s%s%s", end->name, job->attempt,
+                        words[end->result][1], *end->reason ? ": " : "", end->reason);
     }
     dtctl_output_begin (out);
+    dtctl_output_bytes (out, "topic", job->topic.data, job->topic.bytes);
     dtctl_output_number (out, "offset", job->message.offset);
     dtctl_output_number (out, "attempt", job->attempt);
     dtctl_output_text (out, "result", words[end->result][0]);
@@ -108,8 +125,8 @@ static void *s_thread (void *user)
         if (code == DT_SUCCESS) {
             s_report (self, job, &end);
         } else if (code != DT_NO_MESSAGE && self->exit_code == 0) {
-            self->exit_code =
-                dtctl_queue_fail ("work", &self->options.queue, code, dt_worker_failure (worker));
+            const dt_queue_name_t queue = {dt_worker_topic (worker), self->options.queue.consumer};
+            self->exit_code = dtctl_queue_fail ("work", &queue, code, dt_worker_failure (worker));
         }
         if (self->exit_code) {
             s_stop (self);
@@ -149,6 +166,9 @@ static int s_run_threads (s_work_t *self)
     atomic_store (&s_signal, 0);
     sigaction (SIGINT, &action, &interrupt);
     sigaction (SIGTERM, &action, &terminate);
+    if (dtctl_interrupted ()) { // It came just before the handler changed.
+        s_on_signal (SIGINT);
+    }
     pthread_t threads[S_PARALLEL_MAX];
     size_t count = 0;
     while (count < self->parallel && pthread_create (&threads[count], NULL, s_thread, self) == 0) {
@@ -170,6 +190,32 @@ static int s_run_threads (s_work_t *self)
                                     : 0;
 }
 
+static int s_judge_drain (const s_work_t *self, uint32_t partition)
+{
+    const dt_bytes_t path = dtctl_partitions_path (&self->topics, partition);
+    const dt_queue_name_t queue = {path, self->options.queue.consumer};
+    dtctl_t *dtctl = self->options.dtctl;
+    const dt_call_options_t options = {.group = dtctl->group};
+    dt_consumer_t consumer;
+    const int code = dt_client_queue_get (dtctl->client, &queue, &options, &consumer, NULL);
+    if (code) {
+        return dtctl_queue_fail ("work", &queue, code, NULL);
+    }
+    if (consumer.queue.dead > 0) {
+        dtctl_complain ("work %.*s: the queue is drained, except for its dead letters (%" PRIu64
+                        "); dtctl queue dead lists them",
+                        (int) path.bytes, (const char *) path.data, consumer.queue.dead);
+    }
+    if (consumer.queue.missed > self->missed[partition]) {
+        dtctl_complain ("work %.*s: the queue is drained, but it has missed %" PRIu64
+                        " messages, which were deleted unfinished",
+                        (int) path.bytes, (const char *) path.data,
+                        consumer.queue.missed - self->missed[partition]);
+        return DTCTL_EXIT_GAP;
+    }
+    return consumer.queue.dead > 0 ? DTCTL_EXIT_ERROR : 0;
+}
+
 // The exit code after --count was reached, or the queue was drained.
 static int s_verdict (const s_work_t *self)
 {
@@ -180,26 +226,30 @@ static int s_verdict (const s_work_t *self)
     if (jobs == self->count) {
         return jobs == self->results[DTCTL_JOB_ACKNOWLEDGED] ? 0 : DTCTL_EXIT_ERROR;
     }
+    int rc = 0;
+    for (uint32_t i = 0; i < self->topics.count; i++) {
+        const int each = s_judge_drain (self, i);
+        rc = each > rc ? each : rc; // Missed messages outweigh dead letters.
+    }
+    return rc;
+}
+
+// A partition that is down must not hold up the others for long, so later requests get less time.
+static void s_note_missed (s_work_t *self)
+{
     dtctl_t *dtctl = self->options.dtctl;
-    const dt_call_options_t options = {.group = dtctl->group};
-    dt_consumer_t consumer;
-    const int code =
-        dt_client_queue_get (dtctl->client, &self->options.queue, &options, &consumer, NULL);
-    if (code) {
-        return dtctl_queue_fail ("work", &self->options.queue, code, NULL);
+    dt_call_options_t options = {.group = dtctl->group};
+    for (uint32_t i = 0; i < self->topics.count; i++) {
+        const dt_queue_name_t queue = {dtctl_partitions_path (&self->topics, i),
+                                       self->options.queue.consumer};
+        dt_consumer_t consumer;
+        const int code = dt_client_queue_get (dtctl->client, &queue, &options, &consumer, NULL);
+        if (code == DT_SUCCESS) {
+            self->missed[i] = consumer.queue.missed;
+        } else if (code != DT_NOT_FOUND) {
+            options.timeout_ms = dtctl->timeout_ms / self->topics.count + S_POLL_MS;
+        }
     }
-    if (consumer.queue.dead > 0) {
-        dtctl_complain ("work: the queue is drained, except for its dead letters (%" PRIu64
-                        "); dtctl queue dead lists them",
-                        consumer.queue.dead);
-    }
-    if (consumer.queue.missed > self->missed) {
-        dtctl_complain ("work: the queue is drained, but it has missed %" PRIu64
-                        " messages, which were deleted unfinished",
-                        consumer.queue.missed - self->missed);
-        return DTCTL_EXIT_GAP;
-    }
-    return consumer.queue.dead > 0 ? DTCTL_EXIT_ERROR : 0;
 }
 
 static int s_take_flags (s_work_t *self, dt_worker_options_t *how)
@@ -245,24 +295,30 @@ int dtctl_work (dtctl_t *dtctl)
     rc = rc ? rc : dtctl_job_check_command (dtctl->args.arguments[1]);
     rc = rc ? rc : dtctl_connect_when_writable (dtctl);
     rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[0], false, &queue->topic);
-    if (rc) {
-        return rc;
+    rc = rc ? rc : dtctl_partitions_await (&self.topics, dtctl, queue->topic);
+    if (rc == 0 && how.drain) {
+        s_note_missed (&self);
+    }
+    if (rc || dtctl_interrupted ()) {
+        dtctl_partitions_close (&self.topics);
+        return rc ? rc : DTCTL_EXIT_SIGNAL;
     }
     const dt_call_options_t options = {.group = dtctl->group};
-    dt_consumer_t consumer;
-    if (how.drain && dt_client_queue_get (dtctl->client, queue, &options, &consumer, NULL) == 0) {
-        self.missed = consumer.queue.missed;
-    }
     self.options.ack_options = dtctl_write_options (dtctl, 0);
     self.options.ack_options.timeout_ms = dtctl->timeout_ms;
     pthread_mutex_init (&self.lock, NULL);
     for (size_t i = 0; i < self.parallel; i++) {
-        self.workers[i] = dt_worker_open (dtctl->client, queue, &how, &options);
+        self.workers[i] =
+            self.topics.partitioned
+                ? dt_partitioned_work (self.topics.partitioned, queue->consumer, &how, &options)
+                : dt_worker_open (dtctl->client, queue, &how, &options);
     }
     rc = s_run_threads (&self);
     for (size_t i = 0; i < self.parallel; i++) {
         (void) dt_worker_close (&self.workers[i]); // Whatever it still holds goes with the session.
     }
     pthread_mutex_destroy (&self.lock);
-    return rc ? rc : s_verdict (&self);
+    rc = rc ? rc : s_verdict (&self);
+    dtctl_partitions_close (&self.topics);
+    return rc;
 }

@@ -224,6 +224,10 @@ const dtctl_flag_t dtctl_topic_flags[] = {
      false},
     {"refuse-when-full", 0, "yes|no", "add, set: at a limit, refuse messages and delete none",
      false},
+    {"source", 0, "PATH", "add, set: make the topic a change feed of this key or directory", false},
+    {"no-source", 0, NULL, "set: make a change feed an ordinary topic again", false},
+    {"partitions", 0, "NUMBER", "add: create this many partitions, at most 256", false},
+    {"groups", 0, "IDS", "add: put the partitions into these groups in turn, such as 2,3,4", false},
     {"before", 0, "PLACE", "trim: the first message to keep", false},
     {"yes", 'y', NULL, "rm: do not ask for confirmation", false},
     {0},
@@ -235,6 +239,20 @@ const dtctl_flag_t dtctl_publish_flags[] = {
     {"message-key", 'k', "TEXT", "the key of each message", false},
     {"header", 'H', "NAME=VALUE", "a header of each message; repeat the flag for more", true},
     {"input", 0, "FORMAT", "format of the lines: text, raw or json", false},
+    {"delay", 0, "DURATION", "publish the messages after this time", false},
+    {"at", 0, "TIME", "publish the messages at this time, such as 2031-05-01T09:00:00Z", false},
+    {"producer", 0, "NAME", "skip what was published under this name, and continue there", false},
+    {0},
+};
+
+const dtctl_flag_t dtctl_timer_flags[] = {
+    {"delay", 0, "DURATION", "set: fire after this time", false},
+    {"at", 0, "TIME", "set: fire at this time, such as 2031-05-01T09:00:00Z", false},
+    {"keep-existing", 0, NULL, "set: if the timer exists, leave it as it is", false},
+    {"file", 'f', "FILE", "set: read the value from a file", false},
+    {"nil", 0, NULL, "set: the message has no value", false},
+    {"message-key", 'k', "TEXT", "set: the message's key", false},
+    {"header", 'H', "NAME=VALUE", "set: a header of the message; repeat the flag for more", true},
     {0},
 };
 
@@ -267,6 +285,8 @@ const dtctl_flag_t dtctl_queue_flags[] = {
     {"backoff", 0, "DURATION", "add, set: first retry delay, which doubles (default: 1s)", false},
     {"max-backoff", 0, "DURATION", "add, set: longest retry delay (default: 1h)", false},
     {"max-open", 0, "NUMBER", "add, set: most jobs that are open at once (default: 10000)", false},
+    {"order-by-key", 0, "yes|no", "add, set: run the jobs of each key in order (default: no)",
+     false},
     {"values", 'v', NULL, "jobs, dead: also print the messages", false},
     {"all", 0, NULL, "redrive, discard: all dead letters", false},
     {"yes", 'y', NULL, "rm, seek, discard: do not ask for confirmation", false},

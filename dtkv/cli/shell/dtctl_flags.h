@@ -18,6 +18,6 @@ extern const dtctl_flag_t dtctl_access_flags[], dtctl_audit_flags[], dtctl_batch
 extern const dtctl_flag_t dtctl_backup_flags[];
 
 extern const dtctl_flag_t dtctl_topic_flags[], dtctl_publish_flags[], dtctl_read_flags[];
-extern const dtctl_flag_t dtctl_work_flags[], dtctl_queue_flags[];
+extern const dtctl_flag_t dtctl_work_flags[], dtctl_queue_flags[], dtctl_timer_flags[];
 
 #endif // DTCTL_FLAGS_H

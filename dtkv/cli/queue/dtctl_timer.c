@@ -1,0 +1,257 @@
+// dtctl_timer - the command timer: set, cancel, list and show.
+
+#include <inttypes.h>
+
+#include "dtkv/cli/queue/dtctl_message.h"
+#include "dtkv/cli/queue/dtctl_queue.h"
+#include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/dt_client_timer.h"
+
+typedef struct {
+    dtctl_t *dtctl;
+    dt_bytes_t path;
+    dt_bytes_t name; // Empty for list.
+} s_timer_t;
+
+int dtctl_take_due (dtctl_t *self, dtctl_due_t *due)
+{
+    const char *delay = dtctl_args_value (&self->args, "delay");
+    const char *at = dtctl_args_value (&self->args, "at");
+    if (delay && at) {
+        return dtctl_usage (self, "give only one of --delay and --at");
+    }
+    if (delay && dtctl_parse_due (dt_text (delay), false, due) != 0) {
+        return dtctl_usage (self, "--delay %s: give " DTCTL_DELAY_FORM, delay);
+    }
+    if (at && dtctl_parse_due (dt_text (at), true, due) != 0) {
+        return dtctl_usage (self, "--at %s: give " DTCTL_AT_FORM, at);
+    }
+    return 0;
+}
+
+static int s_fail (const s_timer_t *self, int code, dt_result_t **result_p)
+{
+    dt_buffer_t action = {0};
+    dt_buffer_printf (&action, "timer %s of%c", self->dtctl->args.arguments[2], 0);
+    const int rc = dtctl_fail_free ((char *) action.data, self->path, code, result_p);
+    dt_buffer_deinit (&action);
+    return dtctl_need_one_partition (self->dtctl, self->path, rc);
+}
+
+// Report the result of a write, and free it.
+static int s_report (const s_timer_t *self, const char *done, int code, dt_result_t **result_p)
+{
+    if (!dt_code_is_success (code)) {
+        return s_fail (self, code, result_p);
+    }
+    dtctl_output_t *out = self->dtctl->out;
+    dtctl_output_simple (out, "%s, index %" PRIu64 "\n", done, (*result_p)->index);
+    dtctl_output_begin (out);
+    dtctl_output_bytes (out, "topic", self->path.data, self->path.bytes);
+    dtctl_output_bytes (out, "timer", self->name.data, self->name.bytes);
+    dtctl_output_text (out, "result", done);
+    dtctl_output_number (out, "index", (*result_p)->index);
+    dtctl_output_end (out);
+    dt_result_free (result_p);
+    return 0;
+}
+
+// A timer without messages is moved.
+static int s_write (const s_timer_t *self, const dt_timer_set_t *timer)
+{
+    dt_client_t *client = self->dtctl->client;
+    const dt_call_options_t options = dtctl_write_options (self->dtctl, 0);
+    dt_result_t *result;
+    if (timer->count > 0) {
+        const int code = dt_client_timer_set (client, self->path, timer, &options, &result);
+        return s_report (self,
+                         code == DT_SUCCESS     ? "created"
+                         : timer->keep_existing ? "kept"
+                                                : "replaced",
+                         code, &result);
+    }
+    const int code =
+        dt_client_timer_move (client, self->path, self->name, timer->due, &options, &result);
+    const int rc = s_report (self, "moved", code, &result);
+    if (code == DT_NOT_FOUND) {
+        dtctl_complain (
+            "without VALUE, --file or --nil, timer set only moves a timer that has not fired yet");
+    }
+    return rc;
+}
+
+static int s_set (const s_timer_t *self)
+{
+    dtctl_t *dtctl = self->dtctl;
+    const dtctl_args_t *args = &dtctl->args;
+    dtctl_message_t draft = {0};
+    dt_message_t *message = &draft.message;
+    dtctl_due_t due = {0};
+    int rc = dtctl_take_due (dtctl, &due);
+    rc = rc ? rc : dtctl_message_take_flags (&draft, dtctl);
+    if (rc || !due.is_given) {
+        return rc ? rc : dtctl_usage (dtctl, "timer set needs --delay or --at");
+    }
+    const int values =
+        (args->arguments_count > 3) + dtctl_args_has (args, "file") + message->is_nil;
+    const dt_timer_set_t timer = {self->name,
+                                  message,
+                                  (size_t) values,
+                                  {due.delay_ms, due.at_ms},
+                                  dtctl_args_has (args, "keep-existing")};
+    if (values > 1 ||
+        (values == 0 && (message->key.data || message->header_count || timer.keep_existing))) {
+        return dtctl_usage (
+            dtctl,
+            "give one of VALUE, --file and --nil; to move a timer, give only --delay or --at");
+    }
+    if (values && !message->is_nil) {
+        rc = dtctl_take_value (dtctl, 3, &draft.bytes, &message->value);
+    }
+    rc = rc ? rc : s_write (self, &timer);
+    dt_buffer_deinit (&draft.bytes);
+    return rc;
+}
+
+static int s_cancel (const s_timer_t *self)
+{
+    const dt_call_options_t options = dtctl_write_options (self->dtctl, 0);
+    dt_result_t *result;
+    bool existed = false;
+    const int code = dt_client_timer_cancel (self->dtctl->client, self->path, self->name, &options,
+                                             &existed, &result);
+    if (code == DT_SUCCESS && !existed) {
+        dtctl_complain ("timer cancel: there is no timer %s; it may have fired already",
+                        self->dtctl->args.arguments[2]);
+        dt_result_free (&result);
+        return DTCTL_EXIT_NOT_FOUND;
+    }
+    return s_report (self, "cancelled", code, &result);
+}
+
+static void s_print_line (const s_timer_t *self, const dt_timer_t *timer)
+{
+    dt_buffer_t left = {0};
+    dtctl_text_duration (&left, timer->left_ms);
+    dtctl_partitions_label (self->dtctl, self->path, "\t");
+    dtctl_output_simple_bytes (self->dtctl->out, timer->name.data, timer->name.bytes);
+    dtctl_output_simple (self->dtctl->out, "\t%.*s left\t%" PRIu64 " messages\t%" PRIu64 " bytes\n",
+                         (int) left.bytes, (char *) left.data, timer->count, timer->bytes);
+    dt_buffer_deinit (&left);
+}
+
+// `message` may be NULL.
+static void s_record (const s_timer_t *self, const dt_timer_t *timer, const dt_message_t *message)
+{
+    dtctl_output_t *out = self->dtctl->out;
+    dtctl_output_begin (out);
+    dtctl_output_bytes (out, "topic", self->path.data, self->path.bytes);
+    dtctl_output_bytes (out, "timer", timer->name.data, timer->name.bytes);
+    dtctl_output_duration (out, "left", timer->left_ms);
+    dtctl_output_number (out, "messages", timer->count);
+    dtctl_output_number (out, "bytes", timer->bytes);
+    dtctl_output_time (out, "modify_time", timer->time_ms);
+    if (message) {
+        dtctl_message_content (out, message, self->dtctl->hex);
+    }
+    dtctl_output_end (out);
+}
+
+static int s_show (const s_timer_t *self)
+{
+    const dt_call_options_t options = dtctl_call_options (self->dtctl, 0);
+    dt_result_t *result;
+    dt_timer_t timer;
+    dt_timer_page_t page;
+    const int code =
+        dt_client_timer_get (self->dtctl->client, self->path, self->name, &options, &result);
+    if (code) {
+        return s_fail (self, code, &result);
+    }
+    const bool is_readable = dt_result_timer (result, &timer, &page);
+    if (is_readable) {
+        s_print_line (self, &timer);
+    }
+    for (dt_message_t message; is_readable && dt_timer_message_next (&page, &message);) {
+        if (dtctl_output_format (self->dtctl->out) == DTCTL_FORMAT_SIMPLE) {
+            dtctl_message_print (self->dtctl, &message, DTCTL_MESSAGE_PENDING);
+        }
+        s_record (self, &timer, &message);
+    }
+    dt_result_free (&result);
+    return is_readable && !page.messages.malformed ? 0 : dtctl_fail_answer ("timer show");
+}
+
+static bool s_visit (void *user, const dt_timer_t *timer)
+{
+    const s_timer_t *self = user;
+    s_print_line (self, timer);
+    s_record (self, timer, NULL);
+    return !dtctl_output_is_unread (self->dtctl->out);
+}
+
+static int s_list_topic (dtctl_t *dtctl, dt_bytes_t path, uint32_t number, void *user)
+{
+    (void) number;
+    (void) user;
+    s_timer_t self = {.dtctl = dtctl, .path = path};
+    const dt_call_options_t options = dtctl_call_options (dtctl, 0);
+    dt_result_t *result;
+    const int code = dt_client_timer_list (dtctl->client, path, s_visit, &self, &options, &result);
+    return code ? dtctl_fail_free ("timer list", path, code, &result) : 0;
+}
+
+static int s_list (const s_timer_t *self)
+{
+    dtctl_partitions_t topics;
+    int rc = dtctl_partitions_open (&topics, self->dtctl, self->path);
+    rc = rc ? rc : dtctl_partitions_each (&topics, self->dtctl, s_list_topic, NULL);
+    dtctl_partitions_close (&topics);
+    return rc;
+}
+
+typedef struct {
+    const char *name;
+    int (*run) (const s_timer_t *self);
+    bool has_name;
+    bool writes;
+} s_action_t;
+
+static int s_run (dtctl_t *dtctl, const s_action_t *action)
+{
+    const bool sets = action->run == s_set;
+    for (const dtctl_flag_t *flag = dtctl->command->flags; flag->name; flag++) {
+        if (!sets && dtctl_args_has (&dtctl->args, flag->name)) {
+            return dtctl_usage (dtctl, "timer %s does not take --%s", action->name, flag->name);
+        }
+    }
+    const size_t count = dtctl->args.arguments_count;
+    if ((count > 2) != action->has_name || (count > 3 && !sets)) {
+        return dtctl_usage (dtctl, "give timer %s PATH%s", action->name,
+                            sets               ? " NAME [VALUE]"
+                            : action->has_name ? " NAME"
+                                               : "");
+    }
+    s_timer_t self = {.dtctl = dtctl,
+                      .name = dt_text (count > 2 ? dtctl->args.arguments[2] : NULL)};
+    dtctl->session_ttl_ms = action->writes && !dtctl->owner_session ? DTCTL_QUEUE_SESSION_MS : 0;
+    int rc = action->has_name ? dtctl_check_name (dtctl, "timer", self.name) : 0;
+    rc = rc ? rc : dtctl_connect (dtctl);
+    rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[1], false, &self.path);
+    return rc ? rc : action->run (&self);
+}
+
+int dtctl_timer (dtctl_t *self)
+{
+    static const s_action_t actions[] = {
+        {"set", s_set, true, true},    {"cancel", s_cancel, true, true},
+        {"show", s_show, true, false}, {"list", s_list, false, false},
+        {"ls", s_list, false, false},
+    };
+    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
+        if (strcmp (self->args.arguments[0], actions[i].name) == 0) {
+            return s_run (self, &actions[i]);
+        }
+    }
+    return dtctl_usage (self, "timer %s: give set, cancel, list or show", self->args.arguments[0]);
+}
