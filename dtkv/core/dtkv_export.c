@@ -6,6 +6,8 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/topic/dtkv_topic_export.h"
+#include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -17,14 +19,15 @@ enum {
 
 struct dtkv_export {
     uint64_t attempt;
-    uint64_t pages;       // How many have been made.
-    dt_buffer_t top;      // The subtree's path.
-    dt_buffer_t passed;   // The last path of the first pass.
-    dtkv_order_t changed; // A set of sort keys (dtkv_path.h).
-    dtkv_order_t unknown; // A set of the ids of sessions that were sent without a client id.
-    dt_buffer_t key;      // Scratch.
-    uint64_t cluster_ms;  // The store's time when it was last seen to change,
-    uint64_t seen_ms;     // and the caller's clock at that moment.
+    uint64_t pages;              // How many have been made.
+    dt_buffer_t top;             // The subtree's path.
+    dt_buffer_t passed;          // The last path of the first pass.
+    dtkv_order_t changed;        // A set of sort keys (dtkv_path.h).
+    dtkv_order_t unknown;        // A set of the ids of sessions that were sent without a client id.
+    dt_buffer_t key;             // Scratch.
+    uint64_t cluster_ms;         // The store's time when it was last seen to change,
+    uint64_t seen_ms;            // and the caller's clock at that moment.
+    dtkv_topic_export_t *topics; // Owned.
     bool is_scanning;
     bool is_overrun; // It has missed a large removal, so the copy has to begin again.
 };
@@ -119,6 +122,7 @@ void dtkv_export_begin (dtkv_store_t *store, uint64_t attempt)
     dt_buffer_append (&self->top, departure->path.data, departure->path.bytes);
     dt_buffer_append (&self->passed, departure->path.data, departure->path.bytes);
     s_observe (self, self->top.data, self->top.bytes);
+    self->topics = dtkv_topic_export_new (&store->topics, &self->top);
     store->export = self;
     store->tree.observe = dt_planted (DT_PLANTED_SUBTREE_CHANGES_UNTRACKED) ? NULL : s_observe;
     store->tree.observe_many = s_observe_many;
@@ -133,6 +137,7 @@ void dtkv_export_drop (dtkv_store_t *store)
     }
     store->export = NULL;
     store->tree.observe = NULL;
+    dtkv_topic_export_destroy (&self->topics);
     s_set_deinit (&self->changed);
     s_set_deinit (&self->unknown);
     dt_buffer_deinit (&self->top);
@@ -301,6 +306,13 @@ static uint64_t s_source_ms (dtkv_export_t *self, const dtkv_store_t *store, uin
     return self->cluster_ms + (now_ms - self->seen_ms);
 }
 
+void dtkv_export_add_messages (dtkv_store_t *store, uint64_t attempt, msgpack_slice_t reply)
+{
+    if (store->export && store->export->attempt == attempt) {
+        dtkv_topic_export_add_messages (store->export->topics, reply);
+    }
+}
+
 bool dtkv_export_next (dtkv_store_t *store, uint64_t attempt, uint64_t now_ms, size_t bytes_max,
                        dt_buffer_t *payload, dtkv_export_progress_t *progress)
 {
@@ -309,22 +321,35 @@ bool dtkv_export_next (dtkv_store_t *store, uint64_t attempt, uint64_t now_ms, s
     if (!self || self->attempt != attempt) {
         return false;
     }
+    dtkv_topic_page_t topics = {.is_gaining = true};
+    if (self->is_scanning) {
+        topics.is_behind = dtkv_topic_move_span (&store->topics, &self->top).count > 0;
+        topics.is_current = !topics.is_behind;
+    } else if (dtkv_topic_export_fill (self->topics, bytes_max, payload)) {
+        topics = dtkv_topic_export_take_page (self->topics);
+    } else {
+        progress->needs_read = true;
+        return true;
+    }
     s_page_t page = {.store = store, .export = self, .bytes_max = bytes_max};
     if (self->is_scanning) {
         s_scan (&page);
     }
-    if (!self->is_scanning) {
+    // A large message and a large value might not fit into one entry together.
+    if (!self->is_scanning && topics.records.bytes / 2 <= bytes_max) {
         s_add_changed (&page);
         s_add_known_owners (&page);
     }
     const bool is_last = dtkv_migrate_is_frozen (store) && !self->is_scanning &&
-                         self->changed.nodes == 0 && self->unknown.nodes == 0;
+                         self->changed.nodes == 0 && self->unknown.nodes == 0 && topics.is_current;
     *progress = (dtkv_export_progress_t){
         .changed = self->changed.nodes,
         .unknown = self->unknown.nodes,
         .frozen_index = is_last ? store->tree.migration.departure.frozen_index : 0,
         .is_scanning = self->is_scanning,
-        .is_empty = !is_last && page.records.bytes == 0 && page.guests.bytes == 0,
+        .is_empty = !is_last && page.records.bytes + page.guests.bytes + topics.records.bytes == 0,
+        .is_behind = topics.is_behind,
+        .is_gaining = topics.is_gaining,
     };
     const dtkv_step_t step = {
         .kind = DTKV_STEP_PAGE,
@@ -336,11 +361,14 @@ bool dtkv_export_next (dtkv_store_t *store, uint64_t attempt, uint64_t now_ms, s
         .guests = {page.guests.data, page.guests.bytes},
         .data = {page.records.data, page.records.bytes},
         .is_last = is_last,
+        .topics = {topics.records.data, topics.records.bytes},
+        .topics_digest = is_last ? dtkv_topic_move_digest (&store->topics, &self->top) : 0,
     };
     if (!progress->is_empty) {
         dtkv_step_write (&step, payload);
         self->pages++;
     }
+    dt_buffer_deinit (&topics.records);
     s_set_deinit (&page.owners);
     dt_buffer_deinit (&page.records);
     dt_buffer_deinit (&page.guests);

@@ -3,12 +3,14 @@
 // An export goes through the subtree once in path order, and notes each path that changes after it has
 // passed. It then sends those paths again, lowest first. A directory is therefore always sent before
 // what is in it. The export belongs to one node, and changes nothing in the replicated state. The store
-// drops it when the departure's attempt is over.
+// drops it when the departure's attempt is over. After the first pass, the pages also carry the
+// subtree's topics (dtkv_topic_export.h).
 
 #ifndef DTKV_EXPORT_H
 #define DTKV_EXPORT_H
 
 #include "dtkv/core/dtkv_store.h"
+#include "transport/protocol/msgpack_cursor.h"
 
 // What is left to do after a page.
 typedef struct {
@@ -17,6 +19,9 @@ typedef struct {
     uint64_t frozen_index; // Not 0 if the page is the last one of the freeze that began there.
     bool is_scanning;      // The first pass is not finished.
     bool is_empty;         // There was nothing to send, and no page was made.
+    bool is_behind;        // The changes to topics take more than one page,
+    bool is_gaining;       // but the copy is catching up with them.
+    bool needs_read;       // There is no page yet. The payload is the body of a topic_read.
 } dtkv_export_progress_t;
 
 // Begin to export the departure, unless its attempt is not `attempt`.
@@ -27,6 +32,9 @@ void dtkv_export_begin (dtkv_store_t *store, uint64_t attempt);
 // the changes have outgrown the subtree, and a new attempt is cheaper.
 bool dtkv_export_next (dtkv_store_t *store, uint64_t attempt, uint64_t now_ms, size_t bytes_max,
                        dt_buffer_t *payload, dtkv_export_progress_t *progress);
+
+// Hand over the reply to that read, if it has succeeded. In any case, call dtkv_export_next again.
+void dtkv_export_add_messages (dtkv_store_t *store, uint64_t attempt, msgpack_slice_t reply);
 
 // Append the quotas at and below the departure's path, as DTKV_STEP_ATTACH takes them.
 void dtkv_export_quotas (const dtkv_store_t *store, dt_buffer_t *out);

@@ -6,6 +6,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_export.h"
 #include "dtkv/core/ops/dtkv_visit.h"
+#include "dtkv/core/topic/dtkv_topic_move.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // These decide results, so they are a part of the state machine.
@@ -114,6 +115,7 @@ static bool s_uproots (uint16_t operation)
     case PROTOCOL_MKDIR_TEMP:
     case PROTOCOL_MOUNT:
     case PROTOCOL_UNMOUNT:
+    case PROTOCOL_TOPIC_REMOVE:
         return true;
     default:
         return false;
@@ -175,6 +177,7 @@ static void s_purge (dtkv_store_t *self, const dt_entry_t *entry)
     dt_buffer_t bytes = {0};
     dt_buffer_append (&bytes, tree->hidden.path.data, tree->hidden.path.bytes);
     uint64_t budget = PURGE_NODES;
+    dtkv_topic_move_purge (tree, &budget);
     const bool is_gone = dtkv_hidden_remove (tree, &tree->hidden.top->node, &budget);
     migration->purge_ms = is_gone ? 0 : self->cluster_time_ms + PURGE_PAUSE_MS;
     dtkv_path_t path;
@@ -192,6 +195,11 @@ void dtkv_migrate_settle (dtkv_store_t *self, const dt_entry_t *entry)
     dtkv_migration_t *migration = &self->tree.migration;
     dtkv_departure_t *departure = &migration->departure;
     const uint64_t now_ms = self->cluster_time_ms;
+    // The end of a session or a job's copy can change a frozen topic. The switch then needs another page.
+    if (self->topics.has_changed_frozen && !dt_planted (DT_PLANTED_SUBTREE_TOPIC_UNFROZEN)) {
+        departure->frozen_index = self->applied_index;
+    }
+    self->topics.has_changed_frozen = false;
     if (entry && departure->phase == PROTOCOL_SUBTREE_FROZEN && now_ms >= departure->thaw_ms) {
         departure->phase = PROTOCOL_SUBTREE_COPYING;
     }

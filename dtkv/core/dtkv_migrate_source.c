@@ -4,12 +4,10 @@
 #include "dtkv/core/dtkv_export.h"
 #include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_route.h"
+#include "dtkv/core/topic/dtkv_topic_move.h"
 
-// These decide results, so they are a part of the state machine.
-enum {
-    FREEZE_MS = 2000,                   // A freeze ends by itself, in case its leader does not.
-    QUOTAS_BYTES_MAX = 4 * 1024 * 1024, // They travel in one entry.
-};
+// The quotas travel in one entry. This decides results, so it is a part of the state machine.
+enum { QUOTAS_BYTES_MAX = 4 * 1024 * 1024 };
 
 static dtkv_path_t s_path (const dtkv_departure_t *departure)
 {
@@ -75,6 +73,8 @@ static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
     dtkv_node_t *mount = s_new_mount (self, &path, group);
     dtkv_tree_record_begin (tree, path.data, path.bytes, top);
     dtkv_tree_record_end (tree, &self->context.change, mount);
+    dtkv_export_drop (self->store); // Its references would make the next call copy every topic.
+    dtkv_topic_move_hide (tree, &departure->path);
     dtkv_hidden_hide (tree, dtkv_node_directory (top), mount);
     departure->phase = PROTOCOL_SUBTREE_SWITCHED;
     departure->switch_index = self->store->applied_index;
@@ -174,7 +174,7 @@ int dtkv_step_in_source (dtkv_stepping_t *self)
     } else if (departure->phase == PROTOCOL_SUBTREE_COPYING) {
         departure->phase = PROTOCOL_SUBTREE_FROZEN;
         departure->frozen_index = store->applied_index;
-        departure->thaw_ms = store->cluster_time_ms + FREEZE_MS;
+        departure->thaw_ms = store->cluster_time_ms + DTKV_FREEZE_MS;
     }
     return DTKV_SUCCESS;
 }

@@ -5,6 +5,9 @@
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/topic/dtkv_timer.h"
+#include "dtkv/core/topic/dtkv_topic_import.h"
+#include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "transport/protocol/protocol_code.h"
 
@@ -91,7 +94,8 @@ static int s_put (dtkv_stepping_t *self, const dtkv_path_t *path, dtkv_node_reco
     dtkv_node_t *old = dtkv_tree_find (tree, path->data, path->bytes);
     uint32_t group;
     int code = 0;
-    if (!dtkv_lock_fits (dtkv_node_directory (parent), node) || (node->flags & DTKV_NODE_TOPIC) ||
+    if (!dtkv_lock_fits (dtkv_node_directory (parent), node) ||
+        (dtkv_node_is_timer (node) && !dtkv_timer_is_sound (node)) ||
         (dtkv_node_is_mount (node) &&
          !dtkv_mount_read (dtkv_node_value (node), node->value_bytes, &group))) {
         code = DTKV_CLIENT_REQ_ERROR;
@@ -140,6 +144,33 @@ static int s_take_record (dtkv_stepping_t *self, msgpack_slice_t *rest, uint64_t
     return !old || dtkv_hidden_remove (tree, old, budget) ? 0 : DTKV_BUSY;
 }
 
+// Unlike nodes, these records cannot be applied twice. So they come after all that can be BUSY.
+static int s_take_topics (dtkv_stepping_t *self)
+{
+    dtkv_tree_t *tree = &self->store->tree;
+    const dtkv_step_t *step = &self->step;
+    uint64_t index = self->store->applied_index;
+    const int code = step->topics.bytes > 0
+                         ? dtkv_topic_import (tree, step->topics, &index, self->context.why)
+                         : 0;
+    dtkv_stepping_exceed (self, index - 1);
+    if (code != 0 || !step->is_last) {
+        return code;
+    }
+    if (dtkv_topic_move_digest (tree->topics, &tree->hidden.path) != step->topics_digest ||
+        !dtkv_topic_move_is_whole (tree)) {
+        return dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
+                                      "the copy of the topics differs from the source");
+    }
+    const size_t feeds = dtkv_topic_move_count_feeds (tree);
+    if (feeds > 0 && feeds + tree->topics->feeds.count > PROTOCOL_FEEDS_MAX) {
+        return dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
+                                      "the target would have more than %d change feeds",
+                                      PROTOCOL_FEEDS_MAX);
+    }
+    return 0;
+}
+
 static int s_page (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
 {
     const dtkv_step_t *step = &self->step;
@@ -153,6 +184,7 @@ static int s_page (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
     for (msgpack_slice_t rest = step->data; code == 0 && rest.bytes > 0;) {
         code = s_take_record (self, &rest, &budget);
     }
+    code = code ? code : s_take_topics (self);
     if (code == 0 && step->is_last &&
         (top->descendants != step->size.keys || top->below_bytes != step->size.bytes)) {
         code = dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
@@ -188,6 +220,28 @@ static void s_put_quotas (dtkv_stepping_t *self)
     dt_buffer_deinit (&key);
 }
 
+// A page that removes the keys of an ended session can follow the last one, and overtake the switch.
+static bool s_has_topics_of (const dtkv_tree_t *tree, const dtkv_node_record_t *top)
+{
+    const dt_buffer_t *path = &tree->hidden.path;
+    return !(top->flags & DTKV_NODE_TOPIC) ==
+               !dtkv_topics_find (tree->topics, path->data, path->bytes) &&
+           dtkv_topic_move_is_whole (tree);
+}
+
+static void s_reveal (dtkv_stepping_t *self)
+{
+    dtkv_tree_t *tree = &self->store->tree;
+    dt_buffer_t path = {0};
+    dt_buffer_append (&path, tree->hidden.path.data, tree->hidden.path.bytes);
+    if (dtkv_topics_find (tree->topics, path.data, path.bytes)) {
+        tree->hidden.top->node.flags |= DTKV_NODE_TOPIC;
+    }
+    dtkv_hidden_reveal (tree);
+    dtkv_topic_move_reveal (tree, &path, self->store->cluster_time_ms - self->step.source_ms);
+    dt_buffer_deinit (&path);
+}
+
 static int s_attach (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
 {
     dtkv_tree_t *tree = &self->store->tree;
@@ -197,7 +251,7 @@ static int s_attach (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
     if (arrival->top.bytes == DTKV_NODE_BYTES) {
         dtkv_record_read_node (arrival->top.data, &record);
     }
-    if (record.version == 0) {
+    if (record.version == 0 || !(arrival->is_complete || s_has_topics_of (tree, &record))) {
         return DTKV_CLIENT_REQ_ERROR;
     }
     dtkv_stepping_exceed (self, self->step.source_index);
@@ -209,7 +263,7 @@ static int s_attach (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
     top->changed_index = self->store->applied_index; // A running snapshot must leave it out.
     dtkv_tree_record_begin (tree, path->data, path->bytes,
                             dtkv_tree_find (tree, path->data, path->bytes));
-    dtkv_hidden_reveal (tree);
+    s_reveal (self);
     dtkv_tree_record_end (tree, &self->context.change, &top->node);
     s_put_quotas (self);
     s_end_arrival (arrival);

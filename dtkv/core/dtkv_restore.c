@@ -17,6 +17,7 @@
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/topic/dtkv_queue_record.h"
+#include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_result.h"
@@ -198,7 +199,7 @@ static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, c
         return DT_ERR_CORRUPT;
     }
     dtkv_tree_attach (tree, parent, path->data, path->bytes, node);
-    self->topic_nodes += (node->flags & DTKV_NODE_TOPIC) != 0;
+    self->topic_nodes += (node->flags & DTKV_NODE_TOPIC) && !is_hidden;
     dtkv_directory_t *below = dtkv_node_is_directory (node) ? dtkv_node_directory (node) : NULL;
     self->lock_empty = below && dtkv_node_is_lock (node) && !is_hidden;
     if (dtkv_node_is_mount (node) &&
@@ -330,16 +331,18 @@ static bool s_add_topic (dtkv_restore_t *self)
     dtkv_topics_t *topics = &self->store->topics;
     const dtkv_tree_t *tree = &self->store->tree;
     dtkv_topic_t *topic = self->topic;
+    topic->is_hidden = dtkv_topic_has_hidden_path (topic, tree);
     if (dtkv_topics_before (topics, topic->path, topic->path_bytes) != topics->count ||
-        dtkv_hidden_covers (&tree->hidden, topic->path, topic->path_bytes) ||
-        !dtkv_topic_is_sound (topic) || !dtkv_topic_is_in_tree (topic, tree)) {
+        !dtkv_topic_is_sound (topic) || !(topic->is_hidden || dtkv_topic_is_in_tree (topic, tree))) {
         return false;
     }
-    const dtkv_directory_t *directory = dtkv_topic_directory (topic, tree);
-    self->topic_nodes -= 1 + directory->descendants;
-    topic->timers = directory->sums.temporaries;
+    if (!topic->is_hidden) {
+        const dtkv_directory_t *directory = dtkv_topic_directory (topic, tree);
+        self->topic_nodes -= 1 + directory->descendants;
+        topic->timers = directory->sums.temporaries;
+        dtkv_topic_count_disk (topic, tree, topic->bytes);
+    }
     self->topic = NULL;
-    dtkv_topic_count_disk (topic, tree, topic->bytes);
     dtkv_topics_add (topics, topic);
     dtkv_feeds_update (&self->store->tree, topic->path, topic->path_bytes);
     return true;
@@ -357,7 +360,9 @@ static bool s_sound_topics (const dtkv_restore_t *self)
         preface.bytes == self->preface.bytes &&
         (preface.bytes == 0 || memcmp (preface.data, self->preface.data, preface.bytes) == 0);
     dt_buffer_deinit (&preface);
-    return is_equal && self->topic_nodes == 0;
+    const dtkv_tree_t *tree = &self->store->tree;
+    return is_equal && self->topic_nodes == 0 &&
+           (!tree->migration.arrival.is_complete || dtkv_topic_move_is_whole (tree));
 }
 
 // Who owns nodes is a session.

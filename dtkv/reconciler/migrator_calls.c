@@ -6,6 +6,7 @@
 #include "dtkv/reconciler/cluster_messages.h"
 #include "dtkv/reconciler/migrator_internal.h"
 #include "raft/node/raft_node_inspect.h"
+#include "transport/protocol/protocol_operation.h"
 
 // The time limit of a request. It doubles after a timeout, so that a slow disk gets through in the end.
 #define CALL_NS CLUSTER_MS (1000)
@@ -128,6 +129,7 @@ static int s_call (migrator_job_t *job, group_route_t *route, uint32_t operation
                         .body = body->data,
                         .bytes = body->bytes};
     if (!route) {
+        call.read_mode = operation == PROTOCOL_TOPIC_READ ? PROTOCOL_READ_STALE : call.read_mode;
         return s_call_node (job, call);
     }
     // This node is asked first. It has the group, or probably knows who has.

@@ -42,6 +42,7 @@ typedef struct {
     size_t page_bytes;
     dtkv_export_progress_t progress; // and what is left after it.
     bool has_export;
+    bool has_messages;       // The job's reply has those that the export has asked for.
     size_t page_bytes_limit; // It is lowered if the target's log has small files.
 
     int64_t waiting_ns; // Since when the move has made no progress; 0 if it has.
@@ -320,6 +321,11 @@ static void s_visit_page (void *argument, dtkv_store_t *store)
     const dt_env_t *env = self->job->migrator->service.env;
     const size_t bytes =
         self->page_bytes < self->page_bytes_limit ? self->page_bytes : self->page_bytes_limit;
+    if (self->has_messages) {
+        const dt_buffer_t *reply = &self->job->reply.body;
+        dtkv_export_add_messages (store, self->attempt,
+                                  (msgpack_slice_t){reply->data, reply->bytes});
+    }
     dt_buffer_clear (&self->page);
     self->has_export =
         dtkv_export_next (store, self->attempt, (uint64_t) env->now_ns (env) / 1000000, bytes,
@@ -335,16 +341,50 @@ static void s_shrink_pages (s_move_t *self)
     if (self->page_bytes_limit == 0) {
         self->page_bytes_limit = PAGE_BYTES_MAX; // In case the failure is not recorded.
         s_fail (self,
-                "a value is too large for the log of group %" PRIu32
+                "a value or a message is too large for the log of group %" PRIu32
                 "; raise segment-size on its nodes",
                 self->target.id);
     }
 }
 
+static void s_wait_for_messages (s_move_t *self, int code)
+{
+    msgpack_cursor_t request;
+    msgpack_cursor_init (&request, self->page.data, self->page.bytes);
+    msgpack_cursor_array (&request);
+    const msgpack_slice_t path = msgpack_cursor_bytes (&request);
+    char name[64] = "";
+    for (size_t i = 0; i < path.bytes && i + 1 < sizeof name; i++) {
+        name[i] = (char) (path.data[i] >= ' ' && path.data[i] <= '~' ? path.data[i] : '?');
+    }
+    s_wait (self, "cannot read the topic %s: %s", name, s_reason (self, code));
+}
+
+// Make the next page, and read the messages that it needs. False if the attempt is over.
+static bool s_make_page (s_move_t *self)
+{
+    self->has_messages = false;
+    while (migrator_visit (self->job, s_visit_page, self) && self->has_export) {
+        if (!self->progress.needs_read) {
+            return true;
+        }
+        const int code = migrator_read (self->job, NULL, PROTOCOL_TOPIC_READ, &self->page);
+        self->has_messages = code == 0;
+        // The export skips messages that have just been deleted.
+        if (code != 0 && code != DTKV_TRIMMED) {
+            s_wait_for_messages (self, code);
+            if (!s_is_copying (self)) {
+                return false;
+            }
+        }
+    }
+    return false;
+}
+
 // Make the next page, and have the target store it. False if the attempt is over.
 static bool s_send_page (s_move_t *self)
 {
-    if (!migrator_visit (self->job, s_visit_page, self) || !self->has_export) {
+    if (!s_make_page (self)) {
         return false;
     }
     if (self->progress.is_empty) {
@@ -374,8 +414,9 @@ static bool s_try_switch (s_move_t *self, int64_t limit_ns)
     bool goes_on = s_own_step (self, (dtkv_step_t){.kind = DTKV_STEP_FREEZE}) == 0;
     while (goes_on && s_send_page (self)) {
         const uint64_t frozen_index = self->progress.frozen_index;
+        int code = DTKV_NOT_FOUND; // The switch needs another page.
         if (frozen_index != 0) {
-            const int code = s_own_step (
+            code = s_own_step (
                 self, (dtkv_step_t){.kind = DTKV_STEP_SWITCH, .frozen_index = frozen_index});
             if (code == 0) {
                 self->has_frozen = false;
@@ -385,7 +426,7 @@ static bool s_try_switch (s_move_t *self, int64_t limit_ns)
                 s_fail (self, "%.190s", s_reason (self, code));
             }
         }
-        goes_on = frozen_index == 0 && self->has_frozen && !self->progress.is_empty &&
+        goes_on = code == DTKV_NOT_FOUND && self->has_frozen && !self->progress.is_empty &&
                   fiber_now_ns () - start_ns < limit_ns;
     }
     s_thaw (self);
@@ -410,6 +451,14 @@ static void s_copy (s_move_t *self)
     int64_t freeze_ns = FREEZE_MIN_NS;
     for (;;) {
         const dtkv_export_progress_t *left = &self->progress;
+        if (left->is_behind &&
+            (left->is_gaining || left->unknown > 0 || fiber_now_ns () < stall_ns)) {
+            self->page_bytes = PAGE_BYTES_MAX;
+            if (!s_send_page (self)) {
+                return;
+            }
+            continue;
+        }
         if (left->changed == 0 && left->unknown > 0) {
             s_wait (self, "sessions that own keys in the subtree have not been renewed since this "
                           "node became the leader");
@@ -422,9 +471,11 @@ static void s_copy (s_move_t *self)
             if (!s_try_switch (self, freeze_ns)) {
                 return;
             }
-            freeze_ns *= left->changed >= before && freeze_ns < FREEZE_MAX_NS ? 2 : 1;
-            stall_ns = fiber_now_ns () + freeze_ns;
-            migrator_pause (self->job, before == 0 ? freeze_ns : 0);
+            const bool is_stuck = left->changed >= before || left->is_behind;
+            freeze_ns *= is_stuck && freeze_ns < FREEZE_MAX_NS ? 2 : 1;
+            // Unlike changed keys, new messages have no bound, so publishers get only short turns.
+            stall_ns = fiber_now_ns () + (left->is_behind ? FREEZE_MIN_NS : freeze_ns);
+            migrator_pause (self->job, before == 0 && !left->is_behind ? freeze_ns : 0);
         } else if (left->changed < fewest - fewest / 16) {
             fewest = left->changed;
             stall_ns = fiber_now_ns () + STALL_NS;
@@ -445,6 +496,7 @@ static bool s_attach (s_move_t *self)
     dtkv_step_t step = s_step_for_others (self, DTKV_STEP_ATTACH);
     step.source_index = self->seen.switch_index;
     step.frozen_index = self->seen.frozen_index;
+    step.source_ms = self->seen.thaw_ms - DTKV_FREEZE_MS; // No worker could renew a lease since.
     step.data = (msgpack_slice_t){self->quotas.data, self->quotas.bytes};
     const int code = migrator_step (self->job, &self->target, &step);
     if (code == 0) {

@@ -156,12 +156,15 @@ static int s_mirror (s_poll_t *self)
         return s_wait (self, rc);
     }
     const protocol_arrival_t *arrival = &self->status.arrival;
-    const uint64_t keys = arrival->source == subtree->source ? arrival->keys : 0;
+    const uint64_t keys = arrival->source == subtree->source
+                              ? protocol_subtree_work (arrival->keys, arrival->disk_bytes)
+                              : 0;
+    const uint64_t total = protocol_subtree_work (departure.keys, departure.disk_bytes);
     if (departure.note.bytes == 0 || keys > run->keys_arrived) {
         run->turn_ns = fiber_now_ns () + TURN_NS;
     }
     run->keys_arrived = keys;
-    self->percent = cluster_subtree_percent (keys, departure.keys) / PERCENT_STEP * PERCENT_STEP;
+    self->percent = cluster_subtree_percent (keys, total) / PERCENT_STEP * PERCENT_STEP;
     // A plan's progress never decreases, so the message explains why it stands still.
     if (self->percent + PERCENT_STEP < self->plan.steps_done && departure.note.bytes == 0 &&
         departure.phase == PROTOCOL_SUBTREE_COPYING) {

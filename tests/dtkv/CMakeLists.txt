@@ -4,7 +4,7 @@ dt_library (dt_kv_model
         kv_model.c kv_model_batch.c kv_model_body.c kv_model_decode.c kv_model_expire.c kv_model_guard.c access_model.c
         kv_model_lock.c kv_model_mount.c kv_model_move.c kv_model_quota.c kv_model_range.c kv_model_read.c kv_model_reply.c kv_model_request.c
         kv_model_session.c kv_model_temporary.c kv_model_tree.c kv_model_txn.c kv_model_write.c
-        kv_move.c kv_program.c kv_program_range.c kv_program_txn.c kv_request.c
+        kv_move.c kv_program.c kv_program_range.c kv_program_txn.c kv_request.c kv_topic_move.c
     LINK dt_dtkv_core)
 
 dt_test (test_dtkv_model SOURCES test_dtkv_model.c LINK dt_kv_model)
@@ -33,6 +33,8 @@ dt_test (test_dtkv_quota SOURCES test_dtkv_quota.c LINK dt_kv_model)
 dt_test (test_dtkv_exchange SOURCES test_dtkv_exchange.c LINK dt_kv_model)
 dt_fuzz (fuzz_dtkv_remote SOURCES fuzz_dtkv_remote.c LINK dt_kv_model)
 dt_test (test_dtkv_migrate SOURCES test_dtkv_migrate.c LINK dt_kv_model)
+dt_test (test_dtkv_topic_move SOURCES test_dtkv_topic_move.c LINK dt_kv_model)
+dt_test (test_dtkv_topic_move_model SOURCES test_dtkv_topic_move_model.c LINK dt_kv_model)
 dt_test (test_dtkv_migrate_model SOURCES test_dtkv_migrate_model.c LINK dt_kv_model)
 dt_test (test_dtkv_guests SOURCES test_dtkv_guests.c LINK dt_kv_model)
 dt_test (test_dtkv_watch_switch SOURCES test_dtkv_watch_switch.c LINK dt_kv_model)
@@ -48,7 +50,7 @@ dt_test (test_dtkv_guarded SOURCES test_dtkv_guarded.c LINK dt_kv_model)
 file (GLOB_RECURSE core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/dtkv/core/*.c)
 add_library (dt_dtkv_planted OBJECT ${core_sources}) # tests/sim uses it too
 target_compile_definitions (dt_dtkv_planted PRIVATE DT_PLANTED_BUGS)
-foreach (test guarded watch sweep)
+foreach (test guarded watch sweep topic_move_model)
     dt_program (test_dtkv_${test}_planted
         SOURCES test_dtkv_${test}.c ../sim/sim_planted.c $<TARGET_OBJECTS:dt_dtkv_planted>
         LINK dt_kv_model)
@@ -61,6 +63,10 @@ foreach (bug access-not-nested snapshot-without-rules session-of-all)
 endforeach ()
 foreach (bug range-undo-not-counted removed-not-in-snapshot)
     add_test (NAME dtkv_planted_${bug} COMMAND test_dtkv_sweep_planted)
+    set_tests_properties (dtkv_planted_${bug} PROPERTIES ENVIRONMENT DT_PLANTED=${bug})
+endforeach ()
+foreach (bug subtree-topic-unfrozen subtree-file-name-kept subtree-topic-time-kept)
+    add_test (NAME dtkv_planted_${bug} COMMAND test_dtkv_topic_move_model_planted)
     set_tests_properties (dtkv_planted_${bug} PROPERTIES ENVIRONMENT DT_PLANTED=${bug})
 endforeach ()
 add_test (NAME dtkv_planted_access-of-the-past COMMAND test_dtkv_watch_planted)

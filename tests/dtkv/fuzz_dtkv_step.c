@@ -27,6 +27,10 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
     const dtkv_step_t page = {
         .kind = DTKV_STEP_PAGE, .page = 2, .source_index = 1000, .data = {data, bytes}};
     (void) kv_move_step (&move.target, page);
+    const uint64_t pages = dtkv_store_tree (move.target.store)->migration.arrival.pages;
+    (void) kv_move_step (
+        &move.target,
+        (dtkv_step_t){.kind = DTKV_STEP_PAGE, .page = pages + 1, .topics = {data, bytes}});
     kv_clock (&move.source, 100000);
     kv_clock (&move.target, 100000);
     kv_move_deinit (&move);

@@ -106,7 +106,7 @@ static const struct {
     {PROTOCOL_MOVE, DTKV_IS_TOPIC, "['k' 'd.t.k']"},
     {PROTOCOL_MOUNT, DTKV_IS_TOPIC, "['d' 2 4]"},
     {PROTOCOL_MOUNT, DTKV_IS_TOPIC, "['d.t.m' 2]"},
-    {PROTOCOL_SUBTREE_MOVE, -DT_ERR_BAD_CHANGE, "['d' 2 3 7]"},
+    {PROTOCOL_SUBTREE_MOVE, -DT_ERR_BAD_CHANGE, "['d.t.c' 2 3 7]"},
     {PROTOCOL_TOPIC_SET, DTKV_IS_TOPIC, "['d.t' 1 [5000]]"},
     {PROTOCOL_TOPIC_SET, DTKV_IS_TOPIC, "['d.t.inner' 0 []]"},
     {PROTOCOL_TOPIC_SET, DTKV_NOT_FOUND, "['none' 2 []]"},

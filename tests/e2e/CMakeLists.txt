@@ -17,7 +17,7 @@ set_tests_properties (e2e_debian PROPERTIES TIMEOUT 600)
 # These speak the protocol themselves, with Debian's pyzmq and msgpack.
 foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests faults limits lock mounts node_set python_demo replicas rights security strangers temporary watch
               lineage rules_unknown
-              seed shares usage
+              seed shares usage move_topics
               bystander
               spread
               turns topics queues

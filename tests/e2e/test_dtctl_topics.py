@@ -311,7 +311,7 @@ def test_topics_behind_mount_points(workspace: Workspace) -> None:
         cluster.ctl("publish", topic, stdin=numbers(0, 3))
     says(cluster.ctl("mount", "a", "5", "--replace", code=4), "topic")
     says(cluster.ctl("unmount", "m.n", "--remove", code=4), "topic")
-    says(cluster.ctl("move-subtree", "a", "--to", "6", code=4), "topic")
+    cluster.ctl("move-subtree", "a", "--to", "6")
     for path, expected in (".", topics), ("m", topics[1:]), ("m.t", ["m.t"]):
         check_equal(
             [line.split("\t")[0] for line in cluster.ctl("topic", "list", path).lines], expected

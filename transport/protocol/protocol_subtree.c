@@ -4,9 +4,9 @@
 
 enum {
     STATUS_ELEMENTS = 6,
-    DEPARTURE_ELEMENTS = 9,
-    ARRIVAL_ELEMENTS = 4,
-    CHECK_ELEMENTS = 8,
+    DEPARTURE_ELEMENTS = 10,
+    ARRIVAL_ELEMENTS = 5,
+    CHECK_ELEMENTS = 10,
 };
 
 // Open an array. Returns how many elements a later version has appended to it.
@@ -47,11 +47,13 @@ void protocol_subtree_status_write (const protocol_subtree_status_t *self, dt_bu
     msgpack_write_uint (out, departure->keys);
     msgpack_write_uint (out, departure->bytes);
     msgpack_write_str (out, departure->note.data, (uint32_t) departure->note.bytes);
+    msgpack_write_uint (out, departure->disk_bytes);
     msgpack_write_array (out, ARRIVAL_ELEMENTS);
     msgpack_write_uint (out, arrival->source);
     msgpack_write_bin (out, arrival->path.data, (uint32_t) arrival->path.bytes);
     msgpack_write_uint (out, arrival->keys);
     msgpack_write_uint (out, arrival->bytes);
+    msgpack_write_uint (out, arrival->disk_bytes);
     msgpack_write_uint (out, self->leftover_keys);
     msgpack_write_uint (out, self->switch_index);
     msgpack_write_uint (out, self->index_offset);
@@ -70,6 +72,7 @@ static void s_read_departure (protocol_departure_t *self, msgpack_cursor_t *curs
     self->keys = msgpack_cursor_uint (cursor);
     self->bytes = msgpack_cursor_uint (cursor);
     self->note = msgpack_cursor_bytes (cursor);
+    self->disk_bytes = msgpack_cursor_uint (cursor);
     s_close (cursor, unknown);
 }
 
@@ -80,6 +83,7 @@ static void s_read_arrival (protocol_arrival_t *self, msgpack_cursor_t *cursor)
     self->path = msgpack_cursor_bytes (cursor);
     self->keys = msgpack_cursor_uint (cursor);
     self->bytes = msgpack_cursor_uint (cursor);
+    self->disk_bytes = msgpack_cursor_uint (cursor);
     s_close (cursor, unknown);
 }
 
@@ -109,6 +113,8 @@ void protocol_subtree_check_write (const protocol_subtree_check_t *self, dt_buff
     msgpack_write_uint (out, self->leased_keys);
     msgpack_write_uint (out, self->keys_free);
     msgpack_write_uint (out, self->bytes_free);
+    msgpack_write_uint (out, self->disk_bytes);
+    msgpack_write_uint (out, self->disk_free);
 }
 
 bool protocol_subtree_check_read (protocol_subtree_check_t *self, msgpack_slice_t body)
@@ -124,6 +130,8 @@ bool protocol_subtree_check_read (protocol_subtree_check_t *self, msgpack_slice_
     self->leased_keys = msgpack_cursor_uint (&cursor);
     self->keys_free = msgpack_cursor_uint (&cursor);
     self->bytes_free = msgpack_cursor_uint (&cursor);
+    self->disk_bytes = msgpack_cursor_uint (&cursor);
+    self->disk_free = msgpack_cursor_uint (&cursor);
     s_close (&cursor, unknown);
     return msgpack_cursor_finished (&cursor);
 }

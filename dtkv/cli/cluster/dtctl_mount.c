@@ -76,6 +76,11 @@ int dtctl_mount (dtctl_t *self)
                         "keys while it is in use, run dtctl move-subtree %s --to %s",
                         self->args.arguments[0], self->args.arguments[0], number);
         rc = DTCTL_EXIT_PRECONDITION;
+    } else if (code == DT_IS_TOPIC) {
+        rc = dtctl_fail ("mount", path, code, result);
+        dtctl_complain ("a mount point cannot replace a topic, or a part of a change feed's source; "
+                        "to move topics with their messages, run dtctl move-subtree %s --to %s",
+                        self->args.arguments[0], number);
     } else if (!dt_code_is_success (code)) {
         return dtctl_fail_free ("mount", path, code, &result);
     } else {
@@ -110,6 +115,14 @@ int dtctl_unmount (dtctl_t *self)
         dtctl_complain ("unmount %s: the subtree is not empty; export it, unmount with --remove "
                         "(which removes its contents), then import it again. To keep its keys "
                         "while it is in use, run dtctl move-subtree %s --to parent",
+                        self->args.arguments[0], self->args.arguments[0]);
+        dt_result_free (&result);
+        return DTCTL_EXIT_PRECONDITION;
+    }
+    if (code == DT_IS_TOPIC) {
+        dtctl_complain ("unmount %s: the subtree has a topic, or the source of a change feed. To keep "
+                        "the messages, run dtctl move-subtree %s --to parent; otherwise remove each "
+                        "topic with dtctl topic rm first",
                         self->args.arguments[0], self->args.arguments[0]);
         dt_result_free (&result);
         return DTCTL_EXIT_PRECONDITION;

@@ -373,6 +373,22 @@ static void s_warn_of_quota (const s_work_t *self, dt_buffer_t *warning)
     }
 }
 
+static void s_warn_of_messages (const s_work_t *self, dt_buffer_t *warning)
+{
+    if (self->check.disk_bytes == 0) {
+        return;
+    }
+    dt_buffer_printf (warning, " Each node of the target needs ");
+    dtctl_text_size (warning, self->check.disk_bytes);
+    dt_buffer_printf (warning, " of disk space for messages.");
+    if (self->room.depth_max != 0 && self->check.disk_bytes > self->room.disk_free) {
+        dt_buffer_printf (warning,
+                          " That exceeds a disk quota of group %" PRIu32
+                          ", so publishes will be refused after the move.",
+                          self->move.goal.subtree.target);
+    }
+}
+
 static void s_warn_of_memory (const s_work_t *self, const cluster_node_t *node,
                               dt_buffer_t *warning)
 {
@@ -419,6 +435,7 @@ static void s_warn (const s_work_t *self, dt_buffer_t *warning)
     s_warn_of_sessions (self, warning);
     s_warn_of_voters (self, warning);
     s_warn_of_quota (self, warning);
+    s_warn_of_messages (self, warning);
     const cluster_catalog_t *catalog = &self->reconciler.catalog;
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         if (s_hosts_target (self, catalog->nodes[i].id)) {
@@ -442,6 +459,11 @@ static void s_show_dry_run (const s_work_t *self, const char *warning)
     dt_buffer_t size = {0};
     dtctl_plan_describe (&self->move.goal, goal);
     dtctl_text_size (&size, self->check.bytes);
+    if (self->check.disk_bytes > 0) {
+        dt_buffer_printf (&size, ", and ");
+        dtctl_text_size (&size, self->check.disk_bytes);
+        dt_buffer_printf (&size, " of messages");
+    }
     dtctl_view_print (self->ctl, "%s%s: %" PRIu64 " key%s, %.*s", goal,
                       self->destination == S_TO_NEW ? " (new)" : "", self->check.keys,
                       dtctl_plural (self->check.keys), (int) size.bytes, (const char *) size.data);
@@ -451,6 +473,7 @@ static void s_show_dry_run (const s_work_t *self, const char *warning)
     dtctl_output_number (out, "keys", self->check.keys);
     dtctl_output_number (out, "bytes", self->check.bytes);
     if (dtctl_output_format (out) == DTCTL_FORMAT_JSON) {
+        dtctl_output_number (out, "disk_bytes", self->check.disk_bytes);
         dtctl_output_text (out, "goal", goal);
         dtctl_output_text (out, "warning", warning + 1);
     }

@@ -256,7 +256,9 @@ static uint32_t s_percent (dtctl_t *self, const protocol_departure_t *departure,
     if (s_status (self, s_brief_options (self, departure->target), &status, &result) ==
             DT_SUCCESS &&
         s_is_path (status.arrival.path, dt_bytes (departure->path.data, departure->path.bytes))) {
-        known = cluster_subtree_percent (status.arrival.keys, departure->keys);
+        known = cluster_subtree_percent (
+            protocol_subtree_work (status.arrival.keys, status.arrival.disk_bytes),
+            protocol_subtree_work (departure->keys, departure->disk_bytes));
     }
     dt_result_free (&result);
     return known;

@@ -452,6 +452,7 @@ static const dtctl_command_t s_other_commands[] = {
      "Copies the directory PATH in the background, pauses writes to it briefly, and mounts the target\n"
      "group there. Values, versions, times to live, owned keys, locks and quotas arrive. Afterwards, one\n"
      "request cannot use keys on both sides of PATH, and a watch above PATH does not cover it.\n"
+     "Topics arrive with their messages and queues. PATH can also be a topic, such as one partition.\n"
      "\n"
      "Ctrl-C stops only dtctl, not the move. Run the same command again to follow it. Nothing is done if\n"
      "the subtree is already in that group, or, with `--to new`, already has a group to itself.\n"

@@ -10,6 +10,7 @@
 
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/dt_client_queue.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_body.h"
@@ -173,13 +174,26 @@ static int s_name_holder (s_mount_t *self, uint32_t *group)
     return *group ? 0 : DT_MALFORMED;
 }
 
-// Have the directory in the group. *left: the group says that the subtree has left it.
+static int s_get_topic (s_mount_t *self, uint32_t group)
+{
+    const dt_call_options_t options = {.group = group, .timeout_ms = self->options.timeout_ms};
+    dt_result_free (&self->result);
+    return dt_client_topic_get (self->client, self->path, &options, &self->result);
+}
+
+// Have the directory, or a topic, in the group. *left: the group says that the subtree has left it.
 static int s_prepare (s_mount_t *self, uint32_t group, bool *left)
 {
     const s_request_t mkdir = {.operation = DT_OPERATION_MKDIR, .flags = DT_PARENTS};
     int code = s_ask (self, group, &mkdir);
     dt_bytes_t mount;
     uint32_t moved_to;
+    if (code == DT_IS_TOPIC) {
+        code = s_get_topic (self, group);
+        return code == DT_NOT_FOUND || code == DT_NOT_TOPIC
+                   ? s_refuse (self, DT_BAD_CHANGE, "in group %u, the path is inside a topic", group)
+                   : code;
+    }
     if (code != DT_MOVED) {
         return code == DT_DIR_EXISTS ? DT_SUCCESS : code;
     }

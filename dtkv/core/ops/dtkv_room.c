@@ -65,6 +65,10 @@ raft_room_t dtkv_room_needed (uint16_t operation, const uint8_t *body, size_t by
 
 bool dtkv_room_publishes (uint16_t operation, const uint8_t *body, size_t bytes)
 {
+    if (operation == DTKV_STEP) {
+        dtkv_step_t step;
+        return dtkv_step_read (&step, (msgpack_slice_t){body, bytes}) && step.topics.bytes > 0;
+    }
     dtkv_request_t inner = {.operation = operation, .body = {body, bytes}};
     if (operation == PROTOCOL_GUARDED &&
         dtkv_request_decode (&inner, operation, body, bytes, &DTKV_LIMITS_WIDEST) != 0) {

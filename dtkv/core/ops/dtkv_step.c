@@ -2,7 +2,7 @@
 
 #include "transport/protocol/msgpack_writer.h"
 
-enum { STEP_ELEMENTS = 16, GUEST_ELEMENTS = 8 };
+enum { STEP_ELEMENTS = 16, TOPIC_ELEMENTS = 2, GUEST_ELEMENTS = 8 };
 
 // An index stays below the ids that clients choose for sessions, and adding to it cannot overflow.
 #define INDEX_MAX (DTKV_SESSION_CLIENT_CHOSEN / 2)
@@ -19,7 +19,8 @@ static uint32_t s_read_32 (msgpack_cursor_t *cursor)
 
 void dtkv_step_write (const dtkv_step_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, STEP_ELEMENTS);
+    const bool has_topics = self->topics.bytes > 0 || self->topics_digest != 0;
+    msgpack_write_array (out, STEP_ELEMENTS + (has_topics ? TOPIC_ELEMENTS : 0));
     msgpack_write_uint (out, self->kind);
     msgpack_write_uint (out, self->token);
     msgpack_write_uint (out, self->attempt);
@@ -36,6 +37,10 @@ void dtkv_step_write (const dtkv_step_t *self, dt_buffer_t *out)
     s_write_slice (out, self->guests);
     s_write_slice (out, self->data);
     msgpack_write_bool (out, self->is_last);
+    if (has_topics) {
+        s_write_slice (out, self->topics);
+        msgpack_write_uint (out, self->topics_digest);
+    }
 }
 
 bool dtkv_step_read (dtkv_step_t *self, msgpack_slice_t payload)
@@ -59,7 +64,10 @@ bool dtkv_step_read (dtkv_step_t *self, msgpack_slice_t payload)
     self->guests = msgpack_cursor_bytes (&cursor);
     self->data = msgpack_cursor_bytes (&cursor);
     self->is_last = msgpack_cursor_bool (&cursor);
-    return elements == STEP_ELEMENTS && msgpack_cursor_finished (&cursor);
+    const bool has_topics = elements == STEP_ELEMENTS + TOPIC_ELEMENTS;
+    self->topics = has_topics ? msgpack_cursor_bytes (&cursor) : (msgpack_slice_t){0};
+    self->topics_digest = has_topics ? msgpack_cursor_uint (&cursor) : 0;
+    return (has_topics || elements == STEP_ELEMENTS) && msgpack_cursor_finished (&cursor);
 }
 
 void dtkv_guest_write (const dtkv_guest_t *self, dt_buffer_t *out)

@@ -2,6 +2,7 @@
 //
 // Their operation has no row in the protocol, so no client can send it. The payload is one msgpack
 // array with all fields of dtkv_step_t in their order; a step leaves those that it does not need zero.
+// The last two are left out if both are zero.
 // Every step is safe to repeat, and one that arrives late is refused with DTKV_NOT_FOUND.
 
 #ifndef DTKV_STEP_H
@@ -11,7 +12,10 @@
 #include "dtkv/core/tree/dtkv_session.h"
 #include "transport/protocol/msgpack_cursor.h"
 
-enum { DTKV_STEP = 258 }; // The operation.
+enum {
+    DTKV_STEP = 258,       // The operation.
+    DTKV_FREEZE_MS = 2000, // A freeze ends by itself, in case its leader does not end it.
+};
 
 // The numbers are stored. Each comment begins with the fields that the step uses.
 typedef enum {
@@ -27,12 +31,13 @@ typedef enum {
 
     // In the target.
     DTKV_STEP_OPEN = 8, // attempt, groups, path: begin an empty hidden subtree.
-    // attempt, page, source_index, source_ms, guests, data. In a last page also is_last and size.
+    // attempt, page, source_index, source_ms, guests, data, topics. In a last page also is_last, size
+    // and topics_digest.
     // `data` holds node records (dtkv_record.h) that are named by their whole paths. Version 0 means
     // that there is no such node. DTKV_BUSY: a large removal is not finished; send the page again.
     DTKV_STEP_PAGE = 9,
-    // attempt, source_index of the switch, frozen_index, data: serve the subtree. `data` holds its
-    // quotas, each as a name and a value.
+    // attempt, source_index of the switch, frozen_index, source_ms of the freeze, data: serve the
+    // subtree. `data` holds its quotas, each as a name and a value.
     DTKV_STEP_ATTACH = 10,
     DTKV_STEP_DISCARD =
         11, // attempt, page (the latest one): the hidden subtree is no longer needed.
@@ -59,7 +64,9 @@ typedef struct {
     msgpack_slice_t path;
     msgpack_slice_t guests; // A run of dtkv_guest_t.
     msgpack_slice_t data;
-    bool is_last; // The source is frozen and has nothing more to send.
+    bool is_last;           // The source is frozen and has nothing more to send.
+    msgpack_slice_t topics; // Records of dtkv_topic_import.h.
+    uint64_t topics_digest; // What dtkv_topic_move_digest gives in the source.
 } dtkv_step_t;
 
 // A session in a step.

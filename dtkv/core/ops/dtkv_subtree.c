@@ -10,6 +10,7 @@
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_route.h"
+#include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -31,10 +32,15 @@ static int s_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
         fault = "the root directory, and paths that begin with @, cannot be moved";
     } else if (!node) {
         fault = "the path does not exist";
-    } else if (dtkv_topic_is_below (tree, path)) {
-        fault = "a subtree that contains a topic cannot be moved";
-    } else if (node->flags != DTKV_NODE_DIRECTORY || dtkv_tree_temporary_above (node->parent)) {
-        fault = "only a permanent directory can be moved, and not one in a temporary directory";
+    } else if (node->parent->node.flags & DTKV_NODE_TOPIC) {
+        fault = "a part of a topic cannot be moved; move the whole topic";
+    } else if ((node->flags & ~DTKV_NODE_TOPIC) != DTKV_NODE_DIRECTORY ||
+               dtkv_tree_temporary_above (node->parent)) {
+        fault = "only a topic or a permanent directory can be moved, and not one in a temporary "
+                "directory";
+    } else if (dtkv_feeds_separated (&tree->topics->feeds, path)) {
+        fault = "a change feed must stay in one group with its source; move a directory that "
+                "contains both";
     } else if (groups->target == groups->source) {
         fault = "the subtree is already in that group";
     } else if (groups->target == 0 || groups->holder == groups->source) {
@@ -86,6 +92,9 @@ static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
     if (mount && mount->path_bytes < path->bytes) {
         return "has a mount point above the path";
     }
+    if (dtkv_feeds_separated (&tree->topics->feeds, path)) {
+        return "has a change feed or its source at the path";
+    }
     if (groups->holder == groups->target) {
         return mount && mount->group == groups->source ? NULL
                                                        : "does not mount the source at the path";
@@ -99,7 +108,7 @@ static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
     }
     node = s_lowest (tree, *path);
     return node->flags != DTKV_NODE_DIRECTORY || dtkv_tree_temporary_above (node->parent)
-               ? "has a key, a lock or a temporary directory above the path"
+               ? "has a key, a lock, a topic or a temporary directory above the path"
                : NULL;
 }
 
@@ -245,7 +254,8 @@ static void s_find_ended (const dtkv_view_t *view, const dtkv_request_t *request
 static dtkv_used_t s_hidden_size (const dtkv_tree_t *tree)
 {
     const dtkv_directory_t *top = tree->hidden.top;
-    return top ? (dtkv_used_t){top->descendants, top->below_bytes, 0} : (dtkv_used_t){0};
+    const uint64_t disk = dtkv_topic_move_bytes (tree->topics, &tree->hidden.path);
+    return top ? (dtkv_used_t){top->descendants, top->below_bytes, disk} : (dtkv_used_t){0};
 }
 
 static protocol_departure_t s_describe_departure (const dtkv_tree_t *tree)
@@ -262,6 +272,7 @@ static protocol_departure_t s_describe_departure (const dtkv_tree_t *tree)
         .attempt = departure->attempt,
         .keys = size.keys,
         .bytes = size.bytes,
+        .disk_bytes = size.disk,
         .path = {departure->path.data, departure->path.bytes},
         .note = {departure->note.data, departure->note.bytes},
         .phase = departure->phase,
@@ -288,6 +299,7 @@ int dtkv_subtree_status (const dtkv_view_t *view, const dtkv_request_t *request,
         status.arrival = (protocol_arrival_t){
             .keys = hidden.keys,
             .bytes = hidden.bytes,
+            .disk_bytes = hidden.disk,
             .path = {tree->hidden.path.data, tree->hidden.path.bytes},
             .source = migration->arrival.source,
         };
@@ -358,6 +370,7 @@ static void s_find_free (const dtkv_tree_t *tree, const dtkv_path_t *path,
             const dtkv_used_t used = dtkv_quota_used (quota, tree);
             s_lower_free (&check->keys_free, quota->limits.keys_max, used.keys);
             s_lower_free (&check->bytes_free, quota->limits.bytes_max, used.bytes);
+            s_lower_free (&check->disk_free, quota->limits.disk_max, used.disk);
         }
     }
 }
@@ -390,6 +403,8 @@ int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, 
         .leased_keys = is_source ? s_count_leased (view, path) : 0,
         .keys_free = UINT64_MAX,
         .bytes_free = UINT64_MAX,
+        .disk_bytes = size.disk,
+        .disk_free = UINT64_MAX,
     };
     // The holder's quotas count the subtree already.
     if (!is_source && groups.holder != groups.target) {

@@ -44,7 +44,6 @@ int dtkv_decode_topic_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
 static int s_may_create (const dtkv_context_t *self, const dtkv_path_t *path)
 {
     const dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
-    const dtkv_departure_t *departure = &self->tree->migration.departure;
     if (dtkv_topics_find (self->tree->topics, path->data, path->bytes)) {
         return dtkv_topic_refuse (self->why, DTKV_IS_TOPIC, "the topic already exists");
     }
@@ -54,12 +53,6 @@ static int s_may_create (const dtkv_context_t *self, const dtkv_path_t *path)
     if (*path->data == '@') {
         return dtkv_topic_refuse (self->why, DTKV_INVALID_KEY,
                                   "the path of a topic must not begin with @");
-    }
-    if (dtkv_departure_is_copying (departure) &&
-        dtkv_path_is_below (path->data, path->bytes, departure->path.data, departure->path.bytes)) {
-        return dtkv_topic_refuse (
-            self->why, DTKV_MOUNT_POINT,
-            "the subtree is being moved to another group; add the topic when the move has ended");
     }
     if (self->tree->topics->count >= PROTOCOL_TOPICS_MAX) {
         return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,

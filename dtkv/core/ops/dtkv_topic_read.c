@@ -124,11 +124,14 @@ int dtkv_topic_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
     dt_buffer_t items = {0};
     uint32_t count = 0;
     bool has_more = false;
-    for (size_t at = s_first_listed (topics, request); at < topics->count; at++, count++) {
+    for (size_t at = s_first_listed (topics, request); at < topics->count; at++) {
         const dtkv_topic_t *topic = topics->items[at];
         if (!dtkv_path_is_below (topic->path, topic->path_bytes, request->path.data,
                                  request->path.bytes)) {
             break;
+        }
+        if (topic->is_hidden) {
+            continue;
         }
         if (count == request->items_max || items.bytes >= LISTED_BYTES_MAX) {
             has_more = true;
@@ -137,6 +140,7 @@ int dtkv_topic_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
         msgpack_write_array (&items, 2);
         msgpack_write_bin (&items, topic->path, (uint32_t) topic->path_bytes);
         s_describe (topic, view->tree, &items);
+        count++;
     }
     msgpack_write_array (reply, 2);
     msgpack_write_array (reply, count);

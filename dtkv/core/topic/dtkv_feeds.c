@@ -39,8 +39,9 @@ void dtkv_feeds_update (dtkv_tree_t *tree, const uint8_t *path, size_t bytes)
     }
     const dtkv_topic_t *topic = dtkv_topics_find (tree->topics, path, bytes);
     const dtkv_node_t *source =
-        topic ? dtkv_topic_child (dtkv_topic_directory (topic, tree), PROTOCOL_TOPIC_SOURCE_KEY)
-              : NULL;
+        topic && !topic->is_hidden
+            ? dtkv_topic_child (dtkv_topic_directory (topic, tree), PROTOCOL_TOPIC_SOURCE_KEY)
+            : NULL;
     if (source) {
         self->items = dt_realloc (self->items, (self->count + 1) * sizeof *self->items);
         dtkv_feed_t *feed = &self->items[at];

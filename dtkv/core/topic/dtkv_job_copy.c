@@ -229,7 +229,7 @@ bool dtkv_job_copy_apply (dtkv_topics_t *topics, const uint8_t *payload, size_t 
     }
     const dtkv_topic_t *topic = dtkv_topics_find (topics, path.data, path.bytes);
     const size_t at = topic ? dtkv_topic_find_queue (topic, id) : 0;
-    topic = topic && at < topic->queue_count ? topic : NULL;
+    topic = topic && !topic->is_hidden && at < topic->queue_count ? topic : NULL;
     return page_elements == 5
                ? s_apply_copies (topics, topic, at, &cursor)
                : page_elements == 3 && s_apply_keys (topics, topic, at, &cursor, now);

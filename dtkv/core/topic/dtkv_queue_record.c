@@ -17,7 +17,7 @@ static uint64_t s_pair (uint32_t low, uint64_t high)
     return low | high << 32;
 }
 
-static void s_write_queue (const dtkv_queue_t *queue, dt_buffer_t *out)
+void dtkv_queue_record_write_queue (const dtkv_queue_t *queue, dt_buffer_t *out)
 {
     const uint64_t head[QUEUE_WORDS] = {s_pair (DTKV_RECORD_QUEUE, queue->take_count),
                                         queue->id,
@@ -41,7 +41,7 @@ static msgpack_slice_t s_slice (const dt_blob_t *blob)
                 : (msgpack_slice_t){0};
 }
 
-static void s_write_job (const dtkv_job_t *job, dt_buffer_t *out)
+void dtkv_queue_record_write_job (const dtkv_job_t *job, dt_buffer_t *out)
 {
     dt_assert (job->state < PROTOCOL_JOB_STATES && !job->is_settling);
     const msgpack_slice_t reason = s_slice (job->reason);
@@ -71,9 +71,9 @@ bool dtkv_queue_record_write (const dtkv_topic_t *topic, dtkv_queue_cursor_t *cu
     const dtkv_queue_t *queue = topic->queues[cursor->queue];
     const size_t end = queue->jobs.begin + cursor->records;
     if (cursor->records++ == 0) {
-        s_write_queue (queue, out);
+        dtkv_queue_record_write_queue (queue, out);
     } else {
-        s_write_job (&queue->jobs.items[end - 1], out);
+        dtkv_queue_record_write_job (&queue->jobs.items[end - 1], out);
     }
     if (end == queue->jobs.end) {
         *cursor = (dtkv_queue_cursor_t){cursor->queue + 1, 0};
@@ -81,12 +81,15 @@ bool dtkv_queue_record_write (const dtkv_topic_t *topic, dtkv_queue_cursor_t *cu
     return true;
 }
 
-static int64_t s_read_queue (dtkv_topic_t *topic, const uint8_t *data, size_t bytes)
+int64_t dtkv_queue_record_read_queue (const uint8_t *data, size_t bytes, dtkv_queue_t **queue_p)
 {
+    if (bytes < QUEUE_BYTES) {
+        return 0;
+    }
     uint64_t words[QUEUE_WORDS];
     data = dtkv_words_read (data, words, QUEUE_WORDS);
     const size_t takes = words[0] >> 32;
-    if (takes > PROTOCOL_WAITING_TAKES_MAX || topic->queue_count == PROTOCOL_TOPIC_QUEUES_MAX) {
+    if (takes > PROTOCOL_WAITING_TAKES_MAX) {
         return DT_ERR_CORRUPT;
     }
     const size_t whole = QUEUE_BYTES + takes * 8 * TAKE_WORDS;
@@ -104,12 +107,15 @@ static int64_t s_read_queue (dtkv_topic_t *topic, const uint8_t *data, size_t by
                              &(dtkv_take_t){words[0], words[1], words[2], (uint32_t) words[3],
                                             (uint32_t) (words[3] >> 32)});
     }
-    dtkv_topic_add_queue (topic, queue);
+    *queue_p = queue;
     return (int64_t) whole;
 }
 
-static int64_t s_read_job (dtkv_queue_t *queue, const uint8_t *data, size_t bytes)
+int64_t dtkv_queue_record_read_job (const uint8_t *data, size_t bytes, dtkv_job_t *job)
 {
+    if (bytes < JOB_BYTES) {
+        return 0;
+    }
     uint64_t words[JOB_WORDS];
     data = dtkv_words_read (data, words, JOB_WORDS);
     const size_t copy_bytes = words[0] >> 32;
@@ -124,7 +130,7 @@ static int64_t s_read_job (dtkv_queue_t *queue, const uint8_t *data, size_t byte
     if (bytes < whole) {
         return 0;
     }
-    dtkv_job_t job = {
+    *job = (dtkv_job_t){
         .offset = words[3],
         .token = words[4],
         .session = words[5],
@@ -138,9 +144,7 @@ static int64_t s_read_job (dtkv_queue_t *queue, const uint8_t *data, size_t byte
         .state = (uint8_t) state,
         .cause = (uint8_t) cause,
     };
-    dtkv_job_set_copy (&job, data + reason_bytes, copy_bytes);
-    dtkv_jobs_append (&queue->jobs, &job);
-    dtkv_queue_note_due (queue, job.due_ms);
+    dtkv_job_set_copy (job, data + reason_bytes, copy_bytes);
     return (int64_t) whole;
 }
 
@@ -149,11 +153,24 @@ int64_t dtkv_queue_record_read (dtkv_topic_t *topic, const uint8_t *data, size_t
     if (bytes < JOB_BYTES) {
         return 0;
     }
-    if (bytes_get_u32 (data) == DTKV_RECORD_QUEUE) {
-        return bytes < QUEUE_BYTES ? 0 : s_read_queue (topic, data, bytes);
+    if (bytes_get_u32 (data) == DTKV_RECORD_QUEUE &&
+        topic->queue_count < PROTOCOL_TOPIC_QUEUES_MAX) {
+        dtkv_queue_t *queue = NULL;
+        const int64_t taken = dtkv_queue_record_read_queue (data, bytes, &queue);
+        if (queue) {
+            dtkv_topic_add_queue (topic, queue);
+        }
+        return taken;
     }
     if (bytes_get_u32 (data) != DTKV_RECORD_JOB || topic->queue_count == 0) {
         return DT_ERR_CORRUPT;
     }
-    return s_read_job (topic->queues[topic->queue_count - 1], data, bytes);
+    dtkv_job_t job = {0};
+    const int64_t taken = dtkv_queue_record_read_job (data, bytes, &job);
+    if (taken > 0) {
+        dtkv_queue_t *queue = topic->queues[topic->queue_count - 1];
+        dtkv_jobs_append (&queue->jobs, &job);
+        dtkv_queue_note_due (queue, job.due_ms);
+    }
+    return taken;
 }

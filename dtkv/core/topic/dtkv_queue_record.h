@@ -29,4 +29,10 @@ bool dtkv_queue_record_write (const dtkv_topic_t *topic, dtkv_queue_cursor_t *cu
 // 0 if it is not complete yet, or DT_ERR_CORRUPT.
 int64_t dtkv_queue_record_read (dtkv_topic_t *topic, const uint8_t *data, size_t bytes);
 
+// Single records, for moves. The results are as above. The caller owns the queue, or the job's blobs.
+void dtkv_queue_record_write_queue (const dtkv_queue_t *queue, dt_buffer_t *out);
+void dtkv_queue_record_write_job (const dtkv_job_t *job, dt_buffer_t *out);
+int64_t dtkv_queue_record_read_queue (const uint8_t *data, size_t bytes, dtkv_queue_t **queue_p);
+int64_t dtkv_queue_record_read_job (const uint8_t *data, size_t bytes, dtkv_job_t *job);
+
 #endif // DTKV_QUEUE_RECORD_H

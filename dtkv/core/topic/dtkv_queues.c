@@ -21,7 +21,7 @@ const size_t *dtkv_queues_topics (dtkv_topics_t *self, size_t *count)
     dt_buffer_t *list = &self->with_queues;
     if (list->bytes == 0 && dtkv_topics_totals (self)->queues > 0) {
         for (size_t i = 0; i < self->count; i++) {
-            if (self->items[i]->queue_count > 0) {
+            if (self->items[i]->queue_count > 0 && !self->items[i]->is_hidden) {
                 dt_buffer_append (list, &i, sizeof i);
             }
         }

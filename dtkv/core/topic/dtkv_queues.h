@@ -7,7 +7,7 @@
 
 #include "dtkv/core/topic/dtkv_topics.h"
 
-// The positions in self->items of the topics that have queues.
+// The positions in self->items of the topics that have queues and are not hidden.
 const size_t *dtkv_queues_topics (dtkv_topics_t *self, size_t *count);
 
 // The topic is open, and the jobs are held. The reason stays in memory until the entry ends.

@@ -12,10 +12,10 @@ enum {
     DUE_STEP_MS = 1000, // Files expire at whole seconds, so that many share a CLOCK entry.
 };
 
-dtkv_topic_t *dtkv_topic_new (uint64_t create_index, const uint8_t *path, size_t path_bytes)
+dtkv_topic_t *dtkv_topic_new (uint64_t file_index, const uint8_t *path, size_t path_bytes)
 {
     dtkv_topic_t *self = dt_zalloc (1, sizeof *self);
-    self->id = self->create_index = create_index;
+    self->id = self->file_index = file_index;
     self->path = dt_memdup (path, path_bytes);
     self->path_bytes = path_bytes;
     self->references = 1;
@@ -110,23 +110,30 @@ static void s_on_block (void *outbox, topic_file_id_t file, uint32_t number, uin
     raft_topic_outbox_add (outbox, (raft_topic_change_t){file, RAFT_TOPIC_BLOCK, number, block});
 }
 
+void dtkv_topic_begin_file (dtkv_topic_t *self, uint64_t cluster_ms, raft_topic_outbox_t *outbox)
+{
+    if (self->file_count > 0) {
+        topic_append_padding (
+            &(topic_appender_t){&s_last (self)->extent, &self->tail, s_on_block, outbox});
+    }
+    dtkv_topic_add_file (self, &(dtkv_topic_file_t){.extent.id = {self->file_index, self->end},
+                                                    .opened_ms = cluster_ms});
+}
+
 void dtkv_topic_append (dtkv_topic_t *self, const uint8_t *message, size_t bytes,
                         dtkv_topic_now_t now, raft_topic_outbox_t *outbox)
 {
-    topic_appender_t appender = {.tail = &self->tail, .on_block = s_on_block, .context = outbox};
-    const bool is_full =
-        self->file_count > 0 && s_is_file_full (self, s_last (self), now.cluster_ms);
-    if (is_full) {
-        appender.file = &s_last (self)->extent;
-        topic_append_padding (&appender);
+    if (self->file_count == 0 || s_is_file_full (self, s_last (self), now.cluster_ms)) {
+        dtkv_topic_begin_file (self, now.cluster_ms, outbox);
     }
-    if (is_full || self->file_count == 0) {
-        dtkv_topic_add_file (self,
-                             &(dtkv_topic_file_t){.extent.id = {self->create_index, self->end},
-                                                  .opened_ms = now.cluster_ms});
-    }
+    dtkv_topic_append_to_file (self, message, bytes, now, outbox);
+}
+
+void dtkv_topic_append_to_file (dtkv_topic_t *self, const uint8_t *message, size_t bytes,
+                                dtkv_topic_now_t now, raft_topic_outbox_t *outbox)
+{
     dtkv_topic_file_t *file = s_last (self);
-    appender.file = &file->extent;
+    const topic_appender_t appender = {&file->extent, &self->tail, s_on_block, outbox};
     self->time_ms = now.wall_ms > self->time_ms ? now.wall_ms : self->time_ms;
     topic_append (&appender, &(topic_message_t){self->end, self->time_ms, file->time_ms, message,
                                                 (uint32_t) bytes});
@@ -135,6 +142,16 @@ void dtkv_topic_append (dtkv_topic_t *self, const uint8_t *message, size_t bytes
     file->last_ms = now.cluster_ms;
     file->bytes += TOPIC_MESSAGE_HEADER_BYTES + bytes;
     self->bytes += TOPIC_MESSAGE_HEADER_BYTES + bytes;
+}
+
+void dtkv_topic_shift_files (dtkv_topic_t *self, uint64_t shift_ms)
+{
+    self->finished_digest = 0;
+    for (size_t i = 0; i < self->file_count; i++) {
+        self->files[i].opened_ms += shift_ms;
+        self->files[i].last_ms += shift_ms;
+        self->finished_digest += i + 1 < self->file_count ? s_file_digest (&self->files[i]) : 0;
+    }
 }
 
 void dtkv_topic_delete_before (dtkv_topic_t *self, uint64_t offset, raft_topic_outbox_t *outbox)
@@ -168,12 +185,17 @@ void dtkv_topic_delete_before (dtkv_topic_t *self, uint64_t offset, raft_topic_o
 static uint64_t s_file_due_ms (const dtkv_topic_t *self, const dtkv_topic_file_t *file)
 {
     const uint64_t keep_ms = self->settings[PROTOCOL_TOPIC_KEEP_MS];
-    return keep_ms ? ((file->last_ms + keep_ms) / DUE_STEP_MS + 1) * DUE_STEP_MS : UINT64_MAX;
+    if (keep_ms == 0) {
+        return UINT64_MAX;
+    }
+    const uint64_t due_ms = file->last_ms + keep_ms;
+    return (int64_t) due_ms < 0 ? 1 : (due_ms / DUE_STEP_MS + 1) * DUE_STEP_MS;
 }
 
 uint64_t dtkv_topic_due_ms (const dtkv_topic_t *self)
 {
-    return self->file_count ? s_file_due_ms (self, &self->files[0]) : UINT64_MAX;
+    return self->file_count && !self->is_hidden ? s_file_due_ms (self, &self->files[0])
+                                                : UINT64_MAX;
 }
 
 void dtkv_topic_retain (dtkv_topic_t *self, uint64_t cluster_ms, raft_topic_outbox_t *outbox)
@@ -236,6 +258,13 @@ void dtkv_topic_add_queue (dtkv_topic_t *self, dtkv_queue_t *queue)
     self->queues[self->queue_count++] = queue;
 }
 
+void dtkv_topic_remove_queue (dtkv_topic_t *self, size_t at)
+{
+    dtkv_queue_release (&self->queues[at]);
+    memmove (self->queues + at, self->queues + at + 1,
+             (--self->queue_count - at) * sizeof *self->queues);
+}
+
 size_t dtkv_topic_find_queue (const dtkv_topic_t *self, uint64_t id)
 {
     size_t at = 0;
@@ -289,7 +318,7 @@ bool dtkv_topic_is_sound (const dtkv_topic_t *self)
     for (int i = 0; i < PROTOCOL_TOPIC_SETTINGS; i++) {
         is_sound = is_sound && dtkv_topic_setting_is_valid (i, self->settings[i]);
     }
-    for (size_t i = 0; i < self->queue_count; i++) {
+    for (size_t i = 0; i < self->queue_count && !self->is_hidden; i++) {
         is_sound = is_sound && dtkv_queue_is_sound (self->queues[i], self->first, self->end) &&
                    (i == 0 || self->queues[i - 1]->id < self->queues[i]->id);
     }

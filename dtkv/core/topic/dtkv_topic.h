@@ -15,13 +15,13 @@ typedef struct {
     uint64_t bytes;     // Of its messages, with their headers.
     uint64_t time_ms;   // Of its last message, by the wall clock.
     uint64_t opened_ms; // The cluster time of its first message.
-    uint64_t last_ms;   // The cluster time of its last message.
+    uint64_t last_ms;   // The cluster time of its last message. After a move, both can be negative.
 } dtkv_topic_file_t;
 
 typedef struct {
-    uint64_t create_index; // Of its directory in the tree. Its files are named after it.
-    uint64_t id;           // What clients see: the create index, raised by each restore.
-    uint8_t *path;         // Owned.
+    uint64_t file_index; // Its files are named after the index at which it was created or arrived.
+    uint64_t id;         // What clients see: the create index, raised by each restore.
+    uint8_t *path;       // Owned.
     size_t path_bytes;
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
     uint64_t first;   // The offset of the oldest message. It lies in the first file.
@@ -43,6 +43,7 @@ typedef struct {
     uint64_t timers;     // How many the tree had when the topic was last closed.
     uint32_t references; // The store has one, and a snapshot may have another.
     bool is_open;        // The current entry is changing it.
+    bool is_hidden;      // It is arriving from another group, or has left (dtkv_topic_move.h).
 } dtkv_topic_t;
 
 // The two clocks of a log entry.
@@ -52,7 +53,7 @@ typedef struct {
 } dtkv_topic_now_t;
 
 // Each returns a topic with one reference.
-dtkv_topic_t *dtkv_topic_new (uint64_t create_index, const uint8_t *path, size_t path_bytes);
+dtkv_topic_t *dtkv_topic_new (uint64_t file_index, const uint8_t *path, size_t path_bytes);
 dtkv_topic_t *dtkv_topic_copy (const dtkv_topic_t *self);
 
 // Drop a reference and null the pointer.
@@ -64,6 +65,14 @@ void dtkv_topic_add_file (dtkv_topic_t *self, const dtkv_topic_file_t *file);
 // Append one encoded message.
 void dtkv_topic_append (dtkv_topic_t *self, const uint8_t *message, size_t bytes,
                         dtkv_topic_now_t now, raft_topic_outbox_t *outbox);
+
+// The two parts of that, for a caller that decides where files end. A new file must get a message.
+void dtkv_topic_begin_file (dtkv_topic_t *self, uint64_t cluster_ms, raft_topic_outbox_t *outbox);
+void dtkv_topic_append_to_file (dtkv_topic_t *self, const uint8_t *message, size_t bytes,
+                                dtkv_topic_now_t now, raft_topic_outbox_t *outbox);
+
+// Add to the cluster times of all files. The sums wrap around.
+void dtkv_topic_shift_files (dtkv_topic_t *self, uint64_t shift_ms);
 
 // Delete the messages before an offset, which must not be after the end.
 void dtkv_topic_delete_before (dtkv_topic_t *self, uint64_t offset, raft_topic_outbox_t *outbox);
@@ -85,6 +94,9 @@ void dtkv_topic_write_plan (const dtkv_topic_t *self, const raft_topic_plan_t *p
 // Take the reference to a queue.
 void dtkv_topic_add_queue (dtkv_topic_t *self, dtkv_queue_t *queue);
 
+// Drop the queue at a position.
+void dtkv_topic_remove_queue (dtkv_topic_t *self, size_t at);
+
 // The position of the queue with this id, or queue_count.
 size_t dtkv_topic_find_queue (const dtkv_topic_t *self, uint64_t id);
 
@@ -99,7 +111,7 @@ uint64_t dtkv_topic_memory (const dtkv_topic_t *self);
 // Whether a setting may have this value.
 bool dtkv_topic_setting_is_valid (protocol_topic_setting_t setting, uint64_t value);
 
-// Whether the topic keeps its invariants.
+// Whether the topic keeps its invariants. Those of its queues do not count while it is hidden.
 bool dtkv_topic_is_sound (const dtkv_topic_t *self);
 
 #endif // DTKV_TOPIC_H

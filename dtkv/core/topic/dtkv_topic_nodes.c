@@ -6,8 +6,24 @@
 
 enum { POSITION_DIGITS_MAX = 19 };
 
+bool dtkv_topic_has_hidden_path (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
+{
+    const dt_buffer_t *top = &tree->hidden.path;
+    return tree->hidden.top &&
+           dtkv_path_is_below (topic->path, topic->path_bytes, top->data, top->bytes);
+}
+
+// The top of the hidden subtree is not in the hash table, and gets its metadata when it is revealed.
+static bool s_is_hidden_top (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
+{
+    return topic->is_hidden && topic->path_bytes == tree->hidden.path.bytes;
+}
+
 dtkv_directory_t *dtkv_topic_directory (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
 {
+    if (s_is_hidden_top (topic, tree)) {
+        return tree->hidden.top;
+    }
     const dtkv_node_t *node = dtkv_tree_find (tree, topic->path, topic->path_bytes);
     dt_assert (node);
     return dtkv_node_directory (node);
@@ -82,8 +98,11 @@ static bool s_has_sound_members (const dtkv_node_t *node, bool (*is_sound) (cons
     return !node;
 }
 
-static bool s_is_sound_reserved (const dtkv_node_t *node)
+static bool s_is_sound_reserved (const dtkv_topic_t *topic, const dtkv_node_t *node)
 {
+    if (topic->is_hidden && node->flags == (DTKV_NODE_DIRECTORY | DTKV_NODE_TOPIC)) {
+        return !dtkv_topic_child_is_consumer (node);
+    }
     if (node == dtkv_topic_child (node->parent, PROTOCOL_TOPIC_TIMERS)) {
         return s_has_sound_members (node, dtkv_timer_is_sound);
     }
@@ -104,7 +123,7 @@ static bool s_has_sound_children (const dtkv_topic_t *topic, const dtkv_order_t 
     dtkv_position_t at = {0};
     for (const dtkv_node_t *node; (node = dtkv_order_at (children, at));
          at = dtkv_order_next (children, at)) {
-        if (dtkv_consumer_position (node) <= topic->end || s_is_sound_reserved (node)) {
+        if (dtkv_consumer_position (node) <= topic->end || s_is_sound_reserved (topic, node)) {
             continue;
         }
         const size_t queue = dtkv_topic_find_queue (topic, node->create_index);
@@ -119,9 +138,12 @@ static bool s_has_sound_children (const dtkv_topic_t *topic, const dtkv_order_t 
 
 bool dtkv_topic_is_in_tree (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
 {
+    if (s_is_hidden_top (topic, tree)) {
+        return s_has_sound_children (topic, &tree->hidden.top->children);
+    }
     const dtkv_node_t *node = dtkv_tree_find (tree, topic->path, topic->path_bytes);
     if (!node || node->flags != (DTKV_NODE_DIRECTORY | DTKV_NODE_TOPIC) ||
-        node->create_index != topic->create_index || dtkv_tree_temporary_above (node->parent)) {
+        node->create_index > topic->file_index || dtkv_tree_temporary_above (node->parent)) {
         return false;
     }
     return s_has_sound_children (topic, &dtkv_node_directory (node)->children);

@@ -33,11 +33,15 @@ uint64_t dtkv_topic_count_consumers (const dtkv_directory_t *topic);
 uint64_t dtkv_consumer_position (const dtkv_node_t *consumer);
 bool dtkv_consumer_is_queue (const dtkv_node_t *consumer);
 
-// Record a topic's size in its directory and in those above, for quotas. Such directories cannot be moved
-// or removed, so the tree never has to adjust these sums.
+// Record a topic's size in its directory and in those above, for quotas. Such directories cannot be renamed
+// or removed, and a hidden topic counts as empty, so the tree never has to adjust these sums.
 void dtkv_topic_count_disk (const dtkv_topic_t *topic, const dtkv_tree_t *tree, uint64_t bytes);
 
-// Whether the tree has the topic's directory, with valid nodes in it.
+// Whether the topic is the hidden subtree, or is in it.
+bool dtkv_topic_has_hidden_path (const dtkv_topic_t *topic, const dtkv_tree_t *tree);
+
+// Whether the tree has the topic's directory, with valid nodes in it. For a hidden topic, this leaves out
+// the timers and producers, because clients are waiting.
 bool dtkv_topic_is_in_tree (const dtkv_topic_t *topic, const dtkv_tree_t *tree);
 
 #endif // DTKV_TOPIC_NODES_H

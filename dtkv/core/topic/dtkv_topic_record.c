@@ -47,7 +47,7 @@ void dtkv_topic_record_write (const dtkv_topic_t *topic, dt_buffer_t *out)
     const size_t tail_bytes = topic_tail_bytes (&topic->tail);
     const uint64_t head[HEAD_WORDS] = {DTKV_RECORD_TOPIC | (uint64_t) topic->path_bytes << 32,
                                        tail_bytes | (uint64_t) topic->file_count << 32,
-                                       topic->create_index,
+                                       topic->file_index,
                                        topic->first,
                                        topic->end,
                                        topic->time_ms,
@@ -74,7 +74,7 @@ static bool s_read_files (dtkv_topic_t *topic, const uint8_t *from, size_t count
             return false;
         }
         const topic_extent_t extent = {
-            {topic->create_index, words[0]}, (uint32_t) words[1], (uint32_t) words[2]};
+            {topic->file_index, words[0]}, (uint32_t) words[1], (uint32_t) words[2]};
         dtkv_topic_add_file (
             topic, &(dtkv_topic_file_t){extent, words[3], words[4], words[5], words[6], words[7]});
     }

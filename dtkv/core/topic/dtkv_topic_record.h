@@ -5,7 +5,7 @@
 //     preface  "DTKVSNAP", u32 7, u32 0, and the list of message files (topic_manifest.h)
 //     the header, nodes and sessions of that stream
 //     topic    for each topic, in the order of paths: u32 4, u32 x 3: path bytes, tail bytes, files;
-//              u64 x 5: create index, first, end, time, id; u64 x 5: the settings; the path; the tail;
+//              u64 x 5: file index, first, end, time, id; u64 x 5: the settings; the path; the tail;
 //              and for each file u64 x 8: first, blocks, checksum, end, bytes, time, opened, last
 //              The topic's queues follow (dtkv_queue_record.h).
 //     the end of that stream

@@ -69,6 +69,9 @@ static void s_sum (dtkv_topic_sums_t *sums, dtkv_topic_t *topic, int64_t sign)
         sums->digest += (uint64_t) sign * dtkv_queue_digest (queue);
         sums->memory += (uint64_t) sign * dtkv_queue_memory (queue);
         sums->queues += (uint64_t) sign;
+        if (topic->is_hidden) {
+            continue;
+        }
         if (queue->settings[PROTOCOL_QUEUE_ORDER_BY_KEY] && queue->next < topic->end) {
             sums->queues_behind += (uint64_t) sign;
             sums->queues_low += (uint64_t) sign * (dtkv_queue_keys_needed (queue) > 0);
@@ -114,10 +117,17 @@ void dtkv_topics_add (dtkv_topics_t *self, dtkv_topic_t *topic)
     }
     memmove (self->items + at + 1, self->items + at, (self->count++ - at) * sizeof *self->items);
     self->items[at] = topic;
+    dtkv_topics_keep (self, topic);
+}
+
+void dtkv_topics_keep (dtkv_topics_t *self, dtkv_topic_t *topic)
+{
     dt_buffer_clear (&self->with_queues);
     s_sum (&self->sums, topic, 1);
-    s_note_due (self, topic);
-    dtkv_job_copy_note_due (self, topic, 0);
+    if (!topic->is_hidden) {
+        s_note_due (self, topic);
+        dtkv_job_copy_note_due (self, topic, 0);
+    }
 }
 
 // Take a topic out of the sums, and away from a snapshot. Returns its position.
@@ -135,12 +145,22 @@ static size_t s_withdraw (dtkv_topics_t *self, const dtkv_topic_t *topic)
     return at;
 }
 
+dtkv_topic_t *dtkv_topics_edit (dtkv_topics_t *self, const dtkv_topic_t *topic)
+{
+    return self->items[s_withdraw (self, topic)];
+}
+
+void dtkv_topics_end_waits (dtkv_topics_t *self, dtkv_topic_t *topic)
+{
+    s_wake (self, topic);
+    s_end_takes (topic, 0, topic->queue_count, self->outbox);
+}
+
 void dtkv_topics_remove (dtkv_topics_t *self, const dtkv_topic_t *topic)
 {
     const size_t at = s_withdraw (self, topic);
     dtkv_topic_delete_before (self->items[at], topic->end, self->outbox);
-    s_wake (self, topic);
-    s_end_takes (self->items[at], 0, topic->queue_count, self->outbox);
+    dtkv_topics_end_waits (self, self->items[at]);
     dt_buffer_clear (&self->with_queues);
     dtkv_topic_release (&self->items[at]);
     memmove (self->items + at, self->items + at + 1, (--self->count - at) * sizeof *self->items);
@@ -158,6 +178,7 @@ void dtkv_topics_raise_ids (dtkv_topics_t *self, uint64_t step)
 
 dtkv_topic_t *dtkv_topics_open (dtkv_topics_t *self, const dtkv_topic_t *topic)
 {
+    dt_assert (!topic->is_hidden);
     if (topic->is_open) {
         return (dtkv_topic_t *) topic;
     }
@@ -180,9 +201,7 @@ void dtkv_topics_remove_queue (dtkv_topics_t *self, const dtkv_topic_t *topic, s
 {
     dtkv_topic_t *open = dtkv_topics_open (self, topic);
     s_end_takes (open, at, at + 1, self->outbox);
-    dtkv_queue_release (&open->queues[at]);
-    memmove (open->queues + at, open->queues + at + 1,
-             (--open->queue_count - at) * sizeof *open->queues);
+    dtkv_topic_remove_queue (open, at);
     dt_buffer_clear (&self->with_queues);
 }
 
@@ -304,6 +323,10 @@ static void s_close (dtkv_topics_t *self, dtkv_topic_t *topic, const dtkv_tree_t
     }
     topic->staged_count = topic->staged_bytes = 0;
     topic->is_open = false;
+    const dtkv_departure_t *departure = &tree->migration.departure;
+    self->has_changed_frozen |= departure->phase == PROTOCOL_SUBTREE_FROZEN &&
+                                dtkv_path_is_below (topic->path, topic->path_bytes,
+                                                    departure->path.data, departure->path.bytes);
     dtkv_topic_count_disk (topic, tree, topic->bytes);
     s_sum (&self->sums, topic, 1);
     s_note_due (self, topic);
@@ -329,19 +352,25 @@ void dtkv_topics_settle (dtkv_topics_t *self, const dtkv_tree_t *tree, dtkv_topi
 void dtkv_topics_check (const dtkv_topics_t *self, const dtkv_tree_t *tree)
 {
     dtkv_topic_sums_t sums = {0};
+    uint64_t disk_bytes = 0;
     dt_assert (self->open.bytes == 0);
     for (size_t i = 0; i < self->count; i++) {
         dtkv_topic_t *topic = self->items[i];
         dt_assert (dtkv_topics_before (self, topic->path, topic->path_bytes) == i);
         dt_assert (dtkv_topic_is_sound (topic));
+        dt_assert (topic->is_hidden == dtkv_topic_has_hidden_path (topic, tree));
+        s_sum (&sums, topic, 1);
+        if (topic->is_hidden) {
+            continue;
+        }
         dt_assert (dtkv_topic_is_in_tree (topic, tree));
         dt_assert (topic->timers == dtkv_topic_directory (topic, tree)->sums.temporaries);
         dt_assert (dtkv_topic_due_ms (topic) >= self->due_ms);
         for (size_t j = 0; j < topic->queue_count; j++) {
             dt_assert (topic->queues[j]->due_ms >= self->queues_due_ms);
         }
-        s_sum (&sums, topic, 1);
+        disk_bytes += topic->bytes;
     }
-    dt_assert (tree->root->disk_bytes == sums.bytes);
+    dt_assert (tree->root->disk_bytes == disk_bytes);
     dt_assert (memcmp (&sums, &self->sums, sizeof sums) == 0);
 }

@@ -38,6 +38,7 @@ typedef struct dtkv_topics {
     uint64_t changes;            // How many entries have changed a topic.
     uint64_t published;          // How many messages this store has appended.
     uint64_t fired;              // How many timers have fired in it.
+    bool has_changed_frozen;     // The current entry has changed a topic of a frozen subtree.
     dtkv_feeds_t feeds;
     dt_buffer_t open;         // The topics that the current entry is changing.
     dt_buffer_t staged;       // Its publishes.
@@ -89,6 +90,14 @@ void dtkv_topics_raise_ids (dtkv_topics_t *self, uint64_t step);
 // Let the current entry change a topic. Use the result from then on: it is a copy if a snapshot has the
 // original.
 dtkv_topic_t *dtkv_topics_open (dtkv_topics_t *self, const dtkv_topic_t *topic);
+
+// Change a topic that is not open, without applying its retention or serving its queues: call the first,
+// change its result, and pass that to the second.
+dtkv_topic_t *dtkv_topics_edit (dtkv_topics_t *self, const dtkv_topic_t *topic);
+void dtkv_topics_keep (dtkv_topics_t *self, dtkv_topic_t *topic);
+
+// End the waiting takes of a topic that is being edited, and run its waiting reads again.
+void dtkv_topics_end_waits (dtkv_topics_t *self, dtkv_topic_t *topic);
 
 // Open a topic, and add or remove a queue. A new one comes last, and starts at the oldest message.
 void dtkv_topics_add_queue (dtkv_topics_t *self, const dtkv_topic_t *topic, uint64_t id);

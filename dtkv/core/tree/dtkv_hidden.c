@@ -62,7 +62,7 @@ void dtkv_hidden_hide (dtkv_tree_t *tree, dtkv_directory_t *directory, dtkv_node
 {
     dtkv_hidden_t *self = &tree->hidden;
     dtkv_directory_t *parent = directory->node.parent;
-    dt_assert (directory->node.flags == DTKV_NODE_DIRECTORY);
+    dt_assert ((directory->node.flags & ~DTKV_NODE_TOPIC) == DTKV_NODE_DIRECTORY);
     dt_buffer_t path = {0};
     dtkv_node_path (&directory->node, &path);
     dtkv_tree_unlink (tree, &directory->node, path.data, path.bytes);
@@ -100,6 +100,7 @@ static void s_update_directory (dtkv_tree_t *tree, dtkv_node_t *old, const dtkv_
                                 const dtkv_node_t *node)
 {
     s_capture (tree, old, path);
+    old->flags = (old->flags & ~DTKV_NODE_TOPIC) | (node->flags & DTKV_NODE_TOPIC);
     old->create_index = node->create_index;
     old->create_ms = node->create_ms;
     dtkv_node_directory (old)->child_version = dtkv_node_child_version (node);

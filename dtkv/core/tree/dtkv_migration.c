@@ -122,7 +122,7 @@ static bool s_departure_is_sound (const dtkv_tree_t *tree)
         return true;
     }
     const dtkv_node_t *node = dtkv_tree_find (tree, path->data, path->bytes);
-    return node && node->parent && node->flags == DTKV_NODE_DIRECTORY &&
+    return node && node->parent && (node->flags & ~DTKV_NODE_TOPIC) == DTKV_NODE_DIRECTORY &&
            !dtkv_hidden_has (&tree->hidden, node) && !dtkv_tree_temporary_above (node->parent);
 }
 

@@ -1,0 +1,144 @@
+#include "dtkv/core/topic/dtkv_topic_move.h"
+
+#include "base/dt_assert.h"
+#include "base/dt_planted.h"
+#include "dtkv/core/topic/dtkv_words.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+
+dtkv_topic_span_t dtkv_topic_move_span (const dtkv_topics_t *topics, const dt_buffer_t *top)
+{
+    if (top->bytes == 0 || topics->count == 0) {
+        return (dtkv_topic_span_t){0};
+    }
+    const size_t first = dtkv_topics_before (topics, top->data, top->bytes);
+    size_t low = first;
+    for (size_t high = topics->count; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        const dtkv_topic_t *topic = topics->items[middle];
+        if (dtkv_path_is_below (topic->path, topic->path_bytes, top->data, top->bytes)) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return (dtkv_topic_span_t){topics->items + first, low - first};
+}
+
+uint64_t dtkv_topic_move_bytes (const dtkv_topics_t *topics, const dt_buffer_t *top)
+{
+    const dtkv_topic_span_t span = dtkv_topic_move_span (topics, top);
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < span.count; i++) {
+        bytes += span.items[i]->bytes;
+    }
+    return bytes;
+}
+
+uint64_t dtkv_topic_move_digest (const dtkv_topics_t *topics, const dt_buffer_t *top)
+{
+    const dtkv_topic_span_t span = dtkv_topic_move_span (topics, top);
+    uint64_t digest = 0;
+    for (size_t i = 0; i < span.count; i++) {
+        const dtkv_topic_t *topic = span.items[i];
+        const uint64_t words[] = {topic->id, topic->first, topic->end, topic->time_ms};
+        digest = dtkv_words_hash (digest, words, sizeof words / sizeof *words);
+        digest = dtkv_words_hash (digest, topic->settings, PROTOCOL_TOPIC_SETTINGS);
+        for (size_t j = 0; j < topic->queue_count; j++) {
+            dtkv_queue_t queue = *topic->queues[j];
+            queue.takes_digest = digest; // Waiting takes do not move.
+            digest = dtkv_queue_digest (&queue);
+        }
+    }
+    return digest;
+}
+
+bool dtkv_topic_move_is_whole (const dtkv_tree_t *tree)
+{
+    const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, &tree->hidden.path);
+    bool is_whole = true;
+    for (size_t i = 0; is_whole && i < span.count; i++) {
+        dtkv_topic_t revealed = *span.items[i];
+        revealed.is_hidden = false;
+        is_whole = dtkv_topic_is_sound (&revealed) && dtkv_topic_is_in_tree (span.items[i], tree);
+        raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS);
+    }
+    return is_whole;
+}
+
+size_t dtkv_topic_move_count_feeds (const dtkv_tree_t *tree)
+{
+    const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, &tree->hidden.path);
+    size_t feeds = 0;
+    for (size_t i = 0; i < span.count; i++) {
+        const dtkv_directory_t *directory = dtkv_topic_directory (span.items[i], tree);
+        feeds += dtkv_topic_child (directory, PROTOCOL_TOPIC_SOURCE_KEY) != NULL;
+    }
+    return feeds;
+}
+
+void dtkv_topic_move_hide (dtkv_tree_t *tree, const dt_buffer_t *top)
+{
+    const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, top);
+    for (size_t i = 0; i < span.count; i++) {
+        dtkv_topic_t *topic = dtkv_topics_edit (tree->topics, span.items[i]);
+        dtkv_topic_count_disk (topic, tree, 0);
+        dtkv_topics_end_waits (tree->topics, topic);
+        topic->is_hidden = true;
+        topic->timers = 0;
+        dtkv_feeds_update (tree, topic->path, topic->path_bytes);
+        dtkv_topics_keep (tree->topics, topic);
+        raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS);
+    }
+}
+
+// A time before this group's first entry becomes 1, because 0 would mean that nothing is due.
+static uint64_t s_shift (uint64_t time_ms, uint64_t shift_ms)
+{
+    return (int64_t) (time_ms + shift_ms) > 0 ? time_ms + shift_ms : 1;
+}
+
+static void s_adopt_queue (dtkv_queue_t *queue, uint64_t shift_ms, raft_pacer_t *pacer)
+{
+    dtkv_jobs_t *jobs = &queue->jobs;
+    for (dtkv_job_t *job = dtkv_jobs_from (jobs, 0); job; job = dtkv_jobs_next (jobs, job)) {
+        dtkv_jobs_edit (jobs, job);
+        job->session = 0;
+        job->started_ms = s_shift (job->started_ms, shift_ms);
+        job->due_ms = job->due_ms ? s_shift (job->due_ms, shift_ms) : 0;
+        dtkv_jobs_keep (jobs, job);
+        raft_pacer_charge (pacer, DTKV_COST_VISIT_NS);
+    }
+    queue->due_ms = dtkv_queue_find_due_ms (queue);
+}
+
+void dtkv_topic_move_reveal (dtkv_tree_t *tree, const dt_buffer_t *top, uint64_t shift_ms)
+{
+    const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, top);
+    shift_ms = dt_planted (DT_PLANTED_SUBTREE_TOPIC_TIME_KEPT) ? 0 : shift_ms;
+    for (size_t i = 0; i < span.count; i++) {
+        dtkv_topic_t *topic = dtkv_topics_edit (tree->topics, span.items[i]);
+        dt_assert (topic->is_hidden);
+        topic->is_hidden = false;
+        topic->timers = dtkv_topic_directory (topic, tree)->sums.temporaries;
+        dtkv_feeds_update (tree, topic->path, topic->path_bytes);
+        dtkv_topic_shift_files (topic, shift_ms);
+        for (size_t j = 0; j < topic->queue_count; j++) {
+            s_adopt_queue (dtkv_topic_open_queue (topic, j), shift_ms, tree->pacer);
+        }
+        dtkv_topic_count_disk (topic, tree, topic->bytes);
+        dtkv_topics_keep (tree->topics, topic);
+        raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS);
+    }
+}
+
+void dtkv_topic_move_purge (dtkv_tree_t *tree, uint64_t *budget)
+{
+    for (; *budget > 0; --*budget) {
+        const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, &tree->hidden.path);
+        if (span.count == 0) {
+            return;
+        }
+        dt_assert (span.items[span.count - 1]->is_hidden);
+        dtkv_topics_remove (tree->topics, span.items[span.count - 1]);
+    }
+}
