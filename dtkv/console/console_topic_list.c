@@ -2,6 +2,8 @@
 //
 // Each mounted group is asked separately, so that a group that is down does not hide the others.
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
@@ -102,32 +104,34 @@ static int s_list_group (s_listing_t *self, dt_bytes_t path, dt_call_options_t o
     return code;
 }
 
-// One group can have many partitions, and each of them would cost another timeout.
-static bool s_has_timed_out (const json_t *left_out, uint32_t group)
+// One group can have many partitions. If it is down, only the first of them waits for the timeout.
+// `outages` maps the numbers of such groups to their codes.
+static int s_list_mount (s_listing_t *self, dt_bytes_t path, uint32_t group, json_t *outages)
 {
-    for (size_t i = 0; i < json_array_size (left_out); i++) {
-        const json_t *item = json_array_get (left_out, i);
-        if (json_integer_value (json_object_get (item, "group")) == group &&
-            strcmp (json_string_value (json_object_get (item, "error")),
-                    dt_code_name (DT_TIMEOUT)) == 0) {
-            return true;
-        }
+    char name[16];
+    snprintf (name, sizeof name, "%" PRIu32, group);
+    const json_t *known = json_object_get (outages, name);
+    if (known) {
+        return (int) json_integer_value (known);
     }
-    return false;
+    const dt_call_options_t options = {.group = group, .timeout_ms = MOUNTED_MS};
+    const int code = s_list_group (self, path, options, NULL);
+    if (code == DT_UNKNOWN_GROUP || code == DT_TIMEOUT || code == DT_NOT_LEADER ||
+        code == DT_NOT_READY) {
+        json_object_set_new (outages, name, json_integer (code));
+    }
+    return code;
 }
 
 // Returns the subtrees that could not be listed.
 static json_t *s_list_mounted (s_listing_t *self)
 {
-    json_t *left_out = json_array ();
+    json_t *left_out = json_array (), *outages = json_object ();
     for (s_subtree_t mount; self->pending.bytes > 0; dt_buffer_deinit (&mount.path)) {
         self->pending.bytes -= sizeof mount;
         memcpy (&mount, self->pending.data + self->pending.bytes, sizeof mount);
         const dt_bytes_t path = dt_bytes (mount.path.data, mount.path.bytes);
-        const dt_call_options_t options = {.group = mount.group, .timeout_ms = MOUNTED_MS};
-        const int code = s_has_timed_out (left_out, mount.group)
-                             ? DT_TIMEOUT
-                             : s_list_group (self, path, options, NULL);
+        const int code = s_list_mount (self, path, mount.group, outages);
         if (code != DT_SUCCESS) {
             json_array_append_new (left_out, json_pack ("{s:o, s:I, s:s}", "path",
                                                         console_json_path (path, true), "group",
@@ -135,6 +139,7 @@ static json_t *s_list_mounted (s_listing_t *self)
                                                         dt_code_name (code)));
         }
     }
+    json_decref (outages);
     return left_out;
 }
 

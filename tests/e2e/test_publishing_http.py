@@ -222,8 +222,10 @@ def test_a_partitioned_publish_reports_each_message(workspace: Workspace) -> Non
     node = workspace.node(groups="1,2", console=PORT)
     api = Api(node)
     api(404, "POST partitions/e", ONE)
-    node.ctl("mount", "e", "2")
-    api(201, "PUT partitions/e?count=2", {"max_messages": 100, "refuse_when_full": True})
+    api(201, "PUT partitions/a/b?count=3", {"max_messages": 7})
+    expect(api(200, "GET topics/a/b/2")["settings"], max_messages=7)
+    node.ctl("topic", "add", "e", "--partitions", "2", "--groups", "1,2")
+    api(204, "PUT topics/e/1", {"max_messages": 100, "refuse_when_full": True})
     for count in 2, 3:
         api(409, f"PUT partitions/e?count={count}")
     # Kafka's hashes of these keys are -790332482 and 479470107.
