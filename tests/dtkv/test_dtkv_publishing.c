@@ -289,6 +289,8 @@ static const struct {
     REFUSAL (TOPIC_SOURCE, MOUNT_POINT, "['f' 'm']"),
     REFUSAL (TOPIC_SOURCE, SPANS_GROUPS, "['f' 'm.two']"),
     REFUSAL (TOPIC_SOURCE, IS_TOPIC, "['t' 'x']"),
+    REFUSAL (TOPIC_SET, INVALID_KEY, "['m.@timers' 1 []]"),
+    REFUSAL (TOPIC_SET, DIR_EXISTS, "['m' 1 []]"),
     REFUSAL (MOUNT, IS_TOPIC, "['queue' 2]"),
 };
 
@@ -296,6 +298,7 @@ START_TEST (a_refused_request_changes_no_timer_producer_or_feed)
 {
     APPLY (TIMER_SET, SUCCESS, "['t' 'a' [['v']] 100]");
     APPLY (PRODUCER_OPEN, SUCCESS, "['t' 'p']");
+    APPLY (MKDIR, SUCCESS, "['f']");
     APPLY (TOPIC_SET, SUCCESS, "['f' 1 []]");
     APPLY (TOPIC_SOURCE, SUCCESS, "['f' 'queue']");
     APPLY (MOUNT, SUCCESS, "['m.two' 2 %d]", PROTOCOL_FLAG_PARENTS);

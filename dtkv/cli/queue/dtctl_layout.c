@@ -100,10 +100,6 @@ static int s_mount (const s_layout_t *self, dt_bytes_t path, uint32_t group)
     options.group = group;
     if (code == DT_SUCCESS) {
         dt_result_free (&result);
-        code = dt_client_remove (client, path, &options, &result);
-    }
-    if (code == DT_SUCCESS) {
-        dt_result_free (&result);
         code = dt_client_topic_ensure (client, path, self->settings, &options, &result);
     }
     return s_end ("topic add", path, false, code, &result);

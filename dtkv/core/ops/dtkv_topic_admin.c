@@ -41,18 +41,30 @@ int dtkv_decode_topic_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
     return dtkv_decoder_close (decoder);
 }
 
+// A mount leaves an empty directory in its target, which is where a partition belongs.
+static bool s_is_replaceable (const dtkv_tree_t *tree, const dtkv_node_t *node)
+{
+    const dtkv_departure_t *departure = &tree->migration.departure;
+    const bool is_moving =
+        dtkv_departure_is_copying (departure) &&
+        node == dtkv_tree_find (tree, departure->path.data, departure->path.bytes);
+    return node->flags == DTKV_NODE_DIRECTORY && node->parent &&
+           dtkv_node_directory (node)->descendants == 0 &&
+           !dtkv_tree_temporary_above (node->parent) && !is_moving;
+}
+
 static int s_may_create (const dtkv_context_t *self, const dtkv_path_t *path)
 {
     const dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
     if (dtkv_topics_find (self->tree->topics, path->data, path->bytes)) {
         return dtkv_topic_refuse (self->why, DTKV_IS_TOPIC, "the topic already exists");
     }
-    if (node) {
+    if (node && !s_is_replaceable (self->tree, node)) {
         return dtkv_node_is_directory (node) ? DTKV_DIR_EXISTS : DTKV_VALUE_EXISTS;
     }
-    if (*path->data == '@') {
+    if (*path->data == '@' || memmem (path->data, path->bytes, ".@", 2)) {
         return dtkv_topic_refuse (self->why, DTKV_INVALID_KEY,
-                                  "the path of a topic must not begin with @");
+                                  "no name in the path of a topic can begin with @");
     }
     if (self->tree->topics->count >= PROTOCOL_TOPICS_MAX) {
         return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
@@ -62,18 +74,30 @@ static int s_may_create (const dtkv_context_t *self, const dtkv_path_t *path)
     return 0;
 }
 
+static int s_make_place (dtkv_context_t *self, const dtkv_request_t *request,
+                         dtkv_directory_t **parent)
+{
+    const dtkv_path_t *path = &request->path;
+    dtkv_node_t *empty = dtkv_tree_find (self->tree, path->data, path->bytes);
+    if (empty) {
+        *parent = empty->parent;
+        dtkv_tree_remove (self->tree, &self->change, empty, path);
+        return 0;
+    }
+    // This refuses a temporary directory above the topic.
+    self->lifetime = (dtkv_lifetime_t){.ttl_ms = 1};
+    const int code =
+        dtkv_make_parent (self, path, request->flags, &(dtkv_load_t){.nodes = 1}, parent);
+    self->lifetime = (dtkv_lifetime_t){0};
+    return code;
+}
+
 static int s_create (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const dtkv_path_t *path = &request->path;
-    int code = s_may_create (self, path);
-    if (code) {
-        return code;
-    }
     dtkv_directory_t *parent;
-    self->lifetime =
-        (dtkv_lifetime_t){.ttl_ms = 1}; // This refuses a temporary directory above the topic.
-    code = dtkv_make_parent (self, path, request->flags, &(dtkv_load_t){.nodes = 1}, &parent);
-    self->lifetime = (dtkv_lifetime_t){0};
+    int code = s_may_create (self, path);
+    code = code ? code : s_make_place (self, request, &parent);
     if (code) {
         return code;
     }
