@@ -131,6 +131,23 @@ static node_pools_t s_bound_memory (node_t *self)
     return plan.pools;
 }
 
+static const char s_reserve_path[] = "reserve";
+
+// Loading finishes an interrupted change of the groups, and so may write before the actor runs that
+// releases the reserve on a full disk.
+static int s_load_groups (node_t *self)
+{
+    vfs_t *vfs = vfs_posix_vfs (self->vfs);
+    int rc = node_groups_load (&self->groups, vfs, self->env, self->config, self->cluster_id);
+    if (rc != DT_ERR_NO_SPACE || vfs->ops->unlink (vfs, s_reserve_path) != 0) {
+        return rc;
+    }
+    dt_log_warn (self->env, s_part, "the disk is full: releasing the reserve and trying again");
+    node_groups_deinit (&self->groups);
+    rc = vfs->ops->sync_directory (vfs, "");
+    return rc ? rc : node_groups_load (&self->groups, vfs, self->env, self->config, self->cluster_id);
+}
+
 static int s_open_data_dir (node_t *self)
 {
     int rc = vfs_posix_make_root (self->config->data_dir, self->env);
@@ -157,8 +174,7 @@ static int s_open_data_dir (node_t *self)
             &self->data_dir);
     }
     if (rc == 0) {
-        rc = node_groups_load (&self->groups, vfs_posix_vfs (self->vfs), self->env, self->config,
-                               self->cluster_id);
+        rc = s_load_groups (self);
     }
     if (rc == 0 && *self->config->replicate) {
         self->groups.hidden = hidden_groups_load (vfs_posix_vfs (self->vfs), self->env,
@@ -410,7 +426,7 @@ static int s_start (node_t *self, const char **why)
         self->reserve = disk_reserve_new (&(disk_reserve_options_t){
             .vfs = node_hosts_disk (&self->hosts),
             .env = self->env,
-            .path = "reserve",
+            .path = s_reserve_path,
             .bytes = self->reserve_bytes,
         });
     }

@@ -194,6 +194,7 @@ void raft_files_unlink (raft_files_t *self, raft_file_t *file)
 }
 
 // Twice the reserve stays free for keys, for the log, and for the messages that are already in the log.
+// That also holds for a node that was started on a disk too full to create the reserve.
 bool raft_files_lack_space (raft_files_t *self)
 {
     const disk_reserve_t *reserve = self->options.reserve;
@@ -206,5 +207,5 @@ bool raft_files_lack_space (raft_files_t *self)
         vfs->ops->free_bytes (vfs, self->options.directory, &free_bytes) != 0) {
         return self->is_low;
     }
-    return free_bytes < 2 * disk_reserve_held (reserve);
+    return free_bytes < 2 * disk_reserve_bytes (reserve);
 }

@@ -109,6 +109,11 @@ bool disk_reserve_give (disk_reserve_t *self, vfs_t *vfs)
     return rc == 0;
 }
 
+uint64_t disk_reserve_bytes (const disk_reserve_t *self)
+{
+    return self->options.bytes;
+}
+
 uint64_t disk_reserve_held (const disk_reserve_t *self)
 {
     return atomic_load (&self->state) & WHOLE ? self->options.bytes : 0;

@@ -35,6 +35,9 @@ int disk_reserve_keep (disk_reserve_t *self);
 // fibers of one thread only. True: now there may be, try again.
 bool disk_reserve_give (disk_reserve_t *self, vfs_t *vfs);
 
+// The size of the whole reserve, whether or not it is held now. Any thread.
+uint64_t disk_reserve_bytes (const disk_reserve_t *self);
+
 // How many bytes disk_reserve_give would release now. Any thread.
 uint64_t disk_reserve_held (const disk_reserve_t *self);
 
