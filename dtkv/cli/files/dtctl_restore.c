@@ -2,9 +2,11 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_progress.h"
+#include "transport/protocol/protocol_topic.h"
 
 // The changes to one subtree, which lies in one group of the cluster.
 struct dtctl_restore_part {
@@ -24,6 +26,45 @@ static void s_select (dtctl_restore_t *self, dtctl_restore_part_t *part)
 }
 
 // --- the plan ------------------------------------------------------------------------------------
+
+// The full path for one that is relative to the subtree. It is valid until the next call.
+static dt_bytes_t s_join (dtctl_restore_t *self, dt_bytes_t relative)
+{
+    dt_buffer_clear (&self->path);
+    dt_buffer_append (&self->path, self->to.data, self->to.bytes);
+    if (self->to.bytes && relative.bytes) {
+        dt_buffer_append (&self->path, ".", 1);
+    }
+    dt_buffer_append (&self->path, relative.data, relative.bytes);
+    return dt_bytes (self->path.data, self->path.bytes);
+}
+
+// Give the topic flag to the key that counts a topic's partitions. The partitions stay, so clients
+// would lose them or choose the wrong one if that key were removed or got an older value.
+static int s_mark_partitions (dtctl_restore_t *self, dt_list_item_t *item)
+{
+    static const char suffix[] = "." PROTOCOL_PARTITIONS_KEY;
+    const size_t bytes = sizeof suffix - 1;
+    dt_bytes_t path = s_join (self, item->name);
+    if (item->node.flags & DT_NODE_DIRECTORY || path.bytes < bytes ||
+        memcmp (self->path.data + path.bytes - bytes, suffix, bytes) != 0) {
+        return 0;
+    }
+    self->path.bytes -= bytes;
+    dt_buffer_append (&self->path, ".0", 2);
+    path = dt_bytes (self->path.data, self->path.bytes);
+    const dt_call_options_t options = dtctl_call_options (self->ctl, 0);
+    dt_result_t *result = NULL;
+    dt_node_t first;
+    const int code = dt_client_get (self->ctl->client, path, &options, &result);
+    if (dt_code_is_success (code) && dt_result_node (result, &first)) {
+        item->node.flags |= first.flags & DT_NODE_TOPIC;
+    } else if (code != DT_NOT_FOUND) {
+        return dtctl_fail_free (self->action, path, code, &result);
+    }
+    dt_result_free (&result);
+    return 0;
+}
 
 // What is there now, compared with the backup as it comes.
 static int s_compare (dtctl_restore_t *self)
@@ -46,12 +87,14 @@ static int s_compare (dtctl_restore_t *self)
         options = dtctl_call_options (self->ctl, DT_META | DT_RECURSIVE);
         dt_list_t *list = dt_list_open (self->ctl->client, self->to, 0, &options);
         dt_list_item_t item;
-        while (!dtctl_interrupted () && (code = dt_list_next (list, &item)) == DT_SUCCESS) {
+        while (rc == 0 && !dtctl_interrupted () &&
+               (code = dt_list_next (list, &item)) == DT_SUCCESS) {
+            rc = s_mark_partitions (self, &item);
             dtctl_restore_plan_take (self->plan, item.name, &item.node);
         }
         rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL
-             : dt_list_done (list)
-                 ? 0
+             : rc != 0 || dt_list_done (list)
+                 ? rc
                  : dtctl_fail (self->action, self->to, code, dt_list_result (list));
         dt_list_close (&list);
     }
@@ -62,13 +105,7 @@ static int s_compare (dtctl_restore_t *self)
 // The path of a step in the cluster; it lives until the next one is asked for.
 static dt_bytes_t s_path (dtctl_restore_t *self, const dtctl_restore_step_t *step)
 {
-    dt_buffer_clear (&self->path);
-    dt_buffer_append (&self->path, self->to.data, self->to.bytes);
-    if (self->to.bytes && step->path_bytes) {
-        dt_buffer_append (&self->path, ".", 1);
-    }
-    dt_buffer_append (&self->path, self->plan->paths.data + step->path_at, step->path_bytes);
-    return dt_bytes (self->path.data, self->path.bytes);
+    return s_join (self, dt_bytes (self->plan->paths.data + step->path_at, step->path_bytes));
 }
 
 // Count the steps, and hold them against the node's limits before the first is taken.
@@ -77,7 +114,8 @@ static int s_check (dtctl_restore_t *self)
     if (self->plan->topics > 0 && !dtctl_args_has (&self->ctl->args, "keys-only")) {
         dtctl_complain (
             "%s: nothing was done: topics and their consumers cannot be restored into a "
-            "running cluster. Use dtd --restore, or give --keys-only to leave them out",
+            "running cluster. Give --keys-only to leave them out, or use dtd --restore; see "
+            "\"Recover a removed topic\" in BACKUP.md",
             self->action);
         return DTCTL_EXIT_PRECONDITION;
     }
@@ -132,11 +170,12 @@ int dtctl_restore_add (dtctl_restore_t *self, const dtctl_restore_subtree_t *sub
 
 static void s_tell_left (const dtctl_restore_t *self)
 {
-    uint64_t temporary = 0, locks = 0, mounts = 0, blocked = 0;
+    uint64_t temporary = 0, locks = 0, mounts = 0, topics = 0, blocked = 0;
     for (size_t i = 0; i < self->parts_count; i++) {
         const dtctl_restore_plan_t *plan = &self->parts[i].plan;
         temporary += plan->temporary;
         locks += plan->locks;
+        topics += plan->topics;
         mounts += self->crosses_mounts ? 0 : plan->mounts;
         blocked += plan->blocked - (self->crosses_mounts ? plan->blocked_by_mounts : 0);
     }
@@ -149,6 +188,11 @@ static void s_tell_left (const dtctl_restore_t *self)
         dtctl_complain ("%s: left out: %" PRIu64
                         " mount points; their contents are in the backups of other groups",
                         self->action, mounts);
+    }
+    if (topics > 0) {
+        dtctl_complain ("%s: left out: %" PRIu64
+                        " topics, with their messages, consumers, timers and producers",
+                        self->action, topics);
     }
     if (blocked > 0) {
         dtctl_complain (

@@ -1,0 +1,148 @@
+"""Timers, producers, change feeds, ordered queues and partitions in backups."""
+
+import os
+import re
+import shutil
+from pathlib import Path
+from typing import Any
+
+import lib
+from lib import Node, Workspace, check, check_equal, until
+from test_access import Guarded
+from test_backup_topics import _as_admin, _dtutl, _restored, _topic
+from test_queues import ACK, HOUR_MS, QUEUE_SET, SETTLE, TAKE, TAKE_READ
+from test_topics import GET, PUBLISH, READ, SET, Topic, value
+
+TIMER_SET, TIMER_GET, PRODUCER_OPEN, SOURCE = 151, 153, 155, 158
+FENCED, DUPLICATE = 37, 55
+
+
+def _messages(topic: Topic, path: str) -> list[Any]:
+    return [message for _, message in topic.call(READ, [path, 0, 0])[4]]
+
+
+def _take(topic: Topic) -> tuple[int, int]:
+    """Wait for a job of t.q. Returns its token and its offset."""
+    token = topic.call(TAKE, ["t.q", 1, HOUR_MS, HOUR_MS])[1]
+    until(lambda: topic.call(TAKE_READ, ["t.q", token, 0, 1000])[4], "a job")
+    return token, topic.call(TAKE_READ, ["t.q", token])[3]
+
+
+def test_every_full_restore_keeps_timers_producers_feeds_and_order(workspace: Workspace) -> None:
+    node = workspace.node()
+    topic = Topic(node)
+    for path in ("t", "feed", "later"):
+        topic.call(SET, [path, 1, []])
+    topic.call(SOURCE, ["feed", "k"])
+    topic.call(QUEUE_SET, ["t.q", 1, [None] * 6 + [1]])
+    topic.call(TIMER_SET, ["later", "hour", [[b"v", b"k", b"h", b"1"]], HOUR_MS])
+    epoch = topic.call(PRODUCER_OPEN, ["t", "p"])[1]
+    messages = [[b"0", b"a"], [b"1", b"a"], [b"2", b"b"]]
+    batch = ["t", messages, ["p", epoch, 0, 3, b"line 3"]]
+    topic.call(PUBLISH, batch)
+    held, _ = _take(topic)
+    node.ctl("put", "k", "before")
+    topic.call(TIMER_SET, ["later", "soon", [[b"soon"]], 500])
+    node.kill()
+    copy = Path(
+        shutil.copytree(
+            node.data_dir,
+            Path(workspace.path, "copy"),
+            ignore=shutil.ignore_patterns("*.sock", "reserve"),
+        )
+    )
+    folder, file = Path(workspace.path, "backup"), Path(workspace.path, "file")
+    node.start().ctl("backup", "save", str(folder))
+    node.ctl("snapshot", "save", str(file))  # These topics are too small to have files.
+    lost_epoch = Topic(node).call(PRODUCER_OPEN, ["t", "p"])[1]
+
+    for source in (copy, folder, file):
+        new, _ = _restored(workspace, source)
+        topic = Topic(new)
+        check_equal(topic.ask(PUBLISH, batch).code, DUPLICATE)
+        check_equal(topic.call(PRODUCER_OPEN, ["t", "p"])[2:4], [3, b"line 3"])
+        check_equal(topic.ask(PUBLISH, ["t", [[b"3"]], ["p", lost_epoch, 3, 4]]).code, FENCED)
+        check_equal(_messages(topic, "t"), messages)
+
+        check_equal(_take(topic)[1], 2, "the job whose key is free")
+        topic.call(SETTLE, ["t.q", held, ACK, 0])
+        check_equal(_take(topic)[1], 1, "the job that has waited for its key")
+
+        new.ctl("put", "k", "after")
+        new.ctl("backup", "restore", str(folder), "k", "--yes")
+        check_equal(
+            [each[0] for each in _messages(topic, "feed")], [b"before", b"after", b"before"]
+        )
+
+        check_equal(topic.call(READ, ["later", 0, 0, 0, 0, 60000])[4][0][1], [b"soon"])
+        left_ms = topic.call(TIMER_GET, ["later", "hour"])[0][1]
+        check(HOUR_MS / 2 < left_ms < HOUR_MS, f"the timer has {left_ms} ms left")
+        topic.call(TIMER_SET, ["later", "hour", None, 0])
+        topic.call(READ, ["later", 0, 1, 0, 0, 60000])
+        check_equal(_messages(topic, "later"), [[b"soon"], [b"v", b"k", b"h", b"1"]])
+        new.stop()
+        _dtutl(new, "verify", "all")
+
+
+def _add_partitions(node: Node, path: str, count: int) -> None:
+    node.ctl("topic", "add", path, "--partitions", str(count), "--groups", "2,3")
+
+
+def test_a_producer_completes_partitions_that_are_restored(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    _add_partitions(node, "events", 3)
+    lines = [value(number) + b"\n" for number in range(30)]
+    node.ctl("publish", "events", "--producer", "p", stdin=b"".join(lines[:20]))
+    folder = Path(workspace.path, "backup")
+    node.ctl("backup", "save", str(folder))
+    new, _ = _restored(workspace, folder)
+    check_equal(_topic(new, 3).call(GET, ["events.1"])[2], 7, "the end of a partition")
+    new.ctl("publish", "events", "--producer", "p", stdin=b"".join(lines))
+    for number in range(3):
+        check(new.ctl("read", f"events.{number}").out == b"".join(lines[number::3]), number)
+
+
+def test_a_restore_of_keys_leaves_partitioned_topics_whole(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    folder = os.path.join(workspace.path, "backup")
+    _add_partitions(node, "grown", 2)
+    node.ctl("put", "-p", "disk.0", "not a topic")
+    node.ctl("put", "disk.partitions", "1")
+    node.ctl("backup", "save", folder)
+    node.ctl("topic", "rm", "grown", "--yes")
+    _add_partitions(node, "grown", 3)
+    node.ctl("topic", "add", "new", "--partitions", "4")
+    node.ctl("put", "disk.partitions", "9")
+    said = node.ctl("backup", "restore", folder, "--yes", code=4).err
+    check("Recover a removed topic" in said, said)
+    said = node.ctl("backup", "restore", folder, "--yes", "--keys-only").err
+    check("left out: 2 topics" in said, said)
+    counts = [node.ctl("get", f"{path}.partitions").text for path in ("grown", "new", "disk")]
+    check_equal(counts, ["3", "4", "1"])
+
+
+def test_the_manuals_recipe_recovers_a_removed_topic(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, groups="1,2")
+    guarded.admin("mount", "jobs", "2")
+    guarded.admin("topic", "add", "jobs.resize")
+    topic = _as_admin(guarded.cluster.nodes[1], 2)
+    messages = [[value(0)], [None], [b""], [b"\xff\n", b"key", b"h", None, b"h", b"2"]]
+    topic.call(PUBLISH, ["jobs.resize", messages])
+    guarded.admin("backup", "save", os.path.join(workspace.path, "monday"))
+    guarded.admin("topic", "rm", "jobs.resize", "--yes")
+
+    manual = Path(lib.ROOT, "docs/BACKUP.md").read_text(encoding="utf-8")
+    (recipe,) = re.findall(r"(?s)### Recover a removed topic\n.*?\n\n(    .*?)\n\n", manual)
+    folders = [os.path.dirname(workspace.program(name)) for name in ("dtd", "dtctl")]
+    environment = {
+        "PATH": os.pathsep.join([*folders, os.environ["PATH"]]),
+        "HOME": guarded.home,
+        "DTCTL_ENDPOINT": guarded.cluster.endpoints,
+    }
+    script = "trap 'kill $(jobs -p) || true; wait' EXIT\n" + recipe
+    lib.run(["bash", "-ec", script], env=environment, cwd=workspace.path)
+    check_equal(_messages(topic, "jobs.resize"), messages)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
