@@ -21,7 +21,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               bystander
               spread
               turns topics queues
-              wire
+              wire topics_faults topics_large backup_publishing
               backup_protocol backup_topics audit_acts revocation)
     add_test (NAME e2e_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py

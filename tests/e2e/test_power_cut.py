@@ -81,6 +81,24 @@ def test_nothing_is_lost_whenever_the_power_goes(workspace: lib.Workspace) -> No
             check_equal(len(node.ctl("group", "ls").lines), 2 + round_number, "groups")
 
 
+def test_acknowledged_messages_survive_a_power_cut(workspace: lib.Workspace) -> None:
+    with disk_of(workspace) as disk:
+        node = _node(workspace, disk.place)
+        node.ctl("topic", "add", "t")
+        published = b""
+        for place in ("log", "files"):
+            lines = "".join(f"{place}{i}{VALUE}\n" for i in range(15)).encode()
+            node.ctl("publish", "t", stdin=lines)
+            published += lines
+            if place == "files":
+                node.ctl("snapshot", "take")
+            disk.cut()
+            node.kill()
+            disk.on()
+            node.start()
+            check(node.ctl("read", "t").out == published, f"the messages in the {place}")
+
+
 def test_backups_and_exports_are_there_after_a_power_cut(workspace: lib.Workspace) -> None:
     node = workspace.node()
     with disk_of(workspace) as disk:

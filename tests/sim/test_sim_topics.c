@@ -223,6 +223,21 @@ static void s_cause_transfer (void)
     few_nodes_start (&s_world, 3);
 }
 
+static void s_cut_power_and_recover (void)
+{
+    for (uint32_t node = 1; node <= FEW_NODES; node++) {
+        few_nodes_crash (&s_world, node);
+    }
+    for (uint32_t node = 1; node <= FEW_NODES; node++) {
+        few_nodes_start (&s_world, node);
+        s_expect_durable (node);
+    }
+    for (uint32_t node = 1; node <= FEW_NODES; node++) {
+        s_await_files (node, 90);
+    }
+    ck_assert (!few_nodes_logged (&s_world, "repairing"));
+}
+
 START_TEST (a_power_cut_at_any_step_of_a_snapshot_removal_or_transfer_loses_nothing)
 {
     static void (*const causes[]) (void) = {s_cause_snapshot, s_cause_removal, s_cause_transfer};
@@ -240,16 +255,30 @@ START_TEST (a_power_cut_at_any_step_of_a_snapshot_removal_or_transfer_loses_noth
         }
         is_cut = vfs_sim_stopped (s_disk (3));
         vfs_sim_crash_at (s_disk (3), 0);
-        for (uint32_t node = 1; node <= FEW_NODES; node++) {
-            s_restart (node);
-            s_expect_durable (node);
-        }
-        for (uint32_t node = 1; node <= FEW_NODES; node++) {
-            s_await_files (node, 90);
-        }
+        s_cut_power_and_recover ();
         ck_assert_int_eq (s_read (3, s_end - 1), 0);
         ck_assert (!transfers || s_sent_blocks > 0);
-        ck_assert (!few_nodes_logged (&s_world, "repairing"));
+    }
+    ck_assert_uint_gt (step, 10);
+}
+END_TEST
+
+// Step 0 is the moment of the acknowledgement. A snapshot and a removal follow.
+START_TEST (a_power_cut_at_any_step_of_the_leader_after_an_acknowledgement_loses_nothing)
+{
+    uint64_t step = 0;
+    for (bool is_cut = true; is_cut; step++) {
+        s_setup_with (step + 1);
+        s_cause_removal ();
+        vfs_sim_crash_at (s_disk (1), step);
+        for (int ms = 0; step > 0 && ms < 6000 && !vfs_sim_stopped (s_disk (1)); ms++) {
+            few_nodes_pass (&s_world, 1);
+        }
+        is_cut = step == 0 || vfs_sim_stopped (s_disk (1));
+        vfs_sim_crash_at (s_disk (1), 0);
+        s_cut_power_and_recover ();
+        ck_assert_int_eq (s_read (1, s_end - 1), 0);
+        s_teardown ();
     }
     ck_assert_uint_gt (step, 10);
 }
@@ -320,6 +349,48 @@ START_TEST (a_sole_node_names_the_offsets_that_it_has_lost)
     ck_assert_msg (strstr (s_world.text, "offsets 5 to 6 are damaged"), "%s", s_world.text);
     ck_assert_int_eq (s_read (1, 4), 0);
     ck_assert_int_eq (s_read (1, 7), 0);
+}
+END_TEST
+
+static void s_read_all (uint32_t node)
+{
+    for (uint64_t offset = 0, retries = 0; offset < s_end; offset++) {
+        for (int rc; (rc = s_read (node, offset)) != 0; few_nodes_pass (&s_world, 100)) {
+            ck_assert_int_eq (rc, DT_ERR_NOT_READY);
+            ck_assert_uint_lt (retries++, 100);
+        }
+    }
+}
+
+// The leader also has to fill node 3, which needs blocks that the leader has lost.
+START_TEST (a_leader_with_a_damaged_file_neither_serves_nor_spreads_the_damage)
+{
+    static const sim_topic_damage_t damages[] = {SIM_TOPIC_ROT, SIM_TOPIC_CUT, SIM_TOPIC_DELETED};
+    s_leave_behind (140);
+    s_damage (1, damages[_i / 2], 100);
+    few_nodes_start (&s_world, 3);
+    if (_i % 2) {
+        s_await_files (3, 30);
+    }
+    for (uint32_t node = 1; node <= FEW_NODES; node++) {
+        s_read_all (node);
+        s_await_files (node, 30);
+    }
+}
+END_TEST
+
+START_TEST (a_sole_node_never_takes_a_cut_or_missing_file_for_a_shorter_topic)
+{
+    few_nodes_change (&s_world, 1, "1", "");
+    s_damage (1, _i ? SIM_TOPIC_CUT : SIM_TOPIC_DELETED, 30);
+    s_restart (1);
+    few_nodes_pass (&s_world, 5000);
+    s_publish (10);
+    ck_assert_int_eq (s_read (1, _i ? 30 : 0), DT_ERR_CORRUPT);
+    ck_assert_msg (strstr (s_world.text, _i ? "offsets 30 to " : "offsets 0 to "), "%s",
+                   s_world.text);
+    ck_assert_msg (strstr (s_world.text, "continue at offset 40"), "%s", s_world.text);
+    ck_assert_int_eq (s_read (1, 40), 0);
 }
 END_TEST
 
@@ -474,6 +545,10 @@ int main (void)
     tcase_add_test (tcase, an_idle_follower_removes_a_file_that_nothing_names);
     tcase_add_test (tcase, two_replicas_that_are_damaged_in_different_blocks_repair_each_other);
     tcase_add_test (tcase, a_sole_node_names_the_offsets_that_it_has_lost);
+    tcase_add_loop_test (tcase, a_leader_with_a_damaged_file_neither_serves_nor_spreads_the_damage,
+                         0, 6);
+    tcase_add_loop_test (tcase, a_sole_node_never_takes_a_cut_or_missing_file_for_a_shorter_topic,
+                         0, 2);
     tcase_add_test (tcase, the_scrub_finds_rot_that_nobody_reads);
     tcase_add_loop_test (tcase, a_start_or_a_write_finds_that_a_file_is_cut_or_missing, 0, 4);
     tcase_add_test (tcase, a_file_from_another_history_is_never_served_and_is_replaced);
@@ -488,6 +563,8 @@ int main (void)
     tcase_set_timeout (tcase, 300);
     tcase_add_loop_test (
         tcase, a_power_cut_at_any_step_of_a_snapshot_removal_or_transfer_loses_nothing, 0, 3);
+    tcase_add_test (tcase,
+                    a_power_cut_at_any_step_of_the_leader_after_an_acknowledgement_loses_nothing);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }
