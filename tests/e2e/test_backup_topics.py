@@ -161,7 +161,7 @@ def test_a_backup_under_load_has_keys_positions_and_messages_of_one_moment(
     for node in new.nodes.values():
         for group, path in paths.items():
             topic = _topic(node, group)
-            _, at, end, _, _, settings, consumers = topic.call(GET, [path])
+            _, at, end, _, _, settings, consumers, *_ = topic.call(GET, [path])
             check(0 < at < end - 50 and end >= acknowledged[group], f"{path} has {at} to {end}")
             check_equal(new.ctl("get", path + "_end").text, str(end))
             check_equal((settings[1], consumers[0][1]), (1 << 20, end - 2))
