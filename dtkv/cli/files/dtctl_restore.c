@@ -6,6 +6,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_progress.h"
+#include "dtkv/client/dt_client_mount.h"
 #include "transport/protocol/protocol_topic.h"
 
 // The changes to one subtree, which lies in one group of the cluster.
@@ -53,10 +54,15 @@ static int s_mark_partitions (dtctl_restore_t *self, dt_list_item_t *item)
     self->path.bytes -= bytes;
     dt_buffer_append (&self->path, ".0", 2);
     path = dt_bytes (self->path.data, self->path.bytes);
-    const dt_call_options_t options = dtctl_call_options (self->ctl, 0);
+    dt_call_options_t options = dtctl_call_options (self->ctl, 0);
     dt_result_t *result = NULL;
     dt_node_t first;
-    const int code = dt_client_get (self->ctl->client, path, &options, &result);
+    dt_bytes_t mount;
+    int code = dt_client_get (self->ctl->client, path, &options, &result);
+    if (code == DT_MOVED && dt_result_moved (result, &mount, &options.group)) {
+        dt_result_free (&result);
+        code = dt_client_get (self->ctl->client, path, &options, &result);
+    }
     if (dt_code_is_success (code) && dt_result_node (result, &first)) {
         item->node.flags |= first.flags & DT_NODE_TOPIC;
     } else if (code != DT_NOT_FOUND) {
