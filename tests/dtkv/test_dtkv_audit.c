@@ -103,6 +103,23 @@ START_TEST (a_made_up_name_is_told_whole)
 }
 END_TEST
 
+START_TEST (timers_and_settings_of_topics_are_told_by_name)
+{
+    kv_apply_text (&s_kv, PROTOCOL_TOPIC_SET, "['t' 1 [nil nil 5]]");
+    (void) s_line ();
+    dt_buffer_t details = {0};
+    dtkv_act_describe (&details, PROTOCOL_TOPIC_SET,
+                       (msgpack_slice_t){s_kv.body.data, s_kv.body.bytes});
+    dt_buffer_append (&details, "", 1);
+    ck_assert_str_eq ((const char *) details.data, "path t, mode 1, max-messages 5");
+    dt_buffer_deinit (&details);
+    kv_apply_text (&s_kv, PROTOCOL_TIMER_SET, "['t' nil [['v']] 5]");
+    ck_assert_ptr_nonnull (strstr (s_line (), "[\"t.@timers.@2-000000\"],\"code\":0"));
+    kv_apply_text (&s_kv, PROTOCOL_TIMER_CANCEL, "['t' 'x']");
+    ck_assert_ptr_nonnull (strstr (s_line (), "[\"t.@timers.x\"],\"code\":0"));
+}
+END_TEST
+
 START_TEST (items_of_a_batch_that_failed_have_their_codes)
 {
     kv_put (&s_kv, "a", "1", 0);
@@ -349,6 +366,7 @@ int main (void)
     tcase_add_test (tcase, nested_transactions_tell_their_ranges_in_turn);
     tcase_add_test (tcase, a_range_that_was_taken_back_names_no_value);
     tcase_add_test (tcase, a_write_behind_guards_tells_what_it_did);
+    tcase_add_test (tcase, timers_and_settings_of_topics_are_told_by_name);
     tcase_add_test (tcase, what_ends_by_itself_is_told);
     tcase_add_test (tcase, what_nobody_asked_for_has_no_name);
     tcase_add_test (tcase, a_repeated_write_names_the_first);

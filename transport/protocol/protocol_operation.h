@@ -284,9 +284,9 @@ typedef enum {
        "[ path, states ?, offset ?, items-max ? ]; states at most 15") \
     X (DEAD_SETTLE,       150, dead_settle,       WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
        "[ path, action, offset ?, count ? ]; action 0 or 1") \
-    X (TIMER_SET,         151, timer_set,         WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, ANY,     \
+    X (TIMER_SET,         151, timer_set,         WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        YES,    ANY,     \
        "[ path, name or nil, [ message ... ] or nil, delay-ms, time-ms ?, mode ? ]; a name or a message, mode 0 to 3") \
-    X (TIMER_CANCEL,      152, timer_cancel,      WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, NONE,    \
+    X (TIMER_CANCEL,      152, timer_cancel,      WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        YES,    NONE,    \
        "[ path, name ]") \
     X (TIMER_GET,         153, timer_get,         READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, name ]") \

@@ -9,6 +9,8 @@
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_queue.h"
+#include "transport/protocol/protocol_topic.h"
 
 enum {
     LABELS_MAX = 6,
@@ -96,6 +98,21 @@ static void s_describe_object (dt_buffer_t *out, msgpack_cursor_t *cursor, size_
     }
 }
 
+// The settings of a topic or a queue that the request gives, by name.
+static void s_describe_settings (dt_buffer_t *out, msgpack_cursor_t *cursor, bool of_queue)
+{
+    static const char *const names[PROTOCOL_TOPIC_SETTINGS] = {
+        "keep-ms", "max-bytes", "max-messages", "until-consumed", "refuse-when-full"};
+    const uint32_t known = of_queue ? PROTOCOL_QUEUE_SETTINGS : PROTOCOL_TOPIC_SETTINGS;
+    for (uint32_t i = 0, count = msgpack_cursor_array (cursor); i < count && i < known; i++) {
+        if (!msgpack_cursor_take_nil (cursor)) {
+            dt_buffer_printf (out, ", %s %" PRIu64,
+                              of_queue ? protocol_queue_range (i).name : names[i],
+                              msgpack_cursor_uint (cursor));
+        }
+    }
+}
+
 void dtkv_act_describe (dt_buffer_t *details, uint32_t operation, msgpack_slice_t body)
 {
     enum { ARGUMENTS_MAX = 64 };
@@ -113,6 +130,10 @@ void dtkv_act_describe (dt_buffer_t *details, uint32_t operation, msgpack_slice_
         if (!says_nothing) { // neither nil nor an empty list
             msgpack_cursor_t argument;
             msgpack_cursor_init (&argument, bytes.data, bytes.bytes);
+            if (i == 2 && (operation == PROTOCOL_TOPIC_SET || operation == PROTOCOL_QUEUE_SET)) {
+                s_describe_settings (details, &argument, operation == PROTOCOL_QUEUE_SET);
+                continue;
+            }
             dt_buffer_printf (details, "%s%s%s", separator, label ? label : "", label ? " " : "");
             s_describe_object (details, &argument, details->bytes + ARGUMENT_BYTES_MAX);
             separator = ", ";

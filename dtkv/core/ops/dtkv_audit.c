@@ -14,6 +14,7 @@
 #include "dtkv/core/tree/dtkv_remote.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_topic.h"
 
 enum { NUMBER_BYTES = 20 };
 
@@ -225,6 +226,26 @@ static void s_tell_range (const s_deed_t *self)
     }
 }
 
+// A timer or a producer is told by the path of its key. The reply has a name that was made up.
+static void s_tell_member (s_deed_t *self, uint16_t operation, const dtkv_request_t *request)
+{
+    const bool is_timer = operation == PROTOCOL_TIMER_SET || operation == PROTOCOL_TIMER_CANCEL;
+    msgpack_cursor_t reply;
+    msgpack_cursor_init (&reply, self->body.data, self->body.bytes);
+    const msgpack_slice_t name =
+        msgpack_cursor_has_bytes (&reply) ? msgpack_cursor_bytes (&reply) : request->name;
+    dt_buffer_t path = {0};
+    dt_buffer_append (&path, request->path.data, request->path.bytes);
+    if (name.bytes > 0 && name.bytes <= PROTOCOL_TIMER_NAME_BYTES_MAX) {
+        dt_buffer_printf (&path, ".%s.",
+                          is_timer ? PROTOCOL_TOPIC_TIMERS : PROTOCOL_TOPIC_PRODUCERS);
+        dt_buffer_append (&path, name.data, name.bytes);
+    }
+    s_on_place (self, &(dtkv_place_t){.operation = operation,
+                                      .path = {.data = path.data, .bytes = (uint32_t) path.bytes}});
+    dt_buffer_deinit (&path);
+}
+
 // An operation that is no transaction and has no guards.
 static void s_tell_deed (s_deed_t *self, uint16_t operation, const dtkv_request_t *request)
 {
@@ -235,6 +256,11 @@ static void s_tell_deed (s_deed_t *self, uint16_t operation, const dtkv_request_
     }
     self->item = 0;
     self->answers = (s_answers_t){0};
+    if (operation == PROTOCOL_TIMER_SET || operation == PROTOCOL_TIMER_CANCEL ||
+        operation == PROTOCOL_PRODUCER_OPEN || operation == PROTOCOL_PRODUCER_REMOVE) {
+        s_tell_member (self, operation, request);
+        return;
+    }
     if (operation == PROTOCOL_BATCH_PUT || operation == PROTOCOL_BATCH_REMOVE) {
         s_open_answers (&self->answers, self->body);
     }

@@ -31,7 +31,7 @@ static uint64_t s_remove (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, dt
         dtkv_hidden_remove (tree, node, &budget);
         return UINT64_MAX - budget;
     }
-    if (tree->audit && !dtkv_node_is_timer (node)) {
+    if (tree->audit) {
         s_tell_audit (tree->audit, node);
     }
     tree->topics->feeds.expiry_index = change->index;

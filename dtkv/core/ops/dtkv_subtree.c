@@ -38,9 +38,8 @@ static int s_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
                dtkv_tree_temporary_above (node->parent)) {
         fault = "only a topic or a permanent directory can be moved, and not one in a temporary "
                 "directory";
-    } else if (dtkv_feeds_separated (&tree->topics->feeds, path)) {
-        fault = "a change feed must stay in one group with its source; move a directory that "
-                "contains both";
+    } else if (dtkv_feed_judge_leaving (tree, path, DTKV_BAD_CHANGE, why)) {
+        return DTKV_BAD_CHANGE;
     } else if (groups->target == groups->source) {
         fault = "the subtree is already in that group";
     } else if (groups->target == 0 || groups->holder == groups->source) {

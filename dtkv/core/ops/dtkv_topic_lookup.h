@@ -37,6 +37,10 @@ static inline bool dtkv_topic_is_feed (const dtkv_tree_t *tree, const dtkv_topic
 int dtkv_feed_judge_settings (const dtkv_tree_t *tree, const dtkv_path_t *path,
                               const uint64_t *settings, dt_buffer_t *why);
 
+// 0, or `code` if a path cannot go to another group because of a change feed.
+int dtkv_feed_judge_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, int code,
+                             dt_buffer_t *why);
+
 // Locks, topics and their children have operations of their own. Returns the code with which other
 // writes are refused, or 0 for any other node and for NULL.
 static inline int dtkv_node_refusal (const dtkv_node_t *node)

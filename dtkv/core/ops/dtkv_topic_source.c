@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_escape.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 
@@ -56,6 +57,23 @@ int dtkv_feed_judge_settings (const dtkv_tree_t *tree, const dtkv_path_t *path,
         }
     }
     return 0;
+}
+
+int dtkv_feed_judge_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, int code,
+                             dt_buffer_t *why)
+{
+    enum { SHOWN_BYTES = 200 };
+    const dtkv_feed_t *feed = dtkv_feeds_separated (&tree->topics->feeds, path);
+    if (feed && why) {
+        dt_buffer_clear (why);
+        dt_buffer_printf (why, "the change feed ");
+        dt_escape (why, feed->topic.data,
+                   feed->topic.bytes < SHOWN_BYTES ? feed->topic.bytes : SHOWN_BYTES, "");
+        dt_buffer_printf (
+            why, " must stay in one group with its source; move a directory that contains both%c",
+            0);
+    }
+    return feed ? code : 0;
 }
 
 static bool s_is_in_topic (const dtkv_tree_t *tree, dtkv_path_t path)
