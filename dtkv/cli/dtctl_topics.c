@@ -111,6 +111,9 @@ dtctl_topic_part_t dtctl_topic_part (dt_bytes_t top, dt_bytes_t name, const dt_n
     if (is_key && s_is (last, PROTOCOL_TOPIC_SOURCE_KEY)) {
         return (dtctl_topic_part_t){"feed source", "topic show", '-'};
     }
+    if (is_key && s_is (last, PROTOCOL_PARTITIONS_KEY)) {
+        return (dtctl_topic_part_t){"partition count", "topic show", '-'};
+    }
     return is_key ? (dtctl_topic_part_t){"consumer", "topic show", 'c'}
                   : (dtctl_topic_part_t){"topic", "read", 'q'};
 }

@@ -38,12 +38,17 @@ DT_PUBLIC int dt_client_partitioned_add (dt_client_t *self, dt_bytes_t path, uin
                                          const dt_topic_settings_t *settings,
                                          const dt_call_options_t *options, dt_result_t **result_p);
 
+// Create only the key `partitions` in an existing directory, or remove it if `count` is 0. Calls on
+// keys cannot change it. This needs the permission admin, and has the codes above.
+DT_PUBLIC int dt_client_partitions_set (dt_client_t *self, dt_bytes_t path, uint32_t count,
+                                        const dt_call_options_t *options, dt_result_t **result_p);
+
 // Threads can share it. Its producers and workers do not need it to stay open.
 typedef struct dt_partitioned dt_partitioned_t;
 
 // Read the number of partitions, and set *self_p on success. The client must outlive it.
 //   DT_NOT_FOUND      There is no key PATH.partitions. That is also so for an ordinary topic.
-//   DT_INVALID_VALUE  The key does not have a valid number.
+//   DT_INVALID_VALUE  PATH.partitions is something else, such as an ordinary key.
 DT_PUBLIC int dt_partitioned_open (dt_client_t *client, dt_bytes_t path,
                                    const dt_call_options_t *options, dt_partitioned_t **self_p,
                                    dt_result_t **result_p);

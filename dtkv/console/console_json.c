@@ -99,6 +99,7 @@ static const char *s_topic_kind (dt_bytes_t path, const dt_node_t *node)
     return node->flags & DT_NODE_TEMPORARY                      ? "timer"
            : s_ends_with (parent, "." PROTOCOL_TOPIC_PRODUCERS) ? "producer"
            : s_ends_with (path, "." PROTOCOL_TOPIC_SOURCE_KEY)  ? "feed source"
+           : s_ends_with (path, "." PROTOCOL_PARTITIONS_KEY)    ? "partition count"
                                                                 : "consumer";
 }
 

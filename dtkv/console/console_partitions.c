@@ -14,8 +14,8 @@ static dt_partitioned_t *s_open (console_call_t *call)
     dt_result_t *result = NULL;
     const int code =
         dt_partitioned_open (call->client, console_call_path (call), NULL, &topic, &result);
-    if (code == DT_NOT_FOUND) {
-        console_refuse (call, 404, code, "there is no partitioned topic at this path");
+    if (code == DT_NOT_FOUND || code == DT_INVALID_VALUE) {
+        console_refuse (call, 404, DT_NOT_FOUND, "there is no partitioned topic at this path");
     } else if (code != DT_SUCCESS) {
         console_fail (call, code, result);
     }

@@ -199,7 +199,10 @@ static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, c
         return DT_ERR_CORRUPT;
     }
     dtkv_tree_attach (tree, parent, path->data, path->bytes, node);
-    self->topic_nodes += (node->flags & DTKV_NODE_TOPIC) && !is_hidden;
+    const bool counts_partitions = node->flags == DTKV_NODE_TOPIC &&
+                                   !(parent->node.flags & DTKV_NODE_TOPIC) &&
+                                   node == dtkv_topic_child (parent, PROTOCOL_PARTITIONS_KEY);
+    self->topic_nodes += (node->flags & DTKV_NODE_TOPIC) && !is_hidden && !counts_partitions;
     dtkv_directory_t *below = dtkv_node_is_directory (node) ? dtkv_node_directory (node) : NULL;
     self->lock_empty = below && dtkv_node_is_lock (node) && !is_hidden;
     if (dtkv_node_is_mount (node) &&
@@ -297,6 +300,7 @@ static s_take_t s_take_session (dtkv_restore_t *self, const uint8_t *data, size_
 
 static s_take_t s_take_reply (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
 {
+    dt_assert (self->session);
     dtkv_kept_reply_t reply;
     if (bytes < DTKV_REPLY_BYTES) {
         return 0;

@@ -134,11 +134,11 @@ START_TEST (other_topics_are_not_taken_for_partitioned_ones)
 {
     const dt_position_t position = {s_path (0), dt_text ("partitions"), 2, 0};
     s_publish (0, 2);
-    ck_assert_int_eq (dt_client_position_set (client, &position, NULL, NULL), 0);
+    ck_assert_int_eq (dt_client_position_set (client, &position, NULL, NULL), DT_INVALID_KEY);
     ck_assert_int_eq (dt_partitioned_open (client, s_path (0), NULL, &topic, NULL), DT_NOT_FOUND);
     ck_assert_int_eq (dt_client_partitioned_add (client, s_path (0), 2, NULL, NULL, NULL),
                       DT_IS_TOPIC);
-    ck_assert_int_eq (dt_client_remove (client, dt_text ("m.p.partitions"), NULL, NULL), 0);
+    ck_assert_int_eq (dt_client_partitions_set (client, dt_text ("m.p"), 0, NULL, NULL), 0);
     ck_assert_int_eq (dt_client_partitioned_add (client, dt_text ("m.p"), 2, NULL, NULL, NULL),
                       DT_VALUE_EXISTS);
 }
@@ -233,7 +233,7 @@ static void s_setup_fake (void)
     dt_client_options_t options = fixture_options (fake, NULL);
     options.timeout_ms = options.attempt_timeout_ms = 100000;
     client = fixture_open (&options);
-    s_answer (DT_OPERATION_GET, 0, "\x92\x04\xc4\x01\x32", 1);
+    s_answer (DT_OPERATION_GET, 0, "\x92\x20\xc4\x01\x32", 1);
     s_answer (DT_OPERATION_PRODUCER_OPEN, 0, "\x95\xc4\x01n\x01\x05\xc0\x01", 1);
     ck_assert_int_eq (dt_partitioned_open (client, dt_text ("p"), NULL, &topic, NULL), 0);
     ck_assert_int_eq (dt_producer_open (client, s_path (0), name, NULL, &producer, NULL), 0);

@@ -133,6 +133,7 @@ static const s_case_t s_cases[] = {
     {PROTOCOL_PRODUCER_LIST, "['secret.q']"},
     {PROTOCOL_PRODUCER_REMOVE, "['secret.q' 'p']"},
     {PROTOCOL_TOPIC_SOURCE, "['secret.q' nil]"},
+    {PROTOCOL_PARTITIONS_SET, "['secret' nil]"},
     {PROTOCOL_TOPIC_TRIM, "['secret.q' 1]"},
     {PROTOCOL_TOPIC_REMOVE, "['secret.q']"},
     {PROTOCOL_SUBTREE_STATUS, "[]"},

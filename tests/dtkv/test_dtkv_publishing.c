@@ -292,6 +292,23 @@ static const struct {
     REFUSAL (TOPIC_SET, INVALID_KEY, "['m.@timers' 1 []]"),
     REFUSAL (TOPIC_SET, DIR_EXISTS, "['m' 1 []]"),
     REFUSAL (MOUNT, IS_TOPIC, "['queue' 2]"),
+    REFUSAL (PARTITIONS_SET, SUCCESS_OVERWRITE, "['p' 3]"),
+    REFUSAL (PARTITIONS_SET, SUCCESS, "['m' nil]"),
+    REFUSAL (PARTITIONS_SET, VALUE_EXISTS, "['p' 30]"),
+    REFUSAL (PARTITIONS_SET, CLIENT_REQ_ERROR, "['m' 0]"),
+    REFUSAL (PARTITIONS_SET, CLIENT_REQ_ERROR, "['m' 257]"),
+    REFUSAL (PARTITIONS_SET, INVALID_KEY, "['' 1]"),
+    REFUSAL (PARTITIONS_SET, INVALID_KEY, "['p.@d' 1]"),
+    REFUSAL (PARTITIONS_SET, UNDER_TEMP_DIR, "['brief' 1]"),
+    REFUSAL (PARTITIONS_SET, NOT_FOUND, "['none' 1]"),
+    REFUSAL (PARTITIONS_SET, IS_TOPIC, "['t' 1]"),
+    REFUSAL (PARTITIONS_SET, IS_TOPIC, "['t.@timers' nil]"),
+    REFUSAL (QUEUE_SET, INVALID_KEY, "['t.partitions' 0 []]"),
+    REFUSAL (POSITION_SET, NOT_TOPIC, "['p.partitions' nil]"),
+    REFUSAL (PUT_TEMP, IS_TOPIC, "['p.partitions' '2' 5]"),
+    REFUSAL (RANGE_REMOVE, IS_TOPIC, "['p' nil nil]"),
+    REFUSAL (MOVE, IS_TOPIC, "['p' 'x']"),
+    REFUSAL (MOUNT, IS_TOPIC, "['p.partitions' 2]"),
 };
 
 START_TEST (a_refused_request_changes_no_timer_producer_or_feed)
@@ -301,6 +318,9 @@ START_TEST (a_refused_request_changes_no_timer_producer_or_feed)
     APPLY (MKDIR, SUCCESS, "['f']");
     APPLY (TOPIC_SET, SUCCESS, "['f' 1 []]");
     APPLY (TOPIC_SOURCE, SUCCESS, "['f' 'queue']");
+    APPLY (MKDIR, SUCCESS, "['p.@d' %d]", PROTOCOL_FLAG_PARENTS);
+    APPLY (MKDIR_TEMP, SUCCESS, "['brief' 9000]");
+    APPLY (PARTITIONS_SET, SUCCESS, "['p' 3]");
     APPLY (MOUNT, SUCCESS, "['m.two' 2 %d]", PROTOCOL_FLAG_PARENTS);
     const uint64_t before = dtkv_store_content_digest (s_kv.store);
     ck_assert_int_eq (kv_apply_text (&s_kv, s_refusals[_i].operation, s_refusals[_i].body),

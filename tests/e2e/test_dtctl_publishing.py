@@ -180,7 +180,8 @@ def test_a_feed_starts_and_ends(workspace: Workspace) -> None:
 
 def test_the_keys_inside_a_topic_are_named(workspace: Workspace) -> None:
     node = node_with_topic(workspace, 3)
-    index = field(node, "position set a.t partitions 2", "index")[0]
+    says(run(node, "position set a.t partitions 2", 2), "is reserved")
+    index = field(node, "position set a.t c 2", "index")[0]
     run(node, "publish a.t v --producer p")
     run(node, "timer set a.t n v --delay 1d")
     kinds = ["topic", "producer directory", "producer", "timer directory", "timer", "consumer"]
@@ -239,6 +240,44 @@ def test_changes_of_partitions_are_finished_by_repeating_them(workspace: Workspa
     run(node, "rm e.2.k")
     says(run(node, "topic add e --partitions 3 --groups 5"), "e.1 already exists")
     check_equal(field(node, "topic list", "topic"), ["e.0", "e.1", "e.2"])
+
+
+def test_commands_on_keys_cannot_change_the_number_of_partitions(workspace: Workspace) -> None:
+    node = workspace.node()
+    old, new = (os.path.join(workspace.path, name) for name in ("old", "new"))
+    (index,) = field(node, "put -p a.e.partitions 2", "index")
+    run(node, f"export a {old}")
+    says(run(node, "topic add a.e --partitions 2", 4), "already in use")
+    run(node, "rm a.e.partitions")
+    run(node, "topic add a.e --partitions 3")
+    for line in "put a.e.partitions 2", "rm a.e.partitions", "mv a.e.partitions x", "rm -ry a":
+        says(run(node, line, 4), "is a topic")
+    says(run(node, f"import {old} --to a", 4), "is a topic")
+    says(run(node, f"revert a {index}"), "not rolled back")
+    says(run(node, f"export a {new}", 1), "skipped")
+    check_equal(os.listdir(os.path.join(new, "e")), [])
+    check_equal(run(node, "get a.e.partitions").text, "3")
+    check_equal(field(node, "ls a.e", "kind"), ["topic"] * 3 + ["partition count"])
+
+
+def test_a_partitioned_topic_is_repaired_and_moved(workspace: Workspace) -> None:
+    node = with_group(workspace)
+    for path, flags in ("e", ""), ("far", "--groups 1,5"):
+        add = f"topic add {path} --partitions 3 {flags}"
+        run(node, add)
+        run(node, f"publish {path}.0 v")
+        run(node, f"topic rm {path}.1")
+        run(node, f"topic add {path} --partitions 2", 4)
+        says(run(node, add), f"{path}.1 is missing")
+        says(run(node, add, 4), "with 3 partitions")
+        check_equal(field(node, f"topic show {path}", "messages"), [1, 0, 0])
+    node.ctl("move-subtree", "e", "--to", "5", timeout="2m")
+    run(node, "put e.partitions 2", 4)
+    run(node, "topic rm e.1")
+    run(node, "topic add e --partitions 3")
+    check_equal(field(node, "topic show e", "messages"), [1, 0, 0])
+    run(node, "topic rm e -y")
+    run(node, "get e.partitions", 3)
 
 
 def test_commands_use_all_partitions_or_name_them(workspace: Workspace) -> None:

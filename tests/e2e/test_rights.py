@@ -422,6 +422,7 @@ BODIES: dict[str, Any] = {  # of all operations that take more than a path
     "producer_open": [PATH, b"a"],
     "producer_remove": [PATH, b"a"],
     "topic_source": [PATH, None],
+    "partitions_set": [PATH, None],
     "topic_file_read": [1, 1, 0, 0, 1],
     "subtree_status": [],
     "subtree_check": [b"secret", 1, 2, 0],

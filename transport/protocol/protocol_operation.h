@@ -299,7 +299,9 @@ typedef enum {
     X (PRODUCER_LIST,     157, producer_list,     READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, items-max ?, after ? ]") \
     X (TOPIC_SOURCE,      158, topic_source,      WRITE,  ADMIN,   NO,         TOPICS,   TWO,     NO,          YES,    SMALL,   \
-       "[ path, source-path or nil ]")
+       "[ path, source-path or nil ]") \
+    X (PARTITIONS_SET,    159, partitions_set,    WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
+       "[ path, count or nil ]; count 1 to 256")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \

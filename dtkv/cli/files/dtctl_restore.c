@@ -2,12 +2,9 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_progress.h"
-#include "dtkv/client/dt_client_mount.h"
-#include "transport/protocol/protocol_topic.h"
 
 // The changes to one subtree, which lies in one group of the cluster.
 struct dtctl_restore_part {
@@ -27,50 +24,6 @@ static void s_select (dtctl_restore_t *self, dtctl_restore_part_t *part)
 }
 
 // --- the plan ------------------------------------------------------------------------------------
-
-// The full path for one that is relative to the subtree. It is valid until the next call.
-static dt_bytes_t s_join (dtctl_restore_t *self, dt_bytes_t relative)
-{
-    dt_buffer_clear (&self->path);
-    dt_buffer_append (&self->path, self->to.data, self->to.bytes);
-    if (self->to.bytes && relative.bytes) {
-        dt_buffer_append (&self->path, ".", 1);
-    }
-    dt_buffer_append (&self->path, relative.data, relative.bytes);
-    return dt_bytes (self->path.data, self->path.bytes);
-}
-
-// Give the topic flag to the key that counts a topic's partitions. The partitions stay, so clients
-// would lose them or choose the wrong one if that key were removed or got an older value.
-static int s_mark_partitions (dtctl_restore_t *self, dt_list_item_t *item)
-{
-    static const char suffix[] = "." PROTOCOL_PARTITIONS_KEY;
-    const size_t bytes = sizeof suffix - 1;
-    dt_bytes_t path = s_join (self, item->name);
-    if (item->node.flags & DT_NODE_DIRECTORY || path.bytes < bytes ||
-        memcmp (self->path.data + path.bytes - bytes, suffix, bytes) != 0) {
-        return 0;
-    }
-    self->path.bytes -= bytes;
-    dt_buffer_append (&self->path, ".0", 2);
-    path = dt_bytes (self->path.data, self->path.bytes);
-    dt_call_options_t options = dtctl_call_options (self->ctl, 0);
-    dt_result_t *result = NULL;
-    dt_node_t first;
-    dt_bytes_t mount;
-    int code = dt_client_get (self->ctl->client, path, &options, &result);
-    if (code == DT_MOVED && dt_result_moved (result, &mount, &options.group)) {
-        dt_result_free (&result);
-        code = dt_client_get (self->ctl->client, path, &options, &result);
-    }
-    if (dt_code_is_success (code) && dt_result_node (result, &first)) {
-        item->node.flags |= first.flags & DT_NODE_TOPIC;
-    } else if (code != DT_NOT_FOUND) {
-        return dtctl_fail_free (self->action, path, code, &result);
-    }
-    dt_result_free (&result);
-    return 0;
-}
 
 // What is there now, compared with the backup as it comes.
 static int s_compare (dtctl_restore_t *self)
@@ -93,14 +46,12 @@ static int s_compare (dtctl_restore_t *self)
         options = dtctl_call_options (self->ctl, DT_META | DT_RECURSIVE);
         dt_list_t *list = dt_list_open (self->ctl->client, self->to, 0, &options);
         dt_list_item_t item;
-        while (rc == 0 && !dtctl_interrupted () &&
-               (code = dt_list_next (list, &item)) == DT_SUCCESS) {
-            rc = s_mark_partitions (self, &item);
+        while (!dtctl_interrupted () && (code = dt_list_next (list, &item)) == DT_SUCCESS) {
             dtctl_restore_plan_take (self->plan, item.name, &item.node);
         }
         rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL
-             : rc != 0 || dt_list_done (list)
-                 ? rc
+             : dt_list_done (list)
+                 ? 0
                  : dtctl_fail (self->action, self->to, code, dt_list_result (list));
         dt_list_close (&list);
     }
@@ -111,7 +62,13 @@ static int s_compare (dtctl_restore_t *self)
 // The path of a step in the cluster; it lives until the next one is asked for.
 static dt_bytes_t s_path (dtctl_restore_t *self, const dtctl_restore_step_t *step)
 {
-    return s_join (self, dt_bytes (self->plan->paths.data + step->path_at, step->path_bytes));
+    dt_buffer_clear (&self->path);
+    dt_buffer_append (&self->path, self->to.data, self->to.bytes);
+    if (self->to.bytes && step->path_bytes) {
+        dt_buffer_append (&self->path, ".", 1);
+    }
+    dt_buffer_append (&self->path, self->plan->paths.data + step->path_at, step->path_bytes);
+    return dt_bytes (self->path.data, self->path.bytes);
 }
 
 // Count the steps, and hold them against the node's limits before the first is taken.

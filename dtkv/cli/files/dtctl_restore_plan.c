@@ -43,7 +43,9 @@ static bool s_is_left_out (dtctl_restore_plan_t *self)
     self->locks += (flags & DTKV_NODE_LOCK) != 0;
     self->temporary += (flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY)) == DTKV_NODE_TEMPORARY;
     self->mounts += (flags & DTKV_NODE_MOUNT) != 0;
-    self->topics += (flags & DTKV_NODE_TOPIC) != 0;
+    // The key `partitions` is not counted in addition to the partitions.
+    self->topics +=
+        (flags & DTKV_NODE_TOPIC) && ((flags & DTKV_NODE_DIRECTORY) || self->wanted == self->top);
     if ((flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY | DTKV_NODE_TOPIC)) == 0 &&
         !s_is_own (self, path->data, path->bytes)) {
         return false;

@@ -4,7 +4,6 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_mount.h"
 #include "dtkv/client/dt_client_mount.h"
-#include "transport/protocol/protocol_topic.h"
 
 typedef struct {
     dtctl_t *dtctl;
@@ -54,13 +53,39 @@ static int s_take_flags (s_layout_t *self)
     return 0;
 }
 
-// Refuse an existing topic or a mistyped group before anything is created.
+// Set *is_incomplete if a partition is missing. Returns 0, or an exit code after complaining.
+static int s_find_missing (dtctl_t *dtctl, const dt_partitioned_t *topic, bool *is_incomplete)
+{
+    const dt_call_options_t options = {.group = dtctl->group};
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < dt_partitioned_count (topic); i++) {
+        const dt_bytes_t path = dt_partitioned_path (topic, i);
+        dt_result_t *result;
+        const int code = dt_client_topic_get (dtctl->client, path, &options, &result);
+        const bool is_missing =
+            code == DT_NOT_FOUND || code == DT_NOT_TOPIC || (code == DT_MOVED && dtctl->group == 0);
+        if (is_missing) {
+            dtctl_complain (
+                "note: %.*s is missing; it will get this command's settings, and no queues",
+                (int) path.bytes, (const char *) path.data);
+            *is_incomplete = true;
+        }
+        rc = s_end ("topic add", path, is_missing, code, &result);
+    }
+    return rc;
+}
+
+// Refuse a complete topic, another count or a mistyped group before anything is created.
 static int s_check (const s_layout_t *self)
 {
     dtctl_t *dtctl = self->dtctl;
     dtctl_partitions_t existing;
     int rc = dtctl_partitions_open (&existing, dtctl, self->path);
-    if (existing.partitioned) {
+    bool is_incomplete = false;
+    if (existing.partitioned && existing.count == self->count) {
+        rc = s_find_missing (dtctl, existing.partitioned, &is_incomplete);
+    }
+    if (rc == 0 && existing.partitioned && !is_incomplete) {
         dtctl_complain ("topic add %s: it already exists, with %u partitions",
                         dtctl->args.arguments[1], existing.count);
         rc = DTCTL_EXIT_PRECONDITION;
@@ -184,12 +209,8 @@ int dtctl_layout_unmount (dtctl_t *dtctl, dt_bytes_t partition)
 int dtctl_layout_remove (dtctl_t *dtctl, dt_bytes_t path)
 {
     const dt_call_options_t options = dtctl_write_options (dtctl, 0);
-    dt_buffer_t key = {0};
-    dt_buffer_printf (&key, "%.*s." PROTOCOL_PARTITIONS_KEY, (int) path.bytes,
-                      (const char *) path.data);
     dt_result_t *result;
-    int code = dt_client_remove (dtctl->client, dt_bytes (key.data, key.bytes), &options, &result);
-    dt_buffer_deinit (&key);
+    int code = dt_client_partitions_set (dtctl->client, path, 0, &options, &result);
     const int rc = s_end ("topic rm", path, code == DT_NOT_FOUND, code, &result);
     code = rc ? DT_SUCCESS : dt_client_remove (dtctl->client, path, &options, NULL);
     if (code != DT_SUCCESS && code != DT_NOT_FOUND) {

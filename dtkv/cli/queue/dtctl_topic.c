@@ -247,7 +247,6 @@ static int s_trim (dtctl_t *self, const dtctl_partitions_t *topics)
 // What a removal would lose. Queues keep copies of their jobs, so messages are not all.
 typedef struct {
     bool is_partitioned;
-    uint32_t found; // The topics that exist.
     uint64_t messages;
     uint64_t open;
     uint64_t dead;
@@ -277,7 +276,6 @@ static int s_count_losses (dtctl_t *self, dt_bytes_t path, uint32_t number, void
         removal->open += each.queue.held + each.queue.delayed + each.queue.ready;
         removal->dead += each.queue.dead;
     }
-    removal->found += code == 0;
     removal->messages += topic.end - topic.first;
     removal->timers += topic.timers;
     removal->ids[number] = topic.id;
@@ -287,13 +285,6 @@ static int s_count_losses (dtctl_t *self, dt_bytes_t path, uint32_t number, void
 
 static int s_confirm_removal (dtctl_t *self, const s_removal_t *removal)
 {
-    // Any directory may have a key with that name.
-    if (removal->found == 0) {
-        dtctl_complain (
-            "topic rm %s: none of its partitions exists; give --yes to remove its key `partitions`",
-            self->args.arguments[1]);
-        return DTCTL_EXIT_USAGE;
-    }
     char timers[40] = "", jobs[80] = "", question[200];
     if (removal->timers > 0) {
         (void) snprintf (timers, sizeof timers, ", %" PRIu64 " timers", removal->timers);

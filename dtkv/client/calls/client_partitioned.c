@@ -94,14 +94,9 @@ static int s_read_count (s_steps_t *self, uint32_t *count)
     if (code || !dt_result_node (self->result, &node)) {
         return code ? code : DT_MALFORMED;
     }
-    // A consumer can have that name, and its position is a number too.
-    if (node.flags & DT_NODE_TOPIC) {
-        return s_fail (self, DT_NOT_FOUND, "the topic is not partitioned");
-    }
-    *count = dt_partitions_parse (node.value);
+    *count = node.flags == DT_NODE_TOPIC ? dt_partitions_parse (node.value) : 0;
     return *count ? DT_SUCCESS
-                  : s_fail (self, DT_INVALID_VALUE,
-                            "the key `partitions` does not hold a number from 1 to 256");
+                  : s_fail (self, DT_INVALID_VALUE, "the path is not a partitioned topic");
 }
 
 // DT_SUCCESS_OVERWRITE if the key has this count, and DT_NOT_FOUND if there is no key.
@@ -109,6 +104,10 @@ static int s_check_count (s_steps_t *self, uint32_t count)
 {
     uint32_t found = 0;
     const int code = s_read_count (self, &found);
+    if (code == DT_INVALID_VALUE) {
+        return s_fail (self, DT_VALUE_EXISTS,
+                       "the name `partitions` is already in use in this directory");
+    }
     if (code || found == count) {
         return code ? code : DT_SUCCESS_OVERWRITE;
     }
@@ -134,16 +133,6 @@ static int s_add_directory (s_steps_t *self, dt_bytes_t beyond, const dt_call_op
     return code == DT_DIR_EXISTS ? DT_SUCCESS : code;
 }
 
-static int s_add_key (s_steps_t *self, uint32_t count)
-{
-    char value[16];
-    (void) snprintf (value, sizeof value, "%" PRIu32, count);
-    const int code = dt_client_compare_and_set (
-        self->client, dt_bytes (self->key.data, self->key.bytes), &(dt_condition_t){.absent = true},
-        &(dt_bytes_t){value, strlen (value)}, &self->write, s_reply (self));
-    return code == DT_CAS_MISMATCH ? s_check_count (self, count) : code;
-}
-
 static int s_add (s_steps_t *self, uint32_t count, const dt_topic_settings_t *settings,
                   const dt_call_options_t *options)
 {
@@ -165,7 +154,9 @@ static int s_add (s_steps_t *self, uint32_t count, const dt_topic_settings_t *se
         code = code == DT_SUCCESS_OVERWRITE ? DT_SUCCESS : code;
     }
     free (paths);
-    return code ? code : s_add_key (self, count);
+    return code ? code
+                : dt_client_partitions_set (self->client, self->path, count, &self->write,
+                                            s_reply (self));
 }
 
 int dt_client_partitioned_add (dt_client_t *self, dt_bytes_t path, uint32_t count,

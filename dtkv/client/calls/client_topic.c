@@ -3,6 +3,7 @@
 #include "dtkv/client/calls/client_topic.h"
 
 #include "dtkv/client/calls/client_sync.h"
+#include "dtkv/client/dt_client_partition.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
@@ -159,6 +160,25 @@ int dt_client_topic_source (dt_client_t *self, dt_bytes_t path, dt_bytes_t sourc
                             const dt_call_options_t *options, dt_result_t **result_p)
 {
     WAIT_FOR (self, result_p, dt_client_topic_source_async, path, source, options);
+}
+
+static int s_send_partitions (dt_client_t *self, dt_bytes_t path, uint32_t count,
+                              const dt_call_options_t *options, dt_callback_t *callback, void *user)
+{
+    s_body_t body = {.call = s_call (DT_OPERATION_PARTITIONS_SET, options, callback, user),
+                     .elements = 2};
+    const int rc = s_begin (&body, self, path);
+    if (rc) {
+        return rc;
+    }
+    s_number_or_nil (&body, count, count == 0);
+    return s_end (&body);
+}
+
+int dt_client_partitions_set (dt_client_t *self, dt_bytes_t path, uint32_t count,
+                              const dt_call_options_t *options, dt_result_t **result_p)
+{
+    WAIT_FOR (self, result_p, s_send_partitions, path, count, options);
 }
 
 int dt_client_topic_get_async (dt_client_t *self, dt_bytes_t path, const dt_call_options_t *options,

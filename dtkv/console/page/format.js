@@ -74,6 +74,7 @@ const DEPTHS = {
   topic: 0,
   consumer: 1,
   'feed source': 1,
+  'partition count': 1,
   'timer directory': 1,
   'producer directory': 1,
   timer: 2,
@@ -85,7 +86,8 @@ export function topicOf(item) {
   const depth = DEPTHS[item?.kind];
   if (depth === undefined) return null;
   const names = item.path.split('/').filter(Boolean);
-  return names.slice(0, names.length - depth).join('/');
+  const end = item.kind === 'partition count' ? '/' : ''; // A partitioned topic is a directory.
+  return names.slice(0, names.length - depth).join('/') + end;
 }
 
 /** @param {{ text?: string, base64?: string } | undefined} value @returns {Uint8Array<ArrayBuffer>} */

@@ -22,6 +22,13 @@ int dtkv_consumer_add (dtkv_context_t *self, const dtkv_path_t *path, const char
                                   "the name of a consumer can have at most %d bytes",
                                   PROTOCOL_CONSUMER_NAME_BYTES_MAX);
     }
+    // Clients recognize a partitioned topic by a key with this name and the topic flag.
+    if (dtkv_path_name_bytes (path) == strlen (PROTOCOL_PARTITIONS_KEY) &&
+        memcmp (dtkv_path_name (path), PROTOCOL_PARTITIONS_KEY, dtkv_path_name_bytes (path)) == 0) {
+        return dtkv_topic_refuse (
+            self->why, DTKV_INVALID_KEY,
+            "the name `partitions` is reserved; give the consumer another name");
+    }
     if (dtkv_topic_count_consumers (topic) >= PROTOCOL_CONSUMERS_MAX) {
         return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
                                   "the topic already has %d consumers, which is the limit",

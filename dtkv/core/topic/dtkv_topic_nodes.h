@@ -6,6 +6,8 @@
 //     @timers.NAME      a timer (dtkv_timer.h)
 //     @producers.NAME   a named producer (dtkv_producer.h)
 //     @source           the path whose changes the topic gets (dtkv_feeds.h)
+//
+// Outside topics, only the key `partitions` of a partitioned topic has the flag.
 
 #ifndef DTKV_TOPIC_NODES_H
 #define DTKV_TOPIC_NODES_H

@@ -22,7 +22,7 @@ enum {
     DTKV_NODE_TEMPORARY = 4,
     DTKV_NODE_MOUNT = 8, // a value that says where the subtree lives (dtkv_mounts.h)
     DTKV_NODE_ATTACHED = 16, // a temporary value that others than its owner may change, too
-    DTKV_NODE_TOPIC = 32, // A topic, or a node inside one (dtkv_topic_nodes.h).
+    DTKV_NODE_TOPIC = 32, // A topic, a node inside one, or a count of partitions (dtkv_topic_nodes.h).
 };
 
 enum { DTKV_NODE_LARGE_BYTES = 2048 }; // A value of at least this size is large.

@@ -8,9 +8,17 @@ import {
   naming,
 } from './errors.js';
 import { partitionOf } from './murmur.js';
-import { compareAndSet, stat } from './operations.js';
+import { stat } from './operations.js';
 import { checkOptions, guardsOf, optionsAt, ownOptions } from './options.js';
-import { SETTINGS, field, publishing, toBatch, toFields, topicAdd } from './topics.js';
+import {
+  SETTINGS,
+  field,
+  partitionsSet,
+  publishing,
+  toBatch,
+  toFields,
+  topicAdd,
+} from './topics.js';
 
 /** @import { NewMessage, Options, Path, Producer, Published, Store, Value, Worker } from '../index.js' */
 /** @import { Run } from './job.js' */
@@ -36,12 +44,8 @@ async function readCount(run, path, options) {
     0,
   );
   if (!found) return 0;
-  const count = !found.topic && /^[1-9]\d*$/.test(found.value) ? Number(found.value) : Infinity;
-  if (count <= COUNT_MAX) return count;
-  throw new DongtingError(
-    codes.INVALID_VALUE,
-    `${key} must be a key with a number from 1 to ${COUNT_MAX}`,
-  );
+  if (found.topic && found.value) return Number(found.value);
+  throw new DongtingError(codes.INVALID_VALUE, `${path} is not a partitioned topic`);
 }
 
 /** @param {Run} run @param {string} path @param {number} count @param {Options} options */
@@ -51,25 +55,14 @@ export async function partitionedAdd(run, path, count, options) {
   if (!Number.isInteger(count) || count < 1 || count > COUNT_MAX) {
     throw new TypeError(`the number of partitions must be from 1 to ${COUNT_MAX}, not ${count}`);
   }
-  const checkCount = async () => {
-    const found = await readCount(run, path, { timeout: options.timeout, signal: options.signal });
-    if (!found || found === count) return;
-    throw new DongtingError(
-      codes.VALUE_EXISTS,
-      `${path} already has ${found} partitions, not ${count}`,
-    );
-  };
-  await checkCount();
+  const mark = () => run(() => partitionsSet(path, count), [options], 0);
+  const { timeout, signal } = options;
+  // The node refuses another count or an ordinary key before any partition is added.
+  if (await run(() => stat(`${path}.partitions`), [{ timeout, signal }], 0)) await mark();
   for (let i = 0; i < count; i++) {
     await run((own) => topicAdd(`${path}.${i}`, { ...own, existOk: true }), [options], 0);
   }
-  const written = await run(
-    () => compareAndSet(`${path}.partitions`, null, String(count)),
-    [options],
-    0,
-  );
-  if (!written) await checkCount();
-  return { created: Boolean(written) };
+  return { created: (await mark()).created };
 }
 
 export class Partitioned {

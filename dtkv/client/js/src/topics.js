@@ -18,6 +18,7 @@ const TOPIC_LIST = 136;
 export const PUBLISH = 137;
 const POSITION_SET = 139;
 const TOPIC_SOURCE = 158;
+const PARTITIONS_SET = 159;
 
 export const [EITHER, ADD, CHANGE, ENSURE] = [0, 1, 2, 3];
 const PARENTS = 1;
@@ -173,6 +174,11 @@ export function topicAdd(path, options) {
     [text(path), adding(options), settings(options), parents ? PARENTS : 0],
     added,
   );
+}
+
+/** @param {string} path @param {number} count */
+export function partitionsSet(path, count) {
+  return operation(PARTITIONS_SET, [text(path), count], added);
 }
 
 /** @param {Path} path @param {TopicSettings} options */

@@ -75,6 +75,7 @@ QUEUE_SET, QUEUE_REMOVE, TAKE, TAKE_READ, TAKE_EXTEND, TAKE_END = 142, 143, 144,
 SETTLE, JOB_LIST, DEAD_SETTLE = 148, 149, 150
 TIMER_SET, TIMER_CANCEL, TIMER_GET, TIMER_LIST = 151, 152, 153, 154
 PRODUCER_OPEN, PRODUCER_REMOVE, PRODUCER_LIST, TOPIC_SOURCE = 155, 156, 157, 158
+PARTITIONS_SET = 159
 
 (
     PARENTS,
@@ -956,6 +957,10 @@ def to_batch(messages: Messages) -> List[Fields]:
 def publish_many(path: Text, messages: Messages) -> Request[int]:
     """Append several messages atomically, and return the offset of the first. Each is a value or a Message."""
     return publishing(to_path(path), to_batch(messages))
+
+
+def marking_partitions(key: bytes, count: int) -> Request[bool]:
+    return Request(PARTITIONS_SET, [key, count], lambda reply: reply.code == 0, places=[key])
 
 
 def topic_source(path: Text, source: Optional[Text]) -> Request[int]:

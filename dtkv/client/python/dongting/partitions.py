@@ -1,13 +1,12 @@
 """Partitioned topics, a convention of the clients (docs/PROTOCOL.md, "Partitions"). Pure."""
 
 import random
-import re
 from typing import Any, Coroutine, Dict, List, Optional, Sequence, TypeVar, Union
 
 from . import operations as do, queue_admin
 from .arguments import to_number
 from .engine import Engine, Options
-from .errors import DongtingError, InvalidValue, OutcomeUnknown, ValueExists
+from .errors import DongtingError, InvalidValue, OutcomeUnknown
 from .operations import Fields, Text, to_path, to_text
 from .topics import Published
 from .worker import Worker
@@ -64,10 +63,9 @@ def _child(path: Text, name: object) -> str:
 
 async def _read_count(engine: Engine, options: Options, path: Text) -> int:
     node = await engine.do(do.node(_child(path, "partitions")), options)
-    value = b"" if node.is_topic or node.is_mount else node.value or b""
-    if not re.fullmatch(rb"[1-9][0-9]{0,2}", value) or int(value) > COUNT_MAX:
-        raise InvalidValue(f"{node.path} must be a key with a number from 1 to {COUNT_MAX}")
-    return int(value)
+    if not node.is_topic or not node.value:
+        raise InvalidValue(f"{to_text(path)} is not a partitioned topic")
+    return int(node.value)
 
 
 async def partitioned_add(
@@ -80,20 +78,12 @@ async def partitioned_add(
     count, key = to_number("count", count, 1, COUNT_MAX), _child(path, "partitions")
     options = options._replace(stale=None)
     adds = [do.topic_add(_child(path, n), exist_ok=True, **settings) for n in range(count)]
-
-    async def check_count() -> None:
-        found = await _read_count(engine, options, path)
-        if found != count:
-            raise ValueExists(f"{to_text(path)} already has {found} partitions, not {count}")
-
     if await engine.do(do.exists(key), options):
-        await check_count()
+        # The node refuses another count or an ordinary key before any partition is added.
+        await engine.do(do.marking_partitions(to_path(path), count), options)
     for add in adds:
         await engine.do(add, options)
-    created = await engine.do(do.compare_and_set(key, str(count)), options)
-    if not created:
-        await check_count()
-    return created
+    return await engine.do(do.marking_partitions(to_path(path), count), options)
 
 
 class Partitions:
