@@ -41,6 +41,7 @@ static const char *const s_labels[PROTOCOL_ROWS][LABELS_MAX] = {
     [PROTOCOL_TOPIC_TRIM] = {"path", "before offset", "topic"},
     [PROTOCOL_TOPIC_REMOVE] = {"path", "topic"},
     [PROTOCOL_TOPIC_SOURCE] = {"path", "source"},
+    [PROTOCOL_PARTITIONS_SET] = {"path", "count"},
     [PROTOCOL_QUEUE_SET] = {"path", "mode", "settings", "to offset"},
     [PROTOCOL_QUEUE_REMOVE] = {"path", "queue"},
     [PROTOCOL_DEAD_SETTLE] = {"path", "redrive", "from offset", "count"},
