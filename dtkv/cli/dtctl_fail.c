@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_watch.h"
@@ -171,8 +172,9 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
         return "dtctl work and dtctl queue are for queues; dtctl read and dtctl position are for "
                "positions";
     case DT_NOT_TOPIC:
-        return "dtctl topic list shows the topics; to use all partitions of one, you must be "
-               "allowed to read its key `partitions`";
+        return dtctl_partitioned_was_denied ()
+                   ? "if it is a partitioned topic, you must be allowed to read its key `partitions`"
+                   : "dtctl topic list shows the topics";
     case DT_TRIMMED:
         return "to continue after the gap, move a consumer with dtctl position set PATH NAME "
                "first; without a consumer, read with --from first";

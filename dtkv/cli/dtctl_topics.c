@@ -1,7 +1,6 @@
 #include "dtkv/cli/dtctl_topics.h"
 
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/client/dt_client_partition.h"
 #include "transport/protocol/protocol_topic.h"
 
 int dtctl_topic_get (dtctl_t *self, dt_bytes_t path, dt_topic_t *topic, dt_result_t **result_p)
@@ -10,7 +9,9 @@ int dtctl_topic_get (dtctl_t *self, dt_bytes_t path, dt_topic_t *topic, dt_resul
     dt_result_t *result;
     const int code = dt_client_topic_get (self->client, path, &options, &result);
     if (code) {
-        return dtctl_fail_free (self->command->name, path, code, &result);
+        const int rc = dtctl_fail_topic (self, self->command->name, path, false, code, result);
+        dt_result_free (&result);
+        return rc;
     }
     const int rc = dt_result_topic (result, topic) ? 0 : dtctl_fail_answer (self->command->name);
     if (rc == 0 && result_p) {
@@ -65,18 +66,42 @@ int dtctl_check_name (dtctl_t *self, const char *where, dt_bytes_t name)
     return 0;
 }
 
-int dtctl_need_one_partition (dtctl_t *self, dt_bytes_t path, int rc)
+static _Thread_local bool s_was_denied;
+
+int dtctl_partitioned_open (dtctl_t *self, dt_bytes_t path, const dt_call_options_t *options,
+                            dt_partitioned_t **topic_p, dt_result_t **result_p)
+{
+    const int code = dt_partitioned_open (self->client, path, options, topic_p, result_p);
+    s_was_denied = code == DT_DENIED;
+    return code;
+}
+
+bool dtctl_partitioned_was_denied (void)
+{
+    return s_was_denied;
+}
+
+int dtctl_need_one_partition (dt_bytes_t path, uint32_t count, bool takes_key)
+{
+    const int bytes = (int) path.bytes;
+    const char *text = path.data;
+    dtctl_complain ("%.*s is a partitioned topic, but this needs one partition: give %sone of "
+                    "%.*s.0 to %.*s.%u",
+                    bytes, text, takes_key ? "the message's key with -k, or " : "", bytes, text,
+                    bytes, text, count - 1);
+    return DTCTL_EXIT_PRECONDITION;
+}
+
+int dtctl_fail_topic (dtctl_t *self, const char *action, dt_bytes_t path, bool takes_key, int code,
+                      const dt_result_t *result)
 {
     const dt_call_options_t options = {.group = self->group};
     dt_partitioned_t *topic = NULL;
-    if (rc == DTCTL_EXIT_PRECONDITION && path.bytes > 0 &&
-        dt_partitioned_open (self->client, path, &options, &topic, NULL) == DT_SUCCESS) {
-        const int bytes = (int) path.bytes;
-        const char *text = path.data;
-        dtctl_complain ("%.*s is a partitioned topic, but this needs one partition: give one of "
-                        "%.*s.0 to %.*s.%u",
-                        bytes, text, bytes, text, bytes, text, dt_partitioned_count (topic) - 1);
+    if (code != DT_NOT_TOPIC || path.bytes == 0 ||
+        dtctl_partitioned_open (self, path, &options, &topic, NULL) != DT_SUCCESS) {
+        return dtctl_fail (action, path, code, result);
     }
+    const int rc = dtctl_need_one_partition (path, dt_partitioned_count (topic), takes_key);
     dt_partitioned_close (&topic);
     return rc;
 }

@@ -4,7 +4,7 @@
 #define DTCTL_TOPICS_H
 
 #include "dtkv/cli/dtctl.h"
-#include "dtkv/client/dt_client_queue.h"
+#include "dtkv/client/dt_client_partition.h"
 
 // Describe a topic. On success, its consumers and source point into *result_p, which the caller
 // frees. If result_p is NULL, it has none. Returns 0, or an exit code after complaining.
@@ -20,9 +20,18 @@ int dtctl_check_consumer (dtctl_t *self, const char *where, dt_bytes_t name);
 // The same for a timer or a producer.
 int dtctl_check_name (dtctl_t *self, const char *where, dt_bytes_t name);
 
-// After a command that works on one topic has ended with `rc`: if that is because the path is a
-// partitioned topic, name its partitions. Returns `rc`.
-int dtctl_need_one_partition (dtctl_t *self, dt_bytes_t path, int rc);
+// dt_partitioned_open, which also notes whether it was denied. A partitioned topic then looks like
+// a directory, so the advice for DT_NOT_TOPIC names the permission. Both are for the calling thread.
+int dtctl_partitioned_open (dtctl_t *self, dt_bytes_t path, const dt_call_options_t *options,
+                            dt_partitioned_t **topic_p, dt_result_t **result_p);
+bool dtctl_partitioned_was_denied (void);
+
+// Complain that the command needs one of the `count` partitions, and return the exit code.
+int dtctl_need_one_partition (dt_bytes_t path, uint32_t count, bool takes_key);
+
+// dtctl_fail for a request to one topic, or the complaint above if the path has partitions.
+int dtctl_fail_topic (dtctl_t *self, const char *action, dt_bytes_t path, bool takes_key, int code,
+                      const dt_result_t *result);
 
 // What a key or directory with DT_NODE_TOPIC is.
 typedef struct {

@@ -57,6 +57,10 @@ DT_PUBLIC int dt_producer_publish (dt_producer_t *self, const dt_message_t *mess
 // refuses to publish. Open it again, and continue with the same messages from its sequence on.
 DT_PUBLIC bool dt_producer_in_doubt (const dt_producer_t *self);
 
+// The first partition that has failed in the last publish, or the topic if it has no partitions.
+// Empty if none has failed. It is valid until the producer is closed.
+DT_PUBLIC dt_bytes_t dt_producer_failed_topic (const dt_producer_t *self);
+
 // Free a producer and null the pointer. Accepts NULL. The topic still remembers the name.
 DT_PUBLIC void dt_producer_close (dt_producer_t **self_p);
 

@@ -31,6 +31,10 @@ await page.goto(`${address}#/keys/feed/@source`);
 await see('This feed source belongs to the topic feed.');
 await follow('Open topic');
 await see('shop/<b>');
+await see(/change: create, kind: key, index: \d+/);
+await see('change: remove, kind: key');
+await page.goto(`${address}#/topics/events`);
+await see('events/10');
 
 for (const [kind, name] of [
   ['producer', 'import'],

@@ -44,16 +44,15 @@ def test_a_timer_is_set_moved_and_cancelled(workspace: Workspace) -> None:
         ("a", "created"),
         ("\x1b -k k -H h=1", "replaced"),
         ("c --keep-existing", "kept"),
-        ("", "moved"),
     ):
         check_equal(field(node, f"timer set a.t n --delay 2d {rest}", "result"), [result])
     check_equal(run(node, "timer show a.t n").lines[1:], ["k\th=1\t\\x1b"])
     check_equal([round(ms / 86400_000) for ms in field(node, "timer list a.t", "left_ms")], [2])
     says(run(node, "topic rm a.t", 2), "0 messages, 1 timers")
     run(node, "timer cancel a.t n --guard l=1", 4)
-    run(node, "timer set a.t n --at 2020-01-01")
+    check_equal(field(node, "timer move a.t n --at 2020-01-01", "result"), ["moved"])
     check_equal(run(node, "read a.t -f -n1").out, b"\x1b\n")
-    for line in "cancel a.t n", "show a.t n", "set a.t n --delay 1", "list b":
+    for line in "cancel a.t n", "show a.t n", "move a.t n --delay 1", "list b":
         run(node, f"timer {line}", 3)
     name = run(node, "publish a.t --at 2099-01-01 v").text.split()[-1]
     check_equal(field(node, f"timer show a.t {name}", "value"), ["v"])
@@ -75,6 +74,10 @@ def test_bad_input_changes_nothing(workspace: Workspace) -> None:
         "timer set a.t n.m v --delay 1",
         "timer set a.t @n v --delay 1",
         "timer cancel a.t n --delay 1",
+        "timer move a.t n",
+        "timer move a.t n v --delay 1",
+        "timer move a.t n --nil --delay 1",
+        "topic partition a.t",
         "timer list a.t n",
         "publish a.t v --delay soon",
         "publish a.t v --delay 1 --producer p",
@@ -285,6 +288,8 @@ def test_commands_use_all_partitions_or_name_them(workspace: Workspace) -> None:
     run(node, "topic add e --partitions 3")
     for line in (
         "read e",
+        "read e --consumer c --from 0",
+        "position set e c 1h",
         "position set e c 0",
         "position set e c end",
         "topic trim e --before 0",
@@ -292,7 +297,12 @@ def test_commands_use_all_partitions_or_name_them(workspace: Workspace) -> None:
         "timer set e n v --delay 1",
         "timer cancel e n",
     ):
-        says(run(node, line, 4), "e.0 to e.2")
+        ran = run(node, line, 4)
+        says(ran, "e.0 to e.2")
+        check_equal(len(ran.err.splitlines()), 1)
+    run(node, "mkdir d")
+    for line in "read d", "publish d v", "topic partition d -k a":
+        check("allowed" not in run(node, line, 4).err, "no permission is missing")
     says(node.ctl("txn", "publish e v", code=4), "e.0 to e.2")
     run(node, "publish e")
     run(node, "publish e --input json", stdin=keyed(10))
@@ -325,7 +335,7 @@ def test_a_full_partition_loses_no_line_silently(workspace: Workspace) -> None:
     for i in range(3):
         run(node, f"topic trim e.{i} --before end")
     line = "publish e --input json --producer p"
-    run(node, line, 8, keyed(40))
+    says(run(node, line, 8, keyed(40)), "publish e.1: ")
     check_equal(field(node, "producer list e", "sequence"), [40, 0, 40])
     says(run(node, line, 4, keyed(50).replace(b"39", b"93")), "does not begin with")
     says(run(node, line, 4, keyed(39)), "is shorter")
@@ -369,6 +379,7 @@ def test_publishing_needs_only_its_own_permissions(workspace: Workspace) -> None
     for topic in "t", "e":
         for flag in "-kk", "--delay=1d", "--producer=p":
             guarded.ask(user, "publish", topic, "v", flag)
+        guarded.ask(user, "txn", f"publish -k a {topic} v")
         guarded.ask(user, "timer", "list", topic, code=5)
     guarded.ask(user, "topic", "add", "f", "--source=secret", code=5)
     guarded.admin("topic", "add", "f")
@@ -387,6 +398,75 @@ def test_a_worker_that_starts_in_a_read_only_group_waits(workspace: Workspace) -
     check_equal(workers[0].wait(lib.WAIT_S), 130)
     run(node, "group set 5 read-only=no")
     check_equal((workers[1].wait(lib.WAIT_S), workers[1].stdout.read()), (0, b"v"))
+
+
+def test_a_refused_mount_removes_only_its_own_directories(workspace: Workspace) -> None:
+    node = with_group(workspace)
+    run(node, "put -p s.o.a 1")
+    run(node, "topic add s.f --source s.o")
+    run(node, "-g5 mkdir s")
+    check("move-subtree" not in run(node, "mount s.o.x 5", 4).err, "a move would not help")
+    check_equal(run(node, "-g5 ls -R").lines, ["s."])
+    run(node, "-g5 rm s")
+    says(run(node, "mount s.o.x 5", 4), "change feed")
+    check_equal(run(node, "-g5 ls -R").lines, [])
+    run(node, "move-subtree s --to 5")
+
+
+def test_a_key_selects_the_partition_of_timers_and_transactions(workspace: Workspace) -> None:
+    node = with_group(workspace)
+    run(node, "topic add e --partitions 2 --groups 1,5")
+    keys = {run(node, f"topic partition e -k {key}").lines[0]: key for key in "abcdef"}
+    check_equal(sorted(keys), ["e.0", "e.1"])
+    for path, key in keys.items():
+        for line in "set e n v --delay 1h", "move e n --delay 2h", "show e n", "cancel e n":
+            check_equal(field(node, f"timer {line} -k {key}", "topic"), [path])
+        run(node, f"publish e 1 -k {key}")
+        node.ctl("txn", f"publish -k {key} e 2", f"timer-set --delay 1h -k {key} e n v")
+        node.ctl("txn", f"timer-move --delay 2h -k {key} e n")
+        check_equal(field(node, "timer list e", "topic"), [path])
+        node.ctl("txn", f"timer-cancel -k {key} e n")
+        check_equal(run(node, "timer list e").lines, [])
+        run(node, f"work {path} --consumer q --txn -n1 -- echo publish -k {key} e 3")
+    node.ctl("txn", *(f"publish -k {key} e 4" for key in keys.values()), code=4)
+    check_equal([run(node, f"read {path}").out for path in keys], [numbers(1, 4)] * 2)
+
+
+def test_timer_set_reads_its_input(workspace: Workspace) -> None:
+    node = node_with_topic(workspace)
+    line = "timer set a.t n --delay 2h"
+    run(node, line + " old")
+    run(node, line, 0, b"new\r\nnewer\n")
+    says(run(node, line, 2), "timer move")
+    run(node, line, 8, b"\n" * 10_001)
+    check_equal(field(node, "timer show a.t n", "value"), ["new", "newer"])
+
+
+def test_common_slips_are_accepted_or_explained(workspace: Workspace) -> None:
+    node = node_with_topic(workspace)
+    run(node, "put -p --ttl 1h s.t v")
+    says(run(node, "mv s s2", 4), "contains a temporary key")
+    for delay in "1w", "1y", "10min":
+        says(run(node, f"publish a.t v --delay {delay}", 2), "ms, s, m, h or d")
+    ran = node.ctl("txn", "-n", "publish --at 2031-05-01T09:00:00,123456789+01:00 a.t v")
+    check("T08:00:00.123Z" in ran.text, ran.text)
+    line = "publish a.t --input json"
+    run(node, line, 0, keyed(2) + b"\n \r\n")
+    says(run(node, line, 2, keyed(1) + b"\n" + keyed(1)), "line 2 is blank")
+    check_equal(show(node)["end"], 3)
+
+
+def test_batches_fit_into_small_segments(workspace: Workspace) -> None:
+    node = workspace.node(segment_size="64KiB")
+    lines = b"".join(b"%099d\n" % i for i in range(2000))
+    for topic, layout in ("t", ""), ("e", "--partitions 2"):
+        run(node, f"topic add {topic} {layout}")
+        for flag in "", "--producer p", "--delay 1d":
+            run(node, f"publish {topic} -k a {flag}", 0, lines)
+        run(node, f"publish {topic} -k a", 8, b"x" * 70_000)
+        path = run(node, f"topic partition {topic} -k a").lines[0]
+        check(run(node, f"read {path}").out == lines * 2, "each line arrives once, in order")
+        check_equal(sum(field(node, f"timer list {topic}", "messages")), 2000)
 
 
 if __name__ == "__main__":

@@ -132,7 +132,8 @@ def test_the_page_shows_a_queue_and_settles_its_dead_letters(workspace: lib.Work
 
 def test_the_page_shows_timers_producers_feeds_and_partitions(workspace: lib.Workspace) -> None:
     chromium = find_chromium()
-    api = Api(workspace.node(console="tcp://127.0.0.1:*"))
+    node = workspace.node(console="tcp://127.0.0.1:*")
+    api = Api(node)
     for name, count in ("events", 11), ("broken", 2):
         api(201, f"PUT partitions/{name}?count={count}")
     api(204, "DELETE topics/broken/0")
@@ -141,6 +142,8 @@ def test_the_page_shows_timers_producers_feeds_and_partitions(workspace: lib.Wor
         api.fill(topic, 1)
     api(201, "PUT topics/feed")
     api(200, "PUT sources/feed", {"source": "shop/%3Cb%3E"})
+    node.ctl("put", "-p", "shop.<b>", "1")
+    node.ctl("rm", "shop.<b>")
     api(201, "PUT queues/mail/senders", {"order_by_key": True})
     for name in *range(20), "%3Cb%3E%2F", "late":
         api(201, f"PUT timers/mail/{name}", {"delay_ms": 9000000, "messages": {"value": "<i>hi"}})

@@ -45,6 +45,14 @@ void dtctl_mount_update_catalog (dtctl_t *self)
     cluster_catalog_deinit (&catalog);
 }
 
+// A move would be refused for the same reason.
+static bool s_is_about_feed (const dt_result_t *result)
+{
+    static const char words[] = "change feed";
+    return result && result->message.bytes > 0 &&
+           memmem (result->message.data, result->message.bytes, words, sizeof words - 1);
+}
+
 int dtctl_mount (dtctl_t *self)
 {
     uint64_t group;
@@ -76,9 +84,9 @@ int dtctl_mount (dtctl_t *self)
                         "keys while it is in use, run dtctl move-subtree %s --to %s",
                         self->args.arguments[0], self->args.arguments[0], number);
         rc = DTCTL_EXIT_PRECONDITION;
-    } else if (code == DT_IS_TOPIC) {
+    } else if (code == DT_IS_TOPIC && !s_is_about_feed (result)) {
         rc = dtctl_fail ("mount", path, code, result);
-        dtctl_complain ("a mount point cannot replace a topic, or a part of a change feed's source; "
+        dtctl_complain ("a mount point cannot replace a topic; "
                         "to move topics with their messages, run dtctl move-subtree %s --to %s",
                         self->args.arguments[0], number);
     } else if (!dt_code_is_success (code)) {

@@ -352,8 +352,15 @@ int dtctl_move (dtctl_t *self)
     dt_call_options_t options = dtctl_write_options (self, s_parents (self));
     dt_result_t *result;
     int code = dt_client_move (self->client, from, to, &options, &result);
+    if (code == DT_IS_TEMP_NODE) {
+        dtctl_complain ("mv %s: it is or contains a temporary key or directory, which cannot be "
+                        "moved; dtctl ls -lR shows them, and put --convert makes a key permanent",
+                        self->args.arguments[0]);
+        dt_result_free (&result);
+        return DTCTL_EXIT_PRECONDITION;
+    }
     if (!dt_code_is_success (code)) {
-        bool source = code == DT_NOT_FOUND || code == DT_IS_TEMP_NODE || code == DT_IS_LOCK_NODE;
+        bool source = code == DT_NOT_FOUND || code == DT_IS_LOCK_NODE;
         return dtctl_fail_free (source ? "mv" : "mv to", source ? from : to, code, &result);
     }
     s_report (self, to, "moved", result);
@@ -365,7 +372,7 @@ int dtctl_move (dtctl_t *self)
 int dtctl_mkdir (dtctl_t *self)
 {
     dt_bytes_t path;
-    s_life_t life;
+    s_life_t life = {0};
     int rc = s_take_life (self, &life);
     rc = rc == 0 ? dtctl_connect (self) : rc;
     if (rc == 0) {

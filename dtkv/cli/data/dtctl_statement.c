@@ -39,8 +39,8 @@ static const struct {
     [DTCTL_DO_TIMER_SET] =
         {"timer-set",
          {.value = true, .timer = true, .due = true, .key = true, .keep_existing = true}},
-    [DTCTL_DO_TIMER_MOVE] = {"timer-move", {.timer = true, .due = true}},
-    [DTCTL_DO_TIMER_CANCEL] = {"timer-cancel", {.timer = true}},
+    [DTCTL_DO_TIMER_MOVE] = {"timer-move", {.timer = true, .due = true, .key = true}},
+    [DTCTL_DO_TIMER_CANCEL] = {"timer-cancel", {.timer = true, .key = true}},
     [DTCTL_DO_POSITION] = {"position", {.value = true, .number = true, .consumer = true}},
 };
 

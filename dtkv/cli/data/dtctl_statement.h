@@ -13,7 +13,7 @@
 //               / "mkdir" flags path / "mv" [ "-p" ] path path / "incr" flags path [ number ]
 //               / "publish" [ due ] [ key ] path bytes / "position" path consumer number
 //               / "timer-set" due [ key ] [ "--keep-existing" ] path name bytes
-//               / "timer-move" due path name / "timer-cancel" path name
+//               / "timer-move" due [ key ] path name / "timer-cancel" [ key ] path name
 //     due       = "--delay" duration / "--at" time        also with = instead of the blank
 //     key       = ( "-k" / "--message-key" ) bytes
 //     flags     = *( "-p" / "-r" / "--previous" / "--attach=" session )

@@ -333,6 +333,53 @@ int dtctl_txn_read (dtctl_t *self, int fd, const char *name, dtctl_statements_t 
     return rc;
 }
 
+static bool s_route (dtctl_t *self, dtctl_statements_t *statements)
+{
+    const dt_call_options_t options = {.group = self->group};
+    dt_partitioned_t *topic = NULL;
+    dtctl_statement_t opened = {0}; // It has the path of `topic`.
+    bool has_changed = false;
+    for (size_t i = 0; i < statements->count; i++) {
+        dtctl_statement_t *item = &statements->items[i];
+        const dt_bytes_t path = s_path (statements, item);
+        if (item->has_key && (path.bytes != opened.path_bytes ||
+                              memcmp (path.data, s_path (statements, &opened).data, path.bytes) != 0)) {
+            opened = *item;
+            dt_partitioned_close (&topic);
+            const int code = dtctl_partitioned_open (self, path, &options, &topic, NULL);
+            if (dtctl_exit_of (code, DT_OUTCOME_NOT_DONE) == DTCTL_EXIT_UNAVAILABLE) {
+                (void) dtctl_fail ("txn, looking for partitions of", path, code, NULL);
+                break;
+            }
+        }
+        if (item->has_key && topic) {
+            const dt_bytes_t partition = dt_partitioned_path_for (
+                topic, dt_bytes (statements->words.data + item->key_at, item->key_bytes));
+            item->path_at = statements->words.bytes;
+            item->path_bytes = partition.bytes;
+            dt_buffer_append (&statements->words, partition.data, partition.bytes);
+            has_changed = true;
+        }
+    }
+    dt_partitioned_close (&topic);
+    return has_changed;
+}
+
+bool dtctl_txn_route (dtctl_t *self, dtctl_statements_t *statements, const dt_result_t *result,
+                      dt_txn_t **txn_p)
+{
+    // A partition can have another group and other permissions than its directory.
+    const int code = result && result->outcome == DT_OUTCOME_NOT_DONE ? result->code : DT_SUCCESS;
+    const bool may_help = code == DT_NOT_TOPIC || code == DT_SPANS_GROUPS || code == DT_MOVED ||
+                          code == DT_DENIED || code == DT_READ_ONLY || code == DT_NOT_FOUND;
+    if (!may_help || !s_route (self, statements)) {
+        return false;
+    }
+    dt_txn_destroy (txn_p);
+    *txn_p = s_build (statements);
+    return true;
+}
+
 void dtctl_txn_blame (const dtctl_statements_t *statements, const dt_result_t *result, char *name,
                       size_t room)
 {
@@ -497,7 +544,7 @@ static void s_print_head (dtctl_t *self, bool succeeded, uint64_t index)
     }
 }
 
-static int s_send (dtctl_t *self, const dtctl_statements_t *statements)
+static int s_send (dtctl_t *self, dtctl_statements_t *statements)
 {
     dt_result_t *result = NULL;
     dt_iterator_t iterator;
@@ -506,6 +553,10 @@ static int s_send (dtctl_t *self, const dtctl_statements_t *statements)
     dt_call_options_t options =
         dt_txn_writes (txn) ? dtctl_write_options (self, 0) : dtctl_call_options (self, 0);
     int code = dt_client_transaction (self->client, txn, &options, &result);
+    if (dtctl_txn_route (self, statements, result, &txn)) {
+        dt_result_free (&result);
+        code = dt_client_transaction (self->client, txn, &options, &result);
+    }
     bool done = dt_code_is_success (code);
     dt_txn_destroy (&txn);
     char action[64] = "txn";
@@ -524,11 +575,9 @@ static int s_send (dtctl_t *self, const dtctl_statements_t *statements)
         if (failed) {
             s_name (failed, action, sizeof action);
         }
-        rc = dtctl_fail (action, failed ? s_path (statements, failed) : dt_bytes (NULL, 0), code,
-                         result);
-        if (failed && code == DT_NOT_TOPIC) {
-            rc = dtctl_need_one_partition (self, s_path (statements, failed), rc);
-        }
+        rc = failed ? dtctl_fail_topic (self, action, s_path (statements, failed),
+                                        dtctl_verb_needs (failed->verb).key, code, result)
+                    : dtctl_fail (action, dt_bytes (NULL, 0), code, result);
     } else {
         rc = !readable ? dtctl_fail_written ("txn") : succeeded ? DTCTL_EXIT_OK : DTCTL_EXIT_ELSE;
     }

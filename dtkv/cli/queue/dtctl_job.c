@@ -363,6 +363,10 @@ static dtctl_job_result_t s_settle (s_job_t *self)
     dt_result_t *result = NULL;
     bool is_uncertain = false;
     int code = s_insist_on_space (self, &result, &is_uncertain);
+    if (self->action == DT_SETTLE_ACK &&
+        dtctl_txn_route (self->options->dtctl, &self->statements, result, &self->txn)) {
+        code = s_insist_on_space (self, &result, &is_uncertain);
+    }
     if (self->action == DT_SETTLE_ACK && s_is_refused (self, code, result)) {
         code = s_insist (self, &result, &is_uncertain);
     }

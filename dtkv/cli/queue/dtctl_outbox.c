@@ -23,14 +23,15 @@ static size_t s_bytes (const dt_message_t *message)
 }
 
 bool dtctl_outbox_fits (const dtctl_outbox_t *self, const dt_message_t *message,
-                        const dt_limits_t *limits)
+                        const dt_limits_t *limits, size_t bytes_max)
 {
     const size_t bytes = self->bytes + s_bytes (message);
     const size_t items =
         self->count + 1 + (self->headers + message->header_count) / PROTOCOL_HEADERS_PER_ITEM;
-    return self->count == 0 || (items <= S_ITEMS_MAX && items <= limits->batch_items_max / 2 &&
-                                bytes <= S_BYTES_MAX && bytes <= limits->frame_bytes_max / 2 &&
-                                bytes <= limits->value_bytes_max + PROTOCOL_TIMER_EXTRA_BYTES / 2);
+    return self->count == 0 ||
+           (items <= S_ITEMS_MAX && items <= limits->batch_items_max / 2 && bytes <= bytes_max &&
+            bytes <= S_BYTES_MAX && bytes <= limits->frame_bytes_max / 2 &&
+            bytes <= limits->value_bytes_max + PROTOCOL_TIMER_EXTRA_BYTES / 2);
 }
 
 static void s_move (dt_bytes_t *bytes, uint8_t **place)

@@ -16,7 +16,7 @@ typedef struct {
 
 // Whether the message can join the others in one request or timer. Always true if there are none.
 bool dtctl_outbox_fits (const dtctl_outbox_t *self, const dt_message_t *message,
-                        const dt_limits_t *limits);
+                        const dt_limits_t *limits, size_t bytes_max);
 
 void dtctl_outbox_add (dtctl_outbox_t *self, const dt_message_t *message);
 

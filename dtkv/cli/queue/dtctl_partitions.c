@@ -11,8 +11,7 @@ static int s_open (dtctl_partitions_t *self, dtctl_t *dtctl, dt_bytes_t path,
 {
     const dt_call_options_t options = dtctl_call_options (dtctl, 0);
     *self = (dtctl_partitions_t){.path = path};
-    const int code =
-        dt_partitioned_open (dtctl->client, path, &options, &self->partitioned, result_p);
+    const int code = dtctl_partitioned_open (dtctl, path, &options, &self->partitioned, result_p);
     self->count = code ? 1 : dt_partitioned_count (self->partitioned);
     if (dtctl_exit_of (code, DT_OUTCOME_NOT_DONE) == DTCTL_EXIT_UNAVAILABLE ||
         (code == DT_UNKNOWN_GROUP && *result_p && (*result_p)->leader_address.bytes > 0)) {

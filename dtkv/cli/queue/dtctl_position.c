@@ -35,15 +35,16 @@ int dtctl_position (dtctl_t *self)
     rc = rc ? rc : dtctl_take_path (self, words[1], false, &position.topic);
     rc = rc || !sets ? rc : dtctl_start_find (self, words[3], &position);
     if (rc) {
-        return dtctl_need_one_partition (self, position.topic, rc);
+        return rc;
     }
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;
     const int code = sets ? dt_client_position_set (self->client, &position, &options, &result)
                           : dt_client_position_remove (self->client, &position, &options, &result);
     if (code) {
-        rc = dtctl_fail_free ("position", position.topic, code, &result);
-        return dtctl_need_one_partition (self, position.topic, rc);
+        rc = dtctl_fail_topic (self, "position", position.topic, false, code, result);
+        dt_result_free (&result);
+        return rc;
     }
     s_print (self->out, &position, sets, result->index);
     dt_result_free (&result);

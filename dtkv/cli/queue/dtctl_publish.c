@@ -22,10 +22,13 @@ typedef enum { S_TEXT, S_RAW, S_JSON, S_INPUTS } s_input_t;
 typedef struct {
     dtctl_t *dtctl;
     dtctl_sink_t *sink;
-    dtctl_message_t draft; // It has the key and headers of the flags, unless the input is JSON.
-    dt_buffer_t pending;   // Input that has not become a message yet.
-    uint64_t lines;        // So many have been handed to the sink.
+    dtctl_outbox_t *outbox; // It gets the messages if there is no sink.
+    size_t argument;        // The place of VALUE.
+    dtctl_message_t draft;  // It has the key and headers of the flags, unless the input is JSON.
+    dt_buffer_t pending;    // Input that has not become a message yet.
+    uint64_t lines;         // So many have been handed to the sink.
     s_input_t input;
+    bool has_blank; // A blank line has followed the last JSON message.
     bool has_lines; // The messages are the lines of standard input.
 } s_publish_t;
 
@@ -34,8 +37,8 @@ static int s_take_flags (s_publish_t *self)
     static const char *const inputs[] = {"text", "raw", "json"};
     const dtctl_args_t *args = &self->dtctl->args;
     const char *input = dtctl_args_value (args, "input");
-    const int values =
-        (args->arguments_count > 1) + dtctl_args_has (args, "file") + dtctl_args_has (args, "nil");
+    const int values = (args->arguments_count > self->argument) + dtctl_args_has (args, "file") +
+                       dtctl_args_has (args, "nil");
     if (values + (input != NULL) > 1) {
         return dtctl_usage (self->dtctl, "give only one of VALUE, --file, --nil and --input");
     }
@@ -43,12 +46,16 @@ static int s_take_flags (s_publish_t *self)
     while (input && self->input < S_INPUTS && strcmp (input, inputs[self->input]) != 0) {
         self->input++;
     }
+    if (self->outbox && self->input >= S_JSON) {
+        return dtctl_usage (self->dtctl, "--input %s: give text or raw", input);
+    }
     if (self->input == S_INPUTS) {
         return dtctl_usage (self->dtctl, "--input %s: give text, raw or json", input);
     }
     // The shell's own lines would be published.
     if (self->has_lines && self->dtctl->shell) {
-        return dtctl_usage (self->dtctl, "in dtctl shell, publish needs VALUE, --file or --nil");
+        return dtctl_usage (self->dtctl, "in dtctl shell, %s needs VALUE, --file or --nil",
+                            self->dtctl->command->name);
     }
     return dtctl_message_take_flags (&self->draft, self->dtctl);
 }
@@ -62,8 +69,9 @@ static bool s_begins (dt_bytes_t line, const char *start)
 static int s_begin_text (s_publish_t *self, dt_bytes_t *line)
 {
     if (s_begins (*line, "\xff\xfe") || s_begins (*line, "\xfe\xff")) {
-        return dtctl_usage (
-            self->dtctl, "publish: the input is UTF-16; convert it to UTF-8, or give --input raw");
+        return dtctl_usage (self->dtctl,
+                            "%s: the input is UTF-16; convert it to UTF-8, or give --input raw",
+                            self->dtctl->command->name);
     }
     if (s_begins (*line, "\xef\xbb\xbf")) {
         *line = dt_bytes ((const char *) line->data + 3, line->bytes - 3);
@@ -79,10 +87,35 @@ static int s_begin_text (s_publish_t *self, dt_bytes_t *line)
 
 static int s_refuse_length (const s_publish_t *self)
 {
-    dtctl_complain ("publish: line %" PRIu64 " is too long; the node allows at most %" PRIu64
-                    " bytes for a value",
-                    self->lines + 1, self->dtctl->limits.value_bytes_max);
+    dtctl_complain (
+        "%s: line %" PRIu64 " is too long; the node allows at most %" PRIu64 " bytes for a value",
+        self->dtctl->command->name, self->lines + 1, self->dtctl->limits.value_bytes_max);
     return DTCTL_EXIT_LIMIT;
+}
+
+static int s_add (s_publish_t *self)
+{
+    if (!self->outbox) {
+        return dtctl_sink_add (self->sink, &self->draft.message);
+    }
+    const dt_limits_t *limits = &self->dtctl->limits;
+    if (self->outbox->count >= limits->batch_items_max ||
+        self->outbox->bytes > limits->frame_bytes_max) {
+        dtctl_complain (
+            "timer set: the input is too long for one timer; use dtctl publish --delay");
+        return DTCTL_EXIT_LIMIT;
+    }
+    dtctl_outbox_add (self->outbox, &self->draft.message);
+    return 0;
+}
+
+static bool s_is_blank (dt_bytes_t line)
+{
+    const char *text = line.data;
+    while (line.bytes > 0 && (text[line.bytes - 1] == ' ' || text[line.bytes - 1] == '\t')) {
+        line.bytes--;
+    }
+    return line.bytes == 0;
 }
 
 static int s_add_line (s_publish_t *self, dt_bytes_t line)
@@ -93,6 +126,14 @@ static int s_add_line (s_publish_t *self, dt_bytes_t line)
     }
     if (self->input != S_JSON) {
         self->draft.message.value = line;
+    } else if (s_is_blank (line)) {
+        self->has_blank = true;
+        return 0;
+    } else if (self->has_blank) {
+        dtctl_complain ("publish: line %" PRIu64 " is blank, but each line must be a message; "
+                        "remove blank lines, for example with awk NF",
+                        self->lines + 1);
+        return DTCTL_EXIT_USAGE;
     } else if (!dtctl_message_parse (&self->draft, line)) {
         dtctl_complain ("publish: line %" PRIu64 ": %s", self->lines + 1, self->draft.problem);
         return DTCTL_EXIT_USAGE;
@@ -101,7 +142,7 @@ static int s_add_line (s_publish_t *self, dt_bytes_t line)
         return s_refuse_length (self);
     }
     self->lines++;
-    return dtctl_sink_add (self->sink, &self->draft.message);
+    return s_add (self);
 }
 
 // Publish the lines that the last `fresh` bytes have completed, and keep the rest.
@@ -133,9 +174,9 @@ static int s_wait (s_publish_t *self)
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
     for (int wait_ms = 0;; wait_ms = S_IDLE_MS) {
         const bool is_ready = poll (&input, 1, wait_ms) > 0;
-        const int rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL
-                       : is_ready           ? 0
-                                            : dtctl_sink_idle (self->sink);
+        const int rc = dtctl_interrupted ()      ? DTCTL_EXIT_SIGNAL
+                       : is_ready || !self->sink ? 0
+                                                 : dtctl_sink_idle (self->sink);
         if (rc || is_ready) {
             return rc;
         }
@@ -174,14 +215,27 @@ static int s_stream (s_publish_t *self)
 static int s_add_one (s_publish_t *self)
 {
     dt_message_t *message = &self->draft.message;
-    const int rc =
-        message->is_nil ? 0 : dtctl_take_value (self->dtctl, 1, &self->pending, &message->value);
-    return rc ? rc : dtctl_sink_add (self->sink, &self->draft.message);
+    const int rc = message->is_nil ? 0
+                                   : dtctl_take_value (self->dtctl, self->argument, &self->pending,
+                                                       &message->value);
+    return rc ? rc : s_add (self);
+}
+
+int dtctl_publish_collect (dtctl_t *dtctl, size_t argument, dtctl_outbox_t *outbox)
+{
+    s_publish_t self = {.dtctl = dtctl, .outbox = outbox, .argument = argument};
+    int rc = s_take_flags (&self);
+    if (rc == 0) {
+        rc = self.has_lines ? s_stream (&self) : s_add_one (&self);
+    }
+    dt_buffer_deinit (&self.pending);
+    dt_buffer_deinit (&self.draft.bytes);
+    return rc;
 }
 
 int dtctl_publish (dtctl_t *dtctl)
 {
-    s_publish_t self = {.dtctl = dtctl};
+    s_publish_t self = {.dtctl = dtctl, .argument = 1};
     dtctl->session_ttl_ms = dtctl->owner_session ? 0 : DTCTL_QUEUE_SESSION_MS;
     int rc = s_take_flags (&self);
     rc = rc ? rc : dtctl_sink_open (&self.sink, dtctl, self.has_lines);

@@ -403,10 +403,9 @@ static int s_run (dtctl_t *self, const s_action_t *action)
     dtctl_partitions_t topics;
     rc = dtctl_partitions_open (&topics, self, queue.topic);
     if (rc == 0) {
-        rc = action->run_all ? action->run_all (self, &topics, queue.consumer)
-             : topics.partitioned
-                 ? dtctl_need_one_partition (self, queue.topic, DTCTL_EXIT_PRECONDITION)
-                 : action->run (self, &queue);
+        rc = action->run_all      ? action->run_all (self, &topics, queue.consumer)
+             : topics.partitioned ? dtctl_need_one_partition (queue.topic, topics.count, false)
+                                  : action->run (self, &queue);
     }
     dtctl_partitions_close (&topics);
     return rc;

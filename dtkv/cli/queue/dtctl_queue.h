@@ -5,6 +5,7 @@
 #ifndef DTCTL_QUEUE_H
 #define DTCTL_QUEUE_H
 
+#include "dtkv/cli/queue/dtctl_outbox.h"
 #include "dtkv/cli/queue/dtctl_partitions.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 
@@ -33,6 +34,9 @@ int dtctl_queue_fail (const char *action, const dt_queue_name_t *queue, int code
 
 // Read a flag of at most 7 days. *ms stays as it is if the flag was not given.
 int dtctl_queue_take_duration (dtctl_t *self, const char *flag, uint64_t min_ms, uint64_t *ms);
+
+// Read a timer's messages as publish does, with VALUE at this argument. The caller clears the outbox.
+int dtctl_publish_collect (dtctl_t *dtctl, size_t argument, dtctl_outbox_t *outbox);
 
 // Read --delay or --at. *due stays as it is if neither was given.
 int dtctl_take_due (dtctl_t *self, dtctl_due_t *due);

@@ -81,7 +81,7 @@ static int s_fail (s_read_t *self, const char *action, int code, const dt_result
     const bool is_outage = rc == DTCTL_EXIT_UNAVAILABLE || rc == DTCTL_EXIT_UNKNOWN ||
                            (code == DT_UNKNOWN_GROUP && result && result->leader_address.bytes > 0);
     if (!self->what.follow || !self->position.topic_id || !is_outage) {
-        return dtctl_fail (action, self->position.topic, code, result);
+        return dtctl_fail_topic (self->dtctl, action, self->position.topic, false, code, result);
     }
     if (self->reported_ms == 0 || dtctl_now_ms () - self->reported_ms >= S_REMIND_MS) {
         dtctl_complain ("%s %s: %s; still trying", action, self->dtctl->args.arguments[0],
@@ -184,7 +184,7 @@ int dtctl_read (dtctl_t *dtctl)
     rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[0], false, &self.position.topic);
     rc = rc ? rc : s_note_override (&self);
     if (rc) {
-        return dtctl_need_one_partition (dtctl, self.position.topic, rc);
+        return rc;
     }
     dt_call_options_t options = dtctl_call_options (dtctl, 0);
     options.timeout_ms = dtctl->timeout_ms;
@@ -192,5 +192,5 @@ int dtctl_read (dtctl_t *dtctl)
     dtctl_catch_signals ();
     rc = s_run (&self);
     dt_reader_close (&self.reader);
-    return dtctl_need_one_partition (dtctl, self.position.topic, rc);
+    return rc;
 }

@@ -221,7 +221,8 @@ static int s_fail (const dtctl_resume_t *self, int code, dt_result_t **result_p)
     if (*result_p) {
         (*result_p)->outcome = DT_OUTCOME_NOT_DONE;
     }
-    const int rc = dtctl_fail_free ("publish", self->path, code, result_p);
+    const dt_bytes_t failed = dt_producer_failed_topic (self->producer);
+    const int rc = dtctl_fail_free ("publish", failed.bytes ? failed : self->path, code, result_p);
     dtctl_complain ("publish: %s",
                     code == DT_FENCED
                         ? "another process may have opened or removed this producer"
@@ -241,8 +242,9 @@ int dtctl_resume_publish (dtctl_resume_t *self, const dt_message_t *messages, si
         const int code = s_publish (self, messages + done, part, published + done, &result);
         if (code == DT_SUCCESS) {
             done += part;
-        } else if (code == DT_TOPIC_FULL && part > 1 && !dt_producer_in_doubt (self->producer)) {
-            part /= 2; // A batch that exceeds the topic's limit would fail in every run.
+        } else if ((code == DT_TOPIC_FULL || code == DT_TOO_BIG) && part > 1 &&
+                   !dt_producer_in_doubt (self->producer)) {
+            part /= 2; // A batch that exceeds a limit would fail in every run.
             dt_result_free (&result);
         } else {
             return s_fail (self, code, &result);

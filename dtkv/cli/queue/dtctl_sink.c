@@ -13,6 +13,11 @@
 #include "dtkv/cli/queue/dtctl_resume.h"
 #include "dtkv/client/dt_client_timer.h"
 
+enum {
+    S_SPLIT = -1, // Instead of an exit code: the messages do not fit into a log segment together.
+    S_SAFE_BYTES = 48 * 1024, // A batch of this size fits into the smallest segment.
+};
+
 struct dtctl_sink {
     dtctl_t *dtctl;
     dt_call_options_t options;
@@ -87,6 +92,25 @@ int dtctl_sink_open (dtctl_sink_t **self_p, dtctl_t *dtctl, bool has_lines)
     return 0;
 }
 
+static int s_fail_part (dt_bytes_t path, size_t count, int code, const dt_result_t *result)
+{
+    return code == DT_TOO_BIG && count > 1 && (!result || result->outcome == DT_OUTCOME_NOT_DONE)
+               ? S_SPLIT
+               : dtctl_fail ("publish", path, code, result);
+}
+
+static int s_publish (dtctl_sink_t *self, dt_bytes_t path, const dt_message_t *messages,
+                      size_t count, dt_outcome_t *outcome)
+{
+    dt_result_t *result;
+    const int code = dt_client_publish_many (self->dtctl->client, path, messages, count,
+                                             &self->options, NULL, &result);
+    *outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
+    const int rc = code ? s_fail_part (path, count, code, result) : 0;
+    dt_result_free (&result);
+    return rc;
+}
+
 static int s_set_timer (dtctl_sink_t *self, dt_bytes_t path, const dt_message_t *messages,
                         size_t count, dt_outcome_t *outcome)
 {
@@ -97,7 +121,7 @@ static int s_set_timer (dtctl_sink_t *self, dt_bytes_t path, const dt_message_t 
     const int code = dt_client_publish_later (self->dtctl->client, path, messages, count, due,
                                               &self->options, &result);
     *outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
-    const int rc = code ? dtctl_fail ("publish", path, code, result)
+    const int rc = code                                   ? s_fail_part (path, count, code, result)
                    : dt_result_timer_name (result, &name) ? 0
                                                           : dtctl_fail_written ("publish");
     if (rc == 0) {
@@ -117,7 +141,37 @@ static int s_set_timer (dtctl_sink_t *self, dt_bytes_t path, const dt_message_t 
     return rc;
 }
 
-// One timer for each partition that gets messages.
+// Send a partition its messages, in as many parts as it takes. Their offsets are not kept.
+static int s_send_share (dtctl_sink_t *self, uint32_t partition, dt_published_t *published)
+{
+    const dt_bytes_t path = dtctl_partitions_path (&self->topics, partition);
+    dt_message_t *share = dt_zalloc (self->outbox.count, sizeof *share);
+    size_t *places = dt_zalloc (self->outbox.count, sizeof *places);
+    size_t count = 0;
+    for (size_t i = 0; i < self->outbox.count; i++) {
+        if (published[i].partition == partition) {
+            places[count] = i;
+            share[count++] = self->outbox.messages[i];
+        }
+    }
+    int rc = 0;
+    for (size_t done = 0, part = count; done < count && (rc == 0 || rc == S_SPLIT);) {
+        dt_outcome_t outcome;
+        part = rc == S_SPLIT ? part / 2 : part;
+        part = part < count - done ? part : count - done;
+        rc = (self->due.is_given ? s_set_timer : s_publish) (self, path, share + done, part,
+                                                             &outcome);
+        for (size_t i = 0; rc != S_SPLIT && i < part; i++) {
+            published[places[done++]] =
+                (dt_published_t){.outcome = outcome, .partition = partition};
+        }
+    }
+    free (places);
+    free (share);
+    return rc;
+}
+
+// At least one timer for each partition that gets messages.
 static int s_send_later (dtctl_sink_t *self, dt_published_t *published)
 {
     const dtctl_outbox_t *outbox = &self->outbox;
@@ -126,26 +180,10 @@ static int s_send_later (dtctl_sink_t *self, dt_published_t *published)
         const dt_bytes_t key = outbox->messages[i].key;
         published[i].partition = key.data ? dt_partition_of (key, self->topics.count) : any;
     }
-    dt_message_t *share = dt_zalloc (outbox->count, sizeof *share);
     int rc = 0;
     for (uint32_t partition = 0; rc == 0 && partition < self->topics.count; partition++) {
-        size_t count = 0;
-        for (size_t i = 0; i < outbox->count; i++) {
-            if (published[i].partition == partition) {
-                share[count++] = outbox->messages[i];
-            }
-        }
-        dt_outcome_t outcome = DT_OUTCOME_NOT_DONE;
-        rc = count ? s_set_timer (self, dtctl_partitions_path (&self->topics, partition), share,
-                                  count, &outcome)
-                   : 0;
-        for (size_t i = 0; i < outbox->count; i++) {
-            if (published[i].partition == partition) {
-                published[i].outcome = outcome;
-            }
-        }
+        rc = s_send_share (self, partition, published);
     }
-    free (share);
     return rc;
 }
 
@@ -156,14 +194,18 @@ static int s_send_now (dtctl_sink_t *self, dt_published_t *published)
     const int code =
         dt_partitioned_publish (self->topics.partitioned, self->outbox.messages, self->outbox.count,
                                 &self->options, published, &result);
-    size_t failed = 0;
-    while (failed + 1 < self->outbox.count && published[failed].code != code) {
-        failed++;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < self->outbox.count; i++) {
+        const dt_published_t each = published[i];
+        if (each.code == DT_TOO_BIG && each.outcome == DT_OUTCOME_NOT_DONE) {
+            rc = s_send_share (self, each.partition, published);
+        } else if (each.code != DT_SUCCESS) {
+            rc = dtctl_fail ("publish", dtctl_partitions_path (&self->topics, each.partition),
+                             each.code, each.code == code ? result : NULL);
+        }
     }
-    return code ? dtctl_fail_free (
-                      "publish", dtctl_partitions_path (&self->topics, published[failed].partition),
-                      code, &result)
-                : 0;
+    dt_result_free (&result);
+    return rc;
 }
 
 static void s_count (dtctl_sink_t *self, const dt_published_t *message)
@@ -220,6 +262,13 @@ static bool s_has_partitions (dtctl_sink_t *self, int code)
             self->topics.partitioned);
 }
 
+// A producer cannot split a batch that some partitions have taken, so it keeps its batches small.
+static bool s_fits (const dtctl_sink_t *self, const dt_message_t *message)
+{
+    const size_t bytes_max = self->resume && self->topics.count > 1 ? S_SAFE_BYTES : SIZE_MAX;
+    return dtctl_outbox_fits (&self->outbox, message, &self->dtctl->limits, bytes_max);
+}
+
 int dtctl_sink_add (dtctl_sink_t *self, const dt_message_t *message)
 {
     const bool is_first = self->added++ == 0;
@@ -233,9 +282,9 @@ int dtctl_sink_add (dtctl_sink_t *self, const dt_message_t *message)
     }
     bool is_published = false;
     const bool is_checking = s_is_checking (self);
-    int rc = is_checking ? dtctl_resume_check (self->resume, message, &is_published)
-             : dtctl_outbox_fits (&self->outbox, message, &self->dtctl->limits) ? 0
-                                                                                : s_send (self);
+    int rc = is_checking              ? dtctl_resume_check (self->resume, message, &is_published)
+             : s_fits (self, message) ? 0
+                                      : s_send (self);
     self->skipped += is_published;
     if (rc == 0 && !is_published) {
         dtctl_outbox_add (&self->outbox, message);

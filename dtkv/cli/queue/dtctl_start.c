@@ -47,7 +47,10 @@ static int s_find_time (dtctl_t *self, const dt_topic_read_t *start, dt_position
     dt_topic_page_t page;
     const int code = dt_client_topic_read (self->client, position->topic, start, &options, &result);
     if (code) {
-        return dtctl_fail_free (self->command->name, position->topic, code, &result);
+        const int rc =
+            dtctl_fail_topic (self, self->command->name, position->topic, false, code, result);
+        dt_result_free (&result);
+        return rc;
     }
     const bool is_readable = dt_result_topic_page (result, &page);
     dt_result_free (&result);

@@ -1,4 +1,4 @@
-// dtctl_timer - the command timer: set, cancel, list and show.
+// dtctl_timer - the command timer: set, move, cancel, list and show.
 
 #include <inttypes.h>
 
@@ -33,9 +33,11 @@ static int s_fail (const s_timer_t *self, int code, dt_result_t **result_p)
 {
     dt_buffer_t action = {0};
     dt_buffer_printf (&action, "timer %s of%c", self->dtctl->args.arguments[2], 0);
-    const int rc = dtctl_fail_free ((char *) action.data, self->path, code, result_p);
+    const int rc =
+        dtctl_fail_topic (self->dtctl, (char *) action.data, self->path, true, code, *result_p);
+    dt_result_free (result_p);
     dt_buffer_deinit (&action);
-    return dtctl_need_one_partition (self->dtctl, self->path, rc);
+    return rc;
 }
 
 // Report the result of a write, and free it.
@@ -56,61 +58,55 @@ static int s_report (const s_timer_t *self, const char *done, int code, dt_resul
     return 0;
 }
 
-// A timer without messages is moved.
-static int s_write (const s_timer_t *self, const dt_timer_set_t *timer)
+static int s_take_due (dtctl_t *dtctl, dt_due_t *due)
 {
-    dt_client_t *client = self->dtctl->client;
-    const dt_call_options_t options = dtctl_write_options (self->dtctl, 0);
-    dt_result_t *result;
-    if (timer->count > 0) {
-        const int code = dt_client_timer_set (client, self->path, timer, &options, &result);
-        return s_report (self,
-                         code == DT_SUCCESS     ? "created"
-                         : timer->keep_existing ? "kept"
-                                                : "replaced",
-                         code, &result);
-    }
-    const int code =
-        dt_client_timer_move (client, self->path, self->name, timer->due, &options, &result);
-    const int rc = s_report (self, "moved", code, &result);
-    if (code == DT_NOT_FOUND) {
-        dtctl_complain (
-            "without VALUE, --file or --nil, timer set only moves a timer that has not fired yet");
-    }
-    return rc;
+    dtctl_due_t given = {0};
+    const int rc = dtctl_take_due (dtctl, &given);
+    *due = (dt_due_t){given.delay_ms, given.at_ms};
+    return rc || given.is_given
+               ? rc
+               : dtctl_usage (dtctl, "timer %s needs --delay or --at", dtctl->args.arguments[0]);
 }
 
 static int s_set (const s_timer_t *self)
 {
     dtctl_t *dtctl = self->dtctl;
-    const dtctl_args_t *args = &dtctl->args;
-    dtctl_message_t draft = {0};
-    dt_message_t *message = &draft.message;
-    dtctl_due_t due = {0};
-    int rc = dtctl_take_due (dtctl, &due);
-    rc = rc ? rc : dtctl_message_take_flags (&draft, dtctl);
-    if (rc || !due.is_given) {
-        return rc ? rc : dtctl_usage (dtctl, "timer set needs --delay or --at");
+    dtctl_outbox_t outbox = {0};
+    dt_due_t due;
+    int rc = s_take_due (dtctl, &due);
+    rc = rc ? rc : dtctl_publish_collect (dtctl, 3, &outbox);
+    if (rc == 0 && outbox.count == 0) {
+        rc = dtctl_usage (dtctl, "timer set: the input is empty; give VALUE, --file or --nil, or "
+                                 "change only the time with dtctl timer move");
     }
-    const int values =
-        (args->arguments_count > 3) + dtctl_args_has (args, "file") + message->is_nil;
-    const dt_timer_set_t timer = {self->name,
-                                  message,
-                                  (size_t) values,
-                                  {due.delay_ms, due.at_ms},
-                                  dtctl_args_has (args, "keep-existing")};
-    if (values > 1 ||
-        (values == 0 && (message->key.data || message->header_count || timer.keep_existing))) {
-        return dtctl_usage (
-            dtctl,
-            "give one of VALUE, --file and --nil; to move a timer, give only --delay or --at");
+    if (rc == 0) {
+        const bool keeps = dtctl_args_has (&dtctl->args, "keep-existing");
+        const dt_timer_set_t timer = {self->name, outbox.messages, outbox.count, due, keeps};
+        const dt_call_options_t options = dtctl_write_options (dtctl, 0);
+        dt_result_t *result;
+        const int code = dt_client_timer_set (dtctl->client, self->path, &timer, &options, &result);
+        rc = s_report (self,
+                       code == DT_SUCCESS ? "created"
+                       : keeps            ? "kept"
+                                          : "replaced",
+                       code, &result);
     }
-    if (values && !message->is_nil) {
-        rc = dtctl_take_value (dtctl, 3, &draft.bytes, &message->value);
-    }
-    rc = rc ? rc : s_write (self, &timer);
-    dt_buffer_deinit (&draft.bytes);
+    dtctl_outbox_clear (&outbox);
     return rc;
+}
+
+static int s_move (const s_timer_t *self)
+{
+    dt_due_t due;
+    const int rc = s_take_due (self->dtctl, &due);
+    if (rc) {
+        return rc;
+    }
+    const dt_call_options_t options = dtctl_write_options (self->dtctl, 0);
+    dt_result_t *result;
+    const int code =
+        dt_client_timer_move (self->dtctl->client, self->path, self->name, due, &options, &result);
+    return s_report (self, "moved", code, &result);
 }
 
 static int s_cancel (const s_timer_t *self)
@@ -213,6 +209,7 @@ static int s_list (const s_timer_t *self)
 typedef struct {
     const char *name;
     int (*run) (const s_timer_t *self);
+    const char *flags; // The names of those that it takes. NULL: all.
     bool has_name;
     bool writes;
 } s_action_t;
@@ -221,7 +218,8 @@ static int s_run (dtctl_t *dtctl, const s_action_t *action)
 {
     const bool sets = action->run == s_set;
     for (const dtctl_flag_t *flag = dtctl->command->flags; flag->name; flag++) {
-        if (!sets && dtctl_args_has (&dtctl->args, flag->name)) {
+        if (action->flags && !strstr (action->flags, flag->name) &&
+            dtctl_args_has (&dtctl->args, flag->name)) {
             return dtctl_usage (dtctl, "timer %s does not take --%s", action->name, flag->name);
         }
     }
@@ -238,20 +236,32 @@ static int s_run (dtctl_t *dtctl, const s_action_t *action)
     int rc = action->has_name ? dtctl_check_name (dtctl, "timer", self.name) : 0;
     rc = rc ? rc : dtctl_connect (dtctl);
     rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[1], false, &self.path);
-    return rc ? rc : action->run (&self);
+    const dt_bytes_t key = dt_text (dtctl_args_value (&dtctl->args, "message-key"));
+    dtctl_partitions_t topics = {0};
+    rc = rc || !key.data ? rc : dtctl_partitions_open (&topics, dtctl, self.path);
+    if (topics.partitioned) {
+        self.path = dt_partitioned_path_for (topics.partitioned, key);
+    }
+    rc = rc ? rc : action->run (&self);
+    dtctl_partitions_close (&topics);
+    return rc;
 }
 
 int dtctl_timer (dtctl_t *self)
 {
     static const s_action_t actions[] = {
-        {"set", s_set, true, true},    {"cancel", s_cancel, true, true},
-        {"show", s_show, true, false}, {"list", s_list, false, false},
-        {"ls", s_list, false, false},
+        {"set", s_set, NULL, true, true},
+        {"move", s_move, "message-key delay at", true, true},
+        {"cancel", s_cancel, "message-key", true, true},
+        {"show", s_show, "message-key", true, false},
+        {"list", s_list, "", false, false},
+        {"ls", s_list, "", false, false},
     };
     for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
         if (strcmp (self->args.arguments[0], actions[i].name) == 0) {
             return s_run (self, &actions[i]);
         }
     }
-    return dtctl_usage (self, "timer %s: give set, cancel, list or show", self->args.arguments[0]);
+    return dtctl_usage (self, "timer %s: give set, move, cancel, list or show",
+                        self->args.arguments[0]);
 }

@@ -224,11 +224,31 @@ static int s_set (dtctl_t *self, const dtctl_partitions_t *topics)
     return rc || !source.data ? rc : s_set_source (self, topics->path, source, "source set");
 }
 
+static int s_partition (dtctl_t *self, const dtctl_partitions_t *topics)
+{
+    const dt_bytes_t key = dt_text (dtctl_args_value (&self->args, "message-key"));
+    if (!key.data) {
+        return dtctl_usage (self, "topic partition needs a message's key: give -k TEXT");
+    }
+    dt_topic_t topic;
+    const int rc = topics->partitioned ? 0 : dtctl_topic_get (self, topics->path, &topic, NULL);
+    if (rc) {
+        return rc;
+    }
+    const dt_bytes_t path = dtctl_partitions_path (topics, dt_partition_of (key, topics->count));
+    dtctl_output_simple_bytes (self->out, path.data, path.bytes);
+    dtctl_output_simple (self->out, "\n");
+    dtctl_output_begin (self->out);
+    dtctl_output_bytes (self->out, "topic", path.data, path.bytes);
+    dtctl_output_end (self->out);
+    return 0;
+}
+
 static int s_trim (dtctl_t *self, const dtctl_partitions_t *topics)
 {
     const dt_bytes_t path = topics->path;
     if (topics->partitioned) {
-        return dtctl_need_one_partition (self, path, DTCTL_EXIT_PRECONDITION);
+        return dtctl_need_one_partition (path, topics->count, false);
     }
     const char *before = dtctl_args_value (&self->args, "before");
     dt_position_t place = {.topic = path};
@@ -370,6 +390,7 @@ int dtctl_topic (dtctl_t *self)
         {"show", dtctl_topic_show, ""},
         {"list", dtctl_topic_list, ""},
         {"ls", dtctl_topic_list, ""},
+        {"partition", s_partition, "message-key"},
         {"trim", s_trim, "before"},
         {"rm", s_remove, "yes"},
     };
@@ -378,6 +399,6 @@ int dtctl_topic (dtctl_t *self)
             return s_run (self, &actions[i]);
         }
     }
-    return dtctl_usage (self, "topic %s: give add, set, show, list, trim or rm",
+    return dtctl_usage (self, "topic %s: give add, set, show, list, partition, trim or rm",
                         self->args.arguments[0]);
 }

@@ -228,6 +228,7 @@ const dtctl_flag_t dtctl_topic_flags[] = {
     {"no-source", 0, NULL, "set: make a change feed an ordinary topic again", false},
     {"partitions", 0, "NUMBER", "add: create this many partitions, at most 256", false},
     {"groups", 0, "IDS", "add: put the partitions into these groups in turn, such as 2,3,4", false},
+    {"message-key", 'k', "TEXT", "partition: the key to look up", false},
     {"before", 0, "PLACE", "trim: the first message to keep", false},
     {"yes", 'y', NULL, "rm: do not ask for confirmation", false},
     {0},
@@ -246,12 +247,13 @@ const dtctl_flag_t dtctl_publish_flags[] = {
 };
 
 const dtctl_flag_t dtctl_timer_flags[] = {
-    {"delay", 0, "DURATION", "set: fire after this time", false},
-    {"at", 0, "TIME", "set: fire at this time, such as 2031-05-01T09:00:00Z", false},
+    {"delay", 0, "DURATION", "set, move: fire after this time", false},
+    {"at", 0, "TIME", "set, move: fire at this time, such as 2031-05-01T09:00:00Z", false},
     {"keep-existing", 0, NULL, "set: if the timer exists, leave it as it is", false},
     {"file", 'f', "FILE", "set: read the value from a file", false},
     {"nil", 0, NULL, "set: the message has no value", false},
-    {"message-key", 'k', "TEXT", "set: the message's key", false},
+    {"message-key", 'k', "TEXT", "the message's key, which also selects the partition", false},
+    {"input", 0, "FORMAT", "set: the format of the lines, text (default) or raw", false},
     {"header", 'H', "NAME=VALUE", "set: a header of the message; repeat the flag for more", true},
     {0},
 };

@@ -8,7 +8,7 @@ static const char s_topics[] = "Topics and messages";
 
 // clang-format off
 const dtctl_command_t dtctl_topic_commands[] = {
-    {"topic", s_topics, "add|set|show|list|trim|rm [PATH]",
+    {"topic", s_topics, "add|set|show|list|partition|trim|rm [PATH]",
      "create, inspect or remove a topic",
      "add     create a topic and its parent directories. Without limits, it keeps every message\n"
      "set     change the settings that you give. The value `none` removes a limit\n"
@@ -24,6 +24,7 @@ const dtctl_command_t dtctl_topic_commands[] = {
      "\n"
      "--partitions N creates the topics PATH.0 to PATH.N-1, each with the given settings. set, show and rm\n"
      "then act on all of them, and trim needs one. If add or rm fails partway, run it again.\n"
+     "`topic partition PATH -k KEY` prints the path of a key's partition, or PATH for an ordinary topic.\n"
      "\n"
      "  dtctl topic add jobs.resize --keep 7d --max-bytes 100GiB\n"
      "  dtctl topic add feeds.orders --source shop.orders --keep 7d\n"
@@ -42,7 +43,7 @@ const dtctl_command_t dtctl_topic_commands[] = {
      "raw     lines end with LF, and every other byte is kept\n"
      "json    each line is like {\"value\": \"v\", \"key\": \"k\", \"headers\": [{\"name\": \"n\", \"value\": \"v\"}]}.\n"
      "        Only \"value\" is required. Write nil as null, and binary data as {\"base64\": \"AA==\"}\n"
-     "Choose the format with --input. The default is text.\n"
+     "Choose the format with --input. The default is text. JSON can have blank lines only at its end.\n"
      "\n"
      "A change of leader neither repeats nor reorders messages. At the first failure, publish stops and\n"
      "reports how many lines were published.\n"
@@ -62,20 +63,23 @@ const dtctl_command_t dtctl_topic_commands[] = {
      "  dtctl publish jobs.mail --producer import-may < addresses.txt\n"
      "  dtctl read -o json jobs.resize | dtctl publish jobs.copy --input json\n",
      dtctl_publish_flags, 1, 2, dtctl_publish},
-    {"timer", s_topics, "set|cancel|list|show PATH [NAME] [VALUE]",
+    {"timer", s_topics, "set|move|cancel|list|show PATH [NAME] [VALUE]",
      "publish a message later, or move or cancel it",
-     "set     create or replace the timer NAME, which publishes VALUE to the topic PATH once. The VALUE -\n"
-     "        stands for standard input. Without VALUE, --file or --nil, move an existing timer\n"
+     "set     create or replace the timer NAME, which publishes VALUE to the topic PATH once. As with\n"
+     "        publish, the VALUE - stands for all of standard input, and without VALUE, --file or --nil,\n"
+     "        each line of standard input is a message\n"
+     "move    change when a timer is due, and keep its messages\n"
      "cancel  remove a timer. The exit code is 3 if it does not exist, for example because it has fired\n"
      "list    print each timer's name, time left, number of messages and size\n"
      "show    print that line, and then each message's key, headers and value. With -o json, print one\n"
      "        record for each message\n"
      "\n"
      "The default zone of --at is UTC, and a time in the past fires at once. In a partitioned topic, list\n"
-     "covers all partitions, and the other actions need one. dtctl txn changes timers together with keys.\n"
+     "covers all partitions, and the other actions need -k or the path of one partition.\n"
+     "dtctl txn changes timers together with keys.\n"
      "\n"
      "  dtctl timer set jobs.mail order-17 --delay 2d 'remind the customer'\n"
-     "  dtctl timer set jobs.mail order-17 --at 2031-05-01T09:00:00Z\n"
+     "  dtctl timer move jobs.mail order-17 --at 2031-05-01T09:00:00Z\n"
      "  dtctl timer cancel jobs.mail order-17\n",
      dtctl_timer_flags, 2, 4, dtctl_timer},
     {"producer", s_topics, "list|rm PATH [NAME]",

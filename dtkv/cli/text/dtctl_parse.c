@@ -44,7 +44,7 @@ static const char *s_parse_clock (const char *text, struct tm *parts, int64_t *e
     text = strptime (text, "%H:%M", parts);
     if (text && *text == ':') {
         text = strptime (text, ":%S", parts);
-        if (text && *text == '.' && isdigit ((unsigned char) text[1])) {
+        if (text && (*text == '.' || *text == ',') && isdigit ((unsigned char) text[1])) {
             for (int64_t unit = 100; isdigit ((unsigned char) *++text); unit /= 10) {
                 *extra_ms += (*text - '0') * unit;
             }

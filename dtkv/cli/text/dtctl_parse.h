@@ -27,7 +27,7 @@ typedef struct {
     uint64_t at_ms;
 } dtctl_due_t;
 
-#define DTCTL_DELAY_FORM "a duration of at most 100 years, such as 10m"
+#define DTCTL_DELAY_FORM "a duration such as 10m, in ms, s, m, h or d, of at most 36525d"
 #define DTCTL_AT_FORM    "a time such as 2031-05-01T09:00:00Z"
 
 // The value of --at if `is_time`, and otherwise that of --delay.

@@ -11,6 +11,7 @@
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_queue.h"
+#include "dtkv/client/dt_client_txn.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_body.h"
@@ -24,6 +25,7 @@ typedef struct {
     uint32_t holder;           // group that holds the name; 0: the client's
     bool mounted;
     uint32_t mounted_on; // if so
+    uint64_t made_index; // Of the request that has created the directory, or 0.
     dt_result_t *result; // of the last request
 } s_mount_t;
 
@@ -188,6 +190,7 @@ static int s_prepare (s_mount_t *self, uint32_t group, bool *left)
     int code = s_ask (self, group, &mkdir);
     dt_bytes_t mount;
     uint32_t moved_to;
+    self->made_index = code == DT_SUCCESS ? self->result->index : 0;
     if (code == DT_IS_TOPIC) {
         code = s_get_topic (self, group);
         return code == DT_NOT_FOUND || code == DT_NOT_TOPIC
@@ -205,6 +208,67 @@ static int s_prepare (s_mount_t *self, uint32_t group, bool *left)
                  : s_refuse (self, DT_BAD_CHANGE, "group %u already has a mount point at %.*s",
                              group, (int) (mount.bytes < 100 ? mount.bytes : 100),
                              (const char *) mount.data);
+}
+
+static bool s_may_live_in (s_mount_t *self, uint32_t group)
+{
+    self->mounted = false;
+    return s_find (self) != 0 || (self->mounted ? self->mounted_on : self->holder) == group;
+}
+
+// Remove the directory if it is ours and empty. Returns whether it may be gone.
+static bool s_remove_made (const s_mount_t *self, uint32_t group)
+{
+    const dt_call_options_t options = {
+        .group = group, .timeout_ms = self->options.timeout_ms, .no_session = true};
+    dt_txn_t *txn = dt_txn_new ();
+    dt_txn_if_create_index (txn, self->path, self->made_index);
+    dt_txn_remove (txn, self->path, 0);
+    dt_result_t *result = NULL;
+    dt_iterator_t results;
+    bool has_held = false;
+    const bool may_be_gone =
+        dt_client_transaction (self->client, txn, &options, &result) == DT_SUCCESS
+            ? dt_result_txn (result, &has_held, &results) && has_held
+            : result && result->outcome == DT_OUTCOME_UNCERTAIN;
+    dt_result_free (&result);
+    dt_txn_destroy (&txn);
+    return may_be_gone;
+}
+
+// Undo s_prepare after a refusal. A concurrent mount may rely on one of these directories. We look
+// for a mount point after each removal, and a mount prepares again after it has made its mount point,
+// so at least one of the two puts the directory back.
+static void s_clean_up (const s_mount_t *refused, uint32_t group)
+{
+    s_mount_t self = *refused;
+    self.result = NULL;
+    while (self.path.bytes > 0 && !s_may_live_in (&self, group) && s_remove_made (&self, group)) {
+        if (s_may_live_in (&self, group)) {
+            bool left;
+            (void) s_prepare (&self, group, &left);
+            break;
+        }
+        const char *dot = memrchr (self.path.data, '.', self.path.bytes);
+        self.path.bytes = dot ? (size_t) (dot - (const char *) self.path.data) : 0;
+    }
+    dt_result_free (&self.result);
+}
+
+// See s_clean_up. On success, the result stays that of the mount.
+static int s_prepare_again (s_mount_t *self, uint32_t group)
+{
+    dt_result_t *mounted = self->result;
+    bool left;
+    self->result = NULL;
+    const int code = s_prepare (self, group, &left);
+    dt_result_free (code ? &mounted : &self->result);
+    if (mounted) {
+        self->result = mounted;
+    } else if (self->result) {
+        self->result->outcome = DT_OUTCOME_UNCERTAIN; // The mount point exists.
+    }
+    return code;
 }
 
 static int s_mount (s_mount_t *self, uint32_t group)
@@ -233,8 +297,11 @@ static int s_mount (s_mount_t *self, uint32_t group)
                                .has_group = true,
                                .group = group};
     code = s_ask (self, self->holder, &mount);
+    if (code && self->made_index && self->result && self->result->outcome == DT_OUTCOME_NOT_DONE) {
+        s_clean_up (self, group);
+    }
     if (code || !left) {
-        return code;
+        return code ? code : s_prepare_again (self, group);
     }
     const s_request_t back = {.operation = DT_OPERATION_UNMOUNT, .has_group = true};
     code = s_ask (self, group, &back);

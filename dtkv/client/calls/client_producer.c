@@ -27,6 +27,7 @@ struct dt_producer {
     uint64_t sequence;
     dt_bytes_t checkpoint; // Its data is NULL or `checkpoint_data`.
     uint8_t checkpoint_data[DT_CHECKPOINT_BYTES_MAX];
+    dt_bytes_t failed; // One of `paths`, or empty.
     bool is_in_doubt;
 };
 
@@ -192,6 +193,9 @@ static int s_publish (dt_producer_t *self, const s_batch_t *batch, uint64_t *off
     for (uint32_t i = 0; i < self->count; i++) {
         const bool has_arrived = parts[i].code == DT_SUCCESS && self->sequences[i] < next;
         self->sequences[i] = has_arrived ? next : self->sequences[i];
+        if (parts[i].code != DT_SUCCESS && !self->failed.data) {
+            self->failed = self->paths[i];
+        }
         // After these two refusals, somebody else has used the numbers.
         may_have_arrived |= has_arrived || parts[i].is_uncertain || parts[i].code == DT_DUPLICATE ||
                             parts[i].code == DT_OUT_OF_SEQUENCE;
@@ -213,6 +217,7 @@ int dt_producer_publish (dt_producer_t *self, const dt_message_t *messages, size
     for (size_t i = 0; offsets && i < count; i++) {
         offsets[i] = DT_NO_OFFSET;
     }
+    self->failed = dt_bytes (NULL, 0);
     int code = client_messages_room (messages, count)
                    ? client_may_wait (self->client)
                    : client_refuse (DT_INVALID, CLIENT_BAD_MESSAGES);
@@ -258,6 +263,11 @@ uint64_t dt_producer_epoch (const dt_producer_t *self)
 bool dt_producer_in_doubt (const dt_producer_t *self)
 {
     return self->is_in_doubt;
+}
+
+dt_bytes_t dt_producer_failed_topic (const dt_producer_t *self)
+{
+    return self->failed;
 }
 
 void dt_producer_close (dt_producer_t **self_p)

@@ -20,8 +20,8 @@ typedef struct {
     uint32_t headers; // Of all messages. They count towards batch_items_max.
 } s_batch_t;
 
-// A batch that a full topic has refused is sent in parts, so that packing does not decide where the
-// publisher stops.
+// A batch that is too large for the topic or for a log segment is sent in parts, so that packing
+// does not decide where the publisher stops.
 typedef struct {
     size_t start; // The bytes before it have been acknowledged.
     size_t bytes;
@@ -128,8 +128,8 @@ static void s_answered (void *user, const dt_result_t *result)
         } else {
             s_send (self);
         }
-    } else if (result->code == DT_TOPIC_FULL && result->outcome == DT_OUTCOME_NOT_DONE &&
-               part.count > 1) {
+    } else if ((result->code == DT_TOPIC_FULL || result->code == DT_TOO_BIG) &&
+               result->outcome == DT_OUTCOME_NOT_DONE && part.count > 1) {
         s_send_part (self, part.start, part.count / 2);
     } else {
         self->failure = client_result_copy (result);

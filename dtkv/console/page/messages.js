@@ -6,6 +6,7 @@ import { bytes, count, moment, size, visible } from './format.js';
 
 const PAGE = 20;
 const PREVIEW_MAX = 60; // characters in the table
+const HEADERS_MAX = 3; // in the table; a change feed has so many
 const WHOLE_MAX = 256 * 1024; // characters in the dialog
 
 /** A key, a value or a part of a header. @param {any} part @param {number} most characters */
@@ -15,6 +16,23 @@ export function preview(part, most) {
   if (part.text === '') return h('i.dim', {}, 'empty');
   return [stored(part.text.slice(0, most)), part.text.length > most && h('i.dim', {}, '…')];
 }
+
+/** @param {any[]} headers */
+export const previewHeaders = (headers) => [
+  ...headers
+    .slice(0, HEADERS_MAX)
+    .map(({ name, value }, number) =>
+      h(
+        'span',
+        {},
+        number > 0 && ', ',
+        preview(name, PREVIEW_MAX / 2),
+        ': ',
+        preview(value, PREVIEW_MAX / 2),
+      ),
+    ),
+  headers.length > HEADERS_MAX && h('i.dim', {}, ` and ${headers.length - HEADERS_MAX} more`),
+];
 
 /** @param {any} message */
 export function openMessage({ offset, time_ms: ms, key, value, headers }) {
@@ -54,7 +72,7 @@ export function openMessage({ offset, time_ms: ms, key, value, headers }) {
 /** @param {any[]} messages */
 function draw(messages) {
   if (messages.length === 0) return h('p.empty', {}, 'There are no messages from here on.');
-  const heads = ['#Offset', 'Published', 'Key', 'Value', '#Headers'];
+  const heads = ['#Offset', 'Published', 'Key', 'Value', 'Headers'];
   const rows = messages.map((message) =>
     row(heads, [
       h(
@@ -69,7 +87,7 @@ function draw(messages) {
       moment(message.time_ms),
       preview(message.key, PREVIEW_MAX / 2),
       preview(message.value, PREVIEW_MAX),
-      count(message.headers.length),
+      previewHeaders(message.headers),
     ]),
   );
   return table(heads, rows);

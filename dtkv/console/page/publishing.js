@@ -3,7 +3,7 @@
 import { ask, get } from './api.js';
 import { ask as dialog, h, row, stored, table, tell } from './dom.js';
 import { count, moment, size, span } from './format.js';
-import { preview } from './messages.js';
+import { preview, previewHeaders } from './messages.js';
 import { button, report } from './queue.js';
 
 const PAGE = 20;
@@ -26,11 +26,11 @@ export async function loadTopic({ path, after }, signal) {
 
 /** @param {any} timer with its messages */
 function openTimer(timer) {
-  const heads = ['Key', 'Value', '#Headers'];
+  const heads = ['Key', 'Value', 'Headers'];
   const rows = timer.messages
     .slice(0, PAGE)
     .map((/** @type {any} */ { key, value, headers }) =>
-      row(heads, [preview(key, PREVIEW_MAX), preview(value, PREVIEW_MAX), count(headers.length)]),
+      row(heads, [preview(key, PREVIEW_MAX), preview(value, PREVIEW_MAX), previewHeaders(headers)]),
     );
   dialog('Messages of the timer', (close) => [
     h('p', {}, stored(timer.name)),

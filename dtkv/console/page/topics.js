@@ -195,7 +195,7 @@ function drawTopic(topic, browse) {
   ];
 }
 
-/** @param {string} address a topic, a queue and ?queue, or a directory and perhaps ?after=PATH @param {AbortSignal} signal */
+/** @param {string} address a topic, a queue and ?queue, or a directory and perhaps ?after=PATH @param {AbortSignal} signal @returns {Promise<HTMLElement>} */
 export async function showTopics(address, signal) {
   if (address.endsWith('?queue')) return showQueue(address.split('?')[0], signal);
   const [path, after] = address.split('?after=');
@@ -208,6 +208,16 @@ export async function showTopics(address, signal) {
     const list = await live(load, graphs(), (page) => drawList(path, page), signal);
     return h('div', {}, h('h1', {}, 'Topics', path && [' in ', stored(shown(path))]), list.parts);
   }
+  return showTopic(path, signal).catch(async (error) => {
+    const isPartitioned =
+      error.name === 'NOT_TOPIC' && (await get(`partitions/${path}`, signal).catch(() => null));
+    if (!isPartitioned) throw error;
+    return showTopics(`${path}/`, signal);
+  });
+}
+
+/** @param {string} path @param {AbortSignal} signal */
+async function showTopic(path, signal) {
   const browser = messageBrowser(path, signal);
   /** @type {import('./publishing.js').View} */
   const view = { path, after: {}, refresh: () => details.refresh() };
