@@ -95,6 +95,41 @@ def test_a_node_that_is_not_there_is_exit_code_6_within_the_timeout(workspace):
     check("tcp://127.0.0.1:1" in ran.err and "300 ms" in ran.err, ran.err)
 
 
+NEED_A_NODE = """
+access init x.key --cluster cluster.key; access init x.key --open; access add a x.key; access show
+access grant a read k; access revoke a read k; access rm a; access check a read k
+get k; put k v; ls; rm k; rm -ry k; tree; mkdir d; mv k l; incr k; ttl k; cas k --absent v; txn -; batch -
+watch k; watch --list; diff k 1; revert k 1; forget 1
+topic add t; topic add t --partitions 2; topic set t --keep 1d; topic show t; topic list; topic rm t -y
+topic trim t --before 1; publish t v; publish t --producer p; read t; position set t c first; position rm t c
+timer set t n v --delay 1s; timer cancel t n; timer list t; timer show t n; producer list t; producer rm t p
+work t --consumer q -- true; queue add t q; queue set t q --lease 1m; queue show t q; queue ls t; queue rm t q -y
+queue pause t q; queue resume t q; queue seek t q first; queue jobs t q; queue dead t q; queue redrive t q 1
+queue discard t q 1; lock k -- true; unlock k --force; elect k --observe
+session open; session ls; session keepalive 1; session close 1
+backup save b; snapshot take; snapshot save s; snapshot save --all a; import . --to k; export k e
+cluster; status; info; ping; slow; usage; debug bundle
+node ls; node add 4; node drain 2; node remove 2; node replace 2 4; node settings; node set log-level debug
+balance; plan ls; plan show 1; plan follow 1; plan cancel 1; catalog show; catalog set balance yes; catalog rebuild
+members; member ls; member promote 2; member demote 2; member remove 2; config commit; config abort
+transfer-leader; level show; level raise; group ls; group add 2; group rm 2; group status 2; group restart 2
+group show 2; group set 2 sleep-after=0s; mount k 2; unmount k; mounts; move-subtree k --to 2
+quota set k --keys 1; quota show; quota rm k; limit set a connections 1; limit show; limit rm a
+"""
+
+
+def test_commands_without_a_node_end_with_exit_code_6(workspace: lib.Workspace) -> None:
+    dtctl = [workspace.program("dtctl"), "-e", f"ipc://{workspace.path}/none.sock", "-t", "10ms"]
+    lib.run([dtctl[0], "key", "new-cluster", "cluster.key"], cwd=workspace.path)
+    wrong = []
+    for command in NEED_A_NODE.strip().replace("\n", ";").split(";"):
+        home = {"HOME": workspace.path}
+        ran = lib.run(dtctl + command.split(), None, b"put k v\n", home, workspace.path)
+        if ran.code != 6:
+            wrong.append((command, ran.code, ran.err))
+    check(not wrong, str(wrong))
+
+
 def batch_against_a_paused_node(workspace, line):
     """The result of a batch whose last line is sent to a node that stands still."""
     node = workspace.node()

@@ -131,7 +131,8 @@ void dtctl_admin_socket_advise (void)
 void dtctl_admin_socket_complain (dtctl_t *self)
 {
     dt_group_node_t leader;
-    if (!s_find_leader (self, self->client, &leader) || leader.id == self->limits.node_id) {
+    if (!self->client || !s_find_leader (self, self->client, &leader) ||
+        leader.id == self->limits.node_id) {
         return;
     }
     dtctl_complain ("note: this command must run on the leader, because an admin socket reaches "
