@@ -242,6 +242,21 @@ bool console_call_consumer (console_call_t *self, dt_bytes_t *topic, dt_bytes_t 
     return console_call_check_consumer (self, *name);
 }
 
+bool console_call_child (console_call_t *self, const char *directory, dt_bytes_t *topic,
+                         dt_bytes_t *name)
+{
+    if (!console_call_consumer (self, topic, name)) {
+        return false;
+    }
+    const char *path = topic->data;
+    const size_t bytes = strlen (directory);
+    if (topic->bytes > bytes && path[topic->bytes - bytes - 1] == '.' &&
+        memcmp (path + topic->bytes - bytes, directory, bytes) == 0) {
+        topic->bytes -= bytes + 1;
+    }
+    return true;
+}
+
 bool console_call_id (console_call_t *self, const char *name, uint64_t *id)
 {
     *id = 0;

@@ -102,6 +102,10 @@ void console_call_leave_turn (console_call_t *self);
 // Split the path into that of a topic and the name of its consumer, timer or producer.
 bool console_call_consumer (console_call_t *self, dt_bytes_t *topic, dt_bytes_t *name);
 
+// The same for a timer or producer, whose path is TOPIC/DIRECTORY/NAME or only TOPIC/NAME.
+bool console_call_child (console_call_t *self, const char *directory, dt_bytes_t *topic,
+                         dt_bytes_t *name);
+
 // A parameter that is the id of a topic or queue; *id is 0 if there is none.
 bool console_call_id (console_call_t *self, const char *name, uint64_t *id);
 

@@ -6,6 +6,7 @@
 #include "dtkv/console/console_batch.h"
 #include "dtkv/console/console_routes.h"
 #include "dtkv/console/console_topic_json.h"
+#include "transport/protocol/protocol_topic.h"
 
 void console_producers_get (console_call_t *call)
 {
@@ -94,7 +95,8 @@ void console_producers_delete (console_call_t *call)
 {
     static const char *const parameters[] = {NULL};
     dt_bytes_t topic, name;
-    if (console_call_is_removal (call, parameters) && console_call_consumer (call, &topic, &name)) {
+    if (console_call_is_removal (call, parameters) &&
+        console_call_child (call, PROTOCOL_TOPIC_PRODUCERS, &topic, &name)) {
         dt_result_t *result = NULL;
         const int code = dt_client_producer_remove (call->client, topic, name, NULL, &result);
         console_finish (call, code, &result, 204);

@@ -3,6 +3,7 @@
 #include "base/dt_assert.h"
 #include "dtkv/console/console_routes.h"
 #include "dtkv/console/console_topic_json.h"
+#include "transport/protocol/protocol_topic.h"
 
 enum { PAGE_BYTES = 1024 * 1024 }; // An answer ends after so many bytes of messages.
 
@@ -48,7 +49,7 @@ void console_timers_get (console_call_t *call)
         console_topic_children (call, dt_client_timer_page, console_json_timers);
     } else if (console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
                console_call_number (call, "from", UINT32_MAX, &from) &&
-               console_call_consumer (call, &topic, &name)) {
+               console_call_child (call, PROTOCOL_TOPIC_TIMERS, &topic, &name)) {
         dt_result_t *result = NULL;
         const int code = dt_client_timer_get (call->client, topic, name, NULL, &result);
         console_finish_json (call, code, &result, 200,
@@ -88,8 +89,9 @@ static void s_send (console_call_t *call, dt_bytes_t topic, const dt_timer_set_t
     dt_bytes_t name;
     if (code == DT_SUCCESS) {
         console_finish_json (call, code, &result, 201,
-                             dt_result_timer_name (result, &name) ? console_json_child (topic, name)
-                                                                  : NULL);
+                             dt_result_timer_name (result, &name)
+                                 ? console_json_child (topic, PROTOCOL_TOPIC_TIMERS, name)
+                                 : NULL);
     } else if (code == DT_SUCCESS_OVERWRITE && timer->keep_existing) {
         console_refuse (call, 412, DT_CAS_MISMATCH, "the timer already exists");
         dt_result_free (&result);
@@ -119,7 +121,7 @@ void console_timers_put (console_call_t *call)
     if (call->condition.match || (none_match && strcmp (none_match, "*") != 0)) {
         console_refuse (call, 400, DT_INVALID,
                         "the only condition for a timer is If-None-Match: *");
-    } else if (console_call_consumer (call, &topic, &name)) {
+    } else if (console_call_child (call, PROTOCOL_TOPIC_TIMERS, &topic, &name)) {
         s_set (call, topic, (dt_timer_set_t){.name = name, .keep_existing = none_match != NULL});
     }
 }
@@ -135,7 +137,7 @@ void console_timers_delete (console_call_t *call)
 {
     dt_bytes_t topic, name;
     if (!console_call_is_removal (call, s_no_parameters) ||
-        !console_call_consumer (call, &topic, &name)) {
+        !console_call_child (call, PROTOCOL_TOPIC_TIMERS, &topic, &name)) {
         return;
     }
     dt_result_t *result = NULL;

@@ -1,6 +1,7 @@
 #include "dtkv/console/console_topic_json.h"
 
 #include "base/dt_buffer.h"
+#include "transport/protocol/protocol_topic.h"
 
 #define COUNT(array) (sizeof (array) / sizeof *(array))
 
@@ -159,11 +160,11 @@ size_t console_message_bytes (const dt_message_t *message)
     return bytes;
 }
 
-json_t *console_json_child (dt_bytes_t topic, dt_bytes_t name)
+json_t *console_json_child (dt_bytes_t topic, const char *directory, dt_bytes_t name)
 {
     dt_buffer_t path = {0};
     dt_buffer_append (&path, topic.data, topic.bytes);
-    dt_buffer_append (&path, ".", 1);
+    dt_buffer_printf (&path, ".%s.", directory);
     dt_buffer_append (&path, name.data, name.bytes);
     json_t *self = console_json_key (dt_bytes (path.data, path.bytes), false);
     dt_buffer_deinit (&path);
@@ -172,7 +173,7 @@ json_t *console_json_child (dt_bytes_t topic, dt_bytes_t name)
 
 json_t *console_json_timer (dt_bytes_t topic, const dt_timer_t *timer)
 {
-    json_t *self = console_json_child (topic, timer->name);
+    json_t *self = console_json_child (topic, PROTOCOL_TOPIC_TIMERS, timer->name);
     s_set (self, "left_ms", timer->left_ms);
     s_set (self, "count", timer->count);
     s_set (self, "bytes", timer->bytes);
@@ -182,7 +183,7 @@ json_t *console_json_timer (dt_bytes_t topic, const dt_timer_t *timer)
 
 json_t *console_json_producer (dt_bytes_t topic, const dt_producer_info_t *producer)
 {
-    json_t *self = console_json_child (topic, producer->name);
+    json_t *self = console_json_child (topic, PROTOCOL_TOPIC_PRODUCERS, producer->name);
     json_object_set_new (self, "epoch", console_json_digits (producer->epoch));
     s_set (self, "sequence", producer->sequence);
     json_object_set_new (self, "checkpoint",

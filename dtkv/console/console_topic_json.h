@@ -19,8 +19,8 @@ json_t *console_json_message (const dt_message_t *message);
 // What a message counts towards the size of an answer.
 size_t console_message_bytes (const dt_message_t *message);
 
-// The name and path of a topic's timer or producer.
-json_t *console_json_child (dt_bytes_t topic, dt_bytes_t name);
+// The name and path of a topic's timer or producer. The path is its key's, so conditions can use it.
+json_t *console_json_child (dt_bytes_t topic, const char *directory, dt_bytes_t name);
 
 // The same with its figures.
 json_t *console_json_timer (dt_bytes_t topic, const dt_timer_t *timer);

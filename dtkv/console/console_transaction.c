@@ -6,6 +6,7 @@
 #include "base/dt_assert.h"
 #include "dtkv/console/console_routes.h"
 #include "dtkv/console/console_timers.h"
+#include "transport/protocol/protocol_topic.h"
 
 typedef bool (s_add_fn) (const console_fields_t *fields, dt_txn_t *txn);
 
@@ -151,7 +152,7 @@ static bool s_add_timer_set (const console_fields_t *fields, dt_txn_t *txn)
 {
     dt_bytes_t topic, name;
     uint64_t keeps = 0;
-    return console_call_consumer (fields->call, &topic, &name) &&
+    return console_call_child (fields->call, PROTOCOL_TOPIC_TIMERS, &topic, &name) &&
            console_fields_flag (fields, "keep_existing", &keeps) &&
            s_add_timer (fields, txn, topic, (dt_timer_set_t){.name = name, .keep_existing = keeps});
 }
@@ -159,7 +160,7 @@ static bool s_add_timer_set (const console_fields_t *fields, dt_txn_t *txn)
 static bool s_add_timer_cancel (const console_fields_t *fields, dt_txn_t *txn)
 {
     dt_bytes_t topic, name;
-    if (!console_call_consumer (fields->call, &topic, &name)) {
+    if (!console_call_child (fields->call, PROTOCOL_TOPIC_TIMERS, &topic, &name)) {
         return false;
     }
     dt_txn_timer_cancel (txn, topic, name);

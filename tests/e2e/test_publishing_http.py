@@ -137,13 +137,28 @@ def test_bad_input_changes_nothing(workspace: Workspace) -> None:
     expect(api(200, "GET topics/t"), end=0, timers=0, producers=0, source=None)
 
 
+def test_a_returned_path_works_in_conditions_and_operations(workspace: Workspace) -> None:
+    api = Api(workspace.node(console=PORT))
+    api.fill("m/t", 1)
+    timer = api(201, "PUT timers/m/t/h", LATER)["path"]
+    producer = api(200, "POST producers/m/t/h", {"do": "open"})["path"]
+    for path in timer, producer:
+        commit(api, 412, do("increment", "n"), when=[{"path": path, "exists": False}])
+    done = commit(api, 200, do("timer_set", timer, **LATER), do("timer_cancel", timer))
+    check_equal(done["results"], [{"created": False}, {"existed": True}])
+    api(204, f"DELETE producers/{producer}")
+    for path in timer, producer:
+        commit(api, 200, do("increment", "n"), when=[{"path": path, "exists": False}])
+
+
 def test_timers_are_set_listed_moved_and_counted(workspace: Workspace) -> None:
     node = workspace.node(console=PORT, metrics=PORT, metrics_topic_series="9")
     api = Api(node)
     api(404, "GET timers/t/")
     api(201, "PUT topics/t")
     api(404, "PUT timers/t/a", {"delay_ms": 0})
-    paths = [api(201, "POST timers/t/", LATER)["path"], "t/a", "t/b%20%2B%2F%FF", "t/c"]
+    paths = [api(201, "POST timers/t/", LATER)["path"]]
+    paths += [f"t/@timers/{name}" for name in ("a", "b%20%2B%2F%FF", "c")]
     for path in paths[1:]:
         expect(api(201, f"PUT timers/{path}", LATER, If_None_Match="*"), path=path)
     check_equal([item["path"] for item in api.http.items("/v1/timers/t/?limit=1")], paths)
