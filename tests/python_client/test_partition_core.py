@@ -194,6 +194,25 @@ class Workers(unittest.TestCase):
         self.assertEqual(sorted(self.work(2)), [1, 3])
         self.assertEqual((self.world.result(self.worker.next(1)), self.worker.stopped), ([], True))
 
+    def test_cancellations_do_not_renew_the_patience(self) -> None:
+        for jobs_before in 0, 4:
+            self.setUp()
+            self.backlog = [99] * 4
+            self.start()
+            self.work(jobs_before)
+            self.faults = dict.fromkeys([1, 3], [codes.NOT_LEADER, 0, None])
+            places = []
+            for _ in range(14):
+                call = self.world.start(self.worker.next(1))
+                self.world.run(0.3 * PATIENCE_S)
+                if call.known:
+                    (job,) = call.result()
+                    job.claim.settled = True
+                    places.append(job.message.value)
+                else:
+                    call.abandon(self.worker.undo)
+            self.assertEqual(Counter(places[:8]), {0: 4, 2: 4})
+
     def test_a_job_is_given_up_when_its_group_is_down_for_a_whole_lease(self) -> None:
         self.backlog[1] = 1
         self.start()

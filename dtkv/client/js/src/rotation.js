@@ -61,12 +61,13 @@ export class Rotation {
     for (;;) {
       if (hasHeadStart() && this.#client.now >= patience) this.#passOver(order[joined - 1]);
       for (; joined < order.length && !hasHeadStart(); joined++) {
-        patience = this.#client.now + PATIENCE_MS;
+        patience = this.#client.now + PATIENCE_MS - order[joined].waited;
       }
       signal.throwIfAborted();
       for (const source of order.slice(0, joined)) void this.#step(source);
       if (!this.#results.size) {
         await this.#wait(
+          hasHeadStart() ? order[joined - 1] : undefined,
           hasHeadStart() ? patience : Infinity,
           signal,
           (wake) => (this.#wake = wake),
@@ -77,14 +78,23 @@ export class Rotation {
     }
   }
 
-  /** @param {number} deadline @param {AbortSignal} signal @param {(wake: () => void) => unknown} begin */
-  #wait(deadline, signal, begin) {
-    return until(signal, (wake) => {
-      begin(wake);
-      const left = Math.max(deadline - this.#client.now, 0);
-      const timer = left < Infinity ? setTimeout(wake, left) : undefined;
-      return () => clearTimeout(timer);
-    });
+  /**
+   * A caller that keeps aborting must not renew the patience with the awaited partition.
+   * @param {Source | undefined} awaited @param {number} deadline @param {AbortSignal} signal
+   * @param {(wake: () => void) => unknown} begin
+   */
+  async #wait(awaited, deadline, signal, begin) {
+    const began = this.#client.now;
+    try {
+      await until(signal, (wake) => {
+        begin(wake);
+        const left = Math.max(deadline - this.#client.now, 0);
+        const timer = left < Infinity ? setTimeout(wake, left) : undefined;
+        return () => clearTimeout(timer);
+      });
+    } finally {
+      if (awaited && signal.aborted) awaited.waited += this.#client.now - began;
+    }
   }
 
   /** Wait for no partition of this one's group until it has answered. @param {Source} silent */
@@ -124,13 +134,16 @@ export class Rotation {
   async #releaseLosers(signal) {
     const losers = this.#sources.filter((source) => source !== this.#last);
     for (const source of losers) source.endTake();
-    const pending = () => losers.filter((source) => source.ending.size && !source.silent);
-    const ends = pending().flatMap((source) => [...source.ending]);
-    if (!ends.length) return false;
-    await this.#wait(this.#client.now + PATIENCE_MS, signal, (wake) =>
-      Promise.all(ends).then(wake),
-    );
-    for (const source of pending()) this.#passOver(source);
+    const isPending = (/** @type {Source} */ source) => source.ending.size && !source.silent;
+    if (!losers.some(isPending)) return false;
+    const deadline = this.#client.now + PATIENCE_MS;
+    for (const source of losers) {
+      if (!isPending(source)) continue;
+      await this.#wait(source, deadline - source.waited, signal, (wake) =>
+        Promise.all(source.ending).then(wake),
+      );
+      if (isPending(source)) this.#passOver(source);
+    }
     return true;
   }
 }

@@ -32,6 +32,7 @@ export class Source {
   drained = false; // with drain: a take that was still wanted has found nothing unfinished
   hadJobs = false; // the latest take was given some
   silent = false; // other partitions do not wait for it until it has answered
+  waited = 0; // how long aborted calls have waited for it since it last answered
   stalled = false; // an outage has been warned of, and has not ended
   #place;
   #options;
@@ -84,6 +85,7 @@ export class Source {
       else await take.read(this.#options.drain ? DRAIN_MS : WAIT_MS, signal);
       if (take?.unstarted.length) this.hadJobs = true;
       this.stalled = this.silent = false;
+      this.waited = 0;
     } catch (/** @type {any} */ error) {
       const crowded = error?.number === codes.OVER_QUOTA && this.#queueId; // too many workers wait
       if (!PASSING.includes(error?.number) && !crowded) throw error;

@@ -11,7 +11,7 @@ import random
 from typing import Dict, List, Optional
 
 from .engine import Engine
-from .kernel import FOREVER, Promise, Task
+from .kernel import FOREVER, Cancelled, Promise, Task
 from .source import Source
 from .take import UNSETTLED, Take
 
@@ -70,13 +70,27 @@ class Rotation:
                 self._pass_over(self._racing[-1])
             while waiting and not self._has_head_start():
                 self._racing.append(waiting.pop(0))
-                patience = kernel.now + PATIENCE_S
+                patience = kernel.now + PATIENCE_S - self._racing[-1].waited
             self._start_steps()
             due = patience if self._has_head_start() else FOREVER
-            await kernel.wait(self._progress, min(due, deadline) if deadline > kernel.now else due)
+            await self._wait(
+                self._progress,
+                min(due, deadline) if deadline > kernel.now else due,
+                self._racing[-1:] if self._has_head_start() else [],
+            )
             take = self._collect_steps()
             if take or self.drained or (kernel.now >= deadline and self._is_empty()):
                 return take
+
+    async def _wait(self, promise: Promise[None], deadline: float, awaited: List[Source]) -> bool:
+        """A caller that keeps cancelling must not renew the patience with the awaited partitions."""
+        began = self._kernel.now
+        try:
+            return await self._kernel.wait(promise, deadline)
+        except Cancelled:
+            for source in awaited:
+                source.waited += self._kernel.now - began
+            raise
 
     def _has_head_start(self) -> bool:
         return any(source.had_jobs and not source.silent for source in self._racing[-1:])
@@ -121,6 +135,8 @@ class Rotation:
             source.end_take()
         ending = [(each, take) for each in losers if not each.silent for take in each.takes]
         for source, take in ending:
-            if not await self._kernel.wait(take.ended, deadline):
+            if source.silent:  # its group has just been passed over
+                continue
+            if not await self._wait(take.ended, deadline - source.waited, [source]):
                 self._pass_over(source)
         return bool(ending)

@@ -53,6 +53,7 @@ class Source:
         self.drained = False  # with drain: that answer said that nothing is unfinished
         self.had_jobs = False  # the latest take was given some
         self.silent = False  # other partitions do not wait for it until it has answered
+        self.waited = 0.0  # how long cancelled calls have waited for it since it last answered
         self.stalled = False  # an outage has been logged, and has not ended
         self._engine = engine
         self._terms = terms
@@ -129,6 +130,7 @@ class Source:
         """Has the request succeeded? Raises unless the worker can continue."""
         if reply.code in (SUCCESS, NOT_HELD):
             self.stalled = self.silent = False
+            self.waited = 0.0
             return reply.code == SUCCESS
         error = refusal(reply, self.path)
         crowded = reply.code == OVER_QUOTA and self._queue_id  # too many workers wait
