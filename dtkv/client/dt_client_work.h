@@ -144,7 +144,8 @@ typedef struct {
 } dt_queue_start_t;
 
 // Create a queue. `settings` may be NULL, and `start` NULL is the oldest message. DT_IS_TOPIC: it
-// exists. With `exist_ok`, it is then left as it is, and the code is DT_SUCCESS_OVERWRITE.
+// exists. With `exist_ok`, it is then left as it is, and the code is DT_SUCCESS_OVERWRITE, or
+// DT_CLIENT_REQ_ERROR if you ask for order by key and the queue is unordered.
 DT_PUBLIC int dt_client_queue_add (dt_client_t *self, const dt_queue_name_t *queue,
                                    const dt_queue_settings_t *settings,
                                    const dt_queue_start_t *start, bool exist_ok,

@@ -386,9 +386,12 @@ static int s_code_of_set (int mode, int offset, bool orders)
     if (mode == (s_queue->id ? PROTOCOL_TOPIC_CREATE : PROTOCOL_TOPIC_CHANGE)) {
         return s_if_found (DTKV_IS_TOPIC);
     }
-    if (offset == MODEL_NIL || (s_queue->id && mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) ||
-        (offset >= s_model.first && offset <= s_model.end)) {
-        if (orders && mode != PROTOCOL_TOPIC_CREATE_OR_KEEP && s_refuses_order ()) {
+    if (s_queue->id && mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
+        return orders && !s_queue->settings[PROTOCOL_QUEUE_ORDER_BY_KEY] ? DTKV_CLIENT_REQ_ERROR
+                                                                         : DTKV_SUCCESS_OVERWRITE;
+    }
+    if (offset == MODEL_NIL || (offset >= s_model.first && offset <= s_model.end)) {
+        if (orders && s_refuses_order ()) {
             return DTKV_CLIENT_REQ_ERROR;
         }
         return s_queue->id ? DTKV_SUCCESS_OVERWRITE : DTKV_SUCCESS;

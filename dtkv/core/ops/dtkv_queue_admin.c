@@ -44,13 +44,29 @@ int dtkv_decode_queue_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
     return dtkv_decoder_close (decoder);
 }
 
-// The queue would not know the keys of the jobs that it has.
-static int s_judge_order (const dtkv_queue_t *queue, msgpack_cursor_t cursor, dt_buffer_t *why)
+static bool s_turns_order_on (const dtkv_queue_t *queue, msgpack_cursor_t cursor)
 {
     uint64_t settings[PROTOCOL_QUEUE_SETTINGS] = {0};
     (void) s_read_settings (&cursor, settings, NULL);
-    if (settings[PROTOCOL_QUEUE_ORDER_BY_KEY] > queue->settings[PROTOCOL_QUEUE_ORDER_BY_KEY] &&
-        dtkv_jobs_from (&queue->jobs, 0)) {
+    return settings[PROTOCOL_QUEUE_ORDER_BY_KEY] > queue->settings[PROTOCOL_QUEUE_ORDER_BY_KEY];
+}
+
+// Success would let the caller rely on an order that the queue does not have.
+static int s_judge_keeping (const dtkv_queue_t *queue, msgpack_cursor_t cursor, dt_buffer_t *why)
+{
+    if (s_turns_order_on (queue, cursor)) {
+        return dtkv_topic_refuse (why, DTKV_CLIENT_REQ_ERROR,
+                                  "the queue already exists without order by key, perhaps because "
+                                  "a worker created it; turn the setting on while the queue has no "
+                                  "unfinished jobs and no dead letters (see dtctl queue set)");
+    }
+    return DTKV_SUCCESS_OVERWRITE;
+}
+
+// The queue would not know the keys of the jobs that it has.
+static int s_judge_order (const dtkv_queue_t *queue, msgpack_cursor_t cursor, dt_buffer_t *why)
+{
+    if (s_turns_order_on (queue, cursor) && dtkv_jobs_from (&queue->jobs, 0)) {
         return dtkv_topic_refuse (why, DTKV_CLIENT_REQ_ERROR,
                                   "order by key can be turned on only while the queue has no "
                                   "unfinished jobs and no dead letters");
@@ -71,7 +87,7 @@ static int s_set (dtkv_context_t *self, const dtkv_request_t *request)
         return dtkv_topic_refuse (self->why, DTKV_IS_TOPIC, "the queue already exists");
     }
     if (!creates && request->mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
-        return DTKV_SUCCESS_OVERWRITE;
+        return s_judge_keeping (found.queue, request->items, self->why);
     }
     code =
         request->value_nil ? 0 : dtkv_topic_judge_start (found.topic, request->number, self->why);

@@ -72,6 +72,7 @@ async def queue_add(
     paused: hand out no jobs.
     order_by_key: start a job only when all earlier jobs with the same key are finished.
     exist_ok: if the queue exists, leave it unchanged and return False instead of raising IsTopic.
+        Raises ClientReqError if you ask for `order_by_key` and that queue is unordered.
     """
     key, mode = consumer_path(path, consumer), do.adding(exist_ok)
     settings = _settings(lease, max_attempts, backoff, max_backoff, max_open, paused, order_by_key)
