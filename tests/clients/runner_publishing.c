@@ -171,9 +171,10 @@ int call_partitioned_add (call_t *self, dt_bytes_t path)
 int call_partitioned (call_t *self, dt_bytes_t path)
 {
     dt_partitioned_t *topic;
-    const int code = dt_partitioned_open (self->client, path, &self->options, &topic, NULL);
+    dt_result_t *result;
+    const int code = dt_partitioned_open (self->client, path, &self->options, &topic, &result);
     if (code) {
-        return code;
+        return runner_end (self, &result, code);
     }
     const json_t *keys = runner_argument (self, "keys");
     json_t *paths = json_array ();

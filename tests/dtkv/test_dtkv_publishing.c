@@ -286,6 +286,7 @@ static const struct {
     REFUSAL (TOPIC_SOURCE, INVALID_KEY, "['f' '']"),
     REFUSAL (TOPIC_SOURCE, INVALID_KEY, "['f' '@access']"),
     REFUSAL (TOPIC_SOURCE, INVALID_KEY, "['f' 't.@timers']"),
+    REFUSAL (TOPIC_SOURCE, MOVED, "['m.two.f' '']"),
     REFUSAL (TOPIC_SOURCE, MOUNT_POINT, "['f' 'm']"),
     REFUSAL (TOPIC_SOURCE, SPANS_GROUPS, "['f' 'm.two']"),
     REFUSAL (TOPIC_SOURCE, IS_TOPIC, "['t' 'x']"),

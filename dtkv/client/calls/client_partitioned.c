@@ -182,6 +182,11 @@ int dt_partitioned_open (dt_client_t *client, dt_bytes_t path, const dt_call_opt
         .client = client, .path = path, .read = options ? *options : (dt_call_options_t){0}};
     uint32_t count = 0;
     const int code = s_read_count (&steps, &count);
+    if (code == DT_NOT_FOUND) {
+        (void) s_fail (&steps, code,
+                       "there is no partitioned topic at this path; create one with "
+                       "dt_client_partitioned_add, or use the calls for ordinary topics");
+    }
     if (code == DT_SUCCESS) {
         dt_partitioned_t *self = *self_p = dt_zalloc (1, sizeof *self);
         self->client = client;

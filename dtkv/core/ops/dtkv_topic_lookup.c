@@ -18,15 +18,34 @@ int dtkv_topic_refuse (dt_buffer_t *why, int code, const char *format, ...)
     return code;
 }
 
+static bool s_is_partitioned (const dtkv_node_t *node)
+{
+    return dtkv_node_is_directory (node) &&
+           dtkv_topic_child (dtkv_node_directory (node), PROTOCOL_PARTITIONS_KEY) &&
+           dtkv_topic_child (dtkv_node_directory (node), "0");
+}
+
+// `node` is what was found instead of a topic, or NULL.
+static int s_refuse_other (const dtkv_node_t *node, dt_buffer_t *why)
+{
+    if (!node) {
+        return dtkv_topic_refuse (why, DTKV_NOT_FOUND,
+                                  "the topic does not exist (see dtctl topic add)");
+    }
+    if (s_is_partitioned (node)) {
+        return dtkv_topic_refuse (why, DTKV_NOT_TOPIC,
+                                  "the topic is partitioned; use the calls for partitioned topics, "
+                                  "or add a partition's number to the path");
+    }
+    return DTKV_NOT_TOPIC;
+}
+
 int dtkv_topic_lookup (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_t id,
                        dt_buffer_t *why, const dtkv_topic_t **topic)
 {
     *topic = dtkv_topics_find (tree->topics, path->data, path->bytes);
     if (!*topic) {
-        return dtkv_tree_find (tree, path->data, path->bytes)
-                   ? DTKV_NOT_TOPIC
-                   : dtkv_topic_refuse (why, DTKV_NOT_FOUND,
-                                        "the topic does not exist (see dtctl topic add)");
+        return s_refuse_other (dtkv_tree_find (tree, path->data, path->bytes), why);
     }
     if (id != 0 && id != (*topic)->id) {
         return dtkv_topic_refuse (

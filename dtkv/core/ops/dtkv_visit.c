@@ -136,7 +136,7 @@ static void s_visit_request (s_visit_t *self, uint16_t operation, const dtkv_req
         s_visit_path (self, operation, request->flags, &request->path, NULL);
         if (operation != PROTOCOL_TOPIC_SOURCE) {
             s_visit_target (self, operation, request);
-        } else if (!request->value_nil) {
+        } else if (!request->value_nil && request->to.bytes > 0) { // Any group refuses the root.
             s_visit_asked (self, operation, (msgpack_slice_t){request->to.data, request->to.bytes},
                            PROTOCOL_RIGHT_READ | PROTOCOL_RIGHT_WATCH);
         }

@@ -74,7 +74,7 @@ export class Call {
 export function refusal({ code, message, body }, subject) {
   const paths =
     code === codes.SPANS_GROUPS &&
-    body?.map((/** @type {any[]} */ [path]) => toText(path)).join(' and ');
+    body?.map((/** @type {any[]} */ [path]) => toText(path) || 'the root').join(' and ');
   return new DongtingError(code, message || paths || subject);
 }
 

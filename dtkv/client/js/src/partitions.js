@@ -73,7 +73,12 @@ export class Partitioned {
   static async open(store, path, options) {
     checkOptions('partitioned', options, ['timeout', 'signal', 'stale', 'minIndex']);
     const count = await readCount(store.run, path, options);
-    if (!count) throw new DongtingError(codes.NOT_FOUND, `${path}.partitions`);
+    if (!count) {
+      throw new DongtingError(
+        codes.NOT_FOUND,
+        `there is no partitioned topic at ${path}; create one with partitionedAdd, or use the calls for ordinary topics`,
+      );
+    }
     return new Partitioned(store, path, count);
   }
 

@@ -6,7 +6,7 @@ from typing import Any, Coroutine, Dict, List, Optional, Sequence, TypeVar, Unio
 from . import operations as do, queue_admin
 from .arguments import to_number
 from .engine import Engine, Options
-from .errors import DongtingError, InvalidValue, OutcomeUnknown
+from .errors import DongtingError, InvalidValue, NotFound, OutcomeUnknown
 from .operations import Fields, Text, to_path, to_text
 from .topics import Published
 from .worker import Worker
@@ -95,7 +95,13 @@ class Partitions:
 
     @classmethod
     async def open(cls, engine: Engine, options: Options, path: Text) -> "Partitions":
-        return cls(engine, options, path, await _read_count(engine, options, path))
+        try:
+            return cls(engine, options, path, await _read_count(engine, options, path))
+        except NotFound:
+            raise NotFound(
+                f"{to_text(path)}: there is no partitioned topic at this path; "
+                "create one with partitioned_add, or use the calls for ordinary topics"
+            ) from None
 
     def path_for(self, key: Optional[bytes]) -> str:
         return self.paths[self._turn if key is None else partition_of(key, len(self.paths))]
