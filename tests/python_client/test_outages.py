@@ -13,6 +13,7 @@ from dongting.lock import Lock
 from dongting.watch import Watch
 
 A, B = "tcp://a:9332", "tcp://b:9332"
+REFERRED = [67, 0, None, {2: 2, 4: B}]
 GRANT = [0, 7, [7, b"c", 10000]]
 
 
@@ -180,6 +181,21 @@ class Tunnels(unittest.TestCase):
                 world.do(do.put("x", "1"))
                 self.assertEqual(world.asked[-1].node, B)
                 self.assertLessEqual(len(world.asked), 2)
+
+    def test_a_group_whose_host_is_down_is_a_timeout_that_names_the_host(self) -> None:
+        for request, opens, kind in (
+            (do.get("x"), True, dongting.UnknownGroup),
+            (do.put("x", "1"), True, dongting.UnknownGroup),
+            (do.put("x", "1"), False, dongting.Timeout),
+        ):
+            world = World("a", answer=lambda _: REFERRED)
+            world.opens, world.refusal = opens, REFERRED
+            with self.assertRaisesRegex(dongting.Timeout, f"node 2 at {B}") as raised:
+                world.do(request)
+            self.assertIsInstance(raised.exception, kind)
+            self.assertEqual(raised.exception.code, kind.code)
+        with self.assertRaisesRegex(dongting.Timeout, f"node 2 at {B}"):
+            world.result(Watch(world.engine, "x").begun(3))
 
     def test_an_old_redirect_does_not_explain_a_later_outage(self) -> None:
         world = self.follower(B)

@@ -278,8 +278,8 @@ class Call:
         else:
             links.leave(self.group, self.link)
             pause = 0.01 + self._pause()
-        if leader and reply.code == NOT_LEADER:
-            links.redirect(self.group, node, leader)
+        if leader:
+            links.redirect(self.group, node, leader, reply.code == NOT_LEADER)
         return pause
 
     def _sent_on(self, reply: Reply) -> Optional[float]:
@@ -320,7 +320,7 @@ class Call:
             )
         cause = (
             self.engine.links.unreachable_leader(self.group)
-            if reply.code in (NOT_LEADER, TIMEOUT)
+            if reply.code in (NOT_LEADER, TIMEOUT) or is_referral(reply)
             else ""
         )
         if cause:

@@ -31,7 +31,7 @@ from .endpoints import to_address
 from .errors import DongtingError, error_of
 from .kernel import Gate, Kernel, Promise
 from .links import Links, Network
-from .operations import PING, SESSION_CLOSE, Reply, Request, Text, to_text
+from .operations import PING, SESSION_CLOSE, Reply, Request, Text
 from .places import Places
 from .session import Session
 
@@ -241,9 +241,7 @@ class Engine:
                 for part in parts:
                     part.cancel()
         if reply.code not in request.good:
-            raise error_of(
-                reply.code, to_text(reply.extras.get(3) or ""), operations.blamed(request, reply)
-            )
+            raise operations.refusal(reply, operations.blamed(request, reply))
         return request.read(reply)
 
     async def connect(self, timeout: float) -> None:

@@ -202,6 +202,10 @@ __all__ = [
 # fmt: on
 
 
+class GroupUnavailable(UnknownGroup, Timeout):  # type: ignore[misc,valid-type]
+    """No host of a group answered in time. It has the code of UnknownGroup, and either base class catches it."""
+
+
 def error_of(code: int, message: str = "", subject: str = "") -> DongtingError:
     """The exception for a code, with the node's message or the code's text, and what it is about."""
     kind = _by_code.get(code, DongtingError)

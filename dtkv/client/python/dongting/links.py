@@ -101,6 +101,7 @@ class Redirect(NamedTuple):
     node: int  # the leader's id; 0 if it was not given
     link: Link  # to the leader's address
     at: float  # when it was said
+    leads: bool  # otherwise it hosts the group, or may know who does
 
 
 class Links:
@@ -182,10 +183,10 @@ class Links:
                 self._start(link)  # its greeting will tell which node it leads to
         return named
 
-    def redirect(self, group: int, node: int, address: str) -> None:
-        """A node refused a request and named the leader. Remembered for `unreachable_leader`."""
+    def redirect(self, group: int, node: int, address: str, leads: bool) -> None:
+        """A node refused a request and named the leader or a host. Remembered for `unreachable_leader`."""
         self._redirects[group] = Redirect(
-            node, self._links.get(address) or Link(address), self.kernel.now
+            node, self._links.get(address) or Link(address), self.kernel.now, leads
         )
 
     def unreachable_leader(self, group: int) -> str:
@@ -200,6 +201,11 @@ class Links:
         else:
             return ""
         leader = f"node {named.node}" if named.node else "another node"
+        if not named.leads:
+            return (
+                f"the group is unavailable: its requests are referred to {leader} "
+                f"at {named.link.address}, which cannot be reached from here ({why})"
+            )
         return (
             f"{leader} leads the group at {named.link.address}, which cannot be reached from here ({why}); "
             "if you connect through a tunnel or a forwarded port, "

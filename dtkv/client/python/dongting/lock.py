@@ -35,6 +35,7 @@ from .operations import (
     Reply,
     Request,
     Text,
+    refusal,
     to_path,
     to_text,
     to_value,
@@ -146,7 +147,7 @@ class Lock:
                     return False
                 await kernel.sleep(RETRY_S)
             elif reply.code != LOCK_BY_OTHER:
-                error = error_of(reply.code, to_text(reply.extras.get(3) or ""), to_text(self.path))
+                error = refusal(reply, self.path)
                 if not is_outage(reply) or kernel.now >= deadline:
                     raise error
                 if not warned:

@@ -1372,14 +1372,17 @@ def is_referral(reply: Reply) -> bool:
     return reply.code == errors.UnknownGroup.code and 4 in reply.extras
 
 
-def refusal(reply: Reply, path: bytes) -> errors.DongtingError:
-    return errors.error_of(reply.code, to_text(reply.extras.get(3) or ""), to_text(path))
+def refusal(reply: Reply, path: Text) -> errors.DongtingError:
+    error = errors.error_of(reply.code, to_text(reply.extras.get(3) or ""), to_text(path))
+    if is_referral(reply):
+        return errors.GroupUnavailable(str(error))
+    return error
 
 
 def blamed(request: Request[Any], reply: Reply) -> str:
     """What a refusal is about: the item of a batch or transaction that failed, or the path."""
     if reply.code == errors.SpansGroups.code and reply.body:
-        return " and ".join(to_text(path) for path, *_ in reply.body)
+        return " and ".join(to_text(path) or "the root" for path, *_ in reply.body)
     operation, body = (
         request.body[1:3]
         if request.operation == GUARDED and request.body

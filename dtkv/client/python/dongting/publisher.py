@@ -4,6 +4,7 @@ Callers append to the queue from their own threads, because a switch of threads 
 sender removes messages, once they are acknowledged.
 """
 
+import copy
 from collections import deque
 from typing import Deque, List, Optional, Tuple
 
@@ -17,7 +18,7 @@ from .codes import (
     VALUE_TOO_LONG,
 )
 from .engine import Engine, Options
-from .errors import Closed, DongtingError, error_of
+from .errors import Closed, DongtingError
 from .kernel import FOREVER, Promise, log
 from .operations import Fields, Headers, Text, publishing, to_fields, to_path, to_text
 
@@ -54,7 +55,7 @@ class Publisher:
         """Raise the error that has stopped the publisher. Closing the store then need not report it."""
         if self._error:
             self._engine.publishers.discard(self)
-            raise error_of(self._error.code, str(self._error))
+            raise copy.copy(self._error)
         if self._invalid:
             raise Closed(f"the publisher has stopped at an invalid message: {self._invalid}")
 

@@ -304,6 +304,8 @@ class Watch:
         """A node does not serve it, or no longer: where to go on."""
         links, code = self._engine.links, reply.code
         self._trouble = str(error_of(code, to_text(reply.extras.get(3) or ""), link.address))
+        if code == UNKNOWN_GROUP and 4 in reply.extras:
+            self._trouble += f" (node {reply.extras.get(2)} at {to_text(reply.extras[4])})"
         if code == DENIED:
             links.network.reload_key()
             if link.state != READY:  # the key was replaced: the new one may have the permission
