@@ -207,8 +207,8 @@ static int s_add_one (dtctl_t *self, dt_bytes_t path, uint32_t number, void *use
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;
     const int code = dt_client_queue_add (self->client, &queue, &change->settings, &change->start,
-                                          true, &options, &result);
-    if (code == DT_SUCCESS_OVERWRITE) {
+                                          false, &options, &result);
+    if (code == DT_IS_TOPIC) { // The queue exists.
         dt_result_free (&result);
         return 0;
     }
