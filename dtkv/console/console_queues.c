@@ -94,9 +94,11 @@ static void s_put (const console_fields_t *fields, const dt_queue_settings_t *se
     }
     dt_result_t *result = NULL;
     if (!must_exist) {
-        const int code = dt_client_queue_add (call->client, &fields->queue, settings, start,
-                                              !must_be_new, NULL, &result);
-        if (code != DT_SUCCESS_OVERWRITE) {
+        // The node refuses to keep an unordered queue if order is asked for.
+        const bool keeps = !must_be_new && settings->order_by_key != 1;
+        const int code = dt_client_queue_add (call->client, &fields->queue, settings, start, keeps,
+                                              NULL, &result);
+        if (must_be_new || code != (keeps ? DT_SUCCESS_OVERWRITE : DT_IS_TOPIC)) {
             console_finish (call, must_be_new && code == DT_IS_TOPIC ? DT_CAS_MISMATCH : code,
                             &result, 201);
             return;

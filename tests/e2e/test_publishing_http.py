@@ -151,6 +151,15 @@ def test_a_returned_path_works_in_conditions_and_operations(workspace: Workspace
         commit(api, 200, do("increment", "n"), when=[{"path": path, "exists": False}])
 
 
+def test_put_orders_an_existing_queue(workspace: Workspace) -> None:
+    api = Api(workspace.node(console=PORT))
+    api.fill("t", 1)
+    api(201, "PUT queues/t/q", {})
+    api(412, "PUT queues/t/q", {"order_by_key": True}, If_None_Match="*")
+    api(204, "PUT queues/t/q", {"order_by_key": True})
+    Queue(api, "t/q").check_figures(order_by_key=True)
+
+
 def test_timers_are_set_listed_moved_and_counted(workspace: Workspace) -> None:
     node = workspace.node(console=PORT, metrics=PORT, metrics_topic_series="9")
     api = Api(node)
