@@ -4,13 +4,13 @@ find_package (PkgConfig REQUIRED)
 pkg_check_modules (ZMQ REQUIRED IMPORTED_TARGET libzmq)
 pkg_check_modules (ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules (XXHASH REQUIRED IMPORTED_TARGET libxxhash)
+pkg_check_modules (SODIUM REQUIRED IMPORTED_TARGET libsodium)
 
 # What only nodes and programs need. A project that fetches this one gets along without, and has the client library then.
 if (PROJECT_IS_TOP_LEVEL)
     set (needed REQUIRED)
 endif ()
-foreach (package CZMQ:libczmq URING:liburing JANSSON:jansson MICROHTTPD:libmicrohttpd EDIT:libedit ZLIB:zlib
-                 SODIUM:libsodium)
+foreach (package CZMQ:libczmq URING:liburing JANSSON:jansson MICROHTTPD:libmicrohttpd EDIT:libedit ZLIB:zlib)
     if (NOT DT_CLIENT_ONLY)
         string (REPLACE ":" ";" package ${package})
         list (GET package 0 name)

@@ -24,16 +24,16 @@ add_library (dt_client_objects OBJECT
     coordination/client_watch_piece.c coordination/client_watch_state.c
     open/dt_client.c)
 target_compile_options (dt_client_objects PRIVATE -fvisibility=hidden)
-target_link_libraries (dt_client_objects PRIVATE PkgConfig::ZMQ)
+target_link_libraries (dt_client_objects PRIVATE PkgConfig::SODIUM PkgConfig::ZMQ)
 
 # For programs of this house.
 dt_library (dt_client
     SOURCES $<TARGET_OBJECTS:dt_client_objects>
-    LINK dt_transport_zmq dt_zmtp_stream dt_resolver dt_security dt_protocol dt_base dt_base_posix PkgConfig::ZMQ Threads::Threads)
+    LINK dt_transport_zmq dt_zmtp_stream dt_resolver dt_security dt_protocol dt_base dt_base_posix PkgConfig::SODIUM PkgConfig::ZMQ Threads::Threads)
 
 # For everybody else: one shared library that shows nothing but the public header's calls.
 add_library (dongting_client SHARED $<TARGET_OBJECTS:dt_client_objects>)
-target_link_libraries (dongting_client PRIVATE dt_transport_zmq dt_zmtp_stream dt_resolver dt_security dt_protocol dt_base dt_base_posix PkgConfig::ZMQ
+target_link_libraries (dongting_client PRIVATE dt_transport_zmq dt_zmtp_stream dt_resolver dt_security dt_protocol dt_base dt_base_posix PkgConfig::SODIUM PkgConfig::ZMQ
                                                Threads::Threads)
 target_link_options (dongting_client PRIVATE LINKER:--exclude-libs,ALL)
 add_library (dongting::client ALIAS dongting_client)

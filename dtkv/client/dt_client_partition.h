@@ -79,9 +79,14 @@ DT_PUBLIC int dt_partitioned_publish (dt_partitioned_t *self, const dt_message_t
                                       size_t count, const dt_call_options_t *options,
                                       dt_published_t *published, dt_result_t **result_p);
 
+// Forget a producer in all partitions. Repeat the call after a failure. DT_NOT_FOUND: none had it.
+DT_PUBLIC int dt_partitioned_producer_remove (const dt_partitioned_t *self, dt_bytes_t name,
+                                              const dt_call_options_t *options,
+                                              dt_result_t **result_p);
+
 // The same as dt_producer_open, with one sequence for all partitions. After a failure, some of them
 // may already have messages from the sequence on. Those are left out when they are published again,
-// so each number must always stand for the same message.
+// so each number must always stand for the same message. See dt_producer_replay_until.
 DT_PUBLIC int dt_partitioned_producer (const dt_partitioned_t *self, dt_bytes_t name,
                                        const dt_call_options_t *options, dt_producer_t **producer_p,
                                        dt_result_t **result_p);

@@ -20,7 +20,8 @@
 extern "C" {
 #endif
 
-#define DT_CHECKPOINT_BYTES_MAX 256
+#define DT_CHECKPOINT_BYTES_MAX  256
+#define DT_PRODUCER_DIGEST_BYTES 8
 #define DT_NO_OFFSET                                                                               \
     UINT64_MAX // The offset of a message that a call is not known to have published.
 
@@ -41,14 +42,21 @@ DT_PUBLIC uint64_t dt_producer_sequence (const dt_producer_t *self);
 // the next publish.
 DT_PUBLIC dt_bytes_t dt_producer_checkpoint (const dt_producer_t *self);
 
+// The highest sequence of any partition. Up to there, the producer must get the same messages as
+// before. They have been compared only once dt_producer_sequence has reached this number.
+DT_PUBLIC uint64_t dt_producer_replay_until (const dt_producer_t *self);
+
 // It changes each time the name is opened. In a partitioned topic, it is that of partition 0.
 DT_PUBLIC uint64_t dt_producer_epoch (const dt_producer_t *self);
 
-// Publish 1 to batch_items_max messages together with a checkpoint, or with none if its data is
-// NULL. Failed nodes and lost sessions are retried until the timeout. `offsets` is NULL, or gets an
+// Publish 1 to batch_items_max messages together with a checkpoint. If its data is NULL, the previous
+// checkpoint is erased. An empty batch is refused, so it cannot advance the checkpoint.
+// Failed nodes and lost sessions are retried until the timeout. `offsets` is NULL, or gets an
 // offset or DT_NO_OFFSET for each message. On success, *result_p is NULL.
+//   DT_OUT_OF_SEQUENCE  Other messages have been published under these numbers.
 //   DT_FENCED           The name has been opened again or removed, or a guard is lost.
-//   DT_OUTCOME_UNKNOWN  The producer is in doubt, since this call or an earlier one.
+//   DT_OUTCOME_UNKNOWN  The producer is in doubt, since this call or an earlier one. If only some
+//                       partitions took the batch, *result_p has the code of one that did not.
 DT_PUBLIC int dt_producer_publish (dt_producer_t *self, const dt_message_t *messages, size_t count,
                                    dt_bytes_t checkpoint, uint64_t *offsets,
                                    dt_result_t **result_p);
@@ -73,6 +81,7 @@ typedef struct {
     uint64_t sequence;
     dt_bytes_t checkpoint; // Its data is NULL if there is none.
     uint64_t time_ms;      // When it was last opened or has last published, since 1970.
+    dt_bytes_t digest;     // See docs/PROTOCOL.md, "Partitions". Its data is NULL if there is none.
 } dt_producer_info_t;
 
 // Call `visit` on this thread for each producer in the order of their names, until it returns false.
@@ -116,7 +125,8 @@ typedef struct {
     uint64_t next_sequence;
     dt_bytes_t checkpoint; // There is none if its data is NULL.
     const dt_message_t *messages;
-    size_t count; // It may be 0.
+    size_t count;      // It may be 0.
+    dt_bytes_t digest; // DT_PRODUCER_DIGEST_BYTES, or none if its data is NULL.
 } dt_producer_batch_t;
 
 // dt_result_offset gives the first offset, also after DT_DUPLICATE. After DT_OUT_OF_SEQUENCE, it

@@ -102,6 +102,7 @@ static int s_give_progress (call_t *self, dt_result_t **result, int code)
     if (!code) {
         const dt_producer_t *producer = *runner_producer (self);
         runner_give_number (self, "sequence", dt_producer_sequence (producer));
+        runner_give_number (self, "replay_until", dt_producer_replay_until (producer));
         runner_give (self, "checkpoint", s_checkpoint (dt_producer_checkpoint (producer)));
     }
     return runner_end (self, result, code);
@@ -154,8 +155,15 @@ int call_producer_list (call_t *self, dt_bytes_t path)
 
 int call_producer_remove (call_t *self, dt_bytes_t path)
 {
-    return dt_client_producer_remove (self->client, path, s_ascii (self, "name"), &self->options,
-                                      NULL);
+    const dt_bytes_t name = s_ascii (self, "name");
+    if (!json_is_true (runner_argument (self, "partitioned"))) {
+        return dt_client_producer_remove (self->client, path, name, &self->options, NULL);
+    }
+    dt_partitioned_t *topic = NULL;
+    int code = dt_partitioned_open (self->client, path, &self->options, &topic, NULL);
+    code = code ? code : dt_partitioned_producer_remove (topic, name, &self->options, NULL);
+    dt_partitioned_close (&topic);
+    return code;
 }
 
 int call_partitioned_add (call_t *self, dt_bytes_t path)

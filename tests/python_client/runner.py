@@ -540,7 +540,11 @@ class Client:
 
     def _progress(self) -> Json:
         producer = self.last_producer
-        return {"sequence": producer.sequence, "checkpoint": text(producer.checkpoint)}
+        return {
+            "sequence": producer.sequence,
+            "replay_until": producer.replay_until,
+            "checkpoint": text(producer.checkpoint),
+        }
 
     async def producer(self, call: Json) -> Json:
         if call.get("partitioned"):
@@ -561,7 +565,11 @@ class Client:
         }
 
     async def producer_remove(self, call: Json) -> None:
-        await self._at_path(call, data(call["name"]))
+        if call.get("partitioned"):
+            topic = await got(self.options(call).partitioned(data(call["path"])))
+            await got(topic.producer_remove(data(call["name"])))
+        else:
+            await self._at_path(call, data(call["name"]))
 
     async def partitioned_add(self, call: Json) -> None:
         await self._at_path(call, call["count"], **settings(call))

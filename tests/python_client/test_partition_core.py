@@ -50,7 +50,17 @@ class Producers(unittest.TestCase):
         ):
             self.open(*answers)
             self.assertRaises(error, self.publish)
-            self.assertRaisesRegex(dongting.Closed, "open the producer again", self.publish)
+            self.assertRaisesRegex(dongting.OutcomeUnknown, "open the producer again", self.publish)
+
+    def test_a_partly_published_batch_has_a_result_for_each_message(self) -> None:
+        opened = [0, 9, [b"n", 3, 0, None, 1]]
+        world = scripted(opened, opened, DONE, FULL)
+        producer = world.result(Producer(world.engine, Options(), ["a", "b"], "n").open())
+        with self.assertRaises(dongting.PartlyPublished) as raised:
+            world.result(producer.publish([[b"v", None]] * 3, None))
+        first, refused, last = raised.exception.results
+        self.assertEqual((first, last), (("a", 17), ("a", 18)))
+        self.assertIsInstance(refused, dongting.TopicFull)
 
     def test_a_cancellation_before_or_with_the_answer_closes_the_producer(self) -> None:
         for answer in None, DONE:
@@ -60,7 +70,7 @@ class Producers(unittest.TestCase):
             if not answer:
                 self.assertRaises(RuntimeError, self.publish)
             call.abandon(self.producer.undo)
-            self.assertRaises(dongting.Closed, self.publish)
+            self.assertRaisesRegex(dongting.OutcomeUnknown, "open the producer again", self.publish)
 
 
 class Requests(unittest.TestCase):

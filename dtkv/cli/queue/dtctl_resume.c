@@ -92,8 +92,8 @@ static void s_opened (void *user, const dt_result_t *result)
     sem_post (&self->answered);
 }
 
-// After a failure, some partitions are a batch ahead. The library leaves out their messages unseen,
-// so the input must match up to there. Unlike a listing, opening needs no permission to read.
+// After a failure, some partitions are a batch ahead. The whole input up to there is checked before
+// anything is sent, headers too. Unlike a listing, opening needs no permission to read.
 static int s_find_end (dtctl_resume_t *self, dtctl_t *dtctl, dt_bytes_t partition, dt_bytes_t name)
 {
     const dt_call_options_t options = dtctl_write_options (dtctl, 0);
@@ -219,6 +219,7 @@ static int s_publish (dtctl_resume_t *self, const dt_message_t *messages, size_t
 static int s_fail (const dtctl_resume_t *self, int code, dt_result_t **result_p)
 {
     if (*result_p) {
+        code = code == DT_OUTCOME_UNKNOWN ? (*result_p)->code : code;
         (*result_p)->outcome = DT_OUTCOME_NOT_DONE;
     }
     const dt_bytes_t failed = dt_producer_failed_topic (self->producer);

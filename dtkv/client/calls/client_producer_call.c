@@ -26,7 +26,8 @@ int dt_client_producer_publish_async (dt_client_t *self, dt_bytes_t path,
                                       void *user)
 {
     if (!batch || !batch->name.data || !client_name_is_encodable (batch->name) ||
-        !client_bytes_valid (batch->checkpoint)) {
+        !client_bytes_valid (batch->checkpoint) ||
+        batch->digest.bytes != (batch->digest.data ? DT_PRODUCER_DIGEST_BYTES : 0)) {
         return client_refuse (DT_INVALID, CLIENT_NO_BYTES);
     }
     if (batch->checkpoint.bytes > DT_CHECKPOINT_BYTES_MAX) {
@@ -38,13 +39,16 @@ int dt_client_producer_publish_async (dt_client_t *self, dt_bytes_t path,
     } else if (!client_write_messages (&body, batch->messages, batch->count)) {
         return client_refuse (DT_INVALID, CLIENT_BAD_MESSAGES);
     }
-    msgpack_write_array (&body, batch->checkpoint.data ? 5 : 4);
+    msgpack_write_array (&body, batch->digest.data ? 6 : batch->checkpoint.data ? 5 : 4);
     client_write_value (&body, batch->name);
     msgpack_write_uint (&body, batch->epoch);
     msgpack_write_uint (&body, batch->sequence);
     msgpack_write_uint (&body, batch->next_sequence);
-    if (batch->checkpoint.data) {
+    if (batch->checkpoint.data || batch->digest.data) {
         client_write_value (&body, batch->checkpoint);
+    }
+    if (batch->digest.data) {
+        client_write_value (&body, batch->digest);
     }
     const int rc = client_topic_send (self, DT_OPERATION_PUBLISH, path,
                                       dt_bytes (body.data, body.bytes), 2, options, callback, user);
@@ -89,7 +93,8 @@ static void s_read_producer (msgpack_cursor_t *cursor, dt_producer_info_t *produ
     producer->sequence = msgpack_cursor_uint (cursor);
     producer->checkpoint = client_cursor_value (cursor);
     producer->time_ms = msgpack_cursor_uint (cursor);
-    client_cursor_skip (cursor, more);
+    producer->digest = more ? client_cursor_value (cursor) : dt_text (NULL);
+    client_cursor_skip (cursor, more ? more - 1 : 0);
 }
 
 bool dt_result_producer (const dt_result_t *result, dt_producer_info_t *producer)

@@ -539,9 +539,12 @@ export interface ProducerInfo<V> {
 
 /** Publishes each message once, even across restarts of the program. Continue from `sequence` or `checkpoint`. */
 export interface Producer<V> extends Readonly<Omit<ProducerInfo<V>, 'name' | 'time'>> {
+  /** The highest sequence of any partition. Up to there, publish the same messages as before. */
+  readonly replayUntil: number;
   /**
    * Publish a batch and store the checkpoint. Returns the first offset, or undefined with several partitions.
-   * If the call fails after a message may have been published, all later calls fail with CLOSED.
+   * If the call fails after a message may have been published, all later calls fail with OUTCOME_UNKNOWN.
+   * A call without a checkpoint erases the previous one. An empty batch is refused, so it cannot advance it.
    */
   publish(
     messages: Iterable<NewMessage>,
@@ -564,6 +567,8 @@ export interface Partitioned<V> {
   publish(value: Value | null, options?: MessageOptions & GuardOptions): Promise<Published>;
   /** Atomic within each partition. A PartlyPublishedError says which messages have failed. */
   publishMany(messages: Iterable<NewMessage>, options?: GuardOptions): Promise<Published[]>;
+  /** Make all partitions forget a producer. Repeat the call after a failure. Fails with NOT_FOUND if none had it. */
+  producerRemove(name: Path, options?: GuardOptions): Promise<void>;
   /** Open a named producer for all partitions. After a restart, it must get the same messages in the same order. */
   producer(name: Path, options?: GuardOptions): Promise<Producer<V>>;
   /** Call the store's `queueAdd` for each partition. `created` is true if any queue is new. */

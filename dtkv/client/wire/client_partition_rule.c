@@ -1,10 +1,13 @@
 #include "dtkv/client/wire/client_partition_rule.h"
 
+#include <endian.h>
 #include <inttypes.h>
+#include <sodium.h>
 #include <stdio.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/client/wire/client_topic_body.h"
 #include "transport/protocol/protocol_topic.h"
 
 _Static_assert(DT_PARTITIONS_MAX == PROTOCOL_PARTITIONS_MAX, "the public header repeats the limit");
@@ -61,6 +64,40 @@ uint32_t client_partition_of_numbered (dt_bytes_t key, uint64_t number, const ui
     const uint32_t partition =
         key.data ? dt_partition_of (key, count) : (uint32_t) (number % count);
     return number < sequences[partition] ? CLIENT_NO_PARTITION : partition;
+}
+
+void client_digest_add (client_digest_t *self, const dt_message_t *message)
+{
+    const uint32_t lengths[] = {
+        htole32 (message->key.data ? (uint32_t) message->key.bytes + 1 : 0),
+        htole32 (message->is_nil ? 0 : (uint32_t) message->value.bytes + 1),
+    };
+    uint8_t hash[crypto_hash_sha256_BYTES];
+    crypto_hash_sha256_state state;
+    (void) crypto_hash_sha256_init (&state);
+    (void) crypto_hash_sha256_update (&state, self->data, sizeof self->data);
+    (void) crypto_hash_sha256_update (&state, (const uint8_t *) lengths, sizeof lengths);
+    (void) crypto_hash_sha256_update (&state, message->key.data, message->key.bytes);
+    (void) crypto_hash_sha256_update (&state, message->value.data, message->value.bytes);
+    (void) crypto_hash_sha256_final (&state, hash);
+    memcpy (self->data, hash, sizeof self->data);
+}
+
+bool client_partition_is_large (const dt_message_t *messages, size_t count,
+                                const dt_limits_t *limits)
+{
+    size_t bytes = 0, headers = 0;
+    for (const dt_message_t *message = messages; message < messages + count; message++) {
+        const size_t room = client_messages_room (message, 1);
+        if (message->value.bytes > limits->value_bytes_max ||
+            room - message->value.bytes > PROTOCOL_KEY_AND_HEADERS_BYTES_MAX) {
+            return true;
+        }
+        bytes += room;
+        headers += message->header_count;
+    }
+    return bytes > limits->frame_bytes_max / 2 ||
+           count + headers / PROTOCOL_HEADERS_PER_ITEM > limits->batch_items_max;
 }
 
 size_t client_partition_share (const dt_message_t *messages, size_t count,

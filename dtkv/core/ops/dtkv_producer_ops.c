@@ -100,6 +100,7 @@ static int s_publish (dtkv_context_t *self, dtkv_member_t *member, const dtkv_re
     dtkv_producer_advance (&producer, request->next_sequence,
                            member->topic->end + member->topic->staged_count);
     producer.checkpoint = request->value;
+    producer.digest = request->after;
     code = s_store (self, member, &producer);
     dt_assert (code == 0);
     dtkv_publish_accept (self, member->topic, request);

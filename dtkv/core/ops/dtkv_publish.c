@@ -8,6 +8,7 @@
 #include "dtkv/core/ops/dtkv_consumer.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 #include "dtkv/core/topic/dtkv_message.h"
+#include "dtkv/core/topic/dtkv_producer.h"
 
 bool dtkv_publish_decode_messages (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
@@ -32,7 +33,7 @@ bool dtkv_publish_decode_messages (dtkv_request_t *request, dtkv_decoder_t *deco
     return true;
 }
 
-// In the request, the number is the sequence, and the value is the checkpoint.
+// In the request, the number is the sequence, the value is the checkpoint, and `after` the digest.
 static void s_decode_producer (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     msgpack_cursor_t *cursor = &decoder->cursor;
@@ -41,10 +42,13 @@ static void s_decode_producer (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->epoch = msgpack_cursor_uint (cursor);
     request->number = msgpack_cursor_uint_max (cursor, INT64_MAX);
     request->next_sequence = msgpack_cursor_uint_max (cursor, INT64_MAX);
-    if (elements == 5 && !msgpack_cursor_take_nil (cursor)) {
+    if (elements >= 5 && !msgpack_cursor_take_nil (cursor)) {
         request->value = msgpack_cursor_bytes (cursor);
     }
-    if (elements != 4 && elements != 5) {
+    if (elements == 6) {
+        request->after = msgpack_cursor_bytes (cursor);
+    }
+    if (elements != 4 && elements != 5 && request->after.bytes != DTKV_PRODUCER_DIGEST_BYTES) {
         msgpack_cursor_fail (cursor);
     }
 }

@@ -4,6 +4,11 @@
 
 enum { HEAD_ELEMENTS = 3 };
 
+static uint32_t s_elements (const dtkv_producer_t *self)
+{
+    return HEAD_ELEMENTS + 2 * self->batch_count + (self->digest.data ? 1 : 0);
+}
+
 static bool s_read (dtkv_producer_t *self, const dtkv_node_t *node)
 {
     msgpack_cursor_t cursor;
@@ -15,11 +20,15 @@ static bool s_read (dtkv_producer_t *self, const dtkv_node_t *node)
         self->checkpoint = msgpack_cursor_bytes (&cursor);
     }
     while (self->batch_count < PROTOCOL_PRODUCER_BATCHES &&
-           HEAD_ELEMENTS + 2 * self->batch_count < elements) {
+           HEAD_ELEMENTS + 2 * self->batch_count + 1 < elements) {
         self->batches[self->batch_count].sequence = msgpack_cursor_uint (&cursor);
         self->batches[self->batch_count++].offset = msgpack_cursor_uint (&cursor);
     }
-    return msgpack_cursor_finished (&cursor) && elements == HEAD_ELEMENTS + 2 * self->batch_count &&
+    if (s_elements (self) < elements) {
+        self->digest = msgpack_cursor_bytes (&cursor);
+    }
+    return msgpack_cursor_finished (&cursor) && elements == s_elements (self) &&
+           (!self->digest.data || self->digest.bytes == DTKV_PRODUCER_DIGEST_BYTES) &&
            self->checkpoint.bytes <= PROTOCOL_CHECKPOINT_BYTES_MAX;
 }
 
@@ -48,23 +57,32 @@ static void s_write_head (const dtkv_producer_t *self, dt_buffer_t *out)
     }
 }
 
+static void s_write_digest (const dtkv_producer_t *self, dt_buffer_t *out)
+{
+    if (self->digest.data) {
+        msgpack_write_bin (out, self->digest.data, DTKV_PRODUCER_DIGEST_BYTES);
+    }
+}
+
 void dtkv_producer_write (const dtkv_producer_t *self, dt_buffer_t *value)
 {
-    msgpack_write_array (value, HEAD_ELEMENTS + 2 * self->batch_count);
+    msgpack_write_array (value, s_elements (self));
     s_write_head (self, value);
     for (uint32_t i = 0; i < self->batch_count; i++) {
         msgpack_write_uint (value, self->batches[i].sequence);
         msgpack_write_uint (value, self->batches[i].offset);
     }
+    s_write_digest (self, value);
 }
 
 void dtkv_producer_describe (const dtkv_node_t *node, dt_buffer_t *out)
 {
     const dtkv_producer_t self = dtkv_producer_read (node);
-    msgpack_write_array (out, HEAD_ELEMENTS + 2);
+    msgpack_write_array (out, HEAD_ELEMENTS + (self.digest.data ? 3 : 2));
     msgpack_write_bin (out, dtkv_node_name (node), node->name_bytes);
     s_write_head (&self, out);
     msgpack_write_uint (out, node->modify_ms);
+    s_write_digest (&self, out);
 }
 
 void dtkv_producer_advance (dtkv_producer_t *self, uint64_t next_sequence, uint64_t offset)

@@ -1,6 +1,6 @@
 // dtkv_producer - a named producer is a key in its topic's directory @producers. Its value is
 //
-//     [ epoch, sequence, checkpoint or nil, sequence, offset, sequence, offset ... ]
+//     [ epoch, sequence, checkpoint or nil, sequence, offset, sequence, offset ..., digest ? ]
 //
 // with the first numbers of its latest publishes, newest first.
 
@@ -11,6 +11,8 @@
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/protocol_topic.h"
 
+enum { DTKV_PRODUCER_DIGEST_BYTES = 8 };
+
 typedef struct {
     uint64_t sequence;
     uint64_t offset;
@@ -20,6 +22,7 @@ typedef struct {
     uint64_t epoch;             // The index of the entry that last opened it.
     uint64_t sequence;          // Of its next message.
     msgpack_slice_t checkpoint; // Borrowed. Its data is NULL if there is none.
+    msgpack_slice_t digest;     // Likewise. Only clients interpret it.
     dtkv_producer_batch_t batches[PROTOCOL_PRODUCER_BATCHES]; // Of this epoch.
     uint32_t batch_count;
 } dtkv_producer_t;

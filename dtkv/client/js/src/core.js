@@ -92,6 +92,8 @@ export class Core {
   client = newClientId();
   // What nodes say in their greeting.
   frameMax = 8 << 20;
+  valueMax = 1 << 20;
+  itemsMax = 10000;
   window = 1000; // writes of a session on their way
 
   /**

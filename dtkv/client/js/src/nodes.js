@@ -160,6 +160,8 @@ export class Nodes {
       const [, , , node, , limits, groups] = reply.body;
       const core = this.#core;
       core.frameMax = exact(limits.frame_bytes_max || core.frameMax);
+      core.valueMax = exact(limits.value_bytes_max || core.valueMax);
+      core.itemsMax = exact(limits.batch_items_max || core.itemsMax);
       core.window = Math.min(core.window, exact(limits.session_replies_max || core.window));
       core.home ||= groups[0] ?? 0;
       if (!core.home) {

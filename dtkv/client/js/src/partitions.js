@@ -10,6 +10,7 @@ import {
 import { partitionOf } from './murmur.js';
 import { stat } from './operations.js';
 import { checkOptions, guardsOf, optionsAt, ownOptions } from './options.js';
+import { producerRemove } from './producer.js';
 import {
   SETTINGS,
   field,
@@ -107,6 +108,19 @@ export class Partitioned {
     const options = optionsAt(arguments, 1);
     checkOptions('publishMany', ownOptions(options), []);
     return this.#publish(toBatch(messages), options);
+  }
+
+  /** @param {Path} name */
+  async producerRemove(name) {
+    const options = optionsAt(arguments, 1);
+    let missing = 0;
+    for (const path of this.paths) {
+      try {
+        await this.#store.run((own) => producerRemove(path, name, own), [options], 0);
+      } catch (/** @type {any} */ error) {
+        if (error?.number !== codes.NOT_FOUND || ++missing === this.paths.length) throw error;
+      }
+    }
   }
 
   /** @param {Path} name */

@@ -652,7 +652,8 @@ export class Store extends EventEmitter {
     checkOptions('producer', options, ['guard', 'timeout', 'signal', 'encoding']);
     const { timeout = this.#timeout, encoding = this.#encoding, signal } = options;
     const guard = 'guard' in options && { guard: options.guard };
-    return Producer.open(this.#workplace.run, paths, name, { ...guard, timeout, encoding, signal });
+    const defaults = { ...guard, timeout, encoding, signal };
+    return Producer.open(this.#workplace.run, paths, name, defaults, this.#client.core);
   }
 
   /** @type {Interface<any>['partitionedAdd']} */

@@ -79,8 +79,12 @@ const ofTimer = (call) => ({
   keepExisting: call.keep_existing,
 });
 
-/** @param {{ sequence: number, checkpoint: Buffer | null }} producer */
-const progress = ({ sequence, checkpoint }) => ({ sequence, checkpoint: text(checkpoint) });
+/** @param {{ sequence: number, replayUntil: number, checkpoint: Buffer | null }} producer */
+const progress = ({ sequence, replayUntil, checkpoint }) => ({
+  sequence,
+  replay_until: replayUntil,
+  checkpoint: text(checkpoint),
+});
 
 /** @param {any} item */
 function message(item) {
@@ -512,8 +516,9 @@ const calls = {
     const found = await store.producerList(path, options);
     return { producers: found.map((one) => [one.name, one.sequence, text(one.checkpoint)]) };
   },
-  async producer_remove({ path, name, options }, store) {
-    await store.producerRemove(path, name, options);
+  async producer_remove({ path, name, partitioned, options }, store) {
+    if (partitioned) await (await store.partitioned(path)).producerRemove(name, options);
+    else await store.producerRemove(path, name, options);
   },
   async partitioned_add(call, store) {
     await store.partitionedAdd(call.path, call.count, ofTopic(call));

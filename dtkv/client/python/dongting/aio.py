@@ -517,7 +517,8 @@ class Producer(BaseProducer):
     ) -> Optional[int]:
         """Publish a batch and store the checkpoint. Returns the first offset, or None with several partitions.
 
-        If the call fails or is cancelled after a message may have been published, all later calls raise Closed.
+        If the call fails or is cancelled after a message may have been published, later calls raise OutcomeUnknown.
+        A call without a checkpoint erases the previous one. An empty batch is refused, so it cannot advance it.
         """
         sending = self._core.publish(do.to_batch(messages), checkpoint)
         return await self._store._runner.wait(sending, self._core.undo)
@@ -541,6 +542,10 @@ class Partitioned(BasePartitioned):
     async def publish_many(self, messages: do.Messages) -> List[Published]:
         """Append several messages, atomically within each partition. PartlyPublished says which ones have failed."""
         return await self._store._runner.wait(self._core.publish(do.to_batch(messages)))
+
+    async def producer_remove(self, name: do.Text) -> None:
+        """Make all partitions forget a producer. Repeat the call after a failure. Raises NotFound if none had it."""
+        await self._store._runner.wait(self._core.producer_remove(name))
 
     async def producer(self, name: do.Text) -> Producer:
         """Open a named producer for all partitions. After a restart, it must get the same messages in the same order."""

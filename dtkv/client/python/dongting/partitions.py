@@ -106,6 +106,16 @@ class Partitions:
     def path_for(self, key: Optional[bytes]) -> str:
         return self.paths[self._turn if key is None else partition_of(key, len(self.paths))]
 
+    async def producer_remove(self, name: Text) -> None:
+        requests = [do.producer_remove(path, name) for path in self.paths]
+        calls = [self._engine.do(request, self._options) for request in requests]
+        errors = [error for error in await each_of(self._engine, calls) if error]
+        for error in errors:
+            if not isinstance(error, NotFound):
+                raise error
+        if len(errors) == len(calls):
+            raise errors[0]
+
     async def publish(self, batch: List[Fields]) -> List[Published]:
         if any(fields[1] is None for fields in batch):
             self._turn = (self._turn + 1) % len(self.paths)

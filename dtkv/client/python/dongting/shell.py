@@ -230,6 +230,11 @@ class BaseProducer:
         return self._core.sequence
 
     @property
+    def replay_until(self) -> int:
+        """The highest sequence of any partition. Up to there, publish the same messages as before."""
+        return self._core.replay_until
+
+    @property
     def checkpoint(self) -> Optional[bytes]:
         """The checkpoint that was given with the last of those messages."""
         return self._core.checkpoint

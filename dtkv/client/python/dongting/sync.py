@@ -533,7 +533,8 @@ class Producer(BaseProducer):
     def publish(self, messages: do.Messages, checkpoint: Optional[do.Text] = None) -> Optional[int]:
         """Publish a batch and store the checkpoint. Returns the first offset, or None with several partitions.
 
-        If the call fails or is cancelled after a message may have been published, all later calls raise Closed.
+        If the call fails or is cancelled after a message may have been published, later calls raise OutcomeUnknown.
+        A call without a checkpoint erases the previous one. An empty batch is refused, so it cannot advance it.
         """
         sending = self._core.publish(do.to_batch(messages), checkpoint)
         return self._store._runner.wait(sending, self._core.undo)
@@ -557,6 +558,10 @@ class Partitioned(BasePartitioned):
     def publish_many(self, messages: do.Messages) -> List[Published]:
         """Append several messages, atomically within each partition. PartlyPublished says which ones have failed."""
         return self._store._runner.wait(self._core.publish(do.to_batch(messages)))
+
+    def producer_remove(self, name: do.Text) -> None:
+        """Make all partitions forget a producer. Repeat the call after a failure. Raises NotFound if none had it."""
+        self._store._runner.wait(self._core.producer_remove(name))
 
     def producer(self, name: do.Text) -> Producer:
         """Open a named producer for all partitions. After a restart, it must get the same messages in the same order."""

@@ -77,7 +77,7 @@ test('an aborted publish is neither lost nor repeated', async () => {
     for (let i = 0; i < turns; i++) await turn();
     abort.abort();
     if ((await call).code !== 'OUTCOME_UNKNOWN') continue;
-    await assert.rejects(producer.publish(['other']), { code: 'CLOSED' });
+    await assert.rejects(producer.publish(['other']), { code: 'OUTCOME_UNKNOWN' });
     producer = await store.producer('abort', 'n');
   }
   let values = '';
