@@ -1,0 +1,51 @@
+// config_format - reading and writing configuration files (docs/FORMATS.md). Pure.
+
+#ifndef CONFIG_FORMAT_H
+#define CONFIG_FORMAT_H
+
+#include "dtkv/config/config_value.h"
+
+// The largest file that is read, and the most values in it.
+#define CONFIG_FILE_BYTES_MAX ((size_t) 256 << 20)
+#define CONFIG_VALUES_MAX 4000000
+
+// For help and error messages.
+#define CONFIG_FORMAT_NAMES "json, yaml, toml, env, properties, ini, consul, etcd"
+
+typedef enum {
+    CONFIG_FORMAT_NONE,
+    CONFIG_FORMAT_JSON,
+    CONFIG_FORMAT_YAML,
+    CONFIG_FORMAT_TOML,
+    CONFIG_FORMAT_ENV,
+    CONFIG_FORMAT_PROPERTIES,
+    CONFIG_FORMAT_INI,
+    CONFIG_FORMAT_CONSUL,
+    CONFIG_FORMAT_ETCD,
+} config_format_t;
+
+// The format with one of CONFIG_FORMAT_NAMES, or CONFIG_FORMAT_NONE.
+config_format_t config_format_named (const char *name);
+
+// The format that a file's name suggests, or CONFIG_FORMAT_NONE. Never Consul's or etcd's.
+config_format_t config_format_of_file (const char *path);
+
+// Consul's or etcd's format if a document that was read as JSON looks like their output, or else
+// CONFIG_FORMAT_NONE.
+config_format_t config_format_of_dump (const config_value_t *document);
+
+// Read the bytes of a file, in UTF-8 or UTF-16. `file` is its name in errors. The caller owns the
+// document, which in JSON and YAML can be a single scalar. DT_ERR_INVALID: see `error`.
+int config_read (config_format_t format, const char *file, const void *data, size_t bytes,
+                 config_value_t **document, config_error_t *error);
+
+// Append a document so that config_read gives an equal one.
+// DT_ERR_INVALID: the format cannot hold the key that `error` names; nothing is appended.
+int config_write (config_format_t format, const config_value_t *document, dt_buffer_t *out,
+                  config_error_t *error);
+
+// Return a copy in which all scalars are text and all lists are maps, for a user who wants to
+// write a format that has no types.
+config_value_t *config_without_types (const config_value_t *document);
+
+#endif // CONFIG_FORMAT_H

@@ -1,0 +1,48 @@
+// config_keys - a document as directories and keys, and back (docs/FORMATS.md). Pure.
+//
+// Paths are in the stored form and relative to the document's root, which has the empty path.
+
+#ifndef CONFIG_KEYS_H
+#define CONFIG_KEYS_H
+
+#include "dtkv/config/config_value.h"
+
+// A directory or key. The bytes are borrowed for the call that gets them.
+typedef struct {
+    const char *path;
+    size_t path_bytes;
+    bool is_directory;
+    const void *value; // of a key
+    size_t value_bytes;
+} config_key_t;
+
+// `value` is the part of the document that the key stores, or NULL for a `%types` key.
+typedef int config_key_fn (void *context, const config_key_t *key, const config_value_t *value);
+
+// Visit all that stores a map or list, except the root: directories before their children, and
+// the `%types` keys, whose bytes do not depend on the order of a map. `existing` is the document
+// built from the keys that are there now, or NULL; its spellings of names are reused.
+// Stops at the first result of `visit` that is not 0, and returns it.
+int config_flatten (const config_value_t *document, const config_value_t *existing,
+                    config_key_fn *visit, void *context);
+
+// True for `%types`, `%types2` and so on.
+bool config_is_types_segment (const char *segment, size_t bytes);
+
+typedef struct config_builder config_builder_t;
+
+config_builder_t *config_builder_new (void);
+
+// Accepts NULL.
+void config_builder_destroy (config_builder_t **self_p);
+
+// Add a directory or key, also a `%types` key. Any order will do, and parents are implied.
+// A key with the empty path makes the whole document one text. Errors are reported at the end.
+void config_builder_add (config_builder_t *self, const config_key_t *key);
+
+// Make the document, with maps sorted by segment. Always destroys the builder.
+// DT_ERR_INVALID: a malformed `%types`, two segments with one name, or too many levels.
+int config_builder_finish (config_builder_t **self_p, config_value_t **document,
+                           config_error_t *error);
+
+#endif // CONFIG_KEYS_H
