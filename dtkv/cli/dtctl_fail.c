@@ -159,7 +159,11 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     case DT_NOT_TEMP_NODE:
         return "the key is permanent: add --convert to make it temporary";
     case DT_NOT_OWNER:
-        return "use --session to name the session that owns the key";
+        return "use --session to name the session that owns the key; put or mkdir with "
+               "--take-over takes it from another session of the same principal";
+    case DT_UNDER_TEMP_DIR:
+        return "leave out --ttl, --owned, --take-over and --attach: everything in a temporary "
+               "directory ends with the directory";
     case DT_MOUNT_POINT:
         return "dtctl mounts lists the mount points; run dtctl unmount first";
     case DT_MOVED:

@@ -94,6 +94,8 @@ DT_PUBLIC uint64_t dt_client_session_id (dt_client_t *self);
 // Name ("NOT_FOUND") and text ("not found") of a code; "UNKNOWN" and "unknown code" for others.
 DT_PUBLIC const char *dt_code_name (int code);
 DT_PUBLIC const char *dt_code_text (int code);
+// For an error about a temporary key, the flag or call that helps. "" for other codes.
+DT_PUBLIC const char *dt_code_hint (int code);
 
 // The reason why the library itself last failed a call on this thread with DT_INVALID, DT_TOO_BIG
 // or DT_CLOSED. Returns a static string, such as "a lock needs a client with a session".

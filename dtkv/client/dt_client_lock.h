@@ -17,6 +17,10 @@ extern "C" {
 // long. A temporary directory goes with all that is below it, at once. Others than the owner get
 // NOT_OWNER.
 //
+// DT_TAKE_OVER is for a service that has restarted. It works like DT_OWNED, and also succeeds if
+// another session of the same principal is the owner. The key or directory exists throughout, and
+// outlives its former session. This flag needs feature level 10.
+//
 // Put again to renew. A plain put on a temporary node is refused (IS_TEMP_NODE) unless it has
 // DT_KEEP_TTL (the value only) or DT_CONVERT (it becomes permanent); put_temp and mkdir_temp need
 // DT_CONVERT to make a permanent node temporary (NOT_TEMP_NODE). A node's owner and time to live

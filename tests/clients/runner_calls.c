@@ -43,6 +43,7 @@ int call_put_temp (call_t *self, dt_bytes_t path)
     dt_bytes_t value = runner_bytes (runner_argument (self, "value"));
     uint64_t ttl_ms = runner_integer (self, "ttl_ms");
     self->options.flags = ttl_ms ? 0 : DT_OWNED;
+    self->options.flags |= json_is_true (runner_argument (self, "take_over")) ? DT_TAKE_OVER : 0;
     int code = dt_client_put_temp (self->client, path, value, ttl_ms, &self->options, &result);
     runner_free (value);
     return runner_end (self, &result, code);

@@ -49,11 +49,23 @@ size_t kv_model_owned_by (const kv_model_t *self, uint64_t owner)
     return count;
 }
 
+static bool s_same_principal (const kv_model_t *self, uint64_t owner)
+{
+    const kv_model_session_t *old = NULL;
+    const kv_model_session_t *heir = NULL;
+    for (size_t i = 0; i < self->session_count; i++) {
+        old = self->sessions[i].id == owner ? &self->sessions[i] : old;
+        heir = self->sessions[i].id == self->entry->session_id ? &self->sessions[i] : heir;
+    }
+    return old && heir && old->principal == heir->principal;
+}
+
 // May an existing node get another lifetime? 0, or why not.
 static int s_may_renew (const kv_model_t *self, const kv_model_node_t *node, uint64_t flags)
 {
     if (kv_model_temporary (node)) {
-        return kv_model_may_change (self, node) ? 0 : DTKV_NOT_OWNER;
+        bool takes = (flags & PROTOCOL_FLAG_TAKE_OVER) && s_same_principal (self, node->owner);
+        return takes || kv_model_may_change (self, node) ? 0 : DTKV_NOT_OWNER;
     }
     if (!(flags & PROTOCOL_FLAG_CONVERT)) {
         return DTKV_NOT_TEMP_NODE;
@@ -150,7 +162,7 @@ int kv_model_temp (kv_model_t *self, const kv_model_request_t *request, bool dir
     kv_model_set_lifetime (self, node, owner, request->number);
     node->attached = node->attached && !(request->flags & PROTOCOL_FLAG_OWNED);
     if (directory && renews) {
-        return DTKV_DIR_EXISTS;
+        return request->flags & PROTOCOL_FLAG_TAKE_OVER ? DTKV_SUCCESS_OVERWRITE : DTKV_DIR_EXISTS;
     }
     kv_model_stamp (self, node);
     return DTKV_SUCCESS_OVERWRITE;

@@ -113,6 +113,9 @@ void kv_program_flags (kv_program_t *self, unsigned useful)
     if (!s_chance (self, 1, 8)) {
         flags &= ~(uint64_t) (PROTOCOL_FLAG_SEQUENTIAL | PROTOCOL_FLAG_DIRECTORIES_ONLY); // rarer
     }
+    if (!(flags & PROTOCOL_FLAG_OWNED)) {
+        flags &= ~(uint64_t) PROTOCOL_FLAG_TAKE_OVER; // Half of the keys should have no owner.
+    }
     bool odd = s_chance (self, 1, 100);
     msgpack_write_uint (&self->body, odd ? s_below (self, 1 << s_below (self, 16)) : flags);
 }
@@ -214,7 +217,7 @@ static uint16_t s_body_temporary (kv_program_t *self)
     }
     s_ttl (self);
     kv_program_flags (self, 1 | 2 | 16 | PROTOCOL_FLAG_OWNED | PROTOCOL_FLAG_CONVERT |
-                                PROTOCOL_FLAG_SEQUENTIAL);
+                                PROTOCOL_FLAG_SEQUENTIAL | PROTOCOL_FLAG_TAKE_OVER);
     return directory ? PROTOCOL_MKDIR_TEMP : PROTOCOL_PUT_TEMP;
 }
 

@@ -116,6 +116,18 @@ START_TEST (a_page_without_the_client_id_does_not_erase_it)
 }
 END_TEST
 
+START_TEST (a_restarted_client_takes_a_key_from_a_guest_for_good)
+{
+    s_own (ALICE);
+    kv_move_all (&s_move);
+    const uint64_t bob = s_become (s_target, BOB);
+    ck_assert_int_eq (s_write (PROTOCOL_PUT_TEMP, "['a.own' 'w' 0 65536]"), DTKV_SUCCESS_OVERWRITE);
+    s_become (s_target, ALICE);
+    ck_assert_int_eq (s_write (PROTOCOL_REMOVE, "['a.own']"), DTKV_NOT_OWNER);
+    ck_assert_uint_eq (s_owner ("a.own")->id, bob);
+}
+END_TEST
+
 START_TEST (a_small_client_id_is_not_recognized)
 {
     s_own (7);
@@ -275,6 +287,7 @@ int main (void)
     tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, only_its_own_client_takes_a_key_over);
     tcase_add_test (tcase, a_page_without_the_client_id_does_not_erase_it);
+    tcase_add_test (tcase, a_restarted_client_takes_a_key_from_a_guest_for_good);
     tcase_add_test (tcase, a_small_client_id_is_not_recognized);
     tcase_add_test (tcase, a_guest_lives_until_its_leader_ends_it);
     tcase_add_test (tcase, a_guest_does_not_end_during_the_copy);

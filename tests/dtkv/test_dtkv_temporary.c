@@ -29,6 +29,7 @@ static void s_teardown (void)
 
 enum {
     OWNED = PROTOCOL_FLAG_OWNED,
+    TAKE_OVER = PROTOCOL_FLAG_TAKE_OVER,
     KEEP_TTL = PROTOCOL_FLAG_KEEP_TTL,
     CONVERT = PROTOCOL_FLAG_CONVERT
 };
@@ -146,6 +147,58 @@ START_TEST (only_the_owner_may_change_what_a_session_owns)
     assert_code (kv_remove (&s_kv, "a", 0), NOT_OWNER);
     s_kv.context.session_id = mine;
     assert_code (kv_remove (&s_kv, "a", 0), SUCCESS);
+}
+END_TEST
+
+START_TEST (what_is_taken_over_ends_with_the_new_session_only)
+{
+    uint64_t old = s_open (50000);
+    uint64_t heir = s_open (50000);
+    s_kv.context.session_id = old;
+    assert_code (kv_put_temp (&s_kv, "a", "1", 500, OWNED), SUCCESS);
+    assert_code (kv_put_temp (&s_kv, "left", "1", 0, TAKE_OVER), SUCCESS);
+    assert_code (kv_apply_text (&s_kv, PROTOCOL_MKDIR_TEMP, "['d' 0 128]"), SUCCESS);
+    assert_code (kv_put (&s_kv, "d.k", "1", 0), SUCCESS);
+    s_kv.context.session_id = heir;
+    assert_code (kv_put_temp (&s_kv, "a", "2", 0, TAKE_OVER), SUCCESS_OVERWRITE);
+    assert_code (kv_apply_text (&s_kv, PROTOCOL_MKDIR_TEMP, "['d' 0 65536]"), SUCCESS_OVERWRITE);
+    s_kv.context.session_id = old;
+    assert_code (kv_remove (&s_kv, "a", 0), NOT_OWNER);
+    s_kv.context.session_id = 0;
+    assert_code (kv_session (&s_kv, PROTOCOL_SESSION_CLOSE, old), SUCCESS);
+    kv_clock (&s_kv, 10000);
+    assert_code (kv_get (&s_kv, "left", 0), NOT_FOUND);
+    assert_code (kv_get (&s_kv, "a", 0), SUCCESS);
+    assert_code (kv_get (&s_kv, "d.k", 0), SUCCESS);
+    assert_code (kv_session (&s_kv, PROTOCOL_SESSION_CLOSE, heir), SUCCESS);
+    assert_code (kv_get (&s_kv, "a", 0), NOT_FOUND);
+    assert_code (kv_get (&s_kv, "d", 0), NOT_FOUND);
+}
+END_TEST
+
+START_TEST (a_takeover_that_fails_leaves_the_owner)
+{
+    uint64_t old = s_open (50000);
+    uint64_t heir = s_open (50000);
+    s_kv.context.session_id = old;
+    assert_code (kv_put_temp (&s_kv, "a", "1", 0, OWNED), SUCCESS);
+    assert_code (kv_apply_text (&s_kv, PROTOCOL_MKDIR_TEMP, "['d' 0 128]"), SUCCESS);
+    s_kv.context.session_id = 0;
+    assert_code (kv_put_temp (&s_kv, "a", "2", 0, TAKE_OVER), NOT_OWNER);
+    s_kv.context.session_id = heir;
+    assert_code (kv_put (&s_kv, "a", "2", TAKE_OVER), CLIENT_REQ_ERROR);
+    assert_code (kv_put_temp (&s_kv, "a", "2", 5, PROTOCOL_FLAG_REVERSE), CLIENT_REQ_ERROR);
+    assert_code (kv_put_temp (&s_kv, "a", "2", 0, OWNED | CONVERT | PROTOCOL_FLAG_FORCE), NOT_OWNER);
+    assert_code (kv_apply_text (&s_kv, PROTOCOL_TRANSACTION,
+                                "[[] [[80 ['a' '2' 0 65536]] [81 ['d' 0 65536]] [6 ['no.k' '']]]]"),
+                 BATCH_ABORTED);
+    for (char name[] = "x"; *name <= 'z'; ++*name) {
+        assert_code (kv_put_temp (&s_kv, name, "", 0, OWNED), SUCCESS);
+    }
+    assert_code (kv_put_temp (&s_kv, "a", "2", 0, TAKE_OVER), TOO_MANY_OWNED);
+    s_kv.context.session_id = old;
+    assert_code (kv_remove (&s_kv, "a", 0), SUCCESS);
+    assert_code (kv_remove (&s_kv, "d", 0), SUCCESS);
 }
 END_TEST
 
@@ -287,6 +340,8 @@ int main (void)
         plain_put_is_refused_unless_it_says_what_becomes_of_the_ttl,
         ttl_has_limits,
         only_the_owner_may_change_what_a_session_owns,
+        what_is_taken_over_ends_with_the_new_session_only,
+        a_takeover_that_fails_leaves_the_owner,
         all_a_session_owns_goes_with_it_in_one_entry,
         what_an_expired_session_owns_stays_until_the_clock_entry,
         temporary_directory_goes_with_all_below_it_and_holds_nothing_temporary,

@@ -404,6 +404,11 @@ START_TEST (what_an_older_node_would_refuse_asks_for_a_level)
     ck_assert_uint_eq (s_level (PROTOCOL_REMOVE, "['a' 4]"), DT_LEVEL_FIRST);
     ck_assert_uint_eq (s_level (PROTOCOL_REMOVE, "['a' 16388]"), DT_LEVEL_ABSENT_OK);
     ck_assert_uint_eq (s_level (PROTOCOL_BATCH_REMOVE, "[['a'] 16384]"), DT_LEVEL_ABSENT_OK);
+    ck_assert_uint_eq (s_level (PROTOCOL_PUT_TEMP, "['a' '' 65536 128]"), DT_LEVEL_FIRST);
+    ck_assert_uint_eq (s_level (PROTOCOL_PUT_TEMP, "['a' '' 0 65536]"), DT_LEVEL_TAKE_OVER);
+    ck_assert_uint_eq (s_level (PROTOCOL_MKDIR_TEMP, "['a' 65536]"), DT_LEVEL_FIRST);
+    ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[81 ['a' 0 65536]]]]"),
+                       DT_LEVEL_TAKE_OVER);
     ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[70 ['a']]]]"), DT_LEVEL_FIRST);
     ck_assert_uint_eq (s_level (PROTOCOL_RANGE_REMOVE, "['a' nil nil]"), DT_LEVEL_RANGES);
     ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[6 ['a' '']] [108 ['a' nil nil]]]]"),

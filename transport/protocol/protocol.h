@@ -23,7 +23,8 @@
     X (DIRECTORIES_ONLY, 4096)                                                                     \
     X (MOUNTS_ONLY, 8192)                                                                          \
     X (ABSENT_OK, 16384)                                                                           \
-    X (REVERSE, 32768)
+    X (REVERSE, 32768)                                                                             \
+    X (TAKE_OVER, 65536)
 
 enum {
 #define PROTOCOL_FLAG_ENUM(NAME, bit) PROTOCOL_FLAG_##NAME = (bit),

@@ -200,9 +200,14 @@ static bool s_number (s_reader_t *self, const char *word, const s_term_t *term)
         return s_not (self, word, "a whole number");
     }
     uint64_t number = msgpack_cursor_uint (&self->cursor);
-    if (term->limit && number > term->limit) {
+    uint64_t limit = term->limit;
+    if (limit && strcmp (term->name, "flags") == 0 &&
+        (self->operation == PROTOCOL_PUT_TEMP || self->operation == PROTOCOL_MKDIR_TEMP)) {
+        limit |= PROTOCOL_FLAG_TAKE_OVER;
+    }
+    if (limit && number > limit) {
         dt_buffer_printf (self->out, "`%.*s` is %llu, but must be at most %llu", s_word (word),
-                          word, (unsigned long long) number, (unsigned long long) term->limit);
+                          word, (unsigned long long) number, (unsigned long long) limit);
         return false;
     }
     self->last = number;

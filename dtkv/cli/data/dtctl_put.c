@@ -60,7 +60,7 @@ typedef struct {
     bool temporary;
     uint64_t attach; // session with which a value goes that is everybody's; 0: none
     uint64_t ttl_ms; // 0: as long as the session that owns it
-    uint32_t flags;  // DT_OWNED, DT_CONVERT
+    uint32_t flags;  // DT_OWNED, DT_TAKE_OVER, DT_CONVERT
 } s_life_t;
 
 static uint32_t s_parents (const dtctl_t *self)
@@ -101,14 +101,16 @@ static int s_take_ttl (dtctl_t *self, const char *text, uint64_t *ttl_ms)
 
 static int s_take_life (dtctl_t *self, s_life_t *life)
 {
-    bool owned = dtctl_args_has (&self->args, "owned");
+    bool takes_over = dtctl_args_has (&self->args, "take-over");
+    bool owned = takes_over || dtctl_args_has (&self->args, "owned");
     if (owned && !self->owner_session) {
-        return dtctl_usage (self, "--owned needs --session ID; get an id from dtctl session open");
+        return dtctl_usage (self, "--%s needs --session ID; get an id from dtctl session open",
+                            takes_over ? "take-over" : "owned");
     }
     life->attach = 0;
     int rc = s_take_ttl (self, dtctl_args_value (&self->args, "ttl"), &life->ttl_ms);
     life->temporary = owned || life->ttl_ms > 0;
-    life->flags = (owned ? DT_OWNED : 0u) |
+    life->flags = (owned ? DT_OWNED : 0u) | (takes_over ? DT_TAKE_OVER : 0u) |
                   (dtctl_args_has (&self->args, "convert") ? (uint32_t) DT_CONVERT : 0u);
     return rc;
 }
@@ -140,6 +142,10 @@ int dtctl_put (dtctl_t *self)
     bool keep_ttl = dtctl_args_has (&self->args, "keep-ttl");
     int rc = s_take_life (self, &life);
     rc = rc == 0 ? dtctl_take_number (self, "attach", UINT64_MAX, &life.attach) : rc;
+    if (rc == 0 && (life.flags & DT_TAKE_OVER) && (life.attach || keep_ttl || sequential)) {
+        rc = dtctl_usage (self,
+                          "--take-over cannot be combined with --attach, --keep-ttl or --sequential");
+    }
     if (rc == 0 && life.attach && life.temporary) {
         rc = dtctl_usage (self, "--attach cannot be combined with --ttl or --owned");
     }
@@ -387,7 +393,8 @@ int dtctl_mkdir (dtctl_t *self)
     int code = life.temporary
                    ? dt_client_mkdir_temp (self->client, path, life.ttl_ms, &options, &result)
                    : dt_client_mkdir (self->client, path, &options, &result);
-    if (code == DT_DIR_EXISTS && parents) {
+    if ((code == DT_DIR_EXISTS && parents) ||
+        (code == DT_SUCCESS_OVERWRITE && (life.flags & DT_TAKE_OVER))) {
         // As mkdir -p: what was asked for is so.
         return s_done (self, path, "exists", &result);
     }

@@ -93,6 +93,7 @@ static const dtctl_command_t s_other_commands[] = {
      "\n"
      "  id=$(dtctl session open --ttl 30s)\n"
      "  dtctl put --session $id --owned services.web.7 up\n"
+     "  dtctl put --session $id --take-over services.web.7 up    even if an earlier run still owns it\n"
      "  dtctl session keepalive $id\n"
      "  dtctl session ls $id\n"
      "  dtctl session close $id\n"

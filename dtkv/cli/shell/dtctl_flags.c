@@ -70,6 +70,11 @@ const dtctl_flag_t dtctl_global_flags[] = {
         "owned", 0, NULL,                                                                          \
             "make the session in --session own the key; the key is removed when it ends", false    \
     }
+#define S_FLAG_TAKE_OVER                                                                           \
+    {                                                                                              \
+        "take-over", 0, NULL,                                                                      \
+            "like --owned, even if another session of the same principal owns the key", false      \
+    }
 #define S_FLAG_CONVERT                                                                             \
     {                                                                                              \
         "convert", 0, NULL,                                                                        \
@@ -94,6 +99,7 @@ const dtctl_flag_t dtctl_put_flags[] = {
     S_FLAG_PREVIOUS,
     S_FLAG_TTL,
     S_FLAG_OWNED,
+    S_FLAG_TAKE_OVER,
     S_FLAG_CONVERT,
     {"keep-ttl", 0, NULL, "replace the value of a temporary key and keep its expiry", false},
     {"attach", 0, "ID",
@@ -357,8 +363,8 @@ const dtctl_flag_t dtctl_revert_flags[] = {
     {"dry-run", 'n', NULL, "only show what would be done", false},
     {0},
 };
-const dtctl_flag_t dtctl_mkdir_flags[] = {S_FLAG_PARENTS, S_FLAG_PREVIOUS, S_FLAG_TTL,
-                                          S_FLAG_OWNED,   S_FLAG_CONVERT,  {0}};
+const dtctl_flag_t dtctl_mkdir_flags[] = {
+    S_FLAG_PARENTS, S_FLAG_PREVIOUS, S_FLAG_TTL, S_FLAG_OWNED, S_FLAG_TAKE_OVER, S_FLAG_CONVERT, {0}};
 const dtctl_flag_t dtctl_remove_flags[] = {
     {"recursive", 'r', NULL, "remove a directory and everything in it", false},
     {"yes", 'y', NULL, "do not ask for confirmation", false},

@@ -35,6 +35,26 @@ const char *dt_code_text (int code)
     }
 }
 
+const char *dt_code_hint (int code)
+{
+    switch (code) {
+    case DT_NOT_OWNER:
+        return "another session owns it: put_temp or mkdir_temp with DT_TAKE_OVER takes it from a "
+               "session of the same principal";
+    case DT_IS_TEMP_NODE:
+        return "put with DT_KEEP_TTL replaces the value of a temporary key, put_temp renews the "
+               "key, and DT_CONVERT makes it permanent";
+    case DT_NOT_TEMP_NODE:
+        return "put_temp or mkdir_temp with DT_CONVERT makes it temporary";
+    case DT_UNDER_TEMP_DIR:
+        return "use put or mkdir: everything in a temporary directory ends with the directory";
+    case DT_INVALID_TTL:
+        return "a time to live is from 1 ms to 100 years, or 0 with DT_OWNED";
+    default:
+        return "";
+    }
+}
+
 bool client_code_is_transient (int code)
 {
     switch (code) {

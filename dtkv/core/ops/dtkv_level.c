@@ -23,16 +23,16 @@ static const uint8_t s_levels[] = {
 #undef LEVEL
 };
 
-// The flags of a body in which they are the second element.
-static uint32_t s_level_by_flags (msgpack_cursor_t *cursor)
+// The flags of a body in which they follow `before` other elements.
+static uint64_t s_flags (msgpack_cursor_t *cursor, uint32_t before)
 {
-    if (msgpack_cursor_array (cursor) < 2) {
-        return DT_LEVEL_FIRST;
+    if (msgpack_cursor_array (cursor) <= before) {
+        return 0;
     }
-    msgpack_cursor_skip (cursor, INNER_DEPTH);
-    bool given = !msgpack_cursor_take_nil (cursor);
-    uint64_t flags = given ? msgpack_cursor_uint (cursor) : 0;
-    return flags & PROTOCOL_FLAG_ABSENT_OK ? DT_LEVEL_ABSENT_OK : DT_LEVEL_FIRST;
+    for (; before > 0; before--) {
+        msgpack_cursor_skip (cursor, INNER_DEPTH);
+    }
+    return msgpack_cursor_take_nil (cursor) ? 0 : msgpack_cursor_uint (cursor);
 }
 
 // Does the next element of a body name a place below `@quota`?
@@ -93,7 +93,13 @@ uint32_t dtkv_operation_level (uint16_t operation, const uint8_t *body, size_t b
     case PROTOCOL_REMOVE:
     case PROTOCOL_BATCH_REMOVE:
         msgpack_cursor_init (&cursor, body, bytes);
-        return s_level_by_flags (&cursor);
+        return s_flags (&cursor, 1) & PROTOCOL_FLAG_ABSENT_OK ? DT_LEVEL_ABSENT_OK : DT_LEVEL_FIRST;
+    case PROTOCOL_PUT_TEMP:
+    case PROTOCOL_MKDIR_TEMP:
+        msgpack_cursor_init (&cursor, body, bytes);
+        return s_flags (&cursor, operation == PROTOCOL_PUT_TEMP ? 3 : 2) & PROTOCOL_FLAG_TAKE_OVER
+                   ? DT_LEVEL_TAKE_OVER
+                   : DT_LEVEL_FIRST;
     case PROTOCOL_GUARDED:
         msgpack_cursor_init (&cursor, body, bytes);
         return s_level_of_guarded (&cursor);

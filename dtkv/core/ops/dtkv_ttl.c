@@ -67,11 +67,26 @@ static int s_lifetime (const dtkv_context_t *self, const dtkv_request_t *request
     return 0;
 }
 
+// Whether the request's session has the same principal as the session that owns a node. The owner
+// may be a guest, and it may have expired without having been removed yet.
+static bool s_has_same_principal (const dtkv_context_t *self, const dtkv_node_t *node)
+{
+    if (!self->session) {
+        return false;
+    }
+    const dtkv_session_t *heir = dtkv_sessions_find (self->sessions, self->session, 0);
+    const dtkv_session_t *owner =
+        dtkv_sessions_find (self->sessions, dtkv_node_lifetime (node).owner, 0);
+    return heir && owner && heir->principal == owner->principal;
+}
+
 // May a node that exists, a value or a directory as asked for, get a new lifetime?
 static int s_may_renew (const dtkv_context_t *self, const dtkv_node_t *node, uint32_t flags)
 {
     if (dtkv_node_is_temporary (node)) {
-        return dtkv_may_change (self, node) ? 0 : DTKV_NOT_OWNER;
+        const bool may = dtkv_may_change (self, node) ||
+                         ((flags & PROTOCOL_FLAG_TAKE_OVER) && s_has_same_principal (self, node));
+        return may ? 0 : DTKV_NOT_OWNER;
     }
     if (!(flags & PROTOCOL_FLAG_CONVERT)) {
         return DTKV_NOT_TEMP_NODE;
@@ -93,7 +108,14 @@ static dtkv_node_t *s_existing (const dtkv_context_t *self, const dtkv_request_t
 // The flags of something temporary: without a time to live it needs an owner.
 static void s_read_flags (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    request->flags = (uint32_t) dtkv_decoder_optional (decoder, DTKV_FLAGS_ALL);
+    request->flags = (uint32_t) dtkv_decoder_optional (decoder, DTKV_FLAGS_OF_TEMP);
+    if (request->flags & ~(uint32_t) DTKV_FLAGS_OF_TEMP) {
+        msgpack_cursor_fail (&decoder->cursor);
+    }
+    // No old log contains this bit, because older versions refuse it when a request arrives.
+    if (request->flags & PROTOCOL_FLAG_TAKE_OVER) {
+        request->flags |= PROTOCOL_FLAG_OWNED;
+    }
     if (request->number == 0 && !(request->flags & PROTOCOL_FLAG_OWNED)) {
         dtkv_decoder_refuse (decoder, DTKV_INVALID_TTL);
     }
@@ -179,7 +201,8 @@ static int s_mkdir_existing (dtkv_context_t *self, const dtkv_request_t *request
     }
     if (renews) {
         dtkv_tree_renew (self->tree, &self->change, node, &request->path, &lifetime);
-        return DTKV_DIR_EXISTS;
+        // DIR_EXISTS would abort a transaction, and look like a refusal to the new owner.
+        return request->flags & PROTOCOL_FLAG_TAKE_OVER ? DTKV_SUCCESS_OVERWRITE : DTKV_DIR_EXISTS;
     }
     dtkv_tree_convert (self->tree, &self->change, node, &request->path, &lifetime);
     return DTKV_SUCCESS_OVERWRITE;
