@@ -7,7 +7,7 @@
 
 // The largest file that is read, and the most values in it.
 #define CONFIG_FILE_BYTES_MAX ((size_t) 256 << 20)
-#define CONFIG_VALUES_MAX 4000000
+#define CONFIG_VALUES_MAX     8000000
 
 // For help and error messages.
 #define CONFIG_FORMAT_NAMES "json, yaml, toml, env, properties, ini, consul, etcd"

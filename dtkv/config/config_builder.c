@@ -1,0 +1,206 @@
+// From keys to a document. The keys are first collected in a tree whose names are the stored
+// segments, because a `%types` key may arrive after the keys that it describes.
+
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/config/config_keys.h"
+#include "dtkv/config/config_private.h"
+#include "transport/protocol/protocol_name.h"
+
+struct config_builder {
+    config_value_t *stored; // the collected keys
+    dt_buffer_t scratch;
+    int rc; // the first failure, which `error` explains
+    config_error_t error;
+};
+
+config_builder_t *config_builder_new (void)
+{
+    config_builder_t *self = dt_zalloc (1, sizeof *self);
+    self->stored = config_value_new (CONFIG_MAP, NULL, 0);
+    return self;
+}
+
+void config_builder_destroy (config_builder_t **self_p)
+{
+    if (*self_p) {
+        config_value_destroy (&(*self_p)->stored);
+        dt_buffer_deinit (&(*self_p)->scratch);
+        free (*self_p);
+        *self_p = NULL;
+    }
+}
+
+static int s_add (config_builder_t *self, const config_key_t *key)
+{
+    config_value_t *value = self->stored;
+    int shown = config_shown (key->path_bytes);
+    for (size_t at = 0, depth = 1; at < key->path_bytes; depth++) {
+        const char *segment = key->path + at;
+        const char *dot = memchr (segment, '.', key->path_bytes - at);
+        size_t bytes = dot ? (size_t) (dot - segment) : key->path_bytes - at;
+        bool is_map = dot || key->is_directory;
+        if (depth > CONFIG_DEPTH_MAX && (is_map || !config_is_types_segment (segment, bytes))) {
+            return CONFIG_REFUSE (&self->error, NULL, "%.*s: nested more than %d levels deep",
+                                  shown, key->path, CONFIG_DEPTH_MAX);
+        }
+        config_value_t *child = config_value_find (value, segment, bytes);
+        if (value->type != CONFIG_MAP || (child && (!is_map || child->type != CONFIG_MAP))) {
+            return CONFIG_REFUSE (&self->error, NULL, "%.*s: conflicts with another key", shown,
+                                  key->path);
+        }
+        if (!child) {
+            child = is_map ? config_value_new (CONFIG_MAP, NULL, 0)
+                           : config_value_new (CONFIG_TEXT, key->value, key->value_bytes);
+            config_value_put (value, segment, bytes, child);
+        }
+        value = child;
+        at += bytes + 1;
+    }
+    return 0;
+}
+
+void config_builder_add (config_builder_t *self, const config_key_t *key)
+{
+    if (key->path_bytes == 0 && !key->is_directory) {
+        config_value_destroy (&self->stored);
+        self->stored = config_value_new (CONFIG_TEXT, key->value, key->value_bytes);
+    } else if (self->rc == 0) {
+        self->rc = s_add (self, key);
+    }
+}
+
+// Apply one member of a `%types` object to its directory. False if it is malformed.
+static bool s_apply_member (config_value_t *stored, const config_value_t *member, bool *is_list)
+{
+    if (config_is_one_of (config_name (member), "list")) {
+        *is_list |= member->text[0] == 't';
+        return member->type == CONFIG_BOOLEAN;
+    }
+    config_type_t type = CONFIG_NUMBER;
+    while (type < CONFIG_MAP && !config_is_one_of (config_name (member), config_type_name (type))) {
+        type++;
+    }
+    bool is_valid = type < CONFIG_MAP && member->type == CONFIG_LIST;
+    for (size_t i = 0; is_valid && i < member->count; i++) {
+        const config_value_t *name = member->children[i];
+        config_value_t *key = config_value_find (stored, name->text, name->bytes);
+        if (key && config_type_accepts (type, key->text, key->bytes)) {
+            key->type = type;
+        }
+        is_valid = name->type == CONFIG_TEXT;
+    }
+    return is_valid;
+}
+
+static int s_apply_types (config_builder_t *self, const config_value_t *key,
+                          const config_value_t *value, bool *is_list)
+{
+    config_value_t *types = NULL;
+    bool is_valid =
+        config_read (CONFIG_FORMAT_JSON, NULL, key->text, key->bytes, &types, &self->error) == 0 &&
+        types->type == CONFIG_MAP;
+    for (size_t i = 0; is_valid && i < types->count; i++) {
+        is_valid = s_apply_member (key->parent, types->children[i], is_list);
+    }
+    config_value_destroy (&types);
+    if (is_valid) {
+        return 0;
+    }
+    dt_buffer_clear (&self->scratch);
+    config_value_path (value, &self->scratch);
+    config_span_t path = config_span (&self->scratch);
+    return CONFIG_REFUSE (&self->error, NULL,
+                          "%.*s%s%s is malformed: expected a JSON object such as "
+                          "{\"number\":[\"port\"]}; correct or remove this key",
+                          (int) path.bytes, path.data, path.bytes ? "." : "", key->name);
+}
+
+static bool s_is_index (const config_value_t *key)
+{
+    return strspn (key->name, CONFIG_DIGITS) == key->name_bytes &&
+           (key->name[0] != '0' || key->name_bytes == 1);
+}
+
+static int s_by_index (const void *left, const void *right)
+{
+    size_t first = (*(config_value_t *const *) left)->name_bytes;
+    size_t second = (*(config_value_t *const *) right)->name_bytes;
+    return first == second ? config_compare_names (left, right)
+                           : (first > second) - (first < second);
+}
+
+static int s_fill (config_builder_t *self, config_value_t *value, const config_value_t *stored);
+
+static int s_add_child (config_builder_t *self, config_value_t *value, const config_value_t *key)
+{
+    dt_buffer_t *name = &self->scratch;
+    dt_buffer_clear (name);
+    protocol_name_unescape (name, key->name, key->name_bytes);
+    bool is_map = value->type == CONFIG_MAP;
+    const config_value_t *twin = is_map ? config_value_find (value, name->data, name->bytes) : NULL;
+    if (twin) {
+        return CONFIG_REFUSE (
+            &self->error, twin,
+            "has the same name as %.100s in the same directory; remove one of them", key->name);
+    }
+    config_value_t *child = config_value_new (key->type, key->text, key->bytes);
+    if (is_map) {
+        config_value_put (value, name->data, name->bytes, child);
+    } else {
+        config_value_append (value, child);
+    }
+    dt_buffer_clear (name);
+    config_value_segment (child, name);
+    if (config_span_compare (config_span (name), config_name (key)) != 0) {
+        child->segment = dt_memdup (key->name, key->name_bytes + 1);
+        child->segment_bytes = key->name_bytes;
+    }
+    return key->count > 0 ? s_fill (self, child, key) : 0;
+}
+
+static int s_fill (config_builder_t *self, config_value_t *value, const config_value_t *stored)
+{
+    const config_value_t **keys = dt_zalloc (stored->count + 1, sizeof *keys);
+    size_t count = 0;
+    bool is_list = false;
+    bool has_names = false;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < stored->count; i++) {
+        const config_value_t *key = stored->children[i];
+        if (config_is_types_segment (key->name, key->name_bytes)) {
+            rc = s_apply_types (self, key, value, &is_list);
+        } else {
+            keys[count++] = key;
+            has_names |= !s_is_index (key);
+        }
+    }
+    if (is_list && !has_names) {
+        value->type = CONFIG_LIST;
+    }
+    qsort (keys, count, sizeof *keys,
+           value->type == CONFIG_LIST ? s_by_index : config_compare_names);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        rc = s_add_child (self, value, keys[i]);
+    }
+    free (keys);
+    return rc;
+}
+
+int config_builder_finish (config_builder_t **self_p, config_value_t **document,
+                           config_error_t *error)
+{
+    config_builder_t *self = *self_p;
+    const config_value_t *stored = self->stored;
+    config_value_t *root = config_value_new (stored->type, stored->text, stored->bytes);
+    int rc = self->rc ? self->rc : s_fill (self, root, stored);
+    if (rc == 0) {
+        *document = root;
+    } else {
+        *error = self->error;
+        config_value_destroy (&root);
+    }
+    config_builder_destroy (self_p);
+    return rc;
+}
