@@ -15,6 +15,7 @@
     X (READ_RESUMED_BLINDLY, "read-resumed-blindly",                                               \
        "a suspended read continues although what it has read has changed")                         \
     X (APPLY_UNSLICED, "apply-unsliced", "a log batch is applied without a pause")                 \
+    X (PATCH_MISSES_REMOVAL, "patch-misses-removal", "a patch's precondition ignores the count")   \
     X (WORK_NOT_SUMMED, "work-not-summed", "transaction-work-max limits each step by itself")      \
     X (WINDOW_UNBOUNDED, "window-unbounded", "one client may fill the log with any work")          \
     X (ACK_BEFORE_SYNC, "ack-before-sync", "log writes count as durable without a sync")           \

@@ -141,6 +141,13 @@ static void s_judge (void *context, const dtkv_place_t *place)
             s_is_at_or_above (path, &tree->hidden.path) ||
             (dtkv_departure_is_copying (departure) && s_is_at_or_above (path, &departure->path));
     }
+    // Only a patch's own path is visited, and its items may be anywhere below that.
+    if (place->operation == PROTOCOL_PATCH) {
+        verdict->uproots |=
+            s_is_at_or_above (path, &tree->hidden.path) ||
+            (dtkv_departure_is_copying (departure) && path->bytes < departure->path.bytes &&
+             s_is_at_or_above (path, &departure->path));
+    }
     if (departure->phase == PROTOCOL_SUBTREE_FROZEN) {
         verdict->waits |= dtkv_path_is_below (path->data, path->bytes, departure->path.data,
                                               departure->path.bytes);

@@ -28,6 +28,10 @@ dt_test (test_dtkv_long_read
     SOURCES test_dtkv_long_read.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/dtkv_long_read.c
     LINK dt_kv_model)
 target_compile_definitions (test_dtkv_long_read PRIVATE DT_PLANTED_BUGS)
+dt_test (test_dtkv_patch
+    SOURCES test_dtkv_patch.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/ops/dtkv_patch.c
+    LINK dt_kv_model)
+target_compile_definitions (test_dtkv_patch PRIVATE DT_PLANTED_BUGS)
 dt_test (test_dtkv_mount SOURCES test_dtkv_mount.c LINK dt_kv_model)
 dt_test (test_dtkv_quota SOURCES test_dtkv_quota.c LINK dt_kv_model)
 dt_test (test_dtkv_exchange SOURCES test_dtkv_exchange.c LINK dt_kv_model)

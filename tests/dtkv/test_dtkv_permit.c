@@ -104,6 +104,7 @@ static const s_case_t s_cases[] = {
     {PROTOCOL_QUOTA_LIST, "['secret']"},
     {PROTOCOL_RANGE_LIST, "['secret' nil nil]"},
     {PROTOCOL_RANGE_REMOVE, "['secret' nil nil]"},
+    {PROTOCOL_PATCH, "['secret' nil nil [[0 'x' 'v']]]"},
     {PROTOCOL_PUT_ATTACHED, "['secret.x' 'v' 0]"},
     {PROTOCOL_FORGET, "[1]"},
     {PROTOCOL_SESSION_LIST, "[]"},

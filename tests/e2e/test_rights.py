@@ -398,6 +398,7 @@ BODIES: dict[str, Any] = {  # of all operations that take more than a path
     "mount": [b"secret.m", 2],
     "range_list": [b"secret", None, None],
     "range_remove": [b"secret", None, None],
+    "patch": [b"secret", None, None, [[0, b"x", b"2"]]],
     "put_attached": [PATH, b"2", 0],
     "forget": [1],
     "session_open_as": [2**63, 30000],

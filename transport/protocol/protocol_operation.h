@@ -234,6 +234,9 @@ typedef enum {
        "[ path, from or nil, to or nil, flags ?, items-max ?, bytes-max ?, index ? ]") \
     X (RANGE_REMOVE,      109, range_remove,      WRITE,  WRITE,   NO,         RANGES,   ONE,     BOTH,        YES,    NONE,    \
        "[ path, from or nil, to or nil, flags ? ]") \
+    X (PATCH,             160, patch,             WRITE,  WRITE,   NO,         PATCH,    ONE,     GUARDED,     YES,    CONTENT, \
+       "[ path, message or nil, [ index, count ] or nil, [ [ action, name, value ? ] ... ] ]; action 0 to 3, a value " \
+       "only with action 0, a message of at most 1024 bytes") \
     X (PUT_ATTACHED,      113, put_attached,      WRITE,  WRITE,   SEQUENTIAL, ATTACHED, ONE,     BOTH,        YES,    ANY,     \
        "[ path, value, session-id, flags ? ]") \
     X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         ATTACHED, NONE,    GUARDED,     YES,    NONE,    \
@@ -258,7 +261,7 @@ typedef enum {
     X (TOPIC_LIST,        136, topic_list,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, items-max ?, after ? ]") \
     X (PUBLISH,           137, publish,           WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, ANY,     \
-       "[ path, [ message ... ], [ producer-name, epoch, sequence, next-sequence, checkpoint ? ] ? ]; at least one " \
+       "[ path, [ message ... ], [ producer-name, epoch, sequence, next-sequence, checkpoint ?, digest ? ] ? ]; at least one " \
        "message, each an array of a value, an optional key, and the names and values of at most 128 headers") \
     X (TOPIC_READ,        138, topic_read,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, start, number, items-max ?, bytes-max ?, wait-ms ?, topic-id ? ]; start 0 to 3, wait-ms at most 60000") \

@@ -32,6 +32,7 @@ typedef struct {
     dtctl_audit_question_t question;
     dt_buffer_t path;    // being shown
     dt_buffer_t name;    // "
+    dt_buffer_t message; // "
     dt_buffer_t updated; // the line being read, if it is in an older form
     uint64_t act_group;  // of the act's line that was read last
     uint64_t act_index;  // of the entry that it belongs to; 0: to none
@@ -119,6 +120,8 @@ static void s_simple (s_search_t *self, const dtctl_audit_line_t *line,
     dtctl_output_simple (out, "\t%s", result);
     if (s_has_act (self, line)) {
         s_simple_act (self, line);
+    } else if (self->message.bytes > 0) {
+        s_simple_text (self, "\t", dt_bytes (self->message.data, self->message.bytes));
     }
     dtctl_output_simple (out, "\n");
 }
@@ -151,7 +154,11 @@ static void s_record (s_search_t *self, const dtctl_audit_line_t *line,
     dtctl_output_number (out, "index", line->index);
     dtctl_output_session (out, "session", line->session);
     s_record_of_act (self, line, "key", &self->key);
-    s_record_of_act (self, line, "details", &self->details);
+    if (self->message.bytes > 0 && !s_has_act (self, line)) {
+        dtctl_output_bytes (out, "details", self->message.data, self->message.bytes);
+    } else {
+        s_record_of_act (self, line, "details", &self->details);
+    }
     dtctl_output_end (out);
 }
 
@@ -163,6 +170,10 @@ static void s_show (s_search_t *self, const dtctl_audit_line_t *line,
     dt_buffer_clear (&self->name);
     dtctl_audit_text (deed->path, &self->path);
     dtctl_audit_text (line->name, &self->name);
+    dt_buffer_clear (&self->message);
+    if (line->message.bytes > 0) {
+        dtctl_audit_text (line->message, &self->message);
+    }
     self->has_found = true;
     s_simple (self, line, deed, result);
     s_record (self, line, deed, result);
@@ -443,6 +454,7 @@ int dtctl_audit (dtctl_t *self)
     dtctl_audit_question_deinit (&search.question);
     dt_buffer_deinit (&search.path);
     dt_buffer_deinit (&search.name);
+    dt_buffer_deinit (&search.message);
     dt_buffer_deinit (&search.updated);
     dt_buffer_deinit (&search.key);
     dt_buffer_deinit (&search.details);

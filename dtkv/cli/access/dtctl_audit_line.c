@@ -131,6 +131,9 @@ static void s_read_entry (dtctl_audit_line_t *self, s_reader_t *reader)
     if (s_take (reader, ",\"codes\":[")) {
         self->codes = s_list (reader);
     }
+    if (s_take (reader, ",\"message\":\"")) {
+        self->message = s_text (reader);
+    }
     if (s_take (reader, ",\"repeats\":")) {
         self->repeats = s_number (reader);
     }

@@ -30,6 +30,7 @@ typedef struct {
     bool is_act;           // it is the line of an administrative act; index 0: it was not an entry
     dt_bytes_t key;        // of an act: first digits of the client key; no bytes: there was none
     dt_bytes_t details;    // of an act
+    dt_bytes_t message;    // of a patch; no bytes: it has none
 } dtctl_audit_line_t;
 
 // A path of a line, and what was done there.

@@ -14,7 +14,7 @@ static const char *const s_choices[][2] = {
     {"refuse-when-full", "yes|no"},
     {"operation", "put|remove|mkdir|move|compare_and_set|increment|update_ttl|batch_put|"
                   "batch_remove|transaction|put_temp|mkdir_temp|expire|session_close|lock|unlock|"
-                  "mount|unmount|put_attached|range_remove|session_open_as|forget"},
+                  "mount|unmount|put_attached|range_remove|session_open_as|forget|patch"},
 };
 
 // The words for a PLACE in a topic.

@@ -364,7 +364,8 @@ const dtctl_flag_t dtctl_revert_flags[] = {
     {0},
 };
 const dtctl_flag_t dtctl_mkdir_flags[] = {
-    S_FLAG_PARENTS, S_FLAG_PREVIOUS, S_FLAG_TTL, S_FLAG_OWNED, S_FLAG_TAKE_OVER, S_FLAG_CONVERT, {0}};
+    S_FLAG_PARENTS,   S_FLAG_PREVIOUS, S_FLAG_TTL, S_FLAG_OWNED,
+    S_FLAG_TAKE_OVER, S_FLAG_CONVERT,  {0}};
 const dtctl_flag_t dtctl_remove_flags[] = {
     {"recursive", 'r', NULL, "remove a directory and everything in it", false},
     {"yes", 'y', NULL, "do not ask for confirmation", false},

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
+#include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/ops/dtkv_step.h"
@@ -145,6 +146,14 @@ static void s_end (dtkv_audit_t *self, const dtkv_applied_t *applied, bool neste
         dt_buffer_append (line, self->codes.data, self->codes.bytes);
         s_text (line, "]");
     }
+    const dt_entry_t *entry = applied->entry;
+    const msgpack_slice_t message =
+        nested ? dtkv_patch_message (entry->operation, entry->payload, entry->payload_bytes)
+               : (msgpack_slice_t){0};
+    if (message.bytes > 0) {
+        s_text (line, ",\"message\":");
+        dt_escape_json_bytes (line, message.data, message.bytes);
+    }
     if (applied->first_index) {
         s_field (line, ",\"repeats\":", applied->first_index);
     }
@@ -243,6 +252,19 @@ static void s_tell_member (s_deed_t *self, uint16_t operation, const dtkv_reques
     }
     s_on_place (self, &(dtkv_place_t){.operation = operation,
                                       .path = {.data = path.data, .bytes = (uint32_t) path.bytes}});
+    dt_buffer_deinit (&path);
+}
+
+static void s_tell_patch (dtkv_audit_t *self, dtkv_request_t request)
+{
+    static const uint16_t operations[] = {PROTOCOL_PUT, PROTOCOL_MKDIR, PROTOCOL_REMOVE,
+                                          PROTOCOL_REMOVE};
+    dt_buffer_t path = {0};
+    for (uint32_t i = 0; i < request.item_count; i++) {
+        const dtkv_patch_item_t item = dtkv_patch_next (&request, &path);
+        s_add_path (self, path.data, path.bytes);
+        s_add_deed (self, operations[item.action], DTKV_SUCCESS);
+    }
     dt_buffer_deinit (&path);
 }
 
@@ -379,11 +401,14 @@ static void s_tell_write (dtkv_audit_t *self, const dtkv_applied_t *applied,
             operation != asked || request.item_count > 0 || operation == PROTOCOL_TRANSACTION;
         if (operation == PROTOCOL_TRANSACTION) {
             s_tell_transaction (&deed, &request);
+        } else if (operation == PROTOCOL_PATCH && s_is_done (applied->code)) {
+            s_tell_patch (self, request);
         } else {
             s_tell_deed (&deed, operation, &request);
         }
     }
-    s_end (self, applied, operation != asked || operation == PROTOCOL_TRANSACTION,
+    s_end (self, applied,
+           operation != asked || operation == PROTOCOL_TRANSACTION || operation == PROTOCOL_PATCH,
            deed.failed && s_is_done (applied->code));
 }
 

@@ -12,8 +12,9 @@
 //     paths       of what was changed, or was to be; dt_escape.h says how bytes become text. Values
 //                 are nowhere. Of a range that was removed each value that went; its directory only
 //                 if that failed
-//     operations  only of a transaction, or behind guards: for each path what was done there
+//     operations  only of a transaction or a patch, or behind guards: for each path what was done there
 //     codes       only if some of it failed though the whole did not: for each path how it ended
+//     message     only of a patch that has one
 //     repeats     only if an earlier entry carried this out: which; it was not done again
 //     code        the answer's (docs/PROTOCOL.md); 0 and 3: done
 //

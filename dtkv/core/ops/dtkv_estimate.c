@@ -1,5 +1,6 @@
 #include "dtkv/core/ops/dtkv_estimate.h"
 
+#include "dtkv/core/ops/dtkv_patch.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -106,6 +107,12 @@ uint64_t dtkv_estimate_operation (const dtkv_tree_t *tree, const dtkv_limits_t *
     case PROTOCOL_TIMER_SET:
         return ITEM_NS + (uint64_t) request->item_count * LISTED_NS +
                request->bytes_max / BYTES_PER_NS;
+    case PROTOCOL_PATCH: {
+        const dtkv_directory_t *top = s_directory (tree, request->path.data, request->path.bytes);
+        const bool walks = top && (request->flags & DTKV_PATCH_CONDITIONAL);
+        return (uint64_t) request->item_count * ITEM_NS +
+               (walks ? top->descendants * LISTED_NS : 0);
+    }
     case PROTOCOL_SETTLE:
         return ITEM_NS + request->items_max * LISTED_NS;
     case PROTOCOL_TOPIC_GET: {

@@ -25,6 +25,9 @@ const char *dtkv_refusal_text (uint32_t operation, int code)
                      "and headers are longer than 64 KiB together"
                    : "the value is longer than value_bytes_max (see dtctl info)";
     case DTKV_BATCH_TOO_LARGE:
+        if (operation == PROTOCOL_PATCH) {
+            return "a patch can have 200000 items, whose whole paths can have 32 MiB together";
+        }
         return "the request has more than batch_items_max items (see dtctl info), or its ranges "
                "cover more than a million keys: split it into several requests";
     case DTKV_INVALID_TTL:

@@ -40,7 +40,8 @@ static void s_add (void *context, uint16_t operation, msgpack_slice_t body)
     s_estimate_t *self = context;
     dtkv_request_t request;
     self->bytes += RESULT_BYTES;
-    if (dtkv_request_decode (&request, operation, body.data, body.bytes, self->limits) != 0) {
+    if (operation == PROTOCOL_PATCH ||
+        dtkv_request_decode (&request, operation, body.data, body.bytes, self->limits) != 0) {
         return;
     }
     if (operation == PROTOCOL_GUARDED) {

@@ -1,6 +1,7 @@
 #include "dtkv/core/ops/dtkv_visit.h"
 
 #include "base/dt_assert.h"
+#include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -21,6 +22,8 @@ static uint32_t s_rights (uint16_t operation, uint32_t flags)
     case PROTOCOL_RANGE_LIST:
         return flags & (PROTOCOL_FLAG_KEYS_ONLY | PROTOCOL_FLAG_COUNT_ONLY) ? PROTOCOL_RIGHT_LIST
                                                                             : rights;
+    case PROTOCOL_PATCH:
+        return flags & DTKV_PATCH_CONDITIONAL ? rights | PROTOCOL_RIGHT_READ : rights;
     case PROTOCOL_UNLOCK:
         return flags & PROTOCOL_FLAG_FORCE ? PROTOCOL_RIGHT_ADMIN : rights;
     case PROTOCOL_COMPARE_AND_SET:

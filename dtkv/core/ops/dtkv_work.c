@@ -138,6 +138,13 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
     case PROTOCOL_TOPIC_SET:
         s_add_parents (self, operation, body, s_parents (cursor));
         break;
+    case PROTOCOL_PATCH:
+        for (int i = 0; i < 3; i++) {
+            msgpack_cursor_skip (&items, INNER_DEPTH);
+        }
+        self->items += msgpack_cursor_array (&items);
+        self->is_open_ended = true;
+        break;
     case PROTOCOL_BATCH_PUT:
         s_add_batch_put (self, &cursor, elements);
         break;

@@ -1,0 +1,260 @@
+// Permissions and routing look only at the patch's own path, so their cost does not grow with the
+// items. That is enough because a permission covers a whole subtree, and because an item is refused
+// where other rules apply: at or behind a mount point, and in a path that begins with @.
+
+#include "dtkv/core/ops/dtkv_patch.h"
+
+#include <inttypes.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_planted.h"
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_estimate.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_walk.h"
+#include "transport/protocol/msgpack_writer.h"
+
+static dtkv_patch_item_t s_read_item (msgpack_cursor_t *cursor)
+{
+    dtkv_patch_item_t item = {0};
+    const uint32_t elements = msgpack_cursor_array (cursor);
+    item.action =
+        (protocol_patch_action_t) msgpack_cursor_uint_max (cursor, PROTOCOL_PATCH_REMOVE_TREE);
+    item.name = msgpack_cursor_bytes (cursor);
+    if (elements != (item.action == PROTOCOL_PATCH_PUT ? 3 : 2)) {
+        msgpack_cursor_fail (cursor);
+    } else if (item.action == PROTOCOL_PATCH_PUT) {
+        item.value = msgpack_cursor_bytes (cursor);
+    }
+    return item;
+}
+
+static msgpack_slice_t s_read_message (msgpack_cursor_t *cursor)
+{
+    const msgpack_slice_t message =
+        msgpack_cursor_take_nil (cursor) ? (msgpack_slice_t){0} : msgpack_cursor_bytes (cursor);
+    if (message.bytes > PROTOCOL_PATCH_MESSAGE_BYTES_MAX) {
+        msgpack_cursor_fail (cursor);
+    }
+    return cursor->rc == 0 ? message : (msgpack_slice_t){0};
+}
+
+int dtkv_decode_patch (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    msgpack_cursor_t *cursor = &decoder->cursor;
+    dtkv_decoder_open (decoder, 4);
+    dtkv_decoder_path (decoder, &request->path);
+    request->name = s_read_message (cursor);
+    request->flags = PROTOCOL_FLAG_PARENTS;
+    if (!msgpack_cursor_take_nil (cursor)) {
+        if (msgpack_cursor_array (cursor) != 2) {
+            msgpack_cursor_fail (cursor);
+        }
+        request->flags |= DTKV_PATCH_CONDITIONAL;
+        request->number = msgpack_cursor_uint (cursor);
+        request->items_max = msgpack_cursor_uint (cursor);
+    }
+    request->item_count = msgpack_cursor_array (cursor);
+    if (request->item_count > PROTOCOL_PATCH_ITEMS_MAX) {
+        return DTKV_BATCH_TOO_LARGE;
+    }
+    request->items = *cursor;
+    request->value_nil = true;
+    uint64_t paths_bytes = 0;
+    for (uint32_t i = 0; i < request->item_count && cursor->rc == 0; i++) {
+        const dtkv_patch_item_t item = s_read_item (cursor);
+        request->value_nil &= item.action >= PROTOCOL_PATCH_REMOVE;
+        paths_bytes += request->path.bytes + 1 + item.name.bytes;
+    }
+    if (paths_bytes > PROTOCOL_PATCH_PATHS_BYTES_MAX) {
+        dtkv_decoder_refuse (decoder, DTKV_BATCH_TOO_LARGE);
+    }
+    return dtkv_decoder_close (decoder);
+}
+
+dtkv_patch_item_t dtkv_patch_next (dtkv_request_t *request, dt_buffer_t *path)
+{
+    const dtkv_patch_item_t item = s_read_item (&request->items);
+    dt_assert (request->items.rc == 0);
+    dt_buffer_clear (path);
+    dt_buffer_append (path, request->path.data, request->path.bytes);
+    dt_buffer_append (path, ".", request->path.bytes > 0 && item.name.bytes > 0);
+    dt_buffer_append (path, item.name.data, item.name.bytes);
+    return item;
+}
+
+msgpack_slice_t dtkv_patch_message (uint16_t operation, const void *body, size_t bytes)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body, bytes);
+    uint64_t inner = operation;
+    if (operation == PROTOCOL_GUARDED) {
+        (void) msgpack_cursor_array (&cursor);
+        msgpack_cursor_skip (&cursor, DTKV_INNER_DEPTH);
+        inner = msgpack_cursor_uint (&cursor);
+    }
+    if (inner != PROTOCOL_PATCH) {
+        return (msgpack_slice_t){0};
+    }
+    (void) msgpack_cursor_array (&cursor);
+    (void) msgpack_cursor_bytes (&cursor);
+    return s_read_message (&cursor);
+}
+
+// Whether a patch can change the node, provided that it can change the directory above it.
+static bool s_is_ordinary (const dtkv_tree_t *tree, const dtkv_node_t *node)
+{
+    return (node->flags & ~DTKV_NODE_DIRECTORY) == 0 &&
+           !(node->parent == tree->root && *dtkv_node_name (node) == '@');
+}
+
+// A write or a creation leaves a newer index. A removal leaves none, but it lowers the count.
+static bool s_is_unchanged (const dtkv_tree_t *tree, const dtkv_request_t *request)
+{
+    const dtkv_node_t *top = dtkv_tree_find (tree, request->path.data, request->path.bytes);
+    if (!top || !s_is_ordinary (tree, top)) {
+        return request->items_max == 0;
+    }
+    // Renaming a directory above the path can bring other keys here, which keep their old indexes.
+    bool is_newer = top->modify_index > request->number;
+    for (const dtkv_directory_t *above = top->parent; above; above = above->node.parent) {
+        is_newer |= above->node.modify_index > request->number;
+    }
+    uint64_t count = 1;
+    if (dtkv_node_is_directory (top)) {
+        dtkv_walk_t walk;
+        dtkv_walk_init (&walk, dtkv_node_directory (top), NULL, 0);
+        for (const dtkv_node_t *node;
+             !is_newer && count <= request->items_max && (node = dtkv_walk_next (&walk));) {
+            if (s_is_ordinary (tree, node)) {
+                is_newer = node->modify_index > request->number;
+                count++;
+            } else {
+                walk.entered = NULL;
+            }
+            raft_pacer_charge (tree->pacer, DTKV_COST_VISIT_NS + node->name_bytes);
+        }
+        dtkv_walk_deinit (&walk);
+    }
+    return !is_newer &&
+           (count == request->items_max || dt_planted (DT_PLANTED_PATCH_MISSES_REMOVAL));
+}
+
+// 0, or why the patch is refused as a whole.
+static int s_admit (const dtkv_context_t *self, const dtkv_request_t *request)
+{
+    const uint64_t limit_ms = self->limits->transaction_ms_max;
+    if (limit_ms > 0 && dtkv_estimate_operation (self->tree, self->limits, PROTOCOL_PATCH,
+                                                 request) > limit_ms * 1000000) {
+        return dtkv_migration_refuse (self->why, DTKV_BATCH_TOO_LARGE,
+                                      "the estimated work exceeds the group's transaction-work-max "
+                                      "of %" PRIu64
+                                      " ms; use a smaller subtree, or raise the setting",
+                                      limit_ms);
+    }
+    if (!(request->flags & DTKV_PATCH_CONDITIONAL)) {
+        return 0;
+    }
+    if (dtkv_mounts_below (&self->tree->mounts, request->path.data, request->path.bytes)) {
+        return DTKV_MOUNT_POINT;
+    }
+    return s_is_unchanged (self->tree, request) ? 0 : DTKV_CAS_MISMATCH;
+}
+
+// The precondition does not see temporary keys, so an item must not destroy one that has just come.
+static int s_judge_temporary (const dtkv_tree_t *tree, const dtkv_path_t *path, bool takes_along)
+{
+    dtkv_path_t lowest = *path;
+    const dtkv_node_t *node;
+    while (!(node = dtkv_tree_find (tree, lowest.data, lowest.bytes))) {
+        lowest = dtkv_path_parent (&lowest);
+    }
+    const bool exists = lowest.bytes == path->bytes;
+    if (dtkv_node_refusal (node)) {
+        return dtkv_node_refusal (node);
+    }
+    if (dtkv_node_is_temporary (node) || dtkv_tree_temporary_above (node->parent)) {
+        return DTKV_IS_TEMP_NODE;
+    }
+    return exists && takes_along && dtkv_node_is_directory (node) &&
+                   dtkv_node_directory (node)->sums.temporaries > 0
+               ? DTKV_IS_TEMP_NODE
+               : 0;
+}
+
+static int s_remove (dtkv_context_t *self, const dtkv_patch_item_t *item, const dtkv_path_t *path)
+{
+    // Another group may mount the patch's own directory, and only that group would know.
+    const dtkv_node_t *top =
+        item->name.bytes == 0 ? dtkv_tree_find (self->tree, path->data, path->bytes) : NULL;
+    if (top && dtkv_node_is_directory (top)) {
+        return DTKV_INVALID_KEY;
+    }
+    return dtkv_remove_node (
+        self, path, item->action == PROTOCOL_PATCH_REMOVE_TREE ? PROTOCOL_FLAG_RECURSIVE : 0);
+}
+
+static int s_run_item (dtkv_context_t *self, const dtkv_patch_item_t *item,
+                       const dt_buffer_t *whole)
+{
+    const dtkv_tree_t *tree = self->tree;
+    if (whole->bytes == 0 || *whole->data == '@') {
+        return DTKV_INVALID_KEY;
+    }
+    dtkv_path_t path;
+    int code = dtkv_path_parse (&path, whole->data, whole->bytes, self->limits);
+    if (code) {
+        return code;
+    }
+    if (item->value.bytes > self->limits->value_bytes_max) {
+        return DTKV_VALUE_TOO_LONG;
+    }
+    if (dtkv_mounts_above (&tree->mounts, path.data, path.bytes)) {
+        return DTKV_MOUNT_POINT;
+    }
+    code = s_judge_temporary (tree, &path, item->action == PROTOCOL_PATCH_REMOVE_TREE);
+    if (code) {
+        return code;
+    }
+    switch (item->action) {
+    case PROTOCOL_PATCH_PUT:
+        code = dtkv_put_value (self, &path, item->value, PROTOCOL_FLAG_PARENTS);
+        return code == DTKV_SUCCESS_OVERWRITE ? 0 : code;
+    case PROTOCOL_PATCH_MKDIR:
+        code = dtkv_make_directory (self, &path, PROTOCOL_FLAG_PARENTS);
+        return code == DTKV_DIR_EXISTS ? 0 : code;
+    default:
+        return s_remove (self, item, &path);
+    }
+}
+
+int dtkv_patch (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dt_assert (!self->tree->undo);
+    int code = s_admit (self, request);
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    const size_t reply_at = self->body->bytes;
+    dtkv_request_t items = *request;
+    dt_buffer_t path = {0};
+    dtkv_undo_t undo = {0};
+    uint32_t begun = 0;
+    self->tree->undo = &undo;
+    for (; code == 0 && begun < request->item_count; begun++) {
+        const dtkv_patch_item_t item = dtkv_patch_next (&items, &path);
+        code = s_run_item (self, &item, &path);
+        self->body->bytes = reply_at;
+        raft_pacer_charge (self->tree->pacer, dtkv_cost_of_item (path.bytes + item.value.bytes));
+    }
+    self->tree->undo = NULL;
+    dt_buffer_deinit (&path);
+    if (code == 0) {
+        dtkv_undo_commit (&undo);
+        return dtkv_reply_nil (self, DTKV_SUCCESS);
+    }
+    dtkv_undo_rollback (&undo, self->tree);
+    msgpack_write_uint (self->body, begun - 1);
+    return code;
+}
