@@ -82,7 +82,10 @@ static bool s_apply_member (config_value_t *stored, const config_value_t *member
     while (type < CONFIG_MAP && !config_is_one_of (config_name (member), config_type_name (type))) {
         type++;
     }
-    bool is_valid = type < CONFIG_MAP && member->type == CONFIG_LIST;
+    if (type == CONFIG_MAP) {
+        return true; // the values of an unknown type stay text
+    }
+    bool is_valid = member->type == CONFIG_LIST;
     for (size_t i = 0; is_valid && i < member->count; i++) {
         const config_value_t *name = member->children[i];
         config_value_t *key = config_value_find (stored, name->text, name->bytes);

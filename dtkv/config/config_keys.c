@@ -26,6 +26,9 @@ bool config_is_types_segment (const char *segment, size_t bytes)
     if (bytes < at || memcmp (segment, "%types", at) != 0) {
         return false;
     }
+    if (at < bytes && (segment[at] == '0' || (segment[at] == '1' && at + 1 == bytes))) {
+        return false;
+    }
     while (at < bytes && config_digit (segment[at]) < 10) {
         at++;
     }
