@@ -306,6 +306,8 @@ dtctl_run_fn dtctl_put, dtctl_ttl, dtctl_increment, dtctl_move, dtctl_cas, dtctl
     dtctl_info, dtctl_ping, dtctl_snapshot, dtctl_members, dtctl_member, dtctl_cluster,
     dtctl_groups, dtctl_config, dtctl_transfer, dtctl_help, dtctl_version, dtctl_completion_script;
 
+dtctl_run_fn dtctl_path_command;
+
 dtctl_run_fn dtctl_transaction, dtctl_diff, dtctl_lock, dtctl_unlock, dtctl_elect, dtctl_session,
     dtctl_shell, dtctl_complete, dtctl_revert, dtctl_watch, dtctl_mount, dtctl_unmount,
     dtctl_mounts, dtctl_node, dtctl_key, dtctl_access, dtctl_audit, dtctl_quota, dtctl_import_etcd,

@@ -55,6 +55,9 @@ foreach (name calls errors faults key lock_object members names nearest repeat s
 endforeach ()
 
 dt_test (test_client_past SOURCES test_client_past.c LINK dt_client_fixture)
+dt_test (test_client_path SOURCES test_client_path.c LINK dt_client PkgConfig::JANSSON)
+target_compile_definitions (test_client_path PRIVATE
+    DT_SHARED_CASES="${PROJECT_SOURCE_DIR}/tests/clients/documents.json")
 dt_test (test_client_frame SOURCES test_client_frame.c LINK dt_client)
 dt_test (test_client_types SOURCES test_client_types.c LINK dt_client)
 if (EXISTS ${PROJECT_SOURCE_DIR}/dtkv/bench/CMakeLists.txt)

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "dtkv/client/dt_client_path.h"
+
 static pthread_mutex_t s_mutex = PTHREAD_MUTEX_INITIALIZER; // of the output
 static pthread_cond_t s_ended = PTHREAD_COND_INITIALIZER;   // a call has
 static size_t s_calls;                                      // under way
@@ -202,6 +204,26 @@ static const struct {
     {"partitioned_publish", NULL, call_partitioned_publish},
 };
 
+// Make a call whose path is a list of names.
+static int s_call_with_names (call_t *self, int (*call) (call_t *self, dt_bytes_t path))
+{
+    const json_t *list = runner_argument (self, "path");
+    const size_t count = json_array_size (list);
+    dt_bytes_t *names = calloc (count + 1, sizeof *names);
+    for (size_t i = 0; i < count; i++) {
+        names[i] = runner_bytes (json_array_get (list, i));
+    }
+    dt_path_t *path;
+    int code = dt_path_join (dt_text (""), names, count, &path);
+    code = code ? code : call (self, path->path);
+    dt_path_free (&path);
+    for (size_t i = 0; i < count; i++) {
+        runner_free (names[i]);
+    }
+    free (names);
+    return code;
+}
+
 static int s_call (call_t *self)
 {
     const char *name = runner_word (self, "do");
@@ -216,6 +238,9 @@ static int s_call (call_t *self)
         }
         if (s_table[i].plain) {
             return s_table[i].plain (self);
+        }
+        if (json_is_array (runner_argument (self, "path"))) {
+            return s_call_with_names (self, s_table[i].with_path);
         }
         dt_bytes_t path = runner_bytes (runner_argument (self, "path"));
         int code = s_table[i].with_path (self, path);

@@ -68,6 +68,17 @@ async function textStaysText() {
   assert.equal(await page.locator('main img').count(), 0);
 }
 
+async function pathsAreShownAsDtctlTakesThem() {
+  for (const [path, text] of [
+    ['etc/a%2Fb/nginx%252Econf', 'etc.a/b.nginx%2Econf'],
+    ["-x/it's%20%FF%0A", String.raw`$'.-x.it\x27s\x20\xff\x0a'`],
+  ]) {
+    await fetch(`${addresses[0]}v1/keys/${path}`, { method: 'PUT', body: 'v' });
+    await open(`keys/${path}`);
+    await page.getByText(text, { exact: true }).waitFor();
+  }
+}
+
 async function largeDirectoriesAreQuick() {
   await open('keys/many/');
   await see(/^100\s000$/);
@@ -125,6 +136,7 @@ for (const use of [
   aKeyIsMadeAndEdited,
   whoWasSlowerIsTold,
   textStaysText,
+  pathsAreShownAsDtctlTakesThem,
   largeDirectoriesAreQuick,
   searchesCrossMountPoints,
   changesAreSeen,

@@ -19,22 +19,22 @@ const shoot = (name) =>
   screenshot && page.screenshot({ path: `${screenshot}-${name}.png`, fullPage: true });
 
 await page.goto(`${address}#/topics/`);
-assert.match(await row('events/'), /11 partitions\s+70\s/);
-assert.match(await row('broken/'), /only 1 of 2 partitions/);
-assert.deepEqual(await links(), ['broken/', 'events/', 'feed', 'mail', 'rooms/0']);
+assert.match(await row('events.'), /11 partitions\s+70\s/);
+assert.match(await row('broken.'), /only 1 of 2 partitions/);
+assert.deepEqual(await links(), ['broken.', 'events.', 'feed', 'mail', 'rooms.0']);
 await shoot('list');
-await follow('events/');
-await see('events/10');
-assert.deepEqual((await links()).slice(-2), ['events/9', 'events/10']);
+await follow('events.');
+await see('events.10');
+assert.deepEqual((await links()).slice(-2), ['events.9', 'events.10']);
 
 await page.goto(`${address}#/keys/feed/@source`);
 await see('This feed source belongs to the topic feed.');
 await follow('Open topic');
-await see('shop/<b>');
+await see('shop.<b>');
 await see(/change: create, kind: key, index: \d+/);
 await see('change: remove, kind: key');
 await page.goto(`${address}#/topics/events`);
-await see('events/10');
+await see('events.10');
 
 for (const [kind, name] of [
   ['producer', 'import'],

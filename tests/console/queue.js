@@ -21,8 +21,8 @@ async function click(...names) {
 }
 
 await page.goto(`${address}#/topics`);
-assert.match(await row('jobs/resize'), /\s2\s+48\s+22\s/);
-await follow('jobs/resize');
+assert.match(await row('jobs.resize'), /\s2\s+48\s+22\s/);
+await follow('jobs.resize');
 assert.match(await row('<b>thumbs'), /active\s+22\s+2\s+0\s+22\s+0/);
 await follow('<b>thumbs');
 await see('22 (19 not started, 2 held, 1 delayed, 0 ready again)');

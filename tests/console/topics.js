@@ -29,7 +29,7 @@ async function goTo(start) {
 
 await page.goto(`${address}#/keys/jobs/`);
 await button('Remove directory').click();
-await see('it contains the topic jobs/resize');
+await see('it contains the topic jobs.resize');
 await page.getByRole('link', { name: /^resize.*topic$/ }).click();
 await page.getByRole('link', { name: 'thumbnails consumer' }).click();
 await see('This consumer reads offset 40 next.');
@@ -39,9 +39,9 @@ await page.getByRole('link', { name: 'Open topic' }).click();
 await beginsAt(30);
 
 await page.getByRole('link', { name: 'Topics' }).click();
-assert.match(await row('far/<b>mounted'), /\s1\s.*unlimited/s);
-assert.match(await row('jobs/resize'), /\s45\s.*7 d, 1.0 GiB\s+2\s+48\s/s);
-await page.getByRole('link', { name: 'jobs/resize' }).click();
+assert.match(await row('far.<b>mounted'), /\s1\s.*unlimited/s);
+assert.match(await row('jobs.resize'), /\s45\s.*7 d, 1.0 GiB\s+2\s+48\s/s);
+await page.getByRole('link', { name: 'jobs.resize' }).click();
 assert.match(await row('archive'), /\s2\s+48\s.*3 deleted before it read them/s);
 
 for (const [name, offset] of [

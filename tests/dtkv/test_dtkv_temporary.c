@@ -191,7 +191,7 @@ START_TEST (a_takeover_that_fails_leaves_the_owner)
     assert_code (kv_put_temp (&s_kv, "a", "2", 0, OWNED | CONVERT | PROTOCOL_FLAG_FORCE), NOT_OWNER);
     assert_code (kv_apply_text (&s_kv, PROTOCOL_TRANSACTION,
                                 "[[] [[80 ['a' '2' 0 65536]] [81 ['d' 0 65536]] [6 ['no.k' '']]]]"),
-                 BATCH_ABORTED);
+                 PARENT_DIR_NOT_EXISTS);
     for (char name[] = "x"; *name <= 'z'; ++*name) {
         assert_code (kv_put_temp (&s_kv, name, "", 0, OWNED), SUCCESS);
     }

@@ -89,6 +89,18 @@ const dtctl_command_t dtctl_data_commands[] = {
      "  dtctl ttl services.web.10-0-0-7\n"
      "  dtctl ttl services.web.10-0-0-7 30s\n",
      NULL, 1, 2, dtctl_ttl},
+    {"path", s_keys, "join|split|url TEXT...", "build a path from names that contain dots, or split one",
+     "join NAME...   print the path that consists of these names\n"
+     "split PATH     print the names of a path, one on each line\n"
+     "url PATH       print a path as it is written after /v1/keys/ in a URL\n"
+     "\n"
+     "In a path, a name's `.` is written %2E, its `%` is written %25, and the empty name is %-.\n"
+     "Put -- before names that may begin with a dash. This command does not contact a node.\n"
+     "\n"
+     "  dtctl path join svc web 10.0.0.5:80\n"
+     "  dtctl path split etc.nginx%2Econf\n"
+     "  dtctl path url etc.nginx%2Econf\n",
+     dtctl_path_flags, 2, DTCTL_ARGUMENTS_MAX, dtctl_path_command},
     {"cas", s_transactions, "KEY CONDITION NEW | --remove",
      "compare and swap: set or remove a key if a condition holds",
      "Give exactly one CONDITION: --value V, --version N, --index N or --absent. If the condition\n"

@@ -93,6 +93,10 @@ const dtctl_flag_t dtctl_global_flags[] = {
         "to", 0, "NAME", "include only children whose names sort before this name", false          \
     }
 
+const dtctl_flag_t dtctl_path_flags[] = {
+    {"null", 0, NULL, "end each result with a NUL byte instead of a line feed", false},
+    {0},
+};
 const dtctl_flag_t dtctl_put_flags[] = {
     S_FLAG_FILE,
     S_FLAG_PARENTS,

@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
+#include "transport/protocol/protocol_name.h"
 
 bool dtctl_path_has_slashes_only (const void *path, size_t bytes)
 {
@@ -92,19 +93,16 @@ bool dtctl_path_prefix_end (dt_buffer_t *out, const void *prefix, size_t bytes)
 void dtctl_path_encode (dt_buffer_t *out, const void *name, size_t bytes, bool is_link)
 {
     dt_assert (bytes > 0);
-    const char *place = name;
-    for (size_t i = 0; i < bytes; i++) {
-        if (place[i] == '.') {
-            dt_buffer_append (out, "%2E", 3);
-        } else if (place[i] == '%') {
-            dt_buffer_append (out, "%25", 3);
-        } else {
-            dt_buffer_append (out, place + i, 1);
-        }
-    }
+    protocol_name_escape (out, name, bytes);
     if (is_link) {
         dt_buffer_append (out, "%@", 2);
     }
+}
+
+static bool s_is_file_name (const uint8_t *name, size_t bytes)
+{
+    return (bytes > 2 || memcmp (name, "..", bytes) != 0) && !memchr (name, '/', bytes) &&
+           !memchr (name, 0, bytes);
 }
 
 int dtctl_path_decode (dt_buffer_t *out, const void *segment, size_t bytes, bool *is_link)
@@ -113,34 +111,20 @@ int dtctl_path_decode (dt_buffer_t *out, const void *segment, size_t bytes, bool
     size_t start = out->bytes;
     bool link = bytes > 2 && memcmp (place + bytes - 2, "%@", 2) == 0;
     bytes -= link ? 2 : 0;
-    for (size_t i = 0; i < bytes; i++) {
-        char byte = place[i];
-        if (byte == '%') {
-            if (bytes - i >= 3 && memcmp (place + i, "%2E", 3) == 0) {
-                byte = '.';
-            } else if (bytes - i < 3 || memcmp (place + i, "%25", 3) != 0) {
-                goto invalid;
-            }
-            i += 2;
-        } else if (byte == '.' || byte == '/' || byte == 0) {
-            goto invalid;
-        }
-        dt_buffer_append (out, &byte, 1);
-    }
-    size_t length = out->bytes - start;
-    if (length == 0) {
-        goto invalid;
-    }
+    (void) dt_buffer_reserve (out, bytes);
+    protocol_name_unescape (out, segment, bytes);
     const uint8_t *name = out->data + start;
-    if (length <= 2 && name[0] == '.' && name[length - 1] == '.') {
-        goto invalid;
+    size_t length = out->bytes - start;
+    dt_buffer_t canonical = {0};
+    protocol_name_escape (&canonical, name, length);
+    bool is_canonical = canonical.bytes == bytes && memcmp (canonical.data, segment, bytes) == 0;
+    dt_buffer_deinit (&canonical);
+    if (!is_canonical || !s_is_file_name (name, length)) {
+        out->bytes = start;
+        return DT_ERR_INVALID;
     }
     *is_link = link;
     return 0;
-
-invalid:
-    out->bytes = start;
-    return DT_ERR_INVALID;
 }
 
 // Append a path to an absolute one, taking back a part for every `..`. False if it climbed above

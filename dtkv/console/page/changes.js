@@ -105,7 +105,8 @@ export async function showChanges(path, signal) {
       {
         onsubmit(/** @type {Event} */ event) {
           event.preventDefault();
-          location.hash = `#/watch/${typed(where.value)}`;
+          // A slash in the path that is shown is part of a name.
+          location.hash = `#/watch/${where.value === shown(path) ? path : typed(where.value)}`;
         },
       },
       where,

@@ -51,17 +51,35 @@ export const moment = (ms) => {
   );
 };
 
-/** One name of a path, decoded; a slash in it stays as it is encoded. @param {string} part */
+/** One segment of a path, as it is stored. @param {string} part */
 export function name(part) {
   try {
-    return visible(decodeURIComponent(part).replaceAll('/', '%2F'));
+    return visible(decodeURIComponent(part));
   } catch {
     return part; // bytes that are no text
   }
 }
 
-/** A path as it is shown. @param {string} path */
-export const shown = (path) => path.split('/').map(name).join('/') || '/';
+/** A path as dtctl writes it. @param {string} path */
+export const shown = (path) => path.split('/').map(name).join('.') || '.';
+
+/** The name that a segment stands for. @param {string} part */
+export const unescaped = (part) =>
+  name(part).replace(/^%-$|%2E|%25/g, (code) => (code === '%-' ? '' : decodeURIComponent(code)));
+
+/** A path as one argument for dtctl in bash or zsh, or null if it contains NUL. @param {string} path */
+export function quoted(path) {
+  if (path.includes('%00')) return null;
+  // dtctl ignores a leading dot, which keeps the path from being read as a flag.
+  const dot = path.startsWith('-') ? '.' : '';
+  const exact = path.replaceAll('/', '.').replace(/%(..)|['!]/g, (found, digits) => {
+    const code = digits ? parseInt(digits, 16) : found.charCodeAt(0);
+    const character = String.fromCharCode(code);
+    const plain = /[!-~]/.test(character) && !/['!\\]/.test(character);
+    return plain ? character : `\\x${code.toString(16).padStart(2, '0')}`;
+  });
+  return /^[\w.%@:/+,-]+$/.test(exact) ? dot + exact : `$'${dot}${exact}'`;
+}
 
 /** What somebody typed, as a path: slashes and dots part its names. @param {string} text */
 export const typed = (text) => text.split(/[/.]/).filter(Boolean).map(encodeURIComponent).join('/');

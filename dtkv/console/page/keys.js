@@ -15,9 +15,9 @@ function crumbs(path) {
   return h(
     'nav.crumbs',
     { 'aria-label': 'Path' },
-    h('a', { href: '#/keys/' }, 'root'),
+    h('a.root', { href: '#/keys/' }, 'root'),
     parts.map((part, place) => [
-      '/',
+      '.',
       h('a', { href: `#/keys/${parts.slice(0, place + 1).join('/')}/` }, stored(name(part))),
     ]),
   );
@@ -187,7 +187,7 @@ function create(directory) {
     const becomes = h(
       'p.dim',
       { id: 'becomes' },
-      'Separate path components with slashes or dots. Missing directories are created.',
+      'Separate path components with slashes or dots, and write a dot in a name as %2E. Missing directories are created.',
     );
     const wrong = h('p.error', { role: 'alert' });
     where.addEventListener('input', () => {

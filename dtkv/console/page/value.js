@@ -3,7 +3,18 @@
 import { Refusal, ask, get } from './api.js';
 import { ask as dialog, download, h, stored, tell } from './dom.js';
 import { diff } from './diff.js';
-import { bytes, count, moment, name, shown, size, span, topicOf } from './format.js';
+import {
+  bytes,
+  count,
+  moment,
+  name,
+  quoted,
+  shown,
+  size,
+  span,
+  topicOf,
+  unescaped,
+} from './format.js';
 
 const WHOLE_MAX = 256 * 1024; // bytes that are shown at once
 
@@ -309,7 +320,7 @@ export async function showValue(panel, path, signal) {
         h('button', { type: 'button', onclick: past }, 'History'),
         h(
           'button',
-          { type: 'button', onclick: () => download(name(last), bytes(node.value)) },
+          { type: 'button', onclick: () => download(unescaped(last), bytes(node.value)) },
           'Download',
         ),
         editable && h('button', { type: 'button', onclick: () => file.click() }, 'Upload file'),
@@ -321,6 +332,7 @@ export async function showValue(panel, path, signal) {
         {},
         [
           ['Path', stored(shown(path))],
+          quoted(path) && quoted(path) !== shown(path) && ['In a shell', quoted(path)],
           ['Kind', node.kind],
           ['Size', size(node.bytes)],
           ['Version', count(node.version)],

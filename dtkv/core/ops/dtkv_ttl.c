@@ -201,7 +201,7 @@ static int s_mkdir_existing (dtkv_context_t *self, const dtkv_request_t *request
     }
     if (renews) {
         dtkv_tree_renew (self->tree, &self->change, node, &request->path, &lifetime);
-        // DIR_EXISTS would abort a transaction, and look like a refusal to the new owner.
+        // To the new owner, DIR_EXISTS would look like a refusal.
         return request->flags & PROTOCOL_FLAG_TAKE_OVER ? DTKV_SUCCESS_OVERWRITE : DTKV_DIR_EXISTS;
     }
     dtkv_tree_convert (self->tree, &self->change, node, &request->path, &lifetime);
