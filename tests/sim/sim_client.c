@@ -139,6 +139,8 @@ static void s_make_temporary (sim_clients_t *self, dt_buffer_t *body, uint32_t o
 {
     uint32_t flags =
         PROTOCOL_FLAG_PARENTS | PROTOCOL_FLAG_META | PROTOCOL_FLAG_OWNED | PROTOCOL_FLAG_CONVERT;
+    // Only some runs have takeovers, because they leave fewer keys without an owner.
+    flags |= self->options.seed % 16 == 0 ? PROTOCOL_FLAG_TAKE_OVER : 0;
     uint64_t ttl_ms = dt_random_between (&self->random, 0, s_chance (self, 500000) ? 500 : 20000);
     bool put = operation == PROTOCOL_PUT_TEMP;
     msgpack_write_array (body, operation == PROTOCOL_UPDATE_TTL ? 2 : put ? 4 : 3);
