@@ -1,0 +1,6 @@
+foreach (part format keys schema template)
+    dt_test (test_config_${part} SOURCES test_config_${part}.c LINK dt_config)
+endforeach ()
+foreach (part format schema template)
+    dt_fuzz (fuzz_config_${part} SOURCES fuzz_config_${part}.c LINK dt_config)
+endforeach ()

@@ -1,0 +1,255 @@
+// Reading and writing each format. Documents are given as YAML.
+
+#include "dtkv/config/config_format.h"
+#include "tests/config/documents.h"
+#include "tests/run_suite.h"
+
+static void s_assert_begins (config_error_t *error, const char *start)
+{
+    ck_assert_msg (strncmp (error->text, start, strlen (start)) == 0, "%s", error->text);
+}
+
+static void s_assert_refused (const char *format, const char *text, const char *start)
+{
+    config_value_t *document = NULL;
+    config_error_t error;
+    int rc =
+        config_read (config_format_named (format), "f", text, strlen (text), &document, &error);
+    ck_assert_int_eq (rc, DT_ERR_INVALID);
+    s_assert_begins (&error, start);
+}
+
+static void s_assert_read (config_format_t format, const char *data, size_t bytes, const char *yaml)
+{
+    config_value_t *document = NULL;
+    config_value_t *expected = document_of (yaml);
+    config_error_t error = {0};
+    ck_assert_msg (config_read (format, "f", data, bytes, &document, &error) == 0, "%s",
+                   error.text);
+    ck_assert (config_value_equals (expected, document));
+    ck_assert (survives_format (document, format));
+    assert_round_trips (document);
+    config_value_destroy (&expected);
+    config_value_destroy (&document);
+}
+
+static const struct {
+    const char *format;
+    const char *text;
+    const char *document;
+} FILES[] = {
+    {"json",
+     "\357\273\277{\"a\": [20, \"20\", null, true, {}, []],\r\n\"\": \"\\ud83d\\ude00\\u0000\"}",
+     "{a: [20, \"20\", ~, true, {}, []], \"\": \"\\U0001F600\\0\"}"},
+    {"json", "[123456789012345678901234567890, 1.10, -0, 1e999]",
+     "[123456789012345678901234567890, 1.10, -0, 1e999]"},
+    {"yaml", "on: [no, Yes, 0755, 1:30, inf, !!str 1]",
+     "'on': ['no', 'Yes', '0755', '1:30', 'inf', '1']"},
+    {"yaml", "[0xFFFFFFFFFFFFFFFFF, 0o17, +.5, 1., True, !!float 2, -.Inf]",
+     "[295147905179352825855, 15, 0.5, 1.0, true, 2.0, -.inf]"},
+    {"yaml", "a: &a {x: 1, y: 1}\nb: {<<: [*a, {y: 3, z: 3}], x: 2}\n\"<<\": *a",
+     "{a: {x: 1, y: 1}, b: {x: 2, y: 1, z: 3}, '<<': {x: 1, y: 1}}"},
+    {"yaml", "---\na: |\r\n  x\r\n\r\n   y\r\nb:\nc: !!binary aGk=\n---\n",
+     "{a: \"x\\n\\n y\\n\", b: null, c: hi}"},
+    {"toml", "a.b = 1_000 # c\n[t.u]\n[t]\n\"x.y\" = [0b11, {z = -nan},\n]\n[[l]]\n[[l]]\n[l.m]",
+     "{a: {b: 1000}, t: {u: {}, x.y: [3, {z: .nan}]}, l: [{}, {m: {}}]}"},
+    {"toml", "a = \"\"\"\nx\\\n  y\"\"\"\"\nb = '\\n'\nc = 2024-02-29 10:00:00Z",
+     "a: xy\"\nb: \\n\nc: 2024-02-29 10:00:00Z"},
+    {"env", "# c\r\nexport A=b c # d\r\nB=\"x\\n\\\"\ny\"\nC='$A #'\nD=\nexport=#1",
+     "{A: b c, B: \"x\\n\\\"\\ny\", C: \"$A #\", D: \"\", export: \"#1\"}"},
+    {"properties", "! c\na.b=1\na.b.c : x\\\n  y\nd\\ e \\u00e9\nf.\n.g..h=",
+     "{a: {b: {\"\": \"1\", c: xy}}, d e: \"\\xe9\", f.: \"\", .g: {.h: \"\"}}"},
+    {"properties", "a.b=\351\ra=x", "a: {\"\": x, b: \"\\xe9\"}"},
+    {"ini", "t = #fff\n[a.b] ; c\n x: 1 ; c\n y = \" ; \"\n flag\n z =\n   p>=1\n[e]",
+     "{t: \"#fff\", a.b: {x: \"1\", y: \" ; \", flag: ~, z: \"\\np>=1\"}, e: {}}"},
+    {"consul",
+     "[{\"key\":\"a/\",\"flags\":0,\"value\":\"\"},{\"key\":\"b/c.d\",\"value\":\"/"
+     "w==\"},{\"key\":\"b\"}]",
+     "{a: {}, b: {c.d: !!binary /w==, \"\": \"\"}}"},
+    {"etcd", "{\"header\":{},\"kvs\":[{\"key\":\"L2EvYg==\",\"version\":2,\"value\":\"MQ==\"}]}",
+     "/a: {b: \"1\"}"},
+};
+
+START_TEST (files_are_read_and_survive_round_trips)
+{
+    s_assert_read (config_format_named (FILES[_i].format), FILES[_i].text, strlen (FILES[_i].text),
+                   FILES[_i].document);
+}
+END_TEST
+
+START_TEST (utf16_is_read)
+{
+    s_assert_read (CONFIG_FORMAT_ENV, "\377\376A\0=\0b\0\r\0\n\0", 12, "A: b");
+}
+END_TEST
+
+static const struct {
+    const char *format;
+    const char *text;
+    const char *error;
+} FAULTS[] = {
+    {"json", "{\"a\":1,\n\"a\":2}", "f:2: a: duplicate key, first defined on line 1"},
+    {"yaml", "a: 1\na:\n  b: 2", "f:2: a: duplicate key, first defined on line 1"},
+    {"toml", "[a]\n[a]", "f:2: a: duplicate key, first defined on line 1"},
+    {"toml", "a = {}\na.b = 1", "f:2: a: duplicate key, first defined on line 1"},
+    {"env", "a=1\r\na=2", "f:2: a: duplicate key, first defined on line 1"},
+    {"properties", "a=1\na=2", "f:2: a: duplicate key, first defined on line 1"},
+    {"ini", "a=1\na=2\n\n", "f:2: a: duplicate key, first defined on line 1"},
+    {"consul", "[{\"key\":\"a\"},\n{\"key\":\"a\"}]",
+     "f:2: a: duplicate key, first defined on line 1"},
+    {"json", "[1,\n]", "f:2: JSON does not allow a comma"},
+    {"json", "", "f:1: expected a JSON value, but the file ends"},
+    {"json", "{}\n{}", "f:2: expected the end"},
+    {"json", "\"\\ud800\"", "f:1: U+D800 is not"},
+    {"json", "\n\"\377\"", "f:2: byte 0xFF"},
+    {"json", "{\"\\u001b\":1,\"\\u001b\":1}", "f:1: \\x1b: duplicate"},
+    {"yaml", "a: 1\n---\nb: 2", "f:3: a second YAML document"},
+    {"yaml", "", "f:1: the file has no YAML"},
+    {"yaml", "a: &a [*a]", "f:1: the alias *a refers"},
+    {"yaml", "a: *b", "f:1: the alias *b has no"},
+    {"yaml", "a: !Ref b", "f:1: the tag !Ref"},
+    {"yaml", "a: {{ b }}", "f:1: a name must be text"},
+    {"yaml", "<<: 1", "f:1: the merge key"},
+    {"yaml", "a:\n\tb: 1", "f:2: found character"},
+    {"yaml", "a:\n b\001", "f:2: control characters"},
+    {"toml", "a = 2023-02-29", "f:1: expected a valid"},
+    {"toml", "\na = \"\"\"\n\n", "f:2: the closing quote"},
+    {"env", "A=\"x\nB=1", "f:1: the closing quote"},
+    {"env", "A=\"x\"y", "f:1: unexpected text"},
+    {"env", "A", "f:1: expected NAME=value"},
+    {"properties", "a=C:\\users", "f:1: a Unicode escape"},
+    {"ini", "a=1\n b=2", "f:2: this indented line"},
+    {"ini", "[a", "f:1: expected ']'"},
+    {"consul", "[{\"key\":\"a\",\"flags\":4}]", "f:1: a: its \"flags\""},
+    {"consul", "[{\"key\":\"a\",\"value\":\"?\"}]", "f:1: a: the value is not"},
+    {"etcd", "{\"kvs\":[{\"key\":\"YQ==\",\"lease\":7}]}", "f:1: a: its \"lease\""},
+    {"etcd", "{\"kvs\":[],\"more\":true}", "f:1: the dump is incomplete"},
+    {"etcd", "{}", "f:1: this is not the output"},
+};
+
+START_TEST (faults_in_files_have_a_line_and_a_cause)
+{
+    s_assert_refused (FAULTS[_i].format, FAULTS[_i].text, FAULTS[_i].error);
+}
+END_TEST
+
+static const struct {
+    const char *format;
+    const char *document;
+    const char *error;
+} UNFIT[] = {
+    {"json", "a: [.inf]", "a.0: the json format"},
+    {"json", "a: 2020-01-01", "a: the json format"},
+    {"json", "a: !!binary /w==", "a: the json format"},
+    {"toml", "a: {b: ~}", "a.b: the toml format"},
+    {"toml", "[]", "the toml format needs a map"},
+    {"env", "a: 1", "a: the env format"},
+    {"env", "{a: x, b: {}}", "b: the env format"},
+    {"env", "a b: x", "a b: the env format"},
+    {"properties", "a.b: x", "a%2Eb: this format"},
+    {"properties", "a: {}", "a: this format"},
+    {"ini", "a: {b: {}}", "a.b: the ini format"},
+    {"ini", "a=b: x", "a=b: the ini format"},
+    {"consul", "a/b: x", "a/b: this format"},
+    {"etcd", "a: {\"\": x}", "a: this format"},
+};
+
+START_TEST (writers_name_the_key_that_they_cannot_hold)
+{
+    config_value_t *document = document_of (UNFIT[_i].document);
+    dt_buffer_t out = {0};
+    config_error_t error;
+    ck_assert_int_eq (config_write (config_format_named (UNFIT[_i].format), document, &out, &error),
+                      DT_ERR_INVALID);
+    ck_assert_uint_eq (out.bytes, 0);
+    s_assert_begins (&error, UNFIT[_i].error);
+    dt_buffer_deinit (&out);
+    config_value_destroy (&document);
+}
+END_TEST
+
+static const struct {
+    const char *format;
+    const char *document;
+    const char *text;
+} OUTPUTS[] = {
+    {"json", "a: [1.10, \"\\e\\u202e\"]",
+     "{\n  \"a\": [\n    1.10,\n    \"\\u001B\\u202E\"\n  ]\n}\n"},
+    {"yaml", "on: [no, {a: \"x\\ny\", b: 1}]",
+     "\"on\":\n  - \"no\"\n  - a: |-\n      x\n      y\n    b: 1\n"},
+    {"toml", "{t: {a: x}, b: [1]}", "b = [1]\n\n[t]\na = \"x\"\n"},
+    {"env", "{A: $b, B: \"'`c`\"}", "A='$b'\nB=\"'\\`c\\`\"\n"},
+};
+
+START_TEST (output_is_quoted_for_other_readers)
+{
+    config_value_t *document = document_of (OUTPUTS[_i].document);
+    dt_buffer_t out = {0};
+    config_error_t error;
+    ck_assert_int_eq (
+        config_write (config_format_named (OUTPUTS[_i].format), document, &out, &error), 0);
+    ck_assert_str_eq (text_of (&out), OUTPUTS[_i].text);
+    dt_buffer_deinit (&out);
+    config_value_destroy (&document);
+}
+END_TEST
+
+static const struct {
+    const char *format;
+    const char *text;
+} LEVELS[] = {
+    {"json", "["},   {"yaml", "["},  {"yaml", "{<<: "},
+    {"toml", "a={"}, {"toml", "a."}, {"properties", "a."},
+};
+
+START_TEST (deep_nesting_is_refused)
+{
+    dt_buffer_t text = {0};
+    for (int i = 0; i < 100000; i++) {
+        dt_buffer_printf (&text, "%s", LEVELS[_i].text);
+    }
+    s_assert_refused (LEVELS[_i].format, text_of (&text), "f:1: nested more than 128");
+    dt_buffer_deinit (&text);
+}
+END_TEST
+
+START_TEST (the_expansion_of_aliases_is_bounded)
+{
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text, "[&0 '%10000s'", "");
+    for (int i = 0; i < 60; i++) {
+        dt_buffer_printf (&text, ", &%d [*%d, *%d]", i + 1, i, i);
+    }
+    dt_buffer_printf (&text, "]");
+    s_assert_refused ("yaml", text_of (&text), "f:1: aliases expand to more than");
+    dt_buffer_deinit (&text);
+}
+END_TEST
+
+START_TEST (a_file_name_gives_the_format)
+{
+    ck_assert_int_eq (config_format_of_file ("a.json/b.YML"), CONFIG_FORMAT_YAML);
+    ck_assert_int_eq (config_format_of_file (".env"), CONFIG_FORMAT_ENV);
+    ck_assert_int_eq (config_format_of_file ("a/.env.local"), CONFIG_FORMAT_ENV);
+    ck_assert_int_eq (config_format_of_file (".env.toml"), CONFIG_FORMAT_TOML);
+    ck_assert_int_eq (config_format_of_file ("a.json/json"), CONFIG_FORMAT_NONE);
+    ck_assert_int_eq (config_format_of_file ("a.etcd"), CONFIG_FORMAT_NONE);
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("config_format");
+    TCase *tests = tcase_create ("format");
+    tcase_set_timeout (tests, 100);
+    tcase_add_loop_test (tests, files_are_read_and_survive_round_trips, 0, COUNT_OF (FILES));
+    tcase_add_test (tests, utf16_is_read);
+    tcase_add_loop_test (tests, faults_in_files_have_a_line_and_a_cause, 0, COUNT_OF (FAULTS));
+    tcase_add_loop_test (tests, writers_name_the_key_that_they_cannot_hold, 0, COUNT_OF (UNFIT));
+    tcase_add_loop_test (tests, output_is_quoted_for_other_readers, 0, COUNT_OF (OUTPUTS));
+    tcase_add_loop_test (tests, deep_nesting_is_refused, 0, COUNT_OF (LEVELS));
+    tcase_add_test (tests, the_expansion_of_aliases_is_bounded);
+    tcase_add_test (tests, a_file_name_gives_the_format);
+    suite_add_tcase (suite, tests);
+    return run_suite (suite);
+}
