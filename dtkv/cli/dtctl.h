@@ -266,6 +266,9 @@ int dtctl_show_usage (dtctl_t *self);
 int dtctl_limit (dtctl_t *self);
 int dtctl_debug (dtctl_t *self);
 
+// apply, diff --file and export --format.
+dtctl_run_fn dtctl_apply, dtctl_diff_file, dtctl_export_document;
+
 // backup save, verify and restore.
 int dtctl_backup (dtctl_t *self);
 

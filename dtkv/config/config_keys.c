@@ -42,6 +42,8 @@ static const config_value_t *s_segment (const config_value_t *child, const confi
     const config_value_t *old = config_value_find (existing, child->name, child->name_bytes);
     if (old && existing->type == CONFIG_MAP) {
         config_value_segment (old, out);
+    } else if (child->parent->type == CONFIG_MAP) {
+        config_value_segment (child, out);
     } else {
         protocol_name_escape (out, child->name, child->name_bytes);
     }

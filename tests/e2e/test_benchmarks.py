@@ -59,6 +59,11 @@ def test_bench_failover(workspace):
     check_lines(text, rf"^2 kills, .* longest {NUMBER}$")
 
 
+def test_bench_apply(workspace):
+    text = output_of(workspace, "bench-apply", "--keys", "100", "--rounds", "1")
+    check_lines(text, rf"^\| 1000? (\| {NUMBER} s ){{5}}\|$", 2)
+
+
 def test_bench_groups(workspace):
     text = output_of(workspace, "bench-groups", "--groups", "10", "--seconds", "1")
     check_lines(text, r"^first (write|read) of a sleeping group", 2)

@@ -114,6 +114,10 @@ int dtctl_take_index (dtctl_t *self, size_t argument, uint64_t *index)
 
 int dtctl_diff (dtctl_t *self)
 {
+    if (self->args.arguments_count < 2 || dtctl_args_has (&self->args, "file") ||
+        dtctl_args_has (&self->args, "format") || dtctl_args_has (&self->args, "ignore-extra")) {
+        return dtctl_diff_file (self);
+    }
     dt_diff_range_t range = {0};
     dt_bytes_t path = {0};
     int rc = dtctl_take_index (self, 1, &range.from_index);

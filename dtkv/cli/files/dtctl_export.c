@@ -445,6 +445,10 @@ static int s_check_source (dtctl_t *dtctl, dt_bytes_t path)
 
 int dtctl_export (dtctl_t *dtctl)
 {
+    if (dtctl->args.arguments_count < 2 || dtctl_args_has (&dtctl->args, "format") ||
+        dtctl_args_has (&dtctl->args, "no-types")) {
+        return dtctl_export_document (dtctl);
+    }
     s_export_t self = {.dtctl = dtctl, .parent_fd = -1};
     const char *links = dtctl_args_value (&dtctl->args, "links");
     const char *target = dtctl->args.arguments[1];

@@ -288,6 +288,11 @@ static bool s_is_of_config_map (dtctl_walk_t *self, const s_level_t *level,
     return strncmp (level->names[level->next - 1], "..", 2) == 0;
 }
 
+void dtctl_walk_skip (dtctl_walk_t *self)
+{
+    self->enter.name = NULL;
+}
+
 bool dtctl_walk_next (dtctl_walk_t *self, dtctl_walk_entry_t *entry)
 {
     for (;;) {

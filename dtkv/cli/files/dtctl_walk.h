@@ -53,4 +53,7 @@ void dtctl_walk_destroy (dtctl_walk_t **self_p);
 // Give the next entry, valid until the next call. False at the end.
 bool dtctl_walk_next (dtctl_walk_t *self, dtctl_walk_entry_t *entry);
 
+// Do not enter the entry that was given last, if it is a directory.
+void dtctl_walk_skip (dtctl_walk_t *self);
+
 #endif // DTCTL_WALK_H

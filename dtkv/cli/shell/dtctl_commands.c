@@ -165,6 +165,18 @@ static const dtctl_command_t s_other_commands[] = {
      "  dtctl snapshot restore monday.snapshot app.db --dry-run\n"
      "  dtctl snapshot restore monday.snapshot app.db --to old.db\n",
      dtctl_snapshot_flags, 1, 3, dtctl_snapshot},
+    {"apply", s_backup, "FILE --to PATH", "make a subtree match a configuration file, atomically",
+     "Compares FILE with the subtree, and writes what differs in one atomic write. FILE can also be a\n"
+     "directory of files, or - for standard input. The formats are json, yaml, toml, env, properties,\n"
+     "ini, consul (from consul kv export) and etcd (from etcdctl get -w json).\n"
+     "\n"
+     "Keys that the file does not have stay unless you give --prune, but a list is always replaced as\n"
+     "a whole. Temporary keys, locks and topics are left alone. If the subtree changes while apply\n"
+     "runs, nothing is written and the exit code is 4.\n"
+     "\n"
+     "  dtctl apply shop.yaml --to shop --prune --dry-run\n"
+     "  dtctl apply shop.yaml --to shop --prune -m 'use the new database'\n",
+     dtctl_apply_flags, 1, 1, dtctl_apply},
     {"import", s_backup, "DIR --to PATH", "copy a directory of files into the store",
      "Each file becomes a key, and the directory structure is kept. In names, `.` becomes %2E and\n"
      "`%` becomes %25. File modes, owners and times are not stored. A symbolic link becomes a key\n"
@@ -180,7 +192,8 @@ static const dtctl_command_t s_other_commands[] = {
      "  dtctl import /etc --to etc\n"
      "  dtctl import conf --to app.conf --links follow --max-file-size 64KiB\n",
      dtctl_import_flags, 1, 1, dtctl_import},
-    {"export", s_backup, "PATH DIR", "copy a subtree into a directory of files",
+    {"export", s_backup, "PATH DIR | PATH --format FORMAT",
+     "copy a subtree into a directory of files, or print it as a document",
      "The reverse of import. DIR is created if it is missing. A file that already exists for a key is\n"
      "overwritten and keeps its permissions; other files are not touched. New files are readable\n"
      "only by you, because values may be secrets. Nothing is ever written outside DIR.\n"
@@ -190,8 +203,11 @@ static const dtctl_command_t s_other_commands[] = {
      "If a key's file name is taken by a directory, pipe or device, the key is skipped with a message.\n"
      "Topics are skipped with a message too; save their messages with dtctl read -o json.\n"
      "\n"
+     "With --format, export is the reverse of apply: it prints the subtree as it was at one moment.\n"
+     "\n"
+     "  dtctl export shop --format yaml > shop.yaml\n"
      "  dtctl export etc /tmp/etc-copy && diff -r /etc /tmp/etc-copy\n",
-     dtctl_export_flags, 2, 2, dtctl_export},
+     dtctl_export_flags, 1, 2, dtctl_export},
     {"import-etcd", s_backup, "FROM [--to ENDPOINT]",
      "copy a running etcd cluster, and mirror its changes until you switch over",
      "Copies the keys, values and leases of the etcd at FROM to the gateway dtetcd, or to any server\n"

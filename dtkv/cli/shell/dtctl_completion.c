@@ -7,6 +7,7 @@
 static const char *const s_choices[][2] = {
     {"output", "simple|table|json"},
     {"consistency", "linearizable|readindex|stale"},
+    {"format", "json|yaml|toml|env|properties|ini|consul|etcd"},
     {"links", "keep|follow|skip"},
     {"input", "text|raw|json"},
     {"order-by-key", "yes|no"},

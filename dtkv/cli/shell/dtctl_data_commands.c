@@ -182,7 +182,8 @@ const dtctl_command_t dtctl_data_commands[] = {
      "  dtctl watch -i services.web --together -- ./reload.sh\n"
      "  dtctl watch --list -o table\n",
      dtctl_watch_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_watch},
-    {"diff", s_history, "PATH FROM [TO]", "show what changed in a subtree between two indexes",
+    {"diff", s_history, "PATH FROM [TO] | PATH --file FILE",
+     "show what changed between two indexes, or compare with a file",
      "An index is the position of a write in the group's log, like a revision in etcd. Without TO,\n"
      "diff compares the state at FROM with the current state. Nodes keep only recent history.\n"
      "\n"
@@ -190,9 +191,12 @@ const dtctl_command_t dtctl_data_commands[] = {
      "path, and the old and new values. The path of a directory ends with a dot. A key that was\n"
      "created and removed again between the two indexes is not shown.\n"
      "\n"
+     "With --file, diff shows what apply --prune would change, and exits with 4 if anything differs.\n"
+     "\n"
+     "  dtctl diff shop --file shop.yaml\n"
      "  dtctl diff app 1234\n"
      "  dtctl diff -o json . 1234 2000\n",
-     dtctl_diff_flags, 2, 3, dtctl_diff},
+     dtctl_diff_flags, 1, 3, dtctl_diff},
     {"revert", s_history, "PATH INDEX", "roll a subtree back to its state at an earlier index",
      "The rollback is atomic. If the subtree changes while revert runs, nothing is written and the\n"
      "exit code is 4. A rollback of more than batch_items_max keys (see dtctl info) fails with exit\n"

@@ -359,7 +359,22 @@ const dtctl_flag_t dtctl_audit_flags[] = {
     {"operation", 0, "NAME", "show only this operation, such as put or remove", false},
     {0},
 };
+const dtctl_flag_t dtctl_apply_flags[] = {
+    {"to", 0, "PATH", "the directory in the store that is to hold the file's content", false},
+    {"prune", 0, NULL, "also remove the keys that the file does not have", false},
+    {"allow-empty", 0, NULL, "let --prune remove everything if the file is empty", false},
+    {"dry-run", 'n', NULL, "only show the changes, and a token for --expect", false},
+    {"keys-only", 'k', NULL, "in a dry run, show only names, without values", false},
+    {"expect", 0, "TOKEN", "fail if the subtree or the changes differ from that dry run", false},
+    {"message", 'm', "TEXT", "the reason for the change, at most 1024 bytes", false},
+    {"schema", 0, "FILE", "check the resulting subtree against this JSON Schema", false},
+    {"format", 0, "FORMAT", "the format of the file (default: by its name)", false},
+    {0},
+};
 const dtctl_flag_t dtctl_diff_flags[] = {
+    {"file", 'f', "FILE", "compare with this file or directory; - is standard input", false},
+    {"format", 0, "FORMAT", "the format of the file (default: by its name)", false},
+    {"ignore-extra", 0, NULL, "ignore the keys that the file does not have", false},
     {"keys-only", 'k', NULL, "show only names, without values", false},
     {0},
 };
@@ -457,6 +472,8 @@ const dtctl_flag_t dtctl_import_etcd_flags[] = {
     {0},
 };
 const dtctl_flag_t dtctl_export_flags[] = {
+    {"format", 0, "FORMAT", "print one document in this format; see dtctl apply --help", false},
+    {"no-types", 0, NULL, "with --format: write all values as text, and lists as maps", false},
     {"links", 0, "HOW", "what to do with symbolic links: keep or skip (default: keep)", false},
     S_FLAG_SKIP_OK,
     {0},

@@ -16,7 +16,7 @@ extern const dtctl_flag_t dtctl_access_flags[], dtctl_audit_flags[], dtctl_batch
     dtctl_unlock_flags[], dtctl_unmount_flags[], dtctl_watch_flags[];
 
 extern const dtctl_flag_t dtctl_path_flags[];
-extern const dtctl_flag_t dtctl_backup_flags[];
+extern const dtctl_flag_t dtctl_apply_flags[], dtctl_backup_flags[];
 
 extern const dtctl_flag_t dtctl_topic_flags[], dtctl_publish_flags[], dtctl_read_flags[];
 extern const dtctl_flag_t dtctl_work_flags[], dtctl_queue_flags[], dtctl_timer_flags[];

@@ -1,0 +1,94 @@
+// dtctl_export_document - the command export --format, which prints a subtree as one document.
+
+#include <string.h>
+#include <unistd.h>
+
+#include "dtkv/cli/files/dtctl_load.h"
+#include "dtkv/cli/files/dtctl_stored.h"
+#include "dtkv/cli/text/dtctl_text.h"
+
+// Some formats have no escapes for control characters, and those must not reach a terminal.
+static void s_print (dtctl_t *dtctl, const dt_buffer_t *text)
+{
+    dt_buffer_t shown = {0};
+    const bool is_terminal = isatty (STDOUT_FILENO);
+    for (size_t at = 0; is_terminal && at < text->bytes;) {
+        const uint8_t *line = text->data + at;
+        const uint8_t *newline = memchr (line, '\n', text->bytes - at);
+        const size_t bytes = newline ? (size_t) (newline - line) : text->bytes - at;
+        dtctl_text_controls (&shown, line, bytes);
+        dt_buffer_append (&shown, "\n", 1);
+        at += bytes + 1;
+    }
+    text = is_terminal ? &shown : text;
+    dtctl_output_simple_raw (dtctl->out, text->data, text->bytes);
+    dt_buffer_deinit (&shown);
+}
+
+static int s_write (dtctl_t *dtctl, const dtctl_stored_t *stored, config_format_t format)
+{
+    config_value_t *document = NULL;
+    config_error_t error;
+    if (dtctl_entries_document (&stored->entries, &document, &error) != 0) {
+        dtctl_complain ("export %s: %s", dtctl->args.arguments[0], error.text);
+        return DTCTL_EXIT_PRECONDITION;
+    }
+    const bool no_types = dtctl_args_has (&dtctl->args, "no-types");
+    config_value_t *plain = no_types ? config_without_types (document) : NULL;
+    dt_buffer_t text = {0};
+    const int rc = config_write (format, no_types ? plain : document, &text, &error);
+    if (rc == 0) {
+        s_print (dtctl, &text);
+    } else {
+        dtctl_complain ("export %s: %s", dtctl->args.arguments[0], error.text);
+        plain = no_types ? plain : config_without_types (document);
+        if (!no_types && config_write (format, plain, &text, &error) == 0) {
+            dtctl_complain ("give --no-types to write all values as text");
+        }
+    }
+    dt_buffer_deinit (&text);
+    config_value_destroy (&plain);
+    config_value_destroy (&document);
+    return rc ? DTCTL_EXIT_PRECONDITION : 0;
+}
+
+static void s_note_foreign (const dtctl_stored_t *stored)
+{
+    const dtctl_entry_t *entry = stored->entries.items;
+    while (!entry->is_foreign) {
+        entry++;
+    }
+    dtctl_complain ("note: temporary keys, locks and topics are not exported: %.*s (%zu in all)",
+                    (int) entry->path.bytes, (const char *) entry->path.data, stored->foreign);
+}
+
+int dtctl_export_document (dtctl_t *dtctl)
+{
+    const dtctl_args_t *args = &dtctl->args;
+    if (!dtctl_args_has (args, "format") || args->arguments_count > 1) {
+        return dtctl_usage (dtctl, "export needs either a directory or --format, which writes to "
+                                   "standard output; --no-types goes with --format");
+    }
+    if (dtctl_args_has (args, "links") || dtctl_args_has (args, "skip-ok") || dtctl->hex ||
+        dtctl_output_format (dtctl->out) != DTCTL_FORMAT_SIMPLE) {
+        return dtctl_usage (dtctl,
+                            "--format cannot be combined with --links, --skip-ok, --hex, or an "
+                            "--output other than simple");
+    }
+    config_format_t format;
+    dt_bytes_t path = {0};
+    dtctl_stored_t stored = {0};
+    int rc = dtctl_take_format (dtctl, &format);
+    rc = rc ? rc : dtctl_connect (dtctl);
+    rc = rc ? rc : dtctl_take_path (dtctl, args->arguments[0], true, &path);
+    rc = rc ? rc : dtctl_stored_read (&stored, dtctl, path, false);
+    if (rc == 0) {
+        rc = stored.entries.count > 0 ? s_write (dtctl, &stored, format)
+                                      : dtctl_fail ("export", path, DT_NOT_FOUND, NULL);
+    }
+    if (rc == 0 && stored.foreign > 0) {
+        s_note_foreign (&stored);
+    }
+    dtctl_entries_deinit (&stored.entries);
+    return rc;
+}
