@@ -228,6 +228,10 @@
        "a named producer can publish under an old sequence number")                                \
     X (FEED_KEEPS_ABORTED, "feed-keeps-aborted",                                                   \
        "a change feed gets the changes of a transaction that has failed")                          \
+    X (VERSION_NOT_IN_SNAPSHOT, "version-not-in-snapshot",                                         \
+       "a snapshot loses the versions that are trimmed after its start")                           \
+    X (VERSION_LOSS_UNNOTICED, "version-loss-unnoticed",                                           \
+       "the oldest kept version is taken for one that was trimmed")                                \
     X (TOPIC_SNAPSHOT_EARLY, "topic-snapshot-early",                                               \
        "a snapshot is saved before its message files are written")                                 \
     X (TOPIC_DIRECTORY_UNSYNCED, "topic-directory-unsynced",                                       \

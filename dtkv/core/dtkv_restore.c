@@ -21,6 +21,7 @@
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_result.h"
+#include "dtkv/core/tree/dtkv_versions.h"
 
 enum { FORESEEN_NODES = 32 }; // How many places in the hash table are fetched at a time.
 
@@ -403,8 +404,12 @@ static s_take_t s_take_end (dtkv_restore_t *self, const uint8_t *data, size_t by
             return DT_ERR_CORRUPT;
         }
     }
-    if (self->header.attached != dtkv_store_attaches (self->store)) {
+    if (self->header.attached != dtkv_store_attaches (self->store) ||
+        self->header.has_versions != (self->store->tree.versions != NULL)) {
         return DT_ERR_CORRUPT;
+    }
+    if (self->header.has_versions) {
+        dtkv_versions_schedule_all (self->store->tree.versions);
     }
     self->store->tree.quota_changes += self->header.remotes_bytes > 0;
     dtkv_store_renew_quotas (self->store);
@@ -437,6 +442,8 @@ static s_take_t s_take (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
         return s_take_node (self, data, bytes);
     case DTKV_RECORD_SESSION:
         return s_take_session (self, data, bytes);
+    case DTKV_RECORD_ROW:
+        return dtkv_versions_restore (&self->store->tree, data, bytes);
     case DTKV_RECORD_TOPIC:
         return dtkv_topic_record_read (data, bytes, &self->topic);
     case DTKV_RECORD_END:

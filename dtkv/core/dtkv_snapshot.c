@@ -28,6 +28,7 @@
 #include "dtkv/core/topic/dtkv_queue_record.h"
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 typedef enum {
@@ -54,6 +55,7 @@ struct dtkv_snapshot {
     size_t topics_written;
     dtkv_queue_cursor_t queues; // In the next topic.
     bool is_in_topic;           // That topic's own record has been written.
+    dtkv_rows_t *rows;          // Borrowed: the kept versions, until all are written; or NULL.
 };
 
 enum {
@@ -141,6 +143,7 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .agreed = store->agreed,
         .attached = dtkv_store_attaches (store),
         .forgotten = store->tree.forgotten,
+        .has_versions = dtkv_versions_memory (store->tree.versions) > 0,
         .remotes_bytes = store->tree.remotes.encoded.bytes,
         .applied_index = store->applied_index,
         .cluster_time_ms = store->cluster_time_ms,
@@ -156,6 +159,10 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
     for (size_t i = 0; i < self->topic_count; i++) {
         self->topics[i] = store->topics.items[i];
         self->topics[i]->references++;
+    }
+    if (self->header.has_versions) {
+        self->rows = &store->tree.versions->rows;
+        dtkv_rows_snapshot_begin (self->rows);
     }
     store->snapshot = self;
     store->tree.capture = s_capture;
@@ -290,6 +297,18 @@ static void s_write_topic_record (dtkv_snapshot_t *self, dt_buffer_t *out)
     }
 }
 
+// True when all rows are written.
+static bool s_next_rows (dtkv_snapshot_t *self, size_t end, dt_buffer_t *out)
+{
+    for (size_t looks = 0; self->rows && out->bytes + looks * BYTES_PER_NODE < end; looks++) {
+        if (!dtkv_rows_snapshot_step (self->rows, out)) {
+            dtkv_rows_snapshot_end (self->rows);
+            self->rows = NULL;
+        }
+    }
+    return !self->rows;
+}
+
 void dtkv_snapshot_next (dtkv_snapshot_t *self, size_t bytes_max, dt_buffer_t *out, bool *done)
 {
     dt_assert (self->stage != STAGE_DONE);
@@ -321,6 +340,10 @@ void dtkv_snapshot_next (dtkv_snapshot_t *self, size_t bytes_max, dt_buffer_t *o
             }
         }
     }
+    if (self->stage == STAGE_END && !s_next_rows (self, end, out)) {
+        *done = false;
+        return;
+    }
     while (self->stage == STAGE_END && out->bytes < end && self->topics_written < self->topic_count) {
         s_write_topic_record (self, out);
     }
@@ -344,6 +367,9 @@ void dtkv_snapshot_destroy (dtkv_snapshot_t **self_p)
     store->tree.capture = NULL;
     store->tree.capture_context = NULL;
     dtkv_sessions_snapshot_end (&store->sessions);
+    if (self->rows) {
+        dtkv_rows_snapshot_end (self->rows);
+    }
     dtkv_position_t position = {0};
     for (dtkv_node_t *copy; (copy = dtkv_order_at (&self->overlay, position));) {
         position = dtkv_order_next (&self->overlay, position);

@@ -20,6 +20,7 @@
 #include "dtkv/core/topic/dtkv_job_copy.h"
 #include "dtkv/core/topic/dtkv_queues.h"
 #include "dtkv/core/tree/dtkv_past.h"
+#include "dtkv/core/tree/dtkv_versions.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -469,6 +470,17 @@ static void s_apply_internal (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
     outcome->index = self->applied_index;
 }
 
+static __attribute__ ((noinline)) void s_settle_versions (dtkv_store_t *self, const dt_entry_t *entry)
+{
+    const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
+    dtkv_versions_settle (&self->tree, &change, self->cluster_time_ms,
+                          self->who ? (msgpack_slice_t){self->who->name, self->who->name_bytes}
+                                    : (msgpack_slice_t){0});
+    if (entry->type == DT_ENTRY_CLOCK) {
+        dtkv_versions_trim (self->tree.versions, self->cluster_time_ms);
+    }
+}
+
 int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
                       dtkv_outcome_t *outcome)
 {
@@ -519,6 +531,9 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     }
     if (__builtin_expect (self->tree.migration.is_used, 0)) {
         dtkv_migrate_settle (self, entry);
+    }
+    if (__builtin_expect (self->tree.versions != NULL, 0)) {
+        s_settle_versions (self, entry);
     }
     if (__builtin_expect (s_may_be_act (self, entry->operation, outcome->code), 0)) {
         dtkv_store_tell_act (self, entry, sent->proven ? sent->principal : DTKV_ACCESS_NOBODY,
@@ -613,6 +628,9 @@ uint64_t dtkv_store_due_ms (const dtkv_store_t *self)
     const uint64_t queues_ms = dtkv_queues_due_ms (&self->topics);
     due_ms = queues_ms < due_ms ? queues_ms : due_ms;
     due_ms = self->topics.due_ms < due_ms ? self->topics.due_ms : due_ms;
+    if (self->tree.versions && self->tree.versions->due_ms < due_ms) {
+        due_ms = self->tree.versions->due_ms;
+    }
     return migration->purge_ms != 0 && migration->purge_ms < due_ms ? migration->purge_ms : due_ms;
 }
 
@@ -675,7 +693,7 @@ uint64_t dtkv_store_memory (const dtkv_store_t *self)
 {
     const dtkv_tree_t *tree = &self->tree;
     return tree->root->below_bytes + (tree->hidden.top ? tree->hidden.top->below_bytes : 0) +
-           dtkv_tree_nodes (tree) * NODE_MEMORY +
+           dtkv_tree_nodes (tree) * NODE_MEMORY + dtkv_versions_memory (tree->versions) +
            tree->directories * DIRECTORY_MEMORY + self->topics.sums.memory +
            (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY + self->sessions.bytes +
            (uint64_t) self->sessions.count * SESSION_MEMORY + self->sessions.ring_bytes;

@@ -3,6 +3,7 @@
 #include "base/dt_hash.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/tree/dtkv_digest.h"
+#include "dtkv/core/tree/dtkv_versions.h"
 
 // Each part adds 0 while it is not in use, so the digest is then the one that older programs compute.
 static uint64_t s_agreed (const dtkv_store_t *self)
@@ -20,9 +21,9 @@ static uint64_t s_agreed (const dtkv_store_t *self)
                : dtkv_digest_words (words, sizeof words / sizeof words[0], NULL, 0);
 }
 
-static uint64_t s_forgotten (const dtkv_store_t *self)
+static uint64_t s_past (const dtkv_store_t *self)
 {
-    return dt_hash_mix (self->tree.forgotten);
+    return dt_hash_mix (self->tree.forgotten) + dtkv_versions_digest (self->tree.versions);
 }
 
 static uint64_t s_remotes (const dtkv_store_t *self)
@@ -42,7 +43,7 @@ static uint64_t s_digest (const dtkv_store_t *self, uint64_t applied_index,
                           uint64_t cluster_time_ms)
 {
     return dtkv_digest_state (dtkv_tree_digest ((dtkv_tree_t *) &self->tree) + s_agreed (self) +
-                                  s_forgotten (self) + s_remotes (self) + self->topics.sums.digest,
+                                  s_past (self) + s_remotes (self) + self->topics.sums.digest,
                               dtkv_sessions_digest ((dtkv_sessions_t *) &self->sessions),
                               applied_index, cluster_time_ms);
 }
@@ -55,7 +56,7 @@ uint64_t dtkv_store_digest (const dtkv_store_t *self)
 uint64_t dtkv_store_digest_recompute (const dtkv_store_t *self)
 {
     return dtkv_digest_state (dtkv_tree_digest_recompute (&self->tree) + s_agreed (self) +
-                                  s_forgotten (self) + s_remotes (self) + self->topics.sums.digest,
+                                  s_past (self) + s_remotes (self) + self->topics.sums.digest,
                               dtkv_sessions_digest_recompute (&self->sessions), self->applied_index,
                               self->cluster_time_ms);
 }

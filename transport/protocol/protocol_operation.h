@@ -241,6 +241,16 @@ typedef enum {
        "[ path, value, session-id, flags ? ]") \
     X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         ATTACHED, NONE,    GUARDED,     YES,    NONE,    \
        "[ index ]") \
+    X (VERSIONS_SET,      161, versions_set,      WRITE,  ADMIN,   NO,         VERSIONS, ONE,     GUARDED,     YES,    NONE,    \
+       "[ path, count, keep-ms ]; count at most 1000000, keep-ms 0 or from 1 s to 100 years") \
+    X (VERSIONS_LIST,     162, versions_list,     READ,   LIST,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path ]") \
+    X (VERSIONS_LOG,      163, versions_log,      READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, index ?, after ? ]") \
+    X (VERSIONS_DIFF,     164, versions_diff,     READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, index, mode ?, after ? ]; mode 0, or 1 with an index above 0") \
+    X (VERSIONS_FORGET,   165, versions_forget,   WRITE,  ADMIN,   NO,         VERSIONS, ONE,     GUARDED,     YES,    NONE,    \
+       "[ path, index ?, after ? ]") \
     X (SUBTREE_MOVE,      141, subtree_move,      WRITE,  OPERATE, NO,         SUBTREES, ONE,     NO,          YES,    NONE,    \
        "[ path, target, holder, token ]; the token must not be 0") \
     X (SUBTREE_CANCEL,    128, subtree_cancel,    WRITE,  OPERATE, NO,         SUBTREES, NONE,    NO,          YES,    NONE,    \

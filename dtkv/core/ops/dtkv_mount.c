@@ -8,6 +8,7 @@
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 #include "dtkv/core/ops/dtkv_route.h"
+#include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "transport/protocol/protocol.h"
 
 static void s_create (dtkv_context_t *self, dtkv_directory_t *parent, const dtkv_path_t *path,
@@ -102,6 +103,9 @@ int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
         code = dtkv_topic_refuse (self->why, DTKV_IS_TOPIC,
                                   "a change feed gets the changes at this path, so the path must "
                                   "stay in the feed's group (see dtctl topic list)");
+    }
+    if (!code) {
+        code = dtkv_versions_judge_leaving (self->tree, path, DTKV_MOUNT_POINT, self->why);
     }
     if (!code && self->tree->mounts.count >= self->limits->batch_items_max) {
         code = DTKV_BATCH_TOO_LARGE;

@@ -5,6 +5,7 @@
 
 #include "base/dt_escape.h"
 #include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_versions.h"
 
 enum { SHOWN_MAX = 200 }; // bytes of a path, in a text
 
@@ -66,6 +67,12 @@ static void s_say_used (dt_buffer_t *why, const char *before, uint64_t used, uin
     }
 }
 
+static inline uint64_t s_kept (const dtkv_context_t *self, const dtkv_quota_t *quota)
+{
+    const dtkv_versions_t *versions = self->tree->versions;
+    return versions ? dtkv_versions_bytes (versions, quota->path, quota->path_bytes) : 0;
+}
+
 static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, const dtkv_used_t *used,
                      bool is_publish)
 {
@@ -92,6 +99,10 @@ static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, cons
                         used->bytes, quota->limits.bytes_max, "bytes");
         }
         dt_buffer_printf (why, " are used");
+        if (!is_publish && s_kept (self, quota) > 0) {
+            dt_buffer_printf (why, "; kept versions take %" PRIu64 " bytes (see dtctl versions)",
+                              s_kept (self, quota));
+        }
         dt_buffer_append (why, "", 1);
     }
     return DTKV_OVER_QUOTA;
@@ -126,13 +137,33 @@ static int s_judge_moved (const dtkv_context_t *self, const dtkv_path_t *from,
         dt_buffer_clear (&path);
         dt_buffer_append (&path, from->data, from->bytes);
         dt_buffer_append (&path, quota->path + to->bytes, quota->path_bytes - to->bytes);
-        const dtkv_used_t used = dtkv_tree_used (self->tree, path.data, path.bytes);
+        dtkv_used_t used = dtkv_tree_used (self->tree, path.data, path.bytes);
+        // Versions stay at their paths.
+        used.bytes -= dtkv_versions_bytes (self->tree->versions, path.data, path.bytes);
+        used.bytes += s_kept (self, quota);
         if (used.keys > quota->limits.keys_max || used.bytes > quota->limits.bytes_max) {
             code = s_refuse (self, quota, &(dtkv_used_t){0}, false);
         }
     }
     dt_buffer_deinit (&path);
     return code;
+}
+
+int dtkv_quota_judge_versions (const dtkv_context_t *self, const dtkv_path_t *path)
+{
+    const dtkv_tree_t *tree = self->tree;
+    dtkv_scope_t scope;
+    for (bool has = dtkv_scope_first (tree->versions, path->data, path->bytes, &scope); has;
+         has = dtkv_scope_next (tree->versions, path->bytes, &scope)) {
+        const dtkv_quota_t *quota = dtkv_quotas_above (&tree->quotas, scope.path, scope.path_bytes);
+        for (; quota && dtkv_scope_is_on (&scope); quota = quota->above) {
+            const dtkv_used_t used = dtkv_quota_used (quota, tree);
+            if (used.bytes > quota->limits.bytes_max) {
+                return s_refuse (self, quota, &used, false);
+            }
+        }
+    }
+    return 0;
 }
 
 int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *directory,
@@ -143,10 +174,14 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
         s_is_free (path, load->suffix_bytes ? path->parent_bytes : path->bytes)) {
         return 0;
     }
+    if (self->tree->versions && dtkv_quota_judge_versions (self, path)) {
+        return DTKV_OVER_QUOTA;
+    }
     const size_t there = directory_bytes;
     const dtkv_quota_t *quota = dtkv_quotas_above (quotas, path->data, path->parent_bytes);
     for (; quota; quota = quota->above) {
         dtkv_used_t used = quota->elsewhere;
+        used.bytes += s_kept (self, quota);
         if (quota->path_bytes <= there) {
             directory = s_climb (directory, &directory_bytes, quota->path_bytes);
             used.keys += directory->descendants;
@@ -168,6 +203,10 @@ int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
     if (quotas->count == 0) {
         return 0;
     }
+    if (self->tree->versions && dtkv_state_of_node (node).kind == DTKV_STATE_KEY &&
+        dtkv_quota_judge_versions (self, path)) {
+        return DTKV_OVER_QUOTA;
+    }
     const int64_t growth =
         (int64_t) value_bytes - (int64_t) (dtkv_node_subtree_bytes (node) - node->name_bytes);
     if (growth <= 0 || s_is_free (path, path->bytes)) {
@@ -179,7 +218,9 @@ int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
     for (; quota; quota = quota->above) {
         directory = s_climb (directory, &directory_bytes, quota->path_bytes);
         const dtkv_used_t used = {directory->descendants + quota->elsewhere.keys,
-                                  directory->below_bytes + quota->elsewhere.bytes, 0};
+                                  directory->below_bytes + quota->elsewhere.bytes +
+                                      s_kept (self, quota),
+                                  0};
         if (!s_fits (growth, used.bytes, quota->limits.bytes_max)) {
             return s_refuse (self, quota, &used, false);
         }

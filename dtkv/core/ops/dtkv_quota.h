@@ -20,6 +20,10 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
 int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
                             const dtkv_path_t *path, size_t value_bytes);
 
+// The same for the versions that a write at a path makes. It is refused only if earlier entries have
+// exceeded a limit on bytes. The two functions above include this.
+int dtkv_quota_judge_versions (const dtkv_context_t *self, const dtkv_path_t *path);
+
 // The same for a publish. It is refused only if earlier entries have exceeded a limit on messages. So a
 // topic whose own limit equals its quota can still take the message that makes it delete older ones.
 int dtkv_quota_judge_publish (const dtkv_context_t *self, const dtkv_path_t *topic);

@@ -65,6 +65,7 @@ static void s_add (void *context, uint16_t operation, msgpack_slice_t body)
     }
     self->bytes += (uint64_t) request.item_count * ITEM_BYTES;
     self->bytes += request.flags & PROTOCOL_FLAG_SEQUENTIAL ? request.path.bytes : 0;
+    self->is_unbounded |= operation == PROTOCOL_VERSIONS_FORGET; // Its cursor may be any path.
     if (request.flags & PROTOCOL_FLAG_PREVIOUS || !protocol_is (operation, PROTOCOL_KIND_WRITE)) {
         if (!self->value_bytes || !s_returns_one_key (operation)) {
             self->is_unbounded = true;

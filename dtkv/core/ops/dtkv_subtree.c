@@ -10,6 +10,7 @@
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_route.h"
+#include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -38,7 +39,8 @@ static int s_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
                dtkv_tree_temporary_above (node->parent)) {
         fault = "only a topic or a permanent directory can be moved, and not one in a temporary "
                 "directory";
-    } else if (dtkv_feed_judge_leaving (tree, path, DTKV_BAD_CHANGE, why)) {
+    } else if (dtkv_feed_judge_leaving (tree, path, DTKV_BAD_CHANGE, why) ||
+               dtkv_versions_judge_leaving (tree, path, DTKV_BAD_CHANGE, why)) {
         return DTKV_BAD_CHANGE;
     } else if (groups->target == groups->source) {
         fault = "the subtree is already in that group";
@@ -90,6 +92,9 @@ static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
     const dtkv_mount_t *mount = dtkv_mounts_above (&tree->mounts, path->data, path->bytes);
     if (mount && mount->path_bytes < path->bytes) {
         return "has a mount point above the path";
+    }
+    if (dtkv_versions_overlap (tree->versions, path)) {
+        return "keeps versions at the path";
     }
     if (dtkv_feeds_separated (&tree->topics->feeds, path)) {
         return "has a change feed or its source at the path";

@@ -32,6 +32,9 @@ int dtkv_mkdir_permanent (dtkv_context_t *self, dtkv_node_t *node, const dtkv_pa
     if (!dtkv_may_change (self, node)) {
         return dtkv_reply_nil (self, DTKV_NOT_OWNER);
     }
+    if (dtkv_quota_judge_versions (self, path)) {
+        return dtkv_reply_nil (self, DTKV_OVER_QUOTA);
+    }
     const dtkv_lifetime_t for_ever = {0};
     dtkv_tree_convert (self->tree, &self->change, node, path, &for_ever);
     return dtkv_reply_nil (self, DTKV_SUCCESS_OVERWRITE);

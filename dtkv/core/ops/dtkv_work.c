@@ -113,6 +113,8 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
     case PROTOCOL_QUEUE_SET:
     case PROTOCOL_QUEUE_REMOVE:
     case PROTOCOL_DEAD_SETTLE:
+    case PROTOCOL_VERSIONS_SET:
+    case PROTOCOL_VERSIONS_FORGET:
     case PROTOCOL_TAKE:
     case PROTOCOL_TAKE_EXTEND:
     case PROTOCOL_TAKE_END:

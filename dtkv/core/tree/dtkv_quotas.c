@@ -6,6 +6,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_tree.h"
+#include "dtkv/core/tree/dtkv_versions.h"
 
 void dtkv_quotas_deinit (dtkv_quotas_t *self)
 {
@@ -179,11 +180,13 @@ const dtkv_quota_t *dtkv_quotas_above (const dtkv_quotas_t *self, const uint8_t 
 dtkv_used_t dtkv_tree_used (const dtkv_tree_t *tree, const uint8_t *path, size_t bytes)
 {
     const dtkv_node_t *node = dtkv_tree_find (tree, path, bytes);
+    const uint64_t kept = dtkv_versions_bytes (tree->versions, path, bytes);
     if (!node || !dtkv_node_is_directory (node)) {
-        return (dtkv_used_t){0};
+        return (dtkv_used_t){.bytes = kept};
     }
     const dtkv_directory_t *directory = dtkv_node_directory (node);
-    return (dtkv_used_t){directory->descendants, directory->below_bytes, directory->disk_bytes};
+    return (dtkv_used_t){directory->descendants, directory->below_bytes + kept,
+                         directory->disk_bytes};
 }
 
 dtkv_used_t dtkv_quota_used (const dtkv_quota_t *self, const dtkv_tree_t *tree)

@@ -23,6 +23,8 @@
 // sessions in the order in which they were opened; then the end. The nodes of a hidden subtree
 // (dtkv_hidden.h) follow its mount point as if that were a directory, and the header counts them.
 //
+// Flag 8 of the header needs version 6, and says that rows (dtkv_rows.h) follow the sessions.
+//
 // Version 7 adds topics around this stream (dtkv_topic_record.h).
 //
 // A state without remote records, a migration or a limit on the work of a transaction is written as
@@ -46,6 +48,7 @@ enum {
     GUARDED = 1, // in that of what was agreed on
     QUOTAS = 2,
     ATTACHED = 4,
+    VERSIONS = 8,
 };
 
 static const char s_magic[8] = {'D', 'T', 'K', 'V', 'S', 'N', 'A', 'P'};
@@ -96,7 +99,7 @@ static uint64_t s_get_64 (const uint8_t *place)
 static uint32_t s_version (const dtkv_header_t *header)
 {
     if (header->remotes_bytes > 0 || header->migration_bytes > 0 ||
-        header->agreed.transaction_ms_max > 0) {
+        header->agreed.transaction_ms_max > 0 || header->has_versions) {
         return DTKV_SNAPSHOT_VERSION;
     }
     if (header->attached || header->forgotten) {
@@ -130,7 +133,8 @@ void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out)
     place = s_put_64 (place, header->sessions);
     if (version >= DTKV_SNAPSHOT_AGREED) {
         place = s_put_32 (place, (header->guarded ? GUARDED : 0) | (agreed->quotas ? QUOTAS : 0) |
-                                     (header->attached ? ATTACHED : 0));
+                                     (header->attached ? ATTACHED : 0) |
+                                     (header->has_versions ? VERSIONS : 0));
         place = s_put_32 (place, agreed->key_bytes_max);
         place = s_put_32 (place, agreed->value_bytes_max);
         place = s_put_32 (place, agreed->depth_max);
@@ -240,13 +244,14 @@ static bool s_read_agreed (const uint8_t *data, dtkv_header_t *header)
     dtkv_agreed_t *agreed = &header->agreed;
     header->guarded = flags & GUARDED;
     header->attached = flags & ATTACHED;
+    header->has_versions = flags & VERSIONS;
     agreed->quotas = flags & QUOTAS;
     agreed->key_bytes_max = s_get_32 (data + 4);
     agreed->value_bytes_max = s_get_32 (data + 8);
     agreed->depth_max = s_get_32 (data + 12);
     agreed->batch_items_max = s_get_32 (data + 16);
     agreed->transaction_ms_max = s_get_32 (data + 20);
-    return flags <= (GUARDED | QUOTAS | ATTACHED) &&
+    return flags <= (GUARDED | QUOTAS | ATTACHED | VERSIONS) &&
            agreed->key_bytes_max <= DTKV_KEY_BYTES_CEILING &&
            agreed->value_bytes_max <= DTKV_VALUE_BYTES_CEILING &&
            agreed->depth_max <= DTKV_DEPTH_CEILING;

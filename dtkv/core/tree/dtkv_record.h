@@ -46,6 +46,7 @@ typedef struct {
     uint64_t sessions; // records that follow
     dtkv_agreed_t agreed;
     bool attached;      // nodes are attached to sessions, or sessions have a client-chosen id
+    bool has_versions;  // Rows of kept versions follow the sessions.
     uint64_t forgotten; // up to which entry the history was dropped for good
     uint64_t remotes_bytes; // of the remote records, which follow the header
     uint64_t migration_bytes; // of the migration (dtkv_migration.h), which follows those

@@ -9,6 +9,7 @@
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_tree_digest.h"
+#include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 enum { FORESEEN_LINES = 6 }; // of a node: it and a value of 256 bytes
@@ -85,6 +86,7 @@ void dtkv_tree_deinit (dtkv_tree_t *self)
     dtkv_remotes_deinit (&self->remotes);
     dtkv_migration_deinit (&self->migration);
     dtkv_hidden_deinit (&self->hidden);
+    dtkv_versions_destroy (&self->versions);
     if (self->root) {
         dtkv_node_t *root = &self->root->node;
         dtkv_tree_free_detached (&root);
@@ -395,10 +397,13 @@ static void s_bump (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_directo
     s_bump_by (self, change, directory, path, path_bytes, 1);
 }
 
-static inline void s_notify (const dtkv_tree_t *self, dtkv_notice_kind_t kind,
+static inline void s_notify (dtkv_tree_t *self, dtkv_notice_kind_t kind,
                              const dtkv_change_t *change, const dtkv_node_t *node,
                              const dtkv_path_t *path)
 {
+    if (kind != DTKV_TREE_UPDATED) {
+        dtkv_versions_notice (self, node, path, kind == DTKV_TREE_CREATED);
+    }
     if (__builtin_expect (self->listener != NULL, 0)) {
         self->listener (self, &(dtkv_notice_t){kind, change->index, node, path, NULL});
     }
@@ -488,6 +493,7 @@ void dtkv_tree_overwrite_for (dtkv_tree_t *self, const dtkv_change_t *change, dt
     s_capture (self, node, path->data, path->bytes);
     s_note_change (self, path->data, path->bytes);
     dtkv_tree_record_begin (self, path->data, path->bytes, node);
+    dtkv_versions_notice (self, node, path, false);
     uint64_t old_bytes = node->value_bytes;
     bool converted = dtkv_lifetime_ends (lifetime) != dtkv_node_is_temporary (node);
     if (converted || !s_set_value (self, node, path, value, value_bytes)) {
@@ -496,6 +502,9 @@ void dtkv_tree_overwrite_for (dtkv_tree_t *self, const dtkv_change_t *change, dt
         dtkv_tree_record_end (self, change, moved);
         s_notify (self, DTKV_TREE_UPDATED, change, moved, path);
         dtkv_tree_substitute (self, node, path->data, path->bytes, moved);
+        if (converted) {
+            dtkv_versions_notice (self, moved, path, true);
+        }
         s_retire (self, DTKV_UNDO_REPLACED, node, path);
         return;
     }
@@ -536,7 +545,9 @@ void dtkv_tree_convert (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_nod
     dt_assert (node->parent);
     s_keep_metadata (self, node, path);
     dtkv_tree_record_begin (self, path->data, path->bytes, node);
+    dtkv_versions_notice (self, node, path, false);
     s_set_lifetime (self, node, lifetime, change->index);
+    dtkv_versions_notice (self, node, path, true);
     s_stamp (node, change);
     dtkv_node_directory (node)->changed_index = change->index;
     dtkv_tree_record_end (self, change, node);
@@ -647,6 +658,7 @@ void dtkv_tree_remove_span (dtkv_tree_t *self, const dtkv_change_t *change,
     if (span->values == 0) {
         return;
     }
+    dtkv_versions_touch_span (self, directory, path, *span);
     if (self->listener) {
         self->listener (
             self, &(dtkv_notice_t){DTKV_TREE_REMOVING, change->index, &directory->node, path, span});

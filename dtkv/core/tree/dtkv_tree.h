@@ -89,6 +89,7 @@ typedef struct dtkv_tree {
     dtkv_recording_t recording; // The events of the entry that is being applied.
     struct dtkv_topics *topics; // Borrowed from the store. The tree itself does not use them.
     dtkv_listener_fn *listener; // NULL unless the group has a change feed.
+    struct dtkv_versions *versions; // Owned. NULL until a subtree keeps versions.
 } dtkv_tree_t;
 
 // Which entry changes the tree.

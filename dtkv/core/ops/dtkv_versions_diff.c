@@ -1,0 +1,160 @@
+// versions_diff: how the present differs from a kept state, in the form of the reply to diff.
+
+#include <inttypes.h>
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_page.h"
+#include "dtkv/core/ops/dtkv_versions_ops.h"
+#include "dtkv/core/topic/dtkv_topics.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+#include "transport/protocol/msgpack_writer.h"
+
+typedef struct {
+    const dtkv_view_t *view;
+    dtkv_scope_t scope;
+    uint64_t index;      // Of the state to go back to.
+    bool is_undo;        // Only the paths that the next entry changed go back.
+    bool is_write_whole; // All versions that this entry made are kept.
+} s_diff_t;
+
+int dtkv_decode_versions_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 2);
+    dtkv_decoder_path (decoder, &request->path);
+    request->number = msgpack_cursor_uint (&decoder->cursor);
+    request->mode = dtkv_decoder_optional (decoder, request->number > 0);
+    request->bytes_max = decoder->limits->list_bytes_max;
+    dtkv_decoder_after (decoder, request);
+    return dtkv_decoder_close (decoder);
+}
+
+static int s_refuse_lost (const s_diff_t *self, msgpack_slice_t path, dtkv_state_t state)
+{
+    return dtkv_versions_refuse (self->view->why, DTKV_COMPACTED, path, " at index %" PRIu64 " %s index %" PRIu64, self->index,
+                                 state.kind == DTKV_STATE_ERASED
+                                     ? "had a value that was erased; its next version begins at"
+                                     : "is not kept; its versions go back to",
+                                 state.until_index);
+}
+
+// Temporary keys, locks and topics have no versions, so the directories that hold them must stay.
+static bool s_must_stay (const dtkv_tree_t *tree, const dtkv_node_t *node, msgpack_slice_t path)
+{
+    return node && dtkv_node_is_directory (node) &&
+           (dtkv_node_directory (node)->sums.temporaries > 0 ||
+            dtkv_topics_below (tree->topics, path.data, path.bytes));
+}
+
+static void s_write_item (dt_buffer_t *out, msgpack_slice_t path, dtkv_state_t before, const dtkv_node_t *node)
+{
+    msgpack_write_array (out, 4);
+    msgpack_write_uint (out, before.kind == DTKV_STATE_ABSENT ? DTKV_DIFF_CREATED : node ? DTKV_DIFF_CHANGED : DTKV_DIFF_REMOVED);
+    msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
+    if (before.kind != DTKV_STATE_ABSENT) {
+        msgpack_write_array (out, 2);
+        msgpack_write_uint (out, before.kind == DTKV_STATE_KEY ? 0 : DTKV_NODE_DIRECTORY);
+    }
+    if (before.kind == DTKV_STATE_KEY) {
+        msgpack_write_bin (out, before.value.data, (uint32_t) before.value.bytes);
+    } else {
+        msgpack_write_nil (out);
+    }
+    if (node) {
+        dtkv_reply_node (out, node, PROTOCOL_FLAG_META);
+    } else {
+        msgpack_write_nil (out);
+    }
+}
+
+// Append an item if the path has to go back. Returns 0, or why it cannot.
+static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *out)
+{
+    const dtkv_tree_t *tree = self->view->tree;
+    const dtkv_state_t before = dtkv_state_at (tree, &self->scope, path, self->index);
+    const bool is_in_write = before.kind == DTKV_STATE_UNKNOWN ? !self->is_write_whole : before.until_index == self->index + 1;
+    if (before.until_index == 0 || (self->is_undo && !is_in_write)) {
+        return 0;
+    }
+    if (before.kind >= DTKV_STATE_ERASED) {
+        return s_refuse_lost (self, path, before);
+    }
+    const dtkv_node_t *node = dtkv_tree_find (tree, path.data, path.bytes);
+    const dtkv_state_t now = dtkv_state_of_node (node);
+    raft_pacer_charge (tree->pacer, dtkv_cost_of_item (before.value.bytes));
+    if (dtkv_state_equals (before, now) || (before.kind == DTKV_STATE_ABSENT && s_must_stay (tree, node, path))) {
+        return 0;
+    }
+    const dtkv_state_t after = self->is_undo ? dtkv_state_at (tree, &self->scope, path, self->index + 1) : now;
+    if (!dtkv_state_equals (after, now)) {
+        return dtkv_versions_refuse (self->view->why, DTKV_CAS_MISMATCH, path,
+                                     " was changed again at index %" PRIu64 "; undo the later changes first", after.until_index);
+    }
+    s_write_item (out, path, before, node);
+    return 0;
+}
+
+static int s_write_page (const s_diff_t *self, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const dtkv_versions_t *versions = self->view->tree->versions;
+    const msgpack_slice_t top = {request->path.data, request->path.bytes};
+    const dtkv_row_t *row = request->after.bytes > 0 ? dtkv_versions_seek (versions, top.bytes, request->after, UINT64_MAX, false)
+                                                     : dtkv_versions_seek (versions, top.bytes, top, 0, false);
+    const dtkv_row_t *done = NULL;
+    dt_buffer_t buffer = {0};
+    dtkv_page_t page;
+    int code = 0;
+    msgpack_write_array (reply, 2);
+    dtkv_page_open (&page, reply, DTKV_VERSIONS_STEP, request->bytes_max);
+    for (uint32_t i = 0; row && i < DTKV_VERSIONS_STEP; i++) {
+        const msgpack_slice_t path = dtkv_versions_row_path (row, &buffer);
+        const size_t start = reply->bytes;
+        code = s_compare (self, path, reply);
+        if (code || (reply->bytes > start && !dtkv_page_keep (&page, start))) {
+            break;
+        }
+        done = row;
+        row = dtkv_versions_seek (versions, top.bytes, path, UINT64_MAX, false);
+    }
+    dtkv_page_close (&page);
+    if (row && done) {
+        const msgpack_slice_t last = dtkv_versions_row_path (done, &buffer);
+        msgpack_write_bin (reply, last.data, (uint32_t) last.bytes);
+    } else {
+        msgpack_write_nil (reply);
+    }
+    dt_buffer_deinit (&buffer);
+    return code;
+}
+
+static int s_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    s_diff_t self = {.view = view, .index = request->number - request->mode, .is_undo = request->mode};
+    const int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
+    if (code) {
+        return code;
+    }
+    if (request->number > view->applied_index) {
+        return dtkv_topic_refuse (view->why, DTKV_CLIENT_REQ_ERROR, "index %" PRIu64 " is in the future", request->number);
+    }
+    if (self.index < self.scope.oldest_index) {
+        return s_refuse_lost (&self, (msgpack_slice_t){request->path.data, request->path.bytes},
+                              (dtkv_state_t){.until_index = self.scope.oldest_index});
+    }
+    dt_buffer_t key = {0};
+    const dtkv_row_t *write = dtkv_rows_get (&view->tree->versions->rows,
+                                             dtkv_write_key (&key, &self.scope, request->number, (msgpack_slice_t){0}));
+    dt_buffer_deinit (&key);
+    self.is_write_whole = write && dtkv_row_word (write, DTKV_WRITE_EXTENT) == DTKV_EXTENT_ALL;
+    return s_write_page (&self, request, reply);
+}
+
+int dtkv_versions_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const size_t start = reply->bytes;
+    const int code = s_diff (view, request, reply);
+    if (code) {
+        reply->bytes = start;
+        msgpack_write_nil (reply);
+    }
+    return code;
+}

@@ -1,0 +1,115 @@
+// versions_log: the kept changes at and below a path, newest write first.
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_page.h"
+#include "dtkv/core/ops/dtkv_versions_ops.h"
+#include "transport/protocol/msgpack_writer.h"
+
+typedef struct {
+    const dtkv_tree_t *tree;
+    dtkv_scope_t scope;
+    msgpack_slice_t top; // The request's path.
+    dtkv_page_t page;
+    uint64_t index;    // The log continues with the newest write up to this index; 0 at the end.
+    dt_buffer_t after; // The last path of the write at `index` that was shown; or empty.
+    dt_buffer_t key;   // Scratch space.
+    dt_buffer_t path;  // Likewise.
+} s_log_t;
+
+int dtkv_decode_versions_log (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    request->bytes_max = decoder->limits->list_bytes_max;
+    return dtkv_decode_versions_forget (request, decoder);
+}
+
+static void s_write_state (dt_buffer_t *out, dtkv_state_t state)
+{
+    if (state.kind == DTKV_STATE_KEY) {
+        msgpack_write_bin (out, state.value.data, (uint32_t) state.value.bytes);
+    } else {
+        msgpack_write_uint (out, state.kind);
+    }
+}
+
+// `change` is NULL for a gap. Returns false if the page is full.
+static bool s_add (s_log_t *self, const dtkv_row_t *write, const dtkv_row_t *change)
+{
+    const msgpack_slice_t path = change ? dtkv_versions_row_path (change, &self->path) : self->top;
+    const dtkv_row_t *version =
+        change ? dtkv_versions_seek (self->tree->versions, path.bytes, path, self->index, true) : NULL;
+    const dtkv_state_t unknown = {.kind = DTKV_STATE_UNKNOWN};
+    const dtkv_state_t after = change ? (dtkv_state_t){.kind = dtkv_row_word (change, 0)} : unknown;
+    const msgpack_slice_t text = dtkv_row_data (write, DTKV_WRITE_WORDS);
+    const uint32_t name_bytes = (uint32_t) dtkv_row_word (write, DTKV_WRITE_NAME_BYTES);
+    dt_buffer_t *out = self->page.reply;
+    const size_t start = out->bytes;
+    msgpack_write_array (out, 9);
+    msgpack_write_uint (out, self->index);
+    msgpack_write_uint (out, dtkv_row_word (write, DTKV_WRITE_WALL_MS));
+    msgpack_write_uint (out, dtkv_row_word (write, DTKV_WRITE_WRITER));
+    msgpack_write_bin (out, text.data, name_bytes);
+    msgpack_write_bin (out, text.data + name_bytes, (uint32_t) text.bytes - name_bytes);
+    msgpack_write_bool (out, dtkv_row_word (write, DTKV_WRITE_EXTENT) == DTKV_EXTENT_ALL);
+    msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
+    s_write_state (out, version ? dtkv_state_of_row (version) : unknown);
+    s_write_state (out, after.kind == DTKV_STATE_KEY ? dtkv_state_at (self->tree, &self->scope, path, self->index) : after);
+    if (!dtkv_page_keep (&self->page, start)) {
+        return false;
+    }
+    dt_buffer_clear (&self->after);
+    dt_buffer_append (&self->after, path.data, path.bytes);
+    return true;
+}
+
+// Show one change, or go on to the write before. Returns false if the page ends.
+static bool s_step (s_log_t *self)
+{
+    const dtkv_rows_t *rows = &self->tree->versions->rows;
+    const dtkv_row_t *write = dtkv_rows_from (
+        rows, dtkv_write_key (&self->key, &self->scope, self->index, (msgpack_slice_t){0}), DTKV_WRITE_SCOPE_BYTES);
+    const uint64_t index = write ? dtkv_versions_row_index (write) : 0;
+    if (index != self->index) {
+        self->index = index;
+        dt_buffer_clear (&self->after);
+    }
+    if (index == 0) {
+        return false;
+    }
+    const bool begins = self->after.bytes == 0;
+    const msgpack_slice_t key = dtkv_write_key (
+        &self->key, &self->scope, index, begins ? self->top : (msgpack_slice_t){self->after.data, self->after.bytes});
+    const size_t shared = DTKV_WRITE_KEY_BYTES + self->top.bytes + 1;
+    const dtkv_row_t *change = begins ? dtkv_rows_from (rows, key, shared) : dtkv_rows_after (rows, key, shared);
+    if (change || (begins && dtkv_row_word (write, DTKV_WRITE_EXTENT) == DTKV_EXTENT_GAP)) {
+        return s_add (self, write, change);
+    }
+    self->index--;
+    dt_buffer_clear (&self->after);
+    return true;
+}
+
+int dtkv_versions_log (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    s_log_t self = {.tree = view->tree,
+                    .top = {request->path.data, request->path.bytes},
+                    .index = request->number ? request->number : UINT64_MAX};
+    const int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
+    if (code) {
+        msgpack_write_nil (reply);
+        return code;
+    }
+    dt_buffer_append (&self.after, request->after.data, request->after.bytes);
+    msgpack_write_array (reply, 3);
+    dtkv_page_open (&self.page, reply, DTKV_VERSIONS_STEP, request->bytes_max);
+    uint32_t steps = 0;
+    while (steps < DTKV_VERSIONS_STEP && s_step (&self)) {
+        steps++;
+    }
+    dtkv_page_close (&self.page);
+    msgpack_write_uint (reply, self.index);
+    msgpack_write_bin (reply, self.after.bytes ? self.after.data : self.top.data, (uint32_t) self.after.bytes);
+    dt_buffer_deinit (&self.after);
+    dt_buffer_deinit (&self.key);
+    dt_buffer_deinit (&self.path);
+    return DTKV_SUCCESS;
+}

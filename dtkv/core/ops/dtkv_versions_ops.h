@@ -1,0 +1,22 @@
+// dtkv_versions_ops - what the operations on kept versions share.
+
+#ifndef DTKV_VERSIONS_OPS_H
+#define DTKV_VERSIONS_OPS_H
+
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_versions.h"
+
+// Set `why`, which may be NULL, to a path and a text that follows it. Returns the code.
+int dtkv_versions_refuse (dt_buffer_t *why, int code, msgpack_slice_t path, const char *format, ...)
+    __attribute__ ((format (printf, 4, 5)));
+
+// Find the scope that keeps versions of the request's path, and check the cursor `after`. Returns 0,
+// DTKV_NOT_FOUND or DTKV_INVALID_CURSOR.
+int dtkv_versions_lookup (const dtkv_tree_t *tree, const dtkv_request_t *request, dtkv_scope_t *scope,
+                          dt_buffer_t *why);
+
+// 0, or `code` if a path cannot go to another group because versions are kept at, above or below it.
+int dtkv_versions_judge_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, int code,
+                                 dt_buffer_t *why);
+
+#endif // DTKV_VERSIONS_OPS_H

@@ -1,0 +1,266 @@
+#include "dtkv/core/tree/dtkv_versions.h"
+
+#include <endian.h>
+#include <stdlib.h>
+
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+#include "base/dt_planted.h"
+
+enum {
+    ROW_MEMORY = 112,       // What the heap gives for a row, beside its key and value.
+    VERSION_KEY_BYTES = 11, // Without the path.
+    SCOPE_KEY_BYTES_MAX = DTKV_SCOPE_PATH_BYTES_MAX + 2,
+};
+
+dtkv_versions_t *dtkv_versions_of (dtkv_tree_t *tree)
+{
+    if (!tree->versions) {
+        tree->versions = dt_zalloc (1, sizeof *tree->versions);
+        tree->versions->due_ms = UINT64_MAX;
+    }
+    return tree->versions;
+}
+
+void dtkv_versions_destroy (dtkv_versions_t **self_p)
+{
+    dtkv_versions_t *self = *self_p;
+    *self_p = NULL;
+    if (self) {
+        dtkv_versions_discard (self);
+        dtkv_rows_deinit (&self->rows);
+        free (self);
+    }
+}
+
+uint64_t dtkv_versions_digest (const dtkv_versions_t *self)
+{
+    return self ? self->rows.digest : 0;
+}
+
+uint64_t dtkv_versions_memory (const dtkv_versions_t *self)
+{
+    return self ? self->rows.bytes + self->rows.order.nodes * ROW_MEMORY : 0;
+}
+
+uint64_t dtkv_versions_bytes (const dtkv_versions_t *self, const uint8_t *path, size_t bytes)
+{
+    uint64_t sum = 0;
+    dtkv_scope_t scope;
+    for (bool has = dtkv_scope_first (self, path, bytes, &scope); has;
+         has = dtkv_scope_next (self, bytes, &scope)) {
+        sum += scope.path_bytes >= bytes ? scope.bytes : 0;
+    }
+    return sum;
+}
+
+// The code that reads rows relies on nothing more than this.
+static bool s_is_sound (const dtkv_row_t *row)
+{
+    const msgpack_slice_t key = dtkv_row_key (row);
+    switch (key.data[0]) {
+    case 'S':
+        return key.bytes > 1 && key.bytes <= 1 + DTKV_SCOPE_PATH_BYTES_MAX;
+    case 'T':
+        return key.bytes == DTKV_WRITE_KEY_BYTES;
+    case 'V':
+        return key.bytes > VERSION_KEY_BYTES;
+    case 'W':
+        return key.bytes >= DTKV_WRITE_KEY_BYTES && dtkv_row_word (row, DTKV_WRITE_NAME_BYTES) <=
+                                                        dtkv_row_data (row, DTKV_WRITE_WORDS).bytes;
+    default:
+        return false;
+    }
+}
+
+int64_t dtkv_versions_restore (dtkv_tree_t *tree, const uint8_t *data, size_t bytes)
+{
+    dtkv_rows_t *rows = &dtkv_versions_of (tree)->rows;
+    const int64_t taken = dtkv_rows_restore (rows, data, bytes);
+    return taken > 0 && !s_is_sound (dtkv_order_last (&rows->order)) ? DT_ERR_CORRUPT : taken;
+}
+
+// A path is cut off where it is longer than that of any scope.
+static msgpack_slice_t s_scope_key (uint8_t *key, const uint8_t *path, size_t bytes)
+{
+    size_t used = 1;
+    key[0] = 'S';
+    for (; used <= bytes && used < SCOPE_KEY_BYTES_MAX; used++) {
+        key[used] = dtkv_path_sort_byte (path[used - 1]);
+    }
+    return (msgpack_slice_t){key, used};
+}
+
+static bool s_load (const dtkv_row_t *row, dtkv_scope_t *scope)
+{
+    if (!row) {
+        return false;
+    }
+    uint64_t *const words[] = {&scope->id,           &scope->count,    &scope->keep_ms,
+                               &scope->oldest_index, &scope->versions, &scope->bytes};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        *words[i] = dtkv_row_word (row, i);
+    }
+    scope->path_bytes = row->name_bytes - 1u;
+    for (size_t i = 0; i < scope->path_bytes; i++) {
+        scope->path[i] = dtkv_path_unsort_byte (dtkv_node_name (row)[i + 1]);
+    }
+    return true;
+}
+
+bool dtkv_scope_first (const dtkv_versions_t *self, const uint8_t *path, size_t bytes,
+                       dtkv_scope_t *scope)
+{
+    if (!self) {
+        return false;
+    }
+    uint8_t buffer[SCOPE_KEY_BYTES_MAX];
+    const msgpack_slice_t key = s_scope_key (buffer, path, bytes);
+    return (s_load (dtkv_rows_before (&self->rows, key, 1), scope) &&
+            dtkv_path_is_below (path, bytes, scope->path, scope->path_bytes)) ||
+           (s_load (dtkv_rows_from (&self->rows, key, key.bytes), scope) &&
+            dtkv_path_is_below (scope->path, scope->path_bytes, path, bytes));
+}
+
+bool dtkv_scope_next (const dtkv_versions_t *self, size_t path_bytes, dtkv_scope_t *scope)
+{
+    uint8_t buffer[SCOPE_KEY_BYTES_MAX];
+    return scope->path_bytes > path_bytes &&
+           s_load (dtkv_rows_after (&self->rows, s_scope_key (buffer, scope->path, scope->path_bytes),
+                                    1 + path_bytes + (path_bytes > 0)),
+                   scope);
+}
+
+bool dtkv_versions_overlap (const dtkv_versions_t *self, const dtkv_path_t *path)
+{
+    dtkv_scope_t scope;
+    return dtkv_scope_first (self, path->data, path->bytes, &scope);
+}
+
+void dtkv_scope_store (dtkv_versions_t *self, const dtkv_scope_t *scope)
+{
+    uint8_t buffer[SCOPE_KEY_BYTES_MAX];
+    const msgpack_slice_t key = s_scope_key (buffer, scope->path, scope->path_bytes);
+    const uint64_t words[] = {scope->id,           scope->count,    scope->keep_ms,
+                              scope->oldest_index, scope->versions, scope->bytes};
+    if (dtkv_scope_is_on (scope) || scope->bytes > 0) {
+        dtkv_rows_put (&self->rows, key, (dtkv_row_value_t){words, sizeof words / sizeof *words, {0}});
+    } else {
+        dtkv_rows_remove (&self->rows, dtkv_rows_get (&self->rows, key));
+    }
+}
+
+void dtkv_scope_put (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t key,
+                     dtkv_row_value_t value)
+{
+    const uint64_t before = self->rows.bytes;
+    dtkv_rows_put (&self->rows, key, value);
+    scope->bytes += self->rows.bytes - before;
+}
+
+void dtkv_scope_remove (dtkv_versions_t *self, dtkv_scope_t *scope, const dtkv_row_t *row)
+{
+    const uint64_t before = self->rows.bytes;
+    dtkv_rows_remove (&self->rows, row);
+    scope->bytes -= before - self->rows.bytes;
+}
+
+static void s_append_number (dt_buffer_t *key, uint64_t number)
+{
+    const uint64_t word = htobe64 (number);
+    dt_buffer_append (key, &word, sizeof word);
+}
+
+msgpack_slice_t dtkv_version_key (dt_buffer_t *key, msgpack_slice_t path, uint64_t index)
+{
+    dt_buffer_clear (key);
+    dt_buffer_append (key, "V", 1);
+    dtkv_path_sort_key (path.data, path.bytes, key);
+    dt_buffer_append (key, "\0", 2);
+    s_append_number (key, index);
+    return (msgpack_slice_t){key->data, key->bytes};
+}
+
+msgpack_slice_t dtkv_write_key (dt_buffer_t *key, const dtkv_scope_t *scope, uint64_t index,
+                                msgpack_slice_t path)
+{
+    dt_buffer_clear (key);
+    dt_buffer_append (key, "W", 1);
+    s_append_number (key, scope->id);
+    s_append_number (key, ~index);
+    if (path.bytes > 0) {
+        dtkv_path_sort_key (path.data, path.bytes, key);
+        dt_buffer_append (key, "", 1);
+    }
+    return (msgpack_slice_t){key->data, key->bytes};
+}
+
+uint64_t dtkv_versions_row_index (const dtkv_row_t *row)
+{
+    const msgpack_slice_t key = dtkv_row_key (row);
+    const bool is_version = key.data[0] == 'V';
+    uint64_t word;
+    memcpy (&word, key.data + (is_version ? key.bytes - 8 : DTKV_WRITE_SCOPE_BYTES), sizeof word);
+    return be64toh (is_version ? word : ~word);
+}
+
+msgpack_slice_t dtkv_versions_row_path (const dtkv_row_t *row, dt_buffer_t *path)
+{
+    const msgpack_slice_t key = dtkv_row_key (row);
+    const bool is_version = key.data[0] == 'V';
+    const size_t end = key.bytes - (is_version ? VERSION_KEY_BYTES - 1 : 1);
+    dt_buffer_clear (path);
+    uint8_t *place = dt_buffer_reserve (path, key.bytes);
+    for (size_t at = is_version ? 1 : DTKV_WRITE_KEY_BYTES; at < end; at++) {
+        place[path->bytes++] = dtkv_path_unsort_byte (key.data[at]);
+    }
+    return (msgpack_slice_t){place, path->bytes};
+}
+
+const dtkv_row_t *dtkv_versions_seek (const dtkv_versions_t *self, size_t top_bytes,
+                                      msgpack_slice_t path, uint64_t index, bool is_exact)
+{
+    dt_buffer_t key = {0};
+    const dtkv_row_t *row =
+        dtkv_rows_from (&self->rows, dtkv_version_key (&key, path, index), top_bytes + 2 + is_exact);
+    dt_buffer_deinit (&key);
+    return row;
+}
+
+dtkv_state_t dtkv_state_of_node (const dtkv_node_t *node)
+{
+    if (!node || (node->flags & ~DTKV_NODE_DIRECTORY) || dtkv_tree_temporary_above (node->parent)) {
+        return (dtkv_state_t){.kind = DTKV_STATE_ABSENT};
+    }
+    return (dtkv_state_t){.kind = node->flags ? DTKV_STATE_DIRECTORY : DTKV_STATE_KEY,
+                          .value = {dtkv_node_value (node), node->value_bytes}};
+}
+
+dtkv_state_t dtkv_state_of_row (const dtkv_row_t *row)
+{
+    return (dtkv_state_t){dtkv_row_word (row, DTKV_VERSION_KIND),
+                          dtkv_row_data (row, DTKV_VERSION_WORDS), dtkv_versions_row_index (row)};
+}
+
+bool dtkv_state_equals (dtkv_state_t one, dtkv_state_t other)
+{
+    return one.kind == other.kind && dtkv_bytes_compare (one.value.data, one.value.bytes,
+                                                         other.value.data, other.value.bytes) == 0;
+}
+
+dtkv_state_t dtkv_state_at (const dtkv_tree_t *tree, const dtkv_scope_t *scope, msgpack_slice_t path,
+                            uint64_t index)
+{
+    if (index < scope->oldest_index) {
+        return (dtkv_state_t){.kind = DTKV_STATE_UNKNOWN, .until_index = scope->oldest_index};
+    }
+    const dtkv_row_t *next = dtkv_versions_seek (tree->versions, path.bytes, path, index + 1, true);
+    if (!next) {
+        return dtkv_state_of_node (dtkv_tree_find (tree, path.data, path.bytes));
+    }
+    // A version after `index` that the search did not find has been trimmed.
+    const uint64_t since = dtkv_row_word (next, DTKV_VERSION_SINCE);
+    return since > index && !dt_planted (DT_PLANTED_VERSION_LOSS_UNNOTICED)
+               ? (dtkv_state_t){.kind = DTKV_STATE_UNKNOWN, .until_index = since}
+               : dtkv_state_of_row (next);
+}

@@ -1,0 +1,189 @@
+// dtkv_versions - the earlier states of the keys and directories in chosen subtrees (ADR 0051).
+//
+// A "scope" is a subtree that keeps versions. Scopes do not overlap. A "version" is the state that a
+// path had before a write. The present state is only in the tree. All of this is stored in rows:
+//
+//     key                         words                           data
+//     S path                      those of dtkv_scope_t
+//     V path 0 0 index            DTKV_VERSION_...                the value
+//     W scope-id ~index           DTKV_WRITE_...                  the writer's name, the message
+//     W scope-id ~index path 0    the kind of the state afterwards
+//     T scope-id ~0                                               the V key at which trimming continues
+//
+// A path is its sort key (dtkv_path.h), and numbers in keys are big-endian. So the versions of a path
+// are together, oldest first, and the writes of a scope are together, newest first.
+
+#ifndef DTKV_VERSIONS_H
+#define DTKV_VERSIONS_H
+
+#include "dtkv/core/tree/dtkv_rows.h"
+#include "dtkv/core/tree/dtkv_tree.h"
+
+// These decide results, so they are a part of the state machine.
+enum {
+    DTKV_SCOPES_MAX = 256,
+    DTKV_SCOPE_PATH_BYTES_MAX = 1024,
+    DTKV_VERSIONS_COUNT_MAX = 1000000,
+    DTKV_VERSIONS_WRITE_NODES_MAX = 500000, // A write that changes more leaves a gap.
+    DTKV_VERSIONS_WRITE_BYTES_MAX = 64 * 1024 * 1024,
+    DTKV_VERSIONS_STEP = 1024, // So many versions are trimmed, erased or compared at a time.
+};
+
+enum {
+    DTKV_VERSION_KIND,
+    DTKV_VERSION_SINCE,  // The index of the path's version before this one; 0 if it had none.
+    DTKV_VERSION_NUMBER, // One more than that of the version before.
+    DTKV_VERSION_WORDS,
+};
+
+enum {
+    DTKV_WRITE_WALL_MS,
+    DTKV_WRITE_CLUSTER_MS,
+    DTKV_WRITE_WRITER,
+    DTKV_WRITE_EXTENT, // A dtkv_extent_t.
+    DTKV_WRITE_NAME_BYTES,
+    DTKV_WRITE_WORDS,
+};
+
+enum { DTKV_WRITE_SCOPE_BYTES = 9, DTKV_WRITE_KEY_BYTES = 17 }; // Up to the id, and to the index.
+
+// How many of a write's versions are kept.
+typedef enum { DTKV_EXTENT_ALL, DTKV_EXTENT_SOME, DTKV_EXTENT_GAP } dtkv_extent_t;
+
+// The numbers are those of the protocol.
+typedef enum {
+    DTKV_STATE_ABSENT, // There is nothing, or something that has no versions, such as a lock.
+    DTKV_STATE_KEY,
+    DTKV_STATE_DIRECTORY,
+    DTKV_STATE_ERASED, // A key whose value was erased.
+    DTKV_STATE_UNKNOWN,
+} dtkv_state_kind_t;
+
+typedef struct {
+    uint64_t kind;
+    msgpack_slice_t value;
+    uint64_t until_index; // If it is erased or unknown: the index of the next state.
+} dtkv_state_t;
+
+// A copy of a scope's row.
+typedef struct {
+    uint64_t id;           // The index at which it was created.
+    uint64_t count;        // Versions of each path; 0: any number.
+    uint64_t keep_ms;      // 0: for ever. If `count` is 0 too, the scope is being deleted.
+    uint64_t oldest_index; // No state before this index is known.
+    uint64_t versions;
+    uint64_t bytes; // Of its V and W rows.
+    size_t path_bytes;
+    uint8_t path[DTKV_SCOPE_PATH_BYTES_MAX];
+} dtkv_scope_t;
+
+typedef struct dtkv_versions {
+    dtkv_rows_t rows;
+    uint64_t due_ms; // There is nothing to trim before this cluster time.
+
+    // These are about the current entry.
+    dtkv_rows_t touched; // The state that each path had before it, under its V key for index 0.
+    dtkv_rows_t gaps;    // The paths of the scopes in which it has changed too much.
+    uint64_t visits;
+    msgpack_slice_t message; // Borrowed from its request.
+} dtkv_versions_t;
+
+// The versions of a tree, which are created at the first call.
+dtkv_versions_t *dtkv_versions_of (dtkv_tree_t *tree);
+void dtkv_versions_destroy (dtkv_versions_t **self_p);
+
+// These three accept NULL. The bytes are those of the scopes at and below a path.
+uint64_t dtkv_versions_digest (const dtkv_versions_t *self);
+uint64_t dtkv_versions_memory (const dtkv_versions_t *self);
+uint64_t dtkv_versions_bytes (const dtkv_versions_t *self, const uint8_t *path, size_t bytes);
+
+// As dtkv_rows_restore.
+int64_t dtkv_versions_restore (dtkv_tree_t *tree, const uint8_t *data, size_t bytes);
+
+// The first and the next scope at, above or below a path. False if there is none, or `self` is NULL.
+bool dtkv_scope_first (const dtkv_versions_t *self, const uint8_t *path, size_t bytes,
+                       dtkv_scope_t *scope);
+bool dtkv_scope_next (const dtkv_versions_t *self, size_t path_bytes, dtkv_scope_t *scope);
+
+// Whether there is such a scope.
+bool dtkv_versions_overlap (const dtkv_versions_t *self, const dtkv_path_t *path);
+
+static inline bool dtkv_scope_is_on (const dtkv_scope_t *scope)
+{
+    return scope->count > 0 || scope->keep_ms > 0;
+}
+
+// Write a scope back, or remove it if it is off and empty.
+void dtkv_scope_store (dtkv_versions_t *self, const dtkv_scope_t *scope);
+
+// Put and remove a V or W row, and count it in its scope. The row to remove may be NULL.
+void dtkv_scope_put (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t key,
+                     dtkv_row_value_t value);
+void dtkv_scope_remove (dtkv_versions_t *self, dtkv_scope_t *scope, const dtkv_row_t *row);
+
+// Make a key in a buffer, and return its contents. With an empty path, the second function makes the
+// key of the write itself.
+msgpack_slice_t dtkv_version_key (dt_buffer_t *key, msgpack_slice_t path, uint64_t index);
+msgpack_slice_t dtkv_write_key (dt_buffer_t *key, const dtkv_scope_t *scope, uint64_t index,
+                                msgpack_slice_t path);
+
+// The index and the path in the key of a V or W row. The path is made in the buffer.
+uint64_t dtkv_versions_row_index (const dtkv_row_t *row);
+msgpack_slice_t dtkv_versions_row_path (const dtkv_row_t *row, dt_buffer_t *path);
+
+// The first version at or below `top` that is at a path from an index on, or at a later path. With
+// `path` as the top and `is_exact`, only a version of that very path. NULL if there is none.
+const dtkv_row_t *dtkv_versions_seek (const dtkv_versions_t *self, size_t top_bytes,
+                                      msgpack_slice_t path, uint64_t index, bool is_exact);
+
+// The state of a node, which may be NULL, and the state in a V row.
+dtkv_state_t dtkv_state_of_node (const dtkv_node_t *node);
+dtkv_state_t dtkv_state_of_row (const dtkv_row_t *row);
+bool dtkv_state_equals (dtkv_state_t one, dtkv_state_t other);
+
+// The state that a path in a scope had once the entry `index` was applied.
+dtkv_state_t dtkv_state_at (const dtkv_tree_t *tree, const dtkv_scope_t *scope, msgpack_slice_t path,
+                            uint64_t index);
+
+// --- dtkv_versions_record.c ---
+
+// Call this before a node and all below it change or go, or after they have come or have become
+// permanent (`is_new`).
+void dtkv_versions_touch (dtkv_tree_t *tree, const dtkv_node_t *node, const dtkv_path_t *path,
+                          bool is_new);
+
+// The same, but quick if the tree has no versions.
+static inline void dtkv_versions_notice (dtkv_tree_t *tree, const dtkv_node_t *node, const dtkv_path_t *path, bool is_new)
+{
+    if (__builtin_expect (tree->versions != NULL, 0)) {
+        dtkv_versions_touch (tree, node, path, is_new);
+    }
+}
+
+// Call this before the values in a span of a directory go.
+void dtkv_versions_touch_span (dtkv_tree_t *tree, const dtkv_directory_t *directory,
+                               const dtkv_path_t *path, dtkv_range_span_t span);
+
+// Forget what the entry has touched, because all its changes were taken back.
+void dtkv_versions_discard (dtkv_versions_t *self);
+
+// At the end of each entry: make a version of each touched path that is different now.
+void dtkv_versions_settle (dtkv_tree_t *tree, const dtkv_change_t *change, uint64_t now_ms,
+                           msgpack_slice_t writer_name);
+
+// --- dtkv_versions_trim.c ---
+
+// Drop the oldest version of a path if it has more than the scope's count. False if it has not.
+bool dtkv_versions_trim_path (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t path);
+
+// Call this when the count of a scope has changed. Trimming then applies it to all paths.
+void dtkv_versions_recount (dtkv_versions_t *self, const dtkv_scope_t *scope);
+
+// Do one step of the trimming that is due.
+void dtkv_versions_trim (dtkv_versions_t *self, uint64_t now_ms);
+
+// Lower `due_ms` to the time at which a scope needs trimming, and compute it for all scopes.
+void dtkv_versions_schedule (dtkv_versions_t *self, const dtkv_scope_t *scope);
+void dtkv_versions_schedule_all (dtkv_versions_t *self);
+
+#endif // DTKV_VERSIONS_H

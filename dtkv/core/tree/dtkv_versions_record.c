@@ -1,0 +1,205 @@
+// dtkv_versions_record - turns the changes of an entry into versions.
+//
+// Only the first touch of a path counts, and it is compared with the tree at the end of the entry. So
+// it does no harm to touch a path that does not change.
+
+#include "base/dt_assert.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_versions.h"
+#include "dtkv/core/tree/dtkv_walk.h"
+
+enum { VERSION_NS = 4 * DTKV_COST_ITEM_NS };
+
+// Whether the entry may touch `count` more nodes. Otherwise it leaves a gap in this scope.
+static bool s_admit (dtkv_versions_t *self, const dtkv_scope_t *scope, uint64_t count)
+{
+    if (self->visits + count <= DTKV_VERSIONS_WRITE_NODES_MAX &&
+        self->touched.bytes <= DTKV_VERSIONS_WRITE_BYTES_MAX) {
+        self->visits += count;
+        return true;
+    }
+    dtkv_rows_put (&self->gaps, (msgpack_slice_t){scope->path, scope->path_bytes},
+                   (dtkv_row_value_t){0});
+    return false;
+}
+
+static void s_touch_one (dtkv_tree_t *tree, const dtkv_node_t *node, bool is_new)
+{
+    dtkv_rows_t *touched = &tree->versions->touched;
+    dt_buffer_t path = {0};
+    dt_buffer_t buffer = {0};
+    dtkv_node_path (node, &path);
+    const msgpack_slice_t key = dtkv_version_key (&buffer, (msgpack_slice_t){path.data, path.bytes}, 0);
+    if (!dtkv_rows_get (touched, key)) {
+        const dtkv_state_t state = dtkv_state_of_node (is_new ? NULL : node);
+        const uint64_t words[DTKV_VERSION_WORDS] = {state.kind};
+        dtkv_rows_put (touched, key, (dtkv_row_value_t){words, DTKV_VERSION_WORDS, state.value});
+    }
+    raft_pacer_charge (tree->pacer, dtkv_cost_of_item (path.bytes + node->value_bytes));
+    dt_buffer_deinit (&buffer);
+    dt_buffer_deinit (&path);
+}
+
+static void s_touch_subtree (dtkv_tree_t *tree, const dtkv_scope_t *scope, const dtkv_node_t *top,
+                             bool is_new)
+{
+    if (!top || !dtkv_scope_is_on (scope) ||
+        !s_admit (tree->versions, scope, dtkv_node_subtree_nodes (top))) {
+        return;
+    }
+    s_touch_one (tree, top, is_new);
+    if (!dtkv_node_is_directory (top)) {
+        return;
+    }
+    dtkv_walk_t walk;
+    dtkv_walk_init (&walk, dtkv_node_directory (top), NULL, 0);
+    for (const dtkv_node_t *node; (node = dtkv_walk_next (&walk)) && s_admit (tree->versions, scope, 0);) {
+        s_touch_one (tree, node, is_new);
+    }
+    dtkv_walk_deinit (&walk);
+}
+
+void dtkv_versions_touch (dtkv_tree_t *tree, const dtkv_node_t *node, const dtkv_path_t *path,
+                          bool is_new)
+{
+    if (dtkv_state_of_node (node).kind == DTKV_STATE_ABSENT) {
+        return;
+    }
+    dtkv_scope_t scope;
+    for (bool has = dtkv_scope_first (tree->versions, path->data, path->bytes, &scope); has;
+         has = dtkv_scope_next (tree->versions, path->bytes, &scope)) {
+        const bool is_inside = scope.path_bytes <= path->bytes;
+        s_touch_subtree (tree, &scope,
+                         is_inside ? node : dtkv_tree_find (tree, scope.path, scope.path_bytes), is_new);
+        raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS);
+    }
+}
+
+void dtkv_versions_touch_span (dtkv_tree_t *tree, const dtkv_directory_t *directory,
+                               const dtkv_path_t *path, dtkv_range_span_t span)
+{
+    dtkv_versions_t *self = tree->versions;
+    if (!self || dtkv_state_of_node (&directory->node).kind == DTKV_STATE_ABSENT) {
+        return;
+    }
+    dtkv_scope_t scope;
+    for (bool has = dtkv_scope_first (self, path->data, path->bytes, &scope); has;
+         has = dtkv_scope_next (self, path->bytes, &scope)) {
+        if (scope.path_bytes > path->bytes) {
+            const dtkv_node_t *top = dtkv_tree_find (tree, scope.path, scope.path_bytes);
+            const bool may_go = top && top->parent == directory && !dtkv_node_is_directory (top);
+            s_touch_subtree (tree, &scope, may_go ? top : NULL, false);
+        } else if (dtkv_scope_is_on (&scope) && s_admit (self, &scope, span.values)) {
+            while (span.values > 0 && s_admit (self, &scope, 0)) {
+                s_touch_one (tree, dtkv_range_span_take (&span, &directory->children), false);
+            }
+        }
+        raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS);
+    }
+}
+
+void dtkv_versions_discard (dtkv_versions_t *self)
+{
+    dtkv_rows_deinit (&self->touched);
+    dtkv_rows_deinit (&self->gaps);
+    self->visits = 0;
+}
+
+typedef struct {
+    dtkv_tree_t *tree;
+    const dtkv_change_t *change;
+    uint64_t now_ms;
+    msgpack_slice_t writer_name;
+    dtkv_scope_t scope; // The one that is being settled.
+    dt_buffer_t key;    // Scratch space.
+    dt_buffer_t path;   // Likewise.
+} s_settling_t;
+
+static void s_open_scope (s_settling_t *self, msgpack_slice_t path)
+{
+    const bool exists = dtkv_scope_first (self->tree->versions, path.data, path.bytes, &self->scope);
+    dt_assert (exists);
+}
+
+static void s_add_write (s_settling_t *self, dtkv_extent_t extent)
+{
+    dtkv_versions_t *versions = self->tree->versions;
+    const uint64_t words[] = {self->change->wall_ms, self->now_ms, self->change->writer, extent,
+                              self->writer_name.bytes};
+    dt_buffer_t text = {0};
+    dt_buffer_append (&text, self->writer_name.data, self->writer_name.bytes);
+    dt_buffer_append (&text, versions->message.data, versions->message.bytes);
+    dtkv_scope_put (versions, &self->scope,
+                    dtkv_write_key (&self->key, &self->scope, self->change->index, (msgpack_slice_t){0}),
+                    (dtkv_row_value_t){words, DTKV_WRITE_WORDS, {text.data, text.bytes}});
+    dt_buffer_deinit (&text);
+    dtkv_scope_store (versions, &self->scope);
+    dtkv_versions_schedule (versions, &self->scope);
+}
+
+// False if the path is as it was.
+static bool s_add_version (s_settling_t *self, msgpack_slice_t path, dtkv_state_t before)
+{
+    dtkv_versions_t *versions = self->tree->versions;
+    const dtkv_state_t after = dtkv_state_of_node (dtkv_tree_find (self->tree, path.data, path.bytes));
+    if (dtkv_state_equals (before, after)) {
+        return false;
+    }
+    const msgpack_slice_t key = dtkv_version_key (&self->key, path, self->change->index);
+    const dtkv_row_t *last = dtkv_rows_before (&versions->rows, key, key.bytes - 8);
+    const uint64_t words[] = {before.kind, last ? dtkv_versions_row_index (last) : 0,
+                              last ? dtkv_row_word (last, DTKV_VERSION_NUMBER) + 1 : 0};
+    dtkv_scope_put (versions, &self->scope, key,
+                    (dtkv_row_value_t){words, DTKV_VERSION_WORDS, before.value});
+    dtkv_scope_put (versions, &self->scope,
+                    dtkv_write_key (&self->key, &self->scope, self->change->index, path),
+                    (dtkv_row_value_t){&after.kind, 1, {0}});
+    self->scope.versions++;
+    if (words[DTKV_VERSION_NUMBER] >= self->scope.count) {
+        (void) dtkv_versions_trim_path (versions, &self->scope, path);
+    }
+    return true;
+}
+
+// Settle and remove the touched rows of the scope that `row` is the first of.
+static void s_settle_scope (s_settling_t *self, const dtkv_row_t *row)
+{
+    dtkv_rows_t *touched = &self->tree->versions->touched;
+    s_open_scope (self, dtkv_versions_row_path (row, &self->path));
+    const bool has_gap = self->scope.oldest_index == self->change->index;
+    bool has_changed = false;
+    while (row) {
+        has_changed |= !has_gap && s_add_version (self, dtkv_versions_row_path (row, &self->path),
+                                                  dtkv_state_of_row (row));
+        raft_pacer_charge (self->tree->pacer, VERSION_NS + row->name_bytes + row->value_bytes);
+        const dtkv_row_t *next = dtkv_rows_after (touched, dtkv_row_key (row), self->scope.path_bytes + 2);
+        dtkv_rows_remove (touched, row);
+        row = next;
+    }
+    if (has_changed) {
+        s_add_write (self, DTKV_EXTENT_ALL);
+    }
+}
+
+void dtkv_versions_settle (dtkv_tree_t *tree, const dtkv_change_t *change, uint64_t now_ms,
+                           msgpack_slice_t writer_name)
+{
+    dtkv_versions_t *versions = tree->versions;
+    const msgpack_slice_t none = {0};
+    if (versions->visits > 0 || versions->gaps.bytes > 0) {
+        s_settling_t self = {.tree = tree, .change = change, .now_ms = now_ms, .writer_name = writer_name};
+        for (const dtkv_row_t *gap; (gap = dtkv_rows_after (&versions->gaps, none, 0));) {
+            s_open_scope (&self, dtkv_row_key (gap));
+            self.scope.oldest_index = change->index;
+            s_add_write (&self, DTKV_EXTENT_GAP);
+            dtkv_rows_remove (&versions->gaps, gap);
+        }
+        for (const dtkv_row_t *row; (row = dtkv_rows_after (&versions->touched, none, 0));) {
+            s_settle_scope (&self, row);
+        }
+        dt_buffer_deinit (&self.key);
+        dt_buffer_deinit (&self.path);
+        dtkv_versions_discard (versions);
+    }
+    versions->message = none;
+}
