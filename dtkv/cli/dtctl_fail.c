@@ -313,6 +313,10 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
                   memmem (result->message.data, result->message.bytes, "the reply would", 15));
     // The general advice about topics and mount points does not fit change feeds.
     explained |= s_says (result, "change feed");
+    // The same goes for kept versions.
+    explained |= s_says (result, "keeps versions") || s_says (result, "kept versions") ||
+                 (result && result->operation == DT_OPERATION_VERSIONS_DIFF &&
+                  (code == DT_COMPACTED || code == DT_CAS_MISMATCH));
     // A move also causes MOUNT_POINT, and then there is nothing to unmount.
     static const char moving[] = "is being moved";
     bool is_moving =

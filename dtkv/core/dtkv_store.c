@@ -14,6 +14,7 @@
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_rules.h"
@@ -473,9 +474,14 @@ static void s_apply_internal (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
 static __attribute__ ((noinline)) void s_settle_versions (dtkv_store_t *self, const dt_entry_t *entry)
 {
     const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
-    dtkv_versions_settle (&self->tree, &change, self->cluster_time_ms,
-                          self->who ? (msgpack_slice_t){self->who->name, self->who->name_bytes}
-                                    : (msgpack_slice_t){0});
+    if (self->tree.versions->visits > 0 || self->tree.versions->gaps.bytes > 0) {
+        const dtkv_author_t author = {
+            .name = self->who ? (msgpack_slice_t){self->who->name, self->who->name_bytes}
+                              : (msgpack_slice_t){0},
+            .message = dtkv_patch_message (entry->operation, entry->payload, entry->payload_bytes),
+        };
+        dtkv_versions_settle (&self->tree, &change, self->cluster_time_ms, author);
+    }
     if (entry->type == DT_ENTRY_CLOCK) {
         dtkv_versions_trim (self->tree.versions, self->cluster_time_ms);
     }

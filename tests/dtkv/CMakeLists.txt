@@ -73,6 +73,15 @@ foreach (bug subtree-topic-unfrozen subtree-file-name-kept subtree-topic-time-ke
     add_test (NAME dtkv_planted_${bug} COMMAND test_dtkv_topic_move_model_planted)
     set_tests_properties (dtkv_planted_${bug} PROPERTIES ENVIRONMENT DT_PLANTED=${bug})
 endforeach ()
+dt_test (test_dtkv_versions
+    SOURCES test_dtkv_versions.c ../sim/sim_planted.c
+        ${PROJECT_SOURCE_DIR}/dtkv/core/tree/dtkv_rows.c ${PROJECT_SOURCE_DIR}/dtkv/core/tree/dtkv_versions.c
+    LINK dt_kv_model)
+target_compile_definitions (test_dtkv_versions PRIVATE DT_PLANTED_BUGS)
+foreach (bug version-not-in-snapshot version-loss-unnoticed)
+    add_test (NAME dtkv_planted_${bug} COMMAND test_dtkv_versions)
+    set_tests_properties (dtkv_planted_${bug} PROPERTIES ENVIRONMENT DT_PLANTED=${bug})
+endforeach ()
 add_test (NAME dtkv_planted_access-of-the-past COMMAND test_dtkv_watch_planted)
 set_tests_properties (dtkv_planted_access-of-the-past PROPERTIES ENVIRONMENT DT_PLANTED=access-of-the-past)
 dt_schedule ("^dtkv_planted_" LABEL extended)

@@ -21,7 +21,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               seed shares usage move_topics
               bystander
               spread
-              turns topics queues
+              turns topics queues versions
               wire topics_faults topics_large backup_publishing
               backup_protocol backup_topics audit_acts revocation)
     add_test (NAME e2e_${name}

@@ -2,12 +2,16 @@
 
 #include <inttypes.h>
 
+#include "dtkv/cli/data/dtctl_versions.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_lease.h"
 
 int dtctl_forget (dtctl_t *self)
 {
+    if (dtctl_args_has (&self->args, "versions")) {
+        return dtctl_forget_versions (self);
+    }
     uint64_t index;
     const char *text = self->args.arguments[0];
     if (dtctl_parse_number (text, UINT64_MAX, &index) != 0 || index == 0) {

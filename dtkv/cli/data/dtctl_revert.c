@@ -4,11 +4,16 @@
 // Its conditions are that every node concerned is still as diff saw it. What was created goes
 // first, the deepest first, so that a directory which has got a new child since makes the whole
 // fail.
+//
+// The kept versions are asked first, and then the history. A patch takes the place of the transaction
+// if there is a message, or if a revert from versions is too large for a transaction.
 
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/cli/data/dtctl_census.h"
+#include "dtkv/cli/data/dtctl_versions.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_topics.h"
 
@@ -27,6 +32,7 @@ typedef struct {
     size_t topics; // topics and consumers that differ, which stay too
     dt_txn_t *txn;
     size_t steps; // conditions and operations of the transaction
+    bool is_kept; // The changes come from kept versions.
 } s_revert_t;
 
 static bool s_is_lasting (bool present, const dt_node_t *node)
@@ -132,6 +138,7 @@ static bool s_removes (const s_change_t *change)
 
 static void s_build (s_revert_t *self)
 {
+    const uint32_t flags = self->is_kept ? DT_PARENTS : 0; // The parent of the path may be gone.
     for (size_t i = self->count; i-- > 0;) {
         const s_change_t *change = &self->changes[i];
         if (s_removes (change)) {
@@ -142,10 +149,10 @@ static void s_build (s_revert_t *self)
     for (size_t i = 0; i < self->count; i++) {
         const s_change_t *change = &self->changes[i];
         if (change->was_directory) {
-            dt_txn_mkdir (self->txn, s_path (self, change), 0);
+            dt_txn_mkdir (self->txn, s_path (self, change), flags);
         } else if (change->was) {
             dt_txn_put (self->txn, s_path (self, change),
-                        dt_bytes (self->text.data + change->value_at, change->value_bytes), 0);
+                        dt_bytes (self->text.data + change->value_at, change->value_bytes), flags);
         }
         self->steps += change->was;
     }
@@ -170,6 +177,18 @@ static void s_show (const s_revert_t *self, dtctl_t *ctl)
     }
 }
 
+static int s_report (const s_revert_t *self, dtctl_t *ctl, bool held, uint64_t index)
+{
+    if (!held) {
+        dtctl_complain (
+            "revert: the subtree changed while revert was running, so nothing was done; try again");
+        return DTCTL_EXIT_PRECONDITION;
+    }
+    s_show (self, ctl);
+    dtctl_output_simple (ctl->out, "reverted, index %" PRIu64 "\n", index);
+    return DTCTL_EXIT_OK;
+}
+
 static int s_send (const s_revert_t *self, dtctl_t *ctl, dt_bytes_t path)
 {
     dt_call_options_t options = dtctl_write_options (ctl, 0);
@@ -186,14 +205,94 @@ static int s_send (const s_revert_t *self, dtctl_t *ctl, dt_bytes_t path)
     if (!readable) {
         return dtctl_fail_written ("revert");
     }
-    if (!held) {
-        dtctl_complain (
-            "revert: the subtree changed while revert was running, so nothing was done; try again");
-        return DTCTL_EXIT_PRECONDITION;
+    return s_report (self, ctl, held, index);
+}
+
+static dt_patch_item_t s_item (const s_revert_t *self, const s_change_t *change, dt_bytes_t top,
+                               dt_patch_action_t action)
+{
+    const size_t skipped = top.bytes + (top.bytes > 0 && change->path_bytes > top.bytes);
+    return (dt_patch_item_t){
+        action, dt_bytes (self->text.data + change->path_at + skipped, change->path_bytes - skipped),
+        dt_bytes (self->text.data + change->value_at,
+                  action == DT_PATCH_PUT ? change->value_bytes : 0)};
+}
+
+static int s_send_patch (const s_revert_t *self, dtctl_t *ctl, dt_bytes_t path, dt_patch_t patch)
+{
+    dt_patch_item_t *items = dt_malloc (2 * self->count * sizeof *items);
+    patch.items = items;
+    for (size_t i = self->count; i-- > 0;) {
+        if (s_removes (&self->changes[i])) {
+            items[patch.count++] = s_item (self, &self->changes[i], path, DT_PATCH_REMOVE);
+        }
     }
-    s_show (self, ctl);
-    dtctl_output_simple (ctl->out, "reverted, index %" PRIu64 "\n", index);
-    return DTCTL_EXIT_OK;
+    for (size_t i = 0; i < self->count; i++) {
+        const s_change_t *change = &self->changes[i];
+        if (change->was) {
+            items[patch.count++] =
+                s_item (self, change, path, change->was_directory ? DT_PATCH_MKDIR : DT_PATCH_PUT);
+        }
+    }
+    const dt_call_options_t options = dtctl_write_options (ctl, 0);
+    dt_result_t *result;
+    const int code = dt_client_patch (ctl->client, path, &patch, &options, &result);
+    size_t failed;
+    if (result && dt_result_patch_failed (result, &failed) && failed < patch.count) {
+        const dt_bytes_t name = items[failed].path;
+        const size_t skipped = path.bytes + (path.bytes > 0 && name.bytes > 0);
+        path = dt_bytes ((const char *) name.data - skipped, skipped + name.bytes);
+    }
+    const int rc = result && (code == DT_SUCCESS || code == DT_CAS_MISMATCH)
+                       ? s_report (self, ctl, code == DT_SUCCESS, result->index)
+                       : dtctl_fail ("revert", path, code, result);
+    dt_result_free (&result);
+    free (items);
+    return rc;
+}
+
+static void s_clear (s_revert_t *self)
+{
+    dt_txn_destroy (&self->txn);
+    dt_buffer_deinit (&self->text);
+    free (self->changes);
+    *self = (s_revert_t){0};
+}
+
+static int s_collect (s_revert_t *self, dtctl_t *ctl, dt_bytes_t path, dt_diff_range_t range)
+{
+    s_clear (self);
+    *self = (s_revert_t){.txn = dt_txn_new (), .is_kept = true};
+    int rc = dtctl_versions_diff_each (ctl, path, range.from_index, s_note, self);
+    if (rc == DTCTL_ASK_HISTORY) {
+        s_clear (self);
+        self->txn = dt_txn_new ();
+        rc = dtctl_diff_each (ctl, path, DT_META, &range, s_note, self);
+    }
+    s_build (self);
+    return rc;
+}
+
+// Find the changes. Sets the precondition of `patch` if they are to be sent as one.
+static int s_plan (s_revert_t *self, dtctl_t *ctl, dt_bytes_t path, dt_diff_range_t range,
+                   dt_patch_t *patch)
+{
+    if (patch->message.bytes == 0) {
+        const int rc = s_collect (self, ctl, path, range);
+        if (rc != 0 || !self->is_kept || self->steps <= ctl->limits.batch_items_max) {
+            return rc;
+        }
+    }
+    // The count must come before the changes, or a removal between the two would go unnoticed.
+    int rc = dtctl_census (ctl, path, patch);
+    rc = rc == 0 ? s_collect (self, ctl, path, range) : rc;
+    const s_change_t *top = self->changes;
+    if (rc == 0 && self->count > 0 && top->path_bytes == path.bytes && top->is_directory &&
+        !top->was) {
+        dtctl_complain ("revert: the directory itself did not exist then, but it stays");
+        memmove (self->changes, top + 1, --self->count * sizeof *top);
+    }
+    return rc;
 }
 
 int dtctl_revert (dtctl_t *self)
@@ -201,17 +300,19 @@ int dtctl_revert (dtctl_t *self)
     s_revert_t revert = {0};
     dt_diff_range_t range = {0};
     dt_bytes_t path = {0};
+    dt_patch_t patch = {.message = dt_text (dtctl_args_value (&self->args, "message"))};
+    if (patch.message.bytes > DT_PATCH_MESSAGE_BYTES_MAX) {
+        return dtctl_usage (self, "--message must not exceed %d bytes", DT_PATCH_MESSAGE_BYTES_MAX);
+    }
     int rc = dtctl_take_index (self, 1, &range.from_index);
     rc = rc == 0 ? dtctl_connect (self) : rc;
     rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], true, &path) : rc;
     if (rc != 0) {
         return rc;
     }
-    revert.txn = dt_txn_new ();
-    rc = dtctl_diff_each (self, path, DT_META, &range, s_note, &revert);
+    rc = s_plan (&revert, self, path, range, &patch);
     if (rc == 0) {
         const bool is_dry_run = dtctl_args_has (&self->args, "dry-run");
-        s_build (&revert);
         if (is_dry_run) {
             s_show (&revert, self);
         }
@@ -226,7 +327,11 @@ int dtctl_revert (dtctl_t *self)
             dtctl_complain ("revert: locks and temporary keys stay unchanged (%zu skipped)",
                             revert.left);
         }
-        if (revert.steps > self->limits.batch_items_max) {
+        if (revert.count == 0 && dtctl_args_has (&self->args, "undo")) {
+            dtctl_complain ("revert: there is nothing to undo at this path and index");
+        } else if (patch.if_unchanged) {
+            rc = revert.count > 0 && !is_dry_run ? s_send_patch (&revert, self, path, patch) : 0;
+        } else if (revert.steps > self->limits.batch_items_max) {
             dtctl_complain ("revert: %zu keys differ; reverting them needs %zu operations, but the "
                             "node allows %" PRIu64
                             " in one transaction; revert smaller subtrees one by one",
@@ -236,8 +341,6 @@ int dtctl_revert (dtctl_t *self)
             rc = s_send (&revert, self, path);
         }
     }
-    dt_txn_destroy (&revert.txn);
-    dt_buffer_deinit (&revert.text);
-    free (revert.changes);
+    s_clear (&revert);
     return rc;
 }

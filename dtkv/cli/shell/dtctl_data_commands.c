@@ -1,11 +1,29 @@
 // dtctl_data_commands - the part of the command table for keys, transactions and history.
 
+#include "dtkv/cli/data/dtctl_versions.h"
 #include "dtkv/cli/shell/dtctl_commands.h"
 #include "dtkv/cli/shell/dtctl_flags.h"
 
 static const char s_keys[] = "Read and write keys";
 static const char s_transactions[] = "Transactions and batches";
 static const char s_history[] = "Watches and history";
+
+static const dtctl_flag_t s_versions_flags[] = {
+    {"count", 0, "NUMBER", "keep at most this many earlier versions of each key; 0: no limit", false},
+    {"age", 0, "DURATION", "keep a version at most this long after it was replaced; 0: no limit", false},
+    {"off", 0, NULL, "stop keeping versions, and delete them", false},
+    {"yes", 'y', NULL, "do not ask for confirmation", false},
+    {0},
+};
+static const dtctl_flag_t s_log_flags[] = {
+    {"count", 'n', "NUMBER", "show only this many writes", false},
+    {"keys-only", 0, NULL, "do not show values", false},
+    {0},
+};
+static const dtctl_flag_t s_forget_flags[] = {
+    {"versions", 0, NULL, "take a path instead of INDEX, and also erase its kept values", false},
+    {0},
+};
 
 // clang-format off
 const dtctl_command_t dtctl_data_commands[] = {
@@ -197,22 +215,41 @@ const dtctl_command_t dtctl_data_commands[] = {
      "  dtctl diff app 1234\n"
      "  dtctl diff -o json . 1234 2000\n",
      dtctl_diff_flags, 1, 3, dtctl_diff},
+    {"versions", s_history, "PATH", "keep earlier versions of a subtree's keys, or show the setting",
+     "Versions are replicated, survive restarts, and count towards quotas. A version is dropped when\n"
+     "it exceeds either limit. A limit that you do not give stays as it is.\n"
+     "\n"
+     "  dtctl versions app --count 20 --age 30d\n"
+     "  dtctl versions .                   show the subtrees of this group that keep versions\n",
+     s_versions_flags, 1, 1, dtctl_versions},
+    {"log", s_history, "PATH [INDEX]", "show who changed what, when and why",
+     "PATH must be in a subtree that keeps versions (see dtctl versions). The newest write comes\n"
+     "first, or the newest one up to INDEX. Each change is shown as + (created), - (removed) or\n"
+     "~ (changed), with the old and the new value.\n"
+     "\n"
+     "  dtctl log app.db -n 5\n",
+     s_log_flags, 1, 2, dtctl_log},
     {"revert", s_history, "PATH INDEX", "roll a subtree back to its state at an earlier index",
      "The rollback is atomic. If the subtree changes while revert runs, nothing is written and the\n"
      "exit code is 4. A rollback of more than batch_items_max keys (see dtctl info) fails with exit\n"
      "code 8. Locks and temporary keys are not touched. INDEX must be recent enough to be in the\n"
      "history. You can undo a revert with another revert.\n"
+     "In a subtree that keeps versions, INDEX can be any kept index, and the limit is 200000 keys.\n"
      "Topics, their consumers, timers and producers, and the directories above them stay as they are.\n"
      "\n"
      "  dtctl revert -n app 1234           show what would change\n"
+     "  dtctl revert --undo app 1240       take back one write that dtctl log shows\n"
      "  dtctl revert app 1234\n",
      dtctl_revert_flags, 2, 2, dtctl_revert},
     {"forget", s_history, "INDEX", "discard the history up to an index (etcd: compact)",
      "Applies to all nodes of the group. Afterwards, get --at, diff and watch fail if they ask for an\n"
      "older state. Current keys and values are not affected.\n"
+     "Kept versions stay. To erase a secret, replace it and use --versions with its path. That\n"
+     "erases all earlier values at and below the path, and discards the history up to now.\n"
      "\n"
+     "  dtctl forget --versions app.db.password\n"
      "  dtctl forget 123456\n",
-     NULL, 1, 1, dtctl_forget},
+     s_forget_flags, 1, 1, dtctl_forget},
     {0},
 };
 // clang-format on

@@ -379,6 +379,8 @@ const dtctl_flag_t dtctl_diff_flags[] = {
     {0},
 };
 const dtctl_flag_t dtctl_revert_flags[] = {
+    {"undo", 0, NULL, "take back only the write at INDEX; needs kept versions", false},
+    {"message", 'm', "TEXT", "the reason for the change, which dtctl log shows", false},
     {"dry-run", 'n', NULL, "only show what would be done", false},
     {0},
 };

@@ -30,7 +30,8 @@ int dtkv_decode_versions_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
 
 static int s_refuse_lost (const s_diff_t *self, msgpack_slice_t path, dtkv_state_t state)
 {
-    return dtkv_versions_refuse (self->view->why, DTKV_COMPACTED, path, " at index %" PRIu64 " %s index %" PRIu64, self->index,
+    return dtkv_versions_refuse (self->view->why, DTKV_COMPACTED, path,
+                                 " at index %" PRIu64 " %s index %" PRIu64, self->index,
                                  state.kind == DTKV_STATE_ERASED
                                      ? "had a value that was erased; its next version begins at"
                                      : "is not kept; its versions go back to",
@@ -45,10 +46,13 @@ static bool s_must_stay (const dtkv_tree_t *tree, const dtkv_node_t *node, msgpa
             dtkv_topics_below (tree->topics, path.data, path.bytes));
 }
 
-static void s_write_item (dt_buffer_t *out, msgpack_slice_t path, dtkv_state_t before, const dtkv_node_t *node)
+static void s_write_item (dt_buffer_t *out, msgpack_slice_t path, dtkv_state_t before,
+                          const dtkv_node_t *node)
 {
     msgpack_write_array (out, 4);
-    msgpack_write_uint (out, before.kind == DTKV_STATE_ABSENT ? DTKV_DIFF_CREATED : node ? DTKV_DIFF_CHANGED : DTKV_DIFF_REMOVED);
+    msgpack_write_uint (out, before.kind == DTKV_STATE_ABSENT ? DTKV_DIFF_CREATED
+                             : node                           ? DTKV_DIFF_CHANGED
+                                                              : DTKV_DIFF_REMOVED);
     msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
     if (before.kind != DTKV_STATE_ABSENT) {
         msgpack_write_array (out, 2);
@@ -71,7 +75,9 @@ static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *o
 {
     const dtkv_tree_t *tree = self->view->tree;
     const dtkv_state_t before = dtkv_state_at (tree, &self->scope, path, self->index);
-    const bool is_in_write = before.kind == DTKV_STATE_UNKNOWN ? !self->is_write_whole : before.until_index == self->index + 1;
+    const bool is_in_write = before.kind == DTKV_STATE_UNKNOWN
+                                 ? !self->is_write_whole
+                                 : before.until_index == self->index + 1;
     if (before.until_index == 0 || (self->is_undo && !is_in_write)) {
         return 0;
     }
@@ -81,13 +87,17 @@ static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *o
     const dtkv_node_t *node = dtkv_tree_find (tree, path.data, path.bytes);
     const dtkv_state_t now = dtkv_state_of_node (node);
     raft_pacer_charge (tree->pacer, dtkv_cost_of_item (before.value.bytes));
-    if (dtkv_state_equals (before, now) || (before.kind == DTKV_STATE_ABSENT && s_must_stay (tree, node, path))) {
+    if (dtkv_state_equals (before, now) ||
+        (before.kind == DTKV_STATE_ABSENT && s_must_stay (tree, node, path))) {
         return 0;
     }
-    const dtkv_state_t after = self->is_undo ? dtkv_state_at (tree, &self->scope, path, self->index + 1) : now;
+    const dtkv_state_t after =
+        self->is_undo ? dtkv_state_at (tree, &self->scope, path, self->index + 1) : now;
     if (!dtkv_state_equals (after, now)) {
         return dtkv_versions_refuse (self->view->why, DTKV_CAS_MISMATCH, path,
-                                     " was changed again at index %" PRIu64 "; undo the later changes first", after.until_index);
+                                     " was changed again at index %" PRIu64
+                                     "; undo the later changes first",
+                                     after.until_index);
     }
     s_write_item (out, path, before, node);
     return 0;
@@ -97,8 +107,10 @@ static int s_write_page (const s_diff_t *self, const dtkv_request_t *request, dt
 {
     const dtkv_versions_t *versions = self->view->tree->versions;
     const msgpack_slice_t top = {request->path.data, request->path.bytes};
-    const dtkv_row_t *row = request->after.bytes > 0 ? dtkv_versions_seek (versions, top.bytes, request->after, UINT64_MAX, false)
-                                                     : dtkv_versions_seek (versions, top.bytes, top, 0, false);
+    const dtkv_row_t *row =
+        request->after.bytes > 0
+            ? dtkv_versions_seek (versions, top.bytes, request->after, UINT64_MAX, false)
+            : dtkv_versions_seek (versions, top.bytes, top, 0, false);
     const dtkv_row_t *done = NULL;
     dt_buffer_t buffer = {0};
     dtkv_page_t page;
@@ -128,21 +140,24 @@ static int s_write_page (const s_diff_t *self, const dtkv_request_t *request, dt
 
 static int s_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
-    s_diff_t self = {.view = view, .index = request->number - request->mode, .is_undo = request->mode};
+    s_diff_t self = {
+        .view = view, .index = request->number - request->mode, .is_undo = request->mode};
     const int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
     if (code) {
         return code;
     }
     if (request->number > view->applied_index) {
-        return dtkv_topic_refuse (view->why, DTKV_CLIENT_REQ_ERROR, "index %" PRIu64 " is in the future", request->number);
+        return dtkv_topic_refuse (view->why, DTKV_CLIENT_REQ_ERROR,
+                                  "index %" PRIu64 " is in the future", request->number);
     }
     if (self.index < self.scope.oldest_index) {
         return s_refuse_lost (&self, (msgpack_slice_t){request->path.data, request->path.bytes},
                               (dtkv_state_t){.until_index = self.scope.oldest_index});
     }
     dt_buffer_t key = {0};
-    const dtkv_row_t *write = dtkv_rows_get (&view->tree->versions->rows,
-                                             dtkv_write_key (&key, &self.scope, request->number, (msgpack_slice_t){0}));
+    const dtkv_row_t *write =
+        dtkv_rows_get (&view->tree->versions->rows,
+                       dtkv_write_key (&key, &self.scope, request->number, (msgpack_slice_t){0}));
     dt_buffer_deinit (&key);
     self.is_write_whole = write && dtkv_row_word (write, DTKV_WRITE_EXTENT) == DTKV_EXTENT_ALL;
     return s_write_page (&self, request, reply);

@@ -36,7 +36,8 @@ static bool s_add (s_log_t *self, const dtkv_row_t *write, const dtkv_row_t *cha
 {
     const msgpack_slice_t path = change ? dtkv_versions_row_path (change, &self->path) : self->top;
     const dtkv_row_t *version =
-        change ? dtkv_versions_seek (self->tree->versions, path.bytes, path, self->index, true) : NULL;
+        change ? dtkv_versions_seek (self->tree->versions, path.bytes, path, self->index, true)
+               : NULL;
     const dtkv_state_t unknown = {.kind = DTKV_STATE_UNKNOWN};
     const dtkv_state_t after = change ? (dtkv_state_t){.kind = dtkv_row_word (change, 0)} : unknown;
     const msgpack_slice_t text = dtkv_row_data (write, DTKV_WRITE_WORDS);
@@ -52,7 +53,9 @@ static bool s_add (s_log_t *self, const dtkv_row_t *write, const dtkv_row_t *cha
     msgpack_write_bool (out, dtkv_row_word (write, DTKV_WRITE_EXTENT) == DTKV_EXTENT_ALL);
     msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
     s_write_state (out, version ? dtkv_state_of_row (version) : unknown);
-    s_write_state (out, after.kind == DTKV_STATE_KEY ? dtkv_state_at (self->tree, &self->scope, path, self->index) : after);
+    s_write_state (out, after.kind == DTKV_STATE_KEY
+                            ? dtkv_state_at (self->tree, &self->scope, path, self->index)
+                            : after);
     if (!dtkv_page_keep (&self->page, start)) {
         return false;
     }
@@ -66,7 +69,8 @@ static bool s_step (s_log_t *self)
 {
     const dtkv_rows_t *rows = &self->tree->versions->rows;
     const dtkv_row_t *write = dtkv_rows_from (
-        rows, dtkv_write_key (&self->key, &self->scope, self->index, (msgpack_slice_t){0}), DTKV_WRITE_SCOPE_BYTES);
+        rows, dtkv_write_key (&self->key, &self->scope, self->index, (msgpack_slice_t){0}),
+        DTKV_WRITE_SCOPE_BYTES);
     const uint64_t index = write ? dtkv_versions_row_index (write) : 0;
     if (index != self->index) {
         self->index = index;
@@ -77,9 +81,11 @@ static bool s_step (s_log_t *self)
     }
     const bool begins = self->after.bytes == 0;
     const msgpack_slice_t key = dtkv_write_key (
-        &self->key, &self->scope, index, begins ? self->top : (msgpack_slice_t){self->after.data, self->after.bytes});
+        &self->key, &self->scope, index,
+        begins ? self->top : (msgpack_slice_t){self->after.data, self->after.bytes});
     const size_t shared = DTKV_WRITE_KEY_BYTES + self->top.bytes + 1;
-    const dtkv_row_t *change = begins ? dtkv_rows_from (rows, key, shared) : dtkv_rows_after (rows, key, shared);
+    const dtkv_row_t *change =
+        begins ? dtkv_rows_from (rows, key, shared) : dtkv_rows_after (rows, key, shared);
     if (change || (begins && dtkv_row_word (write, DTKV_WRITE_EXTENT) == DTKV_EXTENT_GAP)) {
         return s_add (self, write, change);
     }
@@ -107,7 +113,8 @@ int dtkv_versions_log (const dtkv_view_t *view, const dtkv_request_t *request, d
     }
     dtkv_page_close (&self.page);
     msgpack_write_uint (reply, self.index);
-    msgpack_write_bin (reply, self.after.bytes ? self.after.data : self.top.data, (uint32_t) self.after.bytes);
+    msgpack_write_bin (reply, self.after.bytes ? self.after.data : self.top.data,
+                       (uint32_t) self.after.bytes);
     dt_buffer_deinit (&self.after);
     dt_buffer_deinit (&self.key);
     dt_buffer_deinit (&self.path);

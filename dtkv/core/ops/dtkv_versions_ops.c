@@ -32,13 +32,14 @@ static msgpack_slice_t s_top (const dtkv_scope_t *scope)
     return (msgpack_slice_t){scope->path, scope->path_bytes};
 }
 
-int dtkv_versions_lookup (const dtkv_tree_t *tree, const dtkv_request_t *request, dtkv_scope_t *scope,
-                          dt_buffer_t *why)
+int dtkv_versions_lookup (const dtkv_tree_t *tree, const dtkv_request_t *request,
+                          dtkv_scope_t *scope, dt_buffer_t *why)
 {
     const dtkv_path_t *path = &request->path;
     if (!dtkv_scope_first (tree->versions, path->data, path->bytes, scope) ||
         scope->path_bytes > path->bytes || !dtkv_scope_is_on (scope)) {
-        (void) dtkv_topic_refuse (why, 0, "the path is not in a subtree that keeps versions (see dtctl versions)");
+        (void) dtkv_topic_refuse (
+            why, 0, "the path is not in a subtree that keeps versions (see dtctl versions)");
         return DTKV_NOT_FOUND;
     }
     // Permissions were checked for the path, so the cursor must not lead out of it.
@@ -53,9 +54,10 @@ int dtkv_versions_judge_leaving (const dtkv_tree_t *tree, const dtkv_path_t *pat
 {
     dtkv_scope_t scope;
     return dtkv_scope_first (tree->versions, path->data, path->bytes, &scope)
-               ? dtkv_versions_refuse (why, code, s_top (&scope),
-                                       " keeps versions, so all of it must stay in this group; dtctl "
-                                       "versions --off deletes the versions")
+               ? dtkv_versions_refuse (
+                     why, code, s_top (&scope),
+                     " keeps versions, so all of it must stay in this group; dtctl "
+                     "versions --off deletes the versions")
                : 0;
 }
 
@@ -85,12 +87,15 @@ static int s_judge_new (const dtkv_context_t *self, const dtkv_path_t *path)
     if (path->bytes == 0 || path->data[0] == '@' || path->bytes > DTKV_SCOPE_PATH_BYTES_MAX) {
         return dtkv_topic_refuse (self->why, DTKV_INVALID_KEY,
                                   "a path that keeps versions cannot be the root, begin with @, or "
-                                  "have more than %d bytes", DTKV_SCOPE_PATH_BYTES_MAX);
+                                  "have more than %d bytes",
+                                  DTKV_SCOPE_PATH_BYTES_MAX);
     }
-    if (dtkv_mounts_below (&tree->mounts, path->data, path->bytes) || s_is_moving (&tree->migration.departure, path)) {
-        return dtkv_topic_refuse (self->why, DTKV_MOUNT_POINT,
-                                  "a subtree that keeps versions must be in one group, but this one "
-                                  "contains a mount point or is being moved");
+    if (dtkv_mounts_below (&tree->mounts, path->data, path->bytes) ||
+        s_is_moving (&tree->migration.departure, path)) {
+        return dtkv_topic_refuse (
+            self->why, DTKV_MOUNT_POINT,
+            "a subtree that keeps versions must be in one group, but this one "
+            "contains a mount point or takes part in a move");
     }
     uint32_t count = 0;
     dtkv_scope_t scope;
@@ -101,7 +106,8 @@ static int s_judge_new (const dtkv_context_t *self, const dtkv_path_t *path)
     return count < DTKV_SCOPES_MAX
                ? 0
                : dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
-                                    "at most %d subtrees of a group can keep versions", DTKV_SCOPES_MAX);
+                                    "at most %d subtrees of a group can keep versions",
+                                    DTKV_SCOPES_MAX);
 }
 
 // Find or make the scope that the request is about.
@@ -110,16 +116,20 @@ static int s_open (const dtkv_context_t *self, const dtkv_request_t *request, dt
     const dtkv_path_t *path = &request->path;
     const bool turns_on = request->items_max > 0 || request->number > 0;
     if (dtkv_scope_first (self->tree->versions, path->data, path->bytes, scope)) {
-        const char *fault = turns_on && !dtkv_scope_is_on (scope)
-                                ? " is still deleting its versions; try again in a moment"
-                            : scope->path_bytes != path->bytes
-                                ? " keeps versions, so a path above or below it cannot have a setting of its own"
-                                : NULL;
-        return fault ? dtkv_versions_refuse (self->why, DTKV_CAS_MISMATCH, s_top (scope), "%s", fault) : 0;
+        const char *fault =
+            turns_on && !dtkv_scope_is_on (scope)
+                ? " is still deleting its versions; try again in a moment"
+            : scope->path_bytes != path->bytes
+                ? " keeps versions, so a path above or below it cannot have a setting of its own"
+                : NULL;
+        return fault
+                   ? dtkv_versions_refuse (self->why, DTKV_CAS_MISMATCH, s_top (scope), "%s", fault)
+                   : 0;
     }
     *scope = (dtkv_scope_t){.id = self->change.index, .oldest_index = self->change.index};
-    const int code = turns_on ? s_judge_new (self, path)
-                              : dtkv_topic_refuse (self->why, DTKV_NOT_FOUND, "the path keeps no versions");
+    const int code =
+        turns_on ? s_judge_new (self, path)
+                 : dtkv_topic_refuse (self->why, DTKV_NOT_FOUND, "the path keeps no versions");
     if (!code) {
         scope->path_bytes = path->bytes;
         memcpy (scope->path, path->data, path->bytes);
@@ -197,22 +207,25 @@ int dtkv_versions_forget (dtkv_context_t *self, const dtkv_request_t *request)
     }
     dtkv_versions_t *versions = self->tree->versions;
     const msgpack_slice_t top = {request->path.data, request->path.bytes};
-    const dtkv_row_t *row = dtkv_versions_seek (versions, top.bytes, request->after.bytes ? request->after : top,
-                                                request->number, false);
+    const dtkv_row_t *row = dtkv_versions_seek (
+        versions, top.bytes, request->after.bytes ? request->after : top, request->number, false);
     uint64_t erased = 0;
     for (uint32_t i = 0; row && i < DTKV_VERSIONS_STEP; i++) {
-        const dtkv_row_t *next = dtkv_rows_after (&versions->rows, dtkv_row_key (row), top.bytes + 2);
+        const dtkv_row_t *next =
+            dtkv_rows_after (&versions->rows, dtkv_row_key (row), top.bytes + 2);
         if (dtkv_row_word (row, DTKV_VERSION_KIND) == DTKV_STATE_KEY) {
             const uint64_t words[] = {DTKV_STATE_ERASED, dtkv_row_word (row, DTKV_VERSION_SINCE),
                                       dtkv_row_word (row, DTKV_VERSION_NUMBER)};
-            dtkv_scope_put (versions, &scope, dtkv_row_key (row), (dtkv_row_value_t){words, DTKV_VERSION_WORDS, {0}});
+            dtkv_scope_put (versions, &scope, dtkv_row_key (row),
+                            (dtkv_row_value_t){words, DTKV_VERSION_WORDS, {0}});
             erased++;
         }
         row = next;
     }
     dtkv_scope_store (versions, &scope);
     dt_buffer_t buffer = {0};
-    const msgpack_slice_t next = row ? dtkv_versions_row_path (row, &buffer) : (msgpack_slice_t){top.data, 0};
+    const msgpack_slice_t next =
+        row ? dtkv_versions_row_path (row, &buffer) : (msgpack_slice_t){top.data, 0};
     msgpack_write_array (self->body, 3);
     msgpack_write_uint (self->body, erased);
     msgpack_write_uint (self->body, row ? dtkv_versions_row_index (row) : 0);

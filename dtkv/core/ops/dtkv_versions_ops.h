@@ -12,8 +12,8 @@ int dtkv_versions_refuse (dt_buffer_t *why, int code, msgpack_slice_t path, cons
 
 // Find the scope that keeps versions of the request's path, and check the cursor `after`. Returns 0,
 // DTKV_NOT_FOUND or DTKV_INVALID_CURSOR.
-int dtkv_versions_lookup (const dtkv_tree_t *tree, const dtkv_request_t *request, dtkv_scope_t *scope,
-                          dt_buffer_t *why);
+int dtkv_versions_lookup (const dtkv_tree_t *tree, const dtkv_request_t *request,
+                          dtkv_scope_t *scope, dt_buffer_t *why);
 
 // 0, or `code` if a path cannot go to another group because versions are kept at, above or below it.
 int dtkv_versions_judge_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, int code,

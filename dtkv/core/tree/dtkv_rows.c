@@ -53,7 +53,8 @@ static const dtkv_row_t *s_at (const dtkv_rows_t *self, dtkv_position_t at, msgp
 const dtkv_row_t *dtkv_rows_get (const dtkv_rows_t *self, msgpack_slice_t key)
 {
     dtkv_position_t at;
-    return dtkv_order_find (&self->order, key.data, key.bytes, &at) ? s_at (self, at, key, 0) : NULL;
+    return dtkv_order_find (&self->order, key.data, key.bytes, &at) ? s_at (self, at, key, 0)
+                                                                    : NULL;
 }
 
 const dtkv_row_t *dtkv_rows_from (const dtkv_rows_t *self, msgpack_slice_t key, size_t shared)

@@ -126,7 +126,8 @@ bool dtkv_scope_next (const dtkv_versions_t *self, size_t path_bytes, dtkv_scope
 {
     uint8_t buffer[SCOPE_KEY_BYTES_MAX];
     return scope->path_bytes > path_bytes &&
-           s_load (dtkv_rows_after (&self->rows, s_scope_key (buffer, scope->path, scope->path_bytes),
+           s_load (dtkv_rows_after (&self->rows,
+                                    s_scope_key (buffer, scope->path, scope->path_bytes),
                                     1 + path_bytes + (path_bytes > 0)),
                    scope);
 }
@@ -144,7 +145,8 @@ void dtkv_scope_store (dtkv_versions_t *self, const dtkv_scope_t *scope)
     const uint64_t words[] = {scope->id,           scope->count,    scope->keep_ms,
                               scope->oldest_index, scope->versions, scope->bytes};
     if (dtkv_scope_is_on (scope) || scope->bytes > 0) {
-        dtkv_rows_put (&self->rows, key, (dtkv_row_value_t){words, sizeof words / sizeof *words, {0}});
+        dtkv_rows_put (&self->rows, key,
+                       (dtkv_row_value_t){words, sizeof words / sizeof *words, {0}});
     } else {
         dtkv_rows_remove (&self->rows, dtkv_rows_get (&self->rows, key));
     }
@@ -221,8 +223,8 @@ const dtkv_row_t *dtkv_versions_seek (const dtkv_versions_t *self, size_t top_by
                                       msgpack_slice_t path, uint64_t index, bool is_exact)
 {
     dt_buffer_t key = {0};
-    const dtkv_row_t *row =
-        dtkv_rows_from (&self->rows, dtkv_version_key (&key, path, index), top_bytes + 2 + is_exact);
+    const dtkv_row_t *row = dtkv_rows_from (&self->rows, dtkv_version_key (&key, path, index),
+                                            top_bytes + 2 + is_exact);
     dt_buffer_deinit (&key);
     return row;
 }
@@ -248,8 +250,8 @@ bool dtkv_state_equals (dtkv_state_t one, dtkv_state_t other)
                                                          other.value.data, other.value.bytes) == 0;
 }
 
-dtkv_state_t dtkv_state_at (const dtkv_tree_t *tree, const dtkv_scope_t *scope, msgpack_slice_t path,
-                            uint64_t index)
+dtkv_state_t dtkv_state_at (const dtkv_tree_t *tree, const dtkv_scope_t *scope,
+                            msgpack_slice_t path, uint64_t index)
 {
     if (index < scope->oldest_index) {
         return (dtkv_state_t){.kind = DTKV_STATE_UNKNOWN, .until_index = scope->oldest_index};

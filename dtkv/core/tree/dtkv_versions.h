@@ -85,7 +85,6 @@ typedef struct dtkv_versions {
     dtkv_rows_t touched; // The state that each path had before it, under its V key for index 0.
     dtkv_rows_t gaps;    // The paths of the scopes in which it has changed too much.
     uint64_t visits;
-    msgpack_slice_t message; // Borrowed from its request.
 } dtkv_versions_t;
 
 // The versions of a tree, which are created at the first call.
@@ -142,8 +141,8 @@ dtkv_state_t dtkv_state_of_row (const dtkv_row_t *row);
 bool dtkv_state_equals (dtkv_state_t one, dtkv_state_t other);
 
 // The state that a path in a scope had once the entry `index` was applied.
-dtkv_state_t dtkv_state_at (const dtkv_tree_t *tree, const dtkv_scope_t *scope, msgpack_slice_t path,
-                            uint64_t index);
+dtkv_state_t dtkv_state_at (const dtkv_tree_t *tree, const dtkv_scope_t *scope,
+                            msgpack_slice_t path, uint64_t index);
 
 // --- dtkv_versions_record.c ---
 
@@ -153,7 +152,8 @@ void dtkv_versions_touch (dtkv_tree_t *tree, const dtkv_node_t *node, const dtkv
                           bool is_new);
 
 // The same, but quick if the tree has no versions.
-static inline void dtkv_versions_notice (dtkv_tree_t *tree, const dtkv_node_t *node, const dtkv_path_t *path, bool is_new)
+static inline void dtkv_versions_notice (dtkv_tree_t *tree, const dtkv_node_t *node,
+                                         const dtkv_path_t *path, bool is_new)
 {
     if (__builtin_expect (tree->versions != NULL, 0)) {
         dtkv_versions_touch (tree, node, path, is_new);
@@ -167,9 +167,14 @@ void dtkv_versions_touch_span (dtkv_tree_t *tree, const dtkv_directory_t *direct
 // Forget what the entry has touched, because all its changes were taken back.
 void dtkv_versions_discard (dtkv_versions_t *self);
 
-// At the end of each entry: make a version of each touched path that is different now.
+typedef struct {
+    msgpack_slice_t name;
+    msgpack_slice_t message;
+} dtkv_author_t;
+
+// At the end of an entry that has visits or gaps: make a version of each touched path that is different now.
 void dtkv_versions_settle (dtkv_tree_t *tree, const dtkv_change_t *change, uint64_t now_ms,
-                           msgpack_slice_t writer_name);
+                           dtkv_author_t author);
 
 // --- dtkv_versions_trim.c ---
 

@@ -29,7 +29,8 @@ static void s_touch_one (dtkv_tree_t *tree, const dtkv_node_t *node, bool is_new
     dt_buffer_t path = {0};
     dt_buffer_t buffer = {0};
     dtkv_node_path (node, &path);
-    const msgpack_slice_t key = dtkv_version_key (&buffer, (msgpack_slice_t){path.data, path.bytes}, 0);
+    const msgpack_slice_t key =
+        dtkv_version_key (&buffer, (msgpack_slice_t){path.data, path.bytes}, 0);
     if (!dtkv_rows_get (touched, key)) {
         const dtkv_state_t state = dtkv_state_of_node (is_new ? NULL : node);
         const uint64_t words[DTKV_VERSION_WORDS] = {state.kind};
@@ -53,7 +54,8 @@ static void s_touch_subtree (dtkv_tree_t *tree, const dtkv_scope_t *scope, const
     }
     dtkv_walk_t walk;
     dtkv_walk_init (&walk, dtkv_node_directory (top), NULL, 0);
-    for (const dtkv_node_t *node; (node = dtkv_walk_next (&walk)) && s_admit (tree->versions, scope, 0);) {
+    for (const dtkv_node_t *node;
+         (node = dtkv_walk_next (&walk)) && s_admit (tree->versions, scope, 0);) {
         s_touch_one (tree, node, is_new);
     }
     dtkv_walk_deinit (&walk);
@@ -70,7 +72,8 @@ void dtkv_versions_touch (dtkv_tree_t *tree, const dtkv_node_t *node, const dtkv
          has = dtkv_scope_next (tree->versions, path->bytes, &scope)) {
         const bool is_inside = scope.path_bytes <= path->bytes;
         s_touch_subtree (tree, &scope,
-                         is_inside ? node : dtkv_tree_find (tree, scope.path, scope.path_bytes), is_new);
+                         is_inside ? node : dtkv_tree_find (tree, scope.path, scope.path_bytes),
+                         is_new);
         raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS);
     }
 }
@@ -109,7 +112,7 @@ typedef struct {
     dtkv_tree_t *tree;
     const dtkv_change_t *change;
     uint64_t now_ms;
-    msgpack_slice_t writer_name;
+    dtkv_author_t author;
     dtkv_scope_t scope; // The one that is being settled.
     dt_buffer_t key;    // Scratch space.
     dt_buffer_t path;   // Likewise.
@@ -117,7 +120,8 @@ typedef struct {
 
 static void s_open_scope (s_settling_t *self, msgpack_slice_t path)
 {
-    const bool exists = dtkv_scope_first (self->tree->versions, path.data, path.bytes, &self->scope);
+    const bool exists =
+        dtkv_scope_first (self->tree->versions, path.data, path.bytes, &self->scope);
     dt_assert (exists);
 }
 
@@ -125,13 +129,14 @@ static void s_add_write (s_settling_t *self, dtkv_extent_t extent)
 {
     dtkv_versions_t *versions = self->tree->versions;
     const uint64_t words[] = {self->change->wall_ms, self->now_ms, self->change->writer, extent,
-                              self->writer_name.bytes};
+                              self->author.name.bytes};
     dt_buffer_t text = {0};
-    dt_buffer_append (&text, self->writer_name.data, self->writer_name.bytes);
-    dt_buffer_append (&text, versions->message.data, versions->message.bytes);
-    dtkv_scope_put (versions, &self->scope,
-                    dtkv_write_key (&self->key, &self->scope, self->change->index, (msgpack_slice_t){0}),
-                    (dtkv_row_value_t){words, DTKV_WRITE_WORDS, {text.data, text.bytes}});
+    dt_buffer_append (&text, self->author.name.data, self->author.name.bytes);
+    dt_buffer_append (&text, self->author.message.data, self->author.message.bytes);
+    dtkv_scope_put (
+        versions, &self->scope,
+        dtkv_write_key (&self->key, &self->scope, self->change->index, (msgpack_slice_t){0}),
+        (dtkv_row_value_t){words, DTKV_WRITE_WORDS, {text.data, text.bytes}});
     dt_buffer_deinit (&text);
     dtkv_scope_store (versions, &self->scope);
     dtkv_versions_schedule (versions, &self->scope);
@@ -141,7 +146,8 @@ static void s_add_write (s_settling_t *self, dtkv_extent_t extent)
 static bool s_add_version (s_settling_t *self, msgpack_slice_t path, dtkv_state_t before)
 {
     dtkv_versions_t *versions = self->tree->versions;
-    const dtkv_state_t after = dtkv_state_of_node (dtkv_tree_find (self->tree, path.data, path.bytes));
+    const dtkv_state_t after =
+        dtkv_state_of_node (dtkv_tree_find (self->tree, path.data, path.bytes));
     if (dtkv_state_equals (before, after)) {
         return false;
     }
@@ -172,7 +178,8 @@ static void s_settle_scope (s_settling_t *self, const dtkv_row_t *row)
         has_changed |= !has_gap && s_add_version (self, dtkv_versions_row_path (row, &self->path),
                                                   dtkv_state_of_row (row));
         raft_pacer_charge (self->tree->pacer, VERSION_NS + row->name_bytes + row->value_bytes);
-        const dtkv_row_t *next = dtkv_rows_after (touched, dtkv_row_key (row), self->scope.path_bytes + 2);
+        const dtkv_row_t *next =
+            dtkv_rows_after (touched, dtkv_row_key (row), self->scope.path_bytes + 2);
         dtkv_rows_remove (touched, row);
         row = next;
     }
@@ -182,24 +189,21 @@ static void s_settle_scope (s_settling_t *self, const dtkv_row_t *row)
 }
 
 void dtkv_versions_settle (dtkv_tree_t *tree, const dtkv_change_t *change, uint64_t now_ms,
-                           msgpack_slice_t writer_name)
+                           dtkv_author_t author)
 {
     dtkv_versions_t *versions = tree->versions;
     const msgpack_slice_t none = {0};
-    if (versions->visits > 0 || versions->gaps.bytes > 0) {
-        s_settling_t self = {.tree = tree, .change = change, .now_ms = now_ms, .writer_name = writer_name};
-        for (const dtkv_row_t *gap; (gap = dtkv_rows_after (&versions->gaps, none, 0));) {
-            s_open_scope (&self, dtkv_row_key (gap));
-            self.scope.oldest_index = change->index;
-            s_add_write (&self, DTKV_EXTENT_GAP);
-            dtkv_rows_remove (&versions->gaps, gap);
-        }
-        for (const dtkv_row_t *row; (row = dtkv_rows_after (&versions->touched, none, 0));) {
-            s_settle_scope (&self, row);
-        }
-        dt_buffer_deinit (&self.key);
-        dt_buffer_deinit (&self.path);
-        dtkv_versions_discard (versions);
+    s_settling_t self = {.tree = tree, .change = change, .now_ms = now_ms, .author = author};
+    for (const dtkv_row_t *gap; (gap = dtkv_rows_after (&versions->gaps, none, 0));) {
+        s_open_scope (&self, dtkv_row_key (gap));
+        self.scope.oldest_index = change->index;
+        s_add_write (&self, DTKV_EXTENT_GAP);
+        dtkv_rows_remove (&versions->gaps, gap);
     }
-    versions->message = none;
+    for (const dtkv_row_t *row; (row = dtkv_rows_after (&versions->touched, none, 0));) {
+        s_settle_scope (&self, row);
+    }
+    dt_buffer_deinit (&self.key);
+    dt_buffer_deinit (&self.path);
+    dtkv_versions_discard (versions);
 }

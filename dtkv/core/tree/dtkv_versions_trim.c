@@ -25,13 +25,15 @@ static void s_shrink_write (dtkv_versions_t *self, dtkv_scope_t *scope, const dt
         for (size_t i = 0; i < DTKV_WRITE_WORDS; i++) {
             words[i] = i == DTKV_WRITE_EXTENT ? DTKV_EXTENT_SOME : dtkv_row_word (write, i);
         }
-        dtkv_scope_put (self, scope, dtkv_row_key (write),
-                        (dtkv_row_value_t){words, DTKV_WRITE_WORDS, dtkv_row_data (write, DTKV_WRITE_WORDS)});
+        dtkv_scope_put (
+            self, scope, dtkv_row_key (write),
+            (dtkv_row_value_t){words, DTKV_WRITE_WORDS, dtkv_row_data (write, DTKV_WRITE_WORDS)});
     }
 }
 
 // The path is empty for a gap.
-static void s_drop (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t path, uint64_t index)
+static void s_drop (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t path,
+                    uint64_t index)
 {
     if (path.bytes > 0) {
         dtkv_scope_remove (self, scope, dtkv_versions_seek (self, path.bytes, path, index, true));
@@ -51,7 +53,9 @@ bool dtkv_versions_trim_path (dtkv_versions_t *self, dtkv_scope_t *scope, msgpac
     const dtkv_row_t *last = dtkv_rows_before (&self->rows, end, end.bytes - 8);
     const dtkv_row_t *first = dtkv_versions_seek (self, path.bytes, path, 0, true);
     dt_buffer_deinit (&buffer);
-    if (!last || dtkv_row_word (last, DTKV_VERSION_NUMBER) - dtkv_row_word (first, DTKV_VERSION_NUMBER) < scope->count) {
+    if (!last ||
+        dtkv_row_word (last, DTKV_VERSION_NUMBER) - dtkv_row_word (first, DTKV_VERSION_NUMBER) <
+            scope->count) {
         return false;
     }
     s_drop (self, scope, path, dtkv_versions_row_index (first));
@@ -74,12 +78,14 @@ static const dtkv_row_t *s_cursor (const dtkv_versions_t *self, const dtkv_scope
 }
 
 // Continue at a version next time, or end if it is NULL.
-static void s_set_cursor (dtkv_versions_t *self, const dtkv_scope_t *scope, const dtkv_row_t *version)
+static void s_set_cursor (dtkv_versions_t *self, const dtkv_scope_t *scope,
+                          const dtkv_row_t *version)
 {
     dt_buffer_t key = {0};
     dtkv_rows_remove (&self->rows, s_cursor (self, scope));
     if (version) {
-        dtkv_rows_put (&self->rows, s_cursor_key (&key, scope), (dtkv_row_value_t){.data = dtkv_row_key (version)});
+        dtkv_rows_put (&self->rows, s_cursor_key (&key, scope),
+                       (dtkv_row_value_t){.data = dtkv_row_key (version)});
     }
     dt_buffer_deinit (&key);
 }
@@ -87,7 +93,8 @@ static void s_set_cursor (dtkv_versions_t *self, const dtkv_scope_t *scope, cons
 void dtkv_versions_recount (dtkv_versions_t *self, const dtkv_scope_t *scope)
 {
     const msgpack_slice_t top = {scope->path, scope->path_bytes};
-    s_set_cursor (self, scope, scope->count > 0 ? dtkv_versions_seek (self, top.bytes, top, 0, false) : NULL);
+    s_set_cursor (self, scope,
+                  scope->count > 0 ? dtkv_versions_seek (self, top.bytes, top, 0, false) : NULL);
 }
 
 static void s_trim_by_count (dtkv_versions_t *self, dtkv_scope_t *scope, uint32_t *budget)
@@ -98,7 +105,8 @@ static void s_trim_by_count (dtkv_versions_t *self, dtkv_scope_t *scope, uint32_
     }
     const msgpack_slice_t key = dtkv_row_data (cursor, 0);
     const size_t shared = scope->path_bytes + 2;
-    const dtkv_row_t *row = key.bytes > shared && key.data[0] == 'V' ? dtkv_rows_from (&self->rows, key, shared) : NULL;
+    const dtkv_row_t *row =
+        key.bytes > shared && key.data[0] == 'V' ? dtkv_rows_from (&self->rows, key, shared) : NULL;
     dt_buffer_t buffer = {0};
     for (; row && *budget > 0; --*budget) {
         const msgpack_slice_t path = dtkv_versions_row_path (row, &buffer);
@@ -110,22 +118,28 @@ static void s_trim_by_count (dtkv_versions_t *self, dtkv_scope_t *scope, uint32_
 }
 
 // When the scope's oldest write expires. *last is the last row of that write, or NULL.
-static uint64_t s_expiry_ms (const dtkv_versions_t *self, const dtkv_scope_t *scope, const dtkv_row_t **last)
+static uint64_t s_expiry_ms (const dtkv_versions_t *self, const dtkv_scope_t *scope,
+                             const dtkv_row_t **last)
 {
     dt_buffer_t key = {0};
-    *last = dtkv_rows_before (&self->rows, dtkv_write_key (&key, scope, 0, s_no_path), DTKV_WRITE_SCOPE_BYTES);
+    *last = dtkv_rows_before (&self->rows, dtkv_write_key (&key, scope, 0, s_no_path),
+                              DTKV_WRITE_SCOPE_BYTES);
     dt_buffer_deinit (&key);
     if (!*last || (scope->keep_ms == 0 && scope->count > 0)) {
         return UINT64_MAX;
     }
     const dtkv_row_t *write = s_write_row (self, scope, dtkv_versions_row_index (*last), s_no_path);
-    return write && scope->keep_ms > 0 ? dtkv_row_word (write, DTKV_WRITE_CLUSTER_MS) + scope->keep_ms : AT_ONCE_MS;
+    return write && scope->keep_ms > 0
+               ? dtkv_row_word (write, DTKV_WRITE_CLUSTER_MS) + scope->keep_ms
+               : AT_ONCE_MS;
 }
 
-static void s_trim_by_age (dtkv_versions_t *self, dtkv_scope_t *scope, uint64_t now_ms, uint32_t *budget)
+static void s_trim_by_age (dtkv_versions_t *self, dtkv_scope_t *scope, uint64_t now_ms,
+                           uint32_t *budget)
 {
     dt_buffer_t path = {0};
-    for (const dtkv_row_t *row; *budget > 0 && s_expiry_ms (self, scope, &row) <= now_ms && row; --*budget) {
+    for (const dtkv_row_t *row; *budget > 0 && s_expiry_ms (self, scope, &row) <= now_ms && row;
+         --*budget) {
         const uint64_t index = dtkv_versions_row_index (row);
         scope->oldest_index = index > scope->oldest_index ? index : scope->oldest_index;
         s_drop (self, scope, dtkv_versions_row_path (row, &path), index);
@@ -165,7 +179,8 @@ void dtkv_versions_schedule_all (dtkv_versions_t *self)
 {
     dtkv_scope_t scope;
     self->due_ms = UINT64_MAX;
-    for (bool has = dtkv_scope_first (self, NULL, 0, &scope); has; has = dtkv_scope_next (self, 0, &scope)) {
+    for (bool has = dtkv_scope_first (self, NULL, 0, &scope); has;
+         has = dtkv_scope_next (self, 0, &scope)) {
         dtkv_versions_schedule (self, &scope);
     }
 }

@@ -1,0 +1,123 @@
+// dtctl_log - the command log: who changed what in a subtree that keeps versions.
+
+#include <inttypes.h>
+
+#include "dtkv/cli/data/dtctl_versions.h"
+#include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/dt_client_versions.h"
+
+static const char *const s_kinds[] = {"absent", "key", "directory", "erased", "unknown"};
+
+typedef struct {
+    dtctl_output_t *out;
+    bool has_values;
+    uint64_t writes_left; // How many more writes may be shown.
+    uint64_t index;       // Of the last write that was shown; 0 before the first.
+} s_log_t;
+
+static void s_print_write (const s_log_t *self, const dt_version_t *version)
+{
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text, "%sindex %" PRIu64 "  ", self->index ? "\n" : "", version->index);
+    dtctl_text_time (&text, version->time_ms);
+    if (version->writer_name.bytes > 0) {
+        dt_buffer_printf (&text, "  by ");
+        dtctl_text_escape (&text, version->writer_name.data, version->writer_name.bytes);
+    } else if (version->writer != 0) {
+        dt_buffer_printf (&text, "  by client %" PRIu64, version->writer);
+    }
+    if (!version->is_complete) {
+        dt_buffer_printf (&text, "  (%s)",
+                          version->before.kind == DT_STATE_UNKNOWN
+                              ? "too large to keep"
+                              : "some changes are no longer kept");
+    }
+    if (version->message.bytes > 0) {
+        dt_buffer_printf (&text, "\n    ");
+        dtctl_text_escape (&text, version->message.data, version->message.bytes);
+    }
+    dt_buffer_printf (&text, "\n");
+    dtctl_output_simple_raw (self->out, text.data, text.bytes);
+    dt_buffer_deinit (&text);
+}
+
+static void s_print_state (const s_log_t *self, const char *field, dt_state_t state)
+{
+    if (self->has_values && state.kind == DT_STATE_KEY) {
+        dtctl_output_simple (self->out, "\t");
+        dtctl_output_simple_bytes (self->out, state.value.data, state.value.bytes);
+        dtctl_output_bytes (self->out, field, state.value.data, state.value.bytes);
+        return;
+    }
+    if (self->has_values && state.kind != DT_STATE_ABSENT) {
+        dtctl_output_simple (self->out, "\t(%s)", s_kinds[state.kind]);
+    }
+    dtctl_output_null (self->out, field);
+}
+
+// False if enough writes have been shown.
+static bool s_print (s_log_t *self, const dt_version_t *version)
+{
+    dtctl_output_t *out = self->out;
+    if (version->index != self->index) {
+        if (self->writes_left == 0) {
+            return false;
+        }
+        s_print_write (self, version);
+        self->index = version->index;
+        self->writes_left--;
+    }
+    dtctl_output_simple (out, "%s ",
+                         version->before.kind == DT_STATE_ABSENT  ? "+"
+                         : version->after.kind == DT_STATE_ABSENT ? "-"
+                                                                  : "~");
+    dtctl_output_simple_bytes (out, version->path.data, version->path.bytes);
+    dtctl_output_begin (out);
+    dtctl_output_number (out, "index", version->index);
+    dtctl_output_time (out, "time", version->time_ms);
+    dtctl_output_id (out, "writer", version->writer);
+    dtctl_output_bytes (out, "name", version->writer_name.data, version->writer_name.bytes);
+    dtctl_output_bytes (out, "message", version->message.data, version->message.bytes);
+    dtctl_output_bool (out, "complete", version->is_complete);
+    dtctl_output_bytes (out, "path", version->path.data, version->path.bytes);
+    dtctl_output_text (out, "before_kind", s_kinds[version->before.kind]);
+    s_print_state (self, "before", version->before);
+    dtctl_output_text (out, "after_kind", s_kinds[version->after.kind]);
+    s_print_state (self, "after", version->after);
+    dtctl_output_end (out);
+    dtctl_output_simple (out, "\n");
+    return true;
+}
+
+int dtctl_log (dtctl_t *self)
+{
+    s_log_t log = {self->out, !dtctl_args_has (&self->args, "keys-only"), UINT64_MAX, 0};
+    dt_versions_cursor_t cursor = {0};
+    dt_result_t *result = NULL;
+    dt_bytes_t path = {0};
+    int rc = dtctl_take_number (self, "count", UINT64_MAX, &log.writes_left);
+    if (rc == 0 && self->args.arguments_count > 1) {
+        rc = dtctl_take_index (self, 1, &cursor.index);
+        log.writes_left = cursor.index > 0 ? log.writes_left : 0;
+    }
+    rc = rc == 0 ? dtctl_connect (self) : rc;
+    rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], true, &path) : rc;
+    for (bool more = true; rc == 0 && more;) {
+        const dt_call_options_t options = dtctl_call_options (self, 0);
+        dt_result_t *previous = result;
+        const int code = dt_client_versions_log (self->client, path, cursor, &options, &result);
+        dt_result_free (&previous);
+        if (code != DT_SUCCESS) {
+            return dtctl_fail_free ("log", path, code, &result);
+        }
+        dt_iterator_t items;
+        const bool is_readable = dt_result_versions_log (result, &items, &cursor);
+        for (dt_version_t version; is_readable && more && dt_version_next (&items, &version);) {
+            more = s_print (&log, &version);
+        }
+        rc = is_readable && !items.malformed ? 0 : dtctl_fail_answer ("log");
+        more &= cursor.index > 0 && !dtctl_output_is_unread (self->out);
+    }
+    dt_result_free (&result);
+    return rc;
+}

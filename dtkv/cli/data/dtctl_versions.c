@@ -1,0 +1,225 @@
+#include "dtkv/cli/data/dtctl_versions.h"
+
+#include <inttypes.h>
+
+#include "base/dt_quantity.h"
+#include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/dt_client_lease.h"
+#include "dtkv/client/dt_client_versions.h"
+
+enum { COUNT_MAX = 1000000, AGE_MS_MIN = 1000 };
+#define AGE_MS_MAX 3153600000000ull
+#define NOT_GIVEN  UINT64_MAX
+
+static void s_print (dtctl_t *self, const dt_versions_info_t *info)
+{
+    const dt_versions_limits_t limits = info->limits;
+    dt_buffer_t text = {0};
+    if (limits.count > 0) {
+        dt_buffer_printf (&text, "count %" PRIu64 "%s", limits.count, limits.keep_ms ? ", " : "");
+    }
+    if (limits.keep_ms > 0) {
+        dt_buffer_printf (&text, "age ");
+        dtctl_text_duration (&text, limits.keep_ms);
+    }
+    dt_buffer_printf (&text, "%s\tversions: %" PRIu64 " (", text.bytes ? "" : "being deleted",
+                      info->versions);
+    dtctl_text_size (&text, info->bytes);
+    dtctl_output_simple_bytes (self->out, info->path.data, info->path.bytes);
+    dtctl_output_simple (self->out, "\t%.*s)\tsince index %" PRIu64 "\n", (int) text.bytes,
+                         (const char *) text.data, info->oldest_index);
+    dt_buffer_deinit (&text);
+    dtctl_output_begin (self->out);
+    dtctl_output_bytes (self->out, "path", info->path.data, info->path.bytes);
+    dtctl_output_number (self->out, "count", limits.count);
+    dtctl_output_duration (self->out, "age", limits.keep_ms);
+    dtctl_output_number (self->out, "versions", info->versions);
+    dtctl_output_number (self->out, "bytes", info->bytes);
+    dtctl_output_number (self->out, "oldest_index", info->oldest_index);
+    dtctl_output_end (self->out);
+}
+
+// Print the settings, or only get those of the path itself if `own` is given.
+static int s_list (dtctl_t *self, dt_bytes_t path, dt_versions_limits_t *own)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result;
+    const int code = dt_client_versions_list (self->client, path, &options, &result);
+    if (code != DT_SUCCESS) {
+        return dtctl_fail_free ("versions", path, code, &result);
+    }
+    dt_iterator_t items;
+    bool has_mounts;
+    const bool is_readable = dt_result_versions (result, &items, &has_mounts);
+    if (is_readable && !own && has_mounts) {
+        dtctl_complain ("versions: other groups are not shown; ask for each path of dtctl mounts");
+    } else if (is_readable && !own && items.left == 0) {
+        dtctl_complain ("versions: none are kept at this path");
+    }
+    for (dt_versions_info_t info; is_readable && dt_versions_info_next (&items, &info);) {
+        if (!own) {
+            s_print (self, &info);
+        } else if (info.path.bytes == path.bytes) {
+            *own = info.limits;
+        }
+    }
+    dt_result_free (&result);
+    return is_readable && !items.malformed ? 0 : dtctl_fail_answer ("versions");
+}
+
+static int s_set (dtctl_t *self, dt_bytes_t path, dt_versions_limits_t limits)
+{
+    const dt_call_options_t options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    const int code = dt_client_versions_set (self->client, path, limits, &options, &result);
+    if (code != DT_SUCCESS) {
+        return dtctl_fail_free ("versions", path, code, &result);
+    }
+    dt_result_free (&result);
+    return s_list (self, path, NULL);
+}
+
+static int s_change (dtctl_t *self, dt_bytes_t path, dt_versions_limits_t given)
+{
+    dt_versions_limits_t limits = {0};
+    const int rc = s_list (self, path, &limits);
+    if (rc != 0) {
+        return rc;
+    }
+    limits.count = given.count == NOT_GIVEN ? limits.count : given.count;
+    limits.keep_ms = given.keep_ms == NOT_GIVEN ? limits.keep_ms : given.keep_ms;
+    return limits.count == 0 && limits.keep_ms == 0
+               ? dtctl_usage (self,
+                              "--count and --age cannot both be unlimited; --off keeps no versions")
+               : s_set (self, path, limits);
+}
+
+static int s_take_limits (dtctl_t *self, dt_versions_limits_t *given)
+{
+    const char *age = dtctl_args_value (&self->args, "age");
+    if (age && strcmp (age, "0") == 0) {
+        given->keep_ms = 0;
+    } else if (age && age[strspn (age, "0123456789.")] == 0) {
+        // Someone who means days would lose nearly all versions.
+        return dtctl_usage (self, "--age needs a unit, as in 30d or 12h");
+    } else if (age && (dt_quantity_duration (age, &given->keep_ms) != 0 ||
+                       given->keep_ms < AGE_MS_MIN || given->keep_ms > AGE_MS_MAX)) {
+        return dtctl_usage (self, "--age needs a duration from 1s to 36500d, or 0 for no limit");
+    }
+    return dtctl_take_number (self, "count", COUNT_MAX, &given->count);
+}
+
+int dtctl_versions (dtctl_t *self)
+{
+    const bool is_off = dtctl_args_has (&self->args, "off");
+    const bool changes =
+        dtctl_args_has (&self->args, "count") || dtctl_args_has (&self->args, "age");
+    if (is_off && changes) {
+        return dtctl_usage (self, "--off cannot be combined with --count or --age");
+    }
+    dt_versions_limits_t given = {NOT_GIVEN, NOT_GIVEN};
+    dt_bytes_t path = {0};
+    int rc = s_take_limits (self, &given);
+    rc = rc == 0 ? dtctl_connect (self) : rc;
+    rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], true, &path) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    if (!is_off) {
+        return changes ? s_change (self, path, given) : s_list (self, path, NULL);
+    }
+    if (!dtctl_args_has (&self->args, "yes") &&
+        !dtctl_confirm ("Delete all kept versions of this path?")) {
+        return dtctl_usage (self,
+                            "--off deletes all kept versions of the path; confirm with --yes");
+    }
+    return s_set (self, path, (dt_versions_limits_t){0});
+}
+
+// The history has the erased values too. `last` is the result of the last erasure.
+static int s_forget_history (dtctl_t *self, const dt_result_t *last, uint64_t erased)
+{
+    dt_call_options_t options = dtctl_write_options (self, 0);
+    options.group = last->group;
+    dt_result_t *result;
+    const int code = dt_client_forget (self->client, last->index, &options, &result);
+    if (code != DT_SUCCESS && code != DT_COMPACTED) {
+        dtctl_complain (
+            "forget: the versions are erased, but get --at may still show their values");
+        return dtctl_fail_free ("forget", dt_bytes (NULL, 0), code, &result);
+    }
+    dt_result_free (&result);
+    dtctl_output_simple (self->out,
+                         "values erased: %" PRIu64 "; history forgotten up to index %" PRIu64 "\n",
+                         erased, last->index);
+    dtctl_output_begin (self->out);
+    dtctl_output_text (self->out, "result", "forgotten");
+    dtctl_output_number (self->out, "index", last->index);
+    dtctl_output_number (self->out, "erased", erased);
+    dtctl_output_end (self->out);
+    return 0;
+}
+
+int dtctl_forget_versions (dtctl_t *self)
+{
+    dt_bytes_t path = {0};
+    int rc = dtctl_connect (self);
+    rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], true, &path) : rc;
+    dt_versions_cursor_t cursor = {0};
+    dt_result_t *result = NULL;
+    for (uint64_t total = 0, erased = 0; rc == 0; total += erased) {
+        const dt_call_options_t options = dtctl_write_options (self, 0);
+        dt_result_t *previous = result;
+        const int code = dt_client_versions_forget (self->client, path, cursor, &options, &result);
+        dt_result_free (&previous);
+        if (code != DT_SUCCESS) {
+            rc = dtctl_fail ("forget", path, code, result);
+        } else if (!dt_result_versions_forget (result, &erased, &cursor)) {
+            rc = dtctl_fail_written ("forget");
+        } else if (cursor.index == 0) {
+            rc = s_forget_history (self, result, total + erased);
+            break;
+        }
+    }
+    dt_result_free (&result);
+    return rc;
+}
+
+static bool s_should_ask_history (dtctl_t *self, dt_bytes_t path, uint64_t index, int code)
+{
+    if (code != DT_COMPACTED) {
+        return code == DT_NOT_FOUND || code == DT_UNKNOWN_OPERATION || code == DT_CLIENT_REQ_ERROR;
+    }
+    const dt_call_options_t options = dtctl_call_options (self, DT_KEYS_ONLY);
+    const dt_diff_range_t range = {.from_index = index, .items_max = 1};
+    return dt_client_diff (self->client, path, &range, &options, NULL) == DT_SUCCESS;
+}
+
+int dtctl_versions_diff_each (dtctl_t *self, dt_bytes_t path, uint64_t index, dtctl_diff_fn *each,
+                              void *user)
+{
+    const char *action = self->command->name;
+    dt_versions_diff_t diff = {.index = index, .is_undo = dtctl_args_has (&self->args, "undo")};
+    dt_result_t *result = NULL;
+    int rc;
+    do {
+        const dt_call_options_t options = dtctl_call_options (self, 0);
+        dt_result_t *previous = result;
+        const int code = dt_client_versions_diff (self->client, path, diff, &options, &result);
+        dt_result_free (&previous);
+        if (code != DT_SUCCESS) {
+            rc = !diff.is_undo && s_should_ask_history (self, path, index, code)
+                     ? DTCTL_ASK_HISTORY
+                     : dtctl_fail (action, path, code, result);
+            break;
+        }
+        dt_iterator_t items;
+        const bool is_readable = dt_result_diff (result, &items, &diff.after);
+        for (dt_diff_item_t item; is_readable && dt_diff_item_next (&items, &item);) {
+            each (self, &item, user);
+        }
+        rc = is_readable && !items.malformed ? 0 : dtctl_fail_answer (action);
+    } while (rc == 0 && diff.after.bytes > 0);
+    dt_result_free (&result);
+    return rc;
+}

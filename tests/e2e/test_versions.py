@@ -1,0 +1,120 @@
+"""Kept versions: dtctl versions, log, revert and forget --versions."""
+
+from pathlib import Path
+
+import lib
+from lib import Node, Ran, Workspace, check, check_equal, until
+from test_access import Guarded
+from test_backup_topics import _restored
+from test_topics import Topic
+
+PATCH = 160
+
+
+def _run(node: Node, line: str, code: int = 0) -> Ran:
+    ran: Ran = node.ctl(*line.split(), code=code)
+    return ran
+
+
+def _put(node: Node, words: str) -> int:
+    return int(_run(node, f"put -p {words} -o json").record()["index"])
+
+
+def _says(ran: Ran, text: str) -> None:
+    check(text in ran.err + ran.text, ran.err + ran.text)
+
+
+def test_versions_survive_a_restart_and_a_restore(workspace: Workspace) -> None:
+    node = workspace.node()
+    _put(node, "shop.db.host old")
+    _run(node, "versions shop --count 3")
+    _says(_run(node, "versions shop --age 7d"), "shop\tcount 3, age 7d")
+    good = _put(node, "shop.db.port 1")
+    _put(node, "shop.db.host new\x1b")
+    _run(node, "rm -ry shop")
+    log = _run(node, "log shop").text
+    check("~ shop.db.host\told\tnew\\x1b\n" in log and "- shop.db.port\t1\n" in log, log)
+    check_equal(_run(node, "ls -R .").text, "")
+    backup = Path(workspace.path, "backup")
+    node.ctl("backup", "save", str(backup))
+    node.kill()
+    for each in (node.start(), _restored(workspace, backup)[0]):
+        check_equal(_run(each, "log shop").text, log)
+        _run(each, f"revert shop.db {good}")
+        check_equal(_run(each, "ls -v shop.db").text.split(), ["host", "old", "port", "1"])
+    _run(node, "versions shop --count 0 --age 0", 2)
+    _run(node, "versions shop --age 30", 2)
+    _run(node, "versions shop --off", 2)
+    _run(node, "versions shop --age 1s")
+    until(lambda: not _run(node, "log shop").text, "the versions expire")
+    _run(node, "versions shop --off --yes")
+    _says(_run(node, "log shop", 3), "dtctl versions")
+
+
+def test_revert_undoes_one_write_or_names_what_prevents_it(workspace: Workspace) -> None:
+    node = workspace.node()
+    _run(node, "versions a --count 2")
+    first, second = _put(node, "a.k 1"), _put(node, "a.k 2")
+    busy = [_put(node, f"a.busy {number}") for number in range(4)]
+    _says(_run(node, f"revert a {first} --undo", 4), f"a.k was changed again at index {second}")
+    _run(node, f"revert a {second} --undo -m oops")
+    check_equal(_run(node, "ls -v a").text.split(), ["busy", "3", "k", "1"])
+    check_equal(_run(node, "log a -n 1").lines[1:], ["    oops", "~ a.k\t2\t1"])
+    _says(_run(node, f"revert a.k {busy[3]} --undo"), "nothing to undo")
+    check_equal(_run(node, f"revert a {first} -n").lines[0], "- a.busy", "from the history")
+    _run(node, f"forget {busy[3]}")
+    lost = f"a.busy at index {first} is not kept; its versions go back to index {busy[1]}"
+    _says(_run(node, f"revert a {first}", 1), lost)
+
+
+def test_a_large_change_is_logged_reverted_and_erased(workspace: Workspace) -> None:
+    node = workspace.node()
+    _run(node, "versions a --count 5")
+    items = [[0, f"d.{number}", "v"] for number in range(12000)]
+    Topic(node).call(PATCH, ["a", "import", None, items])
+    _run(node, "mkdir a.live --ttl 1h")
+    index = _put(node, "a.live.k 1")
+    before = _run(node, "ls -Rv a").out
+    _run(node, "rm -ry a.d")
+    _run(node, f"revert a {index}")
+    check(_run(node, "ls -Rv a").out == before, "reverted")
+    check_equal(len(_run(node, "log a.d -n 1").lines), 12002)
+    check_equal(_run(node, "forget --versions a -o json").record()["erased"], 12000)
+
+
+def test_versions_count_in_the_quota_and_stay_in_their_group(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    _run(node, "versions t.a --count 100")
+    _run(node, "quota set t --bytes 2500")
+    for letter in "xyz":
+        _put(node, f"t.a.k {letter * 1000}")
+    _says(_run(node, "put t.a.k small", 8), "kept versions take")
+    _run(node, "put t.other 1", 8)
+    _run(node, "rm t.a.k")
+    _run(node, "versions t.a --count 1")
+    _put(node, "t.a.k small")
+    _says(_run(node, "move-subtree t --to 2", 4), "t.a keeps versions")
+    _says(_run(node, "mount t.a.m 2", 4), "t.a keeps versions")
+
+
+def test_old_values_need_permission_and_can_be_erased(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, 3, groups="1,2")
+    guarded.admin("mount", "app", "2")
+    guarded.admin("versions", "app", "--count", "5")
+    alice = guarded.add("alice", "read app.open", "write app.open")
+    until(lambda: guarded.ask(alice, "put", "app.open", "1", code=None).code == 0, "the rules")
+    index = str(guarded.admin("put", "app.secret", "hunter2", "-o", "json").record()["index"])
+    guarded.admin("put", "app.secret", "new")
+    for line in ("log app", f"revert -n app.secret {index}", "forget --versions app.open"):
+        guarded.ask(alice, *line.split(), code=5)
+    _says(guarded.admin("log", "app"), "hunter2")
+    guarded.admin("forget", "--versions", "app.secret")
+    guarded.cluster.nodes[guarded.leader()].kill()
+    log = guarded.admin("log", "app", "--timeout", "60s").text
+    check("hunter2" not in log and "(erased)\tnew" in log and "by alice" in log, log)
+    _says(guarded.admin("revert", "app", index, code=1), "was erased")
+    guarded.admin("get", "app.secret", "--at", index, code=1)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
