@@ -24,6 +24,7 @@ add_library (dt_client_objects OBJECT
     coordination/client_election.c coordination/client_lock_object.c coordination/client_lock_state.c
     coordination/client_objects.c coordination/client_watch_body.c coordination/client_watch_object.c
     coordination/client_watch_piece.c coordination/client_watch_state.c
+    mirror/client_mirror.c mirror/client_tree.c mirror/client_types.c mirror/client_value.c mirror/client_view.c
     open/dt_client.c)
 target_compile_options (dt_client_objects PRIVATE -fvisibility=hidden)
 target_link_libraries (dt_client_objects PRIVATE PkgConfig::SODIUM PkgConfig::ZMQ)
@@ -56,7 +57,7 @@ write_basic_package_version_file (dongting-client-config-version.cmake
     COMPATIBILITY SameMajorVersion)
 install (TARGETS dongting_client EXPORT dongting-client-targets COMPONENT client
     LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
-install (FILES dt_client.h dt_client_command.h dt_client_election.h dt_client_group.h dt_client_lease.h dt_client_lock.h dt_client_lock_object.h dt_client_mount.h dt_client_partition.h dt_client_past.h dt_client_patch.h dt_client_path.h dt_client_poll.h dt_client_producer.h dt_client_queue.h dt_client_range.h dt_client_timer.h dt_client_txn.h dt_client_versions.h dt_client_watch.h dt_client_work.h
+install (FILES dt_client.h dt_client_command.h dt_client_election.h dt_client_group.h dt_client_lease.h dt_client_lock.h dt_client_lock_object.h dt_client_mirror.h dt_client_mount.h dt_client_partition.h dt_client_past.h dt_client_patch.h dt_client_path.h dt_client_poll.h dt_client_producer.h dt_client_queue.h dt_client_range.h dt_client_timer.h dt_client_txn.h dt_client_versions.h dt_client_watch.h dt_client_work.h
                ${PROJECT_BINARY_DIR}/include/dtkv/client/dt_client_types.h COMPONENT client
     DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dongting)
 install (FILES ${CMAKE_CURRENT_BINARY_DIR}/dongting-client.pc COMPONENT client

@@ -23,6 +23,10 @@ void client_watches_check (dt_client_t *self);
 // A reply under an id that is no slot's. False: it is no present watch's either.
 bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const dt_result_t *reply);
 
+// From a watch's callback: end its stream, but leave the watch for its owner to destroy.
+struct dt_watch;
+void client_watch_end (struct dt_watch *self, int code);
+
 // The client ends: its watches outlive it and say so.
 void client_watches_close (dt_client_t *self);
 

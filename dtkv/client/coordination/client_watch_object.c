@@ -386,6 +386,13 @@ bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const 
     return true;
 }
 
+void client_watch_end (dt_watch_t *self, int code)
+{
+    pthread_mutex_lock (&self->mutex);
+    client_watch_state_end (&self->state, code);
+    pthread_mutex_unlock (&self->mutex);
+}
+
 static void s_close (dt_watch_t *self)
 {
     pthread_mutex_lock (&self->mutex);
@@ -491,8 +498,8 @@ static int s_new (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_opti
     if (range) {
         client_watch_state_set_range (&self->state, range);
     }
+    *watch_p = self; // before the callback can run
     s_poke (client, self, false);
-    *watch_p = self;
     return DT_SUCCESS;
 }
 

@@ -1,0 +1,80 @@
+// client_tree - a mirror's copy-on-write tree. Pure.
+//
+// A sealed entry never changes, so views and threads share it by counting references. A change
+// copies the sealed directories above it, once for each write. An entry that is not sealed belongs
+// to the tree alone, and so do the directories above it.
+
+#ifndef CLIENT_TREE_H
+#define CLIENT_TREE_H
+
+#include <stdatomic.h>
+
+#include "base/dt_buffer.h"
+#include "dtkv/client/dt_client_mirror.h"
+
+// The largest `depth-max` of a node. It bounds every recursion over a tree.
+enum { CLIENT_TREE_DEPTH_MAX = 1024 };
+
+typedef struct client_entry client_entry_t;
+
+// The type is kept in the directory, because `%types` can change while the entry stays shared.
+struct dt_value {
+    client_entry_t *entry; // Holds a reference.
+    dt_value_type_t type;  // DT_VALUE_ABSENT for a `%types` key.
+};
+
+typedef enum {
+    CLIENT_FLAW_NONE,
+    CLIENT_FLAW_BELOW, // The culprit has a flaw of its own.
+    CLIENT_FLAW_MOUNT,
+    CLIENT_FLAW_TYPES,
+    CLIENT_FLAW_NAME,
+} client_flaw_t;
+
+// A key, directory or mount point.
+struct client_entry {
+    atomic_size_t references;
+    dt_bytes_t segment, name, value; // In the entry's own allocation, each followed by a zero.
+    dt_value_type_t type;            // Text, bytes, map or list. ABSENT for a mount point.
+    bool sealed;
+    dt_value_t *children;            // Sorted by segment.
+    size_t count, capacity;          // Of the children.
+
+    // Set when a directory is sealed.
+    const dt_value_t **items;      // The children that are part of the document, in its order.
+    size_t item_count;
+    client_flaw_t flaw;            // Why the directory is not a valid document.
+    const client_entry_t *culprit; // The child that causes the flaw.
+};
+
+// A zeroed tree is empty.
+typedef struct {
+    client_entry_t *root; // NULL: nothing is at the mirrored path.
+    uint64_t bytes;       // About the memory of all entries.
+    bool changed;         // Set by each change that has an effect.
+} client_tree_t;
+
+void client_tree_deinit (client_tree_t *self);
+
+// Put a key, directory or mount point at a path relative to the root; missing parents are implied.
+// A NULL node, a lock or a topic removes what is there. False: the path is too deep.
+bool client_tree_set (client_tree_t *self, dt_bytes_t path, const dt_node_t *node);
+
+// The entry's child with this segment, or NULL.
+dt_value_t *client_entry_child (const client_entry_t *self, dt_bytes_t segment);
+
+// Drop a reference. Accepts NULL.
+void client_entry_release (client_entry_t *self);
+
+static inline bool client_entry_is_directory (const client_entry_t *self)
+{
+    return self->type == DT_VALUE_MAP || self->type == DT_VALUE_LIST;
+}
+
+// Take the first segment off a path that is not empty.
+dt_bytes_t client_tree_shift (dt_bytes_t *path);
+
+// Byte order, as memcmp.
+int client_tree_compare (dt_bytes_t one, dt_bytes_t other);
+
+#endif // CLIENT_TREE_H

@@ -1,0 +1,117 @@
+// client_value - the public calls that read a view. Pure.
+
+#include <errno.h>
+#include <locale.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "dtkv/client/mirror/client_types.h"
+#include "dtkv/client/mirror/client_view.h"
+#include "transport/protocol/protocol_name.h"
+
+uint64_t dt_view_index (const dt_view_t *self)
+{
+    return self ? self->index : 0;
+}
+
+const dt_value_t *dt_view_get (const dt_view_t *self, dt_bytes_t path)
+{
+    const dt_value_t *value = self && self->root.entry ? &self->root : NULL;
+    while (value && path.bytes) {
+        value = client_entry_child (value->entry, client_tree_shift (&path));
+    }
+    return dt_value_type (value) == DT_VALUE_ABSENT ? NULL : value;
+}
+
+dt_value_type_t dt_value_type (const dt_value_t *self)
+{
+    return self ? self->type : DT_VALUE_ABSENT;
+}
+
+size_t dt_value_count (const dt_value_t *self)
+{
+    return self ? self->entry->item_count : 0;
+}
+
+const dt_value_t *dt_value_at (const dt_value_t *self, size_t position)
+{
+    return self && position < self->entry->item_count ? self->entry->items[position] : NULL;
+}
+
+const dt_value_t *dt_value_member (const dt_value_t *self, dt_bytes_t name)
+{
+    if (!self) {
+        return NULL;
+    }
+    dt_buffer_t segment = {0};
+    protocol_name_escape (&segment, name.data, name.bytes);
+    const dt_value_t *found = client_entry_child (self->entry, dt_bytes (segment.data, segment.bytes));
+    dt_buffer_deinit (&segment);
+    bool has_other_spellings = name.bytes > 0 && memchr (name.data, '%', name.bytes);
+    for (size_t i = 0; !found && has_other_spellings && i < self->entry->item_count; i++) {
+        const dt_value_t *item = self->entry->items[i];
+        found = client_tree_compare (item->entry->name, name) == 0 ? item : NULL;
+    }
+    return found;
+}
+
+dt_bytes_t dt_value_name (const dt_value_t *self)
+{
+    return self ? self->entry->name : dt_text ("");
+}
+
+dt_bytes_t dt_value_bytes (const dt_value_t *self)
+{
+    return self ? self->entry->value : dt_text ("");
+}
+
+const char *dt_value_text (const dt_value_t *self)
+{
+    if (!self || client_entry_is_directory (self->entry)) {
+        return NULL;
+    }
+    dt_bytes_t value = self->entry->value;
+    return strlen (value.data) == value.bytes ? value.data : NULL;
+}
+
+bool dt_value_integer (const dt_value_t *self, int64_t *result)
+{
+    dt_bytes_t text = dt_value_bytes (self);
+    char *end;
+    errno = 0;
+    long long number = strtoll (text.data, &end, 10);
+    if (errno || *end || !client_types_accepts (DT_VALUE_NUMBER, text)) {
+        return false;
+    }
+    *result = number;
+    return true;
+}
+
+bool dt_value_double (const dt_value_t *self, double *result)
+{
+    dt_bytes_t text = dt_value_bytes (self);
+    // The application's locale may have a decimal comma.
+    locale_t plain = newlocale (LC_ALL_MASK, "C", (locale_t) 0);
+    if (!plain) {
+        return false;
+    }
+    errno = 0;
+    double number = strtod_l (text.data, NULL, plain);
+    bool overflows = errno == ERANGE && isinf (number);
+    freelocale (plain);
+    if (overflows || !client_types_accepts (DT_VALUE_NUMBER, text)) {
+        return false;
+    }
+    *result = number;
+    return true;
+}
+
+bool dt_value_boolean (const dt_value_t *self, bool *result)
+{
+    dt_bytes_t text = dt_value_bytes (self);
+    if (!client_types_accepts (DT_VALUE_BOOLEAN, text)) {
+        return false;
+    }
+    *result = text.bytes == strlen ("true");
+    return true;
+}

@@ -1,0 +1,189 @@
+#include "dtkv/client/mirror/client_view.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/dt_escape.h"
+#include "base/dt_memory.h"
+#include "dtkv/client/mirror/client_types.h"
+
+enum { S_SHOWN_BYTES_MAX = 360 }; // Of a path in a message, so that the cause still fits.
+
+static void s_blame (client_entry_t *self, client_flaw_t flaw, const client_entry_t *culprit)
+{
+    if (!self->flaw) {
+        self->flaw = flaw;
+        self->culprit = culprit;
+    }
+}
+
+static void s_assign_type (void *user, dt_value_type_t type, dt_bytes_t segment)
+{
+    client_entry_t *self = user;
+    if (type == DT_VALUE_LIST) {
+        self->type = type;
+        return;
+    }
+    dt_value_t *child = client_entry_child (self, segment);
+    if (child && child->type == DT_VALUE_TEXT && client_types_accepts (type, child->entry->value)) {
+        child->type = type;
+    }
+}
+
+static dt_bytes_t s_name_of (const void *item)
+{
+    return (*(const dt_value_t *const *) item)->entry->name;
+}
+
+static int s_by_name (const void *one, const void *other)
+{
+    return client_tree_compare (s_name_of (one), s_name_of (other));
+}
+
+static int s_by_number (const void *one, const void *other)
+{
+    size_t first = s_name_of (one).bytes;
+    size_t second = s_name_of (other).bytes;
+    return first == second ? s_by_name (one, other) : first < second ? -1 : 1;
+}
+
+// Only a name with a `%` has more than one spelling.
+static void s_check_names (client_entry_t *self)
+{
+    const dt_value_t **items = dt_malloc (self->item_count * sizeof *items);
+    size_t count = 0;
+    for (size_t i = 0; i < self->item_count; i++) {
+        dt_bytes_t name = self->items[i]->entry->name;
+        if (memchr (name.data, '%', name.bytes)) {
+            items[count++] = self->items[i];
+        }
+    }
+    qsort (items, count, sizeof *items, s_by_name);
+    for (size_t i = 1; i < count; i++) {
+        if (s_by_name (&items[i - 1], &items[i]) == 0) {
+            s_blame (self, CLIENT_FLAW_NAME, items[i]->entry);
+        }
+    }
+    free (items);
+}
+
+static void s_order_list (client_entry_t *self)
+{
+    for (size_t i = 0; i < self->item_count; i++) {
+        dt_bytes_t segment = self->items[i]->entry->segment;
+        const char *digits = segment.data;
+        if (strspn (digits, "0123456789") != segment.bytes || (*digits == '0' && digits[1])) {
+            self->type = DT_VALUE_MAP;
+            return;
+        }
+    }
+    qsort (self->items, self->item_count, sizeof *self->items, s_by_number);
+}
+
+static void s_seal (client_entry_t *self)
+{
+    if (self->sealed) {
+        return;
+    }
+    self->items = dt_malloc (self->count * sizeof *self->items);
+    for (size_t i = 0; i < self->count; i++) {
+        dt_value_t *child = &self->children[i];
+        client_entry_t *entry = child->entry;
+        s_seal (entry);
+        if (entry->flaw || entry->type == DT_VALUE_ABSENT) {
+            s_blame (self, entry->flaw ? CLIENT_FLAW_BELOW : CLIENT_FLAW_MOUNT, entry);
+        }
+        child->type = client_types_is_segment (entry->segment) ? DT_VALUE_ABSENT : entry->type;
+        if (child->type != DT_VALUE_ABSENT) {
+            self->items[self->item_count++] = child;
+        }
+    }
+    for (size_t i = 0; i < self->count; i++) {
+        const dt_value_t *child = &self->children[i];
+        if (child->type == DT_VALUE_ABSENT &&
+            !client_types_read (child->entry->value, s_assign_type, self)) {
+            s_blame (self, CLIENT_FLAW_TYPES, child->entry);
+        }
+    }
+    s_check_names (self);
+    if (self->type == DT_VALUE_LIST) {
+        s_order_list (self);
+    }
+    self->sealed = true;
+}
+
+static void s_explain (const client_entry_t *entry, dt_bytes_t path, dt_mirror_status_t *status)
+{
+    dt_buffer_t shown = {0};
+    client_flaw_t flaw = entry->flaw ? CLIENT_FLAW_BELOW : CLIENT_FLAW_MOUNT;
+    dt_escape (&shown, path.data, path.bytes, "");
+    while (flaw == CLIENT_FLAW_BELOW) {
+        flaw = entry->flaw;
+        entry = entry->culprit;
+        dt_buffer_append (&shown, ".", shown.bytes > 0);
+        dt_escape (&shown, entry->segment.data, entry->segment.bytes, "");
+    }
+    dt_buffer_append (&shown, "", 1);
+    int bytes = S_SHOWN_BYTES_MAX;
+    while ((size_t) bytes < shown.bytes && (shown.data[bytes] & 0xc0) == 0x80) {
+        bytes--;
+    }
+    status->code = flaw == CLIENT_FLAW_MOUNT ? DT_MOVED : DT_MALFORMED;
+    snprintf (status->message, sizeof status->message, "%.*s %s", bytes, (char *) shown.data,
+              flaw == CLIENT_FLAW_MOUNT ? "is a mount point, and two groups have no common state; choose a path within one group"
+              : flaw == CLIENT_FLAW_TYPES ? "is not a valid description of types; correct or remove it"
+                  : "and another entry of its directory have the same name; remove one of them");
+    dt_buffer_deinit (&shown);
+}
+
+dt_view_t *client_view_new (client_tree_t *tree, uint64_t index, dt_bytes_t path,
+                            dt_mirror_status_t *status)
+{
+    client_entry_t *root = tree->root;
+    if (root) {
+        s_seal (root);
+        if (root->flaw || root->type == DT_VALUE_ABSENT) {
+            s_explain (root, path, status);
+            return NULL;
+        }
+        atomic_fetch_add (&root->references, 1);
+    }
+    dt_view_t *self = dt_zalloc (1, sizeof *self);
+    atomic_init (&self->references, 1);
+    self->index = index;
+    self->root = (dt_value_t){root, root ? root->type : DT_VALUE_ABSENT};
+    return self;
+}
+
+void dt_view_release (dt_view_t **self_p)
+{
+    dt_view_t *self = *self_p;
+    *self_p = NULL;
+    if (self && atomic_fetch_sub (&self->references, 1) == 1) {
+        client_entry_release (self->root.entry);
+        free (self);
+    }
+}
+
+static void s_each (const client_entry_t *entry, dt_buffer_t *path, client_view_fn *visit, void *user)
+{
+    size_t parent_bytes = path->bytes;
+    dt_buffer_append (path, ".", parent_bytes > 0);
+    dt_buffer_append (path, entry->segment.data, entry->segment.bytes);
+    dt_node_t node = {.flags = client_entry_is_directory (entry) ? DT_NODE_DIRECTORY : 0, .value = entry->value};
+    visit (user, dt_bytes (path->data, path->bytes), &node);
+    for (size_t i = 0; i < entry->count; i++) {
+        s_each (entry->children[i].entry, path, visit, user);
+    }
+    path->bytes = parent_bytes;
+}
+
+void client_view_each (const dt_view_t *self, client_view_fn *visit, void *user)
+{
+    dt_buffer_t path = {0};
+    dt_buffer_reserve (&path, 0);
+    if (self->root.entry) {
+        s_each (self->root.entry, &path, visit, user);
+    }
+    dt_buffer_deinit (&path);
+}
