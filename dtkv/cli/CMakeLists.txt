@@ -5,7 +5,7 @@ dt_program (dtctl
             dtctl_survey.c dtctl_take.c dtctl_topics.c dtctl_writer.c
     LINK dt_ctl dt_admin dt_backup dt_dtkv_core dt_client dt_raft_core dt_storage_posix dt_base_posix PkgConfig::EDIT PkgConfig::ZLIB
          PkgConfig::SODIUM Threads::Threads)
-foreach (folder text data queue run files cluster access etcd shell)
+foreach (folder text data queue run program files cluster access etcd shell)
     add_subdirectory (${folder})
 endforeach ()
 dt_install_program (dtctl 1 "read and write the tree of a Dongting cluster, and run the cluster")

@@ -81,7 +81,8 @@ static char s_letter (const dt_view_t *view)
     return *first;
 }
 
-static void s_count (void *user, dt_mirror_t *self, const dt_view_t *view, const dt_mirror_status_t *status)
+static void s_count (void *user, dt_mirror_t *self, const dt_view_t *view,
+                     const dt_mirror_status_t *status)
 {
     (void) user;
     (void) self;
@@ -92,7 +93,8 @@ static void s_count (void *user, dt_mirror_t *self, const dt_view_t *view, const
 
 static int s_open (uint64_t bytes_max)
 {
-    dt_mirror_options_t options = {.path = dt_text ("shop"), .bytes_max = bytes_max, .callback = s_count};
+    dt_mirror_options_t options = {
+        .path = dt_text ("shop"), .bytes_max = bytes_max, .callback = s_count};
     ck_assert_int_eq (dt_mirror_new (&mirror, client, &options), DT_SUCCESS);
     return dt_mirror_wait (mirror, 0, WAIT_MS);
 }

@@ -3,6 +3,9 @@ find_package (Python3 REQUIRED COMPONENTS Interpreter)
 dt_program (clients_runner SOURCES runner.c runner_calls.c runner_parts.c runner_publishing.c runner_queues.c runner_sessions.c runner_topics.c runner_txn.c LINK dt_client PkgConfig::JANSSON Threads::Threads)
 set_target_properties (clients_runner PROPERTIES OUTPUT_NAME runner)
 
+dt_test (test_documents SOURCES test_documents.c LINK dt_client PkgConfig::JANSSON)
+target_compile_definitions (test_documents PRIVATE DOCUMENTS_FILE="${CMAKE_CURRENT_SOURCE_DIR}/documents.json")
+
 # The name server of every runner. It is loaded into Python and Node.js too, so it has no sanitizer.
 add_library (clients_names MODULE ${PROJECT_SOURCE_DIR}/tests/fake_names.c)
 target_compile_options (clients_names PRIVATE -fno-sanitize=all)

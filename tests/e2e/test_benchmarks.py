@@ -123,6 +123,11 @@ def test_bench_instructions(workspace):
     check_lines(text, r"^\| /[^|]+ \| [1-9][\d,]* \| [1-9][\d,]* \|$")
 
 
+def test_bench_render(workspace):
+    text = output_of(workspace, "bench-render", "--keys", "10", "--writes", "3", "--nodes", "1")
+    check_lines(text, r"^\| 10( \| [\d.]+ ms){3} \|$")
+
+
 def test_bench_move(workspace):
     text = output_of(workspace, "bench-move", "--keys", "5000", "--seconds", "1")
     check_lines(

@@ -621,7 +621,7 @@ const dtctl_command_t *dtctl_commands (void)
     if (all[0].name) {
         return all;
     }
-    const dtctl_command_t *parts[] = {dtctl_data_commands, dtctl_topic_commands, s_other_commands,
+    const dtctl_command_t *parts[] = {dtctl_data_commands, dtctl_program_commands, dtctl_topic_commands, s_other_commands,
                                       NULL};
     for (size_t i = 0, count = 0; parts[i]; i++) {
         for (const dtctl_command_t *command = parts[i]; command->name; command++) {

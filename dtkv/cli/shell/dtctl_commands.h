@@ -6,5 +6,6 @@
 #include "dtkv/cli/dtctl.h"
 
 extern const dtctl_command_t dtctl_data_commands[], dtctl_topic_commands[];
+extern const dtctl_command_t dtctl_program_commands[];
 
 #endif // DTCTL_COMMANDS_H

@@ -8,6 +8,7 @@ static const char *const s_choices[][2] = {
     {"output", "simple|table|json"},
     {"consistency", "linearizable|readindex|stale"},
     {"format", "json|yaml|toml|env|properties|ini|consul|etcd"},
+    {"signal", "HUP|INT|QUIT|TERM|USR1|USR2"},
     {"links", "keep|follow|skip"},
     {"input", "text|raw|json"},
     {"order-by-key", "yes|no"},
@@ -68,7 +69,7 @@ static bool s_is (dt_bytes_t word, const char *text)
 static dtctl_complete_t s_kind (dt_bytes_t word)
 {
     return s_is (word, "KEY") || s_is (word, "PATH") || s_is (word, "NEW-KEY") ? DTCTL_COMPLETE_KEYS
-           : s_is (word, "FILE") || s_is (word, "DIR") ? DTCTL_COMPLETE_FILES
+           : s_is (word, "FILE") || s_is (word, "TEMPLATE:FILE") || s_is (word, "DIR") ? DTCTL_COMPLETE_FILES
                                                        : DTCTL_COMPLETE_WORDS;
 }
 

@@ -19,7 +19,7 @@ enum { S_BYTES_MAX = 1 << 30 };
 struct dt_mirror {
     dt_mirror_options_t options; // Constant. The path is owned.
     dt_client_t *client;         // Valid until the mirror has ended.
-    dt_watch_t *watch; // Owned.
+    dt_watch_t *watch;           // Owned.
     uint32_t process;            // See client_fork.h.
 
     // Under the mutex. Only the I/O thread changes the view and the status.
@@ -51,7 +51,8 @@ static bool s_apply (dt_mirror_t *self, dt_iterator_t changes)
     for (dt_watch_change_t change; dt_watch_change_next (&changes, &change);) {
         const char *whole = change.path.data;
         dt_bytes_t path = change.path.bytes > skipped
-                              ? dt_bytes (whole + skipped, change.path.bytes - skipped) : dt_text ("");
+                              ? dt_bytes (whole + skipped, change.path.bytes - skipped)
+                              : dt_text ("");
         if (skipped == 0 && path.bytes > 0 && *whole == '@') {
             continue;
         }
@@ -84,20 +85,24 @@ static void s_begin_state (dt_mirror_t *self)
 }
 
 // Returns the new status. LIVE means only that the tree is complete and follows the writes.
-static dt_mirror_status_t s_take (dt_mirror_t *self, dt_watch_t *watch, const dt_watch_event_t *event)
+static dt_mirror_status_t s_take (dt_mirror_t *self, dt_watch_t *watch,
+                                  const dt_watch_event_t *event)
 {
     char limit[DT_WATCH_MESSAGE_BYTES];
     switch (event->kind) {
     case DT_WATCH_AWAY:
-        return s_status (DT_MIRROR_AWAY, event->code, dt_watch_message (watch, limit, sizeof limit));
+        return s_status (DT_MIRROR_AWAY, event->code,
+                         dt_watch_message (watch, limit, sizeof limit));
     case DT_WATCH_GAP:
         self->complete = false;
-        return s_status (dt_watch_restart (watch) ? DT_MIRROR_ENDED : DT_MIRROR_AWAY, event->code, "");
+        return s_status (dt_watch_restart (watch) ? DT_MIRROR_ENDED : DT_MIRROR_AWAY, event->code,
+                         "");
     case DT_WATCH_ENDED:
         return s_status (DT_MIRROR_ENDED, event->code, "");
     case DT_WATCH_READY:
         if (!s_is_same_cluster (self)) {
-            return s_status (DT_MIRROR_ENDED, DT_CLIENT_REQ_ERROR, "the endpoints now belong to another cluster");
+            return s_status (DT_MIRROR_ENDED, DT_CLIENT_REQ_ERROR,
+                             "the endpoints now belong to another cluster");
         }
         break;
     case DT_WATCH_STATE_BEGIN:
@@ -106,7 +111,8 @@ static dt_mirror_status_t s_take (dt_mirror_t *self, dt_watch_t *watch, const dt
     case DT_WATCH_STATE:
     case DT_WATCH_CHANGES:
         if (!s_apply (self, event->changes)) {
-            return s_status (DT_MIRROR_ENDED, DT_TOO_BIG, "the subtree is larger than the mirror's memory limit");
+            return s_status (DT_MIRROR_ENDED, DT_TOO_BIG,
+                             "the subtree is larger than the mirror's memory limit");
         }
         break;
     case DT_WATCH_STATE_END:
@@ -119,7 +125,8 @@ static dt_mirror_status_t s_take (dt_mirror_t *self, dt_watch_t *watch, const dt
 }
 
 // Consumes the view, which may be NULL. The mirror may be gone when this returns.
-static void s_publish (dt_mirror_t *self, dt_view_t *view, dt_mirror_status_t *status, uint64_t index)
+static void s_publish (dt_mirror_t *self, dt_view_t *view, dt_mirror_status_t *status,
+                       uint64_t index)
 {
     pthread_mutex_lock (&self->mutex);
     bool is_news = view || status->state != self->status.state ||
@@ -182,8 +189,13 @@ int dt_mirror_new (dt_mirror_t **mirror_p, dt_client_t *client, const dt_mirror_
     pthread_cond_init (&self->changed, &monotonic);
     pthread_condattr_destroy (&monotonic);
     pthread_mutex_init (&self->mutex, NULL);
-    dt_watch_options_t watched = {.path = path, .initial = true, .progress = true, .group = options->group,
-                                  .stale_ms = options->stale_ms, .callback = s_on_event, .user = self};
+    dt_watch_options_t watched = {.path = path,
+                                  .initial = true,
+                                  .progress = true,
+                                  .group = options->group,
+                                  .stale_ms = options->stale_ms,
+                                  .callback = s_on_event,
+                                  .user = self};
     *mirror_p = self; // The callback may run, and even destroy the mirror, before this returns.
     int code = dt_watch_new (&self->watch, client, &watched);
     if (code) {

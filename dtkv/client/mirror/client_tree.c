@@ -37,7 +37,8 @@ static client_entry_t *s_new (dt_bytes_t segment, dt_value_type_t type, dt_bytes
 {
     dt_buffer_t name = {0};
     protocol_name_unescape (&name, segment.data, segment.bytes);
-    client_entry_t *self = dt_zalloc (1, sizeof *self + segment.bytes + name.bytes + value.bytes + 3);
+    client_entry_t *self =
+        dt_zalloc (1, sizeof *self + segment.bytes + name.bytes + value.bytes + 3);
     char *place = (char *) (self + 1);
     atomic_init (&self->references, 1);
     self->segment = s_store (&place, segment);
@@ -73,7 +74,8 @@ static uint64_t s_weight (const client_entry_t *self)
     if (!self) {
         return 0;
     }
-    uint64_t bytes = sizeof *self + 2 * (sizeof (dt_value_t) + self->segment.bytes) + self->value.bytes;
+    uint64_t bytes =
+        sizeof *self + 2 * (sizeof (dt_value_t) + self->segment.bytes) + self->value.bytes;
     for (size_t i = 0; i < self->count; i++) {
         bytes += s_weight (self->children[i].entry);
     }
@@ -166,7 +168,8 @@ static bool s_is_same (const client_entry_t *entry, const dt_node_t *node)
         return !entry && !node;
     }
     dt_value_type_t type = s_type_of (node);
-    return type == DT_VALUE_MAP ? client_entry_is_directory (entry)
+    return type == DT_VALUE_MAP
+               ? client_entry_is_directory (entry)
                : type == entry->type && client_tree_compare (entry->value, node->value) == 0;
 }
 

@@ -37,11 +37,11 @@ struct client_entry {
     dt_bytes_t segment, name, value; // In the entry's own allocation, each followed by a zero.
     dt_value_type_t type;            // Text, bytes, map or list. ABSENT for a mount point.
     bool sealed;
-    dt_value_t *children;            // Sorted by segment.
-    size_t count, capacity;          // Of the children.
+    dt_value_t *children;   // Sorted by segment.
+    size_t count, capacity; // Of the children.
 
     // Set when a directory is sealed.
-    const dt_value_t **items;      // The children that are part of the document, in its order.
+    const dt_value_t **items; // The children that are part of the document, in its order.
     size_t item_count;
     client_flaw_t flaw;            // Why the directory is not a valid document.
     const client_entry_t *culprit; // The child that causes the flaw.

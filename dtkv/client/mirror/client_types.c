@@ -185,8 +185,10 @@ static bool s_string (s_input_t *in, dt_buffer_t *out)
 
 static dt_value_type_t s_type_named (const dt_buffer_t *name)
 {
-    static const char *const names[] = {[DT_VALUE_NUMBER] = "number", [DT_VALUE_BOOLEAN] = "boolean",
-        [DT_VALUE_NULL] = "null", [DT_VALUE_DATETIME] = "datetime", [DT_VALUE_LIST] = "list",};
+    static const char *const names[] = {
+        [DT_VALUE_NUMBER] = "number",     [DT_VALUE_BOOLEAN] = "boolean", [DT_VALUE_NULL] = "null",
+        [DT_VALUE_DATETIME] = "datetime", [DT_VALUE_LIST] = "list",
+    };
     for (size_t type = 0; name->data && type < sizeof names / sizeof *names; type++) {
         s_input_t in = {name->data, name->bytes};
         if (names[type] && s_word (&in, names[type]) && in.left == 0) {

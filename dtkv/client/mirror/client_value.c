@@ -45,7 +45,8 @@ const dt_value_t *dt_value_member (const dt_value_t *self, dt_bytes_t name)
     }
     dt_buffer_t segment = {0};
     protocol_name_escape (&segment, name.data, name.bytes);
-    const dt_value_t *found = client_entry_child (self->entry, dt_bytes (segment.data, segment.bytes));
+    const dt_value_t *found =
+        client_entry_child (self->entry, dt_bytes (segment.data, segment.bytes));
     dt_buffer_deinit (&segment);
     bool has_other_spellings = name.bytes > 0 && memchr (name.data, '%', name.bytes);
     for (size_t i = 0; !found && has_other_spellings && i < self->entry->item_count; i++) {

@@ -130,8 +130,10 @@ static void s_explain (const client_entry_t *entry, dt_bytes_t path, dt_mirror_s
     }
     status->code = flaw == CLIENT_FLAW_MOUNT ? DT_MOVED : DT_MALFORMED;
     snprintf (status->message, sizeof status->message, "%.*s %s", bytes, (char *) shown.data,
-              flaw == CLIENT_FLAW_MOUNT ? "is a mount point, and two groups have no common state; choose a path within one group"
-              : flaw == CLIENT_FLAW_TYPES ? "is not a valid description of types; correct or remove it"
+              flaw == CLIENT_FLAW_MOUNT ? "is a mount point, and two groups have no common state; "
+                                          "choose a path within one group"
+              : flaw == CLIENT_FLAW_TYPES
+                  ? "is not a valid description of types; correct or remove it"
                   : "and another entry of its directory have the same name; remove one of them");
     dt_buffer_deinit (&shown);
 }
@@ -165,12 +167,14 @@ void dt_view_release (dt_view_t **self_p)
     }
 }
 
-static void s_each (const client_entry_t *entry, dt_buffer_t *path, client_view_fn *visit, void *user)
+static void s_each (const client_entry_t *entry, dt_buffer_t *path, client_view_fn *visit,
+                    void *user)
 {
     size_t parent_bytes = path->bytes;
     dt_buffer_append (path, ".", parent_bytes > 0);
     dt_buffer_append (path, entry->segment.data, entry->segment.bytes);
-    dt_node_t node = {.flags = client_entry_is_directory (entry) ? DT_NODE_DIRECTORY : 0, .value = entry->value};
+    dt_node_t node = {.flags = client_entry_is_directory (entry) ? DT_NODE_DIRECTORY : 0,
+                      .value = entry->value};
     visit (user, dt_bytes (path->data, path->bytes), &node);
     for (size_t i = 0; i < entry->count; i++) {
         s_each (entry->children[i].entry, path, visit, user);

@@ -1,0 +1,243 @@
+#include "dtkv/cli/program/dtctl_cache.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/cli/program/dtctl_draft.h"
+#include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/mirror/client_view.h"
+#include "transport/protocol/msgpack_cursor.h"
+#include "transport/protocol/msgpack_writer.h"
+
+enum { S_HASH_BYTES = 32, S_BYTES_MAX = INT32_MAX };
+
+static const char s_damaged[] = "it is damaged";
+
+static char *s_folder (const char *named)
+{
+    static const char *const places[][2] = {
+        {"CACHE_DIRECTORY", ""}, {"XDG_CACHE_HOME", "/dongting"}, {"HOME", "/.cache/dongting"}};
+    if (named && *named) {
+        return strcmp (named, "none") == 0 ? NULL : dt_strdup (named);
+    }
+    for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
+        const char *base = getenv (places[i][0]);
+        if (base && *base == '/') {
+            dt_buffer_t path = {0};
+            size_t bytes = strcspn (base, i == 0 ? ":" : ""); // systemd may give a list.
+            dt_buffer_printf (&path, "%.*s%s%c", (int) bytes, base, places[i][1], 0);
+            return (char *) path.data;
+        }
+    }
+    dtctl_complain ("note: no state is cached, because HOME is not set; give --cache DIRECTORY or "
+                    "--cache none");
+    return NULL;
+}
+
+static char *s_file (const dtctl_cache_t *self, const char *command)
+{
+    dt_buffer_t path = {0};
+    dt_buffer_printf (&path, "%s/%s.%s%c", self->folder, self->identity, command, 0);
+    return (char *) path.data;
+}
+
+// A relative path means something else in each working directory.
+static bool s_has_relative_path (const dtctl_t *ctl)
+{
+    bool found = ctl->secret.path && *ctl->secret.path != '/';
+    for (const char *at = ctl->endpoints; (at = strstr (at, "ipc://")); at++) {
+        found |= at[strlen ("ipc://")] != '/';
+    }
+    return found;
+}
+
+void dtctl_cache_init (dtctl_cache_t *self, const dtctl_t *ctl, dt_bytes_t path)
+{
+    dt_buffer_t source = {0};
+    uint8_t hash[sizeof self->identity / 2];
+    char here[PATH_MAX];
+    *self = (dtctl_cache_t){.folder = s_folder (dtctl_args_value (&ctl->args, "cache"))};
+    msgpack_write_text (&source,
+                        s_has_relative_path (ctl) && getcwd (here, sizeof here) ? here : "");
+    msgpack_write_text (&source, ctl->endpoints);
+    msgpack_write_text (&source, ctl->secret.path ? ctl->secret.path : "");
+    msgpack_write_uint (&source, ctl->group);
+    dt_buffer_append (&source, path.data, path.bytes);
+    crypto_generichash (hash, sizeof hash, source.data, source.bytes, NULL, 0);
+    sodium_bin2hex (self->identity, sizeof self->identity, hash, sizeof hash);
+    dt_buffer_deinit (&source);
+    self->file = self->folder ? s_file (self, ctl->command->name) : NULL;
+}
+
+void dtctl_cache_deinit (dtctl_cache_t *self)
+{
+    free (self->folder);
+    free (self->file);
+}
+
+void dtctl_cache_forget (dtctl_cache_t *self)
+{
+    for (int i = 0; self->folder && i < 2; i++) {
+        char *file = s_file (self, i ? "exec" : "render");
+        if (access (file, F_OK) == 0 && unlink (file) != 0) {
+            dtctl_notice (&self->notice, "cannot remove the cache %s: %s", file, strerror (errno));
+        }
+        free (file);
+    }
+}
+
+static bool s_is_own (const struct stat *status, mode_t forbidden)
+{
+    return status->st_uid == geteuid () && !(status->st_mode & forbidden);
+}
+
+// Another user who can write here could choose a program's environment, or redirect the file.
+static const char *s_check_folder (const dtctl_cache_t *self)
+{
+    struct stat status;
+    return stat (self->folder, &status) != 0 ? strerror (errno)
+           : s_is_own (&status, 022)         ? NULL
+                                     : "its directory must belong to this user, and others must "
+                                       "not be able to write there";
+}
+
+static const char *s_check_file (const dtctl_cache_t *self)
+{
+    struct stat status;
+    return lstat (self->file, &status) != 0                      ? strerror (errno)
+           : S_ISREG (status.st_mode) && s_is_own (&status, 077) ? NULL
+                                                                 : "it is not private to this user";
+}
+
+static const char *s_make_folder (dtctl_cache_t *self)
+{
+    int error = 0;
+    for (char *slash = self->file; (slash = strchr (slash + 1, '/'));) {
+        *slash = 0;
+        if (mkdir (self->file, 0700) != 0 && errno != EEXIST && !error) {
+            error = errno;
+        }
+        *slash = '/';
+    }
+    return error ? strerror (error) : s_check_folder (self);
+}
+
+static void s_encode_entry (void *out, dt_bytes_t path, const dt_node_t *node)
+{
+    msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
+    msgpack_write_uint (out, node->flags);
+    msgpack_write_bin (out, node->value.data, (uint32_t) node->value.bytes);
+}
+
+void dtctl_cache_save (dtctl_cache_t *self, const dt_view_t *view, uint64_t cluster_id)
+{
+    if (!self->folder) {
+        return;
+    }
+    dt_buffer_t content = {0};
+    uint8_t hash[S_HASH_BYTES];
+    msgpack_write_uint (&content, DTCTL_CACHE_VERSION);
+    msgpack_write_text (&content, self->identity);
+    msgpack_write_uint (&content, cluster_id);
+    msgpack_write_uint (&content, dt_view_index (view));
+    msgpack_write_uint (&content, (uint64_t) time (NULL) * 1000);
+    client_view_each (view, s_encode_entry, &content);
+    crypto_generichash (hash, sizeof hash, content.data, content.bytes, NULL, 0);
+    dt_buffer_append (&content, hash, sizeof hash);
+    const char *why = s_make_folder (self);
+    if (!why && s_check_file (self)) {
+        unlink (self->file); // The new file would inherit its permissions.
+    }
+    why = why ? why : dtctl_draft_replace (self->file, &content, 0600);
+    if (why) {
+        dtctl_notice (&self->notice,
+                      "cannot save the cache %s: %s; give --cache DIRECTORY or --cache none",
+                      self->file, why);
+        unlink (self->file);
+    }
+    dt_buffer_deinit (&content);
+}
+
+static dt_bytes_t s_bytes (msgpack_cursor_t *cursor)
+{
+    msgpack_slice_t slice = msgpack_cursor_bytes (cursor);
+    return dt_bytes (slice.data, slice.bytes);
+}
+
+// Check the file, and leave the cursor at the index.
+static const char *s_open (const dtctl_cache_t *self, const dt_buffer_t *content,
+                           uint64_t cluster_id, msgpack_cursor_t *cursor)
+{
+    uint8_t hash[S_HASH_BYTES];
+    if (content->bytes <= sizeof hash) {
+        return s_damaged;
+    }
+    size_t bytes = content->bytes - sizeof hash;
+    msgpack_cursor_init (cursor, content->data, bytes);
+    if (msgpack_cursor_uint (cursor) > DTCTL_CACHE_VERSION) {
+        return "its format is newer than this dtctl";
+    }
+    crypto_generichash (hash, sizeof hash, content->data, bytes, NULL, 0);
+    if (memcmp (hash, content->data + bytes, sizeof hash) != 0) {
+        return s_damaged;
+    }
+    if (client_tree_compare (s_bytes (cursor), dt_text (self->identity)) != 0) {
+        return "it belongs to another path or cluster";
+    }
+    return msgpack_cursor_uint (cursor) == cluster_id || !cluster_id
+               ? NULL
+               : "it belongs to another cluster";
+}
+
+static dt_view_t *s_decode_entries (msgpack_cursor_t *cursor, uint64_t index)
+{
+    client_tree_t tree = {0};
+    dt_mirror_status_t status;
+    bool valid = cursor->rc == 0;
+    while (valid && msgpack_cursor_left (cursor) > 0) {
+        dt_bytes_t path = s_bytes (cursor);
+        dt_node_t node = {.flags = (uint32_t) msgpack_cursor_uint_max (cursor, DT_NODE_DIRECTORY)};
+        node.value = s_bytes (cursor);
+        valid = cursor->rc == 0 && client_tree_set (&tree, path, &node);
+    }
+    dt_view_t *view = valid ? client_view_new (&tree, index, dt_text (""), &status) : NULL;
+    client_tree_deinit (&tree);
+    return view;
+}
+
+dt_view_t *dtctl_cache_load (const dtctl_cache_t *self, uint64_t cluster_id)
+{
+    if (!self->folder) {
+        return NULL;
+    }
+    dt_buffer_t content = {0}, saved = {0};
+    msgpack_cursor_t cursor = {0};
+    dt_view_t *view = NULL;
+    const char *why = s_check_folder (self);
+    why = why ? why : s_check_file (self);
+    why = why ? why
+              : dtctl_draft_read (open (self->file, O_RDONLY | O_CLOEXEC), S_BYTES_MAX, &content);
+    why = why ? why : s_open (self, &content, cluster_id, &cursor);
+    if (!why) {
+        uint64_t index = msgpack_cursor_uint (&cursor);
+        dtctl_text_time (&saved, msgpack_cursor_uint (&cursor));
+        view = s_decode_entries (&cursor, index);
+    }
+    if (view) {
+        dtctl_complain ("starting from the cached state of %.*s (index %" PRIu64
+                        "), which may be out of date",
+                        (int) saved.bytes, (char *) saved.data, dt_view_index (view));
+    } else {
+        dtctl_complain ("cannot start from the cache %s: %s", self->file, why ? why : s_damaged);
+    }
+    dt_buffer_deinit (&content);
+    dt_buffer_deinit (&saved);
+    return view;
+}

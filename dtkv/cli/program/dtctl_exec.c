@@ -1,0 +1,204 @@
+// dtctl exec: runs a program with a subtree as its environment.
+
+#include <poll.h>
+#include <strings.h>
+
+#include "base/dt_quantity.h"
+#include "dtkv/cli/program/dtctl_draft.h"
+#include "dtkv/cli/program/dtctl_environment.h"
+#include "dtkv/cli/program/dtctl_feed.h"
+#include "dtkv/cli/program/dtctl_program.h"
+#include "dtkv/cli/run/dtctl_child.h"
+
+enum {
+    S_GRACE_MS = 10000,
+    S_LOOK_MS = 100,
+    // The least time between the start and a change, and between two changes. A program needs time
+    // to install its signal handlers, and a burst of writes should not restart it for each.
+    S_SETTLE_MS = 1000,
+};
+
+typedef struct {
+    dtctl_t *ctl;
+    dtctl_environment_options_t options;
+    const char *file;  // --env-file, or NULL.
+    int signal;        // --signal. 0: restart.
+    uint64_t grace_ms; // --grace
+
+    dtctl_feed_t *feed; // NULL once --once has read the state.
+    dtctl_notice_t notice;
+    dtctl_environment_t environment; // The last one that was accepted.
+    bool is_behind;                  // The feed has a view that has not been accepted.
+    uint64_t hold_ms;                // No change is taken before this time.
+
+    dtctl_child_t child;
+    bool restarting;  // The program was asked to end because of a change.
+    uint64_t kill_ms; // When it is killed. 0: never.
+} s_exec_t;
+
+static int s_signal_named (const char *name)
+{
+    static const struct {
+        const char *name;
+        int number;
+    } signals[] = {{"HUP", SIGHUP},   {"INT", SIGINT},   {"QUIT", SIGQUIT},
+                   {"TERM", SIGTERM}, {"USR1", SIGUSR1}, {"USR2", SIGUSR2}};
+    name += strncasecmp (name, "SIG", 3) == 0 ? 3 : 0;
+    for (size_t i = 0; i < sizeof signals / sizeof *signals; i++) {
+        if (strcasecmp (name, signals[i].name) == 0) {
+            return signals[i].number;
+        }
+    }
+    return 0;
+}
+
+static int s_take_options (s_exec_t *self)
+{
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
+    const dtctl_args_t *args = &self->ctl->args;
+    const char *path = dtctl_args_value (args, "env");
+    const char *prefix = dtctl_args_value (args, "prefix");
+    const char *allowed = dtctl_args_value (args, "allow");
+    const char *signal = dtctl_args_value (args, "signal");
+    const char *grace = dtctl_args_value (args, "grace");
+    self->options = (dtctl_environment_options_t){prefix ? prefix : "", allowed ? allowed : ""};
+    self->file = dtctl_args_value (args, "env-file");
+    self->signal = signal ? s_signal_named (signal) : 0;
+    if (!path || !*path || args->before_dashes > 0) {
+        return dtctl_usage (self->ctl, "exec needs --env PATH, and then -- and the program");
+    }
+    if (prefix && prefix[strspn (prefix, letters)]) {
+        return dtctl_usage (self->ctl, "--prefix %s: use only letters, digits and _", prefix);
+    }
+    if (signal && !self->signal) {
+        return dtctl_usage (self->ctl, "--signal %s: give HUP, INT, QUIT, TERM, USR1 or USR2",
+                            signal);
+    }
+    if (grace &&
+        (dt_quantity_duration (grace, &self->grace_ms) != 0 || self->grace_ms > UINT32_MAX)) {
+        return dtctl_usage (self->ctl, "--grace %s: give a duration such as 30s", grace);
+    }
+    if ((signal != NULL) + (grace != NULL) + dtctl_args_has (args, "once") > 1) {
+        return dtctl_usage (self->ctl, "give only one of --grace, --signal and --once");
+    }
+    return 0;
+}
+
+static bool s_write_file (s_exec_t *self, const dtctl_environment_t *environment)
+{
+    const char *why =
+        self->file ? dtctl_draft_replace (self->file, &environment->script, 0600) : NULL;
+    if (why) {
+        dtctl_notice (&self->notice, "cannot write %s: %s", self->file, why);
+    }
+    return !why;
+}
+
+// Accept the feed's view, or stay behind and say why. True: the variables have changed.
+static bool s_accept (s_exec_t *self)
+{
+    const dt_view_t *view = dtctl_feed_view (self->feed);
+    dtctl_environment_t next = {0};
+    self->is_behind = !view ||
+                      !dtctl_environment_init (&next, view, &self->options, &self->notice) ||
+                      !s_write_file (self, &next);
+    if (self->is_behind) {
+        dtctl_environment_deinit (&next);
+        return false;
+    }
+    bool changed = !dtctl_draft_equals (&next.script, &self->environment.script);
+    dtctl_environment_deinit (&self->environment);
+    self->environment = next;
+    dtctl_notice_clear (&self->notice);
+    dtctl_feed_used (self->feed, changed);
+    return changed;
+}
+
+static bool s_is_ending (const s_exec_t *self)
+{
+    return self->child.asked_ms || (self->child.ended_by && self->child.ended_by != SIGHUP);
+}
+
+static void s_follow_change (s_exec_t *self)
+{
+    const char *program = self->ctl->args.arguments[0];
+    bool changed = s_accept (self);
+    self->hold_ms = dtctl_now_ms () + S_SETTLE_MS;
+    if (!changed) {
+        return;
+    }
+    dtctl_complain ("the configuration has changed: %s %s",
+                    self->signal ? "signalling" : "restarting", program);
+    dtctl_supervisor_signal (&self->child.supervisor, self->signal ? self->signal : SIGTERM);
+    self->restarting = !self->signal;
+    self->kill_ms = self->restarting ? dtctl_now_ms () + self->grace_ms : 0;
+}
+
+static void s_attend (s_exec_t *self)
+{
+    uint64_t now_ms = dtctl_now_ms ();
+    // SIGQUIT ends some programs, but Java only prints its threads. It must neither stop the
+    // restarts for good nor count as the first of two requests to end.
+    if (self->child.ended_by == SIGQUIT && !self->restarting) {
+        self->child.ended_by = 0;
+        self->child.asked_ms = 0;
+        self->hold_ms = now_ms + self->grace_ms;
+    }
+    if (self->kill_ms && now_ms >= self->kill_ms) {
+        dtctl_complain ("%s did not exit within the time of --grace: killing it",
+                        self->ctl->args.arguments[0]);
+        dtctl_supervisor_tell (&self->child.supervisor, DTCTL_SUPERVISOR_KILL);
+        self->kill_ms = 0;
+    }
+    if (self->is_behind && now_ms >= self->hold_ms && !self->restarting && !s_is_ending (self)) {
+        s_follow_change (self);
+    }
+    if (self->feed) {
+        self->is_behind |= dtctl_feed_wait (self->feed, self->child.supervisor.fd);
+    } else {
+        poll (&(struct pollfd){self->child.supervisor.fd, POLLIN, 0}, 1, S_LOOK_MS);
+    }
+}
+
+static int s_run (s_exec_t *self)
+{
+    const dtctl_child_options_t options = {.prepare = dtctl_environment_install,
+                                           .user = &self->environment,
+                                           .args = &self->ctl->args,
+                                           .input = -1};
+    dtctl_supervisor_end_t end;
+    dtctl_catch_signals ();
+    do {
+        if (self->is_behind) {
+            s_accept (self); // Writes came while the program was stopping.
+        }
+        int rc = dtctl_child_start (&self->child, &options);
+        if (rc) {
+            return rc;
+        }
+        self->restarting = false;
+        self->kill_ms = 0;
+        self->hold_ms = dtctl_now_ms () + S_SETTLE_MS;
+        while (!dtctl_child_ended (&self->child, &end)) {
+            s_attend (self);
+        }
+    } while (self->restarting && !s_is_ending (self) && !dtctl_interrupted ());
+    return dtctl_child_exit (&end);
+}
+
+int dtctl_exec (dtctl_t *self)
+{
+    s_exec_t run = {.ctl = self, .grace_ms = S_GRACE_MS};
+    int rc = s_take_options (&run);
+    rc = rc ? rc : dtctl_feed_new (&run.feed, self, dtctl_args_value (&self->args, "env"));
+    if (rc == 0) {
+        s_accept (&run);
+        if (dtctl_args_has (&self->args, "once")) {
+            dtctl_feed_destroy (&run.feed);
+        }
+        rc = run.is_behind ? DTCTL_EXIT_ERROR : s_run (&run);
+    }
+    dtctl_feed_destroy (&run.feed);
+    dtctl_environment_deinit (&run.environment);
+    return rc;
+}

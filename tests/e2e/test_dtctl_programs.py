@@ -1,0 +1,297 @@
+"""dtctl render and dtctl exec: files and environments that follow a subtree."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+from pathlib import Path
+
+import lib
+from lib import check, check_equal, until
+from test_access import Guarded
+
+ERROR, USAGE, NOT_FOUND, DENIED, UNAVAILABLE = 1, 2, 3, 5, 6
+RENDER = ("render", "--from", "shop", "in:out")
+EXEC = ("exec", "--env", "shop")
+PRINT = ("--", "printenv", "SQL_HOST")
+BRIEFLY = ("--timeout", "100ms")
+IDLE = "while :; do sleep 0.05; done"
+
+
+class Site:
+    """A directory with a template and a cache, in which dtctl runs."""
+
+    def __init__(self, workspace: lib.Workspace, endpoint: str, *flags: str) -> None:
+        self.workspace = workspace
+        self.path = Path(workspace.directory("site"))
+        self.dtctl = [os.path.abspath(workspace.program("dtctl")), "-e", endpoint, *flags]
+        self.env = {"CACHE_DIRECTORY": str(self.path / "cache"), "DTCTL_TIMEOUT": "30s"}
+        self.write("in", "{{sql.host}} {{sql.password}}")
+        self.put("a")
+
+    def run(self, *arguments: str, code: int | None = 0, stdin: bytes = b"") -> lib.Ran:
+        return lib.run([*self.dtctl, *arguments], code, stdin, self.env, self.path)
+
+    def start(self, *arguments: str) -> subprocess.Popen[bytes]:
+        with open(self.path / "log", "ab") as log:
+            process = subprocess.Popen(
+                [*self.dtctl, *arguments],
+                stdin=subprocess.DEVNULL,
+                stderr=log,
+                cwd=self.path,
+                env={**os.environ, **self.env},
+                preexec_fn=lib._die_with_parent,
+            )
+        self.workspace.processes.append(process)
+        return process
+
+    def put(self, value: str) -> None:
+        self.run("mkdir", "-p", "shop.sql", code=None)
+        lines = f"put shop.sql.host {value}\nput shop.sql.password {value}\n"
+        self.run("txn", "-", stdin=lines.encode())
+
+    def write(self, name: str, text: str) -> None:
+        (self.path / "next").write_text(text)
+        (self.path / "next").rename(self.path / name)
+
+    def read(self, name: str) -> str:
+        file = self.path / name
+        return file.read_text() if file.exists() else ""
+
+    def expect(self, name: str, text: str) -> None:
+        try:
+            until(lambda: text in self.read(name), f"{text!r} in {name}")
+        except lib.Failure as failure:
+            raise lib.Failure(f"{failure}\n{self.read('log')}") from None
+
+    def refuses(self, code: int, text: str, *arguments: str) -> None:
+        ran = self.run(*arguments, code=code)
+        check(text in ran.err and not ran.out, f"expected {text!r}: {ran}")
+
+
+def test_a_file_is_replaced_only_when_it_changes_and_keeps_its_permissions(
+    workspace: lib.Workspace,
+) -> None:
+    site = Site(workspace, workspace.node().endpoint)
+    real = site.path / "real"
+    real.write_text("old")
+    real.chmod(0o440)
+    if os.geteuid() == 0:
+        os.chown(real, 1234, 4321)
+    (site.path / "out").symlink_to("real")
+    old = real.stat()
+    with open(real) as reader:
+        for _ in range(2):
+            site.run(*RENDER, "in:new", "--mode", "600", "--", "sh", "-c", "cat real new >> seen")
+        check_equal(reader.read(), "old")
+    check_equal(site.read("seen"), "a aa a")
+    new = real.stat()
+    check_equal((new.st_mode, new.st_uid, new.st_gid), (old.st_mode, old.st_uid, old.st_gid))
+    check_equal((site.path / "new").stat().st_mode & 0o777, 0o600)
+
+
+def test_a_failure_changes_no_file(workspace: lib.Workspace) -> None:
+    site = Site(workspace, workspace.node(groups="1,2").endpoint)
+    site.write("out", "old")
+    site.write("typo", "\n{{hots}}")
+    os.mkfifo(site.path / "pipe")
+    site.refuses(ERROR, "typo:2", *RENDER, "typo:other")
+    site.refuses(ERROR, "check command failed", *RENDER, "--check", 'grep -q old "$1"')
+    site.refuses(ERROR, "killing", *RENDER, "--check", "sleep 999", "--command-timeout", "1ms")
+    site.refuses(USAGE, "written twice", *RENDER, "in:./out")
+    site.refuses(USAGE, "is a template", *RENDER, "in:in")
+    site.refuses(USAGE, "not a regular file", *RENDER, "in:pipe")
+    site.refuses(USAGE, "TEMPLATE:FILE", *RENDER, "reload")
+    site.refuses(NOT_FOUND, "does not exist", "render", "--from", "shpo", "in:out")
+    site.run("mount", "shop.far", "2")
+    site.refuses(ERROR, "shop.far is a mount point", *RENDER)
+    check_equal(site.read("out"), "old")
+    check_equal(list(site.path.glob(".*")), [], "drafts left behind")
+    site.run("put", "shop.far.hots", "far")
+    site.run("render", "--from", "shop.far", "typo:out", "--check", 'grep -q far "$1"')
+    check_equal(site.read("out"), "\nfar")
+
+
+def test_files_follow_a_subtree_to_another_group(workspace: lib.Workspace) -> None:
+    site = Site(workspace, workspace.node(groups="1,2").endpoint)
+    site.start(*RENDER, "--watch")
+    site.expect("out", "a a")
+    site.run("move-subtree", "shop", "--to", "2")
+    site.put("b")
+    site.expect("out", "b b")
+
+
+def test_a_failed_reload_is_run_again(workspace: lib.Workspace) -> None:
+    site = Site(workspace, workspace.node().endpoint)
+    reload = ("--", "sh", "-c", "test -e works && cat out >> seen")
+    for _ in range(2):
+        site.refuses(ERROR, "reload command failed", *RENDER, *reload)
+    site.start(*RENDER, "--watch", *reload)
+    site.expect("log", "it will be run again")
+    site.write("works", "")
+    site.expect("seen", "a a")
+    until(lambda: not list(site.path.glob(".*")), "the marker is removed")
+
+
+def test_files_follow_whole_writes_and_templates_over_a_killed_leader(
+    workspace: lib.Workspace,
+) -> None:
+    cluster = lib.Cluster(workspace).start()
+    site = Site(workspace, cluster.endpoints)
+    process = site.start(*RENDER, "in:two", "-w", "--", "sh", "-c", "paste out two >> seen")
+    site.expect("seen", "a a")
+    for value in "bcdef":
+        site.put(value)
+    leader = cluster.leader()
+    cluster.nodes[leader].kill()
+    cluster.leader(but=leader)
+    site.put("g")
+    site.expect("seen", "g g")
+    check(all(len(set(line.split())) == 1 for line in site.read("seen").splitlines()), "torn files")
+    site.write("in", "{{#open}}")
+    site.expect("log", "keeping the previous template")
+    site.write("in", "new {{sql.host}}")
+    site.expect("seen", "new g\tnew g")
+    (site.path / "out").unlink()
+    site.expect("out", "new g")
+    process.terminate()
+    check_equal(process.wait(lib.WAIT_S), -signal.SIGTERM)
+
+
+def test_the_whole_tree_has_temporary_keys_but_no_locks_topics_or_quotas(
+    workspace: lib.Workspace,
+) -> None:
+    site = Site(workspace, workspace.node().endpoint)
+    site.run("put", "10%2E0%2E0%2E5", "up", "--ttl", "1h")
+    site.run("topic", "add", "events")
+    site.run("quota", "set", "shop", "--bytes", "1MiB")
+    site.write("in", "{{#*}}{{*}} {{/*}}")
+    site.run("lock", "held", "--", *site.dtctl, "render", "in:out")
+    check_equal(site.read("out"), "10.0.0.5 shop ")
+
+
+def test_keys_cannot_set_dangerous_or_ambiguous_variables(workspace: lib.Workspace) -> None:
+    site = Site(workspace, workspace.node().endpoint)
+    site.env["INHERITED"] = "mine"
+    for key, value, text in (
+        ("ld-preload", b"x", "LD_PRELOAD"),
+        ("path", b"x", "cannot set PATH"),
+        ("inherited", b"x", "already set"),
+        ("sql_host", b"x", "would both set SQL_HOST"),
+        ("1st", b"x", "not a valid name"),
+        ("zero", b"a\0b", "zero byte"),
+        ("long", b"x" * 140_000, "128 KiB"),
+    ):
+        site.run("put", f"shop.{key}", "-", stdin=value)
+        site.refuses(ERROR, text, *EXEC, *PRINT)
+        site.run("rm", f"shop.{key}")
+    site.run("put", "shop.inherited", "stored")
+    show = ("--", "printenv", "INHERITED")
+    check_equal(site.run(*EXEC, "--allow", "INHERITED", *show).lines, ["stored"])
+    check_equal(site.run(*EXEC, "--prefix", "X_", *show, "X_INHERITED").lines, ["mine", "stored"])
+
+
+def test_a_program_is_restarted_and_gets_signals(workspace: lib.Workspace) -> None:
+    site = Site(workspace, workspace.node().endpoint)
+    check_equal(site.run(*EXEC, "--", "sh", "-c", "cat; exit 42", code=42, stdin=b"in").out, b"in")
+    site.refuses(127, "cannot run", *EXEC, "--once", "--", "./missing")
+    script = f"trap '' TERM; trap 'exit 9' USR1; echo $SQL_HOST $SQL_PASSWORD >> seen; {IDLE}"
+    process = site.start(*EXEC, "--grace", "10ms", "--", "sh", "-c", script)
+    site.expect("seen", "a a")
+    site.run("put", "shop.path", "x")
+    site.expect("log", "cannot set PATH")
+    site.put("b")
+    site.run("rm", "shop.path")
+    site.expect("seen", "b b")
+    process.send_signal(signal.SIGUSR1)
+    check_equal(process.wait(lib.WAIT_S), 9)
+    check_equal(site.read("seen"), "a a\nb b\n")
+
+
+def test_a_stop_during_a_restart_is_final(workspace: lib.Workspace) -> None:
+    site = Site(workspace, workspace.node().endpoint)
+    script = f"""trap 'trap "exit 7" TERM; echo asked >> seen' TERM; echo up >> seen; {IDLE}"""
+    process = site.start(*EXEC, "--grace", "1h", "--", "sh", "-c", script)
+    site.expect("seen", "up")
+    site.put("b")
+    site.expect("seen", "asked")
+    process.terminate()
+    check_equal(process.wait(lib.WAIT_S), 7)
+
+
+def test_a_signalled_program_finds_the_new_values_in_a_file(workspace: lib.Workspace) -> None:
+    site = Site(workspace, workspace.node().endpoint)
+    script = f"""trap '. ./vars; echo "$SQL_HOST" > seen; exit 0' HUP; echo up > seen; {IDLE}"""
+    process = site.start(*EXEC, "--signal", "HUP", "--env-file", "vars", "--", "sh", "-c", script)
+    site.expect("seen", "up")
+    site.run("put", "shop.sql.host", "it's\n$HOME")
+    check_equal(process.wait(lib.WAIT_S), 0)
+    check_equal(site.read("seen"), "it's\n$HOME\n")
+
+
+def test_both_start_from_the_cache_and_catch_up(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    site = Site(workspace, node.endpoint)
+    site.run(*RENDER)
+    site.run(*EXEC, *PRINT)
+    site.put("b")
+    node.stop()
+    ran = site.run(*EXEC, *BRIEFLY, *PRINT)
+    check(ran.lines == ["a"] and "starting from the cached state" in ran.err, ran)
+    site.refuses(UNAVAILABLE, "cannot start from", "exec", "--env", "other", *BRIEFLY, *PRINT)
+    site.refuses(UNAVAILABLE, "unavailable", *EXEC, "--cache", "none", *BRIEFLY, *PRINT)
+    (file,) = site.path.glob("cache/*.exec")
+    saved = file.read_bytes()
+    for content, mode, text in (
+        (saved, 0o644, "not private"),
+        (saved.replace(b"host", b"most"), 0o600, "damaged"),
+        (b"\2" + saved[1:], 0o600, "newer"),
+    ):
+        file.write_bytes(content)
+        file.chmod(mode)
+        site.refuses(UNAVAILABLE, text, *EXEC, *BRIEFLY, *PRINT)
+    (site.path / "out").unlink()
+    site.start(*RENDER, "--watch", "--timeout", "1s")
+    site.expect("out", "a a")
+    node.start()
+    site.expect("out", "b b")
+    site.expect("log", "following shop again")
+
+
+def test_another_cluster_at_the_same_address_is_not_mixed_in(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    site = Site(workspace, node.endpoint)
+    site.start(*RENDER, "--watch")
+    site.expect("out", "a a")
+    node.stop()
+    os.rename(node.data_dir, node.data_dir + ".old")
+    node.start()
+    site.expect("log", "another cluster")
+    check_equal(site.read("out"), "a a")
+
+
+def test_a_denial_removes_the_cache(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace)
+    key = guarded.add("app", "all shop")
+    (closed,) = lib.free_ports(1)
+    site = Site(workspace, f"{guarded.cluster.endpoints},127.0.0.1:{closed}", "--key", key)
+    site.run(*EXEC, *PRINT)
+    process = site.start(*RENDER, "--watch")
+    until(lambda: list(site.path.glob("cache/*.render")), "the state is cached")
+    guarded.admin("access", "revoke", "app", "all", "shop")
+    site.expect("log", "permission watch")
+    check_equal(list(site.path.glob("cache/*")), [])
+    process.kill()
+    site.refuses(DENIED, "permission watch", *EXEC, *PRINT)
+
+    # One node refuses the key, and the other is down.
+    guarded.admin("access", "grant", "app", "all", "shop")
+    until(lambda: site.run(*EXEC, *PRINT, code=None).code == 0, "the permission is back")
+    guarded.admin("access", "rm", "app")
+    until(lambda: site.run(*EXEC, "-t", "1s", *PRINT, code=None).code == DENIED, "a refusal")
+    check_equal(list(site.path.glob("cache/*")), [])
+
+
+if __name__ == "__main__":
+    lib.main(globals())
