@@ -38,13 +38,15 @@ make_base () {
 
 # make_system NAME COMMAND...: a copy of that in which a command has installed what is needed.
 make_system () {
-    local system=$place/$1
-    [ ! -e "$system/ready" ] || return 0
+    local system=$place/$1 recipe
+    # A system that was made before a dependency was added is made again.
+    recipe=$(cat "$root/scripts/deps" - <<< "$*" | cksum)
+    [ "$(cat "$system/ready" 2> /dev/null)" != "$recipe" ] || return 0
     make_base
     rm -rf "$system"
     cp -a "$place/base" "$system"
     inside "$system" "${@:2}"
-    touch "$system/ready"
+    echo "$recipe" > "$system/ready"
 }
 
 need_debootstrap () {
