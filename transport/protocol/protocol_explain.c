@@ -95,6 +95,7 @@ static const s_term_t s_terms[] = {
     {.name = "reason", .kind = TERM_BYTES},
     {.name = "producer-name", .kind = TERM_BYTES},
     {.name = "checkpoint", .kind = TERM_BYTES},
+    {.name = "digest", .kind = TERM_BYTES},
     {.name = "source-path", .kind = TERM_BYTES},
     {.name = "text", .kind = TERM_BYTES},
     {.name = "keep", .limit = 1},

@@ -258,7 +258,7 @@ typedef enum {
     X (TOPIC_LIST,        136, topic_list,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, items-max ?, after ? ]") \
     X (PUBLISH,           137, publish,           WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, ANY,     \
-       "[ path, [ message ... ], [ producer-name, epoch, sequence, next-sequence, checkpoint ? ] ? ]; at least one " \
+       "[ path, [ message ... ], [ producer-name, epoch, sequence, next-sequence, checkpoint ?, digest ? ] ? ]; at least one " \
        "message, each an array of a value, an optional key, and the names and values of at most 128 headers") \
     X (TOPIC_READ,        138, topic_read,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, start, number, items-max ?, bytes-max ?, wait-ms ?, topic-id ? ]; start 0 to 3, wait-ms at most 60000") \
