@@ -403,7 +403,8 @@ class Words(unittest.TestCase):
             open_with([], None)
 
     def test_arguments_of_the_wrong_kind_are_refused_here(self) -> None:
-        for wrong in (5, None, 1.5, ["x"]):
+        self.assertRaises(TypeError, do.put, "x", ["x"])
+        for wrong in (5, None, 1.5, [5]):
             with self.assertRaises(TypeError):
                 do.put("x", wrong)  # type: ignore[arg-type]
             with self.assertRaises(TypeError):

@@ -5,6 +5,8 @@
 
 /** Names joined by dots. Pass bytes for names that are not UTF-8. */
 export type Path = string | Uint8Array;
+/** A path, or a list of names, which may contain dots or be empty. */
+export type PathLike = Path | readonly Path[];
 export type Value = string | Uint8Array;
 
 /**
@@ -57,7 +59,7 @@ export interface WriteOptions extends CallOptions {
    * Apply the write only while these locks are held, by any client; otherwise it fails with FENCED. `undefined` is a
    * TypeError.
    */
-  guard?: Pick<Lock, 'path' | 'token'> | Pick<Lock, 'path' | 'token'>[];
+  guard?: { path: PathLike; token: number } | { path: PathLike; token: number }[];
   /** Create missing parent directories. Default: true. */
   parents?: boolean;
   /** Also return the previous state. Not available for putMany, removeMany, move, increment, touch and transaction. */
@@ -72,6 +74,8 @@ export interface PutOptions extends WriteOptions {
    * connect).
    */
   owned?: boolean;
+  /** Like `owned`, even if another session of the same principal is the owner. */
+  takeOver?: boolean;
   /** Replace only the value of a temporary key, without restarting its time to live. */
   keepTtl?: boolean;
   /** Allow the write to make a temporary key permanent, or a permanent key temporary. */
@@ -180,7 +184,7 @@ export type Comparison<T> = { equal: T } | { notEqual: T } | { less: T } | { gre
  * range counts as a missing key. Without `range` or a Comparison, a test of `version`, `index`, `createIndex` or
  * `value` is false for a missing key.
  */
-export type Condition = { path: Path } & (
+export type Condition = { path: PathLike } & (
   | { exists: boolean }
   | { token: number }
   | { childVersion: number }
@@ -255,6 +259,46 @@ export interface Changes<V> extends AsyncIterableIterator<Change<V>, undefined> 
   ready(options?: { signal?: AbortSignal }): Promise<void>;
   /** A wait that is aborted takes no change and leaves the watch open. */
   next(options?: { signal?: AbortSignal }): Promise<IteratorResult<Change<V>, undefined>>;
+  close(): void;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** All that one write has changed. With `reset`, the whole state at the index instead, which replaces your copy. */
+export interface Write<V> {
+  index: number;
+  changes: Extract<Change<V>, { path: string }>[];
+  reset: boolean;
+}
+
+/** A watch whose items are whole writes. */
+export interface Writes<V>
+  extends AsyncIterableIterator<Write<V>, undefined>, Pick<Changes<V>, 'ready' | 'close'> {
+  /** A wait that the signal aborts takes no write. */
+  next(options?: { signal?: AbortSignal }): Promise<IteratorResult<Write<V>, undefined>>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+export interface MirrorOptions<T> {
+  /** Called with the first value, and with the latest value after changes. A promise is awaited. */
+  onChange?: (value: T) => unknown;
+  /** Called with true when the mirror becomes stale, and with false when it has recovered. */
+  onStale?: (stale: boolean) => unknown;
+  /** For loading the first value, in ms. */
+  timeout?: number;
+  /** Closes the mirror. */
+  signal?: AbortSignal;
+}
+
+/** A local copy of a subtree that changes by whole writes. */
+export interface Mirror<T = any> {
+  /** Frozen objects, arrays and scalars. Read it once for settings that belong together. */
+  readonly value: T;
+  /** The mirror is out of touch with the cluster, has an `error`, or is closed. */
+  readonly stale: boolean;
+  /** INVALID_VALUE while the keys are not a valid document, or the error that ended the mirror. */
+  readonly error: Error | undefined;
+  /** Resolves with the value once it meets a condition. There is no timeout unless you give one. */
+  waitFor(condition: (value: T) => unknown, options?: Omit<CallOptions, 'encoding'>): Promise<T>;
   close(): void;
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -580,23 +624,23 @@ export interface Partitioned<V> {
   work(consumer: Path, options?: WorkOptions): Worker<V>;
 }
 
-type Entries = Iterable<[Path, Value]> | Record<string, Value>;
+type Entries = Iterable<[PathLike, Value]> | Record<string, Value>;
 
 export interface Store<V = Buffer> {
   /** The value of a key: undefined if it does not exist, and null for a directory. */
-  get(path: Path, options?: ReadOptions): Promise<V | null | undefined>;
+  get(path: PathLike, options?: ReadOptions): Promise<V | null | undefined>;
   /** The value of a key at a past index, which must be within the node's history. */
-  getAt(path: Path, index: number, options?: ReadOptions): Promise<V | null | undefined>;
+  getAt(path: PathLike, index: number, options?: ReadOptions): Promise<V | null | undefined>;
   /** The values of several keys, as one consistent snapshot. The keys must be in one group (otherwise SPANS_GROUPS). */
-  getMany(paths: Path[], options?: ReadOptions): Promise<(V | null | undefined)[]>;
+  getMany(paths: PathLike[], options?: ReadOptions): Promise<(V | null | undefined)[]>;
   /** A key or directory with its metadata, or undefined if it does not exist. */
-  stat(path: Path, options?: ReadOptions): Promise<Stat<V> | undefined>;
+  stat(path: PathLike, options?: ReadOptions): Promise<Stat<V> | undefined>;
   /** A directory's children, sorted by name. */
-  list(path: Path, options?: ListOptions): AsyncGenerator<Item<V>>;
-  count(path: Path, options?: CountOptions): Promise<number>;
+  list(path: PathLike, options?: ListOptions): AsyncGenerator<Item<V>>;
+  count(path: PathLike, options?: CountOptions): Promise<number>;
   /** The differences at and below a path between two indexes. A `to` of 0 means now. */
   diff(
-    path: Path,
+    path: PathLike,
     from: number,
     to?: number,
     options?: ReadOptions,
@@ -607,36 +651,36 @@ export interface Store<V = Buffer> {
     after?: V | null;
   }>;
 
-  put(path: Path, value: Value, options?: ValueOptions): Promise<Written<V>>;
+  put(path: PathLike, value: Value, options?: ValueOptions): Promise<Written<V>>;
   /** Atomic: all keys are changed, or none. */
   putMany(entries: Entries, options?: WriteOptions): Promise<{ index: number }>;
   /** Create a directory. `created` is false if it already exists. */
-  mkdir(path: Path, options?: PutOptions): Promise<Written<V>>;
+  mkdir(path: PathLike, options?: PutOptions): Promise<Written<V>>;
   /** Remove a key or a directory. Returns false if it did not exist. */
-  remove(path: Path, options?: RemoveOptions): Promise<Replaced<V> | false>;
+  remove(path: PathLike, options?: RemoveOptions): Promise<Replaced<V> | false>;
   /** Atomic: all keys are changed, or none. */
-  removeMany(paths: Path[], options?: RemoveOptions): Promise<{ index: number }>;
+  removeMany(paths: PathLike[], options?: RemoveOptions): Promise<{ index: number }>;
   /** Atomically remove the keys in a range of a directory's children. Subdirectories stay. */
   removeRange(
-    path: Path,
+    path: PathLike,
     range: Range,
     options?: Omit<RemoveOptions, 'recursive'>,
   ): Promise<Removed<V>>;
-  move(from: Path, to: Path, options?: WriteOptions): Promise<{ index: number }>;
+  move(from: PathLike, to: PathLike, options?: WriteOptions): Promise<{ index: number }>;
   /**
    * Set a key only if the condition holds, and return false otherwise. A value of null removes the key. `ttl`, `owned`
    * and `sequential` are a TypeError: use a transaction.
    */
   compareAndSet(
-    path: Path,
+    path: PathLike,
     expected: Expected,
     value: Value | null,
     options?: PutOptions,
   ): Promise<Replaced<V> | false>;
   /** Add to a key that holds a decimal number, and return the sum. */
-  increment(path: Path, delta?: number | bigint, options?: WriteOptions): Promise<bigint>;
+  increment(path: PathLike, delta?: number | bigint, options?: WriteOptions): Promise<bigint>;
   /** Restart the time to live of a temporary key, with `ttl` ms. */
-  touch(path: Path, ttl: number, options?: WriteOptions): Promise<{ index: number }>;
+  touch(path: PathLike, ttl: number, options?: WriteOptions): Promise<{ index: number }>;
   /** Run `then` if all conditions in `if` hold, and `else` otherwise. The transaction is atomic and has one index. */
   transaction(branches: Branches, options?: ReadOptions & WriteOptions): Promise<Outcome>;
   /**
@@ -662,152 +706,181 @@ export interface Store<V = Buffer> {
     options?: ReadOptions,
   ): Promise<{ ttl: number; left: number; paths: string[] }>;
 
-  watch(path: Path, options?: WatchOptions): Changes<V>;
+  watch(path: PathLike, options?: WatchOptions): Changes<V>;
+  /** Watches a path write by write. */
+  watchWrites(path: PathLike, options?: WatchOptions): Writes<V>;
+  /** Keeps a local, typed copy of a subtree. Resolves once it is loaded. */
+  mirror<T = any>(path: PathLike, options?: MirrorOptions<T>): Promise<Mirror<T>>;
+
+  /** Whether a key or a directory exists. */
+  exists(path: PathLike, options?: ReadOptions): Promise<boolean>;
+  /** Undefined if there is no key. Rejects with a SyntaxError if the value is not UTF-8. */
+  getText(path: PathLike, options?: Omit<ReadOptions, 'encoding'>): Promise<string | undefined>;
+  /** Undefined if there is no key. Rejects with a SyntaxError if the value is not JSON. */
+  getJson(path: PathLike, options?: Omit<ReadOptions, 'encoding'>): Promise<any>;
+  putJson(path: PathLike, value: unknown, options?: ValueOptions): Promise<Written<V>>;
+  /** Creates a key unless its path exists, and resolves with whether it was created. */
+  putIfAbsent(
+    path: PathLike,
+    value: Value,
+    options?: GuardOptions & Pick<ValueOptions, 'ttl' | 'owned' | 'session' | 'parents'>,
+  ): Promise<boolean>;
+  /** The same as `remove`. */
+  delete(path: PathLike, options?: RemoveOptions): Promise<Replaced<V> | false>;
 
   /** Create a topic. If it exists, the call fails with IS_TOPIC; with `existOk`, it leaves the topic unchanged. */
   topicAdd(
-    path: Path,
+    path: PathLike,
     options?: TopicSettings & GuardOptions & { existOk?: boolean; parents?: boolean },
   ): Promise<{ index: number; created: boolean }>;
   /** Change the given settings of a topic. */
-  topicSet(path: Path, options: TopicSettings & GuardOptions): Promise<{ index: number }>;
+  topicSet(path: PathLike, options: TopicSettings & GuardOptions): Promise<{ index: number }>;
   /** Fails with NOT_FOUND if the topic does not exist. */
-  topicGet(path: Path, options?: ReadOptions): Promise<Topic>;
+  topicGet(path: PathLike, options?: ReadOptions): Promise<Topic>;
   /** The topics at and below a path, also behind mount points, sorted by path. */
-  topicList(path?: Path, options?: ReadOptions): Promise<Topic[]>;
+  topicList(path?: PathLike, options?: ReadOptions): Promise<Topic[]>;
   /** Delete the messages before an offset, and return their number. */
-  topicTrim(path: Path, offset: number, options?: SameTopic & GuardOptions): Promise<number>;
+  topicTrim(path: PathLike, offset: number, options?: SameTopic & GuardOptions): Promise<number>;
   /** Remove a topic with its messages and consumers. */
-  topicRemove(path: Path, options?: SameTopic & GuardOptions): Promise<{ index: number }>;
+  topicRemove(path: PathLike, options?: SameTopic & GuardOptions): Promise<{ index: number }>;
   /** Append a message, and return its offset. Concurrent calls may be applied in any order. */
   publish(
-    path: Path,
+    path: PathLike,
     value: Value | null,
     options?: MessageOptions & GuardOptions,
   ): Promise<number>;
   /** Append several messages atomically, and return the offset of the first. */
-  publishMany(path: Path, messages: Iterable<NewMessage>, options?: GuardOptions): Promise<number>;
+  publishMany(
+    path: PathLike,
+    messages: Iterable<NewMessage>,
+    options?: GuardOptions,
+  ): Promise<number>;
   /** The options apply to each of the publisher's requests, so an aborted signal stops it. */
-  publisher(path: Path, options?: Omit<GuardOptions, 'encoding'>): Publisher;
+  publisher(path: PathLike, options?: Omit<GuardOptions, 'encoding'>): Publisher;
   /** The messages of a topic, in order. The reader continues at another node after a failure. */
-  read(path: Path, options?: ReaderOptions): Reader<V>;
+  read(path: PathLike, options?: ReaderOptions): Reader<V>;
   /** Create or move a consumer. `offset` is that of the next message to read. */
   positionSet(
-    path: Path,
+    path: PathLike,
     consumer: Path,
     offset: number,
     options?: SameTopic & GuardOptions,
   ): Promise<{ index: number }>;
   positionRemove(
-    path: Path,
+    path: PathLike,
     consumer: Path,
     options?: SameTopic & GuardOptions,
   ): Promise<{ index: number }>;
 
   /** Make a topic the change feed of a key or directory, and return the offset of its next message. null ends that. */
-  topicSource(path: Path, source: Path | null, options?: GuardOptions): Promise<number>;
+  topicSource(path: PathLike, source: PathLike | null, options?: GuardOptions): Promise<number>;
   /** Publish a message later, and return the name of its timer. */
   publishLater(
-    path: Path,
+    path: PathLike,
     value: Value | null,
     options: Due & MessageOptions & GuardOptions,
   ): Promise<string>;
   /** Publish messages later. This replaces a timer with the same name, unless `keepExisting`. null generates a name. */
   timerSet(
-    path: Path,
+    path: PathLike,
     name: Path | null,
     messages: Iterable<NewMessage>,
     options: Due & { keepExisting?: boolean } & GuardOptions,
   ): Promise<{ index: number; name: string; created: boolean }>;
   /** Fails with NOT_FOUND if the timer has fired or does not exist. */
-  timerMove(path: Path, name: Path, options: Due & GuardOptions): Promise<{ index: number }>;
+  timerMove(path: PathLike, name: Path, options: Due & GuardOptions): Promise<{ index: number }>;
   /** Returns false if the timer has fired or does not exist. */
-  timerCancel(path: Path, name: Path, options?: GuardOptions): Promise<boolean>;
+  timerCancel(path: PathLike, name: Path, options?: GuardOptions): Promise<boolean>;
   /** Fails with NOT_FOUND if the timer has fired or does not exist. */
   timerGet(
-    path: Path,
+    path: PathLike,
     name: Path,
     options?: ReadOptions,
   ): Promise<Timer & { messages: Omit<Message<V>, 'offset' | 'time'>[] }>;
   /** The timers of a topic, sorted by name. */
-  timerList(path: Path, options?: ReadOptions): Promise<Timer[]>;
+  timerList(path: PathLike, options?: ReadOptions): Promise<Timer[]>;
   /** Open a named producer, and fence the previous one. All options but `signal` also apply to its publishes. */
-  producer(path: Path, name: Path, options?: GuardOptions): Promise<Producer<V>>;
+  producer(path: PathLike, name: Path, options?: GuardOptions): Promise<Producer<V>>;
   /** The named producers of a topic, sorted by name. */
-  producerList(path: Path, options?: ReadOptions): Promise<ProducerInfo<V>[]>;
-  producerRemove(path: Path, name: Path, options?: GuardOptions): Promise<{ index: number }>;
+  producerList(path: PathLike, options?: ReadOptions): Promise<ProducerInfo<V>[]>;
+  producerRemove(path: PathLike, name: Path, options?: GuardOptions): Promise<{ index: number }>;
   /**
    * Create a topic with 1 to 256 partitions. Repeat the call after a failure: existing partitions stay unchanged.
    * Fails with VALUE_EXISTS if the count differs.
    */
   partitionedAdd(
-    path: Path,
+    path: PathLike,
     count: number,
     options?: TopicSettings & GuardOptions,
   ): Promise<{ created: boolean }>;
   /** Open a partitioned topic. Fails with NOT_FOUND if it does not exist. */
-  partitioned(path: Path, options?: Omit<ReadOptions, 'encoding'>): Promise<Partitioned<V>>;
+  partitioned(path: PathLike, options?: Omit<ReadOptions, 'encoding'>): Promise<Partitioned<V>>;
 
   /** The jobs of a topic's work queue, which is created if it is missing. */
-  work(path: Path, consumer: Path, options?: WorkOptions): Worker<V>;
+  work(path: PathLike, consumer: Path, options?: WorkOptions): Worker<V>;
   /** Acknowledge a job, or a list of jobs atomically. */
   ack(jobs: Job<any> | Iterable<Job<any>>, options?: GuardOptions): Promise<{ index: number }>;
   /** Create a work queue. If it exists, the call fails with IS_TOPIC; with `existOk`, it leaves the queue unchanged. */
   queueAdd(
-    path: Path,
+    path: PathLike,
     consumer: Path,
     options?: QueueSettings & GuardOptions & { start?: Start; existOk?: boolean },
   ): Promise<{ index: number; created: boolean }>;
   /** Change the given settings of a queue. */
   queueSet(
-    path: Path,
+    path: PathLike,
     consumer: Path,
     options: QueueSettings & GuardOptions,
   ): Promise<{ index: number }>;
   /** Fails with NOT_FOUND if the queue does not exist. */
-  queueGet(path: Path, consumer: Path, options?: ReadOptions): Promise<Queue>;
+  queueGet(path: PathLike, consumer: Path, options?: ReadOptions): Promise<Queue>;
   /** Move a queue, and return its new offset. It forgets all unfinished jobs, and the dead letters from there on. */
-  queueSeek(path: Path, consumer: Path, start: Start, options?: GuardOptions): Promise<number>;
+  queueSeek(path: PathLike, consumer: Path, start: Start, options?: GuardOptions): Promise<number>;
   /** Remove a queue with its jobs and dead letters. Fails with NOT_FOUND if it does not exist, or has another id. */
   queueRemove(
-    path: Path,
+    path: PathLike,
     consumer: Path,
     options?: { queueId?: number } & GuardOptions,
   ): Promise<{ index: number }>;
   /** The jobs of a queue by offset: all, or those in one state. */
   jobList(
-    path: Path,
+    path: PathLike,
     consumer: Path,
     options?: { state?: JobState } & ReadOptions,
   ): Promise<JobInfo[]>;
   /** The message of a job or a dead letter, without taking it. Fails with NOT_FOUND if there is none. */
-  jobRead(path: Path, consumer: Path, offset: number, options?: ReadOptions): Promise<Message<V>>;
+  jobRead(
+    path: PathLike,
+    consumer: Path,
+    offset: number,
+    options?: ReadOptions,
+  ): Promise<Message<V>>;
   /** Retry dead letters, and return their number. */
   redrive(
-    path: Path,
+    path: PathLike,
     consumer: Path,
     offset: number | 'all',
     options?: GuardOptions,
   ): Promise<number>;
   /** Delete dead letters, and return their number. */
   discard(
-    path: Path,
+    path: PathLike,
     consumer: Path,
     offset: number | 'all',
     options?: GuardOptions,
   ): Promise<number>;
 
   /** Wait for a lock. */
-  lock(path: Path, options?: LockOptions): Promise<Lock>;
+  lock(path: PathLike, options?: LockOptions): Promise<Lock>;
   /** Acquire a lock if it is free, and return undefined otherwise. */
-  tryLock(path: Path, options?: LockOptions): Promise<Lock | undefined>;
+  tryLock(path: PathLike, options?: LockOptions): Promise<Lock | undefined>;
   /**
    * Campaign in an election repeatedly. Each iteration of the loop is one period as leader, and leaving the loop
    * resigns.
    */
-  lead(path: Path, options?: LockOptions): AsyncGenerator<Lock, void>;
+  lead(path: PathLike, options?: LockOptions): AsyncGenerator<Lock, void>;
   /** The holders of a lock, or the leader of an election. */
-  holders(path: Path, options?: ReadOptions): Promise<{ token: number; value: V }[]>;
+  holders(path: PathLike, options?: ReadOptions): Promise<{ token: number; value: V }[]>;
 
   /** Run a command exactly once in a group's custom state machine. `query` sends a read-only request. */
   command(
@@ -843,56 +916,70 @@ export function connect(endpoints?: string | string[], options?: ConnectOptions)
 /** This bit is set in session ids that clients choose, and clear in those that the cluster assigns. */
 export const WISHED: bigint;
 
+/** The version of this package. */
+export const version: string;
+
+/** The path for a list of names, which may contain dots or be empty. */
+export function joinPath(names: readonly Path[]): string;
+/** The names in a path. The root has none. */
+export function splitPath(path: Path): string[];
+
 /**
  * Operations for a transaction, with the names and arguments of the store's methods. `guard`, `timeout`, `signal` and
  * `encoding` belong to the transaction.
  */
 export const op: {
-  get(path: Path): Operation<any>;
-  stat(path: Path): Operation<any>;
-  getMany(paths: Path[]): Operation<any[]>;
+  get(path: PathLike): Operation<any>;
+  stat(path: PathLike): Operation<any>;
+  getMany(paths: PathLike[]): Operation<any[]>;
   /** One page of children. `next` is null if there are no more. */
   list(
-    path: Path,
+    path: PathLike,
     options?: Omit<ListOptions, 'at'>,
   ): Operation<{ items: Item<any>[]; next: Uint8Array | null }>;
-  put(path: Path, value: Value, options?: ValueOptions): Operation<Written<any>>;
+  put(path: PathLike, value: Value, options?: ValueOptions): Operation<Written<any>>;
+  putJson(path: PathLike, value: unknown, options?: ValueOptions): Operation<Written<any>>;
+  delete(path: PathLike, options?: RemoveOptions): Operation<Replaced<any> | false>;
   putMany(entries: Entries): Operation<{ index: number }>;
-  mkdir(path: Path, options?: PutOptions): Operation<Written<any>>;
-  remove(path: Path, options?: RemoveOptions): Operation<Replaced<any> | false>;
-  removeMany(paths: Path[], options?: RemoveOptions): Operation<{ index: number }>;
+  mkdir(path: PathLike, options?: PutOptions): Operation<Written<any>>;
+  remove(path: PathLike, options?: RemoveOptions): Operation<Replaced<any> | false>;
+  removeMany(paths: PathLike[], options?: RemoveOptions): Operation<{ index: number }>;
   removeRange(
-    path: Path,
+    path: PathLike,
     range: Range,
     options?: Omit<RemoveOptions, 'recursive'>,
   ): Operation<Removed<any>>;
-  move(from: Path, to: Path, options?: WriteOptions): Operation<{ index: number }>;
+  move(from: PathLike, to: PathLike, options?: WriteOptions): Operation<{ index: number }>;
   compareAndSet(
-    path: Path,
+    path: PathLike,
     expected: Expected,
     value: Value | null,
   ): Operation<Replaced<any> | false>;
-  increment(path: Path, delta?: number | bigint): Operation<bigint>;
-  touch(path: Path, ttl: number): Operation<{ index: number }>;
-  topicGet(path: Path): Operation<Topic>;
-  publish(path: Path, value: Value | null, options?: MessageOptions): Operation<number>;
-  publishMany(path: Path, messages: Iterable<NewMessage>): Operation<number>;
-  publishLater(path: Path, value: Value | null, options: Due & MessageOptions): Operation<string>;
+  increment(path: PathLike, delta?: number | bigint): Operation<bigint>;
+  touch(path: PathLike, ttl: number): Operation<{ index: number }>;
+  topicGet(path: PathLike): Operation<Topic>;
+  publish(path: PathLike, value: Value | null, options?: MessageOptions): Operation<number>;
+  publishMany(path: PathLike, messages: Iterable<NewMessage>): Operation<number>;
+  publishLater(
+    path: PathLike,
+    value: Value | null,
+    options: Due & MessageOptions,
+  ): Operation<string>;
   timerSet(
-    path: Path,
+    path: PathLike,
     name: Path | null,
     messages: Iterable<NewMessage>,
     options: Due & { keepExisting?: boolean },
   ): Operation<{ index: number; name: string; created: boolean }>;
-  timerMove(path: Path, name: Path, options: Due): Operation<{ index: number }>;
-  timerCancel(path: Path, name: Path): Operation<boolean>;
+  timerMove(path: PathLike, name: Path, options: Due): Operation<{ index: number }>;
+  timerCancel(path: PathLike, name: Path): Operation<boolean>;
   positionSet(
-    path: Path,
+    path: PathLike,
     consumer: Path,
     offset: number,
     options?: SameTopic,
   ): Operation<{ index: number }>;
-  positionRemove(path: Path, consumer: Path, options?: SameTopic): Operation<{ index: number }>;
+  positionRemove(path: PathLike, consumer: Path, options?: SameTopic): Operation<{ index: number }>;
   /** If the worker has lost one of the jobs, the whole transaction fails with NOT_HELD. */
   ack(jobs: Job<any> | Iterable<Job<any>>): Operation<{ index: number }>;
   /** Transactions can be nested three deep. Nested conditions are also evaluated before any operation runs. */

@@ -4,6 +4,7 @@ import { onAbort, until } from './abort.js';
 import { bareNode, ends } from './operations.js';
 import { signalOfWait } from './options.js';
 import { Watch } from './watch.js';
+import { Writes } from './writes.js';
 
 /** @import { Client } from './client.js' */
 /** @import { Event } from './watch.js' */
@@ -35,6 +36,7 @@ export class Changes {
   #encoding;
   #signal;
   #watch;
+  #writes; // if the items are whole writes
   /** @type {Set<() => void>} */ #waiting = new Set();
   /** @type {(() => void) | undefined} */ #forget = undefined;
 
@@ -43,6 +45,7 @@ export class Changes {
     client,
     path,
     { depth, range, initial, after, previous, moves, values = true, encoding, signal },
+    byWrite = false,
   ) {
     this.#client = client;
     this.#encoding = encoding;
@@ -53,6 +56,7 @@ export class Changes {
     this.#watch = client.enter(
       (core) => new Watch(core, path, { depth, bounds, initial, after, filters, moves }, wake),
     );
+    this.#writes = byWrite ? new Writes(this.#watch, initial) : undefined;
     if (this.#watch.over) return;
     client.watches.add(this);
     this.#forget = onAbort(signal, () => this.close());
@@ -96,25 +100,35 @@ export class Changes {
 
   /**
    * Takes `{ signal }`. A wait that it aborts takes no change: the next call gets it.
-   * @returns {Promise<IteratorResult<Change<any>, undefined>>}
+   * @returns {Promise<IteratorResult<any, undefined>>}
    */
   async next() {
     const signal = signalOfWait('next', arguments);
     while (!this.#watch.over) {
       signal?.throwIfAborted();
-      const event = this.#client.enter(() => this.#watch.take());
-      if (event) return { done: false, value: change(event, this.#encoding) };
+      const value = this.#client.enter(() => this.#take());
+      if (value) return { done: false, value };
       if (!this.#watch.over) await this.#more(signal);
     }
     this.#check();
     return { done: true, value: undefined };
   }
 
+  #take() {
+    if (!this.#writes) {
+      const event = this.#watch.take();
+      return event && change(event, this.#encoding);
+    }
+    const write = this.#writes.take();
+    const changes = write?.events.map((event) => change(event, this.#encoding));
+    return write && { index: write.index, changes, reset: write.reset };
+  }
+
   close() {
     this.#client.enter(() => this.#watch.close());
   }
 
-  /** The loop was left. @returns {Promise<IteratorResult<Change<any>, undefined>>} */
+  /** The loop was left. @returns {Promise<IteratorResult<any, undefined>>} */
   async return() {
     this.close();
     return { done: true, value: undefined };

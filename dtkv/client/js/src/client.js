@@ -10,7 +10,6 @@ const TIMER_MAX_MS = 2 ** 31 - 1; // what is longer, setTimeout takes for nothin
 const SLEEP_MS = 100; // less is a matter of rounding
 
 /** @import { Request } from './core.js' */
-/** @import { Changes } from './changes.js' */
 /** @import { KeySource } from './key_source.js' */
 /** @import { Reply } from './wire.js' */
 
@@ -23,7 +22,7 @@ export class Client {
   #due = Infinity; // when it goes off
   #closing = new AbortController();
   /** @type {Promise<void> | undefined} */ #closed = undefined;
-  /** @type {Set<Changes>} */ watches = new Set();
+  /** @type {Set<{ close(): void }>} */ watches = new Set();
 
   /**
    * @param {string[]} addresses

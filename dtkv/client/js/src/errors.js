@@ -6,6 +6,16 @@ import { table } from './code_table.js';
 export const codes = Object.fromEntries(table.map(([number, name]) => [name, number]));
 const byNumber = new Map(table.map(([number, name, text]) => [number, { name, text }]));
 
+/** The options that help. @type {Record<string, string>} */
+const HINTS = {
+  IS_TEMP_NODE:
+    '; put with "ttl" or "owned" renews it, "keepTtl" changes only its value, and "convert" makes it permanent',
+  NOT_TEMP_NODE: '; put with "ttl" or "owned" makes it temporary if you add "convert"',
+  NOT_OWNER:
+    '; another session owns it: put with "takeOver" replaces an owner of the same principal',
+  UNDER_TEMP_DIR: '; leave out "ttl" and "owned", because it expires with that directory',
+};
+
 /** What a node or the client refused. Nothing happened, unless it is an OutcomeUnknownError. */
 export class DongtingError extends Error {
   /**
@@ -18,7 +28,8 @@ export class DongtingError extends Error {
       name: `CODE_${number}`,
       text: `code ${number}`,
     };
-    super(details && details !== text ? `${text}: ${details}` : text, options);
+    const message = details && details !== text ? `${text}: ${details}` : text;
+    super(message + ((details && HINTS[name]) || ''), options);
     this.name = 'DongtingError';
     this.code = name;
     this.number = number;

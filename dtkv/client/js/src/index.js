@@ -5,6 +5,9 @@ export {
   TrimmedError,
   codes,
 } from './errors.js';
+export { joinPath, splitPath } from './names.js';
 export * as op from './op.js';
 export { WISHED } from './operations.js';
 export { connect } from './store.js';
+
+export const version = '0.3.0';

@@ -4,6 +4,7 @@ import { Buffer } from 'node:buffer';
 import process from 'node:process';
 import { decode } from '@msgpack/msgpack';
 import { DongtingError, codes } from './errors.js';
+import { joinPath } from './names.js';
 import {
   checkObject,
   checkOptions,
@@ -15,7 +16,7 @@ import {
 } from './options.js';
 import { encode, exact, toBytes, toText } from './wire.js';
 
-/** @import { Options, Value, Path, Condition, Expected, Range } from '../index.js' */
+/** @import { Options, Value, PathLike as Path, Condition, Expected, Range } from '../index.js' */
 
 const bits = {
   parents: 1,
@@ -26,6 +27,7 @@ const bits = {
   convert: 512,
   sequential: 1024,
   absentOk: 16384,
+  takeOver: 65536 | 128, // it implies owned
 };
 const KEYS_ONLY = 8;
 const META = 16;
@@ -50,9 +52,19 @@ const RESERVED = /\.@(source|(timers|producers)(\.[^.]+)?)$/; // inside a topic
 
 /** The options that each operation honours. `parents` is true of one that creates nothing, whatever its value. */
 const honoured = {
-  put: ['parents', 'previous', 'ttl', 'owned', 'keepTtl', 'convert', 'sequential', 'session'],
+  put: [
+    'parents',
+    'previous',
+    'ttl',
+    'owned',
+    'takeOver',
+    'keepTtl',
+    'convert',
+    'sequential',
+    'session',
+  ],
   putMany: ['parents', 'keepTtl', 'convert', 'sequential'],
-  mkdir: ['parents', 'previous', 'ttl', 'owned', 'keepTtl', 'convert', 'sequential'],
+  mkdir: ['parents', 'previous', 'ttl', 'owned', 'takeOver', 'keepTtl', 'convert', 'sequential'],
   remove: ['parents', 'previous', 'recursive', 'absentOk'],
   removeMany: ['parents', 'recursive', 'absentOk'],
   removeRange: ['parents', 'previous', 'absentOk'],
@@ -116,7 +128,8 @@ function checked(value, what) {
 }
 
 /** @param {Path} path */
-export const text = (path) => toText(checked(path, 'a path'));
+export const text = (path) =>
+  Array.isArray(path) ? joinPath(path) : toText(checked(path, 'a path'));
 
 /** @param {unknown} given @param {string} what */
 export function nameOf(given, what) {
@@ -253,7 +266,7 @@ export function put(path, bytes, options = {}) {
   checkSurplus(arguments, 2);
   const { ttl, owned, sequential, session } = options;
   const at = text(path);
-  const temporary = ttl !== undefined || owned;
+  const temporary = ttl !== undefined || owned || options.takeOver;
   if (temporary && session !== undefined) {
     throw new TypeError(
       '"session" cannot be combined with "ttl" or "owned": an attached key lives as long as its session',
@@ -279,7 +292,7 @@ export function mkdir(path, options = {}) {
   options = unlessIndex(options);
   const { ttl, owned, sequential } = options;
   const at = text(path);
-  const temporary = ttl !== undefined || owned;
+  const temporary = ttl !== undefined || owned || options.takeOver;
   return {
     number: temporary ? 81 : 71,
     body: temporary ? [at, ttl ?? 0, making('mkdir', options)] : [at, making('mkdir', options)],

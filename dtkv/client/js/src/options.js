@@ -2,6 +2,7 @@
 
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
+import { joinPath } from './names.js';
 
 /** @typedef {[what: string, fits: (value: any) => boolean]} Kind */
 
@@ -23,6 +24,7 @@ const isBytes = (value) => typeof value === 'string' || value instanceof Uint8Ar
   (value) => typeof value === 'number' && value >= 0,
 ];
 /** @type {Kind} */ const BYTES = ['text or bytes', isBytes];
+/** @type {Kind} */ const CALLBACK = ['a function', (value) => typeof value === 'function'];
 /** @type {Kind} */ const CHECKED_WHERE_USED = ['', () => true];
 
 const WEEK_MS = 7 * 86400000;
@@ -38,6 +40,7 @@ const SWITCHES = [
   'previous',
   'recursive',
   'owned',
+  'takeOver',
   'keepTtl',
   'convert',
   'sequential',
@@ -104,6 +107,8 @@ const KINDS = new Map(
       "'held', 'delayed', 'ready' or 'dead'",
       (value) => ['held', 'delayed', 'ready', 'dead'].includes(value),
     ],
+    onChange: CALLBACK,
+    onStale: CALLBACK,
     reason: CHECKED_WHERE_USED,
     headers: CHECKED_WHERE_USED,
     range: CHECKED_WHERE_USED,
@@ -118,6 +123,7 @@ const OF_REQUEST = ['timeout', 'signal', 'encoding', 'guard', 'stale', 'minIndex
 const CONFLICTS = [
   ['keepTtl', 'ttl'],
   ['keepTtl', 'owned'],
+  ['keepTtl', 'takeOver'],
   ['keepTtl', 'convert'],
   ['shared', 'permits'],
   ['initial', 'after'],
@@ -276,7 +282,11 @@ export function ownOptions(options) {
  */
 export function guardsOf(options) {
   if (!('guard' in options)) return [];
-  const guards = [options.guard].flat();
+  const guards = [options.guard]
+    .flat()
+    .map((guard) =>
+      Array.isArray(guard?.path) ? { path: joinPath(guard.path), token: guard.token } : guard,
+    );
   if (!guards.length || !guards.every((guard) => isBytes(guard?.path) && isWhole(guard?.token))) {
     throw new TypeError(
       `option "guard" must be a lock or a list of locks, not ${shown(options.guard)}; leave it out to write without a guard`,

@@ -18,7 +18,7 @@ import { checkOptions, optionsAt } from './options.js';
 import { PUBLISH, done, field, operation, toBatch } from './topics.js';
 import { exact, toText } from './wire.js';
 
-/** @import { NewMessage, Options, Path, ProducerInfo } from '../index.js' */
+/** @import { NewMessage, Options, PathLike as Path, ProducerInfo } from '../index.js' */
 /** @import { Run } from './job.js' */
 /** @import { Fields } from './topics.js' */
 

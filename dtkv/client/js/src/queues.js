@@ -7,7 +7,7 @@ import { toStart } from './reader.js';
 import { CHANGE, added, adding, done, settings, toMessage, topicGet } from './topics.js';
 import { exact, toText } from './wire.js';
 
-/** @import { JobInfo, JobState, Path, Queue, QueueSettings, Start } from '../index.js' */
+/** @import { JobInfo, JobState, PathLike as Path, Queue, QueueSettings, Start } from '../index.js' */
 /** @import { Operation } from './operations.js' */
 
 const TOPIC_READ = 138;

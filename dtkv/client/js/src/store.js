@@ -4,11 +4,13 @@ import { Buffer } from 'node:buffer';
 import { EventEmitter } from 'node:events';
 import { Changes } from './changes.js';
 import { Client } from './client.js';
+import { exists, getAs, putIfAbsent, putJson } from './conveniences.js';
 import { refusal } from './core.js';
 import { DongtingError, codes } from './errors.js';
 import { Job, ack } from './job.js';
 import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
+import { Mirror } from './mirror.js';
 import * as op from './operations.js';
 import { checkOptions, guardsOf, optionsAt, ownOptions, reading } from './options.js';
 import { Partitioned, partitionedAdd } from './partitions.js';
@@ -21,7 +23,7 @@ import * as topics from './topics.js';
 import { encode, toText } from './wire.js';
 import { Worker } from './worker.js';
 
-/** @import { ConnectOptions, ListOptions, LockOptions, Options, Path, Store as Interface } from '../index.js' */
+/** @import { ConnectOptions, ListOptions, LockOptions, Options, PathLike as Path, Store as Interface } from '../index.js' */
 /** @import { Operation } from './operations.js' */
 
 const GUARDED = 94;
@@ -147,6 +149,36 @@ export class Store extends EventEmitter {
   /** @type {Interface<any>['get']} */
   get(path) {
     return this.#run((own) => op.get(path, own), arguments, 1);
+  }
+
+  /** @type {Interface<any>['getText']} */
+  getText(path) {
+    return this.#run((own) => getAs(path, 'UTF-8', own), arguments, 1);
+  }
+
+  /** @type {Interface<any>['getJson']} */
+  getJson(path) {
+    return this.#run((own) => getAs(path, 'JSON', own), arguments, 1);
+  }
+
+  /** @type {Interface<any>['exists']} */
+  exists(path) {
+    return this.#run((own) => exists(path, own), arguments, 1);
+  }
+
+  /** @type {Interface<any>['putJson']} */
+  putJson(path, value) {
+    return this.#run((own) => putJson(path, value, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['putIfAbsent']} */
+  putIfAbsent(path, value) {
+    return this.#run((own) => putIfAbsent(path, value, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['delete']} */
+  delete(path) {
+    return this.#run((own) => op.remove(path, own), arguments, 1);
   }
 
   /** @type {Interface<any>['getAt']} */
@@ -674,8 +706,25 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['watch']} */
   watch(path) {
+    return this.#watch('watch', path, optionsAt(arguments, 1));
+  }
+
+  /** @type {Interface<any>['watchWrites']} */
+  watchWrites(path) {
+    return this.#watch('watchWrites', path, optionsAt(arguments, 1));
+  }
+
+  /** @type {Interface<any>['mirror']} */
+  async mirror(path) {
     const options = optionsAt(arguments, 1);
-    checkOptions('watch', options, [
+    checkOptions('mirror', options, ['onChange', 'onStale', 'timeout', 'signal']);
+    const { timeout = this.#timeout } = options;
+    return Mirror.open(this.#client, op.text(path), { ...options, timeout });
+  }
+
+  /** @param {string} call @param {Path} path @param {import('../index.js').WatchOptions} options */
+  #watch(call, path, options) {
+    checkOptions(call, options, [
       'depth',
       'range',
       'initial',
@@ -686,10 +735,8 @@ export class Store extends EventEmitter {
       'encoding',
       'signal',
     ]);
-    return new Changes(this.#client, op.text(path), {
-      ...options,
-      encoding: options.encoding === undefined ? this.#encoding : options.encoding,
-    });
+    const { encoding = this.#encoding } = options;
+    return new Changes(this.#client, op.text(path), { ...options, encoding }, call !== 'watch');
   }
 
   /** @param {Path} path @param {boolean} wait @param {LockOptions} options */
@@ -762,7 +809,7 @@ export class Store extends EventEmitter {
     const asBytes = { ...options, encoding: null };
     try {
       for await (const { value: bytes, lock } of this.list(path, asBytes)) {
-        if (!lock) throw new DongtingError(codes.NOT_LOCK_NODE, toText(path));
+        if (!lock) throw new DongtingError(codes.NOT_LOCK_NODE, op.text(path));
         const { holds, token, value } = contender(bytes);
         if (holds) holders.push({ token, value: op.value(value, encoding) });
       }

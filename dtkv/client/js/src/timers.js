@@ -5,7 +5,7 @@ import { checkObject, checkOptions, checkSurplus, isWhole } from './options.js';
 import { CHANGE, EITHER, ENSURE, done, operation, toBatch, toFields, toMessage } from './topics.js';
 import { exact, toText } from './wire.js';
 
-/** @import { Due, MessageOptions, NewMessage, Path, Timer, Value } from '../index.js' */
+/** @import { Due, MessageOptions, NewMessage, PathLike as Path, Timer, Value } from '../index.js' */
 
 const TIMER_SET = 151;
 const TIMER_CANCEL = 152;

@@ -5,7 +5,7 @@ import { consumerName, text, value, whole } from './operations.js';
 import { checkOptions, checkSurplus, itemsOf, know, unlessIndex } from './options.js';
 import { exact, toBytes, toText } from './wire.js';
 
-/** @import { Message, MessageOptions, NewMessage, Path, Queue, SameTopic, Topic, TopicSettings, Value } from '../index.js' */
+/** @import { Message, MessageOptions, NewMessage, PathLike as Path, Queue, SameTopic, Topic, TopicSettings, Value } from '../index.js' */
 /** @import { Operation } from './operations.js' */
 
 /** A message as it is sent: value, key, and the names and values of headers. @typedef {(Buffer | null)[]} Fields */

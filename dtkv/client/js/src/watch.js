@@ -59,6 +59,8 @@ function weight({ path, node, previous }) {
 export class Watch {
   /** @type {Error | undefined} */ error = undefined;
   over = false;
+  notify = () => {}; // called after a push or the loss of a stream, even if there is nothing to take
+  #accepted = false; // by the node of the present stream
   served = false; // a node has taken it on
   /** @type {number | undefined} */ #index; // everything up to here was dealt with
   #after; // everything up to here has come
@@ -117,6 +119,25 @@ export class Watch {
   /** Everything up to here was dealt with: another watch may go on behind it. */
   get index() {
     return this.#taken || this.#events.length ? this.#index : this.#after;
+  }
+
+  get group() {
+    return this.#group;
+  }
+
+  /** Everything up to here has come; undefined while a state is coming. */
+  get reached() {
+    return this.#state ? undefined : this.#after;
+  }
+
+  /** A node that hears its leader is sending the changes. */
+  get current() {
+    return this.#accepted && !this.#state && !this.#cut;
+  }
+
+  /** What `take` would return. @returns {Event | undefined} */
+  peek() {
+    return this.#events[this.#at];
   }
 
   /** The next event; undefined: there is none yet. The one before was dealt with. */
@@ -244,8 +265,9 @@ export class Watch {
     if (this.#hopping) {
       pause = ++this.#hops <= HOPS_AT_ONCE ? 0 : movePause(this.#hops - HOPS_AT_ONCE - 1);
     }
-    this.#hopping = false;
+    this.#hopping = this.#accepted = false;
     this.#stream = undefined;
+    this.notify();
     this.core.alarms.after(pause, () => this.#open());
   }
 
@@ -293,7 +315,7 @@ export class Watch {
             this.#arriving = false;
             this.#hops = this.#limited = 0;
             this.#warned = false;
-            this.served = true;
+            this.served = this.#accepted = true;
             this.wake();
           }
         }
@@ -393,6 +415,7 @@ export class Watch {
       this.#beat(stream, link);
       return;
     }
+    this.notify();
     this.#mute = 0;
     this.#cut = kind === CUT_OFF ? this.#cut + 1 : 0;
     if (exact(seq) !== ++this.#seq || this.#cut === 3) {

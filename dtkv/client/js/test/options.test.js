@@ -82,6 +82,14 @@ const calls = {
   query: [1, ''],
   status: [],
   watch: ['k'],
+  watchWrites: ['k'],
+  mirror: ['k'],
+  exists: ['k'],
+  getText: ['k'],
+  getJson: ['k'],
+  delete: ['k'],
+  putJson: ['k', 1],
+  putIfAbsent: ['k', 'v'],
   lock: ['k'],
   tryLock: ['k'],
   lead: ['k'],
@@ -223,7 +231,7 @@ test('an operation may be the callback of map or Array.from', () => {
 });
 
 test('a call with one argument may be the callback of map or forEach', async () => {
-  const waitsForEver = ['watch', 'lock', 'lead'];
+  const waitsForEver = ['watch', 'watchWrites', 'lock', 'lead'];
   const closed = /** @type {any} */ (new Store([], { timeout: 1, ttl: 1000 }, undefined));
   await closed.close();
   for (const [name, [first]] of Object.entries(calls).filter(([, before]) => before.length === 1)) {

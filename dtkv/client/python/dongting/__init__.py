@@ -2,12 +2,29 @@
 
 from . import errors, operations as do
 from .errors import *  # noqa: F401,F403  an exception for each code
+from .names import join_path, split_path
 from .operations import WISHED, If, Node, Outcome, Range, SessionInfo
 from .partitions import PartlyPublished
 from .queues import JobInfo, Queue
-from .sync import Job, Lock, Partitioned, Producer, Publisher, Reader, Store, Watch, Worker, connect
+from .sync import (
+    Job,
+    Lock,
+    Partitioned,
+    Producer,
+    Publisher,
+    Reader,
+    Store,
+    Watch,
+    Worker,
+    Writes,
+    connect,
+)
+from .sync_mirror import Mirror
 from .topics import Consumer, Message, ProducerInfo, Published, Timer, TimerSet, Topic
 from .watch import Change
+from .writes import Write
+
+__version__ = "0.3.0"
 
 __all__ = [
     "WISHED",
@@ -18,6 +35,7 @@ __all__ = [
     "JobInfo",
     "Lock",
     "Message",
+    "Mirror",
     "Node",
     "Outcome",
     "Partitioned",
@@ -36,7 +54,11 @@ __all__ = [
     "Topic",
     "Watch",
     "Worker",
+    "Write",
+    "Writes",
     "connect",
     "do",
+    "join_path",
+    "split_path",
 ]
 __all__ += errors.__all__

@@ -19,6 +19,7 @@ from typing import (
     Deque,
     Dict,
     Generator,
+    Generic,
     List,
     Optional,
     Set,
@@ -26,14 +27,16 @@ from typing import (
     TypeVar,
 )
 
-from . import clock, operations as do, queue_admin
-from .arguments import to_seconds
+from . import clock, conveniences, operations as do, queue_admin
+from .aio_mirror import Mirror as Mirror
+from .arguments import Duration, to_seconds
 from .engine import Engine, Options
 from .errors import Closed, DongtingError
 from .kernel import FOREVER, Task
 from .keys import KeyFile
 from .listing import Listing
 from .lock import Lock as LockCore
+from .mirror import Callback
 from .operations import Node, Request
 from .partitions import Partitions, partitioned_add
 from .producer import Producer as ProducerCore
@@ -64,6 +67,7 @@ from .topic_listing import list_topics, producer_list, timer_list
 from .topics import Message, Published, Topic
 from .watch import Change, Watch as WatchCore
 from .worker import BATCH_MAX, Worker as WorkerCore
+from .writes import Write, Writes as WritesCore
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -71,6 +75,7 @@ if TYPE_CHECKING:
     P = ParamSpec("P")
 
 T = TypeVar("T")
+W = TypeVar("W", bound="BaseWatch[Any]")
 
 
 class Runner(Process):
@@ -282,7 +287,7 @@ class Store(View):
         """Run a request that a function of `dongting.do` made, and return its result."""
         return await self._runner.wait(self._runner.engine.do(request, self._options))
 
-    async def wait_lost(self, timeout: float = FOREVER, path: do.Text = "") -> bool:
+    async def wait_lost(self, timeout: Duration = FOREVER, path: do.Path = "") -> bool:
         """Wait until keys written with owned=True are lost because their session has ended, as after a long outage.
 
         Returns True if that happened, so write the keys again, and False after `timeout` seconds. The store has one
@@ -294,25 +299,41 @@ class Store(View):
             engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path)
         )
 
-    async def topic_list(self, path: do.Text = "") -> List[Topic]:
+    async def topic_list(self, path: do.Path = "") -> List[Topic]:
         """Return the topics at and below a path, also behind mount points, sorted by path."""
         return await self._runner.wait(
             list_topics(self._runner.engine, self._options, do.to_path(path))
         )
 
-    def publisher(self, path: do.Text) -> Publisher:
+    def mirror(
+        self, path: do.Path, on_change: Callback = None, *, on_stale: Callback = None
+    ) -> Mirror:
+        """Keep a local, typed copy of a subtree. Use `async with` or `await` to load it.
+
+        on_change: called with the first value, and with the latest value after changes.
+        on_stale: called with True when the mirror becomes stale, and with False when it has recovered.
+        """
+        return Mirror(self, path, on_change, on_stale)
+
+    def watch_writes(self, path: do.Path = "", **options: Any) -> Writes:
+        """Watch a path write by write. The options are those of `watch`."""
+        self._runner.check()
+        self._runner.post(lambda: None)
+        return Writes(self, WritesCore(self._runner.engine, path, **options))
+
+    def publisher(self, path: do.Path) -> Publisher:
         """Make a publisher, which sends many messages to a topic in order without waiting for each."""
         return Publisher(self, PublisherCore(self._runner.engine, self._options, path))
 
-    async def producer(self, path: do.Text, name: do.Text) -> Producer:
+    async def producer(self, path: do.Path, name: do.Text) -> Producer:
         """Open a named producer of a topic. This fences the previous one with that name."""
         return await self._producer([path], name)
 
-    async def _producer(self, paths: List[do.Text], name: do.Text) -> Producer:
+    async def _producer(self, paths: List[do.Path], name: do.Text) -> Producer:
         core = ProducerCore(self._runner.engine, self._options, paths, name)
         return Producer(self, await self._runner.wait(core.open()))
 
-    async def partitioned(self, path: do.Text) -> Partitioned:
+    async def partitioned(self, path: do.Path) -> Partitioned:
         """Open a partitioned topic. Raises NotFound if it does not exist."""
         opening = Partitions.open(self._runner.engine, self._options, path)
         return Partitioned(self, await self._runner.wait(opening))
@@ -351,6 +372,11 @@ class Store(View):
     compare_and_set = _doing(do.compare_and_set)
     increment = _doing(do.increment)
     remove = _doing(do.remove)
+    delete = remove
+    put_json = _doing(do.put_json)
+    get_text = _calling(conveniences.get_text)
+    get_json = _calling(conveniences.get_json)
+    put_if_absent = _calling(conveniences.put_if_absent)
     mkdir = _doing(do.mkdir)
     move = _doing(do.move)
     touch = _doing(do.touch)
@@ -426,7 +452,7 @@ class Reader(Cursor):
         super().__init__(core)
         self._store = store
 
-    async def next(self, timeout: float = FOREVER) -> Optional[Message]:
+    async def next(self, timeout: Duration = FOREVER) -> Optional[Message]:
         """Return the next message, or None if none arrives within `timeout` seconds or the reader has `ended`."""
         deadline = clock.now() + to_seconds("timeout", timeout)
         try:
@@ -577,7 +603,7 @@ class Job(BaseJob):
         await self._store.run(do.ack(self))
 
     async def fail(
-        self, reason: Optional[do.Reason] = None, *, delay: Optional[float] = None
+        self, reason: Optional[do.Reason] = None, *, delay: Optional[Duration] = None
     ) -> None:
         """Retry the job after `delay` seconds or the queue's backoff. After its last attempt, it is a dead letter."""
         await self._store.run(do.settling([self._claim], do.FAIL, delay, reason))
@@ -586,7 +612,7 @@ class Job(BaseJob):
         """Make the job a dead letter now."""
         await self._store.run(do.settling([self._claim], do.REJECT, None, reason))
 
-    async def release(self, *, delay: Optional[float] = None) -> None:
+    async def release(self, *, delay: Optional[Duration] = None) -> None:
         """Give the job back without counting this attempt. It is available again after `delay` seconds."""
         await self._store.run(do.settling([self._claim], do.RELEASE, delay))
 
@@ -615,11 +641,11 @@ class Worker(BaseWorker):
         super().__init__(core, store._runner.post_from_any_thread)
         self._store = store
 
-    async def _next(self, count: int, timeout: float = FOREVER) -> List[Job]:
+    async def _next(self, count: int, timeout: Duration = FOREVER) -> List[Job]:
         jobs = await self._store._runner.wait(self._core.next(count, timeout), self._core.undo)
         return [Job(self, job) for job in jobs]
 
-    async def next(self, timeout: float = FOREVER) -> Optional[Job]:
+    async def next(self, timeout: Duration = FOREVER) -> Optional[Job]:
         """Return the next job, or None if the queue has none for `timeout` seconds or the worker has `ended`."""
         jobs = await self._next(1, timeout)
         return jobs[0] if jobs else None
@@ -660,40 +686,35 @@ class Worker(BaseWorker):
             self._abandon()
 
 
-class Watch(Position):
-    """An async iterator of changes. It resumes at another node after a failure. `close`, or leaving its `with`, ends
-    it.
-    """
-
+class BaseWatch(Position, Generic[T]):
     def __init__(self, store: Store, core: WatchCore) -> None:
         super().__init__(core)
         self._store = store
+        self._items: Deque[T] = core.changes
         weakref.finalize(
             self, store._runner.post_from_any_thread, core.close
         )  # nobody can read it any more
 
-    async def next(self, timeout: float = FOREVER) -> Optional[Change]:
+    async def next(self, timeout: Duration = FOREVER) -> Optional[T]:
         """Return the next change, or None if none arrives within `timeout` seconds or the watch is closed."""
         deadline = clock.now() + to_seconds("timeout", timeout)
         try:
-            change = await self._store._runner.take(
-                self._core.changes, lambda: self._core.wait(deadline)
-            )
+            change = await self._store._runner.take(self._items, lambda: self._core.wait(deadline))
         except StopAsyncIteration:
             return None
         return change
 
-    def __aiter__(self) -> AsyncIterator[Change]:
+    def __aiter__(self) -> AsyncIterator[T]:
         return self
 
-    async def __anext__(self) -> Change:
-        return await self._store._runner.take(self._core.changes, lambda: self._core.wait(FOREVER))
+    async def __anext__(self) -> T:
+        return await self._store._runner.take(self._items, lambda: self._core.wait(FOREVER))
 
     def close(self) -> None:
         if self._store._runner.is_here():
             self._store._runner.post(self._core.close)
 
-    async def __aenter__(self) -> Watch:
+    async def __aenter__(self: W) -> W:
         """Wait until a node serves the watch, so that it reports every later write. On failure the watch is closed."""
         try:
             await self._store._runner.wait(self._core.begun(self._store._options.timeout))
@@ -711,6 +732,16 @@ class Watch(Position):
         self.close()
 
 
+class Watch(BaseWatch[Change]):
+    """An async iterator of changes. It resumes at another node after a failure. `close`, or leaving its `with`, ends
+    it.
+    """
+
+
+class Writes(BaseWatch[Write]):
+    """A watch whose items are whole writes."""
+
+
 class Lock(Guard):
     """A lock. Two lock objects for one path exclude each other, even within one program."""
 
@@ -718,9 +749,11 @@ class Lock(Guard):
         super().__init__(core, store._runner)
         self._store = store
 
-    async def acquire(self, timeout: float = FOREVER) -> bool:
-        """Wait up to `timeout` seconds for the lock, and return whether it was acquired. 0 does not wait."""
-        return await self._store._runner.wait(self._core.acquire(timeout), self._give_back)
+    async def acquire(self, timeout: Duration = FOREVER, *, blocking: bool = True) -> bool:
+        """Wait up to `timeout` seconds for the lock, and return whether it was acquired. 0 or blocking=False does not wait."""
+        return await self._store._runner.wait(
+            self._core.acquire(timeout, blocking), self._give_back
+        )
 
     async def release(self) -> None:
         """Release the lock, waiting for the cluster up to the store's timeout. Raises Fenced if it was already lost."""
@@ -734,7 +767,7 @@ class Lock(Guard):
             self._store._runner.clean_up(lambda: self._core.abandon(token))
             raise
 
-    async def wait_lost(self, timeout: float = FOREVER) -> Optional[str]:
+    async def wait_lost(self, timeout: Duration = FOREVER) -> Optional[str]:
         """Wait until the lock is lost, and return the reason. Returns None after `timeout` seconds."""
         return await self._store._runner.wait(self._core.wait_lost(timeout))
 
@@ -772,9 +805,9 @@ class connect:
         endpoints: Endpoints = None,
         *,
         key: Optional[str] = None,
-        timeout: float = 10.0,
-        connect_timeout: float = 5.0,
-        session_ttl: float = 30.0,
+        timeout: Duration = 10.0,
+        connect_timeout: Duration = 5.0,
+        session_ttl: Duration = 30.0,
         group: int = 0,
         name: str = "python",
     ) -> None:

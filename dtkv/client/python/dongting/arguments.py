@@ -3,9 +3,11 @@
 import inspect
 import math
 import operator
-from typing import Any, Iterable, List, Optional, Type, TypeVar
+from datetime import timedelta
+from typing import Any, Iterable, List, Optional, Type, TypeVar, Union
 
 T = TypeVar("T")
+Duration = Union[float, timedelta]  # a number counts seconds
 
 
 def to_flag(name: str, value: Any) -> bool:
@@ -36,6 +38,8 @@ def to_number(name: str, value: Any, low: int = 0, high: int = (1 << 64) - 1) ->
 
 def to_seconds(name: str, value: Any) -> float:
     """A time limit. It may be infinite, or negative if it has already passed."""
+    if isinstance(value, timedelta):
+        return value.total_seconds()
     if not hasattr(value, "__float__"):
         raise TypeError(f"{name} must be a number of seconds, not {value!r}")
     if math.isnan(value):
@@ -47,7 +51,7 @@ def to_ms(seconds: Any, name: str = "ttl") -> int:
     """A time to live, in milliseconds."""
     if not 0 < to_seconds(name, seconds) < math.inf:
         raise ValueError(f"{name} must be a finite number of seconds above 0, not {seconds}")
-    return max(1, round(float(seconds) * 1000))
+    return max(1, round(to_seconds(name, seconds) * 1000))
 
 
 def to_queue_ms(name: str, seconds: Any, low: float = 0) -> Optional[int]:
@@ -56,7 +60,7 @@ def to_queue_ms(name: str, seconds: Any, low: float = 0) -> Optional[int]:
         return None
     if isinstance(seconds, bool) or not low <= to_seconds(name, seconds) <= 7 * 86400:
         raise ValueError(f"{name} must be from {low} seconds to 7 days, not {seconds}")
-    return round(float(seconds) * 1000)
+    return round(to_seconds(name, seconds) * 1000)
 
 
 def to_items(name: str, items: Iterable[T], example: str) -> Iterable[T]:

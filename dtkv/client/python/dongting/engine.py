@@ -16,7 +16,7 @@ from typing import (
 )
 
 from . import operations
-from .arguments import to_ms, to_number, to_seconds
+from .arguments import Duration, to_ms, to_number, to_seconds
 from .call import PASSING, Call, is_outage
 from .codes import (
     DENIED,
@@ -31,7 +31,8 @@ from .endpoints import to_address
 from .errors import DongtingError, error_of
 from .kernel import Gate, Kernel, Promise
 from .links import Links, Network
-from .operations import PING, SESSION_CLOSE, Reply, Request, Text
+from .names import Path
+from .operations import PING, SESSION_CLOSE, Reply, Request
 from .places import Places
 from .session import Session
 
@@ -150,12 +151,12 @@ class Engine:
         self._next_loss.resolve(None)
         self._next_loss = Promise(self.kernel)
 
-    def _scope(self, path: Text) -> int:
+    def _scope(self, path: Path) -> int:
         """The sessions that `wait_lost` is asked about. The answer changes when a mount point is learned."""
         key = operations.to_path(path)
         return (self.places.route([key]) or self.group) if key else ANY_GROUP
 
-    async def wait_lost(self, timeout: float, path: Text) -> bool:
+    async def wait_lost(self, timeout: Duration, path: Path) -> bool:
         """Wait for the end of a session. A session that ended while nobody waited is reported by the next call."""
         deadline, before = self.kernel.now + to_seconds("timeout", timeout), self._losses.copy()
         while True:
@@ -167,7 +168,7 @@ class Engine:
             if not await self.kernel.wait(self._next_loss, deadline):
                 return False
 
-    def keep_loss(self, lost: bool, path: Text) -> None:
+    def keep_loss(self, lost: bool, path: Path) -> None:
         """The caller of `wait_lost` did not see its result: the next call reports the loss."""
         if lost:
             self._unreported.add(self._scope(path))

@@ -206,11 +206,20 @@ class GroupUnavailable(UnknownGroup, Timeout):  # type: ignore[misc,valid-type]
     """No host of a group answered in time. It has the code of UnknownGroup, and either base class catches it."""
 
 
+_HINTS = {
+    IsTempNode.code: "; put with ttl= or owned=True renews it, keep_ttl=True changes only its value, "
+    "and convert=True makes it permanent",
+    NotTempNode.code: "; put with ttl= or owned=True makes it temporary if you add convert=True",
+    NotOwner.code: "; another session owns it: put with take_over=True replaces an owner of the same principal",
+    UnderTempDir.code: "; leave out ttl= and owned=, because it expires with that directory",
+}
+
+
 def error_of(code: int, message: str = "", subject: str = "") -> DongtingError:
     """The exception for a code, with the node's message or the code's text, and what it is about."""
     kind = _by_code.get(code, DongtingError)
     text = message or (kind.text if code in _by_code else f"code {code}")
-    error = kind(f"{subject}: {text}" if subject else text)
+    error = kind(f"{subject}: {text}{_HINTS.get(code, '')}" if subject else text)
     error.code = code
     return error
 

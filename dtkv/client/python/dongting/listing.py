@@ -9,6 +9,7 @@ from collections import deque
 from typing import TYPE_CHECKING, Deque, List, NamedTuple, Optional, Set, Tuple
 
 from .arguments import to_number
+from .names import Path
 from .operations import (
     KEYS_ONLY,
     MOUNTS_ONLY,
@@ -18,7 +19,6 @@ from .operations import (
     Page,
     Range,
     Request,
-    Text,
     page,
     to_path,
     to_value,
@@ -62,7 +62,7 @@ class Listing:
         self,
         engine: "Engine",
         options: "Options",
-        path: Text = "",
+        path: Path = "",
         *,
         recursive: bool = False,
         values: bool = True,

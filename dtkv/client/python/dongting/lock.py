@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Optional, Tuple
 
 import msgpack
 
-from .arguments import to_flag, to_ms, to_number, to_seconds
+from .arguments import Duration, to_default_flag, to_flag, to_ms, to_number, to_seconds
 from .call import Call, is_outage
 from .codes import (
     DENIED,
@@ -26,6 +26,7 @@ from .codes import (
 )
 from .errors import DongtingError, Fenced, error_of
 from .kernel import FOREVER, Cancelled, Promise, Task, log
+from .names import Path
 from .operations import (
     CONVERT,
     LOCK,
@@ -57,10 +58,10 @@ class Lock:
     def __init__(
         self,
         engine: "Engine",
-        path: Text,
+        path: Path,
         value: Text = b"",
         *,
-        lease: float = 10.0,
+        lease: Duration = 10.0,
         shared: bool = False,
         permits: int = 0,
     ) -> None:
@@ -84,7 +85,7 @@ class Lock:
         self._lane = -1  # the session it is in; -1: neither held nor wanted
         # The session in which a request last succeeded. It owns the grant, also after the lock has moved to another group.
         self._owner: Optional[Session] = None
-        self._lease = lease
+        self._lease = to_seconds("lease", lease)
         self._arguments = [to_ms(lease, "lease"), to_value(value), max(1, permits)]
         self._mode = 2 if permits else int(shared)
 
@@ -109,13 +110,17 @@ class Lock:
             self._owner = call.session
         return reply
 
-    async def acquire(self, timeout: float = FOREVER) -> bool:
+    async def acquire(self, timeout: Duration = FOREVER, blocking: bool = True) -> bool:
         """Wait for the lock, so many seconds at most; 0: only if it is free. False: it was not had in time."""
         if self._lane >= 0:
             raise RuntimeError(
                 f"{to_text(self.path)}: this lock object already holds the lock or is waiting for it"
             )
         timeout = to_seconds("timeout", timeout)
+        if not to_default_flag("blocking", blocking):
+            if timeout != FOREVER:
+                raise ValueError("blocking=False does not wait, so it takes no timeout")
+            timeout = 0
         lane = self._lane = self._engine.take_lane(self.path)
         try:
             if await self._contend(lane, timeout):
@@ -253,7 +258,7 @@ class Lock:
                 to_text(self.path),
             )
 
-    async def wait_lost(self, timeout: float) -> Optional[str]:
+    async def wait_lost(self, timeout: Duration) -> Optional[str]:
         """Wait until it is lost, and say why. None: it was not, in time."""
         kernel, lost = self._engine.kernel, self.lost
         return (

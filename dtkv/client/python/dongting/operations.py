@@ -1,13 +1,15 @@
 """The operations of a store, available as `dongting.do`. Each function returns a request without sending it.
 
 `store.put("a", "1")` runs the request that `do.put("a", "1")` makes, and a transaction takes a list of such
-requests. A path consists of names joined by dots, as str or bytes. Values are bytes; a str is encoded as UTF-8.
+requests. A path consists of names joined by dots, as str or bytes, or is a list of names.
+Values are bytes; a str is encoded as UTF-8.
 """
 
+import json
 import math
 import re
 import warnings
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import (
     Any,
     Callable,
@@ -30,6 +32,7 @@ import msgpack
 
 from . import errors
 from .arguments import (
+    Duration,
     to_default_flag,
     to_flag,
     to_items,
@@ -40,6 +43,7 @@ from .arguments import (
     to_seconds,
 )
 from .codes import BATCH_TOO_LARGE, CAS_MISMATCH, DIR_EXISTS, NOT_FOUND, NOT_TEMP_NODE, VALUE_EXISTS
+from .names import Path as Path, join_path
 from .queues import BLOCKS, Claim, Claimed, Queue
 from .topics import Consumer, Message, ProducerInfo, Timer, TimerSet, Topic
 
@@ -90,7 +94,7 @@ PARTITIONS_SET = 159
     CONVERT,
     SEQUENTIAL,
 ) = (1 << bit for bit in range(11))
-MOUNTS_ONLY, ABSENT_OK, REVERSE = 8192, 16384, 32768
+MOUNTS_ONLY, ABSENT_OK, REVERSE, TAKE_OVER = 8192, 16384, 32768, 65536
 
 _REPLY_LIMIT = "the reply would exceed the limit of 4 MiB; ask for fewer values in one request"
 
@@ -271,15 +275,17 @@ def to_text(name: Text) -> str:
     return name if isinstance(name, str) else bytes(name).decode("utf-8", "surrogateescape")
 
 
-def to_path(path: Text) -> bytes:
+def to_path(path: Path) -> bytes:
     if isinstance(path, str):
         return path.encode("utf-8", "surrogateescape")
     if isinstance(path, bytes):
         return path
-    raise TypeError(f"a path must be str or bytes, not {type(path).__name__}")
+    if isinstance(path, (list, tuple)):
+        return to_path(join_path(path))
+    raise TypeError(f"a path must be str or bytes, or a list of names, not {type(path).__name__}")
 
 
-def to_paths(paths: Iterable[Text]) -> List[bytes]:
+def to_paths(paths: Iterable[Path]) -> List[bytes]:
     """The paths of a collection. A single string is refused, because each of its letters would count as a path."""
     if isinstance(paths, (str, bytes)):
         raise TypeError(f"{paths!r} is one path: give a list of paths")
@@ -335,7 +341,7 @@ def status() -> Request[Dict[str, Any]]:
     return Request(STATUS, None, lambda reply: dict(reply.body), reads=True)
 
 
-def get(path: Text, *, at: Optional[int] = None) -> Request[Optional[bytes]]:
+def get(path: Path, *, at: Optional[int] = None) -> Request[Optional[bytes]]:
     """Return the value of a key, or None if the path does not exist or is a directory.
 
     at: read the value as it was at this index.
@@ -351,7 +357,7 @@ def get(path: Text, *, at: Optional[int] = None) -> Request[Optional[bytes]]:
     )
 
 
-def node(path: Text) -> Request[Node]:
+def node(path: Path) -> Request[Node]:
     """Return a key or directory with its metadata. Raises NotFound if it does not exist."""
     key = to_path(path)
     return Request(
@@ -359,7 +365,7 @@ def node(path: Text) -> Request[Node]:
     )
 
 
-def exists(path: Text) -> Request[bool]:
+def exists(path: Path) -> Request[bool]:
     """Return whether a key or a directory exists at this path."""
     key = to_path(path)
     return Request(
@@ -368,7 +374,7 @@ def exists(path: Text) -> Request[bool]:
 
 
 def page(
-    path: Text = "",
+    path: Path = "",
     *,
     recursive: bool = False,
     values: bool = True,
@@ -402,7 +408,7 @@ def page(
 
 
 def count(
-    path: Text = "",
+    path: Path = "",
     *,
     recursive: bool = False,
     within: Optional[Range] = None,
@@ -459,7 +465,7 @@ def _value_of_item(key: bytes, code: int, found: Any, applied: bool) -> Any:
     raise error
 
 
-def get_many(paths: Iterable[Text]) -> Request[List[Optional[bytes]]]:
+def get_many(paths: Iterable[Path]) -> Request[List[Optional[bytes]]]:
     """Return the values of several keys, with None for each key that does not exist.
 
     The values are a consistent snapshot only if all keys are in one group.
@@ -481,7 +487,7 @@ def get_many(paths: Iterable[Text]) -> Request[List[Optional[bytes]]]:
     )
 
 
-def holder(path: Text) -> Request[Optional[bytes]]:
+def holder(path: Path) -> Request[Optional[bytes]]:
     """Return the value that the holder of a lock has set, such as a leader's name, or None if the lock is free."""
     key = to_path(path)
 
@@ -498,11 +504,12 @@ def holder(path: Text) -> Request[Optional[bytes]]:
 
 
 def put(
-    path: Text,
+    path: Path,
     value: Text,
     *,
-    ttl: Optional[float] = None,
+    ttl: Optional[Duration] = None,
     owned: bool = False,
+    take_over: bool = False,
     session: Optional[int] = None,
     keep_ttl: bool = False,
     convert: bool = False,
@@ -512,6 +519,7 @@ def put(
 
     ttl: the key expires after this many seconds, unless it is written or touched again.
     owned: the key is removed when this store's session ends, so soon after the program ends.
+    take_over: like `owned`, even if another session of the same principal owns the key, as after a crash.
     session: attach the key to this session, so that it is removed when the session ends. Other clients may still
         change the key, and a put without `session` detaches it. Raises NotFound if the session has ended.
     keep_ttl: if the key exists, change only its value. ttl, owned and session then apply only to a new key.
@@ -525,6 +533,10 @@ def put(
             | CONVERT * to_flag("convert", convert)
             | OWNED * to_flag("owned", owned)
         )
+    if take_over and to_flag("take_over", take_over):
+        if keep_ttl:
+            raise ValueError("keep_ttl keeps the owner and take_over changes it: give only one")
+        owned, flags = True, flags | OWNED | TAKE_OVER
     if keep_ttl and convert:
         raise ValueError(
             "keep_ttl keeps the lifetime of a key and convert changes it: give only one of the two"
@@ -551,7 +563,13 @@ def put(
     )
 
 
-def put_next(path: Text, value: Text, *, parents: bool = True) -> Request[str]:
+def put_json(path: Path, value: Any, **named: Any) -> Request[int]:
+    """Set a key to a value in JSON, and return the index of the write. The options are those of `put`."""
+    text = json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+    return put(path, text.encode(), **named)
+
+
+def put_next(path: Path, value: Text, *, parents: bool = True) -> Request[str]:
     """Create a key whose name is `path` followed by an increasing sequence number, and return its path."""
     key = to_path(path)
     return Request(
@@ -562,7 +580,7 @@ def put_next(path: Text, value: Text, *, parents: bool = True) -> Request[str]:
     )
 
 
-def swap(path: Text, value: Text, *, parents: bool = True) -> Request[Optional[bytes]]:
+def swap(path: Path, value: Text, *, parents: bool = True) -> Request[Optional[bytes]]:
     """Set the value of a key, and return the previous value, or None if there was none."""
     key = to_path(path)
     return Request(
@@ -574,7 +592,7 @@ def swap(path: Text, value: Text, *, parents: bool = True) -> Request[Optional[b
 
 
 def compare_and_set(
-    path: Text,
+    path: Path,
     value: Optional[Text],
     *,
     expected: Optional[Text] = None,
@@ -616,7 +634,7 @@ def compare_and_set(
     )
 
 
-def increment(path: Text, by: int = 1, *, parents: bool = True) -> Request[int]:
+def increment(path: Path, by: int = 1, *, parents: bool = True) -> Request[int]:
     """Add `by` to a key that holds a decimal number, and return the sum. A missing key counts as 0."""
     key = to_path(path)
     by = to_number("by", by, -(1 << 63), (1 << 63) - 1)
@@ -625,7 +643,7 @@ def increment(path: Text, by: int = 1, *, parents: bool = True) -> Request[int]:
     )
 
 
-def remove(path: Text, *, recursive: bool = False, missing_ok: bool = False) -> Request[bool]:
+def remove(path: Path, *, recursive: bool = False, missing_ok: bool = False) -> Request[bool]:
     """Remove a key or a directory. Returns False if it did not exist.
 
     recursive: also remove everything below the directory.
@@ -645,7 +663,10 @@ def remove(path: Text, *, recursive: bool = False, missing_ok: bool = False) -> 
     )
 
 
-def remove_range(path: Text, within: Range, *, missing_ok: bool = False) -> Request[int]:
+delete = remove
+
+
+def remove_range(path: Path, within: Range, *, missing_ok: bool = False) -> Request[int]:
     """Atomically remove the keys in a range of a directory's children, and return their number. Subdirectories stay.
 
     missing_ok: treat a missing directory as empty.
@@ -660,20 +681,25 @@ def remove_range(path: Text, within: Range, *, missing_ok: bool = False) -> Requ
 
 
 def mkdir(
-    path: Text,
+    path: Path,
     *,
-    ttl: Optional[float] = None,
+    ttl: Optional[Duration] = None,
     owned: bool = False,
+    take_over: bool = False,
     exist_ok: bool = True,
     parents: bool = True,
 ) -> Request[int]:
-    """Create a directory, and return the index of the write. `ttl`, `owned` and `parents` are as for `put`."""
+    """Create a directory, and return the index of the write. `put` describes the options."""
     key = to_path(path)
-    good = (0, DIR_EXISTS) if to_flag("exist_ok", exist_ok) else ONLY_CREATED
-    owned = to_flag("owned", owned)
+    good = (0, 3, DIR_EXISTS) if to_flag("exist_ok", exist_ok) else ONLY_CREATED
+    take_over = to_flag("take_over", take_over)
+    owned = to_flag("owned", owned) or take_over
+    if take_over and not exist_ok:
+        raise ValueError("take_over needs exist_ok=True")
     if ttl is None and not owned:
         return Request(MKDIR, [key, _parents(parents)], _index, places=[key], good=good)
-    body = [key, 0 if ttl is None else to_ms(ttl), _parents(parents) | OWNED * owned]
+    flags = _parents(parents) | OWNED * owned | TAKE_OVER * take_over
+    body = [key, 0 if ttl is None else to_ms(ttl), flags]
     if exist_ok:
         return Request(MKDIR_TEMP, body, _index, places=[key], good=good, owns=owned)
 
@@ -701,13 +727,13 @@ def mkdir(
     )
 
 
-def move(source: Text, target: Text, *, parents: bool = True) -> Request[int]:
+def move(source: Path, target: Path, *, parents: bool = True) -> Request[int]:
     """Move a key, or a directory with its subtree, to a path that does not exist yet."""
     keys = [to_path(source), to_path(target)]
     return Request(MOVE, [*keys, _parents(parents)], _index, places=[_parent(key) for key in keys])
 
 
-def touch(path: Text, ttl: float) -> Request[None]:
+def touch(path: Path, ttl: Duration) -> Request[None]:
     """Restart the time to live of a temporary key or directory, with `ttl` seconds."""
     key = to_path(path)
     return Request(UPDATE_TTL, [key, to_ms(ttl)], _nothing, places=[key])
@@ -721,7 +747,7 @@ def _errors(keys: Sequence[bytes]) -> Callable[[Reply], List[Optional[errors.Don
 
 
 def put_many(
-    values: Mapping[Text, Text], *, atomic: bool = True, parents: bool = True
+    values: Mapping[Any, Text], *, atomic: bool = True, parents: bool = True
 ) -> Request[List[Optional[errors.DongtingError]]]:
     """Set several keys atomically.
 
@@ -740,7 +766,7 @@ def put_many(
 
 
 def remove_many(
-    paths: Iterable[Text], *, atomic: bool = True, missing_ok: bool = False
+    paths: Iterable[Path], *, atomic: bool = True, missing_ok: bool = False
 ) -> Request[List[Optional[errors.DongtingError]]]:
     """Remove several keys atomically.
 
@@ -836,12 +862,12 @@ def to_consumer(name: Text) -> bytes:
     return to_name("consumer", name)
 
 
-def consumer_path(path: Text, consumer: Text) -> bytes:
+def consumer_path(path: Path, consumer: Text) -> bytes:
     return to_path(path) + b"." + to_consumer(consumer)
 
 
 def _settings(
-    keep: Optional[float],
+    keep: Optional[Duration],
     max_bytes: Optional[int],
     max_messages: Optional[int],
     until_consumed: Optional[bool],
@@ -852,7 +878,7 @@ def _settings(
     if keep and not 1000 <= to_ms(keep, "keep") <= 1000 * _KEEP_S_MAX:
         raise ValueError(f"keep must be from 1 second to 100 years, or 0 for no limit, not {keep}")
     return [
-        None if keep is None else 0 if keep == 0 else to_ms(keep, "keep"),
+        None if keep is None else 0 if keep in (0, timedelta()) else to_ms(keep, "keep"),
         None if max_bytes is None else to_number("max_bytes", max_bytes),
         None if max_messages is None else to_number("max_messages", max_messages),
         None if until_consumed is None else int(to_flag("until_consumed", until_consumed)),
@@ -865,9 +891,9 @@ def adding(exist_ok: bool) -> int:
 
 
 def topic_add(
-    path: Text,
+    path: Path,
     *,
-    keep: Optional[float] = None,
+    keep: Optional[Duration] = None,
     max_bytes: Optional[int] = None,
     max_messages: Optional[int] = None,
     until_consumed: Optional[bool] = None,
@@ -895,9 +921,9 @@ def topic_add(
 
 
 def topic_set(
-    path: Text,
+    path: Path,
     *,
-    keep: Optional[float] = None,
+    keep: Optional[Duration] = None,
     max_bytes: Optional[int] = None,
     max_messages: Optional[int] = None,
     until_consumed: Optional[bool] = None,
@@ -909,7 +935,7 @@ def topic_set(
     return Request(TOPIC_SET, [key, CHANGE, settings], _nothing, places=[key])
 
 
-def topic_get(path: Text) -> Request[Topic]:
+def topic_get(path: Path) -> Request[Topic]:
     """Return the offsets, settings and consumers of a topic. Raises NotFound if it does not exist."""
     key = to_path(path)
     return Request(
@@ -917,14 +943,14 @@ def topic_get(path: Text) -> Request[Topic]:
     )
 
 
-def topic_trim(path: Text, offset: int, *, topic_id: int = 0) -> Request[int]:
+def topic_trim(path: Path, offset: int, *, topic_id: int = 0) -> Request[int]:
     """Delete the messages before an offset, and return their number. `topic_id` is as for `position_set`."""
     key = to_path(path)
     body = [key, to_number("offset", offset), to_number("topic_id", topic_id)]
     return Request(TOPIC_TRIM, body, lambda reply: int(reply.body), places=[key])
 
 
-def topic_remove(path: Text, *, topic_id: int = 0) -> Request[None]:
+def topic_remove(path: Path, *, topic_id: int = 0) -> Request[None]:
     """Remove a topic with its messages and consumers. Raises NotFound if it does not exist, or has another id."""
     key = to_path(path)
     return Request(TOPIC_REMOVE, [key, to_number("topic_id", topic_id)], _nothing, places=[key])
@@ -936,7 +962,7 @@ def publishing(path: bytes, messages: List[Fields]) -> Request[int]:
 
 
 def publish(
-    path: Text, value: Optional[Text], *, key: Optional[Text] = None, headers: Headers = ()
+    path: Path, value: Optional[Text], *, key: Optional[Text] = None, headers: Headers = ()
 ) -> Request[int]:
     """Append a message to a topic, and return its offset. `headers` is a dict, or a list of (name, value) pairs."""
     return publishing(to_path(path), [to_fields(value, key, headers)])
@@ -954,7 +980,7 @@ def to_batch(messages: Messages) -> List[Fields]:
     return batch
 
 
-def publish_many(path: Text, messages: Messages) -> Request[int]:
+def publish_many(path: Path, messages: Messages) -> Request[int]:
     """Append several messages atomically, and return the offset of the first. Each is a value or a Message."""
     return publishing(to_path(path), to_batch(messages))
 
@@ -963,14 +989,14 @@ def marking_partitions(key: bytes, count: int) -> Request[bool]:
     return Request(PARTITIONS_SET, [key, count], lambda reply: reply.code == 0, places=[key])
 
 
-def topic_source(path: Text, source: Optional[Text]) -> Request[int]:
+def topic_source(path: Path, source: Optional[Path]) -> Request[int]:
     """Make a topic the change feed of a key or directory, and return the offset of its next message. None ends that."""
     key, origin = to_path(path), None if source is None else to_path(source)
     places = [key] if origin is None else [key, origin]
     return Request(TOPIC_SOURCE, [key, origin], lambda reply: int(reply.body), places=places)
 
 
-def position_set(path: Text, consumer: Text, offset: int, *, topic_id: int = 0) -> Request[None]:
+def position_set(path: Path, consumer: Text, offset: int, *, topic_id: int = 0) -> Request[None]:
     """Create or move a consumer of a topic. `offset` is that of the next message to read.
 
     topic_id: raise NotFound if the topic has been removed and added again since it had this id.
@@ -980,7 +1006,7 @@ def position_set(path: Text, consumer: Text, offset: int, *, topic_id: int = 0) 
     return Request(POSITION_SET, body, _nothing, places=[key])
 
 
-def position_remove(path: Text, consumer: Text, *, topic_id: int = 0) -> Request[None]:
+def position_remove(path: Path, consumer: Text, *, topic_id: int = 0) -> Request[None]:
     """Remove a consumer of a topic. Raises NotFound if it does not exist. `topic_id` is as for `position_set`."""
     key = consumer_path(path, consumer)
     return Request(
@@ -991,13 +1017,13 @@ def position_remove(path: Text, consumer: Text, *, topic_id: int = 0) -> Request
 # --- timers and named producers -------------------------------------------------------------------
 
 
-def _due(delay: Optional[float], at: Optional[datetime]) -> List[int]:
+def _due(delay: Optional[Duration], at: Optional[datetime]) -> List[int]:
     if (delay is None) == (at is None):
         raise TypeError("a timer needs either `delay` or `at`")
     if delay is not None:
         if isinstance(delay, bool) or not 0 <= to_seconds("delay", delay) <= _KEEP_S_MAX:
             raise ValueError(f"delay must be from 0 seconds to 100 years, not {delay}")
-        return [math.ceil(delay * 1000), 0]
+        return [math.ceil(to_seconds("delay", delay) * 1000), 0]
     if not isinstance(at, datetime):
         raise TypeError(f"`at` must be a datetime, not {type(at).__name__}")
     return [0, max(1, math.ceil(at.timestamp() * 1000))]
@@ -1012,11 +1038,11 @@ def to_producer(producer: Sequence[Any]) -> ProducerInfo:
 
 
 def timer_set(
-    path: Text,
+    path: Path,
     name: Optional[Text],
     messages: Messages,
     *,
-    delay: Optional[float] = None,
+    delay: Optional[Duration] = None,
     at: Optional[datetime] = None,
     keep_existing: bool = False,
 ) -> Request[TimerSet]:
@@ -1034,10 +1060,10 @@ def timer_set(
 
 
 def publish_later(
-    path: Text,
+    path: Path,
     value: Optional[Text],
     *,
-    delay: Optional[float] = None,
+    delay: Optional[Duration] = None,
     at: Optional[datetime] = None,
     key: Optional[Text] = None,
     headers: Headers = (),
@@ -1049,7 +1075,7 @@ def publish_later(
 
 
 def timer_move(
-    path: Text, name: Text, *, delay: Optional[float] = None, at: Optional[datetime] = None
+    path: Path, name: Text, *, delay: Optional[Duration] = None, at: Optional[datetime] = None
 ) -> Request[None]:
     """Change when a timer is due. Raises NotFound if it has fired or does not exist."""
     key = to_path(path)
@@ -1057,13 +1083,13 @@ def timer_move(
     return Request(TIMER_SET, body, _nothing, places=[key])
 
 
-def timer_cancel(path: Text, name: Text) -> Request[bool]:
+def timer_cancel(path: Path, name: Text) -> Request[bool]:
     """Remove a timer. Returns False if it has fired or does not exist."""
     body = [to_path(path), to_name("name", name)]
     return Request(TIMER_CANCEL, body, lambda reply: bool(reply.body), places=body[:1])
 
 
-def timer_get(path: Text, name: Text) -> Request[Timer]:
+def timer_get(path: Path, name: Text) -> Request[Timer]:
     """Return a timer with its messages. Raises NotFound if it has fired or does not exist."""
 
     def read(reply: Reply) -> Timer:
@@ -1074,7 +1100,7 @@ def timer_get(path: Text, name: Text) -> Request[Timer]:
     return Request(TIMER_GET, body, read, places=body[:1], reads=True)
 
 
-def producer_remove(path: Text, name: Text) -> Request[None]:
+def producer_remove(path: Path, name: Text) -> Request[None]:
     """Make a topic forget a named producer. Raises NotFound if it does not exist."""
     body = [to_path(path), to_name("name", name)]
     return Request(PRODUCER_REMOVE, body, _nothing, places=body[:1])
@@ -1102,7 +1128,10 @@ def to_reason(reason: Reason) -> str:
 
 
 def settling(
-    claims: List[Claim], action: int, delay: Optional[float] = None, reason: Optional[Reason] = None
+    claims: List[Claim],
+    action: int,
+    delay: Optional[Duration] = None,
+    reason: Optional[Reason] = None,
 ) -> Request[None]:
     """The request for consecutive jobs of one take."""
 
@@ -1141,7 +1170,7 @@ def ack(jobs: Union[Claimed, Iterable[Claimed]]) -> Request[None]:
 # --- sessions with client-chosen ids -----------------------------------------------------------
 
 
-def open_session(number: int, ttl: float) -> Request[int]:
+def open_session(number: int, ttl: Duration) -> Request[int]:
     """Open a session with an id of your choice, and return that id, which is `WISHED | number`.
 
     The session ends after `ttl` seconds without `keep_session`. Raises SessionExists if a session with that id is
@@ -1216,7 +1245,7 @@ class If:
     """A condition of a transaction. To require several conditions, put them in a list; `and` and `or` drop one."""
 
     def __init__(
-        self, kind: int, path: Text, operand: Union[None, int, bytes, List[Any]] = None
+        self, kind: int, path: Path, operand: Union[None, int, bytes, List[Any]] = None
     ) -> None:
         self.path = to_path(path)
         self.body = [kind, self.path] if operand is None else [kind, self.path, operand]
@@ -1225,44 +1254,44 @@ class If:
         return _warn_of_truth_test("condition")
 
     @classmethod
-    def exists(cls, path: Text) -> "If":
+    def exists(cls, path: Path) -> "If":
         """A key or a directory exists at this path."""
         return cls(0, path)
 
     @classmethod
-    def absent(cls, path: Text) -> "If":
+    def absent(cls, path: Path) -> "If":
         """Nothing exists at this path."""
         return cls(1, path)
 
     @classmethod
-    def version(cls, path: Text, version: int) -> "If":
+    def version(cls, path: Path, version: int) -> "If":
         """The key exists and has this version. For a missing key this is false, even with version 0."""
         return cls(2, path, to_number("version", version))
 
     @classmethod
-    def modified(cls, path: Text, index: int) -> "If":
+    def modified(cls, path: Path, index: int) -> "If":
         """The key exists and was last changed by the write with this index."""
         return cls(3, path, to_number("index", index))
 
     @classmethod
-    def value(cls, path: Text, value: Text) -> "If":
+    def value(cls, path: Path, value: Text) -> "If":
         """The key exists and has this value."""
         return cls(4, path, to_value(value))
 
     @classmethod
-    def topic_end(cls, path: Text, offset: int) -> "If":
+    def topic_end(cls, path: Path, offset: int) -> "If":
         """The next message of the topic gets this offset."""
         return cls(10, path, to_number("offset", offset))
 
     @classmethod
-    def position(cls, path: Text, consumer: Text, offset: int) -> "If":
+    def position(cls, path: Path, consumer: Text, offset: int) -> "If":
         """This consumer of the topic exists, and is at this offset."""
         return cls(11, consumer_path(path, consumer), to_number("offset", offset))
 
     @classmethod
     def compare(
         cls,
-        path: Text,
+        path: Path,
         what: What,
         relation: Relation,
         given: Union[int, Text],

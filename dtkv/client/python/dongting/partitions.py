@@ -7,6 +7,7 @@ from . import operations as do, queue_admin
 from .arguments import to_number
 from .engine import Engine, Options
 from .errors import DongtingError, InvalidValue, NotFound, OutcomeUnknown
+from .names import Path
 from .operations import Fields, Text, to_path, to_text
 from .topics import Published
 from .worker import Worker
@@ -57,19 +58,19 @@ async def each_of(
             task.cancel()
 
 
-def _child(path: Text, name: object) -> str:
+def _child(path: Path, name: object) -> str:
     return f"{to_text(to_path(path))}.{name}"
 
 
-async def _read_count(engine: Engine, options: Options, path: Text) -> int:
+async def _read_count(engine: Engine, options: Options, path: Path) -> int:
     node = await engine.do(do.node(_child(path, "partitions")), options)
     if not node.is_topic or not node.value:
-        raise InvalidValue(f"{to_text(path)} is not a partitioned topic")
+        raise InvalidValue(f"{to_text(to_path(path))} is not a partitioned topic")
     return int(node.value)
 
 
 async def partitioned_add(
-    engine: Engine, options: Options, path: Text, count: int, **settings: Any
+    engine: Engine, options: Options, path: Path, count: int, **settings: Any
 ) -> bool:
     """Create a topic with `count` partitions, and return whether it is new. Each has the settings of `topic_add`.
 
@@ -87,19 +88,19 @@ async def partitioned_add(
 
 
 class Partitions:
-    def __init__(self, engine: Engine, options: Options, path: Text, count: int) -> None:
+    def __init__(self, engine: Engine, options: Options, path: Path, count: int) -> None:
         self.paths = tuple(_child(path, number) for number in range(count))
         self._engine = engine
         self._options = options._replace(min_index=0)  # an index means nothing in another group
         self._turn = random.randrange(count)  # where the last messages without a key went
 
     @classmethod
-    async def open(cls, engine: Engine, options: Options, path: Text) -> "Partitions":
+    async def open(cls, engine: Engine, options: Options, path: Path) -> "Partitions":
         try:
             return cls(engine, options, path, await _read_count(engine, options, path))
         except NotFound:
             raise NotFound(
-                f"{to_text(path)}: there is no partitioned topic at this path; "
+                f"{to_text(to_path(path))}: there is no partitioned topic at this path; "
                 "create one with partitioned_add, or use the calls for ordinary topics"
             ) from None
 

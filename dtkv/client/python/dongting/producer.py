@@ -11,6 +11,7 @@ from . import operations as do
 from .codes import DUPLICATE, FENCED, SUCCESS
 from .engine import Engine, Options
 from .errors import DongtingError, Duplicate, OutcomeUnknown, OutOfSequence, SessionUnknown
+from .names import Path
 from .operations import Fields, Request, Text, to_text
 from .partitions import PartlyPublished, each_of, partition_of
 from .topics import ProducerInfo, Published
@@ -52,7 +53,7 @@ def _is_large(part: List[Fields], limits: Dict[str, int]) -> bool:
 
 
 class Producer:
-    def __init__(self, engine: Engine, options: Options, paths: Sequence[Text], name: Text) -> None:
+    def __init__(self, engine: Engine, options: Options, paths: Sequence[Path], name: Text) -> None:
         self.sequence = self.epoch = 0
         self.checkpoint: Optional[bytes] = None
         self._engine = engine

@@ -20,6 +20,7 @@ from .codes import (
 from .engine import Engine, Options
 from .errors import Closed, DongtingError
 from .kernel import FOREVER, Promise, log
+from .names import Path
 from .operations import Fields, Headers, Text, publishing, to_fields, to_path, to_text
 
 BATCH_BYTES = 1 << 20
@@ -33,7 +34,7 @@ DIVISIBLE = (BATCH_TOO_LARGE, CLIENT_REQ_ERROR, OVER_QUOTA, TOO_BIG, TOPIC_FULL,
 
 
 class Publisher:
-    def __init__(self, engine: Engine, options: Options, path: Text) -> None:
+    def __init__(self, engine: Engine, options: Options, path: Path) -> None:
         self.published = 0
         self.uncertain = 0
         self.last_offset: Optional[int] = None

@@ -3,10 +3,11 @@
 from typing import Any, List, Literal, Optional, Union, get_args
 
 from . import operations as do
-from .arguments import to_flag, to_number, to_queue_ms
+from .arguments import Duration, to_flag, to_number, to_queue_ms
 from .codes import NOT_FOUND, SUCCESS, WRONG_CONSUMER
 from .engine import Engine, Options
 from .errors import error_of
+from .names import Path
 from .operations import Text, consumer_path, raw, to_text
 from .queues import CAUSES, JobInfo, JobState, Queue
 from .reader import AT_OFFSET, Start, to_start
@@ -19,10 +20,10 @@ Which = Union[int, Literal["all"]]
 
 
 def _settings(
-    lease: Optional[float],
+    lease: Optional[Duration],
     max_attempts: Optional[int],
-    backoff: Optional[float],
-    max_backoff: Optional[float],
+    backoff: Optional[Duration],
+    max_backoff: Optional[Duration],
     max_open: Optional[int],
     paused: Optional[bool],
     order_by_key: Optional[bool],
@@ -38,7 +39,7 @@ def _settings(
     ]
 
 
-async def _offset_of(engine: Engine, options: Options, path: Text, start: Start) -> int:
+async def _offset_of(engine: Engine, options: Options, path: Path, start: Start) -> int:
     kind, number = to_start(start)
     if kind == AT_OFFSET:
         return number
@@ -49,14 +50,14 @@ async def _offset_of(engine: Engine, options: Options, path: Text, start: Start)
 async def queue_add(
     engine: Engine,
     options: Options,
-    path: Text,
+    path: Path,
     consumer: Text,
     *,
     start: Start = "first",
-    lease: Optional[float] = None,
+    lease: Optional[Duration] = None,
     max_attempts: Optional[int] = None,
-    backoff: Optional[float] = None,
-    max_backoff: Optional[float] = None,
+    backoff: Optional[Duration] = None,
+    max_backoff: Optional[Duration] = None,
     max_open: Optional[int] = None,
     paused: Optional[bool] = None,
     order_by_key: Optional[bool] = None,
@@ -84,13 +85,13 @@ async def queue_add(
 async def queue_set(
     engine: Engine,
     options: Options,
-    path: Text,
+    path: Path,
     consumer: Text,
     *,
-    lease: Optional[float] = None,
+    lease: Optional[Duration] = None,
     max_attempts: Optional[int] = None,
-    backoff: Optional[float] = None,
-    max_backoff: Optional[float] = None,
+    backoff: Optional[Duration] = None,
+    max_backoff: Optional[Duration] = None,
     max_open: Optional[int] = None,
     paused: Optional[bool] = None,
     order_by_key: Optional[bool] = None,
@@ -102,7 +103,7 @@ async def queue_set(
 
 
 async def queue_seek(
-    engine: Engine, options: Options, path: Text, consumer: Text, start: Start
+    engine: Engine, options: Options, path: Path, consumer: Text, start: Start
 ) -> int:
     """Move a queue, and return its new offset. It forgets all unfinished jobs, and the dead letters from there on."""
     key, offset = consumer_path(path, consumer), await _offset_of(engine, options, path, start)
@@ -110,7 +111,7 @@ async def queue_seek(
     return offset
 
 
-async def queue_get(engine: Engine, options: Options, path: Text, consumer: Text) -> Queue:
+async def queue_get(engine: Engine, options: Options, path: Path, consumer: Text) -> Queue:
     """Return the counters and settings of a queue. Raises NotFound if it does not exist."""
     key = consumer_path(path, consumer)
     found = (await engine.do(do.topic_get(path), options)).consumers.get(to_text(consumer))
@@ -120,7 +121,7 @@ async def queue_get(engine: Engine, options: Options, path: Text, consumer: Text
 
 
 async def queue_remove(
-    engine: Engine, options: Options, path: Text, consumer: Text, *, queue_id: int = 0
+    engine: Engine, options: Options, path: Path, consumer: Text, *, queue_id: int = 0
 ) -> None:
     """Remove a queue with its jobs and dead letters. Raises NotFound if it does not exist, or has another id."""
     body = [consumer_path(path, consumer), to_number("queue_id", queue_id)]
@@ -135,7 +136,7 @@ def _to_info(job: List[Any]) -> JobInfo:
 async def job_list(
     engine: Engine,
     options: Options,
-    path: Text,
+    path: Path,
     consumer: Text,
     *,
     state: Optional[JobState] = None,
@@ -154,7 +155,7 @@ async def job_list(
 
 
 async def job_read(
-    engine: Engine, options: Options, path: Text, consumer: Text, offset: int
+    engine: Engine, options: Options, path: Path, consumer: Text, offset: int
 ) -> Message:
     """Return the message of a job or a dead letter, without taking it. Raises NotFound if there is none."""
     body = [consumer_path(path, consumer), 0, to_number("offset", offset)]
@@ -162,20 +163,20 @@ async def job_read(
     return do.to_message(offset, reply.body[4][0])
 
 
-def _dead_settle(path: Text, consumer: Text, action: int, offset: Which) -> do.Request[do.Reply]:
+def _dead_settle(path: Path, consumer: Text, action: int, offset: Which) -> do.Request[do.Reply]:
     which = [] if offset == "all" else [to_number("offset", offset), 1]
     return raw(do.DEAD_SETTLE, [consumer_path(path, consumer), action, *which])
 
 
 async def redrive(
-    engine: Engine, options: Options, path: Text, consumer: Text, offset: Which
+    engine: Engine, options: Options, path: Path, consumer: Text, offset: Which
 ) -> int:
     """Retry the dead letter at an offset, or "all" of them, and return their number."""
     return int((await engine.do(_dead_settle(path, consumer, REDRIVE, offset), options)).body)
 
 
 async def discard(
-    engine: Engine, options: Options, path: Text, consumer: Text, offset: Which
+    engine: Engine, options: Options, path: Path, consumer: Text, offset: Which
 ) -> int:
     """Delete the dead letter at an offset, or "all" of them, and return their number."""
     return int((await engine.do(_dead_settle(path, consumer, DISCARD, offset), options)).body)

@@ -14,6 +14,7 @@ from .codes import SUCCESS, TOO_STALE, TRIMMED, WRONG_CONSUMER
 from .engine import Engine, Options
 from .errors import Closed, DongtingError
 from .kernel import FOREVER, Task, log
+from .names import Path
 from .operations import (
     TOPIC_READ,
     Reply,
@@ -61,7 +62,7 @@ class Reader:
         self,
         engine: Engine,
         options: Options,
-        path: Text,
+        path: Path,
         *,
         start: Start = "first",
         consumer: Optional[Text] = None,

@@ -20,14 +20,14 @@ from typing import (
 )
 
 from . import clock
-from .arguments import to_items, to_number, to_seconds
+from .arguments import Duration, to_items, to_number, to_seconds
 from .endpoints import split_endpoints
 from .engine import Engine, Options
 from .errors import Closed, DongtingError
 from .kernel import Cancelled, Task
 from .keys import KeyFile
 from .lock import Lock as LockCore
-from .operations import Text, to_path, to_text, to_value
+from .operations import Path, Text, to_path, to_text, to_value
 from .partitions import Partitions
 from .producer import Producer as ProducerCore
 from .publisher import Publisher as PublisherCore
@@ -128,7 +128,7 @@ class Guard:
             self._core.abandon(self._core.token)
 
 
-GuardLike = Union[Guard, Tuple[Text, int]]  # a lock, or the path and token of one
+GuardLike = Union[Guard, Tuple[Path, int]]  # a lock, or the path and token of one
 
 
 def _to_guard(guard: GuardLike) -> Tuple[bytes, int]:
@@ -350,8 +350,8 @@ class View:
     def using(
         self: V,
         *,
-        timeout: Optional[float] = None,
-        stale: Optional[float] = None,
+        timeout: Optional[Duration] = None,
+        stale: Optional[Duration] = None,
         min_index: Optional[int] = None,
         guards: Iterable[GuardLike] = (),
     ) -> V:
@@ -370,7 +370,7 @@ class View:
             changes["stale"] = (
                 to_seconds("stale", stale) or None
             )  # only a linearizable read is 0 seconds old
-            if stale < 0:
+            if to_seconds("stale", stale) < 0:
                 raise ValueError(f"the argument `stale` must be 0 or more seconds, not {stale}")
         if min_index is not None:
             changes["min_index"] = to_number("min_index", min_index)

@@ -20,6 +20,7 @@ from typing import (
     Callable,
     Coroutine,
     Deque,
+    Generic,
     Iterator,
     List,
     Optional,
@@ -28,14 +29,15 @@ from typing import (
     TypeVar,
 )
 
-from . import clock, operations as do, queue_admin
-from .arguments import to_seconds
+from . import clock, conveniences, operations as do, queue_admin
+from .arguments import Duration, to_seconds
 from .engine import Engine, Options
 from .errors import Closed, DongtingError, OutcomeUnknown
 from .kernel import FOREVER, Task, log
 from .keys import KeyFile
 from .listing import Listing
 from .lock import Lock as LockCore
+from .mirror import Callback
 from .operations import Node, Request
 from .partitions import Partitions, partitioned_add
 from .poller import Poller
@@ -63,11 +65,13 @@ from .shell import (
     result_of,
 )
 from .sockets import Sockets
+from .sync_mirror import Mirror as Mirror
 from .take import Delivery
 from .topic_listing import list_topics, producer_list, timer_list
 from .topics import Message, Published, Topic
 from .watch import Change, Watch as WatchCore
 from .worker import BATCH_MAX, Worker as WorkerCore
+from .writes import Write, Writes as WritesCore
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -75,6 +79,7 @@ if TYPE_CHECKING:
     P = ParamSpec("P")
 
 T = TypeVar("T")
+W = TypeVar("W", bound="BaseWatch[Any]")
 
 
 class Runner(Process):
@@ -279,7 +284,7 @@ def _watching(
         async def begin() -> Watch:
             return Watch(self, make(self._runner.engine, *arguments, **named))
 
-        return self._runner.wait(begin(), Watch.close)
+        return self._runner.wait(begin(), lambda made: made.close())
 
     return dressed(watch, make, 1)
 
@@ -305,7 +310,7 @@ class Store(View):
         """Run a request that a function of `dongting.do` made, and return its result."""
         return self._runner.wait(self._runner.engine.do(request, self._options))
 
-    def wait_lost(self, timeout: float = FOREVER, path: do.Text = "") -> bool:
+    def wait_lost(self, timeout: Duration = FOREVER, path: do.Path = "") -> bool:
         """Wait until keys written with owned=True are lost because their session has ended, as after a long outage.
 
         Returns True if that happened, so write the keys again, and False after `timeout` seconds. The store has one
@@ -317,23 +322,41 @@ class Store(View):
             engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path)
         )
 
-    def topic_list(self, path: do.Text = "") -> List[Topic]:
+    def topic_list(self, path: do.Path = "") -> List[Topic]:
         """Return the topics at and below a path, also behind mount points, sorted by path."""
         return self._runner.wait(list_topics(self._runner.engine, self._options, do.to_path(path)))
 
-    def publisher(self, path: do.Text) -> Publisher:
+    def mirror(
+        self, path: do.Path, on_change: Callback = None, *, on_stale: Callback = None
+    ) -> Mirror:
+        """Keep a local, typed copy of a subtree. The call waits until it is loaded.
+
+        on_change: called with the first value, and with the latest value after changes.
+        on_stale: called with True when the mirror becomes stale, and with False when it has recovered.
+        """
+        return Mirror(self, path, on_change, on_stale)
+
+    def watch_writes(self, path: do.Path = "", **options: Any) -> Writes:
+        """Watch a path write by write. The options are those of `watch`."""
+
+        async def begin() -> Writes:
+            return Writes(self, WritesCore(self._runner.engine, path, **options))
+
+        return self._runner.wait(begin(), lambda made: made.close())
+
+    def publisher(self, path: do.Path) -> Publisher:
         """Make a publisher, which sends many messages to a topic in order without waiting for each."""
         return Publisher(self, PublisherCore(self._runner.engine, self._options, path))
 
-    def producer(self, path: do.Text, name: do.Text) -> Producer:
+    def producer(self, path: do.Path, name: do.Text) -> Producer:
         """Open a named producer of a topic. This fences the previous one with that name."""
         return self._producer([path], name)
 
-    def _producer(self, paths: List[do.Text], name: do.Text) -> Producer:
+    def _producer(self, paths: List[do.Path], name: do.Text) -> Producer:
         core = ProducerCore(self._runner.engine, self._options, paths, name)
         return Producer(self, self._runner.wait(core.open()))
 
-    def partitioned(self, path: do.Text) -> Partitioned:
+    def partitioned(self, path: do.Path) -> Partitioned:
         """Open a partitioned topic. Raises NotFound if it does not exist."""
         opening = Partitions.open(self._runner.engine, self._options, path)
         return Partitioned(self, self._runner.wait(opening))
@@ -372,6 +395,11 @@ class Store(View):
     compare_and_set = _doing(do.compare_and_set)
     increment = _doing(do.increment)
     remove = _doing(do.remove)
+    delete = remove
+    put_json = _doing(do.put_json)
+    get_text = _calling(conveniences.get_text)
+    get_json = _calling(conveniences.get_json)
+    put_if_absent = _calling(conveniences.put_if_absent)
     mkdir = _doing(do.mkdir)
     move = _doing(do.move)
     touch = _doing(do.touch)
@@ -447,7 +475,7 @@ class Reader(Cursor):
         super().__init__(core)
         self._store = store
 
-    def next(self, timeout: float = FOREVER) -> Optional[Message]:
+    def next(self, timeout: Duration = FOREVER) -> Optional[Message]:
         """Return the next message, or None if none arrives within `timeout` seconds or the reader has `ended`."""
         deadline = clock.now() + to_seconds("timeout", timeout)
         try:
@@ -592,7 +620,7 @@ class Job(BaseJob):
         """Finish the job. In a transaction, use `do.ack(job)`."""
         self._store.run(do.ack(self))
 
-    def fail(self, reason: Optional[do.Reason] = None, *, delay: Optional[float] = None) -> None:
+    def fail(self, reason: Optional[do.Reason] = None, *, delay: Optional[Duration] = None) -> None:
         """Retry the job after `delay` seconds or the queue's backoff. After its last attempt, it is a dead letter."""
         self._store.run(do.settling([self._claim], do.FAIL, delay, reason))
 
@@ -600,7 +628,7 @@ class Job(BaseJob):
         """Make the job a dead letter now."""
         self._store.run(do.settling([self._claim], do.REJECT, None, reason))
 
-    def release(self, *, delay: Optional[float] = None) -> None:
+    def release(self, *, delay: Optional[Duration] = None) -> None:
         """Give the job back without counting this attempt. It is available again after `delay` seconds."""
         self._store.run(do.settling([self._claim], do.RELEASE, delay))
 
@@ -629,11 +657,11 @@ class Worker(BaseWorker):
         super().__init__(core, store._runner.post)
         self._store = store
 
-    def _next(self, count: int, timeout: float = FOREVER) -> List[Job]:
+    def _next(self, count: int, timeout: Duration = FOREVER) -> List[Job]:
         jobs = self._store._runner.wait(self._core.next(count, timeout), self._core.undo)
         return [Job(self, job) for job in jobs]
 
-    def next(self, timeout: float = FOREVER) -> Optional[Job]:
+    def next(self, timeout: Duration = FOREVER) -> Optional[Job]:
         """Return the next job, or None if the queue has none for `timeout` seconds or the worker has `ended`."""
         jobs = self._next(1, timeout)
         return jobs[0] if jobs else None
@@ -674,32 +702,31 @@ class Worker(BaseWorker):
             self._abandon()
 
 
-class Watch(Position):
-    """An iterator of changes. It resumes at another node after a failure. `close`, or leaving its `with`, ends it."""
-
+class BaseWatch(Position, Generic[T]):
     def __init__(self, store: Store, core: WatchCore) -> None:
         super().__init__(core)
         self._store = store
+        self._items: Deque[T] = core.changes
         weakref.finalize(self, store._runner.post, core.close)  # nobody can read it any more
 
-    def next(self, timeout: float = FOREVER) -> Optional[Change]:
+    def next(self, timeout: Duration = FOREVER) -> Optional[T]:
         """Return the next change, or None if none arrives within `timeout` seconds or the watch is closed."""
         deadline = clock.now() + to_seconds("timeout", timeout)
         try:
-            return self._store._runner.take(self._core.changes, lambda: self._core.wait(deadline))
+            return self._store._runner.take(self._items, lambda: self._core.wait(deadline))
         except StopIteration:
             return None
 
-    def __iter__(self) -> Iterator[Change]:
+    def __iter__(self) -> Iterator[T]:
         return self
 
-    def __next__(self) -> Change:
-        return self._store._runner.take(self._core.changes, lambda: self._core.wait(FOREVER))
+    def __next__(self) -> T:
+        return self._store._runner.take(self._items, lambda: self._core.wait(FOREVER))
 
     def close(self) -> None:
         self._store._runner.post(self._core.close)
 
-    def __enter__(self) -> Watch:
+    def __enter__(self: W) -> W:
         """Wait until a node serves the watch, so that it reports every later write. On failure the watch is closed."""
         try:
             self._store._runner.wait(self._core.begun(self._store._options.timeout))
@@ -717,6 +744,14 @@ class Watch(Position):
         self.close()
 
 
+class Watch(BaseWatch[Change]):
+    """An iterator of changes. It resumes at another node after a failure. `close`, or leaving its `with`, ends it."""
+
+
+class Writes(BaseWatch[Write]):
+    """A watch whose items are whole writes."""
+
+
 class Lock(Guard):
     """A lock. Two lock objects for one path exclude each other, even within one program."""
 
@@ -724,9 +759,9 @@ class Lock(Guard):
         super().__init__(core, store._runner)
         self._store = store
 
-    def acquire(self, timeout: float = FOREVER) -> bool:
-        """Wait up to `timeout` seconds for the lock, and return whether it was acquired. 0 does not wait."""
-        return self._store._runner.wait(self._core.acquire(timeout), self._give_back)
+    def acquire(self, timeout: Duration = FOREVER, *, blocking: bool = True) -> bool:
+        """Wait up to `timeout` seconds for the lock, and return whether it was acquired. 0 or blocking=False does not wait."""
+        return self._store._runner.wait(self._core.acquire(timeout, blocking), self._give_back)
 
     def release(self) -> None:
         """Release the lock, waiting for the cluster up to the store's timeout. Raises Fenced if it was already lost."""
@@ -737,7 +772,7 @@ class Lock(Guard):
             self._store._runner.clean_up(lambda: self._core.abandon(token))
             raise
 
-    def wait_lost(self, timeout: float = FOREVER) -> Optional[str]:
+    def wait_lost(self, timeout: Duration = FOREVER) -> Optional[str]:
         """Wait until the lock is lost, and return the reason. Returns None after `timeout` seconds."""
         return self._store._runner.wait(self._core.wait_lost(timeout))
 
@@ -777,9 +812,9 @@ def connect(
     endpoints: Endpoints = None,
     *,
     key: Optional[str] = None,
-    timeout: float = 10.0,
-    connect_timeout: float = 5.0,
-    session_ttl: float = 30.0,
+    timeout: Duration = 10.0,
+    connect_timeout: Duration = 5.0,
+    session_ttl: Duration = 30.0,
     group: int = 0,
     name: str = "python",
 ) -> Store:

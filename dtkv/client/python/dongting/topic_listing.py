@@ -42,7 +42,7 @@ async def list_topics(engine: Engine, options: Options, top: bytes) -> List[Topi
     return [found[path] for path in sorted(found)]
 
 
-async def _by_name(engine: Engine, options: Options, operation: int, path: do.Text) -> List[Any]:
+async def _by_name(engine: Engine, options: Options, operation: int, path: do.Path) -> List[Any]:
     found: List[Any] = []
     more = True
     while more:
@@ -52,11 +52,11 @@ async def _by_name(engine: Engine, options: Options, operation: int, path: do.Te
     return found
 
 
-async def timer_list(engine: Engine, options: Options, path: do.Text) -> List[Timer]:
+async def timer_list(engine: Engine, options: Options, path: do.Path) -> List[Timer]:
     """Return the timers of a topic without their messages, sorted by name."""
     return [*map(do.to_timer, await _by_name(engine, options, do.TIMER_LIST, path))]
 
 
-async def producer_list(engine: Engine, options: Options, path: do.Text) -> List[ProducerInfo]:
+async def producer_list(engine: Engine, options: Options, path: do.Path) -> List[ProducerInfo]:
     """Return the named producers of a topic, sorted by name."""
     return [*map(do.to_producer, await _by_name(engine, options, do.PRODUCER_LIST, path))]

@@ -11,7 +11,7 @@ arriving: it follows every MOVED, keeping its index, until a group accepts it.
 """
 
 from collections import deque
-from typing import TYPE_CHECKING, Any, Deque, Dict, List, NamedTuple, Optional, Sequence
+from typing import TYPE_CHECKING, Any, Callable, Deque, Dict, List, NamedTuple, Optional, Sequence
 
 from .arguments import to_flag, to_number
 from .codes import (
@@ -30,6 +30,7 @@ from .codes import (
 from .errors import DongtingError, error_of
 from .kernel import FOREVER, Promise, backoff, log
 from .links import READY, Link
+from .names import Path
 from .operations import (
     WATCH_ACK,
     WATCH_ADD,
@@ -38,7 +39,6 @@ from .operations import (
     Node,
     Range,
     Reply,
-    Text,
     to_ends,
     to_node,
     to_path,
@@ -128,7 +128,7 @@ class Watch:
     def __init__(
         self,
         engine: "Engine",
-        path: Text = "",
+        path: Path = "",
         *,
         initial: bool = False,
         after: Optional[int] = None,
@@ -177,7 +177,8 @@ class Watch:
         self._over = False
         self._error: Optional[DongtingError] = None  # why
         # The shells take changes from here themselves, after their wait has ended. So a cancelled wait takes none.
-        self.changes: Deque[Change] = deque()
+        self.changes: Deque[Any] = deque()  # each is a Change, or in `Writes` a Write
+        self.notify: Callable[[], None] = lambda: None  # called after a push, a failure or the end
         self._trouble = ""  # the last refusal by a node
         self._news: Promise[None] = Promise(engine.kernel)
         self._stream: Optional[List[Any]] = None  # link, id, last push that came, last acknowledged
@@ -193,7 +194,7 @@ class Watch:
             self._reached
         )  # first: the engine's thread may be adding changes, and then moves this on
         try:
-            first = self.changes[0].at
+            first: int = self.changes[0].at
         except IndexError:
             return reached
         return None if reached is None or first <= self._state_at else first - 1
@@ -236,10 +237,11 @@ class Watch:
     def _end(self, error: Optional[DongtingError]) -> None:
         self._over, self._error = True, error
         self._engine.watches.discard(self)
+        self.notify()
         self._ready.resolve(None)
         self._news.resolve(None)
 
-    def _give(self, changes: Sequence[Change]) -> None:
+    def _give(self, changes: Sequence[Any]) -> None:
         if changes:
             self.changes.extend(changes)
             self._news.resolve(None)
@@ -267,6 +269,7 @@ class Watch:
                         link, f"the reply is not valid in the Dongting protocol: {error}"
                     )
                 self._stream = None
+                self.notify()
                 hopped = reply is not None and self._is_hop(reply)
                 failures = 0 if hopped or self._reached != reached else failures + 1
                 self._hops += hopped
@@ -442,6 +445,7 @@ class Watch:
             if seq != self._stream[2] + 1:
                 return None  # the connection lost one
             self._stream[2] = seq
+            self.notify()
             if kind == ENDED:
                 _, code, resume, *where = items[0]
                 self._reached = resume if self._reached is not None else None

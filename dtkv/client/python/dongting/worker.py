@@ -5,9 +5,10 @@ No take waits at the node unless a caller waits here, so a worker that nobody as
 
 from typing import List, Optional, Union
 
-from .arguments import to_flag, to_ms, to_number, to_queue_ms, to_seconds
+from .arguments import Duration, to_flag, to_ms, to_number, to_queue_ms, to_seconds
 from .engine import Engine, Options
 from .kernel import FOREVER, Task
+from .names import Path
 from .operations import LEASE_S_MIN, Text, consumer_path, to_reason
 from .rotation import Rotation
 from .source import Source, Terms
@@ -31,12 +32,12 @@ class Worker:
         self,
         engine: Engine,
         options: Options,
-        path: Text,
+        path: Path,
         consumer: Text,
         *,
         batch: int = 1,
-        lease: Optional[float] = None,
-        job_timeout: Optional[float] = None,
+        lease: Optional[Duration] = None,
+        job_timeout: Optional[Duration] = None,
         drain: bool = False,
     ) -> None:
         self.stopped = False
@@ -62,7 +63,7 @@ class Worker:
             Rotation(self._engine, self.sources) if terms.partitioned else self.sources[0]
         )
 
-    async def next(self, count: int, timeout: float = FOREVER) -> List[Delivery]:
+    async def next(self, count: int, timeout: Duration = FOREVER) -> List[Delivery]:
         """Up to `count` jobs. None if the worker has stopped, or the queue has had no job for `timeout`."""
         if self._search:
             raise RuntimeError("a worker serves one caller: call `work` in each thread or task")

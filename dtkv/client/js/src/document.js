@@ -1,0 +1,169 @@
+// Keys and directories as one typed, frozen value (docs/FORMATS.md). Pure.
+//
+// Each directory remembers its last value and which children have changed since. A new value therefore copies only the
+// directories above a change, and shares all others with the previous value.
+
+import { Buffer } from 'node:buffer';
+import { DongtingError, codes } from './errors.js';
+import { unescape } from './names.js';
+
+/** Text, bytes that are not UTF-8, or null for a directory. @typedef {string | Buffer | null} Stored */
+
+const KINDS = ['number', 'boolean', 'null', 'datetime'];
+const TYPES = /^%types([2-9]|[1-9]\d+)?$/;
+const INDEX = /^(0|[1-9]\d*)$/;
+const NUMBER = /^(-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?|-?inf|nan)$/;
+
+const quoted = JSON.stringify;
+
+/** @param {string | Buffer} value @param {string} [kind] */
+function scalar(value, kind) {
+  if (typeof value !== 'string') return value;
+  if (kind === 'null' && value === 'null') return null;
+  if (kind === 'boolean' && (value === 'true' || value === 'false')) return value === 'true';
+  if (kind !== 'number' || !NUMBER.test(value)) return value;
+  const number = Number(value.replace('inf', 'Infinity'));
+  return !Number.isSafeInteger(number) && /^-?\d+$/.test(value) ? BigInt(value) : number;
+}
+
+/** @param {unknown} list */
+const isNames = (list = []) => Array.isArray(list) && list.every((x) => typeof x === 'string');
+
+/** @param {string} path @param {unknown} text */
+function parseTypes(path, text) {
+  try {
+    const types = JSON.parse(typeof text === 'string' ? text : '');
+    const isObject = types instanceof Object && !Array.isArray(types);
+    const hasFlag = isObject && [undefined, true, false].includes(types.list);
+    if (hasFlag && KINDS.every((kind) => isNames(types[kind]))) return types;
+  } catch {
+    // It is reported below.
+  }
+  throw new DongtingError(
+    codes.INVALID_VALUE,
+    `${quoted(path)} must be a JSON object such as {"list":true,"number":["0"]}`,
+  );
+}
+
+class Directory {
+  /** @type {Map<string, string | Buffer | Directory>} */ children = new Map(); // by segment
+  /** @type {Set<string>} */ changed = new Set(); // segments; cleared only when `render` succeeds
+  /** @type {Map<string, string>} */ #kinds = new Map(); // by segment
+  #isList = false;
+  /** @type {Map<string, string>} */ #segments = new Map(); // by name
+  /** @type {Map<string, unknown>} */ #members = new Map(); // by name
+  #sorted = true; // the members
+  /** @type {unknown} */ #value = Object.freeze({});
+
+  /** @param {string} prefix */
+  render(prefix) {
+    if (!this.changed.size) return this.#value;
+    if ([...this.changed].some((segment) => TYPES.test(segment))) this.#readTypes(prefix);
+    for (const segment of this.changed) if (!TYPES.test(segment)) this.#update(prefix, segment);
+    const members = [...this.#members];
+    if (!this.#sorted) this.#members = new Map(members.sort((a, b) => (a[0] < b[0] ? -1 : 1)));
+    this.#sorted = true;
+    this.#value = Object.freeze(
+      this.#isList && members.every(([name]) => INDEX.test(name))
+        ? members.sort((a, b) => a[0].length - b[0].length).map(([, value]) => value)
+        : Object.fromEntries(members),
+    );
+    this.changed.clear();
+    return this.#value;
+  }
+
+  /** @param {string} prefix */
+  #readTypes(prefix) {
+    const segments = [...this.children.keys()].filter((segment) => TYPES.test(segment)).sort();
+    const parts = segments.map((each) => parseTypes(prefix + each, this.children.get(each)));
+    const kinds = new Map();
+    for (const part of parts) {
+      for (const kind of KINDS) for (const segment of part[kind] ?? []) kinds.set(segment, kind);
+    }
+    for (const segment of this.children.keys()) {
+      if (kinds.get(segment) !== this.#kinds.get(segment)) this.changed.add(segment);
+    }
+    this.#kinds = kinds;
+    this.#isList = parts.some((part) => part.list);
+  }
+
+  /** @param {string} prefix @param {string} segment */
+  #update(prefix, segment) {
+    const [name, child] = [unescape(segment), this.children.get(segment)];
+    const other = this.#segments.get(name) ?? segment;
+    if (other !== segment && this.children.has(other)) {
+      if (child === undefined) return;
+      const both = `${quoted(prefix + segment)} and ${quoted(prefix + other)}`;
+      throw new DongtingError(codes.INVALID_VALUE, `${both} have the same name`);
+    }
+    if (child === undefined) {
+      this.#segments.delete(name);
+      this.#members.delete(name);
+      return;
+    }
+    this.#segments.set(name, segment);
+    this.#sorted &&= this.#members.has(name);
+    const value =
+      child instanceof Directory
+        ? child.render(`${prefix}${segment}.`)
+        : scalar(child, this.#kinds.get(segment));
+    this.#members.set(name, value);
+  }
+}
+
+/** The subtree at a root. All paths are whole paths at or below it. */
+export class Document {
+  #root;
+  #prefix;
+  /** @type {Map<string, Stored>} */ #keys = new Map();
+  #top = new Directory();
+
+  /** @param {string} root */
+  constructor(root) {
+    this.#root = root;
+    this.#prefix = root && `${root}.`;
+  }
+
+  /** @param {string} path @param {Stored} value */
+  set(path, value) {
+    const old = this.#keys.get(path);
+    if (Buffer.isBuffer(old) && Buffer.isBuffer(value) ? old.equals(value) : old === value) return;
+    this.#keys.set(path, value);
+    if (path === this.#root) return;
+    const segments = path.slice(this.#prefix.length).split('.');
+    let directory = this.#top;
+    for (const [i, segment] of segments.entries()) {
+      directory.changed.add(segment);
+      const { children } = directory;
+      const child = children.get(segment);
+      if (i === segments.length - 1 && value !== null) children.set(segment, value);
+      else if (child instanceof Directory) directory = child;
+      else children.set(segment, (directory = new Directory()));
+    }
+  }
+
+  /** The children of a directory have to be deleted too, in any order. @param {string} path */
+  delete(path) {
+    if (!this.#keys.delete(path) || path === this.#root) return;
+    const segments = path.slice(this.#prefix.length).split('.');
+    let directory = this.#top;
+    for (const [i, segment] of segments.entries()) {
+      directory.changed.add(segment);
+      const child = directory.children.get(segment);
+      if (i === segments.length - 1) directory.children.delete(segment);
+      else if (child instanceof Directory) directory = child;
+      else return;
+    }
+  }
+
+  /** @param {Map<string, Stored>} keys */
+  replace(keys) {
+    for (const path of this.#keys.keys()) if (!keys.has(path)) this.delete(path);
+    for (const [path, value] of keys) this.set(path, value);
+  }
+
+  /** The same value as before if nothing has changed. After INVALID_VALUE, further changes may repair it. @returns {any} */
+  render() {
+    return this.#keys.get(this.#root) ?? this.#top.render(this.#prefix);
+  }
+}

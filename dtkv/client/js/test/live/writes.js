@@ -1,0 +1,45 @@
+// Whole writes, the ends of a mirror and temporary keys, at a real node.
+
+import assert from 'node:assert/strict';
+import { getEventListeners } from 'node:events';
+import process from 'node:process';
+import { connect } from '../../src/index.js';
+
+const open = () => connect(process.argv[2], { timeout: 60000, ttl: 600000 });
+const [store, other] = [await open(), await open()];
+
+const writes = store.watchWrites(['a.b'], { initial: true });
+const { value: state } = await writes.next();
+assert.deepEqual([state?.reset, state?.changes], [true, []]);
+const abort = new AbortController();
+const aborted = assert.rejects(writes.next({ signal: abort.signal }));
+abort.abort();
+await aborted;
+await store.putMany(new Map([...'wxyz'].map((name) => [['a.b', name], name.repeat(500000)])));
+await store.delete(['a.b', 'x']);
+for (const count of [5, 1]) assert.equal((await writes.next()).value?.changes.length, count);
+
+const { signal } = new AbortController();
+const mirror = await store.mirror('none', { signal });
+await assert.rejects(
+  mirror.waitFor(() => false, { timeout: 1 }),
+  { code: 'TIMEOUT' },
+);
+const waiting = mirror.waitFor(() => false);
+mirror.close();
+await assert.rejects(waiting, { code: 'CLOSED' });
+assert.deepEqual([mirror.value, mirror.stale, getEventListeners(signal, 'abort')], [{}, true, []]);
+await store.put('bad.%types', '{');
+await assert.rejects(store.mirror('bad'), /bad\.%types/);
+await assert.rejects(store.mirror('a..b'), { code: 'INVALID_KEY' });
+await assert.rejects(store.getJson('bad.%types'), /is not JSON/);
+
+assert.equal(await other.putIfAbsent('web', '1', { owned: true }), true);
+assert.equal(await store.putIfAbsent('web', '2', { ttl: 600000 }), false);
+await assert.rejects(other.put('web', '2'), /"keepTtl"/);
+await assert.rejects(store.put('web', '2', { owned: true }), /"takeOver"/);
+await store.put('web', '', { takeOver: true });
+await other.close();
+assert.equal(await store.getText('web'), '');
+await store.close();
+await assert.rejects(store.mirror('none'), { code: 'CLOSED' });

@@ -1,0 +1,184 @@
+"""Keys and directories as one typed, immutable value (docs/FORMATS.md). Pure.
+
+Each directory remembers its last value and which children have changed since. A new value therefore copies only the
+directories above a change, and shares all others with the previous value.
+"""
+
+import json
+import re
+from contextlib import suppress
+from datetime import date, datetime, time
+from typing import Any, Dict, NoReturn, Optional, Set, Tuple, Union
+
+from .errors import InvalidValue
+from .names import unescape
+
+Keys = Dict[str, Optional[bytes]]  # by path; None is a directory
+
+_KINDS = ("number", "boolean", "null", "datetime")
+_WORDS = {("boolean", "true"): True, ("boolean", "false"): False, ("null", "null"): None}
+_TYPES = re.compile(r"%types([2-9]|[1-9][0-9]+)?")
+_INDEX = re.compile(r"0|[1-9][0-9]*")
+_NUMBER = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?|-?inf|nan")
+_DATE = re.compile(r"\d{4}-\d\d-\d\d")
+_TIME = re.compile(rf"({_DATE.pattern}[T ])?(\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[-+]\d\d:\d\d)?")
+
+
+class FrozenDict(Dict[str, Any]):
+    """A dict that refuses changes. Unlike a mapping proxy, it works with `json.dumps` and `pickle`."""
+
+    __slots__ = ()
+
+    def _refuse(self, *_arguments: Any, **_named: Any) -> NoReturn:
+        raise TypeError("the value of a mirror is read-only: write to the store, or change a copy")
+
+    __setitem__ = __delitem__ = __ior__ = clear = pop = popitem = setdefault = update = _refuse  # type: ignore[assignment]
+
+    def __reduce__(self) -> Tuple[Any, ...]:
+        return dict, (dict(self),)
+
+
+def _moment(text: str) -> Union[date, time, str]:
+    if _DATE.fullmatch(text):
+        return date.fromisoformat(text)
+    found = _TIME.fullmatch(text.upper())
+    if not found:
+        return text
+    day, clock, fraction, zone = found.groups("")
+    iso = f"{day}{clock}.{fraction[:6]:0<6}{zone.replace('Z', '+00:00')}"  # as Python 3.9 needs it
+    return datetime.fromisoformat(iso) if day else text if zone else time.fromisoformat(iso)
+
+
+def _scalar(data: bytes, kind: Optional[str]) -> Any:
+    try:
+        text = data.decode()
+    except UnicodeDecodeError:
+        return data
+    if kind is None:
+        return text
+    with suppress(ValueError):
+        if kind == "number" and _NUMBER.fullmatch(text):
+            return int(text) if text.lstrip("-").isdigit() else float(text)
+        if kind == "datetime":
+            return _moment(text)
+    return _WORDS.get((kind, text), text)
+
+
+def _parse_types(path: str, data: object) -> Dict[str, Any]:
+    with suppress(ValueError, RecursionError):
+        types = json.loads(data.decode()) if isinstance(data, bytes) else None
+        if isinstance(types, dict) and isinstance(types.get("list", False), bool):
+            lists = [types.get(kind, []) for kind in _KINDS]
+            if all(isinstance(x, list) and all(isinstance(n, str) for n in x) for x in lists):
+                return types
+    raise InvalidValue(f'{path!r} must be a JSON object such as {{"list":true,"number":["0"]}}')
+
+
+class _Directory:
+    def __init__(self) -> None:
+        self.children: Dict[str, Union[bytes, _Directory]] = {}  # by segment
+        self.changed: Set[str] = set()  # segments; cleared only when `render` succeeds
+        self._kinds: Dict[str, str] = {}  # by segment
+        self._is_list = False
+        self._segments: Dict[str, str] = {}  # by name
+        self._members: Dict[str, Any] = {}  # by name
+        self._value: Any = FrozenDict()
+
+    def render(self, prefix: str) -> Any:
+        if not self.changed:
+            return self._value
+        if any(map(_TYPES.fullmatch, self.changed)):
+            self._read_types(prefix)
+        members = self._members.copy()
+        grown = False
+        for segment in self.changed:
+            if not _TYPES.fullmatch(segment):
+                grown |= self._update(members, prefix, segment)
+        self._members = FrozenDict(sorted(members.items())) if grown else FrozenDict(members)
+        self._value = self._members
+        if self._is_list and all(map(_INDEX.fullmatch, members)):
+            self._value = tuple(members[name] for name in sorted(self._members, key=len))
+        self.changed.clear()
+        return self._value
+
+    def _read_types(self, prefix: str) -> None:
+        segments = sorted(filter(_TYPES.fullmatch, self.children))
+        parts = [_parse_types(prefix + segment, self.children[segment]) for segment in segments]
+        kinds = {name: kind for part in parts for kind in _KINDS for name in part.get(kind, ())}
+        self.changed.update(name for name, _ in kinds.items() ^ self._kinds.items())
+        self._kinds, self._is_list = kinds, any(part.get("list") for part in parts)
+
+    def _update(self, members: Dict[str, Any], prefix: str, segment: str) -> bool:
+        """Bring one member up to date, and return whether it is new."""
+        name, child = unescape(segment), self.children.get(segment)
+        other = self._segments.get(name, segment)
+        if other != segment and other in self.children:
+            if child is not None:
+                raise InvalidValue(
+                    f"{prefix + segment!r} and {prefix + other!r} have the same name"
+                )
+            return False
+        if child is None:
+            self._segments.pop(name, None)
+            members.pop(name, None)
+            return False
+        self._segments[name], is_new = segment, name not in members
+        if isinstance(child, _Directory):
+            members[name] = child.render(f"{prefix}{segment}.")
+        else:
+            members[name] = _scalar(child, self._kinds.get(segment))
+        return is_new
+
+
+class Document:
+    """The subtree at `root`. All paths are whole paths at or below it."""
+
+    def __init__(self, root: str) -> None:
+        self._root = root
+        self._prefix = root + "." if root else ""
+        self._keys: Keys = {}
+        self._top = _Directory()
+
+    def put(self, path: str, value: Optional[bytes]) -> None:
+        if self._keys.get(path, False) == value:
+            return
+        self._keys[path] = value
+        if path == self._root:
+            return
+        *above, last = path[len(self._prefix) :].split(".")
+        directory = self._top
+        for segment in above if value is not None else (*above, last):
+            directory.changed.add(segment)
+            child = directory.children.get(segment)
+            if not isinstance(child, _Directory):
+                child = directory.children[segment] = _Directory()
+            directory = child
+        if value is not None:
+            directory.changed.add(last)
+            directory.children[last] = value
+
+    def remove(self, path: str) -> None:
+        """The children of a directory have to be removed too, in any order."""
+        if self._keys.pop(path, False) is False or path == self._root:
+            return
+        *above, last = path[len(self._prefix) :].split(".")
+        directory = self._top
+        for segment in above:
+            child = directory.children.get(segment)
+            if not isinstance(child, _Directory):
+                return
+            directory.changed.add(segment)
+            directory = child
+        directory.changed.add(last)
+        directory.children.pop(last, None)
+
+    def replace(self, keys: Keys) -> None:
+        for path in self._keys.keys() - keys.keys():
+            self.remove(path)
+        for path, value in keys.items():
+            self.put(path, value)
+
+    def render(self) -> Any:
+        """The same map or list as before if nothing has changed. After InvalidValue, further changes may repair it."""
+        data = self._keys.get(self._root)
+        return self._top.render(self._prefix) if data is None else _scalar(data, None)

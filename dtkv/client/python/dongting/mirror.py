@@ -1,0 +1,224 @@
+"""A mirror: a document that follows a subtree by whole writes. Pure.
+
+It has one watch for its path, and one for each mount point below. When the mount points change, it loads everything
+again. One write can change two subtrees that are mounted from the same group, so their watches advance together.
+"""
+
+from typing import Any, Callable, Dict, Iterator, NamedTuple, Optional, Tuple
+
+from .codes import TIMEOUT
+from .document import Document, Keys
+from .engine import Engine
+from .errors import Closed, DongtingError, InvalidValue, error_of
+from .kernel import FOREVER, Promise, log
+from .names import Path
+from .operations import to_path, to_text
+from .shell import Process
+from .writes import Write, Writes
+
+RELOAD_S = 0.05  # mount points are briefly inconsistent while a subtree moves
+LOCK_OR_TOPIC = 2 | 32  # node flags
+
+Callback = Optional[Callable[[Any], object]]
+
+
+class Status(NamedTuple):
+    """All that other threads read. It is replaced as a whole."""
+
+    value: Any = None  # None until the mirror is loaded
+    stale: bool = False
+    error: Optional[DongtingError] = None
+    ended: bool = False
+
+
+class Part:
+    def __init__(self, watch: Writes, group: int) -> None:
+        self.watch = watch
+        self.group = group  # that its mount point names; 0 for the mirror's own path
+        self.at: Optional[int] = None  # of the last write or state that was applied
+
+    def is_whole(self, horizons: Dict[int, float]) -> bool:
+        """It has its state, and is not ahead of the other parts of its group."""
+        _, reached = self.watch.position()
+        return reached is not None and self.at is not None and self.at <= horizons[self.group]
+
+
+class Mirror:
+    def __init__(self, engine: Engine, path: Path) -> None:
+        self.path = to_text(to_path(path))
+        self.status = Status()
+        self._engine = engine
+        self._task: Optional[Promise[None]] = None
+        self._document = Document(self.path)
+        self._parts: Dict[str, Part] = {}  # by path
+        self._loading: Optional[Keys] = None  # collects the keys until all parts have their state
+        self._changed = False  # since the document was last rendered
+        self._news: Promise[None] = Promise(engine.kernel)  # from a watch
+        self._reported: Promise[None] = Promise(engine.kernel)  # a new status
+
+    async def open(self, timeout: float) -> None:
+        """Wait for the first value. The caller closes the mirror if this fails."""
+        self._task = self._task or self._engine.kernel.background(self._run())
+        deadline = self._engine.kernel.now + timeout
+        while self.status.value is None:
+            if self.status.error or self.status.ended:
+                raise self.status.error or Closed()
+            if not await self.wait(self.status, deadline):
+                late = (path for path, part in self._parts.items() if not part.watch.is_current())
+                raise error_of(TIMEOUT, "the mirror was not loaded in time", next(late, self.path))
+
+    async def wait(self, seen: Status, deadline: float = FOREVER) -> bool:
+        """Wait for another status. False: the deadline came first."""
+        if seen.ended:
+            raise seen.error or Closed("the mirror is closed")
+        return self.status is not seen or await self._engine.kernel.wait(self._reported, deadline)
+
+    def close(self) -> None:
+        self._report(stale=True, ended=True)
+        self._wake()
+
+    def _wake(self) -> None:
+        self._news.resolve(None)
+
+    def _report(self, **fields: Any) -> None:
+        old, new = self.status, self.status._replace(**fields)
+        if old.ended or all(a is b for a, b in zip(old, new)):
+            return
+        if new.error and old.value is not None and str(new.error) != str(old.error):
+            log.warning("the mirror of %r keeps its last value: %s", self.path, new.error)
+        self.status = new
+        self._reported.resolve(None)
+        self._reported = Promise(self._engine.kernel)
+
+    async def _run(self) -> None:
+        try:
+            while not self.status.ended and not self._engine.closed:
+                self._news = Promise(self._engine.kernel)
+                if not self._parts:
+                    self._add(self.path, 0)
+                if self._advance():
+                    await self._news
+                else:
+                    self._drop()
+                    self._report(stale=True)
+                    await self._engine.kernel.sleep(RELOAD_S)
+        except DongtingError as error:
+            self._report(error=error, stale=True, ended=True)
+        finally:
+            self._drop()
+            self.close()
+
+    def _add(self, path: str, group: int) -> None:
+        self._parts[path] = Part(Writes(self._engine, path, initial=True), group)
+        self._parts[path].watch.notify = self._wake
+
+    def _drop(self, keep: Optional[str] = None) -> None:
+        for path in self._parts.keys() - {keep}:
+            self._parts.pop(path).watch.close()
+
+    def _advance(self) -> bool:
+        """Apply the writes that have come, and report the result. False: everything has to be loaded again."""
+        horizons: Dict[int, float] = {0: FOREVER}  # by group: the index that all its watches have
+        for part in self._parts.values():
+            group, reached = part.watch.position()
+            if part.group:
+                moved = reached is not None and group != part.group
+                if moved or (reached is None and part.at is not None):
+                    return False
+                horizons[part.group] = min(horizons.get(part.group, FOREVER), reached or 0)
+        for path, part in list(self._parts.items()):
+            while self._parts.get(path) is part and (write := part.watch.peek()):
+                if not write.reset and write.at > horizons[part.group]:
+                    break
+                if not self._apply(part, part.watch.changes.popleft()):
+                    return False
+        parts = self._parts.values()
+        if all(part.is_whole(horizons) for part in parts):
+            self._publish(all(part.watch.is_current() for part in parts))
+        else:
+            self._report(stale=True)
+        return True
+
+    def _apply(self, part: Part, write: Write) -> bool:
+        if write.reset and not part.group:
+            self._drop(keep=self.path)
+            self._loading = {}
+        elif write.reset and part.at is not None:
+            return False
+        part.at, self._changed = write.at, True
+        for _, path, value, _, node, _ in write.changes:
+            if not self.path and path.startswith("@"):
+                continue
+            if (node and node.is_mount) or self._parts.get(path, part) is not part:
+                if not write.reset or path in self._parts:
+                    return False
+                if value and int(value):  # group 0: the subtree has left
+                    self._add(path, int(value))
+            elif node is None or node.flags & LOCK_OR_TOPIC:
+                if self._loading is None:
+                    self._document.remove(path)
+                else:
+                    self._loading.pop(path, None)
+            elif self._loading is None:
+                self._document.put(path, value)
+            else:
+                self._loading[path] = value
+        return True
+
+    def _publish(self, in_touch: bool) -> None:
+        value, _, error, _ = self.status
+        if self._loading is not None:
+            self._document.replace(self._loading)
+        if self._changed:
+            try:
+                value, error = self._document.render(), None
+            except InvalidValue as invalid:
+                error = invalid
+        self._loading, self._changed = None, False
+        if isinstance(value, (str, bytes)) and value == self.status.value:
+            value = self.status.value
+        self._report(value=value, error=error, stale=error is not None or not in_touch)
+
+
+class BaseMirror:
+    """The part of a mirror's shells that never waits."""
+
+    def __init__(
+        self, core: Mirror, process: Process, on_change: Callback, on_stale: Callback
+    ) -> None:
+        if not all(each is None or callable(each) for each in (on_change, on_stale)):
+            raise TypeError("on_change and on_stale must be functions")
+        self._core, self._process = core, process
+        self._on_change, self._on_stale = on_change, on_stale
+        self._told = Status()  # what the callbacks know
+        self._closed = False
+
+    @property
+    def value(self) -> Any:
+        """The subtree as read-only dicts, tuples and scalars. Read it once for settings that belong together."""
+        value = self._core.status.value
+        if value is None:
+            raise RuntimeError("the mirror is not loaded: await it, or use `async with`")
+        return value
+
+    @property
+    def stale(self) -> bool:
+        """Whether the mirror is out of touch with the cluster, has an `error`, or is closed."""
+        return self._core.status.stale or self._closed or not self._process.is_here()
+
+    @property
+    def error(self) -> Optional[DongtingError]:
+        """InvalidValue while the keys are not a valid document, or the error that ended the mirror."""
+        return self._core.status.error
+
+    def _calls(self) -> Iterator[Tuple[Callable[[Any], object], Any]]:
+        """The callbacks that are due, with their arguments."""
+        old, self._told = self._told, self._core.status
+        if self._told.ended and not self._told.error:
+            return
+        for callback, before, now in zip((self._on_change, self._on_stale), old, self._told):
+            if callback is not None and now is not before and not self._closed:
+                yield callback, now
+
+    def _log_failure(self) -> None:
+        log.exception("a callback of the mirror of %r has failed", self._core.path)
