@@ -352,6 +352,44 @@ static int s_read_document (s_yaml_t *self)
     return s_read_value (self, NULL);
 }
 
+// `next` is the byte after the token. The token of a key is empty unless it is a question mark.
+static const char *s_misreading (const yaml_token_t *token, char next)
+{
+    if (token->type == YAML_ANCHOR_TOKEN && config_is_in (next, "?:%@`")) {
+        return "the name of an anchor can have only letters, digits, '_' and '-'";
+    }
+    if (token->type == YAML_KEY_TOKEN && token->end_mark.index > token->start_mark.index &&
+        !strchr (" \t\n", next)) {
+        return "inside [] or {}, put text that begins with '?' in quotes";
+    }
+    return NULL;
+}
+
+// libyaml reads [?x] as [{x: null}], and &a:b c as &a ":b c". Only its tokens show this.
+static int s_refuse_misreadings (config_reader_t *reader)
+{
+    config_reader_take (reader, "\xEF\xBB\xBF"); // libyaml does not count a byte order mark
+    config_span_t rest = {reader->at, strlen (reader->at)};
+    yaml_parser_t scanner;
+    int is_ready = yaml_parser_initialize (&scanner);
+    dt_assert (is_ready);
+    yaml_parser_set_encoding (&scanner, YAML_UTF8_ENCODING);
+    yaml_parser_set_input_string (&scanner, (const uint8_t *) rest.data, rest.bytes);
+    const char *cause = NULL;
+    size_t characters = 0;
+    yaml_token_t token;
+    while (!cause && yaml_parser_scan (&scanner, &token) && token.type != YAML_NO_TOKEN) {
+        for (; characters < token.end_mark.index && rest.bytes > 0; characters++) {
+            config_take_character (&rest);
+        }
+        cause = s_misreading (&token, *rest.data);
+        reader->line = (uint32_t) token.start_mark.line + 1;
+        yaml_token_delete (&token);
+    }
+    yaml_parser_delete (&scanner);
+    return cause ? CONFIG_SYNTAX (reader, "%s", cause) : 0;
+}
+
 int config_yaml_read (config_reader_t *reader)
 {
     s_yaml_t self = {
@@ -374,5 +412,5 @@ int config_yaml_read (config_reader_t *reader)
     yaml_parser_delete (&self.parser);
     config_value_destroy (&self.aside);
     config_value_destroy (&self.anchors);
-    return rc;
+    return rc == 0 && strpbrk (reader->at, "?&") ? s_refuse_misreadings (reader) : rc;
 }
