@@ -28,6 +28,22 @@ find_package (Threads REQUIRED)
 # also run under ThreadSanitizer.
 set_target_properties (Threads::Threads PROPERTIES INTERFACE_DT_THREADS ON COMPATIBLE_INTERFACE_BOOL DT_THREADS)
 
+# Only dtctl's templates need C++. A project that fetches this one can do without, and has no dtctl then.
+if (NOT DT_CLIENT_ONLY)
+    find_path (MUSTACHE_INCLUDE_DIR kainjow/mustache.hpp ${needed})
+    if (NOT PROJECT_IS_TOP_LEVEL)
+        include (CheckLanguage)
+        check_language (CXX)
+    endif ()
+    if (PROJECT_IS_TOP_LEVEL OR (MUSTACHE_INCLUDE_DIR AND CMAKE_CXX_COMPILER))
+        enable_language (CXX)
+        set (CMAKE_CXX_STANDARD 17)
+        include_directories (SYSTEM $<$<COMPILE_LANGUAGE:CXX>:${MUSTACHE_INCLUDE_DIR}>)
+    else ()
+        message (STATUS "dongting: no C++ compiler or no kainjow/mustache.hpp, so dtctl cannot be built")
+    endif ()
+endif ()
+
 # The presets make errors of warnings: for who works on this, not for who builds it with a later compiler.
 add_compile_options (-Wall -Wextra -Wshadow -Wvla -fno-strict-aliasing
                      -fstack-clash-protection -fno-omit-frame-pointer

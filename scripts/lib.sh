@@ -61,7 +61,7 @@ keep () {
 # use_ccache: compile through ccache where it is installed.
 use_ccache () {
     if command -v ccache > /dev/null; then
-        export CMAKE_C_COMPILER_LAUNCHER=ccache
+        export CMAKE_C_COMPILER_LAUNCHER=ccache CMAKE_CXX_COMPILER_LAUNCHER=ccache
         # Without this, ccache runs the preprocessor a second time for each file that is not in the cache.
         [ -n "${CCACHE_NODEPEND-}" ] || export CCACHE_DEPEND=1
         # Let checkouts in different directories share their results, so that a fresh clone compiles only what differs.

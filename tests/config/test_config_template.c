@@ -20,7 +20,10 @@ static const struct {
     {"{{l}}", "t:1: l is a map or list, not a single value; use a section"},
     {"{{#t.*}}{{/t.*}}", "t:1: t: a loop needs a map or list, not a single value"},
     {"{{#l}}\n\n", "t:1: the section l is not closed"},
-    {"{{#l}}\n{{/m}}", "t:2: m is not the innermost open section"},
+    {"{{#l}}\n{{/m}}", "t:1: the section l is not closed"},
+    {"\n{{/m}}", "t:2: the section m is not open"},
+    {"a\n{{#f}}\nx\n{{/f}}\n{{! c }}\n\n{{#l}}{{n}}\n{{/l}}", "a\n\n\n\n"},
+    {"{{#l}} {{/l}}", "  "},
     {"{{t", "t:1: the tag is not closed with }}"},
     {"{{>p}}", "t:1: partials and template inheritance are not supported"},
 };
@@ -42,12 +45,36 @@ START_TEST (a_template_gives_its_output_or_an_error)
 }
 END_TEST
 
+static const struct {
+    const char *tag;
+    const char *error;
+} LIMITS[] = {
+    {"{{#a}}", "t:1: nested more than 128 levels deep"},
+    {"{{a}}{{a}}", "t:1: the template has more than 100000 tags"},
+};
+
+START_TEST (a_template_beyond_a_limit_is_refused)
+{
+    dt_buffer_t text = {0};
+    for (int i = 0; i < 60000; i++) {
+        dt_buffer_printf (&text, "%s", LIMITS[_i].tag);
+    }
+    config_template_t *parsed = NULL;
+    config_error_t error;
+    ck_assert_int_eq (config_template_new ("t", text.data, text.bytes, &parsed, &error),
+                      DT_ERR_INVALID);
+    ck_assert_str_eq (error.text, LIMITS[_i].error);
+    dt_buffer_deinit (&text);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("config_template");
     TCase *tests = tcase_create ("template");
     tcase_set_timeout (tests, 100);
     tcase_add_loop_test (tests, a_template_gives_its_output_or_an_error, 0, COUNT_OF (CASES));
+    tcase_add_loop_test (tests, a_template_beyond_a_limit_is_refused, 0, COUNT_OF (LIMITS));
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

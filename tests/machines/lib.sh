@@ -20,6 +20,7 @@ inside () {
         mount -t proc proc "$1/proc"
         cd /
         exec env -u CC -u CFLAGS -u LDFLAGS -u CMAKE_C_COMPILER_LAUNCHER -u CMAKE_GENERATOR \
+            -u CXX -u CXXFLAGS -u CMAKE_CXX_COMPILER_LAUNCHER \
             PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive LC_ALL=C chroot "$1" "${@:3}"' bash "$1" "$root" "${@:2}"
 }
 

@@ -1,0 +1,341 @@
+// Kainjow Mustache builds the tree of sections and renders it, and asks s_context_t for values.
+//
+// It tells a context neither the line nor the kind of a tag, and it mishandles blank lines. So it
+// gets an outline of the template, in which the text before each tag is a numbered variable:
+// "a{{#b}}c{{/b}}" becomes "{{&0}}{{#n0}}{{&1}}{{/n0}}{{&2}}". The number identifies the next tag.
+
+#include <algorithm>
+#include <cstring>
+#include <deque>
+#include <kainjow/mustache.hpp>
+#include <string_view>
+
+extern "C" {
+#include "dtkv/config/config_private.h"
+#include "dtkv/config/config_template.h"
+#include "transport/protocol/protocol_name.h"
+}
+
+namespace mustache = kainjow::mustache;
+
+namespace {
+
+constexpr size_t TEMPLATE_BYTES_MAX = 16 << 20;
+constexpr size_t TAGS_MAX = 100000;
+constexpr size_t STEPS_MAX = 50000000; // nested sections multiply the work, even without output
+constexpr size_t NONE = std::string::npos;
+
+struct s_tag_t {
+    std::string before; // the literal text before the tag
+    std::string name;
+    char kind = '!'; // one of & # ^ / ! =
+    uint32_t line = 1;
+    size_t outline_end = 0; // where the tag ends in the outline
+};
+
+// Thrown within this file only.
+struct s_failure_t {
+    config_error_t error;
+};
+
+struct s_buffer_t : dt_buffer_t {
+    ~s_buffer_t ()
+    {
+        dt_buffer_deinit (this);
+    }
+};
+
+} // namespace
+
+struct config_template {
+    std::string file;
+    std::vector<s_tag_t> tags; // the last is an empty comment at the end of the file
+    std::unique_ptr<mustache::mustache> engine;
+
+    [[noreturn]] void fail (const s_tag_t &tag, const std::string &cause,
+                            const config_value_t *value = nullptr) const
+    {
+        config_error_t error;
+        config_error_set (&error, file.c_str (), tag.line, value, "%s", cause.c_str ());
+        throw s_failure_t{error};
+    }
+};
+
+namespace {
+
+std::string s_shown (const std::string &text)
+{
+    return text.substr (0, config_shown (text.size ()));
+}
+
+// Fill in the newest tag from the text after its opening delimiter. Return where the tag ends.
+size_t s_read_tag (config_template_t &self, std::string_view text, size_t at,
+                   mustache::delimiter_set<std::string> &delimiters)
+{
+    s_tag_t &tag = self.tags.back ();
+    at += strspn (text.data () + at, " \t\r\n");
+    char kind = at < text.size () && config_is_in (text[at], "&#^/!={><$") ? text[at++] : '&';
+    if (config_is_in (kind, "><$")) {
+        self.fail (tag, "partials and template inheritance are not supported");
+    }
+    std::string close = (kind == '{' ? "}" : kind == '=' ? "=" : "") + delimiters.end;
+    size_t end = text.find (close, at);
+    if (end == NONE) {
+        self.fail (tag, "the tag is not closed with " + s_shown (close));
+    }
+    tag.kind = kind == '{' ? '&' : kind;
+    tag.name = mustache::trim (std::string (text.substr (at, end - at)));
+    if (tag.name.empty () && kind != '!') {
+        self.fail (tag, "the tag has no name");
+    }
+    if (kind == '=') {
+        std::istringstream words (tag.name);
+        if (tag.name.size () > 100 || !(words >> delimiters.begin >> delimiters.end) ||
+            !words.eof ()) {
+            self.fail (tag, "expected two short delimiters, as in {{=<% %>=}}");
+        }
+    }
+    return end + close.size ();
+}
+
+// Split a text that is followed by a zero. A line that has only a tag without output is left out.
+void s_find_tags (config_template_t &self, std::string_view text)
+{
+    mustache::delimiter_set<std::string> delimiters;
+    uint32_t line = 1;
+    for (size_t at = 0;;) {
+        size_t start = text.find (delimiters.begin, at);
+        s_tag_t &tag = self.tags.emplace_back ();
+        tag.before = text.substr (at, start - at);
+        tag.line = line + std::count (tag.before.begin (), tag.before.end (), '\n');
+        if (start == NONE) {
+            return;
+        }
+        if (self.tags.size () > TAGS_MAX) {
+            self.fail (tag, "the template has more than " + std::to_string (TAGS_MAX) + " tags");
+        }
+        size_t end = s_read_tag (self, text, start + delimiters.begin.size (), delimiters);
+        size_t left = at + (tag.before.find_last_not_of (" \t") + 1);
+        size_t right = text.find_first_not_of (" \t\r", end);
+        if (tag.kind != '&' && (left == 0 || text[left - 1] == '\n') &&
+            (right == NONE || text[right] == '\n')) {
+            tag.before.resize (left - at);
+            end = right == NONE ? text.size () : right + 1;
+        }
+        line = tag.line + std::count (text.begin () + start, text.begin () + end, '\n');
+        at = end;
+    }
+}
+
+void s_compile (config_template_t &self)
+{
+    std::unordered_map<std::string_view, size_t> names;
+    std::string outline = "."; // the library can drop output that is all blank
+    int depth = 0;
+    for (size_t i = 0; i < self.tags.size (); i++) {
+        s_tag_t &tag = self.tags[i];
+        depth += config_is_in (tag.kind, "#^") - (tag.kind == '/');
+        if (depth > CONFIG_DEPTH_MAX) {
+            self.fail (tag,
+                       "nested more than " + std::to_string (CONFIG_DEPTH_MAX) + " levels deep");
+        }
+        outline += "{{&" + std::to_string (i) + "}}";
+        if (tag.kind != '=') {
+            size_t name = names.emplace (tag.name, i).first->second;
+            outline += std::string ("{{") + tag.kind + 'n' + std::to_string (name) + "}}";
+        }
+        tag.outline_end = outline.size ();
+    }
+    self.engine = std::make_unique<mustache::mustache> (outline);
+    if (!self.engine->is_valid ()) {
+        const std::string &message = self.engine->error_message (); // ends with an offset
+        size_t offset = std::stoul (message.substr (message.rfind (' ')));
+        auto tag =
+            std::find_if (self.tags.begin (), self.tags.end () - 1,
+                          [offset] (const s_tag_t &each) { return each.outline_end > offset; });
+        self.fail (*tag, "the section " + s_shown (tag->name) +
+                             (tag->kind == '/' ? " is not open" : " is not closed"));
+    }
+}
+
+// The text "false" counts too, because `dtctl put` and .env files have no booleans.
+bool s_is_false (const config_value_t *value)
+{
+    return !value || value->type == CONFIG_NULL || value->count + value->bytes == 0 ||
+           config_is_one_of (config_text (value), "false");
+}
+
+// Shows a document to the library, one value at a time.
+class s_context_t : public mustache::basic_context<std::string> {
+  public:
+    s_context_t (const config_template_t &parsed, const config_value_t *document)
+        : source (parsed), tag (parsed.tags.data ())
+    {
+        scopes.push_back ({document, nullptr});
+    }
+
+    void push (const mustache::data *data) override
+    {
+        const scope_t &outer = scopes.back ();
+        if (outer.answer.is_list ()) {
+            const config_value_t *item =
+                outer.section->children[data - outer.answer.list_value ().data ()];
+            scopes.push_back ({item, item});
+        } else {
+            scopes.push_back ({outer.section, outer.item});
+        }
+    }
+
+    void pop () override
+    {
+        scopes.pop_back ();
+    }
+
+    const mustache::data *get (const std::string &name) const override
+    {
+        mustache::data &answer = scopes.back ().answer;
+        if (name[0] == 'n') {
+            answer = tag->kind == '&' ? mustache::data (variable ()) : section ();
+        } else {
+            tag = &source.tags[std::stoul (name)];
+            answer = mustache::data (tag->before);
+        }
+        bytes += answer.is_string () ? answer.string_value ().size () : 0;
+        if (++steps > STEPS_MAX || bytes > CONFIG_FILE_BYTES_MAX) {
+            source.fail (*tag, "the output needs more than " +
+                                   std::to_string (CONFIG_FILE_BYTES_MAX >> 20) + " MiB or " +
+                                   std::to_string (STEPS_MAX) + " steps");
+        }
+        return answer.is_false () ? nullptr : &answer;
+    }
+
+    const mustache::data *get_partial (const std::string &) const override
+    {
+        return nullptr;
+    }
+
+  private:
+    struct scope_t {
+        const config_value_t *value;
+        const config_value_t *item;              // the current item of the innermost loop, or null
+        const config_value_t *section = nullptr; // the value of the latest section in this scope
+        mustache::data answer{false};            // the latest answer, which the library borrows
+    };
+
+    // Only the first segment of a path is also looked for in the outer scopes.
+    const config_value_t *lookup (std::string_view path) const
+    {
+        auto scope = scopes.rbegin ();
+        const config_value_t *value = scope->value;
+        for (size_t at = 0; path != "." && value && at <= path.size ();) {
+            size_t end = std::min (path.find ('.', at), path.size ());
+            dt_buffer_clear (&segment);
+            protocol_name_unescape (&segment, path.data () + at, end - at);
+            value = config_value_find (value, segment.data, segment.bytes);
+            for (; !value && at == 0 && ++scope != scopes.rend (); steps++) {
+                value = config_value_find (scope->value, segment.data, segment.bytes);
+            }
+            at = end + 1;
+        }
+        return value;
+    }
+
+    std::string variable () const
+    {
+        const config_value_t *item = scopes.back ().item;
+        if (item && tag->name == "*") {
+            return {item->name, item->name_bytes};
+        }
+        const config_value_t *value = lookup (tag->name);
+        if (value && value->type == CONFIG_MAP && config_value_get (value, "")) {
+            value = config_value_get (value, "");
+        }
+        if (!value || config_value_is_container (value)) {
+            source.fail (*tag,
+                         s_shown (tag->name) +
+                             (value ? " is a map or list, not a single value; use a section"
+                                    : " is missing"),
+                         item);
+        }
+        return {value->text, value->type == CONFIG_NULL ? 0 : value->bytes};
+    }
+
+    // A boolean, or a list with a placeholder for each item of a loop.
+    mustache::data section () const
+    {
+        std::string_view path = tag->name;
+        bool is_loop = path == "*" || (path.size () > 1 && path.substr (path.size () - 2) == ".*");
+        if (is_loop) {
+            path = path.size () > 2 ? path.substr (0, path.size () - 2) : ".";
+        }
+        const config_value_t *value = lookup (path);
+        if (s_is_false (value)) {
+            return false;
+        }
+        if (is_loop && !config_value_is_container (value)) {
+            source.fail (*tag, "a loop needs a map or list, not a single value", value);
+        }
+        scopes.back ().section = value;
+        if (tag->kind == '#' && (is_loop || value->type == CONFIG_LIST)) {
+            steps += value->count;
+            return mustache::list (value->count, mustache::data (true));
+        }
+        return true;
+    }
+
+    // The library declares get as const.
+    const config_template_t &source;
+    mutable const s_tag_t *tag; // the tag that is being rendered
+    mutable std::deque<scope_t> scopes;
+    mutable s_buffer_t segment{}; // scratch space
+    mutable size_t steps = 0;
+    mutable size_t bytes = 0;
+};
+
+} // namespace
+
+int config_template_new (const char *file, const void *data, size_t bytes,
+                         config_template_t **self_p, config_error_t *error)
+{
+    if (bytes > TEMPLATE_BYTES_MAX) {
+        return CONFIG_FAIL (error, file, 0, nullptr, "the template is larger than %zu MiB",
+                            TEMPLATE_BYTES_MAX >> 20);
+    }
+    s_buffer_t text{};
+    if (config_decode (file, data, bytes, &text, error) != 0) {
+        return DT_ERR_INVALID;
+    }
+    try {
+        auto self = std::make_unique<config_template_t> ();
+        self->file = file;
+        s_find_tags (*self, config_span (&text).data);
+        s_compile (*self);
+        *self_p = self.release ();
+        return 0;
+    } catch (const s_failure_t &failure) {
+        *error = failure.error;
+        return DT_ERR_INVALID;
+    }
+}
+
+void config_template_destroy (config_template_t **self_p)
+{
+    delete *self_p;
+    *self_p = nullptr;
+}
+
+int config_template_render (const config_template_t *self, const config_value_t *document,
+                            dt_buffer_t *out, config_error_t *error)
+{
+    try {
+        s_context_t context (*self, document);
+        std::ostringstream stream;
+        stream.exceptions (std::ios::badbit); // without memory, end rather than cut the output
+        std::string text = self->engine->render (context, stream).str ();
+        dt_buffer_append (out, text.data () + 1, text.size () - 1); // without the outline's dot
+        return 0;
+    } catch (const s_failure_t &failure) {
+        *error = failure.error;
+        return DT_ERR_INVALID;
+    }
+}
