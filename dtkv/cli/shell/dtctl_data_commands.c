@@ -9,8 +9,10 @@ static const char s_transactions[] = "Transactions and batches";
 static const char s_history[] = "Watches and history";
 
 static const dtctl_flag_t s_versions_flags[] = {
-    {"count", 0, "NUMBER", "keep at most this many earlier versions of each key; 0: no limit", false},
-    {"age", 0, "DURATION", "keep a version at most this long after it was replaced; 0: no limit", false},
+    {"count", 0, "NUMBER", "keep at most this many earlier versions of each key; 0: no limit",
+     false},
+    {"age", 0, "DURATION", "keep a version at most this long after it was replaced; 0: no limit",
+     false},
     {"off", 0, NULL, "stop keeping versions, and delete them", false},
     {"yes", 'y', NULL, "do not ask for confirmation", false},
     {0},

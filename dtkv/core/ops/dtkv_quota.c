@@ -217,10 +217,9 @@ int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
     const dtkv_quota_t *quota = dtkv_quotas_above (quotas, path->data, directory_bytes);
     for (; quota; quota = quota->above) {
         directory = s_climb (directory, &directory_bytes, quota->path_bytes);
-        const dtkv_used_t used = {directory->descendants + quota->elsewhere.keys,
-                                  directory->below_bytes + quota->elsewhere.bytes +
-                                      s_kept (self, quota),
-                                  0};
+        const dtkv_used_t used = {
+            directory->descendants + quota->elsewhere.keys,
+            directory->below_bytes + quota->elsewhere.bytes + s_kept (self, quota), 0};
         if (!s_fits (growth, used.bytes, quota->limits.bytes_max)) {
             return s_refuse (self, quota, &used, false);
         }
