@@ -1,12 +1,13 @@
 #include "dtkv/core/tree/dtkv_rows.h"
 
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "storage/storage_bytes.h"
 
-enum { HEAD_BYTES = 12, VALUE_BYTES_MAX = DTKV_VALUE_BYTES_CEILING + 1024 };
+enum { HEAD_BYTES = 12 };
 
 static void s_free (dtkv_order_t *order)
 {
@@ -43,6 +44,7 @@ static int s_compare (const dtkv_row_t *row, msgpack_slice_t key)
 static const dtkv_row_t *s_at (const dtkv_rows_t *self, dtkv_position_t at, msgpack_slice_t key,
                                size_t shared)
 {
+    dt_assert (shared <= key.bytes);
     const dtkv_row_t *row = dtkv_order_at (&self->order, at);
     return row && row->name_bytes >= shared &&
                    dtkv_bytes_compare (dtkv_node_name (row), shared, key.data, shared) == 0
@@ -92,6 +94,7 @@ static void s_insert (dtkv_rows_t *self, dtkv_row_t *row)
 
 void dtkv_rows_put (dtkv_rows_t *self, msgpack_slice_t key, dtkv_row_value_t value)
 {
+    dt_assert (key.bytes > 0 && key.bytes <= UINT16_MAX); // Or a snapshot could not be restored.
     dt_buffer_t packed = {0};
     uint8_t *place = dt_buffer_reserve (&packed, 8 * value.count + value.data.bytes + 1);
     for (size_t i = 0; i < value.count; i++) {
@@ -115,6 +118,7 @@ void dtkv_rows_remove (dtkv_rows_t *self, const dtkv_row_t *row)
     if (!row) {
         return;
     }
+    dt_assert (self->bytes >= (size_t) row->name_bytes + row->value_bytes);
     dtkv_row_t *owned = (dtkv_row_t *) row;
     dtkv_order_remove (&self->order, dtkv_node_name (row), row->name_bytes);
     self->digest -= row->digest;
@@ -129,6 +133,7 @@ void dtkv_rows_remove (dtkv_rows_t *self, const dtkv_row_t *row)
 
 void dtkv_rows_snapshot_begin (dtkv_rows_t *self)
 {
+    dt_assert (self->snapshot_serial == 0 && self->retired.nodes == 0);
     self->snapshot_serial = self->serial;
 }
 
@@ -173,7 +178,7 @@ int64_t dtkv_rows_restore (dtkv_rows_t *self, const uint8_t *data, size_t bytes)
     const msgpack_slice_t key = {data + HEAD_BYTES, bytes_get_u32 (data + 4)};
     const size_t value_bytes = bytes_get_u32 (data + 8);
     if (bytes_get_u32 (data) != DTKV_RECORD_ROW || key.bytes == 0 || key.bytes > UINT16_MAX ||
-        value_bytes > VALUE_BYTES_MAX) {
+        value_bytes > DTKV_VALUE_BYTES_CEILING) {
         return DT_ERR_CORRUPT;
     }
     const size_t whole = HEAD_BYTES + key.bytes + value_bytes;

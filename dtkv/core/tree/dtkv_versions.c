@@ -3,6 +3,7 @@
 #include <endian.h>
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
@@ -96,6 +97,7 @@ static bool s_load (const dtkv_row_t *row, dtkv_scope_t *scope)
     if (!row) {
         return false;
     }
+    dt_assert (dtkv_node_name (row)[0] == 'S' && row->name_bytes - 1u <= sizeof scope->path);
     uint64_t *const words[] = {&scope->id,           &scope->count,    &scope->keep_ms,
                                &scope->oldest_index, &scope->versions, &scope->bytes};
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
@@ -155,6 +157,7 @@ void dtkv_scope_store (dtkv_versions_t *self, const dtkv_scope_t *scope)
 void dtkv_scope_put (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t key,
                      dtkv_row_value_t value)
 {
+    dt_assert (key.data[0] == 'V' || key.data[0] == 'W');
     const uint64_t before = self->rows.bytes;
     dtkv_rows_put (&self->rows, key, value);
     scope->bytes += self->rows.bytes - before;
@@ -201,6 +204,7 @@ uint64_t dtkv_versions_row_index (const dtkv_row_t *row)
 {
     const msgpack_slice_t key = dtkv_row_key (row);
     const bool is_version = key.data[0] == 'V';
+    dt_assert (is_version ? key.bytes > VERSION_KEY_BYTES : key.bytes >= DTKV_WRITE_KEY_BYTES);
     uint64_t word;
     memcpy (&word, key.data + (is_version ? key.bytes - 8 : DTKV_WRITE_SCOPE_BYTES), sizeof word);
     return be64toh (is_version ? word : ~word);

@@ -1,5 +1,6 @@
 // dtkv_versions_trim - drops the versions that are too many or too old, in bounded steps.
 
+#include "base/dt_assert.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 
 enum { AT_ONCE_MS = 1 }; // A cluster time that has passed.
@@ -53,6 +54,7 @@ bool dtkv_versions_trim_path (dtkv_versions_t *self, dtkv_scope_t *scope, msgpac
     const dtkv_row_t *last = dtkv_rows_before (&self->rows, end, end.bytes - 8);
     const dtkv_row_t *first = dtkv_versions_seek (self, path.bytes, path, 0, true);
     dt_buffer_deinit (&buffer);
+    dt_assert (!last || first);
     if (!last ||
         dtkv_row_word (last, DTKV_VERSION_NUMBER) - dtkv_row_word (first, DTKV_VERSION_NUMBER) <
             scope->count) {
@@ -84,6 +86,7 @@ static void s_set_cursor (dtkv_versions_t *self, const dtkv_scope_t *scope,
     dt_buffer_t key = {0};
     dtkv_rows_remove (&self->rows, s_cursor (self, scope));
     if (version) {
+        dt_assert (dtkv_row_key (version).data[0] == 'V');
         dtkv_rows_put (&self->rows, s_cursor_key (&key, scope),
                        (dtkv_row_value_t){.data = dtkv_row_key (version)});
     }
@@ -161,6 +164,7 @@ void dtkv_versions_trim (dtkv_versions_t *self, uint64_t now_ms)
         const uint32_t before = budget;
         s_trim_by_age (self, &scope, now_ms, &budget);
         s_trim_by_count (self, &scope, &budget);
+        dt_assert (budget <= before); // It must not wrap around, or the step would be unbounded.
         if (budget != before) {
             dtkv_scope_store (self, &scope);
         }
