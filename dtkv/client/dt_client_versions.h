@@ -84,8 +84,9 @@ DT_PUBLIC bool dt_version_next (dt_iterator_t *iterator, dt_version_t *version);
 
 typedef struct {
     uint64_t index;
-    bool is_undo;     // Compare only what the write at `index` changed, with the state before it.
-    dt_bytes_t after; // `next` of the page before; or empty.
+    bool is_undo;      // Compare only what the write at `index` changed, with the state before it.
+    bool merges_types; // With is_undo: also return the `%types` keys that were changed again.
+    dt_bytes_t after;  // `next` of the page before; or empty.
 } dt_versions_diff_t;
 
 // Get a page of the differences between the state at an index and the present. Read it with

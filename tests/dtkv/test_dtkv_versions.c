@@ -110,14 +110,17 @@ static void s_lose (s_model_t *self, unsigned index, unsigned path)
 
 static void s_erase (s_model_t *self)
 {
-    EXPECT (VERSIONS_FORGET, SUCCESS, "['t.s.a']");
+    const int code = ASK (VERSIONS_FORGET, "['t.s.a']");
+    bool is_known = dtkv_tree_find (dtkv_store_tree (s_kv.store), (const uint8_t *) "t.s.a", 5);
     for (unsigned i = 1; i <= self->index; i++) {
         for (unsigned path = 1; path <= 3; path++) {
+            is_known |= self->is_kept[i][path];
             if (self->is_kept[i][path] && self->states[i - 1][path] > DIRECTORY) {
                 s_lose (self, i, path);
             }
         }
     }
+    ck_assert_int_eq (code, is_known ? DTKV_SUCCESS : DTKV_NOT_FOUND);
 }
 
 static void s_write (s_model_t *self)

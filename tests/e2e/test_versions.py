@@ -1,5 +1,6 @@
 """Kept versions: dtctl versions, log, revert and forget --versions."""
 
+import json
 from pathlib import Path
 
 import lib
@@ -22,6 +23,21 @@ def _put(node: Node, words: str) -> int:
 
 def _says(ran: Ran, text: str) -> None:
     check(text in ran.err + ran.text, ran.err + ran.text)
+
+
+def _apply(node: Node, path: str, text: str, *flags: str) -> int:
+    node.ctl("apply", "-", "--format", "yaml", "--to", path, *flags, stdin=text.encode())
+    return int(json.loads(_run(node, f"log {path} -n 1 -o json").lines[0])["index"])
+
+
+def _holds(node: Node, path: str, document: object) -> None:
+    check_equal(json.loads(_run(node, f"export {path} --format json").text), document)
+
+
+def _keeping(workspace: Workspace) -> Node:
+    node: Node = workspace.node()
+    _run(node, "versions v --count 20")
+    return node
 
 
 def test_versions_survive_a_restart_and_a_restore(workspace: Workspace) -> None:
@@ -107,6 +123,8 @@ def test_old_values_need_permission_and_can_be_erased(workspace: Workspace) -> N
     guarded.admin("put", "app.secret", "new")
     for line in ("log app", f"revert -n app.secret {index}", "forget --versions app.open"):
         guarded.ask(alice, *line.split(), code=5)
+    guarded.admin("put", "app.open", "2")
+    _says(guarded.ask(alice, "revert", "app.open", index), "any types stay")
     _says(guarded.admin("log", "app"), "hunter2")
     guarded.admin("forget", "--versions", "app.secret")
     guarded.cluster.nodes[guarded.leader()].kill()
@@ -114,6 +132,82 @@ def test_old_values_need_permission_and_can_be_erased(workspace: Workspace) -> N
     check("hunter2" not in log and "(erased)\tnew" in log and "by alice" in log, log)
     _says(guarded.admin("revert", "app", index, code=1), "was erased")
     guarded.admin("get", "app.secret", "--at", index, code=1)
+
+
+def test_revert_names_what_it_leaves_out(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    _run(node, "mount -p m.sub 2")
+    index = _put(node, "m.k 1")
+    _put(node, "m.k 2")
+    _put(node, "m.live 1 --ttl 1h")
+    inner = _put(node, "m.sub.p 9")
+    ran = _run(node, f"revert m {index}", 1)
+    _says(ran, "m.sub is left out")
+    _says(ran, "(1 skipped): m.live")
+    check_equal(_run(node, "get m.k").lines, ["1"])
+    check_equal(_run(node, f"revert m.sub {inner}").err + _run(node, f"revert m.k {index}").err, "")
+    _run(node, "versions v --count 5")
+    _put(node, "out 1")
+    _put(node, "v.k 1")
+    index = _run(node, "mv out v.in -o json").record()["index"]
+    _says(_run(node, f"revert v {index} --undo -n"), "not undone (1 skipped): out")
+    _run(node, f"forget {_put(node, 'v.k 2')}")
+    _says(_run(node, f"revert v {index} --undo"), "the other end of the move is not undone")
+
+
+def test_a_type_goes_back_with_its_key(workspace: Workspace) -> None:
+    node = _keeping(workspace)
+    index = _apply(node, "v.b", "{tls: false, k: a}")
+    for later, flags in ("{k: 1}", ""), ("{k: 1}", "-m why"), ("{k: 1, tls: 'false'}", ""):
+        _apply(node, "v.b", later, "--prune")
+        _run(node, f"revert v.b.tls {index} {flags}")
+        _holds(node, "v.b", {"k": 1, "tls": False})
+    _apply(node, "v.a", "{x: 1}")
+    index = _apply(node, "v.a", "{y: 2}")
+    last = _apply(node, "v.a", "{z.z: 3}")
+    _run(node, f"revert v.a {index} --undo")
+    check_equal(_run(node, "get v.a.%types").lines, ['{"number":["x","z%2Ez"]}'])
+    _holds(node, "v.a", {"x": 1, "z.z": 3})
+    _run(node, f"revert v.a.%types {last} --undo", 4)
+    for write, later in ("{x: 5}", "{x: '5'}"), ("{x: 5}", "{x: 6}"):
+        index = _apply(node, "v.a", write)
+        _apply(node, "v.a", later)
+        _says(_run(node, f"revert v.a {index} --undo", 4), "v.a.x was changed again")
+
+
+def test_types_in_several_parts_are_merged(workspace: Workspace) -> None:
+    node = _keeping(workspace)
+    _apply(node, "v", "{k: a}")
+    many = {f"{number:x>200}": number for number in range(1500)}
+    index = _apply(node, "v", json.dumps(many))
+    extra = _apply(node, "v", "{a: 1}")
+    _apply(node, "v", "{b: true}")
+    _run(node, f"revert v {extra} --undo")
+    _holds(node, "v", {"k": "a", "b": True, **many})
+    _run(node, f"revert v {index} --undo")
+    check_equal(_run(node, "ls v").lines, ["%types", "b", "k"])
+
+
+def test_revert_leaves_no_gap_in_a_list(workspace: Workspace) -> None:
+    node = _keeping(workspace)
+    one, two, three = (_apply(node, "v", f"l: [{text}]") for text in ("a", "a, 2", "a, 2, 3"))
+    for line in f"v {two} --undo", f"v.l.1 {one}":
+        _says(_run(node, f"revert {line}", 4), "v.l.1 cannot go back alone")
+    for index, rest in (three, ["a", 2]), (two, ["a"]):
+        _run(node, f"revert v {index} --undo")
+        _holds(node, "v", {"l": rest})
+    _says(_run(node, f"revert v.l.2 {three}", 4), "gap")
+
+
+def test_a_mistyped_path_is_noticed(workspace: Workspace) -> None:
+    node = _keeping(workspace)
+    index = _put(node, "v.secret 1")
+    _run(node, "rm v.secret")
+    _says(_run(node, "log v.typo"), "no changes are kept")
+    _says(_run(node, "forget --versions v.typo", 3), "nothing was erased")
+    _run(node, f"get v.secret --at {index}")
+    for erased in 1, 0:
+        check_equal(_run(node, "forget --versions v.secret -o json").record()["erased"], erased)
 
 
 if __name__ == "__main__":

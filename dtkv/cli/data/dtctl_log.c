@@ -118,6 +118,10 @@ int dtctl_log (dtctl_t *self)
         rc = is_readable && !items.malformed ? 0 : dtctl_fail_answer ("log");
         more &= cursor.index > 0 && !dtctl_output_is_unread (self->out);
     }
+    if (rc == 0 && log.index == 0 && log.writes_left > 0) {
+        dtctl_complain ("log: no changes are kept at this path%s",
+                        self->args.arguments_count > 1 ? " up to this index" : "");
+    }
     dt_result_free (&result);
     return rc;
 }

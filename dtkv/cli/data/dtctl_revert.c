@@ -13,6 +13,8 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/data/dtctl_census.h"
+#include "dtkv/cli/data/dtctl_revert_rest.h"
+#include "dtkv/cli/data/dtctl_revert_types.h"
 #include "dtkv/cli/data/dtctl_versions.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_topics.h"
@@ -28,11 +30,13 @@ typedef struct {
     dt_buffer_t text;
     s_change_t *changes;
     size_t count, capacity;
-    size_t left; // locks and temporary nodes, which stay as they are
-    size_t topics; // topics and consumers that differ, which stay too
+    dtctl_skipped_t left; // locks and temporary nodes, which stay as they are
+    dtctl_skipped_t topics; // topics and consumers that differ, which stay too
     dt_txn_t *txn;
     size_t steps; // conditions and operations of the transaction
     bool is_kept; // The changes come from kept versions.
+    bool may_be_move; // Something is created or removed.
+    dt_bytes_t top; // All changes are at or below this path.
 } s_revert_t;
 
 static bool s_is_lasting (bool present, const dt_node_t *node)
@@ -61,7 +65,7 @@ static void s_note (dtctl_t *ctl, const dt_diff_item_t *item, void *user)
     (void) ctl;
     const bool is_topic = item->has_after && item->after.flags & DT_NODE_TOPIC;
     if (is_topic || (item->has_before && item->before.flags & DT_NODE_TOPIC)) {
-        self->topics++;
+        dtctl_skipped_add (&self->topics, item->path);
         if (item->has_after) {
             s_keep_parents (self, item->path);
         }
@@ -69,7 +73,7 @@ static void s_note (dtctl_t *ctl, const dt_diff_item_t *item, void *user)
     }
     if (!s_is_lasting (item->has_before, &item->before) ||
         !s_is_lasting (item->has_after, &item->after)) {
-        self->left++;
+        dtctl_skipped_add (&self->left, item->path);
         return;
     }
     s_change_t change = {
@@ -92,6 +96,11 @@ static void s_note (dtctl_t *ctl, const dt_diff_item_t *item, void *user)
         self->changes = dt_realloc (self->changes, self->capacity * sizeof *self->changes);
     }
     self->changes[self->count++] = change;
+    self->may_be_move |= change.was != change.is;
+    const size_t prefix_bytes = dtctl_revert_prefix (item->path).bytes;
+    if (prefix_bytes < self->top.bytes && dtctl_revert_is_types (item->path)) {
+        self->top.bytes = prefix_bytes - (prefix_bytes > 0);
+    }
     self->steps++;
     if (change.is) {
         dt_txn_if_modify_index (self->txn, item->path, item->after.meta.modify_index);
@@ -255,6 +264,8 @@ static void s_clear (s_revert_t *self)
 {
     dt_txn_destroy (&self->txn);
     dt_buffer_deinit (&self->text);
+    dt_buffer_deinit (&self->left.names);
+    dt_buffer_deinit (&self->topics.names);
     free (self->changes);
     *self = (s_revert_t){0};
 }
@@ -262,13 +273,22 @@ static void s_clear (s_revert_t *self)
 static int s_collect (s_revert_t *self, dtctl_t *ctl, dt_bytes_t path, dt_diff_range_t range)
 {
     s_clear (self);
-    *self = (s_revert_t){.txn = dt_txn_new (), .is_kept = true};
-    int rc = dtctl_versions_diff_each (ctl, path, range.from_index, s_note, self);
+    *self = (s_revert_t){.txn = dt_txn_new (), .is_kept = true, .top = path};
+    dtctl_revert_types_t types = {.ctl = ctl,
+                                  .path = path,
+                                  .index = range.from_index,
+                                  .is_undo = dtctl_args_has (&ctl->args, "undo"),
+                                  .each = s_note,
+                                  .user = self};
+    int rc = dtctl_versions_diff_each (ctl, path, types.index, dtctl_revert_types_note, &types);
     if (rc == DTCTL_ASK_HISTORY) {
         s_clear (self);
-        self->txn = dt_txn_new ();
-        rc = dtctl_diff_each (ctl, path, DT_META, &range, s_note, self);
+        dtctl_revert_types_clear (&types);
+        *self = (s_revert_t){.txn = dt_txn_new (), .top = path};
+        rc = dtctl_diff_each (ctl, path, DT_META, &range, dtctl_revert_types_note, &types);
     }
+    rc = rc == 0 ? dtctl_revert_types_finish (&types) : rc;
+    dtctl_revert_types_clear (&types);
     s_build (self);
     return rc;
 }
@@ -286,6 +306,13 @@ static int s_plan (s_revert_t *self, dtctl_t *ctl, dt_bytes_t path, dt_diff_rang
     // The count must come before the changes, or a removal between the two would go unnoticed.
     int rc = dtctl_census (ctl, path, patch);
     rc = rc == 0 ? s_collect (self, ctl, path, range) : rc;
+    if (rc == 0 && self->top.bytes < path.bytes) { // The type of a key is stored beside it.
+        const dt_bytes_t parent = self->top;
+        rc = dtctl_census (ctl, parent, patch);
+        rc = rc == 0 ? s_collect (self, ctl, path, range) : rc;
+        self->top = parent;
+        return rc;
+    }
     const s_change_t *top = self->changes;
     if (rc == 0 && self->count > 0 && top->path_bytes == path.bytes && top->is_directory &&
         !top->was) {
@@ -316,21 +343,17 @@ int dtctl_revert (dtctl_t *self)
         if (is_dry_run) {
             s_show (&revert, self);
         }
-        if (revert.topics > 0) {
-            dtctl_complain ("revert: topics, consumers, timers and producers are not rolled back "
-                            "(%zu skipped)",
-                            revert.topics);
-        } else {
+        dtctl_skipped_say (&revert.topics,
+                           "topics, consumers, timers and producers are not rolled back");
+        if (revert.topics.count == 0) {
             (void) dtctl_note_topic (self, path, "topics are not rolled back");
         }
-        if (revert.left > 0) {
-            dtctl_complain ("revert: locks and temporary keys stay unchanged (%zu skipped)",
-                            revert.left);
-        }
+        dtctl_skipped_say (&revert.left, "locks and temporary keys stay unchanged");
         if (revert.count == 0 && dtctl_args_has (&self->args, "undo")) {
             dtctl_complain ("revert: there is nothing to undo at this path and index");
         } else if (patch.if_unchanged) {
-            rc = revert.count > 0 && !is_dry_run ? s_send_patch (&revert, self, path, patch) : 0;
+            rc = revert.count > 0 && !is_dry_run ? s_send_patch (&revert, self, revert.top, patch)
+                                                 : 0;
         } else if (revert.steps > self->limits.batch_items_max) {
             dtctl_complain ("revert: %zu keys differ; reverting them needs %zu operations, but the "
                             "node allows %" PRIu64
@@ -340,6 +363,11 @@ int dtctl_revert (dtctl_t *self)
         } else if (revert.count > 0 && !is_dry_run) {
             rc = s_send (&revert, self, path);
         }
+    }
+    if (rc == 0 && dtctl_args_has (&self->args, "undo")) {
+        dtctl_revert_say_outside (self, path, range.from_index, revert.may_be_move);
+    } else if (rc == 0 && !revert.is_kept) { // A subtree that keeps versions is in one group.
+        rc = dtctl_revert_say_mounts (self, path);
     }
     s_clear (&revert);
     return rc;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/dt_quantity.h"
+#include "dtkv/cli/data/dtctl_revert_types.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_versions.h"
@@ -200,6 +201,7 @@ int dtctl_versions_diff_each (dtctl_t *self, dt_bytes_t path, uint64_t index, dt
 {
     const char *action = self->command->name;
     dt_versions_diff_t diff = {.index = index, .is_undo = dtctl_args_has (&self->args, "undo")};
+    diff.merges_types = !dtctl_revert_is_types (path);
     dt_result_t *result = NULL;
     int rc;
     do {

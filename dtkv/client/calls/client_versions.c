@@ -62,8 +62,11 @@ int dt_client_versions_log (dt_client_t *self, dt_bytes_t path, dt_versions_curs
 int dt_client_versions_diff (dt_client_t *self, dt_bytes_t path, dt_versions_diff_t diff,
                              const dt_call_options_t *options, dt_result_t **result_p)
 {
-    const s_request_t request = {
-        DT_OPERATION_VERSIONS_DIFF, path, 2, {diff.index, diff.is_undo}, diff.after};
+    const s_request_t request = {DT_OPERATION_VERSIONS_DIFF,
+                                 path,
+                                 2,
+                                 {diff.index, diff.is_undo ? 1u + diff.merges_types : 0},
+                                 diff.after};
     WAIT_FOR (self, result_p, s_send, &request, options);
 }
 

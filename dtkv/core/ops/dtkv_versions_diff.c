@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
@@ -15,6 +16,7 @@ typedef struct {
     uint64_t index;      // Of the state to go back to.
     bool is_undo;        // Only the paths that the next entry changed go back.
     bool is_write_whole; // All versions that this entry made are kept.
+    bool merges_types;   // The caller deals with `%types` keys that were changed again.
 } s_diff_t;
 
 int dtkv_decode_versions_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -22,7 +24,7 @@ int dtkv_decode_versions_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
     dtkv_decoder_open (decoder, 2);
     dtkv_decoder_path (decoder, &request->path);
     request->number = msgpack_cursor_uint (&decoder->cursor);
-    request->mode = dtkv_decoder_optional (decoder, request->number > 0);
+    request->mode = dtkv_decoder_optional (decoder, request->number > 0 ? 2 : 0);
     request->bytes_max = decoder->limits->list_bytes_max;
     dtkv_decoder_after (decoder, request);
     return dtkv_decoder_close (decoder);
@@ -49,6 +51,7 @@ static bool s_must_stay (const dtkv_tree_t *tree, const dtkv_node_t *node, msgpa
 static void s_write_item (dt_buffer_t *out, msgpack_slice_t path, dtkv_state_t before,
                           const dtkv_node_t *node)
 {
+    dt_assert (before.kind < DTKV_STATE_ERASED);
     msgpack_write_array (out, 4);
     msgpack_write_uint (out, before.kind == DTKV_STATE_ABSENT ? DTKV_DIFF_CREATED
                              : node                           ? DTKV_DIFF_CHANGED
@@ -68,6 +71,18 @@ static void s_write_item (dt_buffer_t *out, msgpack_slice_t path, dtkv_state_t b
     } else {
         msgpack_write_nil (out);
     }
+}
+
+// Whether the last segment is `%types`, `%types2` and so on (docs/FORMATS.md).
+static bool s_is_types (msgpack_slice_t path)
+{
+    const size_t bytes = strlen (".%types");
+    size_t end = path.bytes;
+    while (end > 0 && path.data[end - 1] >= '0' && path.data[end - 1] <= '9') {
+        end--;
+    }
+    return end >= bytes && memcmp (path.data + end - bytes, ".%types", bytes) == 0 &&
+           (end == path.bytes || path.data[end] > (end + 1 == path.bytes ? '1' : '0'));
 }
 
 // Append an item if the path has to go back. Returns 0, or why it cannot.
@@ -93,7 +108,7 @@ static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *o
     }
     const dtkv_state_t after =
         self->is_undo ? dtkv_state_at (tree, &self->scope, path, self->index + 1) : now;
-    if (!dtkv_state_equals (after, now)) {
+    if (!dtkv_state_equals (after, now) && !(self->merges_types && s_is_types (path))) {
         return dtkv_versions_refuse (self->view->why, DTKV_CAS_MISMATCH, path,
                                      " was changed again at index %" PRIu64
                                      "; undo the later changes first",
@@ -127,6 +142,7 @@ static int s_write_page (const s_diff_t *self, const dtkv_request_t *request, dt
         done = row;
         row = dtkv_versions_seek (versions, top.bytes, path, UINT64_MAX, false);
     }
+    dt_assert (code || !row || done); // Otherwise the reply would claim to be complete.
     dtkv_page_close (&page);
     if (row && done) {
         const msgpack_slice_t last = dtkv_versions_row_path (done, &buffer);
@@ -140,8 +156,11 @@ static int s_write_page (const s_diff_t *self, const dtkv_request_t *request, dt
 
 static int s_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
-    s_diff_t self = {
-        .view = view, .index = request->number - request->mode, .is_undo = request->mode};
+    dt_assert (request->mode == 0 || request->number > 0);
+    s_diff_t self = {.view = view,
+                     .index = request->number - (request->mode > 0),
+                     .is_undo = request->mode > 0,
+                     .merges_types = request->mode == 2};
     const int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
     if (code) {
         return code;

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_escape.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_page.h"
@@ -131,6 +132,7 @@ static int s_open (const dtkv_context_t *self, const dtkv_request_t *request, dt
         turns_on ? s_judge_new (self, path)
                  : dtkv_topic_refuse (self->why, DTKV_NOT_FOUND, "the path keeps no versions");
     if (!code) {
+        dt_assert (path->bytes > 0 && path->bytes <= sizeof scope->path);
         scope->path_bytes = path->bytes;
         memcpy (scope->path, path->data, path->bytes);
     }
@@ -145,6 +147,8 @@ int dtkv_versions_set (dtkv_context_t *self, const dtkv_request_t *request)
         return dtkv_reply_nil (self, code);
     }
     dtkv_versions_t *versions = dtkv_versions_of (self->tree);
+    dt_assert (scope.path_bytes == request->path.bytes);
+    dt_assert (request->items_max <= DTKV_VERSIONS_COUNT_MAX);
     scope.keep_ms = request->number;
     if (scope.count != request->items_max) {
         scope.count = request->items_max;
@@ -209,6 +213,12 @@ int dtkv_versions_forget (dtkv_context_t *self, const dtkv_request_t *request)
     const msgpack_slice_t top = {request->path.data, request->path.bytes};
     const dtkv_row_t *row = dtkv_versions_seek (
         versions, top.bytes, request->after.bytes ? request->after : top, request->number, false);
+    if (!row && request->number == 0 && !dtkv_tree_find (self->tree, top.data, top.bytes)) {
+        return dtkv_reply_nil (
+            self, dtkv_topic_refuse (
+                      self->why, DTKV_NOT_FOUND,
+                      "the path does not exist and has no versions, so nothing was erased"));
+    }
     uint64_t erased = 0;
     for (uint32_t i = 0; row && i < DTKV_VERSIONS_STEP; i++) {
         const dtkv_row_t *next =
