@@ -15,6 +15,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_quantity.h"
 #include "base/dt_word.h"
+#include "dtkv/cli/dtctl_omission.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -539,6 +540,8 @@ static int s_parse (dtctl_t *self, int count, char **arguments)
         rc = dtctl_usage (self, "%.*s", (int) problem.bytes, (char *) problem.data);
     } else if (!self->command && !dtctl_args_has (&self->args, "help")) {
         rc = dtctl_usage (self, "no command was given");
+    } else if (self->command) {
+        rc = dtctl_omission_check (self, count, arguments);
     }
     dt_buffer_deinit (&problem);
     return rc;

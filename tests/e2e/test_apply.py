@@ -139,6 +139,35 @@ def test_temporary_keys_and_topics_stay(workspace: Workspace) -> None:
     check("s.web.k" in run(node, "read feed -ojson").text, "the change feed has the removal")
 
 
+def test_an_empty_map_keeps_a_directory_for_registrations(workspace: Workspace) -> None:
+    node = workspace.node()
+    apply(node, {"a": 1})
+    run(node, "put -p --ttl 1h s.web.one up")
+    diff(node, {"a": 1, "web": {}})
+    run(node, "rm s.web.one")
+    diff(node, {"a": 1, "web": {}})
+    check_equal(diff(node, {"a": 1}, code=4).lines, ["- s.web."])
+
+
+def test_a_flag_is_not_taken_for_a_missing_value(workspace: Workspace) -> None:
+    node = workspace.node()
+    line = "apply " + workspace.file("a.yaml", b"a: 1")
+    for refused in (
+        *(f"{line} --to s -m {flag}" for flag in ("--dry-run", "-nk", "--expect=1", "-g 1", "--")),
+        f"{line} --to --dry-run",
+        "revert s 1 -m --dry-run",
+        "diff s --file --ignore-extra",
+        "exec --env --once -- true",
+    ):
+        says(run(node, refused, 2), "needs a value")
+    check_equal(run(node, "ls").out, b"")
+    for message in (["--message=--dry-run"], ["-m", "--other"], ["-m", "-the old pool"]):
+        node.ctl(*line.split(), "--to", "s", *message)
+    holds(node, {"a": 1})
+    run(node, "exec --env s --prefix X_ --cache none -- true --env --once")
+    run(node, "lock held --value --shared -- true")  # as in earlier releases
+
+
 def test_a_refusal_changes_nothing(workspace: Workspace) -> None:
     node = workspace.node()
     state = {"a": "", "z": "x" * 500}
