@@ -2,6 +2,8 @@
 
 #include "base/dt_text.h"
 
+enum { S_DEPTH_MAX = 128 };
+
 // Each function that takes this consumes what it recognizes.
 typedef struct {
     const uint8_t *place; // The next byte.
@@ -38,11 +40,8 @@ static bool s_digits (s_input_t *in)
     return in->left < before;
 }
 
-static bool s_number (s_input_t *in)
+static bool s_finite (s_input_t *in)
 {
-    if (s_word (in, "nan") || s_word (in, "inf") || s_word (in, "-inf")) {
-        return true;
-    }
     s_word (in, "-");
     if (!(s_word (in, "0") || s_digits (in)) || (s_word (in, ".") && !s_digits (in))) {
         return false;
@@ -52,6 +51,11 @@ static bool s_number (s_input_t *in)
     }
     s_one_of (in, "+-");
     return s_digits (in);
+}
+
+static bool s_number (s_input_t *in)
+{
+    return s_word (in, "nan") || s_word (in, "inf") || s_word (in, "-inf") || s_finite (in);
 }
 
 // Two digits, or -1.
@@ -198,6 +202,24 @@ static dt_value_type_t s_type_named (const dt_buffer_t *name)
     return DT_VALUE_ABSENT;
 }
 
+// Any JSON value. `text` is scratch space.
+static bool s_skip (s_input_t *in, dt_buffer_t *text, int depth)
+{
+    bool is_object = s_token (in, "{");
+    if (!is_object && !s_word (in, "[")) {
+        return in->left > 0 && *in->place == '"' ? s_string (in, text)
+                                                 : s_word (in, "true") || s_word (in, "false") ||
+                                                       s_word (in, "null") || s_finite (in);
+    }
+    bool valid = depth < S_DEPTH_MAX;
+    for (bool first = true; valid && !s_token (in, is_object ? "}" : "]"); first = false) {
+        valid = (first || s_token (in, ",")) &&
+                (!is_object || (s_string (in, text) && s_token (in, ":"))) &&
+                s_skip (in, text, depth + 1);
+    }
+    return valid;
+}
+
 static bool s_member (s_input_t *in, dt_buffer_t *text, client_types_fn *each, void *user)
 {
     if (!s_string (in, text) || !s_token (in, ":")) {
@@ -211,7 +233,10 @@ static bool s_member (s_input_t *in, dt_buffer_t *text, client_types_fn *each, v
         each (user, type, dt_bytes (NULL, 0));
         return true;
     }
-    if (type == DT_VALUE_ABSENT || !s_token (in, "[")) {
+    if (type == DT_VALUE_ABSENT) {
+        return s_skip (in, text, 1); // A later version may have more types.
+    }
+    if (!s_token (in, "[")) {
         return false;
     }
     for (bool first = true; !s_token (in, "]"); first = false) {
