@@ -269,6 +269,13 @@ class s_context_t : public mustache::basic_context<std::string> {
             path = path.size () > 2 ? path.substr (0, path.size () - 2) : ".";
         }
         const config_value_t *value = lookup (path);
+        if (!value && is_loop && tag->kind == '#') {
+            std::string name = s_shown (std::string (path));
+            source.fail (*tag,
+                         name + " is missing; if the map is optional, loop with {{#" + name +
+                             "}}{{#*}}",
+                         scopes.back ().item);
+        }
         if (s_is_false (value)) {
             return false;
         }

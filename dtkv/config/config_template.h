@@ -1,7 +1,7 @@
 // config_template - Mustache templates, filled from a document (docs/FORMATS.md). Pure.
 //
 // Nothing is escaped for HTML. {{#servers.*}}{{*}}={{.}}{{/servers.*}} goes through the names and
-// values of a map. A missing variable is an error; a missing section is false.
+// values of a map. A missing variable or map is an error; any other missing section is false.
 
 #ifndef CONFIG_TEMPLATE_H
 #define CONFIG_TEMPLATE_H

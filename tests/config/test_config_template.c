@@ -15,6 +15,8 @@ static const struct {
     {"{{#f}}1{{/f}}{{^e.*}}2{{/e.*}}{{^gone}}3{{/gone}}{{^t}}4{{/t}}", "23"},
     {"{{=<% %>=}}{{t}}<%t%>", "{{t}}<&>"},
     {"", ""},
+    {"{{#q.*}}x{{/q.*}}", "t:1: q is missing; if the map is optional, loop with {{#q}}{{#*}}"},
+    {"{{#q}}{{#*}}x{{/*}}{{/q}}{{#e.*}}x{{/e.*}}{{#n.*}}x{{/n.*}}{{^q.*}}none{{/q.*}}", "none"},
     {"x\n{{m.t}}", "t:2: m.t is missing"},
     {"{{#m.*}}{{q}}{{/m.*}}", "t:1: m.a%2Eb: q is missing"},
     {"{{l}}", "t:1: l is a map or list, not a single value; use a section"},
