@@ -32,6 +32,9 @@ def test_the_empty_name_and_types_survive_export_and_import(workspace: lib.Works
         node.ctl("put", "-p", f"one.{key}", key)
     files = os.path.join(workspace.path, "files")
     node.ctl("export", "one", files)
+    for name, key in (("%25types.dtkey", "%types"), ("%types", "%25types")):
+        with open(os.path.join(files, name)) as file:
+            check_equal(file.read(), key)
     node.ctl("import", files, "--to", "two")
     check_equal(node.ctl("ls", "-Rv", "two").text, node.ctl("ls", "-Rv", "one").text)
 
