@@ -259,6 +259,60 @@ def test_both_start_from_the_cache_and_catch_up(workspace: lib.Workspace) -> Non
     site.expect("log", "following shop again")
 
 
+def test_an_outage_brings_back_no_older_state(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    site = Site(workspace, node.endpoint)
+    more = ("-e", f"ipc://{workspace.path}/down")
+    two = (*RENDER[:-1], "in:one", "in:two")
+    with_file = (*EXEC, "--env-file", "vars")
+    for job in (RENDER, two, (*EXEC, *PRINT), (*with_file, *PRINT)):
+        site.run(*job)
+    site.put("b")
+    site.run(*RENDER, *more)
+    site.run(*EXEC, *more, *PRINT)
+    site.run(*two, "--cache", "none")
+    index = site.run("put", "outside", "x", "-ojson").records()[0]["index"]
+    site.run(*with_file, "--cache", "none", "--min-index", str(index), *PRINT)
+    too_new = (*EXEC, "--min-index", "99999", *BRIEFLY, *PRINT)
+    site.refuses(UNAVAILABLE, "older than --min-index", *too_new)
+    node.stop()
+    site.refuses(UNAVAILABLE, "older than --min-index", *too_new)
+    site.run(*RENDER, *BRIEFLY, "--", "false")
+    check_equal(site.run(*EXEC, *BRIEFLY, *PRINT).lines, ["b"])
+    (site.path / "one").unlink()
+    site.refuses(UNAVAILABLE, "may be newer", *two, *BRIEFLY, "--", "echo", "reloaded")
+    site.refuses(UNAVAILABLE, "may be newer", *with_file, *BRIEFLY, *PRINT)
+    check_equal([site.read(name) for name in ("out", "one", "two")], ["b b", "", "b b"])
+    too_old = (*RENDER, *BRIEFLY, "--max-age", "1ms")
+    until(lambda: "older than --max-age" in site.run(*too_old, code=None).err, "a refusal")
+    site.start(*two, "--watch", "--timeout", "1s")
+    site.expect("log", "may be newer")
+    node.start()
+    site.put("c")
+    site.expect("two", "c c")
+
+
+def test_each_job_and_cluster_keeps_its_own_last_good_state(workspace: lib.Workspace) -> None:
+    node = workspace.node(cluster_id=7)
+    site = Site(workspace, node.endpoint)
+    site.run(*RENDER)
+    site.run(*EXEC, *PRINT)
+    site.run("rm", "shop.sql.password")
+    site.run("put", "shop.path", "x")
+    site.write("host", "{{sql.host}}")
+    site.run(*RENDER[:-1], "host:other")
+    site.run(*EXEC, "--prefix", "X_", "--", "printenv", "X_PATH")
+    node.stop()
+    site.dtctl[2] = workspace.node("other", cluster_id=7).endpoint
+    site.put("elsewhere")
+    site.run(*EXEC, *PRINT)
+    site.dtctl[2] = node.endpoint
+    (site.path / "out").unlink()
+    site.run(*RENDER, *BRIEFLY)
+    check_equal(site.read("out"), "a a")
+    check_equal(site.run(*EXEC, *BRIEFLY, *PRINT).lines, ["a"])
+
+
 def test_another_cluster_at_the_same_address_is_not_mixed_in(workspace: lib.Workspace) -> None:
     node = workspace.node()
     site = Site(workspace, node.endpoint)

@@ -1,5 +1,6 @@
 #include "dtkv/cli/program/dtctl_cache.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -16,7 +17,7 @@
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 
-enum { S_HASH_BYTES = 32, S_BYTES_MAX = INT32_MAX };
+enum { S_HASH_BYTES = 32, S_NAME_BYTES = 32, S_BYTES_MAX = INT32_MAX };
 
 static const char s_damaged[] = "it is damaged";
 
@@ -41,39 +42,56 @@ static char *s_folder (const char *named)
     return NULL;
 }
 
-static char *s_file (const dtctl_cache_t *self, const char *command)
+static char *s_file (const dtctl_cache_t *self)
 {
     dt_buffer_t path = {0};
-    dt_buffer_printf (&path, "%s/%s.%s%c", self->folder, self->identity, command, 0);
+    dt_buffer_printf (&path, "%s/%s.%s.%s%c", self->folder, self->identity, self->job,
+                      self->ctl->command->name, 0);
     return (char *) path.data;
 }
 
-// A relative path means something else in each working directory.
-static bool s_has_relative_path (const dtctl_t *ctl)
+static bool s_has_relative_endpoint (const dtctl_t *ctl)
 {
-    bool found = ctl->secret.path && *ctl->secret.path != '/';
+    bool found = false;
     for (const char *at = ctl->endpoints; (at = strstr (at, "ipc://")); at++) {
         found |= at[strlen ("ipc://")] != '/';
     }
     return found;
 }
 
-void dtctl_cache_init (dtctl_cache_t *self, const dtctl_t *ctl, dt_bytes_t path)
+// A relative path means something else in each working directory.
+static void s_write_place (dt_buffer_t *out, const char *place, bool is_relative)
+{
+    char here[PATH_MAX];
+    msgpack_write_text (out, is_relative && getcwd (here, sizeof here) ? here : "");
+    msgpack_write_text (out, place);
+}
+
+static void s_name (char name[S_NAME_BYTES + 1], const dt_buffer_t *source)
+{
+    uint8_t hash[S_NAME_BYTES / 2];
+    crypto_generichash (hash, sizeof hash, source->data, source->bytes, NULL, 0);
+    sodium_bin2hex (name, S_NAME_BYTES + 1, hash, sizeof hash);
+}
+
+void dtctl_cache_init (dtctl_cache_t *self, const dtctl_t *ctl, dt_bytes_t path,
+                       const dt_buffer_t *job)
 {
     dt_buffer_t source = {0};
-    uint8_t hash[sizeof self->identity / 2];
-    char here[PATH_MAX];
-    *self = (dtctl_cache_t){.folder = s_folder (dtctl_args_value (&ctl->args, "cache"))};
-    msgpack_write_text (&source,
-                        s_has_relative_path (ctl) && getcwd (here, sizeof here) ? here : "");
-    msgpack_write_text (&source, ctl->endpoints);
-    msgpack_write_text (&source, ctl->secret.path ? ctl->secret.path : "");
+    const char *key = ctl->secret.path;
+    *self =
+        (dtctl_cache_t){.folder = s_folder (dtctl_args_value (&ctl->args, "cache")), .ctl = ctl};
+    s_write_place (&source, key ? key : "", key && *key != '/');
     msgpack_write_uint (&source, ctl->group);
-    dt_buffer_append (&source, path.data, path.bytes);
-    crypto_generichash (hash, sizeof hash, source.data, source.bytes, NULL, 0);
-    sodium_bin2hex (self->identity, sizeof self->identity, hash, sizeof hash);
+    msgpack_write_bin (&source, path.data, (uint32_t) path.bytes);
+    size_t common = source.bytes;
+    s_write_place (&source, ctl->endpoints, s_has_relative_endpoint (ctl));
+    s_name (self->identity, &source);
+    source.bytes = common;
+    dt_buffer_append (&source, job->data, job->bytes);
+    s_name (self->job, &source);
     dt_buffer_deinit (&source);
-    self->file = self->folder ? s_file (self, ctl->command->name) : NULL;
+    self->file = self->folder ? s_file (self) : NULL;
 }
 
 void dtctl_cache_deinit (dtctl_cache_t *self)
@@ -84,13 +102,18 @@ void dtctl_cache_deinit (dtctl_cache_t *self)
 
 void dtctl_cache_forget (dtctl_cache_t *self)
 {
-    for (int i = 0; self->folder && i < 2; i++) {
-        char *file = s_file (self, i ? "exec" : "render");
-        if (access (file, F_OK) == 0 && unlink (file) != 0) {
-            dtctl_notice (&self->notice, "cannot remove the cache %s: %s", file, strerror (errno));
-        }
-        free (file);
+    DIR *folder = self->folder ? opendir (self->folder) : NULL;
+    if (!folder) {
+        return;
     }
+    for (const struct dirent *entry; (entry = readdir (folder));) {
+        if (strncmp (entry->d_name, self->identity, S_NAME_BYTES) == 0 &&
+            unlinkat (dirfd (folder), entry->d_name, 0) != 0 && errno != ENOENT) {
+            dtctl_notice (&self->notice, "cannot remove the cache %s/%s: %s", self->folder,
+                          entry->d_name, strerror (errno));
+        }
+    }
+    closedir (folder);
 }
 
 static bool s_is_own (const struct stat *status, mode_t forbidden)
@@ -136,16 +159,15 @@ static void s_encode_entry (void *out, dt_bytes_t path, const dt_node_t *node)
     msgpack_write_bin (out, node->value.data, (uint32_t) node->value.bytes);
 }
 
-void dtctl_cache_save (dtctl_cache_t *self, const dt_view_t *view, uint64_t cluster_id)
+static void s_save (dtctl_cache_t *self, dt_bytes_t endpoints, const dt_view_t *view,
+                    uint64_t cluster_id)
 {
-    if (!self->folder) {
-        return;
-    }
     dt_buffer_t content = {0};
     uint8_t hash[S_HASH_BYTES];
     msgpack_write_uint (&content, DTCTL_CACHE_VERSION);
     msgpack_write_text (&content, self->identity);
     msgpack_write_uint (&content, cluster_id);
+    msgpack_write_bin (&content, endpoints.data, (uint32_t) endpoints.bytes);
     msgpack_write_uint (&content, dt_view_index (view));
     msgpack_write_uint (&content, (uint64_t) time (NULL) * 1000);
     client_view_each (view, s_encode_entry, &content);
@@ -171,13 +193,17 @@ static dt_bytes_t s_bytes (msgpack_cursor_t *cursor)
     return dt_bytes (slice.data, slice.bytes);
 }
 
-// Check the file, and leave the cursor at the index.
-static const char *s_open (const dtctl_cache_t *self, const dt_buffer_t *content,
-                           uint64_t cluster_id, msgpack_cursor_t *cursor)
+// Read and check the file, and leave the cursor at the endpoints.
+static const char *s_open (const dtctl_cache_t *self, dt_buffer_t *content, uint64_t cluster_id,
+                           msgpack_cursor_t *cursor)
 {
     uint8_t hash[S_HASH_BYTES];
-    if (content->bytes <= sizeof hash) {
-        return s_damaged;
+    const char *why = s_check_folder (self);
+    why = why ? why : s_check_file (self);
+    why = why ? why
+              : dtctl_draft_read (open (self->file, O_RDONLY | O_CLOEXEC), S_BYTES_MAX, content);
+    if (why || content->bytes <= sizeof hash) {
+        return why ? why : s_damaged;
     }
     size_t bytes = content->bytes - sizeof hash;
     msgpack_cursor_init (cursor, content->data, bytes);
@@ -194,6 +220,73 @@ static const char *s_open (const dtctl_cache_t *self, const dt_buffer_t *content
     return msgpack_cursor_uint (cursor) == cluster_id || !cluster_id
                ? NULL
                : "it belongs to another cluster";
+}
+
+// Both lists are separated by commas.
+static bool s_share_endpoint (const char *own, dt_bytes_t others)
+{
+    const char *text = others.data;
+    for (size_t bytes; *own; own += bytes + (own[bytes] == ',')) {
+        bytes = strcspn (own, ",");
+        for (size_t at = 0; text && at + bytes <= others.bytes; at++) {
+            if ((at == 0 || text[at - 1] == ',') && memcmp (text + at, own, bytes) == 0 &&
+                (at + bytes == others.bytes || text[at + bytes] == ',')) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+// `name` is this job's file for other endpoints. A start with those must not go back in time.
+static void s_save_sibling (dtctl_cache_t *self, const char *name, const dt_view_t *view,
+                            uint64_t cluster_id)
+{
+    dtctl_cache_t sibling = *self;
+    dt_buffer_t content = {0};
+    msgpack_cursor_t cursor;
+    memcpy (sibling.identity, name, S_NAME_BYTES);
+    sibling.file = s_file (&sibling);
+    if (cluster_id && !s_open (&sibling, &content, cluster_id, &cursor)) {
+        // People choose cluster ids, so staging and production may have the same.
+        dt_bytes_t endpoints = s_bytes (&cursor);
+        if (s_share_endpoint (self->ctl->endpoints, endpoints)) {
+            s_save (&sibling, endpoints, view, cluster_id);
+            self->notice = sibling.notice;
+        }
+    }
+    dt_buffer_deinit (&content);
+    free (sibling.file);
+}
+
+void dtctl_cache_save (dtctl_cache_t *self, const dt_view_t *view, uint64_t cluster_id)
+{
+    if (!self->folder) {
+        return;
+    }
+    s_save (self, dt_text (self->ctl->endpoints), view, cluster_id);
+    const char *own = self->file + strlen (self->folder) + 1;
+    struct dirent **entries = NULL; // readdir could return a replaced file again.
+    int count = scandir (self->folder, &entries, NULL, NULL);
+    for (int i = 0; i < count; i++) {
+        const char *name = entries[i]->d_name;
+        if (strlen (name) > S_NAME_BYTES && strcmp (name, own) != 0 &&
+            strcmp (name + S_NAME_BYTES, own + S_NAME_BYTES) == 0) {
+            s_save_sibling (self, name, view, cluster_id);
+        }
+        free (entries[i]);
+    }
+    free (entries);
+}
+
+static const char *s_check_age (const dtctl_t *ctl, uint64_t index, uint64_t saved_ms)
+{
+    if (index < ctl->min_index) {
+        return "it is older than --min-index";
+    }
+    return ctl->max_age_ms && (uint64_t) time (NULL) * 1000 > saved_ms + ctl->max_age_ms
+               ? "it is older than --max-age"
+               : NULL;
 }
 
 static dt_view_t *s_decode_entries (msgpack_cursor_t *cursor, uint64_t index)
@@ -220,15 +313,14 @@ dt_view_t *dtctl_cache_load (const dtctl_cache_t *self, uint64_t cluster_id)
     dt_buffer_t content = {0}, saved = {0};
     msgpack_cursor_t cursor = {0};
     dt_view_t *view = NULL;
-    const char *why = s_check_folder (self);
-    why = why ? why : s_check_file (self);
-    why = why ? why
-              : dtctl_draft_read (open (self->file, O_RDONLY | O_CLOEXEC), S_BYTES_MAX, &content);
-    why = why ? why : s_open (self, &content, cluster_id, &cursor);
+    const char *why = s_open (self, &content, cluster_id, &cursor);
     if (!why) {
+        s_bytes (&cursor);
         uint64_t index = msgpack_cursor_uint (&cursor);
-        dtctl_text_time (&saved, msgpack_cursor_uint (&cursor));
-        view = s_decode_entries (&cursor, index);
+        uint64_t saved_ms = msgpack_cursor_uint (&cursor);
+        dtctl_text_time (&saved, saved_ms);
+        why = s_check_age (self->ctl, index, saved_ms);
+        view = why ? NULL : s_decode_entries (&cursor, index);
     }
     if (view) {
         dtctl_complain ("starting from the cached state of %.*s (index %" PRIu64

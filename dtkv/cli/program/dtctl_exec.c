@@ -86,8 +86,15 @@ static int s_take_options (s_exec_t *self)
 
 static bool s_write_file (s_exec_t *self, const dtctl_environment_t *environment)
 {
-    const char *why =
-        self->file ? dtctl_draft_replace (self->file, &environment->script, 0600) : NULL;
+    if (!self->file) {
+        return true;
+    }
+    dtctl_draft_t draft = {0};
+    const char *why = dtctl_draft_init (&draft, self->file);
+    why = why ? why : dtctl_draft_write (&draft, &environment->script, 0600);
+    why = why ? why : dtctl_feed_check_draft (self->feed, &draft);
+    why = why ? why : dtctl_draft_commit (&draft);
+    dtctl_draft_discard (&draft);
     if (why) {
         dtctl_notice (&self->notice, "cannot write %s: %s", self->file, why);
     }
@@ -186,17 +193,30 @@ static int s_run (s_exec_t *self)
     return dtctl_child_exit (&end);
 }
 
+// The program's arguments are no part of the job, because they may differ in each run.
+static int s_open_feed (s_exec_t *self)
+{
+    const dtctl_args_t *args = &self->ctl->args;
+    dt_buffer_t job = {0};
+    dt_buffer_printf (&job, "%s%c%s%c%s%c%s", args->arguments[0], 0, self->options.prefix, 0,
+                      self->options.allowed, 0, self->file ? self->file : "");
+    int rc = dtctl_feed_new (&self->feed, self->ctl, dtctl_args_value (args, "env"), &job);
+    dt_buffer_deinit (&job);
+    return rc;
+}
+
 int dtctl_exec (dtctl_t *self)
 {
     s_exec_t run = {.ctl = self, .grace_ms = S_GRACE_MS};
     int rc = s_take_options (&run);
-    rc = rc ? rc : dtctl_feed_new (&run.feed, self, dtctl_args_value (&self->args, "env"));
+    rc = rc ? rc : s_open_feed (&run);
     if (rc == 0) {
         s_accept (&run);
+        rc = run.is_behind ? dtctl_feed_exit (run.feed) : 0;
         if (dtctl_args_has (&self->args, "once")) {
             dtctl_feed_destroy (&run.feed);
         }
-        rc = run.is_behind ? DTCTL_EXIT_ERROR : s_run (&run);
+        rc = rc ? rc : s_run (&run);
     }
     dtctl_feed_destroy (&run.feed);
     dtctl_environment_deinit (&run.environment);

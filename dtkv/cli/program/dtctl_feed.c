@@ -44,6 +44,8 @@ struct dtctl_feed {
     dt_mirror_status_t status; // Of the mirror, or why there is none.
     uint64_t contact_ms;       // When the cluster last answered.
     dt_view_t *view;
+    bool is_cached;  // The view is from the cache.
+    bool is_refused; // It would have changed an existing file.
     bool is_current; // The view is from the last connection.
     bool is_saved;   // A view from that connection has been cached.
 };
@@ -133,6 +135,7 @@ static bool s_take_view (dtctl_feed_t *self)
     dt_view_release (&self->view);
     self->view = view;
     self->is_current = true;
+    self->is_cached = self->is_refused = false;
     return changed;
 }
 
@@ -141,6 +144,13 @@ static bool s_update (dtctl_feed_t *self)
 {
     if (self->mirror) {
         dt_mirror_status (self->mirror, &self->status);
+        // Only the first state is compared, because the path may later move to another group.
+        if (self->status.state == DT_MIRROR_LIVE && (!self->view || self->is_cached) &&
+            self->status.index < self->ctl->min_index) {
+            self->status = (dt_mirror_status_t){.state = DT_MIRROR_AWAY,
+                                                .code = DT_TIMEOUT,
+                                                .message = "it has not reached --min-index"};
+        }
         uint64_t now_ms = dtctl_now_ms ();
         self->contact_ms = self->status.state == DT_MIRROR_AWAY ? self->contact_ms : now_ms;
         if (self->status.state == DT_MIRROR_ENDED ||
@@ -206,6 +216,7 @@ static int s_await_state (dtctl_feed_t *self)
     s_report (self, "");
     if (self->status.state == DT_MIRROR_AWAY && self->status.code != DT_DENIED) {
         self->view = dtctl_cache_load (&self->cache, self->cluster_id);
+        self->is_cached = true;
         return self->view ? 0 : DTCTL_EXIT_UNAVAILABLE;
     }
     bool is_flawed = self->status.state == DT_MIRROR_INVALID && self->status.code != DT_NOT_FOUND;
@@ -213,7 +224,7 @@ static int s_await_state (dtctl_feed_t *self)
                                            : dtctl_exit_of (self->status.code, DT_OUTCOME_NOT_DONE);
 }
 
-int dtctl_feed_new (dtctl_feed_t **self_p, dtctl_t *ctl, const char *path)
+int dtctl_feed_new (dtctl_feed_t **self_p, dtctl_t *ctl, const char *path, const dt_buffer_t *job)
 {
     dt_bytes_t stored;
     // To tell the root from a key that is named `/`, dtctl_take_path would need a connection.
@@ -231,7 +242,7 @@ int dtctl_feed_new (dtctl_feed_t **self_p, dtctl_t *ctl, const char *path)
     self->shown = stored.bytes ? path : "the whole tree";
     self->path = stored;
     self->wakeup = wakeup;
-    dtctl_cache_init (&self->cache, ctl, stored);
+    dtctl_cache_init (&self->cache, ctl, stored, job);
     return s_await_state (self);
 }
 
@@ -255,6 +266,19 @@ void dtctl_feed_destroy (dtctl_feed_t **self_p)
 const dt_view_t *dtctl_feed_view (const dtctl_feed_t *self)
 {
     return self->view;
+}
+
+const char *dtctl_feed_check_draft (dtctl_feed_t *self, const dtctl_draft_t *draft)
+{
+    self->is_refused = self->is_cached && *draft->temporary && access (draft->target, F_OK) == 0;
+    return self->is_refused ? "it may be newer than the cached state; wait for the cluster, or "
+                              "remove the file"
+                            : NULL;
+}
+
+int dtctl_feed_exit (const dtctl_feed_t *self)
+{
+    return self->is_refused ? DTCTL_EXIT_UNAVAILABLE : DTCTL_EXIT_ERROR;
 }
 
 void dtctl_feed_used (dtctl_feed_t *self, bool changed)

@@ -7,12 +7,14 @@
 #define DTCTL_FEED_H
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/program/dtctl_draft.h"
 #include "dtkv/client/dt_client_mirror.h"
 
 typedef struct dtctl_feed dtctl_feed_t;
 
 // Wait for the first state. Returns 0, or an exit code after complaining. Destroy it in any case.
-int dtctl_feed_new (dtctl_feed_t **self_p, dtctl_t *ctl, const char *path);
+// Runs with different bytes in `job` have separate caches.
+int dtctl_feed_new (dtctl_feed_t **self_p, dtctl_t *ctl, const char *path, const dt_buffer_t *job);
 
 // Waits for a connection attempt that is under way. Accepts a NULL feed.
 void dtctl_feed_destroy (dtctl_feed_t **self_p);
@@ -22,6 +24,13 @@ bool dtctl_feed_wait (dtctl_feed_t *self, int fd);
 
 // The last state in which the path existed; borrowed until the next wait. NULL after a denial.
 const dt_view_t *dtctl_feed_view (const dtctl_feed_t *self);
+
+// Check a draft that was written from the view. A cached state may not change an existing file,
+// which could be from a later state. Returns NULL, or why the draft must not be committed.
+const char *dtctl_feed_check_draft (dtctl_feed_t *self, const dtctl_draft_t *draft);
+
+// The exit code for a view that could not be used.
+int dtctl_feed_exit (const dtctl_feed_t *self);
 
 // Say that the view has proved usable. It is cached if it `changed` the command's result, or if it
 // is the first from this connection.

@@ -170,7 +170,8 @@ static bool s_draft_all (s_render_t *self, const dt_view_t *view, bool *changed)
         dt_buffer_clear (&content);
         rc = config_template_render (file->parsed, document, &content, &error);
         done = rc == 0 && s_wrote (self, file->path, dtctl_draft_init (&file->draft, file->path)) &&
-               s_wrote (self, file->path, dtctl_draft_write (&file->draft, &content, self->mode));
+               s_wrote (self, file->path, dtctl_draft_write (&file->draft, &content, self->mode)) &&
+               s_wrote (self, file->path, dtctl_feed_check_draft (self->feed, &file->draft));
         *changed |= *file->draft.temporary != 0;
     }
     if (rc) {
@@ -346,20 +347,31 @@ static int s_take_options (s_render_t *self)
     return rc ? rc : s_refuse_overlaps (self);
 }
 
+static int s_open_feed (s_render_t *self)
+{
+    const char *path = dtctl_args_value (&self->ctl->args, "from");
+    dt_buffer_t job = {0};
+    for (size_t i = 0; i < self->count; i++) {
+        dt_buffer_printf (&job, "%s%c", self->files[i].draft.target, 0);
+    }
+    int rc = dtctl_feed_new (&self->feed, self->ctl, path ? path : ".", &job);
+    dt_buffer_deinit (&job);
+    return rc;
+}
+
 int dtctl_render (dtctl_t *self)
 {
-    const char *path = dtctl_args_value (&self->args, "from");
     s_render_t run = {.ctl = self, .command_ms = S_COMMAND_MS, .is_reload_due = true};
     run.count = self->args.before_dashes ? self->args.before_dashes : self->args.arguments_count;
     run.files = dt_zalloc (run.count, sizeof *run.files);
     int rc = s_take_options (&run);
-    rc = rc ? rc : dtctl_feed_new (&run.feed, self, path ? path : ".");
+    rc = rc ? rc : s_open_feed (&run);
     if (rc == 0) {
         dtctl_catch_signals ();
         if (dtctl_args_has (&self->args, "watch")) {
             s_follow (&run);
         } else if (!s_round (&run)) {
-            rc = DTCTL_EXIT_ERROR;
+            rc = dtctl_feed_exit (run.feed);
         }
         rc = s_is_stopped (&run) ? DTCTL_EXIT_SIGNAL : rc;
     }
