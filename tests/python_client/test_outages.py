@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The pure core of the Python client while nodes are away, late or out of reach. No test takes any time."""
 
+import random
 import unittest
 
 from world import Answer, Asked, World
@@ -183,6 +184,8 @@ class Tunnels(unittest.TestCase):
                 self.assertLessEqual(len(world.asked), 2)
 
     def test_a_group_whose_host_is_down_is_a_timeout_that_names_the_host(self) -> None:
+        # The random pauses decide whether a call or the opening of its session gives up first.
+        random.seed(1)
         for request, opens, kind in (
             (do.get("x"), True, dongting.UnknownGroup),
             (do.put("x", "1"), True, dongting.UnknownGroup),
