@@ -27,7 +27,14 @@ def test_each_stored_format_is_listed_with_its_version_and_commit(_workspace: Wo
         listed[constant] = max(listed.get(constant, 0), int(version))
     found = {
         constant: int(version)
-        for folder in ("storage", "raft/core", "dtkv/core", "dtkv/cluster", "dtkv/backup")
+        for folder in (
+            "storage",
+            "raft/core",
+            "dtkv/core",
+            "dtkv/cluster",
+            "dtkv/backup",
+            "dtkv/cli/program",
+        )
         for path in glob.glob(os.path.join(ROOT, folder, "**/*.[ch]"), recursive=True)
         for constant, version in re.findall(CONSTANT, _read(path), re.M)
         if not re.match(CONDITIONS, constant)

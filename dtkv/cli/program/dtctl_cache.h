@@ -13,7 +13,9 @@
 #include "dtkv/cli/program/dtctl_notice.h"
 #include "dtkv/client/dt_client_mirror.h"
 
-#define DTCTL_CACHE_VERSION 1
+enum {
+    DTCTL_CACHE_VERSION = 1,
+};
 
 typedef struct {
     char *folder;      // Owned. NULL: there is no cache.
