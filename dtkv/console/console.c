@@ -32,61 +32,12 @@ struct console {
 
 // --- routes --------------------------------------------------------------------------------------
 
-typedef void (s_run_fn) (console_call_t *call);
-
-typedef struct {
-    const char *method;
-    const char *address; // a slash at the end: the path of a key follows
-    s_run_fn *run;
-} s_route_t;
-
-static const s_route_t s_routes[] = {
-    {"GET", "/v1/keys/", console_keys_get},
-    {"PUT", "/v1/keys/", console_keys_put},
-    {"DELETE", "/v1/keys/", console_keys_delete},
-    {"GET", "/v1/history/", console_history},
-    {"GET", "/v1/watch/", console_watch},
-    {"GET", "/v1/cluster", console_cluster},
-    {"POST", "/v1/cluster/leader", console_lead},
-    {"POST", "/v1/cluster/members", console_members},
-    {"GET", "/v1/locks/", console_locks},
-    {"GET", "/v1/sessions/", console_sessions},
-    {"GET", "/v1/quotas/", console_quotas},
-    {"GET", "/v1/slow", console_slow},
-    {"GET", "/v1/usage", console_usage},
-    {"GET", "/v1/cluster/overview", console_overview},
-    {"GET", "/v1/topics/", console_topics_get},
-    {"PUT", "/v1/topics/", console_topics_put},
-    {"DELETE", "/v1/topics/", console_topics_delete},
-    {"GET", "/v1/messages/", console_messages_get},
-    {"POST", "/v1/messages/", console_messages_post},
-    {"DELETE", "/v1/messages/", console_messages_delete},
-    {"PUT", "/v1/positions/", console_positions_put},
-    {"DELETE", "/v1/positions/", console_positions_delete},
-    {"GET", "/v1/queues/", console_queues_get},
-    {"PUT", "/v1/queues/", console_queues_put},
-    {"POST", "/v1/queues/", console_queues_post},
-    {"DELETE", "/v1/queues/", console_queues_delete},
-    {"GET", "/v1/jobs/", console_jobs_get},
-    {"POST", "/v1/jobs/", console_jobs_post},
-    {"GET", "/v1/timers/", console_timers_get},
-    {"PUT", "/v1/timers/", console_timers_put},
-    {"POST", "/v1/timers/", console_timers_post},
-    {"DELETE", "/v1/timers/", console_timers_delete},
-    {"GET", "/v1/producers/", console_producers_get},
-    {"POST", "/v1/producers/", console_producers_post},
-    {"DELETE", "/v1/producers/", console_producers_delete},
-    {"PUT", "/v1/sources/", console_sources_put},
-    {"DELETE", "/v1/sources/", console_sources_delete},
-    {"GET", "/v1/partitions/", console_partitions_get},
-    {"PUT", "/v1/partitions/", console_partitions_put},
-    {"POST", "/v1/partitions/", console_partitions_post},
-    {"POST", "/v1/transaction", console_transaction},
-};
+static const console_route_t *const s_tables[] = {console_routes_keys, console_routes_documents,
+                                                  console_routes_topics, console_routes_cluster};
 
 // Whether a route is at an address; then *rest is what follows. What nothing follows may end with a
 // slash or not, as people type it.
-static bool s_leads (const s_route_t *route, const char *target, const char **rest)
+static bool s_leads (const console_route_t *route, const char *target, const char **rest)
 {
     size_t bytes = strlen (route->address);
     bool prefix = route->address[bytes - 1] == '/';
@@ -98,19 +49,22 @@ static bool s_leads (const s_route_t *route, const char *target, const char **re
     return prefix || !**rest;
 }
 
-static const s_route_t *s_find_route (console_call_t *call, const char **rest)
+static const console_route_t *s_find_route (console_call_t *call, const char **rest)
 {
     const char *method = call->request->method;
     const char *target = call->request->target;
     dt_buffer_t allowed = {0};
     method = strcmp (method, "HEAD") == 0 ? "GET" : method;
-    for (size_t i = 0; i < sizeof s_routes / sizeof *s_routes; i++) {
-        if (s_leads (&s_routes[i], target, rest)) {
-            if (strcmp (s_routes[i].method, method) == 0) {
-                dt_buffer_deinit (&allowed);
-                return &s_routes[i];
+    for (size_t i = 0; i < sizeof s_tables / sizeof *s_tables; i++) {
+        for (const console_route_t *route = s_tables[i]; route->method; route++) {
+            if (!s_leads (route, target, rest)) {
+                continue;
             }
-            dt_buffer_printf (&allowed, "%s%s", allowed.bytes ? ", " : "", s_routes[i].method);
+            if (strcmp (route->method, method) == 0) {
+                dt_buffer_deinit (&allowed);
+                return route;
+            }
+            dt_buffer_printf (&allowed, "%s%s", allowed.bytes ? ", " : "", route->method);
         }
     }
     if (allowed.bytes > 0) {
@@ -125,7 +79,7 @@ static const s_route_t *s_find_route (console_call_t *call, const char **rest)
     return NULL;
 }
 
-static void s_run_with_client (console_call_t *call, const s_route_t *route)
+static void s_run_with_client (console_call_t *call, const console_route_t *route)
 {
     char error[CONSOLE_ERROR_BYTES] = "";
     int code =
@@ -144,7 +98,7 @@ static void s_run_with_client (console_call_t *call, const s_route_t *route)
 
 // A request holds several copies of its values while it runs, so all connections at once would take
 // gigabytes. The state of the cluster never waits: it is needed most when reads are stuck.
-static void s_run_in_turn (console_call_t *call, const s_route_t *route)
+static void s_run_in_turn (console_call_t *call, const console_route_t *route)
 {
     const bool reads_tree =
         strcmp (route->method, "GET") == 0 && route->address[strlen (route->address) - 1] == '/';
@@ -158,7 +112,7 @@ static void s_run_in_turn (console_call_t *call, const s_route_t *route)
 static void s_answer_route (console_call_t *call)
 {
     const char *rest;
-    const s_route_t *route = s_find_route (call, &rest);
+    const console_route_t *route = s_find_route (call, &rest);
     if (!route) {
         return;
     }

@@ -7,6 +7,18 @@
 #include "dtkv/client/dt_client_queue.h"
 #include "dtkv/console/console_call.h"
 
+typedef struct {
+    const char *method;
+    const char *address; // If it ends with a slash, the path of a key follows.
+    void (*run) (console_call_t *call);
+} console_route_t;
+
+// The routes, by subject. Each table ends with a row of zeros.
+extern const console_route_t console_routes_keys[];
+extern const console_route_t console_routes_documents[];
+extern const console_route_t console_routes_topics[];
+extern const console_route_t console_routes_cluster[];
+
 // /v1/keys/
 void console_keys_get (console_call_t *self);
 void console_keys_put (console_call_t *self);

@@ -16,6 +16,14 @@ endforeach ()
 
 set_tests_properties (e2e_debian PROPERTIES TIMEOUT 600)
 
+# The HTTP API, and the console's page in a browser.
+file (GLOB files CONFIGURE_DEPENDS test_http_*.py test_page_*.py)
+foreach (file IN LISTS files)
+    string (REGEX REPLACE ".*/test_(.*)[.]py$" "e2e_\\1" name ${file})
+    add_test (NAME ${name} COMMAND /usr/bin/python3 -B ${file} ${CMAKE_BINARY_DIR})
+    set_tests_properties (${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+endforeach ()
+
 # These speak the protocol themselves, with Debian's pyzmq and msgpack.
 foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests faults limits lock mounts node_set python_demo replicas rights security strangers temporary watch
               lineage rules_unknown
@@ -136,7 +144,7 @@ foreach (script IN LISTS scripts)
 endforeach ()
 
 dt_schedule ("^script_bench" LABEL extended ALONE)
-dt_schedule ("^e2e_(alarms|debian|hidden_group_damage|metrics_promtool|package|page)$" LABEL extended)
+dt_schedule ("^e2e_(alarms|debian|hidden_group_damage|metrics_promtool|package|page.*|http_examples)$" LABEL extended)
 dt_schedule ("^e2e_(cluster|faults|groups|lock)$" COST 100)
 dt_schedule ("^e2e_(access|audit|backup|bad_input|debian|import_export|key_changes|page|power_cut)$" COST 30)
 dt_schedule ("^e2e_(quota|quota_mounts|rights|rules_unknown|salvage|security|start_stop)$" COST 30)

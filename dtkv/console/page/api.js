@@ -44,7 +44,7 @@ function withKey(headers = {}) {
 export async function ask(method, path, { body, headers, signal } = {}) {
   let answer;
   try {
-    answer = await fetch(`/v1/${path}`, { method, body, signal, headers: withKey(headers) });
+    answer = await fetch(`v1/${path}`, { method, body, signal, headers: withKey(headers) });
   } catch (error) {
     if (signal?.aborted) throw error;
     throw new Refusal(0, {

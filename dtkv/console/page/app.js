@@ -5,7 +5,8 @@ import { showChanges } from './changes.js';
 import { showCluster } from './cluster.js';
 import { h } from './dom.js';
 import { showKeys } from './keys.js';
-import { showLocks, showQuotas, showSessions, showSlow, showUsage } from './lists.js';
+import { showLocks, showQuotas, showSessions, showUsage } from './lists.js';
+import { showSlow } from './slow.js';
 import { showTopics } from './topics.js';
 
 /** @type {Record<string, [string, (path: string, signal: AbortSignal) => Promise<HTMLElement>]>} */
