@@ -13,11 +13,25 @@ export class Refusal extends Error {
   }
 }
 
+/** Whether a request failed because the node or its quorum is away, so that a retry may help. @param {any} error */
+export const isOutage = (error) =>
+  error?.name === 'TimeoutError' || [0, 502, 503, 504].includes(error?.status);
+
 export const key = {
   /** Called when the node wants a client key, whichever request found that out. @type {(refusal: Refusal) => void} */
   needed: () => {},
   known: () => sessionStorage.getItem(KEY) !== null,
   forget: () => sessionStorage.removeItem(KEY),
+  /** Whether the user signed in with a token. A key file in base64 never has an underscore. */
+  isToken: () => sessionStorage.getItem(KEY)?.startsWith('dtt_') ?? false,
+  /** Keep a token until the tab is closed. @param {string} text as it was pasted */
+  takeToken(text) {
+    const token = text.trim().replace(/^Bearer\s+/i, '');
+    if (!/^dtt_[!-~]{1,4096}$/.test(token)) {
+      throw new Error('This is not a token: a token begins with "dtt_" and contains no spaces.');
+    }
+    sessionStorage.setItem(KEY, token);
+  },
   /** Keep a client's key file until the tab is closed. @param {File} file */
   async take(file) {
     if (file.size > 65536) {
@@ -31,7 +45,9 @@ export const key = {
 /** @param {Record<string, string>} [headers] */
 function withKey(headers = {}) {
   const kept = sessionStorage.getItem(KEY);
-  return kept === null ? headers : { ...headers, Authorization: `Bearer ${kept}` };
+  // Another site's page cannot send this header, so it shows where a request comes from.
+  const all = { ...headers, 'X-Requested-With': 'console' };
+  return kept === null ? all : { ...all, Authorization: `Bearer ${kept}` };
 }
 
 /**

@@ -63,7 +63,7 @@ async function show() {
     if (link.textContent === title) link.setAttribute('aria-current', 'page');
     else link.removeAttribute('aria-current');
   }
-  who.hidden = !key.known();
+  /** @type {HTMLElement} */ (who.parentElement).hidden = !key.known();
   main.setAttribute('aria-busy', 'true');
   /** @type {any} */
   let content;

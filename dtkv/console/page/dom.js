@@ -29,6 +29,24 @@ export function h(what, properties = {}, ...children) {
   return element;
 }
 
+/** An SVG element. @param {string} tag @param {Record<string, string | number>} attributes @param {...Element} children */
+export function svg(tag, attributes, ...children) {
+  const element = document.createElementNS('http://www.w3.org/2000/svg', tag);
+  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));
+  element.append(...children);
+  return element;
+}
+
+/** A line drawing that decorates a text. @param {string} d an SVG path in a square of 16 units */
+export const icon = (d) =>
+  svg('svg', { class: 'icon', viewBox: '0 0 16 16', 'aria-hidden': 'true' }, svg('path', { d }));
+
+/** A short state in a colored pill. @param {string} text @param {'good' | 'warn' | 'bad' | 'info' | ''} [tone] */
+export const badge = (text, tone = '') => h(`span.badge${tone && `.${tone}`}`, {}, text);
+
+/** What stands in place of an empty list. @param {string} title @param {...any} advice */
+export const blank = (title, ...advice) => h('div.blank.empty', {}, h('strong', {}, title), advice);
+
 /** A text of the store, kept apart from what stands around it whatever its direction. @param {string} text */
 export const stored = (text) => h('bdi', {}, visible(text));
 
