@@ -11,7 +11,7 @@ if (PROJECT_IS_TOP_LEVEL)
     set (needed REQUIRED)
 endif ()
 foreach (package CZMQ:libczmq URING:liburing JANSSON:jansson MICROHTTPD:libmicrohttpd EDIT:libedit ZLIB:zlib
-                 YAML:yaml-0.1 PCRE2:libpcre2-8 YAJL:yajl)
+                 YAML:yaml-0.1 PCRE2:libpcre2-8 YAJL:yajl GNUTLS:gnutls)
     if (NOT DT_CLIENT_ONLY)
         string (REPLACE ":" ";" package ${package})
         list (GET package 0 name)

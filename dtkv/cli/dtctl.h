@@ -264,6 +264,7 @@ int dtctl_watch_list (dtctl_t *self);
 int dtctl_slow (dtctl_t *self);
 int dtctl_show_usage (dtctl_t *self);
 int dtctl_limit (dtctl_t *self);
+int dtctl_token (dtctl_t *self);
 int dtctl_debug (dtctl_t *self);
 
 // apply, diff --file and export --format.

@@ -1,5 +1,6 @@
 #include "dtkv/console/console.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
@@ -10,7 +11,7 @@
 #include "dtkv/console/console_write_headers.h"
 
 enum {
-    CONNECTIONS_MAX = 256,
+    CONNECTIONS_BESIDE_WATCHES = 224,
     SILENCE_S = 30,
     HEAD_BYTES_MAX = 64 * 1024, // the longest name, with each byte as %NN, would take 96 KiB
     BODY_BYTES_MAX = 4 * 1024 * 1024,
@@ -27,6 +28,7 @@ struct console {
     pthread_mutex_t encoding; // See console_call_t.
     console_seen_t seen;
     console_seen_t overview;
+    http_tls_t *tls; // NULL: plain HTTP.
     http_server_t *server;
 };
 
@@ -79,21 +81,25 @@ static const console_route_t *s_find_route (console_call_t *call, const char **r
     return NULL;
 }
 
-static void s_run_with_client (console_call_t *call, const console_route_t *route)
+// Set call->client, or answer why the caller has none.
+static bool s_authenticate (console_call_t *call)
 {
     char error[CONSOLE_ERROR_BYTES] = "";
-    int code =
-        console_clients_take (call->clients, http_request_header (call->request, "Authorization"),
-                              NULL, &call->client, error);
+    const char *authorization = http_request_header (call->request, "Authorization");
+    int code = console_clients_take (call->clients, authorization, NULL, &call->client, error);
+    if (code == DT_SUCCESS && console_clients_expiry (call->clients, call->client) > 0 &&
+        console_credential_is_revoked (call->client)) {
+        console_clients_give_back (call->clients, call->client);
+        snprintf (error, sizeof error, CONSOLE_REVOKED_TEXT);
+        code = DT_DENIED;
+    }
     if (code == DT_DENIED || code == DT_INVALID) {
         http_answer_header (call->answer, "WWW-Authenticate", "Bearer");
         console_refuse (call, 401, DT_DENIED, "%s", error);
     } else if (code != DT_SUCCESS) {
         console_refuse (call, 503, code, "%s", error);
-    } else {
-        route->run (call);
-        console_clients_give_back (call->clients, call->client);
     }
+    return code == DT_SUCCESS;
 }
 
 // A request holds several copies of its values while it runs, so all connections at once would take
@@ -103,10 +109,14 @@ static void s_run_in_turn (console_call_t *call, const console_route_t *route)
     const bool reads_tree =
         strcmp (route->method, "GET") == 0 && route->address[strlen (route->address) - 1] == '/';
     const bool needs_turn = reads_tree || call->request->body.bytes > SHORT_BODY_BYTES;
+    if (!s_authenticate (call)) {
+        return;
+    }
     if (!needs_turn || console_call_take_turn (call)) {
-        s_run_with_client (call, route);
+        route->run (call);
         console_call_leave_turn (call);
     }
+    console_clients_give_back (call->clients, call->client);
 }
 
 static void s_answer_route (console_call_t *call)
@@ -166,9 +176,32 @@ static void s_answer_page (console_call_t *call)
 
 // --- requests ------------------------------------------------------------------------------------
 
-static void s_answer (void *argument, const http_request_t *request, http_answer_t *answer)
+// What follows the prefix in a URL, or the whole URL if a proxy has removed the prefix already.
+static const char *s_skip_prefix (const char *target, const char *prefix)
+{
+    const size_t bytes = strlen (prefix);
+    const bool has_prefix =
+        strncmp (target, prefix, bytes) == 0 && (!target[bytes] || target[bytes] == '/');
+    return has_prefix ? target + bytes : target;
+}
+
+// The page uses relative URLs, so its own URL must end with a slash.
+static void s_lead_to_page (console_call_t *call, const char *prefix)
+{
+    dt_buffer_t place = {0};
+    dt_buffer_printf (&place, "%s/%c", prefix, 0);
+    http_answer_header (call->answer, "Location", (char *) place.data);
+    console_answer_empty (call, 307);
+    dt_buffer_deinit (&place);
+}
+
+static void s_answer (void *argument, const http_request_t *received, http_answer_t *answer)
 {
     console_t *self = argument;
+    const console_options_t *options = console_clients_options (self->clients);
+    http_request_t unprefixed = *received;
+    unprefixed.target = s_skip_prefix (received->target, options->prefix);
+    const http_request_t *request = &unprefixed;
     console_call_t call = {.env = self->env,
                            .clients = self->clients,
                            .watches = &self->watches,
@@ -185,7 +218,11 @@ static void s_answer (void *argument, const http_request_t *request, http_answer
     call.condition.none_match = http_request_header_list (request, "If-None-Match", &none_match);
     const console_guard_t guard = {.host = http_request_header (request, "Host"),
                                    .origin = http_request_header (request, "Origin"),
-                                   .site = http_request_header (request, "Sec-Fetch-Site")};
+                                   .site = http_request_header (request, "Sec-Fetch-Site"),
+                                   .has_own_header =
+                                       http_request_header (request, "X-Requested-With") != NULL,
+                                   .is_tls = self->tls != NULL,
+                                   .hosts = options->hosts};
     bool reads = strcmp (request->method, "GET") == 0 || strcmp (request->method, "HEAD") == 0;
     bool page = reads && strncmp (request->target, "/v1/", 4) != 0;
     const char *why = console_guard_refuse (&guard, page);
@@ -196,6 +233,8 @@ static void s_answer (void *argument, const http_request_t *request, http_answer
         console_refuse (&call, 400, DT_INVALID, "%s", request->malformed);
     } else if (why) {
         console_refuse (&call, 403, DT_DENIED, "%s", why);
+    } else if (page && !*request->target) {
+        s_lead_to_page (&call, options->prefix);
     } else if (page) {
         s_answer_page (&call);
     } else {
@@ -212,6 +251,7 @@ static void s_answer (void *argument, const http_request_t *request, http_answer
 static void s_free (console_t *self)
 {
     console_clients_destroy (&self->clients);
+    http_tls_destroy (&self->tls);
     sem_destroy (&self->turns);
     pthread_mutex_destroy (&self->encoding);
     pthread_mutex_destroy (&self->seen.lock);
@@ -225,29 +265,44 @@ int console_start (console_t **self_p, const console_options_t *options, const d
 {
     console_t *self = dt_zalloc (1, sizeof *self);
     self->env = env;
-    self->clients = console_clients_new (options->node, options->needs_key, options->plain, env);
+    self->clients = console_clients_new (options, env);
     sem_init (&self->turns, 0, CONSOLE_TURNS);
     pthread_mutex_init (&self->encoding, NULL);
     pthread_mutex_init (&self->seen.lock, NULL);
     pthread_mutex_init (&self->overview.lock, NULL);
-    int rc = http_server_start (&self->server,
-                                &(http_options_t){.what = "console",
-                                                  .endpoint = options->endpoint,
-                                                  .patient = true,
-                                                  .connections_max = CONNECTIONS_MAX,
-                                                  .silence_s = SILENCE_S,
-                                                  .head_bytes_max = HEAD_BYTES_MAX,
-                                                  .body_bytes_max = BODY_BYTES_MAX,
-                                                  .handler = s_answer,
-                                                  .argument = self},
-                                env);
+    char why[HTTP_TLS_WHY_BYTES];
+    int rc = *options->tls.certificate ? http_tls_new (&self->tls, &options->tls, env, why) : 0;
+    if (rc != 0) {
+        dt_log_error (env, "http", "%s", why);
+        s_free (self);
+        return rc;
+    }
+    rc = http_server_start (
+        &self->server,
+        &(http_options_t){.what = "console",
+                          .endpoint = options->endpoint,
+                          .patient = true,
+                          .connections_max = CONNECTIONS_BESIDE_WATCHES + options->watches_max,
+                          .silence_s = SILENCE_S,
+                          .head_bytes_max = HEAD_BYTES_MAX,
+                          .body_bytes_max = BODY_BYTES_MAX,
+                          .handler = s_answer,
+                          .argument = self,
+                          .tls = self->tls},
+        env);
     if (rc != 0) {
         s_free (self);
         return rc;
     }
-    dt_log_info (env, "http", "console at http://%s/", http_server_address (self->server));
+    dt_log_info (env, "http", "console at %s://%s%s/", self->tls ? "https" : "http",
+                 http_server_address (self->server), options->prefix);
     *self_p = self;
     return 0;
+}
+
+void console_set_cluster_keys (console_t *self, const curve_keyring_t *keys)
+{
+    console_clients_set_keys (self->clients, keys);
 }
 
 void console_stop (console_t **self_p)

@@ -3,13 +3,11 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 
-#include "base/dt_base64.h"
 #include "base/dt_memory.h"
 
 enum {
-    CLIENTS_MAX = 64,
+    CLIENTS_BESIDE_WATCHES = 32,
     CONNECT_MS = 2000,
     CONNECT_TO_NODE_MS = 1000, // that may be dead
     ANSWER_MS = 5000,
@@ -22,29 +20,44 @@ typedef struct {
     uint64_t number;     // of the client
     dt_buffer_t key;     // endpoint of a single node, zero, text of the key's file
     unsigned users;
-    int64_t used_ns; // last time
+    int64_t used_ns;     // last time
+    uint64_t expires_ms; // Of its token, or 0.
 } s_place_t;
 
 struct console_clients {
     const dt_env_t *env;
+    console_options_t options;
     char *endpoint;
-    bool needs_key;
-    const plain_access_t *plain; // Borrowed; may be NULL.
     pthread_mutex_t lock;
+    curve_keyring_t cluster_keys;
     uint64_t opened; // clients so far
-    s_place_t places[CLIENTS_MAX];
+    size_t places_count;
+    s_place_t places[];
 };
 
-console_clients_t *console_clients_new (const char *endpoint, bool needs_key,
-                                        const plain_access_t *plain, const dt_env_t *env)
+console_clients_t *console_clients_new (const console_options_t *options, const dt_env_t *env)
 {
-    console_clients_t *self = dt_zalloc (1, sizeof *self);
+    const size_t count =
+        CLIENTS_BESIDE_WATCHES + (options->watches_max > 32 ? options->watches_max : 32);
+    console_clients_t *self = dt_zalloc (1, sizeof *self + count * sizeof *self->places);
     self->env = env;
-    self->endpoint = dt_strdup (endpoint);
-    self->needs_key = needs_key;
-    self->plain = plain;
+    self->options = *options;
+    self->options.node = self->endpoint = dt_strdup (options->node);
+    self->places_count = count;
     pthread_mutex_init (&self->lock, NULL);
     return self;
+}
+
+const console_options_t *console_clients_options (const console_clients_t *self)
+{
+    return &self->options;
+}
+
+void console_clients_set_keys (console_clients_t *self, const curve_keyring_t *keys)
+{
+    pthread_mutex_lock (&self->lock);
+    self->cluster_keys = *keys;
+    pthread_mutex_unlock (&self->lock);
 }
 
 static void s_wipe (dt_buffer_t *key)
@@ -69,33 +82,33 @@ void console_clients_destroy (console_clients_t **self_p)
     console_clients_t *self = *self_p;
     *self_p = NULL;
     if (self) {
-        for (size_t i = 0; i < CLIENTS_MAX; i++) {
+        for (size_t i = 0; i < self->places_count; i++) {
             dt_client_t *client = s_clear (&self->places[i]);
             dt_client_close (&client);
         }
         pthread_mutex_destroy (&self->lock);
+        curve_wipe (&self->cluster_keys, sizeof self->cluster_keys);
         free (self->endpoint);
         free (self);
     }
 }
 
-// Append the text of a key's file, from "Bearer BASE64".
-static bool s_read_key (const char *authorization, dt_buffer_t *key)
+static bool s_read_credential (console_clients_t *self, const char *authorization,
+                               console_credential_t *credential, char error[CONSOLE_ERROR_BYTES])
 {
-    static const char scheme[] = "Bearer ";
-    size_t skipped = sizeof scheme - 1;
-    if (!authorization || strncasecmp (authorization, scheme, skipped) != 0) {
-        return false;
-    }
-    authorization += skipped + strspn (authorization + skipped, " ");
-    size_t bytes = strcspn (authorization, " ");
-    return bytes > 0 && dt_base64_read (key, authorization, bytes) == 0;
+    pthread_mutex_lock (&self->lock);
+    curve_keyring_t keys = self->cluster_keys;
+    pthread_mutex_unlock (&self->lock);
+    const bool is_read = console_credential_read (credential, authorization, &keys,
+                                                  self->env->wall_ms (self->env), error);
+    curve_wipe (&keys, sizeof keys);
+    return is_read;
 }
 
 // The client of a key, if it is open; with it goes one use. Under the lock.
 static dt_client_t *s_find (console_clients_t *self, const dt_buffer_t *key)
 {
-    for (size_t i = 0; i < CLIENTS_MAX; i++) {
+    for (size_t i = 0; i < self->places_count; i++) {
         s_place_t *place = &self->places[i];
         if (place->client && place->key.bytes == key->bytes &&
             memcmp (place->key.data, key->data, key->bytes) == 0) {
@@ -110,7 +123,7 @@ static dt_client_t *s_find (console_clients_t *self, const dt_buffer_t *key)
 static s_place_t *s_make_room (console_clients_t *self)
 {
     s_place_t *room = NULL;
-    for (size_t i = 0; i < CLIENTS_MAX; i++) {
+    for (size_t i = 0; i < self->places_count; i++) {
         s_place_t *place = &self->places[i];
         if (!place->client) {
             return place;
@@ -125,7 +138,7 @@ static s_place_t *s_make_room (console_clients_t *self)
 // Keep a client that was just opened, unless another thread was quicker. Returns the one to use, NULL
 // if there is no room, and the one to close.
 static dt_client_t *s_keep (console_clients_t *self, dt_client_t *client, dt_buffer_t *key,
-                            dt_client_t **to_close)
+                            uint64_t expires_ms, dt_client_t **to_close)
 {
     pthread_mutex_lock (&self->lock);
     dt_client_t *found = s_find (self, key);
@@ -133,7 +146,11 @@ static dt_client_t *s_keep (console_clients_t *self, dt_client_t *client, dt_buf
     *to_close = client;
     if (room) {
         *to_close = s_clear (room);
-        *room = (s_place_t){.client = client, .number = ++self->opened, .key = *key, .users = 1};
+        *room = (s_place_t){.client = client,
+                            .number = ++self->opened,
+                            .key = *key,
+                            .users = 1,
+                            .expires_ms = expires_ms};
         *key = (dt_buffer_t){0};
         found = client;
     }
@@ -165,11 +182,14 @@ int console_clients_take (console_clients_t *self, const char *authorization, co
     dt_buffer_t key = {0};
     endpoint = endpoint ? endpoint : "";
     dt_buffer_append (&key, endpoint, strlen (endpoint) + 1);
-    bool is_plain = !authorization && self->plain && atomic_load (&self->plain->clients.is_allowed);
-    if (self->needs_key && !is_plain && !s_read_key (authorization, &key)) {
-        snprintf (error, CONSOLE_ERROR_BYTES,
-                  "a key is needed: send the client key file, base64-encoded, in the header "
-                  "Authorization: Bearer");
+    const plain_access_t *plain = self->options.plain;
+    bool is_plain = !authorization && plain && atomic_load (&plain->clients.is_allowed);
+    console_credential_t credential = {0};
+    const bool is_known = !self->options.needs_key || is_plain ||
+                          s_read_credential (self, authorization, &credential, error);
+    dt_buffer_append (&key, credential.key_file.data, credential.key_file.bytes);
+    console_credential_deinit (&credential);
+    if (!is_known) {
         s_wipe (&key);
         return DT_DENIED;
     }
@@ -180,36 +200,51 @@ int console_clients_take (console_clients_t *self, const char *authorization, co
     if (!*client) {
         dt_client_t *opened = NULL;
         code = s_open (self, &key, &opened, error);
+        if (code == DT_DENIED && credential.expires_ms > 0) {
+            snprintf (error, CONSOLE_ERROR_BYTES, CONSOLE_REVOKED_TEXT);
+        }
         if (code == DT_SUCCESS) {
             dt_client_t *to_close;
-            *client = s_keep (self, opened, &key, &to_close);
+            *client = s_keep (self, opened, &key, credential.expires_ms, &to_close);
             dt_client_close (&to_close);
         }
     }
     s_wipe (&key);
     if (code == DT_SUCCESS && !*client) {
         snprintf (error, CONSOLE_ERROR_BYTES,
-                  "all %d connections from the console to the cluster are in use; try again later",
-                  CLIENTS_MAX);
+                  "all %zu connections from the console to the cluster are in use; try again later",
+                  self->places_count);
         return DT_BUSY;
     }
     return code;
 }
 
-int console_clients_open (const console_clients_t *self, const char *authorization,
+int console_clients_open (console_clients_t *self, const char *authorization,
                           const dt_client_options_t *options, dt_client_t **client)
 {
-    if (!self->needs_key) {
+    if (!self->options.needs_key) {
         return dt_client_open (client, options, NULL, 0);
     }
-    dt_buffer_t key = {0};
+    console_credential_t credential;
+    const dt_buffer_t *key = &credential.key_file;
     char error[CONSOLE_ERROR_BYTES];
-    int code = s_read_key (authorization, &key)
-                   ? dt_client_open_with_key (client, options, dt_bytes (key.data, key.bytes),
+    int code = s_read_credential (self, authorization, &credential, error)
+                   ? dt_client_open_with_key (client, options, dt_bytes (key->data, key->bytes),
                                               error, sizeof error)
                    : DT_DENIED;
-    s_wipe (&key);
+    console_credential_deinit (&credential);
     return code;
+}
+
+uint64_t console_clients_expiry (console_clients_t *self, const dt_client_t *client)
+{
+    uint64_t expires_ms = 0;
+    pthread_mutex_lock (&self->lock);
+    for (size_t i = 0; i < self->places_count; i++) {
+        expires_ms = self->places[i].client == client ? self->places[i].expires_ms : expires_ms;
+    }
+    pthread_mutex_unlock (&self->lock);
+    return expires_ms;
 }
 
 const char *console_clients_endpoint (const console_clients_t *self)
@@ -221,7 +256,7 @@ uint64_t console_clients_number (console_clients_t *self, const dt_client_t *cli
 {
     uint64_t number = 0;
     pthread_mutex_lock (&self->lock);
-    for (size_t i = 0; i < CLIENTS_MAX; i++) {
+    for (size_t i = 0; i < self->places_count; i++) {
         number = self->places[i].client == client ? self->places[i].number : number;
     }
     pthread_mutex_unlock (&self->lock);
@@ -231,7 +266,7 @@ uint64_t console_clients_number (console_clients_t *self, const dt_client_t *cli
 dt_client_t *console_clients_share (console_clients_t *self, dt_client_t *client)
 {
     pthread_mutex_lock (&self->lock);
-    for (size_t i = 0; i < CLIENTS_MAX; i++) {
+    for (size_t i = 0; i < self->places_count; i++) {
         self->places[i].users += self->places[i].client == client;
     }
     pthread_mutex_unlock (&self->lock);
@@ -241,19 +276,18 @@ dt_client_t *console_clients_share (console_clients_t *self, dt_client_t *client
 void console_clients_give_back (console_clients_t *self, dt_client_t *client)
 {
     int64_t now_ns = self->env->now_ns (self->env);
-    dt_client_t *idle[CLIENTS_MAX] = {0};
+    dt_client_t *idle = NULL; // Each request closes at most one.
     pthread_mutex_lock (&self->lock);
-    for (size_t i = 0; i < CLIENTS_MAX; i++) {
+    for (size_t i = 0; i < self->places_count; i++) {
         s_place_t *place = &self->places[i];
         if (place->client == client) {
             place->users--;
             place->used_ns = now_ns;
-        } else if (place->client && place->users == 0 && now_ns - place->used_ns > IDLE_NS) {
-            idle[i] = s_clear (place);
+        } else if (!idle && place->client && place->users == 0 &&
+                   now_ns - place->used_ns > IDLE_NS) {
+            idle = s_clear (place);
         }
     }
     pthread_mutex_unlock (&self->lock);
-    for (size_t i = 0; i < CLIENTS_MAX; i++) {
-        dt_client_close (&idle[i]);
-    }
+    dt_client_close (&idle);
 }

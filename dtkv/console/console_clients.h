@@ -8,16 +8,18 @@
 
 #include "base/dt_env.h"
 #include "dtkv/client/dt_client.h"
-#include "transport/security/plain_access.h"
-
-enum { CONSOLE_ERROR_BYTES = 512 };
+#include "dtkv/console/console.h"
+#include "dtkv/console/console_credential.h"
 
 typedef struct console_clients console_clients_t;
 
-// endpoint: of the node, as it is reached from here. needs_key: it takes no client without one,
-// unless `plain` (borrowed; may be NULL) allows that.
-console_clients_t *console_clients_new (const char *endpoint, bool needs_key,
-                                        const plain_access_t *plain, const dt_env_t *env);
+// The options are copied, together with the text of `node`.
+console_clients_t *console_clients_new (const console_options_t *options, const dt_env_t *env);
+
+const console_options_t *console_clients_options (const console_clients_t *self);
+
+// See console_set_cluster_keys.
+void console_clients_set_keys (console_clients_t *self, const curve_keyring_t *keys);
 
 // Nobody may have a client any more. Accepts NULL.
 void console_clients_destroy (console_clients_t **self_p);
@@ -30,7 +32,7 @@ int console_clients_take (console_clients_t *self, const char *authorization, co
 
 // Open a client that is not shared, with the key in this header Authorization. The caller closes it.
 // Any thread. Returns a code.
-int console_clients_open (const console_clients_t *self, const char *authorization,
+int console_clients_open (console_clients_t *self, const char *authorization,
                           const dt_client_options_t *options, dt_client_t **client);
 
 // The endpoint of the console's own node.
@@ -38,6 +40,9 @@ const char *console_clients_endpoint (const console_clients_t *self);
 
 // A number that no other client has or will have.
 uint64_t console_clients_number (console_clients_t *self, const dt_client_t *client);
+// When the token of a borrowed client expires, in ms since 1970; 0 if it has no token.
+uint64_t console_clients_expiry (console_clients_t *self, const dt_client_t *client);
+
 // Borrow it once more, for something that outlives the request. Returns the client.
 dt_client_t *console_clients_share (console_clients_t *self, dt_client_t *client);
 

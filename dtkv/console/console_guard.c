@@ -25,16 +25,32 @@ static bool s_is_here (const char *host)
            (v4 && name[end] == 0 && parts[0] == 127);
 }
 
+static bool s_is_listed (const char *host, const char *names)
+{
+    const size_t host_bytes = strcspn (host, ":");
+    while (names && *names) {
+        const size_t bytes = strcspn (names, ", ");
+        if (bytes > 0 && bytes == host_bytes && strncasecmp (host, names, bytes) == 0) {
+            return true;
+        }
+        names += bytes + (names[bytes] != 0);
+    }
+    return false;
+}
+
 const char *console_guard_refuse (const console_guard_t *self, bool page)
 {
-    static const char scheme[] = "http://";
-    size_t skipped = sizeof scheme - 1;
-    if (self->host && !s_is_here (self->host)) {
-        return "use localhost or 127.0.0.1 as the host; other names are refused to prevent DNS "
-               "rebinding";
+    const char *scheme = self->is_tls ? "https://" : "http://";
+    size_t skipped = strlen (scheme);
+    if (self->host && !self->is_tls && !s_is_here (self->host) &&
+        !s_is_listed (self->host, self->hosts)) {
+        return "use localhost or 127.0.0.1 as the host, or add the name to the setting "
+               "console-hosts; other names are refused to prevent DNS rebinding";
     }
-    if (self->origin && (!self->host || strncmp (self->origin, scheme, skipped) != 0 ||
-                         strcasecmp (self->origin + skipped, self->host) != 0)) {
+    // Browsers send Origin for the page's own scripts too, and those files are no secret.
+    if (self->origin && !page && !self->has_own_header &&
+        (!self->host || strncmp (self->origin, scheme, skipped) != 0 ||
+         strcasecmp (self->origin + skipped, self->host) != 0)) {
         return "cross-site requests are not allowed";
     }
     if (!page && self->site && strcmp (self->site, "same-origin") != 0 &&

@@ -13,6 +13,11 @@ typedef struct {
     const char *host;   // Host
     const char *origin; // Origin
     const char *site;   // Sec-Fetch-Site
+    // X-Requested-With was sent. A browser lets another site's page add a header only if the server has
+    // allowed it (CORS), which the console never does. So the page is ours, whatever a proxy did to Host.
+    bool has_own_header;
+    bool is_tls; // Any Host is accepted, because a browser has checked it against the certificate.
+    const char *hosts; // Further names for Host, with commas between them; may be NULL.
 } console_guard_t;
 
 // Why a request is refused, in static words; NULL: it is not. `page`: it asks for the page itself, to

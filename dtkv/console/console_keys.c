@@ -16,7 +16,7 @@ enum { TRIES_MAX = 16 }; // of a write whose key changes between look and write
 static void s_lead_to_directory (console_call_t *self)
 {
     dt_buffer_t place = {0};
-    dt_buffer_printf (&place, "/v1/keys/");
+    dt_buffer_printf (&place, "%s/v1/keys/", console_clients_options (self->clients)->prefix);
     console_path_write (&place, self->path.data, self->path.bytes);
     dt_buffer_append (&place, "/", 2);
     http_answer_header (self->answer, "Location", (char *) place.data);

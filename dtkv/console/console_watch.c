@@ -13,7 +13,6 @@
 #include "dtkv/console/console_routes.h"
 
 enum {
-    WATCHES_MAX = 32,
     WINDOW_BYTES = 256 * 1024,
     QUIET_S = 10, // then it says that it is still there
 };
@@ -24,6 +23,8 @@ typedef struct {
     atomic_uint *watches;
     pthread_mutex_t *encoding; // Borrowed; see console_call_t.
     dt_client_t *client;
+    uint64_t expires_ms; // Of the caller's token, or 0.
+    int64_t checked_ns;  // When the token was last found not to be revoked.
     dt_watch_t *watch;
     dt_buffer_t path;
     uint32_t group;   // where the path lives
@@ -176,11 +177,34 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
 
 // --- the stream ----------------------------------------------------------------------------------
 
+// Why the caller's token is no longer valid, or NULL.
+static const char *s_check_token (s_stream_t *self)
+{
+    if (self->expires_ms == 0) {
+        return NULL;
+    }
+    if ((uint64_t) self->env->wall_ms (self->env) >= self->expires_ms) {
+        return "the token has expired; resume the watch with a new one";
+    }
+    const int64_t now_ns = self->env->now_ns (self->env);
+    if (now_ns - self->checked_ns < INT64_C (2000000000)) {
+        return NULL;
+    }
+    self->checked_ns = now_ns;
+    return console_credential_is_revoked (self->client) ? "the token has been revoked" : NULL;
+}
+
 static bool s_next (void *argument, uint32_t wait_ms, dt_buffer_t *piece)
 {
     s_stream_t *self = argument;
     dt_watch_event_t event;
     int code = dt_watch_next (self->watch, wait_ms, &event);
+    const char *why = s_check_token (self);
+    if (why) {
+        s_say (self, "ended", console_json_error (DT_DENIED, DT_OUTCOME_NOT_DONE, dt_text (why)),
+               piece);
+        return false;
+    }
     bool goes_on = code == DT_SUCCESS ? s_tell (self, &event, piece) : code == DT_TIMEOUT;
     int64_t now_ns = self->env->now_ns (self->env);
     if (piece->bytes == 0 && now_ns - self->spoke_ns > QUIET_S * INT64_C (1000000000)) {
@@ -261,19 +285,23 @@ void console_watch (console_call_t *call)
         !s_read_id (call, &group, &options.after_index)) {
         return;
     }
-    if (atomic_fetch_add (call->watches, 1) >= WATCHES_MAX) {
+    const unsigned watches_max = console_clients_options (call->clients)->watches_max;
+    if (atomic_fetch_add (call->watches, 1) >= watches_max) {
         atomic_fetch_sub (call->watches, 1);
-        console_refuse (call, 503, DT_TOO_MANY_WATCHES,
-                        "the console already has %d open watches, which is its limit", WATCHES_MAX);
+        console_refuse (
+            call, 503, DT_TOO_MANY_WATCHES,
+            "the console already has %u open watches, which is its limit (console-watches-max)",
+            watches_max);
         return;
     }
     s_stream_t *self = dt_zalloc (1, sizeof *self);
     self->env = call->env;
-    self->spoke_ns = call->env->now_ns (call->env);
+    self->spoke_ns = self->checked_ns = call->env->now_ns (call->env);
     self->clients = call->clients;
     self->watches = call->watches;
     self->encoding = call->encoding;
     self->client = console_clients_share (call->clients, call->client);
+    self->expires_ms = console_clients_expiry (call->clients, call->client);
     self->path = call->path;
     call->path = (dt_buffer_t){0};
     self->names = names;
@@ -291,6 +319,7 @@ void console_watch (console_call_t *call)
     if (missed) {
         s_miss (self, options.after_index, DT_SUCCESS, &call->answer->body);
     }
+    http_answer_header (call->answer, "X-Accel-Buffering", "no"); // nginx would hold events back.
     call->answer->status = 200;
     call->answer->type = "text/event-stream";
     call->answer->stream = s_next;

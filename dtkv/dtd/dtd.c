@@ -14,15 +14,14 @@
 #include "base/dt_error.h"
 #include "base/dt_heap_posix.h"
 #include "base/dt_streams_posix.h"
-#include "dtkv/console/console.h"
 #include "dtkv/dtd/dtd_backup.h"
 #include "dtkv/dtd/dtd_config.h"
+#include "dtkv/dtd/dtd_console.h"
 #include "dtkv/dtd/dtd_gate.h"
 #include "dtkv/dtd/dtd_log.h"
 #include "dtkv/dtd/dtd_metrics.h"
 #include "dtkv/dtd/dtd_notify.h"
 #include "dtkv/dtd/dtd_pid_file.h"
-#include "dtkv/dtd/dtd_reach.h"
 #include "dtkv/dtd/dtd_report.h"
 #include "dtkv/dtd/dtd_settings.h"
 #include "dtkv/node/node.h"
@@ -107,6 +106,8 @@ static void s_read_keys (dtd_t *self)
     node_complaint_t why;
     if (node_read_keys (self->node, &why) != 0) {
         dt_log_error (&self->env, "dtd", "%s; the node keeps its current cluster key", why.text);
+    } else {
+        dtd_console_read_keys (self->console, &self->config.node, &self->env);
     }
 }
 
@@ -238,20 +239,6 @@ static void s_block_signals (dtd_t *self)
     pthread_sigmask (SIG_BLOCK, &blocked, NULL);
 }
 
-// A node whose console has no port serves all the same: the log says it.
-static int s_start_console (dtd_t *self)
-{
-    char node[DTD_REACH_BYTES];
-    dtd_reach (node_endpoint (self->node), node);
-    int rc = console_start (&self->console,
-                            &(console_options_t){.endpoint = self->config.node.console,
-                                                 .node = node,
-                                                 .needs_key = *self->config.node.cluster_key != 0,
-                                                 .plain = node_measures (self->node)->plain},
-                            &self->env);
-    return rc == DT_ERR_IN_USE ? 0 : rc;
-}
-
 static int s_run (dtd_t *self)
 {
     s_block_signals (self);
@@ -268,6 +255,7 @@ static int s_run (dtd_t *self)
     node_complaint_t complaint;
     dtd_backup_recipients_t recipients;
     rc = dtd_backup_config_check (&self->config.node, &recipients, &complaint);
+    rc = rc ? rc : dtd_console_check (&self->config.node, &complaint);
     rc = rc ? rc : node_seed_resolve (&self->config.node, &self->env, &complaint);
     if (rc != 0) {
         dt_log_error (&self->env, "dtd", "cannot start: %s", complaint.text);
@@ -292,7 +280,7 @@ static int s_run (dtd_t *self)
                                 self->backup, &self->env);
     }
     if (rc == 0 && *self->config.node.console) {
-        rc = s_start_console (self);
+        rc = dtd_console_start (&self->console, &self->config.node, self->node, &self->env);
     }
     rc = rc ? rc : s_write_pid_file (self);
     if (rc == 0) {
@@ -336,6 +324,7 @@ static bool s_can_start (const node_config_t *config)
     curve_wipe (&keys, sizeof keys);
     dtd_backup_recipients_t recipients;
     rc = rc ? rc : dtd_backup_config_check (config, &recipients, &why);
+    rc = rc ? rc : dtd_console_check (config, &why);
     if (rc != 0) {
         fprintf (stderr, "dtd: %s\n", why.text);
     }

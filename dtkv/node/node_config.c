@@ -11,6 +11,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_word.h"
+#include "dtkv/node/node_console.h"
 #include "dtkv/node/node_listen.h"
 #include "dtkv/node/node_members.h"
 #include "dtkv/node/node_value.h"
@@ -78,6 +79,11 @@ enum {
     SET_BACKUP_KEEP,
     SET_BACKUP_ENCRYPT_TO,
     SET_METRICS_TOPIC_SERIES,
+    SET_CONSOLE_CERT,
+    SET_CONSOLE_KEY,
+    SET_CONSOLE_PREFIX,
+    SET_CONSOLE_HOSTS,
+    SET_CONSOLE_WATCHES_MAX,
     SETTINGS
 };
 
@@ -231,8 +237,8 @@ static const node_setting_t s_settings[SETTINGS] = {
                      "HTTP endpoint for monitoring, like tcp://127.0.0.1:9333. It serves /metrics, "
                      "/livez and /readyz. Empty: disabled."},
     [SET_CONSOLE] = {"console", KIND_ENDPOINT, "", 0, 2, NULL,
-                     "Local HTTP endpoint for the web console and the HTTP API, like "
-                     "tcp://127.0.0.1:9334. Empty: disabled."},
+                     "Endpoint for the web console and the HTTP API, like tcp://127.0.0.1:9334. An "
+                     "address that other machines can reach needs console-cert. Empty: disabled."},
     [SET_SLOW_REQUEST] =
         {"slow-request", KIND_DURATION, "100ms", 0, 3600000, NULL,
          "Log requests that take longer than this, with the time spent in each stage (at most one "
@@ -254,6 +260,20 @@ static const node_setting_t s_settings[SETTINGS] = {
                                "Empty: the backups are not encrypted."},
     [SET_METRICS_TOPIC_SERIES] = {"metrics-topic-series", KIND_NUMBER, "0", 0, 100000, NULL,
         "Maximum number of series in /metrics for individual topics and consumers. Their names are then visible without a client key. 0: only totals for each group."},
+    [SET_CONSOLE_CERT] = {"console-cert", KIND_PATH, "", 0, 0, NULL,
+                          "PEM file with the console's TLS certificate, followed by any "
+                          "intermediates. It is read again when it changes. Empty: plain HTTP."},
+    [SET_CONSOLE_KEY] = {"console-key", KIND_PATH, "", 0, 0, NULL,
+                         "PEM file with the private key of console-cert."},
+    [SET_CONSOLE_PREFIX] = {"console-prefix", KIND_TEXT, "", 0, 0, NULL,
+                            "Path under which a proxy offers the console, like /dongting. The "
+                            "console accepts URLs with and without it."},
+    [SET_CONSOLE_HOSTS] = {"console-hosts", KIND_TEXT, "", 0, 0, NULL,
+                           "Host names, separated by commas, that a console without TLS accepts in "
+                           "the header Host, in addition to localhost."},
+    [SET_CONSOLE_WATCHES_MAX] = {"console-watches-max", KIND_NUMBER, "32", 1, 4096, NULL,
+                                 "Most open watches at the console. Each takes a thread, a "
+                                 "connection and up to 1 MiB, beyond memory-max."},
 };
 
 int node_complain (node_complaint_t *why, const char *format, ...)
@@ -572,6 +592,15 @@ static void s_convert_live (node_config_t *self, const uint64_t *numbers)
     self->catch_up_rate = numbers[SET_CATCH_UP_RATE];
 }
 
+static int s_convert_console (node_config_t *self, const node_texts_t *texts, node_complaint_t *why)
+{
+    self->console_cert = dt_strdup (texts->values[SET_CONSOLE_CERT]);
+    self->console_key = dt_strdup (texts->values[SET_CONSOLE_KEY]);
+    self->console_prefix = dt_strdup (texts->values[SET_CONSOLE_PREFIX]);
+    self->console_hosts = dt_strdup (texts->values[SET_CONSOLE_HOSTS]);
+    return node_console_check (self, why);
+}
+
 static int s_convert (node_config_t *self, node_texts_t *texts, node_complaint_t *why)
 {
     uint64_t numbers[SETTINGS] = {0};
@@ -611,12 +640,10 @@ static int s_convert (node_config_t *self, node_texts_t *texts, node_complaint_t
     self->metrics = dt_strdup (texts->values[SET_METRICS]);
     self->metrics_topic_series = (uint32_t) numbers[SET_METRICS_TOPIC_SERIES];
     self->console = dt_strdup (texts->values[SET_CONSOLE]);
-    if (!node_listen_is_near (self->console)) {
-        return node_complain (
-            why,
-            "console: other machines can reach %s, and HTTP does not encrypt. Listen on "
-            "tcp://127.0.0.1:9334, and connect from other machines with ssh -L 9334:127.0.0.1:9334",
-            self->console);
+    self->console_watches_max = (uint32_t) numbers[SET_CONSOLE_WATCHES_MAX];
+    rc = s_convert_console (self, texts, why);
+    if (rc != 0) {
+        return rc;
     }
     bool lanes = numbers[SET_PLACEMENT] >= NODE_VALUE_NUMBER;
     self->placement = lanes ? NODE_PLACEMENT_LANES : (node_placement_t) numbers[SET_PLACEMENT];
@@ -694,6 +721,10 @@ void node_config_deinit (node_config_t *self)
     free (self->pid_file);
     free (self->metrics);
     free (self->console);
+    free (self->console_cert);
+    free (self->console_key);
+    free (self->console_prefix);
+    free (self->console_hosts);
     *self = (node_config_t){0};
 }
 

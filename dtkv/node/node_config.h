@@ -97,6 +97,11 @@ typedef struct {
     char *backup_encrypt_to;  // Owned. Public keys with commas between them; may be empty.
     uint64_t backup_every_ms; // From the beginning of one backup to that of the next.
     uint32_t backup_keep;     // At least 1.
+    char *console_cert;       // Owned. Empty for plain HTTP, and then so is console_key.
+    char *console_key;        // Owned.
+    char *console_prefix;     // Owned. Empty, or begins with a slash and does not end with one.
+    char *console_hosts;      // Owned. Host names with commas between them; may be empty.
+    uint32_t console_watches_max;
 } node_config_t;
 
 enum { NODE_SETTINGS_MAX = 64 };

@@ -59,10 +59,17 @@ VALUES = {
     "slow-request": ("1ms", "0s", "250ms"),
     "metrics": ("tcp://127.0.0.1:7001", "tcp://127.0.0.1:7002", "tcp://127.0.0.1:7003"),
     "console": ("tcp://127.0.0.1:7001", "tcp://127.0.0.1:7002", "tcp://127.0.0.1:7003"),
+    "console-cert": ("/srv/a", "/srv/b", "/srv/c"),
+    "console-key": ("/srv/a", "/srv/b", "/srv/c"),
+    "console-prefix": ("/a", "/b", "/c/d"),
+    "console-hosts": ("a", "b.example", "c,d"),
+    "console-watches-max": ("1", "2", "3"),
 }
 # What some settings need beside them.
 BESIDE = {
     **{f"backup-{name}": {"backup-dir": "/srv/a"} for name in ("every", "keep", "encrypt-to")},
+    "console-cert": {"console-key": "/srv/a"},
+    "console-key": {"console-cert": "/srv/a"},
     "allow-plain": {"cluster-key": "/srv/a"},
     "seed": {"replicate": "tcp://a:1"},
     "members": {"cluster-id": "7", "replicate": "tcp://a:1"},

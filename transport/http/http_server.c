@@ -26,6 +26,7 @@ struct http_server {
     http_options_t options;
     char address[TCP_ADDRESS_BYTES];
     struct MHD_Daemon *daemon;
+    http_tls_pair_t *first_pair; // The library keeps pointers to its text. NULL without TLS.
     atomic_bool stops;
     atomic_size_t bodies;  // bytes of all that are on their way in or being dealt with
     atomic_size_t answers; // Bytes of the long answers that have not been sent yet.
@@ -288,9 +289,8 @@ static enum MHD_Result s_answer (http_server_t *self, struct MHD_Connection *con
 // What is asked of a proxy names the host, too: http://HOST/PATH.
 static const char *s_skip_host (const char *target)
 {
-    static const char scheme[] = "http://";
-    if (strncmp (target, scheme, sizeof scheme - 1) == 0) {
-        const char *slash = strchr (target + sizeof scheme - 1, '/');
+    if (strncmp (target, "http://", 7) == 0 || strncmp (target, "https://", 8) == 0) {
+        const char *slash = strchr (strchr (target, '/') + 2, '/');
         return slash ? slash : "/";
     }
     return target;
@@ -391,6 +391,22 @@ static size_t s_keep_escapes (void *argument, struct MHD_Connection *connection,
 
 // --- the server ----------------------------------------------------------------------------------
 
+// The library loads its certificate only once, so each connection is given the current one. It calls
+// this before the connection's thread starts, and after that thread has ended.
+static void s_on_connection (void *argument, struct MHD_Connection *connection, void **context,
+                             enum MHD_ConnectionNotificationCode event)
+{
+    const http_server_t *self = argument;
+    if (event == MHD_CONNECTION_NOTIFY_STARTED) {
+        *context = http_tls_acquire (self->options.tls);
+        http_tls_present (
+            *context,
+            MHD_get_connection_info (connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session);
+    } else {
+        http_tls_release (*context);
+    }
+}
+
 int http_server_start (http_server_t **self_p, const http_options_t *options, const dt_env_t *env)
 {
     http_server_t *self = dt_zalloc (1, sizeof *self);
@@ -405,13 +421,27 @@ int http_server_start (http_server_t **self_p, const http_options_t *options, co
     // poll, since a node has more files than select can name.
     unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC |
                      (options->patient ? MHD_USE_THREAD_PER_CONNECTION : 0);
+    struct MHD_OptionItem tls[5] = {{MHD_OPTION_END, 0, NULL}};
+    if (options->tls) {
+        static char versions[] = "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1";
+        flags |= MHD_USE_TLS;
+        self->first_pair = http_tls_acquire (options->tls);
+        tls[0] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_CERT, 0,
+                                         (void *) http_tls_certificate (self->first_pair)};
+        tls[1] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_KEY, 0,
+                                         (void *) http_tls_key (self->first_pair)};
+        tls[2] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, versions};
+        tls[3] =
+            (struct MHD_OptionItem){MHD_OPTION_NOTIFY_CONNECTION, (intptr_t) s_on_connection, self};
+    }
     self->daemon = MHD_start_daemon (
         flags, 0, NULL, NULL, s_on_request, self, MHD_OPTION_LISTEN_SOCKET, listener,
         MHD_OPTION_CONNECTION_LIMIT, options->connections_max, MHD_OPTION_CONNECTION_TIMEOUT,
         options->silence_s, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
         2 * options->head_bytes_max, // half of it is for what comes in
         MHD_OPTION_THREAD_STACK_SIZE, (size_t) STACK_BYTES, MHD_OPTION_NOTIFY_COMPLETED, s_on_end,
-        self, MHD_OPTION_UNESCAPE_CALLBACK, s_keep_escapes, NULL, MHD_OPTION_END);
+        self, MHD_OPTION_UNESCAPE_CALLBACK, s_keep_escapes, NULL, MHD_OPTION_ARRAY, tls,
+        MHD_OPTION_END);
     dt_assert (self->daemon); // as threads of the node itself, which cannot be missing either
     *self_p = self;
     return 0;
@@ -429,6 +459,7 @@ void http_server_stop (http_server_t **self_p)
     if (self) {
         atomic_store (&self->stops, true);
         MHD_stop_daemon (self->daemon);
+        http_tls_release (self->first_pair);
         free (self);
     }
 }

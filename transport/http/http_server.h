@@ -14,6 +14,7 @@
 
 #include "base/dt_buffer.h"
 #include "base/dt_env.h"
+#include "transport/http/http_tls.h"
 
 typedef struct http_server http_server_t;
 
@@ -89,6 +90,7 @@ typedef struct {
     size_t body_bytes_max;    // of a request; of all together 16 times as many
     http_handler_fn *handler;
     void *argument;
+    http_tls_t *tls; // Borrowed. With it, the server speaks only HTTPS; NULL: only HTTP.
 } http_options_t;
 
 // Listen and answer. Errors of tcp_listen, logged. env and options->argument are borrowed.

@@ -578,6 +578,19 @@ static const dtctl_command_t s_other_commands[] = {
      "  dtctl limit set alice connections 100 watch-bytes 16MiB\n"
      "  dtctl limit rm alice connections\n",
      NULL, 1, 16, dtctl_limit},
+    {"token", s_security, "new|ls|revoke [PRINCIPAL] [ID]",
+     "create, list or revoke tokens for the HTTP API and the console",
+     "new PRINCIPAL        print a new token that has the principal's permissions. It needs --ttl. The\n"
+     "                     principal's expired tokens are removed\n"
+     "ls [PRINCIPAL]       list the id, principal, expiry and name of each token\n"
+     "revoke PRINCIPAL ID  revoke the token with this id, or all its tokens with this name\n"
+     "\n"
+     "Send a token in the header Authorization: Bearer. new and revoke need the permission `admin` on\n"
+     "@access.\n"
+     "\n"
+     "  dtctl token new shop --ttl 30d --name checkout > shop.token\n"
+     "  dtctl token revoke shop checkout\n",
+     dtctl_token_flags, 1, 3, dtctl_token},
     {"help", s_self, "[COMMAND]", "show the list of commands, or the help of one command",
      "  dtctl help\n"
      "  dtctl help import\n",

@@ -305,6 +305,13 @@ const dtctl_flag_t dtctl_queue_flags[] = {
     {0},
 };
 
+const dtctl_flag_t dtctl_token_flags[] = {
+    {"ttl", 0, "DURATION", "new: how long the token is valid, such as 12h or 30d", false},
+    {"name", 0, "NAME", "new: a name that says what the token is for", false},
+    {"cluster", 0, "FILE", "new: a key file of the cluster, if you use the admin socket", false},
+    {0},
+};
+
 const dtctl_flag_t dtctl_quota_flags[] = {
     {"keys", 0, "NUMBER", "set: maximum number of keys and directories (default: no limit)", false},
     {"bytes", 0, "SIZE",

@@ -15,7 +15,7 @@ extern const dtctl_flag_t dtctl_access_flags[], dtctl_audit_flags[], dtctl_batch
     dtctl_slow_flags[], dtctl_snapshot_flags[], dtctl_transaction_flags[], dtctl_tree_flags[],
     dtctl_unlock_flags[], dtctl_unmount_flags[], dtctl_watch_flags[];
 
-extern const dtctl_flag_t dtctl_path_flags[];
+extern const dtctl_flag_t dtctl_path_flags[], dtctl_token_flags[];
 extern const dtctl_flag_t dtctl_apply_flags[], dtctl_backup_flags[];
 
 extern const dtctl_flag_t dtctl_topic_flags[], dtctl_publish_flags[], dtctl_read_flags[];
