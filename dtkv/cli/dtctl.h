@@ -287,10 +287,12 @@ void dtctl_show_change (dtctl_t *self, const char *mark, const char *action, dt_
 void dtctl_show_change_in (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
                            bool directory, uint32_t group);
 
-// For commands with the flag --trace: around one call. The end draws where the time went, on
-// standard error; result NULL: nobody answered. Without the flag both do nothing.
-int64_t dtctl_trace_begin (const dtctl_t *self, dt_call_options_t *options);
-void dtctl_trace_end (const char *what, int64_t began_us, const dt_result_t *result);
+// For commands with the flag --trace. Connect with the first, which is dtctl_connect and also sets
+// *connect_us to the time that it took. Call the others around one call; without the flag they do
+// nothing. The end draws where the time went, on standard error. `result` may be NULL.
+int dtctl_trace_connect (dtctl_t *self, uint64_t *connect_us);
+void dtctl_trace_begin (const dtctl_t *self, dt_call_options_t *options);
+void dtctl_trace_end (const dtctl_t *self, uint64_t connect_us, const dt_result_t *result);
 
 // session ls: the group's sessions and what they own.
 int dtctl_session_list (dtctl_t *self);

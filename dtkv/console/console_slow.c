@@ -4,6 +4,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/console/console_routes.h"
+#include "transport/protocol/protocol_latency.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_slow.h"
 
@@ -84,6 +85,12 @@ static json_t *s_show (const s_item_t *item)
                                              (json_int_t) stages->durable_us, "agreed_us",
                                              (json_int_t) stages->agreed_us, "agreed_by",
                                              (json_int_t) stages->agreed_by));
+    const protocol_latency_t latency = protocol_latency_of_node (stages);
+    for (size_t i = 0; i < PROTOCOL_NODE_STAGE_COUNT; i++) {
+        const protocol_stage_t stage = protocol_node_stages[i];
+        json_object_set_new (self, protocol_stage_field (stage),
+                             json_integer ((json_int_t) latency.us[stage]));
+    }
     return self;
 }
 

@@ -187,6 +187,8 @@ void raft_commit_abandon (raft_core_t *self, raft_index_t after, int rc, raft_ef
             effect->refuse.from = (uint32_t) (first - base);
             effect->refuse.to = (uint32_t) (last + 1 - base);
             effect->refuse.rc = rc;
+            effect->refuse.was_appended = true;
+            effect->refuse.durable_ns = raft_moments_find (&self->durable_at, last).ns;
         }
     }
     raft_log_mark_silent (self->log, index);

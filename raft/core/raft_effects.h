@@ -131,6 +131,8 @@ typedef struct {
             log_batch_t *batch; // owned reference
             uint32_t from, to;  // positions in the batch: entries[from .. to)
             int rc;
+            bool was_appended;  // They were in the log, and waited to be committed.
+            int64_t durable_ns; // When they were on this node's disk; 0 if they were not.
         } refuse;
         struct {
             void *request;

@@ -45,17 +45,40 @@ static void s_measure_commit (raft_group_t *self, const log_batch_t *batch,
     }
 }
 
+// How long requests that end their wait now have been without a working leader.
+static int64_t s_leaderless_ns (const raft_group_t *self, const net_requests_t *requests)
+{
+    if (__builtin_expect (self->leader_found_ns <= requests->taken_ns, 1)) {
+        return 0;
+    }
+    if (requests->read_mode == RAFT_READ_STALE && requests->age_ms_max == 0) {
+        return 0; // Such a read needs no leader.
+    }
+    const int64_t from_ns =
+        self->leader_lost_ns > requests->taken_ns ? self->leader_lost_ns : requests->taken_ns;
+    const int64_t to_ns =
+        self->leader_found_ns == INT64_MAX ? self->env->now_ns (self->env) : self->leader_found_ns;
+    return to_ns - from_ns;
+}
+
 static void s_apply (raft_group_t *self, raft_effect_t *effect)
 {
     log_batch_t *batch = effect->apply.batch;
     effect->apply.batch = NULL;
     if (batch) {
-        const net_passed_t passed = {
+        net_passed_t passed = {
             .durable_ns = effect->apply.durable.ns,
             .agreed_ns = effect->apply.committed.ns,
             .agreed_by = effect->apply.committed.by,
         };
         s_measure_commit (self, batch, &passed);
+        if (batch->origin) {
+            passed.leaderless_ns = s_leaderless_ns (self, batch->origin);
+            if (passed.agreed_ns ==
+                0) { // This node lost the lead, and its successor committed them.
+                passed.agreed_ns = self->env->now_ns (self->env);
+            }
+        }
         raft_group_apply (self, batch, effect->apply.first, effect->apply.last,
                           effect->apply.silent, &passed);
     } else {
@@ -79,8 +102,29 @@ static void s_refuse_batch (raft_group_t *self, const raft_effect_t *effect)
                   " is full; requests that remove data are still accepted",
                   bound.rc == DT_ERR_NO_MEMORY ? "memory" : "disk", bound.node);
     }
-    raft_group_refuse (self, requests, effect->refuse.from, effect->refuse.to, effect->refuse.rc,
-                       named ? text : NULL);
+    net_passed_t passed = {0};
+    if (effect->refuse.was_appended) {
+        passed.durable_ns = effect->refuse.durable_ns;
+        passed.is_unwritten = effect->refuse.durable_ns == 0;
+        passed.leaderless_ns = s_leaderless_ns (self, requests);
+        passed.abandoned_ns = self->env->now_ns (self->env);
+    }
+    raft_group_refuse_after (self, requests, effect->refuse.from, effect->refuse.to,
+                             effect->refuse.rc, named ? text : NULL, &passed);
+}
+
+static void s_refuse_reads (raft_group_t *self, net_requests_t *requests, int rc)
+{
+    net_passed_t passed = {.leaderless_ns = s_leaderless_ns (self, requests)};
+    passed.abandoned_ns = self->env->now_ns (self->env);
+    // A follower notices only after an election time that its leader is gone. The reads that it gives
+    // up then have waited for a leader from the start.
+    if (self->leader != self->options.node_id &&
+        (rc == DT_ERR_NOT_READY || rc == DT_ERR_NOT_LEADER || rc == DT_ERR_TOO_STALE)) {
+        passed.leaderless_ns = passed.abandoned_ns - requests->taken_ns;
+    }
+    raft_group_refuse_after (self, requests, 0, requests->count, rc, NULL, &passed);
+    net_requests_free (requests);
 }
 
 static void s_read (raft_group_t *self, const raft_effect_t *effect)
@@ -93,10 +137,11 @@ static void s_read (raft_group_t *self, const raft_effect_t *effect)
         raft_group_queue_snapshot (self, effect);
     } else if (effect->read.rc == 0) {
         requests->cluster_ms = raft_core_time_ms (self->core);
+        requests->passed.leaderless_ns = s_leaderless_ns (self, requests);
         requests->passed.agreed_ns = self->env->now_ns (self->env);
         raft_group_to_machine (self, &requests->message);
     } else {
-        raft_group_refuse_all (self, requests, effect->read.rc, NULL);
+        s_refuse_reads (self, requests, effect->read.rc);
     }
 }
 
@@ -139,9 +184,24 @@ static void s_count_leaders (raft_group_t *self, const raft_effect_t *effect)
     }
 }
 
+// A new leader works once it has committed an entry of its own term.
+static void s_time_election (raft_group_t *self, const raft_effect_t *effect)
+{
+    const bool has_leader =
+        effect->status.role == RAFT_LEADER ? effect->status.ready : effect->status.leader != 0;
+    const bool had_leader = self->leader_found_ns != INT64_MAX;
+    if (has_leader && !had_leader) {
+        self->leader_found_ns = self->env->now_ns (self->env);
+    } else if (!has_leader && had_leader) {
+        self->leader_lost_ns = self->env->now_ns (self->env);
+        self->leader_found_ns = INT64_MAX;
+    }
+}
+
 static void s_status (raft_group_t *self, const raft_effect_t *effect)
 {
     s_count_leaders (self, effect);
+    s_time_election (self, effect);
     bool led = effect->status.leader != 0;
     if (led == self->unled) { // at the start, too, when there is none yet
         self->unled = !led;

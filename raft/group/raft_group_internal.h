@@ -111,6 +111,8 @@ struct raft_group {
     uint32_t referred;                        // of nodes: clients are sent to one after the other
     uint64_t rules;                           // put into the log last, and in which term: a hash
     bool unled;                               // the machine was told so
+    int64_t leader_lost_ns;  // When the last period without a working leader began.
+    int64_t leader_found_ns; // When that period ended; INT64_MAX while it lasts.
     raft_node_info_t met[RAFT_GROUP_MET_MAX]; // who told where they are; id 0: nobody
     uint32_t met_next;                        // in the order in which they are replaced
     uint64_t install_index;                   // a snapshot is being installed; 0: not
@@ -168,6 +170,9 @@ void raft_group_refuse_held (raft_group_t *self);
 void raft_group_send_replies (raft_group_t *self, net_replies_t *replies);
 void raft_group_refuse (raft_group_t *self, const net_requests_t *requests, uint32_t from,
                         uint32_t to, int rc, const char *text);
+// The same for requests that have waited in the core, with the record of that wait.
+void raft_group_refuse_after (raft_group_t *self, const net_requests_t *requests, uint32_t from,
+                              uint32_t to, int rc, const char *text, const net_passed_t *passed);
 // The same for one that a member does not know, or may not (raft_core_judge_level).
 void raft_group_refuse_newer (raft_group_t *self, const net_requests_t *requests, uint32_t at,
                               int rc, raft_node_id_t node);

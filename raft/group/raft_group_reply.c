@@ -43,15 +43,24 @@ static net_hint_t s_hint (raft_group_t *self)
 void raft_group_refuse (raft_group_t *self, const net_requests_t *requests, uint32_t from,
                         uint32_t to, int rc, const char *text)
 {
+    raft_group_refuse_after (self, requests, from, to, rc, text, &(net_passed_t){0});
+}
+
+void raft_group_refuse_after (raft_group_t *self, const net_requests_t *requests, uint32_t from,
+                              uint32_t to, int rc, const char *text, const net_passed_t *passed)
+{
     net_replies_t *replies = net_replies_new ();
     net_hint_t hint = s_hint (self);
+    const int64_t now_ns = self->env->now_ns (self->env);
+    hint.passed = passed;
+    hint.now_ns = now_ns;
     self->tally.writes_refused += requests->message.type == NET_WRITE ? to - from : 0;
     net_replies_refuse (replies, requests, from, to, rc, text, &hint);
-    int64_t now_ns = self->env->now_ns (self->env);
     if (to > from && requests->message.type != NET_ADMIN &&
         net_requests_are_slow (requests, now_ns)) {
-        net_replies_tell_slow (replies, requests,
-                               &(net_end_t){.at = from, .count = to - from, .code = rc}, now_ns);
+        net_replies_tell_slow (
+            replies, requests,
+            &(net_end_t){.at = from, .count = to - from, .code = rc, .passed = passed}, now_ns);
     }
     raft_group_send_replies (self, replies);
 }

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import threading
 import time
@@ -9,6 +10,9 @@ import urllib.request
 
 import lib
 from lib import Cluster, Workspace, check, check_equal, until
+from proxy import Proxy
+
+NODE_STAGES = ("queue", "leader", "disk", "quorum", "apply")
 
 
 def buckets(node: lib.Node, name: str) -> dict[str, float]:
@@ -20,6 +24,24 @@ def buckets(node: lib.Node, name: str) -> dict[str, float]:
         rest: float(value)
         for rest, value in re.findall(rf"^dongting_{name}_(\S+) (\S+)$", text, re.M)
     }
+
+
+def traced(err: str) -> dict[str, float]:
+    """The milliseconds of each stage of a trace. Each must have a bar, and they must add up."""
+    whole = re.search(r"^\w+ took (\S+) ms$", err, re.M)
+    check(whole, f"a total: {err}")
+    stages = {name: float(ms) for name, ms in re.findall(r"^(\w+) +(\S+) ms  \| *=", err, re.M)}
+    check(abs(sum(stages.values()) - float(whole.group(1))) < 0.06, f"the stages add up: {err}")
+    return stages
+
+
+def slowest_refused(records: list[dict], operation: str) -> dict:
+    """The slowest request that its group refused. The stages of all records must add up."""
+    for record in records:
+        check_equal(sum(record[f"{name}_us"] for name in NODE_STAGES), record["took_us"], record)
+    refused = [row for row in records if row["operation"] == operation and row["code"] >= 64]
+    check(refused, f"a refused {operation}: {records}")
+    return refused[0]
 
 
 def test_a_write_that_waited_for_others_says_for_whom(workspace: Workspace) -> None:
@@ -37,9 +59,7 @@ def test_a_write_that_waited_for_others_says_for_whom(workspace: Workspace) -> N
     timer.join()
     others[1].resume()
     number = int(others[0].name.removeprefix("node"))
-    stages = {
-        name: float(ms) for name, ms in re.findall(r"^(\w+) +(\S+) ms", err, re.M)
-    }  # without those of less than 1 us
+    stages = traced(err)
     check(
         stages["quorum"] > 100 and stages["quorum"] == max(stages.values()),
         f"the quorum took longest: {err}",
@@ -78,6 +98,76 @@ def test_a_write_that_waited_for_others_says_for_whom(workspace: Workspace) -> N
         {f'count{{peer="{node.name.removeprefix("node")}"}}' for node in others},
         "the way to each",
     )
+
+
+def test_the_network_and_connecting_have_bars(workspace: Workspace) -> None:
+    node = workspace.node()
+    proxy = Proxy(dict)
+    proxy.source = lambda _writer: "client"
+    try:
+        port = proxy.listen("node", int(node.endpoint.rsplit(":", 1)[1]))
+        proxy.set("client", "node", "delay", delay_s=0.1)
+        dtctl = [workspace.program("dtctl"), "--endpoint", f"tcp://127.0.0.1:{port}"]
+        for command in (["put", "k", "v"], ["get", "k"]):
+            err = lib.run([*dtctl, *command, "--trace"]).err
+            stages = traced(err)
+            check(stages["connect"] >= 100 and stages["network"] >= 100, err)
+    finally:
+        proxy.close()
+
+
+def test_a_follower_redirects_writes_and_confirms_reads(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, election_time="2s").start()
+    cluster.ctl("put", "k", "1")
+    follower = cluster.nodes[cluster.leader() % 3 + 1]
+    err = follower.ctl("put", "k", "2", "--trace").err
+    check("redirect" in traced(err) and "leader" not in traced(err), err)
+    err = follower.ctl("get", "k", "--trace").err
+    check("quorum" in traced(err) and not {"leader", "disk"} & set(traced(err)), err)
+
+
+def test_an_election_counts_as_waiting_for_a_leader(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, election_time="2s", console="tcp://127.0.0.1:*").start()
+    cluster.ctl("put", "k", "1")
+    cluster.caught_up()
+    number = cluster.leader()
+    follower, other = (node for key, node in cluster.nodes.items() if key != number)
+    # No election can end until the requests have been sent, however slow this machine is.
+    other.pause()
+    cluster.nodes[number].pause()
+    commands = (["get", "k"], ["put", "k", "2"])
+    clients = [follower.ctl_start(*command, "--trace", "--timeout", "60s") for command in commands]
+    own = int(follower.name.removeprefix("node"))
+    until(lambda: cluster.status(own).get("leader") != number, "the leader is missed")
+    time.sleep(0.5)
+    cluster.nodes[number].kill()
+    other.resume()
+    for client in clients:
+        err = client.communicate(timeout=70)[1].decode()
+        check_equal(client.returncode, 0, err)
+        check(traced(err)["leader"] > 100 and "redirect" not in traced(err), err)
+
+    address = follower.wait_log(r"console at (http://[^/\s]+)").group(1)
+    with urllib.request.urlopen(f"{address}/v1/slow", timeout=30) as page:
+        items = json.load(page)["items"]
+    for records in (items, follower.ctl("slow", "-o", "json").records()):
+        read = slowest_refused(records, "get")
+        check(read["leader_us"] > read["apply_us"], f"refused: {read}")
+
+
+def test_a_write_that_a_lone_leader_gave_up_waited_for_a_quorum(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, election_time="2s").start()
+    cluster.ctl("put", "k", "1")
+    leader = cluster.nodes[cluster.leader()]
+    for node in cluster.nodes.values():
+        if node is not leader:
+            node.kill()
+    ran = leader.ctl("put", "k", "2", "--trace", "--timeout", "10s", code=None)
+    check(ran.code != 0, "there is no quorum")
+    stages = traced(ran.err)
+    check(stages.get("quorum", 0) + stages.get("leader", 0) > stages.get("apply", 0) + 100, ran.err)
+    write = slowest_refused(leader.ctl("slow", "-o", "json").records(), "put")
+    check(write["quorum_us"] > write["apply_us"], f"refused: {write}")
 
 
 def test_a_group_that_is_named_is_the_only_one(workspace: Workspace) -> None:

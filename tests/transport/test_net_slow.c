@@ -131,10 +131,14 @@ START_TEST (a_line_of_the_log_tells_the_stages_and_no_path)
                             .group = 3,
                             .path = "secret",
                             .path_bytes = 6,
-                            .stages = {100, 150100, 2100, 2, 150300}};
+                            .stages = {.taken_us = 100,
+                                       .durable_us = 150100,
+                                       .agreed_us = 152100,
+                                       .agreed_by = 2,
+                                       .answered_us = 152300}};
     net_slow_describe (&slow, &text);
     dt_buffer_append (&text, "", 1);
-    ck_assert_str_eq ((char *) text.data, "put in group 3 took 150.3 ms: queue 0.1, disk 150.0, "
+    ck_assert_str_eq ((char *) text.data, "put in group 3 took 152.3 ms: queue 0.1, disk 150.0, "
                                           "quorum 2.0 (node 2), apply 0.2");
     dt_buffer_deinit (&text);
 }

@@ -198,6 +198,9 @@ static protocol_stages_t s_stages (const net_requests_t *requests, const net_pas
         .agreed_us = passed ? s_since_us (requests, passed->agreed_ns) : 0,
         .agreed_by = passed ? passed->agreed_by : 0,
         .answered_us = s_since_us (requests, now_ns),
+        .leaderless_us = passed ? (uint64_t) (passed->leaderless_ns + 999) / 1000 : 0,
+        .abandoned_us = passed ? s_since_us (requests, passed->abandoned_ns) : 0,
+        .is_unwritten = passed && passed->is_unwritten,
     };
 }
 
@@ -322,6 +325,10 @@ void net_replies_refuse (net_replies_t *self, const net_requests_t *requests, ui
                          uint32_t to, int rc, const char *text, const net_hint_t *hint)
 {
     net_answer_t answer = {.code = rc, .text = text ? text : dt_error_text (rc)};
+    if (hint) {
+        answer.passed = hint->passed;
+        answer.now_ns = hint->now_ns;
+    }
     if (rc == DT_ERR_NOT_LEADER && hint) {
         answer.leader_id = hint->leader_id;
         answer.leader_address = hint->leader_address;

@@ -95,6 +95,9 @@ typedef struct {
     int64_t durable_ns; // writes: on this node's disk
     int64_t agreed_ns;  // writes: on a quorum's disks; reads: this node may answer
     uint32_t agreed_by; // the node whose word was the last that this took; 0: nobody was asked
+    bool is_unwritten;  // They are abandoned writes that were still waiting for this node's disk.
+    int64_t leaderless_ns; // How long they waited for a leader.
+    int64_t abandoned_ns;  // When the group stopped waiting and refused them.
 } net_passed_t;
 
 typedef struct {
@@ -194,14 +197,16 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
 // Note how long the open-ended write took whose reply was added last.
 void net_replies_note_work (net_replies_t *self, int64_t work_ns);
 
-// Who leads, for those who asked another node.
+// What a refusal tells besides its cause: who leads, and where the time went.
 typedef struct {
     uint32_t leader_id;         // 0: not known
     const char *leader_address; // endpoint for clients; NULL: not known
+    const net_passed_t *passed; // As in net_answer_t.
+    int64_t now_ns;             // As in net_answer_t.
 } net_hint_t;
 
-// Add the same refusal for items[from .. to); text NULL: that of rc. With NOT_LEADER goes the hint
-// (NULL: none).
+// Add the same refusal for items[from .. to); text NULL: that of rc. The hint may be NULL. Its
+// leader is told only with NOT_LEADER.
 void net_replies_refuse (net_replies_t *self, const net_requests_t *requests, uint32_t from,
                          uint32_t to, int rc, const char *text, const net_hint_t *hint);
 

@@ -5,6 +5,7 @@
 
 #include "base/dt_memory.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_latency.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define MINUTE_NS (60 * INT64_C (1000000000))
@@ -85,28 +86,30 @@ void net_slow_write (const net_slow_t *self, int64_t now_ns, uint64_t items_max,
     }
 }
 
-static double s_ms (uint64_t from_us, uint64_t to_us)
+static double s_ms (uint64_t us)
 {
-    return to_us > from_us ? (double) (to_us - from_us) / 1000 : 0;
+    return (double) us / 1000;
 }
 
 void net_slow_describe (const protocol_slow_t *slow, dt_buffer_t *text)
 {
     const protocol_stages_t *stages = &slow->stages;
+    const protocol_latency_t latency = protocol_latency_of_node (stages);
+    const uint64_t *us = latency.us;
     const char *name = protocol_operation_name (slow->operation);
-    uint64_t ready_us =
-        stages->durable_us > stages->agreed_us ? stages->durable_us : stages->agreed_us;
-    ready_us = ready_us > stages->taken_us ? ready_us : stages->taken_us;
     dt_buffer_printf (text, "%s in group %" PRIu32 " took %.1f ms: queue %.1f", name ? name : "?",
-                      slow->group, s_ms (0, stages->answered_us), s_ms (0, stages->taken_us));
-    if (stages->durable_us > 0) {
-        dt_buffer_printf (text, ", disk %.1f", s_ms (stages->taken_us, stages->durable_us));
+                      slow->group, s_ms (stages->answered_us), s_ms (us[PROTOCOL_STAGE_QUEUE]));
+    if (stages->durable_us > 0 || us[PROTOCOL_STAGE_DISK] > 0) {
+        dt_buffer_printf (text, ", disk %.1f", s_ms (us[PROTOCOL_STAGE_DISK]));
     }
-    if (stages->agreed_us > 0) {
-        dt_buffer_printf (text, ", quorum %.1f", s_ms (stages->taken_us, stages->agreed_us));
+    if (stages->agreed_us > 0 || us[PROTOCOL_STAGE_QUORUM] > 0) {
+        dt_buffer_printf (text, ", quorum %.1f", s_ms (us[PROTOCOL_STAGE_QUORUM]));
     }
     if (stages->agreed_by > 0) {
         dt_buffer_printf (text, " (node %" PRIu32 ")", stages->agreed_by);
     }
-    dt_buffer_printf (text, ", apply %.1f", s_ms (ready_us, stages->answered_us));
+    dt_buffer_printf (text, ", apply %.1f", s_ms (us[PROTOCOL_STAGE_APPLY]));
+    if (us[PROTOCOL_STAGE_LEADER] > 0) {
+        dt_buffer_printf (text, ", leader %.1f", s_ms (us[PROTOCOL_STAGE_LEADER]));
+    }
 }

@@ -5,7 +5,7 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
-enum { STAGES = 5, SLOW = 8, DEPTH = 4 };
+enum { STAGES_MIN = 5, STAGES = 8, SLOW = 8, DEPTH = 4 };
 
 void protocol_stages_write (dt_buffer_t *buffer, const protocol_stages_t *stages)
 {
@@ -15,6 +15,9 @@ void protocol_stages_write (dt_buffer_t *buffer, const protocol_stages_t *stages
     msgpack_write_uint (buffer, stages->agreed_us);
     msgpack_write_uint (buffer, stages->agreed_by);
     msgpack_write_uint (buffer, stages->answered_us);
+    msgpack_write_uint (buffer, stages->leaderless_us);
+    msgpack_write_uint (buffer, stages->abandoned_us);
+    msgpack_write_bool (buffer, stages->is_unwritten);
 }
 
 void protocol_slow_write (dt_buffer_t *buffer, const protocol_slow_t *slow)
@@ -50,12 +53,24 @@ static void s_close (msgpack_cursor_t *cursor, uint32_t added)
 
 void protocol_stages_read (msgpack_cursor_t *cursor, protocol_stages_t *stages)
 {
-    uint32_t added = s_open (cursor, STAGES);
+    uint32_t added = s_open (cursor, STAGES_MIN);
     stages->taken_us = msgpack_cursor_uint (cursor);
     stages->durable_us = msgpack_cursor_uint (cursor);
     stages->agreed_us = msgpack_cursor_uint (cursor);
     stages->agreed_by = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
     stages->answered_us = msgpack_cursor_uint (cursor);
+    if (added >= STAGES - STAGES_MIN) {
+        added -= STAGES - STAGES_MIN;
+        stages->leaderless_us = msgpack_cursor_uint (cursor);
+        stages->abandoned_us = msgpack_cursor_uint (cursor);
+        stages->is_unwritten = msgpack_cursor_bool (cursor);
+    } else {
+        // Version 0.2.0 does not say why a request waited. One that was never agreed on was not
+        // being applied, though.
+        stages->leaderless_us = 0;
+        stages->abandoned_us = stages->agreed_us == 0 ? stages->answered_us : 0;
+        stages->is_unwritten = false;
+    }
     s_close (cursor, added);
 }
 

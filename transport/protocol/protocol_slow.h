@@ -1,15 +1,16 @@
 // protocol_slow - where the time of a request went, and the requests that took longest, as nodes
 // tell them (docs/PROTOCOL.md: want-stages, slow).
 //
-//     stages = [ taken, durable, agreed, agreed-by, answered ]
+//     stages = [ taken, durable, agreed, agreed-by, answered, leaderless ?, abandoned ?, unwritten ? ]
 //     slow   = [ time-ms, operation, group, code, requests, principal, path, stages ]
 //
-// All but agreed-by are microseconds since the node had read the request. What a later version adds
-// stands behind these.
+// Times are microseconds since the node had read the request; leaderless is a duration. What a later
+// version adds stands behind these. protocol_latency.h turns them into the duration of each stage.
 
 #ifndef PROTOCOL_SLOW_H
 #define PROTOCOL_SLOW_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
@@ -23,6 +24,9 @@ typedef struct {
     uint64_t agreed_us;   // a write: on a quorum's disks; a read: this node might answer
     uint32_t agreed_by;   // the node whose word was the last that this took; 0: nobody was asked
     uint64_t answered_us; // the reply was ready
+    uint64_t leaderless_us; // How long it waited for a leader after it was taken.
+    uint64_t abandoned_us;  // The group stopped waiting and refused it; 0 if it did not.
+    bool is_unwritten;      // It is an abandoned write that was still waiting for this node's disk.
 } protocol_stages_t;
 
 typedef struct {

@@ -1,5 +1,5 @@
 target_sources (dt_ctl PRIVATE
-    dtctl_stages.c)
+    dtctl_stages.c dtctl_trace.c)
 target_sources (dtctl PRIVATE
     dtctl_bring.c dtctl_cluster.c dtctl_debug.c dtctl_group.c dtctl_group_remove.c dtctl_groups.c dtctl_level.c
     dtctl_member.c dtctl_mount.c dtctl_node.c dtctl_node_settings.c dtctl_nodes.c dtctl_settings.c dtctl_slow.c

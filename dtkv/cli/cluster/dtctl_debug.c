@@ -195,15 +195,12 @@ static void s_add_slow (s_bundle_t *self, const dt_group_node_t *node, dt_client
         for (uint32_t i = 0; i < count && i < SLOW_MAX && cursor.rc == 0; i++) {
             protocol_slow_t slow;
             protocol_slow_read (&cursor, &slow);
-            const dt_stages_t stages = {slow.stages.taken_us, slow.stages.durable_us,
-                                        slow.stages.agreed_us, slow.stages.agreed_by,
-                                        slow.stages.answered_us};
             const char *name = protocol_operation_name (slow.operation);
             dtctl_text_time (&self->text, slow.time_ms);
             dt_buffer_printf (&self->text, " %.2f ms group %" PRIu32 " %s code %" PRIu32 ": ",
-                              (double) stages.answered_us / 1000, slow.group, name ? name : "?",
-                              slow.code);
-            dtctl_stages_tell (&self->text, &stages);
+                              (double) slow.stages.answered_us / 1000, slow.group,
+                              name ? name : "?", slow.code);
+            dtctl_stages_tell (&self->text, &slow.stages);
             dt_buffer_printf (&self->text, "\n");
         }
     }

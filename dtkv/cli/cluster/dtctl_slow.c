@@ -1,4 +1,4 @@
-// dtctl_slow - the command slow, and the flag --trace: where the time of requests went.
+// dtctl_slow - the command slow: where the time of requests went.
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,36 +10,6 @@
 #include "dtkv/cli/text/dtctl_text.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_slow.h"
-
-// --- a request of this command -------------------------------------------------------------------
-
-int64_t dtctl_trace_begin (const dtctl_t *self, dt_call_options_t *options)
-{
-    options->want_stages = dtctl_args_has (&self->args, "trace");
-    return options->want_stages ? dtctl_now_ns () / 1000 : 0;
-}
-
-void dtctl_trace_end (const char *what, int64_t began_us, const dt_result_t *result)
-{
-    dt_stages_t stages;
-    if (began_us == 0) {
-        return;
-    }
-    uint64_t whole_us = (uint64_t) (dtctl_now_ns () / 1000 - began_us);
-    if (!result || !dt_result_stages (result, &stages)) {
-        dtctl_complain ("%s took %.2f ms; the node did not report the time spent in each stage: "
-                        "either it runs an "
-                        "older version, or it did not handle the request from the beginning",
-                        what, (double) whole_us / 1000);
-        return;
-    }
-    dt_buffer_t text = {0};
-    dtctl_stages_draw (&text, what, &stages, whole_us);
-    fprintf (stderr, "%.*s", (int) text.bytes, (const char *) text.data);
-    dt_buffer_deinit (&text);
-}
-
-// --- slow ----------------------------------------------------------------------------------------
 
 typedef struct {
     uint32_t node;
@@ -78,27 +48,20 @@ static int s_compare (const void *a, const void *b)
     return (one_us < two_us) - (one_us > two_us);
 }
 
-static dt_stages_t s_stages (const protocol_stages_t *stages)
-{
-    return (dt_stages_t){stages->taken_us, stages->durable_us, stages->agreed_us, stages->agreed_by,
-                         stages->answered_us};
-}
-
 static void s_show_simple (dtctl_t *self, const s_item_t *item, const char *operation)
 {
     const protocol_slow_t *slow = &item->slow;
-    const dt_stages_t stages = s_stages (&slow->stages);
     dt_buffer_t text = {0};
     dtctl_text_time (&text, slow->time_ms);
     dtctl_output_simple (self->out, "%.*s\t%.2f ms\tnode %" PRIu32 "\t%s ", (int) text.bytes,
-                         (const char *) text.data, (double) stages.answered_us / 1000, item->node,
-                         operation);
+                         (const char *) text.data, (double) slow->stages.answered_us / 1000,
+                         item->node, operation);
     dtctl_output_simple_bytes (self->out, slow->path, slow->path_bytes);
     if (slow->requests > 1) {
         dtctl_output_simple (self->out, " and %" PRIu32 " more", slow->requests - 1);
     }
     dt_buffer_clear (&text);
-    dtctl_stages_tell (&text, &stages);
+    dtctl_stages_tell (&text, &slow->stages);
     dtctl_output_simple (self->out, "\t%.*s", (int) text.bytes, (const char *) text.data);
     if (!dt_code_is_success ((int) slow->code)) {
         dtctl_output_simple (self->out, ": %s", dt_code_text ((int) slow->code));
@@ -127,6 +90,11 @@ static void s_show (dtctl_t *self, const s_item_t *item)
     dtctl_output_number (self->out, "durable_us", slow->stages.durable_us);
     dtctl_output_number (self->out, "agreed_us", slow->stages.agreed_us);
     dtctl_output_number (self->out, "agreed_by", slow->stages.agreed_by);
+    const protocol_latency_t latency = protocol_latency_of_node (&slow->stages);
+    for (size_t i = 0; i < PROTOCOL_NODE_STAGE_COUNT; i++) {
+        const protocol_stage_t stage = protocol_node_stages[i];
+        dtctl_output_number (self->out, protocol_stage_field (stage), latency.us[stage]);
+    }
     dtctl_output_end (self->out);
 }
 

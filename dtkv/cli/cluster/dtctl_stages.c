@@ -4,81 +4,70 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-enum { COLUMNS = 40, STAGES = 4 };
-
-// Disk and quorum begin together: a leader sends entries to the others while it writes them.
-typedef struct {
-    const char *name;
-    uint64_t from_us, to_us; // equal: it has none
-} s_stage_t;
-
-static uint64_t s_later (uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
-static void s_split (const dt_stages_t *stages, s_stage_t split[static STAGES])
-{
-    uint64_t taken_us = stages->taken_us;
-    uint64_t ready_us = s_later (taken_us, s_later (stages->durable_us, stages->agreed_us));
-    split[0] = (s_stage_t){"queue", 0, taken_us};
-    split[1] = (s_stage_t){"disk", taken_us, s_later (taken_us, stages->durable_us)};
-    split[2] = (s_stage_t){"quorum", taken_us, s_later (taken_us, stages->agreed_us)};
-    split[3] = (s_stage_t){"apply", ready_us, s_later (ready_us, stages->answered_us)};
-}
+enum { COLUMNS = 40 };
 
 static double s_ms (uint64_t us)
 {
     return (double) us / 1000;
 }
 
-static void s_draw_bar (dt_buffer_t *out, const s_stage_t *stage, uint64_t whole_us)
+static bool s_names_node (const protocol_latency_t *latency, protocol_stage_t stage)
+{
+    return stage == PROTOCOL_STAGE_QUORUM && latency->agreed_by != 0;
+}
+
+static bool s_is_shown (const protocol_latency_t *latency, protocol_stage_t stage)
+{
+    return latency->us[stage] > 0 || s_names_node (latency, stage);
+}
+
+static void s_draw_bar (dt_buffer_t *out, uint64_t from_us, uint64_t to_us, uint64_t whole_us)
 {
     char bar[COLUMNS + 1];
-    uint64_t first = stage->from_us * COLUMNS / whole_us;
-    uint64_t last = (stage->to_us * COLUMNS + whole_us - 1) / whole_us;
+    uint64_t first = from_us * COLUMNS / whole_us;
+    uint64_t last = (to_us * COLUMNS + whole_us - 1) / whole_us;
     first = first < COLUMNS ? first : COLUMNS - 1;
     for (uint64_t i = 0; i < COLUMNS; i++) {
         bar[i] = i >= first && (i < last || i == first) ? '=' : ' ';
     }
     bar[COLUMNS] = 0;
-    dt_buffer_printf (out, "%-8s %9.2f ms  |%s|", stage->name, s_ms (stage->to_us - stage->from_us),
-                      bar);
+    dt_buffer_printf (out, "|%s|", bar);
 }
 
-void dtctl_stages_draw (dt_buffer_t *out, const char *what, const dt_stages_t *stages,
-                        uint64_t whole_us)
+void dtctl_stages_draw (dt_buffer_t *out, const char *what, const protocol_latency_t *latency)
 {
-    s_stage_t split[STAGES];
-    s_split (stages, split);
-    uint64_t end_us = s_later (stages->answered_us, 1);
+    const uint64_t whole_us = protocol_latency_total_us (latency);
     dt_buffer_printf (out, "%s took %.2f ms\n", what, s_ms (whole_us));
-    for (int i = 0; i < STAGES; i++) {
-        if (split[i].to_us > split[i].from_us) {
-            s_draw_bar (out, &split[i], end_us);
-            if (i == 2 && stages->agreed_by) {
-                dt_buffer_printf (out, "  node %" PRIu32 " was the last", stages->agreed_by);
-            }
-            dt_buffer_printf (out, "\n");
+    uint64_t from_us = 0;
+    for (protocol_stage_t stage = 0; stage < PROTOCOL_STAGE_COUNT && whole_us > 0; stage++) {
+        if (!s_is_shown (latency, stage)) {
+            continue;
         }
+        const uint64_t us = latency->us[stage];
+        dt_buffer_printf (out, "%-8s %9.2f ms  ", protocol_stage_name (stage), s_ms (us));
+        s_draw_bar (out, from_us, from_us + us, whole_us);
+        if (s_names_node (latency, stage)) {
+            dt_buffer_printf (out, "  node %" PRIu32 " was the last", latency->agreed_by);
+        }
+        dt_buffer_printf (out, "\n");
+        from_us += us;
     }
-    dt_buffer_printf (out, "%-8s %9.2f ms\n", "outside",
-                      s_ms (whole_us > end_us ? whole_us - end_us : 0));
 }
 
-void dtctl_stages_tell (dt_buffer_t *out, const dt_stages_t *stages)
+void dtctl_stages_tell (dt_buffer_t *out, const protocol_stages_t *stages)
 {
-    s_stage_t split[STAGES];
-    s_split (stages, split);
+    const protocol_latency_t latency = protocol_latency_of_node (stages);
     const char *comma = "";
-    for (int i = 0; i < STAGES; i++) {
-        if (split[i].to_us > split[i].from_us) {
-            dt_buffer_printf (out, "%s%s %.2f", comma, split[i].name,
-                              s_ms (split[i].to_us - split[i].from_us));
-            comma = ", ";
-            if (i == 2 && stages->agreed_by) {
-                dt_buffer_printf (out, " (node %" PRIu32 ")", stages->agreed_by);
-            }
+    for (size_t i = 0; i < PROTOCOL_NODE_STAGE_COUNT; i++) {
+        const protocol_stage_t stage = protocol_node_stages[i];
+        if (!s_is_shown (&latency, stage)) {
+            continue;
+        }
+        dt_buffer_printf (out, "%s%s %.2f", comma, protocol_stage_name (stage),
+                          s_ms (latency.us[stage]));
+        comma = ", ";
+        if (s_names_node (&latency, stage)) {
+            dt_buffer_printf (out, " (node %" PRIu32 ")", latency.agreed_by);
         }
     }
 }

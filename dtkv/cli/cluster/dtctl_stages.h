@@ -4,21 +4,21 @@
 #define DTCTL_STAGES_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/client/dt_client_types.h"
+#include "transport/protocol/protocol_latency.h"
 
-// Append a line for each stage: its name, how long it took, and when, as a bar. whole_us: what the
-// client waited for.
+// Append the total, and a line for each stage that took any time: its name, its duration and a bar.
+// Each bar begins where the one above it ends.
 //
-//     put took 2.31 ms
-//     queue     0.02 ms  |=                                       |
-//     disk      1.80 ms  |======================================  |
-//     quorum    1.85 ms  |=======================================|  node 2 was the last
-//     apply     0.03 ms  |                                       =|
-//     outside   0.40 ms
-void dtctl_stages_draw (dt_buffer_t *out, const char *what, const dt_stages_t *stages,
-                        uint64_t whole_us);
+//     put took 4.00 ms
+//     connect       1.00 ms  |==========                              |
+//     network       0.40 ms  |          ====                          |
+//     queue         0.10 ms  |              =                         |
+//     disk          1.80 ms  |               ==================       |
+//     quorum        0.60 ms  |                                 ====== |  node 2 was the last
+//     apply         0.10 ms  |                                       =|
+void dtctl_stages_draw (dt_buffer_t *out, const char *what, const protocol_latency_t *latency);
 
-// Append them on one line: "queue 0.02, disk 1.80, quorum 1.85 (node 2), apply 0.03".
-void dtctl_stages_tell (dt_buffer_t *out, const dt_stages_t *stages);
+// Append a node's stages on one line: "queue 0.02, disk 1.80, quorum 0.60 (node 2), apply 0.03".
+void dtctl_stages_tell (dt_buffer_t *out, const protocol_stages_t *stages);
 
 #endif // DTCTL_STAGES_H

@@ -93,11 +93,12 @@ void dtctl_simple_left (dtctl_t *self, uint64_t left_ms)
 
 int dtctl_get (dtctl_t *self)
 {
+    uint64_t connect_us = 0;
     dt_bytes_t path;
     uint64_t at = 0;
     int rc = dtctl_take_number (self, "at", UINT64_MAX, &at);
     if (rc == 0) {
-        rc = dtctl_connect (self);
+        rc = dtctl_trace_connect (self, &connect_us);
     }
     if (rc == 0) {
         rc = dtctl_take_path (self, self->args.arguments[0], true, &path);
@@ -109,11 +110,11 @@ int dtctl_get (dtctl_t *self)
     dt_call_options_t options = dtctl_call_options (self, DT_META);
     dt_result_t *result;
     dt_node_t node;
-    int64_t began_us = dtctl_trace_begin (self, &options);
+    dtctl_trace_begin (self, &options);
     int code = dtctl_args_has (&self->args, "at")
                    ? dt_client_get_at (self->client, path, at, &options, &result)
                    : dt_client_get (self->client, path, &options, &result);
-    dtctl_trace_end ("get", began_us, result);
+    dtctl_trace_end (self, connect_us, result);
     if (code == DT_CLIENT_REQ_ERROR && at) {
         dt_result_free (&result);
         return dtctl_usage (self, "--at %" PRIu64 ": that index is in the future", at);

@@ -134,6 +134,7 @@ static int s_put (const dtctl_t *self, dt_bytes_t path, dt_bytes_t value, const 
 
 int dtctl_put (dtctl_t *self)
 {
+    uint64_t connect_us = 0;
     dt_bytes_t path;
     dt_bytes_t value;
     dt_buffer_t buffer = {0};
@@ -157,7 +158,7 @@ int dtctl_put (dtctl_t *self)
             self,
             "--sequential needs the beginning of a name to append the number to, as in queue.job-");
     }
-    rc = rc == 0 ? dtctl_connect (self) : rc;
+    rc = rc == 0 ? dtctl_trace_connect (self, &connect_us) : rc;
     if (rc == 0) {
         rc = dtctl_take_path (self, self->args.arguments[0], false, &path);
     }
@@ -169,9 +170,9 @@ int dtctl_put (dtctl_t *self)
                          (keep_ttl ? DT_KEEP_TTL : 0u);
         dt_call_options_t options = dtctl_write_options (self, flags);
         dt_result_t *result;
-        int64_t began_us = dtctl_trace_begin (self, &options);
+        dtctl_trace_begin (self, &options);
         int code = s_put (self, path, value, &life, &options, &result);
-        dtctl_trace_end ("put", began_us, result);
+        dtctl_trace_end (self, connect_us, result);
         if (code == DT_NOT_FOUND && life.attach && result->message.bytes == 0) {
             dtctl_complain ("put: session %" PRIu64 " has ended or never existed", life.attach);
             dt_result_free (&result);

@@ -251,7 +251,7 @@ static const dtctl_command_t s_other_commands[] = {
      "Asks each node of the cluster for its slowest requests in each minute of the last hour. Prints\n"
      "one line per request, slowest first: the time, the latency, the node, the operation, and the\n"
      "milliseconds spent in each stage. Requests that were processed together share one line.\n"
-     "The disk and quorum stages run in parallel. With --group, only that group and its nodes count.\n"
+     "The stages add up to the time in the node. With --group, only that group and its nodes count.\n"
      "\n"
      "  dtctl slow\n"
      "  dtctl slow -o json | jq 'select(.took_us > 100000)'\n",

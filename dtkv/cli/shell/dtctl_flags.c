@@ -36,7 +36,7 @@ const dtctl_flag_t dtctl_global_flags[] = {
     }
 #define S_FLAG_TRACE                                                                               \
     {                                                                                              \
-        "trace", 0, NULL, "show the latency of each stage: queue, disk, quorum, apply", false      \
+        "trace", 0, NULL, "show where the time went, from connecting to the reply", false          \
     }
 #define S_FLAG_TABS                                                                                \
     {                                                                                              \

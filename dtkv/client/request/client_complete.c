@@ -328,6 +328,9 @@ void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, u
 {
     client_slot_t *slot = &self->slots[number];
     int64_t delay_ms = 0;
+    if (client_trace_is_on (&self->trace)) {
+        client_trace_note_failure (self, number, result);
+    }
     if (s_is_final (self, slot, result)) {
         client_complete (self, number, result);
         return;
@@ -410,6 +413,9 @@ void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, u
 
 void client_lost (dt_client_t *self, uint32_t number)
 {
+    if (client_trace_is_on (&self->trace)) {
+        client_trace_note_failure (self, number, NULL);
+    }
     if (!s_note_lost (self, number)) {
         client_complete_code (self, number, DT_OUTCOME_UNKNOWN,
                               "the connection was lost before the reply");

@@ -18,6 +18,7 @@
 #include "dtkv/client/dt_client_lock_object.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/client/request/client_places.h"
+#include "dtkv/client/request/client_trace.h"
 
 enum {
     CLIENT_ATTEMPTS_MAX = 7, // counted
@@ -226,6 +227,7 @@ struct dt_client {
     pthread_mutex_t places_lock;
     client_places_t places; // which subtree lives in which group, as far as nodes said
     size_t session_count;   // in the list
+    client_trace_t trace;   // Where the time of a traced call goes.
 
     // The I/O thread's.
     client_side_t own;

@@ -95,6 +95,9 @@ static bool s_send_frame (dt_client_t *self, uint32_t number, client_frame_t *fr
     if (!link->wire->send (link->wire, frame->data, frame->bytes, frame->arena)) {
         return false;
     }
+    if (client_trace_is_on (&self->trace)) {
+        client_trace_note_sent (self, frame, link->node_id);
+    }
     self->counters.frames_sent++;
     self->counters.bytes_sent += frame->bytes;
     frame->link = number;

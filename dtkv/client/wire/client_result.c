@@ -4,6 +4,7 @@
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/wire/client_body.h"
+#include "dtkv/client/wire/client_stages.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_hello.h"
@@ -19,7 +20,7 @@ static dt_bytes_t s_bytes (msgpack_slice_t slice)
     return dt_bytes (slice.data, slice.bytes);
 }
 
-bool dt_result_stages (const dt_result_t *result, dt_stages_t *stages)
+bool client_result_stages (const dt_result_t *result, protocol_stages_t *stages)
 {
     if (result->tail_bytes == 0) {
         return false;
@@ -36,10 +37,20 @@ bool dt_result_stages (const dt_result_t *result, dt_stages_t *stages)
         msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX - 2);
     }
     if (cursor.rc == 0) {
-        *stages = (dt_stages_t){told.taken_us, told.durable_us, told.agreed_us, told.agreed_by,
-                                told.answered_us};
+        *stages = told;
     }
     return cursor.rc == 0;
+}
+
+bool dt_result_stages (const dt_result_t *result, dt_stages_t *stages)
+{
+    protocol_stages_t told;
+    if (!client_result_stages (result, &told)) {
+        return false;
+    }
+    *stages = (dt_stages_t){told.taken_us, told.durable_us, told.agreed_us, told.agreed_by,
+                            told.answered_us};
+    return true;
 }
 
 static void s_skip (msgpack_cursor_t *cursor, uint32_t elements)

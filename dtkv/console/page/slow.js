@@ -5,23 +5,29 @@ import { h, row, table } from './dom.js';
 import { count, moment, span } from './format.js';
 import { link } from './lists.js';
 
-/** Stages of a slow request, in the order in which they come. */
+/** The stages of a request in a node. The API gives the duration of each as `NAME_us`. */
 const STAGES = [
-  ['waited', 'in the queue'],
+  ['queue', 'in the queue'],
+  ['leader', 'waiting for a leader'],
   ['disk', 'writing to disk'],
   ['quorum', 'waiting for a quorum'],
   ['apply', 'applying and replying'],
 ];
 
-/** How long each stage took. @param {any} slow */
-export function stages(slow) {
-  const marks = [slow.taken_us, slow.durable_us, slow.agreed_us, slow.took_us];
-  let before = 0;
-  return marks.map((mark) => {
-    const length = Math.max(0, mark - before);
-    before = Math.max(before, mark);
-    return length;
+/**
+ * A bar with a piece for each stage that took any time.
+ * @param {any} slow
+ * @param {number} longest The microseconds that fill the bar.
+ */
+function bar(slow, longest) {
+  const pieces = STAGES.filter(([name]) => slow[`${name}_us`] > 0).map(([name, text]) => {
+    const length = slow[`${name}_us`];
+    const piece = h(`i.stage-${name}`, { title: `${span(length / 1000)} ${text}` });
+    piece.style.width = `${(100 * length) / longest}%`;
+    return piece;
   });
+  const label = pieces.map((piece) => piece.title).join(', ');
+  return h('div.bar', { role: 'img', 'aria-label': label }, pieces);
 }
 
 /** @param {string} _path @param {AbortSignal} signal */
@@ -34,33 +40,25 @@ export async function showSlow(_path, signal) {
     {},
     h('h1', {}, 'Slowest requests of the last hour'),
     h(
+      'p',
+      {},
+      'A node measures from reading a request until its reply is ready. To see the network and the retries of a client too, run ',
+      h('code', {}, 'dtctl put --trace'),
+      ' or ',
+      h('code', {}, 'dtctl get --trace'),
+      ' on its machine.',
+    ),
+    h(
       'p.legend',
       {},
-      STAGES.map(([kind, text]) => h('span', {}, h(`i.${kind}`), text)),
+      STAGES.map(([kind, text]) => h('span', {}, h(`i.stage-${kind}`), text)),
     ),
     items.length === 0
       ? h('p.empty', {}, 'No slow requests were recorded.')
       : table(
           heads,
-          items.map((/** @type {any} */ slow) => {
-            const parts = stages(slow);
-            const bar = h(
-              'div.bar',
-              {
-                role: 'img',
-                'aria-label': parts
-                  .map((part, place) => `${span(part / 1000)} ${STAGES[place][1]}`)
-                  .join(', '),
-              },
-              parts.map((part, place) => {
-                const piece = h(`i.${STAGES[place][0]}`, {
-                  title: `${span(part / 1000)} ${STAGES[place][1]}`,
-                });
-                piece.style.width = `${(100 * part) / longest}%`;
-                return piece;
-              }),
-            );
-            return row(heads, [
+          items.map((/** @type {any} */ slow) =>
+            row(heads, [
               moment(slow.time_ms),
               h(
                 'span',
@@ -70,10 +68,10 @@ export async function showSlow(_path, signal) {
                 slow.requests > 1 && ` and ${count(slow.requests - 1)} more`,
               ),
               span(slow.took_us / 1000),
-              bar,
+              bar(slow, longest),
               String(slow.node),
-            ]);
-          }),
+            ]),
+          ),
         ),
   );
 }
