@@ -211,12 +211,6 @@ int dtctl_take_number (dtctl_t *self, const char *flag, uint64_t max, uint64_t *
 // Read an argument that is an index of the group. Returns 0, or an exit code after complaining.
 int dtctl_take_index (dtctl_t *self, size_t argument, uint64_t *index);
 
-// Call `each` for what became of each node at and below a path, page after page. range->to_index is
-// set if it was 0. Returns 0, or an exit code after complaining.
-typedef void (dtctl_diff_fn) (dtctl_t *self, const dt_diff_item_t *item, void *user);
-int dtctl_diff_each (dtctl_t *self, dt_bytes_t path, uint32_t flags, dt_diff_range_t *range,
-                     dtctl_diff_fn *each, void *user);
-
 // Ask on the terminal; true if the answer is yes. False without a terminal.
 bool dtctl_confirm (const char *question);
 

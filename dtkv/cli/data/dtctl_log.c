@@ -3,8 +3,9 @@
 #include <inttypes.h>
 
 #include "dtkv/cli/data/dtctl_versions.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/client/dt_client_versions.h"
+#include "dtkv/document/document_log.h"
 
 static const char *const s_kinds[] = {"absent", "key", "directory", "erased", "unknown"};
 
@@ -56,8 +57,9 @@ static void s_print_state (const s_log_t *self, const char *field, dt_state_t st
 }
 
 // False if enough writes have been shown.
-static bool s_print (s_log_t *self, const dt_version_t *version)
+static bool s_print (void *user, const dt_version_t *version)
 {
+    s_log_t *self = user;
     dtctl_output_t *out = self->out;
     if (version->index != self->index) {
         if (self->writes_left == 0) {
@@ -93,7 +95,6 @@ int dtctl_log (dtctl_t *self)
 {
     s_log_t log = {self->out, !dtctl_args_has (&self->args, "keys-only"), UINT64_MAX, 0};
     dt_versions_cursor_t cursor = {0};
-    dt_result_t *result = NULL;
     dt_bytes_t path = {0};
     int rc = dtctl_take_number (self, "count", UINT64_MAX, &log.writes_left);
     if (rc == 0 && self->args.arguments_count > 1) {
@@ -102,26 +103,16 @@ int dtctl_log (dtctl_t *self)
     }
     rc = rc == 0 ? dtctl_connect (self) : rc;
     rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], true, &path) : rc;
+    dtctl_caller_t caller = dtctl_caller (self);
+    document_log_t pages = {&caller.base, path, s_print, &log, .cursor = cursor};
     for (bool more = true; rc == 0 && more;) {
-        const dt_call_options_t options = dtctl_call_options (self, 0);
-        dt_result_t *previous = result;
-        const int code = dt_client_versions_log (self->client, path, cursor, &options, &result);
-        dt_result_free (&previous);
-        if (code != DT_SUCCESS) {
-            return dtctl_fail_free ("log", path, code, &result);
-        }
-        dt_iterator_t items;
-        const bool is_readable = dt_result_versions_log (result, &items, &cursor);
-        for (dt_version_t version; is_readable && more && dt_version_next (&items, &version);) {
-            more = s_print (&log, &version);
-        }
-        rc = is_readable && !items.malformed ? 0 : dtctl_fail_answer ("log");
-        more &= cursor.index > 0 && !dtctl_output_is_unread (self->out);
+        rc = document_log_page (&pages);
+        more = pages.has_more && !dtctl_output_is_unread (self->out);
     }
     if (rc == 0 && log.index == 0 && log.writes_left > 0) {
         dtctl_complain ("log: no changes are kept at this path%s",
                         self->args.arguments_count > 1 ? " up to this index" : "");
     }
-    dt_result_free (&result);
+    dt_result_free (&pages.result);
     return rc;
 }

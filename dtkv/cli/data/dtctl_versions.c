@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "base/dt_quantity.h"
-#include "dtkv/cli/data/dtctl_revert_types.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_versions.h"
@@ -182,46 +181,6 @@ int dtctl_forget_versions (dtctl_t *self)
             break;
         }
     }
-    dt_result_free (&result);
-    return rc;
-}
-
-static bool s_should_ask_history (dtctl_t *self, dt_bytes_t path, uint64_t index, int code)
-{
-    if (code != DT_COMPACTED) {
-        return code == DT_NOT_FOUND || code == DT_UNKNOWN_OPERATION || code == DT_CLIENT_REQ_ERROR;
-    }
-    const dt_call_options_t options = dtctl_call_options (self, DT_KEYS_ONLY);
-    const dt_diff_range_t range = {.from_index = index, .items_max = 1};
-    return dt_client_diff (self->client, path, &range, &options, NULL) == DT_SUCCESS;
-}
-
-int dtctl_versions_diff_each (dtctl_t *self, dt_bytes_t path, uint64_t index, dtctl_diff_fn *each,
-                              void *user)
-{
-    const char *action = self->command->name;
-    dt_versions_diff_t diff = {.index = index, .is_undo = dtctl_args_has (&self->args, "undo")};
-    diff.merges_types = !dtctl_revert_is_types (path);
-    dt_result_t *result = NULL;
-    int rc;
-    do {
-        const dt_call_options_t options = dtctl_call_options (self, 0);
-        dt_result_t *previous = result;
-        const int code = dt_client_versions_diff (self->client, path, diff, &options, &result);
-        dt_result_free (&previous);
-        if (code != DT_SUCCESS) {
-            rc = !diff.is_undo && s_should_ask_history (self, path, index, code)
-                     ? DTCTL_ASK_HISTORY
-                     : dtctl_fail (action, path, code, result);
-            break;
-        }
-        dt_iterator_t items;
-        const bool is_readable = dt_result_diff (result, &items, &diff.after);
-        for (dt_diff_item_t item; is_readable && dt_diff_item_next (&items, &item);) {
-            each (self, &item, user);
-        }
-        rc = is_readable && !items.malformed ? 0 : dtctl_fail_answer (action);
-    } while (rc == 0 && diff.after.bytes > 0);
     dt_result_free (&result);
     return rc;
 }

@@ -5,5 +5,5 @@ target_sources (dtctl PRIVATE
     dtctl_export.c dtctl_import.c dtctl_restore_plan.c dtctl_restore_scope.c dtctl_snapshot.c dtctl_snapshot_file.c
     dtctl_snapshot_replace.c dtctl_snapshot_restore.c dtctl_snapshot_status.c dtctl_snapshot_take.c)
 target_sources (dtctl PRIVATE
-    dtctl_apply.c dtctl_changes.c dtctl_changes_show.c dtctl_entries.c dtctl_export_document.c dtctl_load.c dtctl_stored.c)
+    dtctl_apply.c dtctl_changes_show.c dtctl_export_document.c dtctl_load.c)
 target_link_libraries (dtctl PRIVATE dt_config)

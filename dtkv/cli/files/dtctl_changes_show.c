@@ -47,7 +47,7 @@ static void s_show_texts (dtctl_t *dtctl, dt_bytes_t before, dt_bytes_t after)
     s_show_lines (dtctl, '+', b + head, b + after.bytes - tail);
 }
 
-static void s_show_value (dtctl_t *dtctl, const dtctl_entry_t *entry)
+static void s_show_value (dtctl_t *dtctl, const document_entry_t *entry)
 {
     if (entry && !entry->is_directory) {
         dtctl_output_simple (dtctl->out, "\t");
@@ -55,16 +55,16 @@ static void s_show_value (dtctl_t *dtctl, const dtctl_entry_t *entry)
     }
 }
 
-static void s_simple (dtctl_t *dtctl, dt_bytes_t path, const dtctl_change_t *change,
+static void s_simple (dtctl_t *dtctl, dt_bytes_t path, const document_change_t *change,
                       bool with_values)
 {
-    const dtctl_entry_t *before = change->before, *after = change->after;
+    const document_entry_t *before = change->before, *after = change->after;
     const bool by_lines = before && after &&
                           memchr (before->value.data, '\n', before->value.bytes) &&
                           memchr (after->value.data, '\n', after->value.bytes);
     s_begin_line (dtctl, "", *(!before ? "+" : !after ? "-" : "~"));
     dtctl_output_simple_shown (dtctl->out, path.data, path.bytes);
-    dtctl_output_simple (dtctl->out, "%s", dtctl_change_entry (change)->is_directory ? "." : "");
+    dtctl_output_simple (dtctl->out, "%s", document_change_entry (change)->is_directory ? "." : "");
     if (with_values && !by_lines) {
         s_show_value (dtctl, before);
         s_show_value (dtctl, after);
@@ -79,7 +79,7 @@ static void s_simple (dtctl_t *dtctl, dt_bytes_t path, const dtctl_change_t *cha
     }
 }
 
-static void s_record_value (dtctl_t *dtctl, const char *name, const dtctl_entry_t *entry)
+static void s_record_value (dtctl_t *dtctl, const char *name, const document_entry_t *entry)
 {
     if (entry && !entry->is_directory) {
         dtctl_output_bytes (dtctl->out, name, entry->value.data, entry->value.bytes);
@@ -88,7 +88,7 @@ static void s_record_value (dtctl_t *dtctl, const char *name, const dtctl_entry_
     }
 }
 
-static void s_record_type (dtctl_t *dtctl, const char *name, const dtctl_entry_t *entry)
+static void s_record_type (dtctl_t *dtctl, const char *name, const document_entry_t *entry)
 {
     if (entry) {
         dtctl_output_text (dtctl->out, name, config_type_name (entry->type));
@@ -97,7 +97,7 @@ static void s_record_type (dtctl_t *dtctl, const char *name, const dtctl_entry_t
     }
 }
 
-void dtctl_change_show (dtctl_t *dtctl, dt_bytes_t path, const dtctl_change_t *change)
+void dtctl_change_show (dtctl_t *dtctl, dt_bytes_t path, const document_change_t *change)
 {
     const bool with_values = !dtctl_args_has (&dtctl->args, "keys-only");
     s_simple (dtctl, path, change, with_values);
@@ -107,7 +107,7 @@ void dtctl_change_show (dtctl_t *dtctl, dt_bytes_t path, const dtctl_change_t *c
                        : !change->after ? "removed"
                                         : "changed");
     dtctl_output_bytes (dtctl->out, "path", path.data, path.bytes);
-    dtctl_output_bool (dtctl->out, "directory", dtctl_change_entry (change)->is_directory);
+    dtctl_output_bool (dtctl->out, "directory", document_change_entry (change)->is_directory);
     s_record_value (dtctl, "before", with_values ? change->before : NULL);
     s_record_value (dtctl, "after", with_values ? change->after : NULL);
     s_record_type (dtctl, "before_type", change->before);

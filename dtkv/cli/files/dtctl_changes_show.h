@@ -4,9 +4,9 @@
 #define DTCTL_CHANGES_SHOW_H
 
 #include "dtkv/cli/dtctl.h"
-#include "dtkv/cli/files/dtctl_changes.h"
+#include "dtkv/document/document_changes.h"
 
 // Print the change at the whole path `path`. The command must have the flag --keys-only.
-void dtctl_change_show (dtctl_t *dtctl, dt_bytes_t path, const dtctl_change_t *change);
+void dtctl_change_show (dtctl_t *dtctl, dt_bytes_t path, const document_change_t *change);
 
 #endif // DTCTL_CHANGES_SHOW_H

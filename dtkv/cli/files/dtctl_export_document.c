@@ -3,9 +3,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/files/dtctl_load.h"
-#include "dtkv/cli/files/dtctl_stored.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/document/document_stored.h"
 
 // Some formats have no escapes for control characters, and those must not reach a terminal.
 static void s_print (dtctl_t *dtctl, const dt_buffer_t *text)
@@ -25,11 +26,11 @@ static void s_print (dtctl_t *dtctl, const dt_buffer_t *text)
     dt_buffer_deinit (&shown);
 }
 
-static int s_write (dtctl_t *dtctl, const dtctl_stored_t *stored, config_format_t format)
+static int s_write (dtctl_t *dtctl, const document_stored_t *stored, config_format_t format)
 {
     config_value_t *document = NULL;
     config_error_t error;
-    if (dtctl_entries_document (&stored->entries, &document, &error) != 0) {
+    if (document_entries_document (&stored->entries, &document, &error) != 0) {
         dtctl_complain ("export %s: %s", dtctl->args.arguments[0], error.text);
         return DTCTL_EXIT_PRECONDITION;
     }
@@ -52,9 +53,9 @@ static int s_write (dtctl_t *dtctl, const dtctl_stored_t *stored, config_format_
     return rc ? DTCTL_EXIT_PRECONDITION : 0;
 }
 
-static void s_note_foreign (const dtctl_stored_t *stored)
+static void s_note_foreign (const document_stored_t *stored)
 {
-    const dtctl_entry_t *entry = stored->entries.items;
+    const document_entry_t *entry = stored->entries.items;
     while (!entry->is_foreign) {
         entry++;
     }
@@ -77,11 +78,12 @@ int dtctl_export_document (dtctl_t *dtctl)
     }
     config_format_t format;
     dt_bytes_t path = {0};
-    dtctl_stored_t stored = {0};
+    document_stored_t stored = {0};
     int rc = dtctl_take_format (dtctl, &format);
     rc = rc ? rc : dtctl_connect (dtctl);
     rc = rc ? rc : dtctl_take_path (dtctl, args->arguments[0], true, &path);
-    rc = rc ? rc : dtctl_stored_read (&stored, dtctl, path, false);
+    dtctl_caller_t caller = dtctl_caller (dtctl);
+    rc = rc ? rc : document_stored_read (&stored, &caller.base, path, false);
     if (rc == 0) {
         rc = stored.entries.count > 0 ? s_write (dtctl, &stored, format)
                                       : dtctl_fail ("export", path, DT_NOT_FOUND, NULL);
@@ -89,6 +91,6 @@ int dtctl_export_document (dtctl_t *dtctl)
     if (rc == 0 && stored.foreign > 0) {
         s_note_foreign (&stored);
     }
-    dtctl_entries_deinit (&stored.entries);
+    document_entries_deinit (&stored.entries);
     return rc;
 }

@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "dtkv/cli/files/dtctl_entries.h"
 #include "dtkv/cli/files/dtctl_walk.h"
 #include "dtkv/cli/text/dtctl_path.h"
+#include "dtkv/document/document_entries.h"
 #include "transport/protocol/protocol.h"
 
 int dtctl_take_format (dtctl_t *dtctl, config_format_t *format)
@@ -68,7 +68,7 @@ static int s_load_directory (const char *directory, config_value_t **document)
     if (!walk) {
         return s_unreadable (directory, strerror (errno));
     }
-    dtctl_entries_t entries = {0};
+    document_entries_t entries = {0};
     dt_buffer_t value = {0};
     dtctl_walk_entry_t found;
     int rc = 0;
@@ -77,23 +77,23 @@ static int s_load_directory (const char *directory, config_value_t **document)
             dtctl_walk_skip (walk);
             continue;
         }
-        dtctl_entry_t entry = {.path = dt_bytes (found.key, found.key_bytes),
-                               .is_directory = found.kind == DTCTL_WALK_DIRECTORY};
+        document_entry_t entry = {.path = dt_bytes (found.key, found.key_bytes),
+                                  .is_directory = found.kind == DTCTL_WALK_DIRECTORY};
         dt_buffer_clear (&value);
         rc = entry.is_directory ? 0 : s_read_entry (root, &found, &value);
         entry.value = dt_bytes (value.data, value.bytes);
-        if (rc == 0 && !dtctl_entries_add (&entries, entry)) {
-            dtctl_complain ("%s has more than " DTCTL_ENTRIES_LIMIT, directory);
+        if (rc == 0 && !document_entries_add (&entries, entry, &document_room_largest)) {
+            dtctl_complain ("%s has more than %s", directory, document_room_largest.text);
             rc = DTCTL_EXIT_LIMIT;
         }
     }
     config_error_t error;
-    if (rc == 0 && dtctl_entries_document (&entries, document, &error) != 0) {
+    if (rc == 0 && document_entries_document (&entries, document, &error) != 0) {
         dtctl_complain ("%s: %s", directory, error.text);
         rc = DTCTL_EXIT_USAGE;
     }
     dt_buffer_deinit (&value);
-    dtctl_entries_deinit (&entries);
+    document_entries_deinit (&entries);
     dtctl_walk_destroy (&walk);
     return rc;
 }

@@ -1,10 +1,9 @@
-#include "dtkv/cli/data/dtctl_revert_types.h"
+#include "dtkv/document/document_revert_types.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/cli/data/dtctl_revert_rest.h"
 #include "dtkv/client/dt_client_versions.h"
 #include "dtkv/client/mirror/client_types.h"
 #include "dtkv/config/config_keys.h"
@@ -14,7 +13,7 @@
 
 // The types of one directory. The maps lead from segments to a dt_value_type_t.
 typedef struct {
-    dtctl_revert_types_t *filter;
+    document_revert_types_t *filter;
     dt_bytes_t prefix;
     json_t *before, *after, *now; // `after` is the state that the write to undo left.
     json_t *parts;                // The modify index of each present `%types` key.
@@ -22,6 +21,7 @@ typedef struct {
     dt_buffer_t path;             // Scratch space.
     dt_result_t *result;          // Of the last request.
     bool is_malformed;
+    int rc; // The first failure in passing a key on.
 } s_merge_t;
 
 static json_int_t s_find (const json_t *map, dt_bytes_t name)
@@ -42,7 +42,7 @@ static dt_bytes_t s_name (void *at)
     return dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at));
 }
 
-dt_bytes_t dtctl_revert_prefix (dt_bytes_t path)
+dt_bytes_t document_revert_prefix (dt_bytes_t path)
 {
     while (path.bytes > 0 && ((const char *) path.data)[path.bytes - 1] != '.') {
         path.bytes--;
@@ -52,31 +52,31 @@ dt_bytes_t dtctl_revert_prefix (dt_bytes_t path)
 
 static dt_bytes_t s_segment (dt_bytes_t path)
 {
-    const size_t start = dtctl_revert_prefix (path).bytes;
+    const size_t start = document_revert_prefix (path).bytes;
     return start ? dt_bytes ((const char *) path.data + start, path.bytes - start) : path;
 }
 
-bool dtctl_revert_is_types (dt_bytes_t path)
+bool document_revert_is_types (dt_bytes_t path)
 {
     return client_types_is_segment (s_segment (path));
 }
 
-static bool s_goes_back_whole (const dtctl_revert_types_t *self, dt_bytes_t prefix)
+static bool s_goes_back_whole (const document_revert_types_t *self, dt_bytes_t prefix)
 {
     return prefix.bytes > 0 && s_find (self->changes, dt_bytes (prefix.data, prefix.bytes - 1));
 }
 
-void dtctl_revert_types_note (dtctl_t *ctl, const dt_diff_item_t *item, void *user)
+int document_revert_types_note (void *user, const dt_diff_item_t *item)
 {
-    dtctl_revert_types_t *self = user;
-    const dt_bytes_t prefix = dtctl_revert_prefix (item->path);
+    document_revert_types_t *self = user;
+    const dt_bytes_t prefix = document_revert_prefix (item->path);
     const bool is_top = item->path.bytes == self->path.bytes;
     if (self->is_undo && !is_top) {
         const bool is_whole = s_goes_back_whole (self, prefix);
         const bool is_newer = item->has_after && item->after.meta.modify_index > self->index;
-        if (dtctl_revert_is_types (item->path) && (!is_whole || is_newer)) {
+        if (document_revert_is_types (item->path) && (!is_whole || is_newer)) {
             s_set (&self->directories, prefix, json_true ());
-            return;
+            return 0;
         }
         if (!is_whole && !json_object_getn (self->directories, prefix.data, prefix.bytes)) {
             s_set (&self->directories, prefix, json_false ());
@@ -87,7 +87,7 @@ void dtctl_revert_types_note (dtctl_t *ctl, const dt_diff_item_t *item, void *us
     if ((self->is_undo || is_top) && !stays_directory) {
         s_set (&self->changes, item->path, json_integer (item->kind));
     }
-    self->each (ctl, item, self->user);
+    return self->each (self->user, item);
 }
 
 // The path of a child. A number is appended to its segment unless it is negative.
@@ -110,8 +110,8 @@ static dt_bytes_t s_part (s_merge_t *self, size_t part)
 // Read a node at an index, from the versions or else the history. Returns a code of the client.
 static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *node)
 {
-    dt_client_t *client = self->filter->ctl->client;
-    dt_call_options_t options = dtctl_call_options (self->filter->ctl, 0);
+    dt_client_t *client = self->filter->caller->client;
+    dt_call_options_t options = self->filter->caller->options (self->filter->caller, 0);
     dt_iterator_t items;
     dt_diff_item_t item;
     *node = (dt_node_t){0};
@@ -127,7 +127,7 @@ static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *n
         index = NOW;
     }
     dt_result_free (&self->result);
-    options = dtctl_call_options (self->filter->ctl, DT_META);
+    options = self->filter->caller->options (self->filter->caller, DT_META);
     const int code = index == NOW ? dt_client_get (client, path, &options, &self->result)
                                   : dt_client_get_at (client, path, index, &options, &self->result);
     self->is_malformed |= code == DT_SUCCESS && !dt_result_node (self->result, node);
@@ -162,7 +162,7 @@ static void s_pass (s_merge_t *self, dt_bytes_t value)
     item.before.value = value;
     item.after.meta.modify_index = (uint64_t) s_find (self->parts, item.path);
     item.has_after = item.after.meta.modify_index > 0;
-    self->filter->each (self->filter->ctl, &item, self->filter->user);
+    self->rc = self->rc ? self->rc : self->filter->each (self->filter->user, &item);
 }
 
 static int s_pass_part (void *context, const config_key_t *key, const config_value_t *value)
@@ -187,7 +187,7 @@ static json_t *s_add_samples (const s_merge_t *self, config_builder_t *builder,
     for (void *at = json_object_iter (self->now); at; at = json_object_iter_next (self->now, at)) {
         const dt_bytes_t name = s_name (at);
         if (s_find (self->now, name) == type && name.bytes > 0 &&
-            dtctl_revert_prefix (name).bytes == 0 && !client_types_is_segment (name)) {
+            document_revert_prefix (name).bytes == 0 && !client_types_is_segment (name)) {
             json_array_append_new (names, json_stringn (name.data, name.bytes));
             config_builder_add (
                 builder, &(config_key_t){name.data, name.bytes, false, sample, strlen (sample)});
@@ -214,8 +214,8 @@ static int s_write (s_merge_t *self)
     config_value_t *document = NULL;
     config_error_t error;
     if (config_builder_finish (&builder, &document, &error) != 0) {
-        dtctl_revert_say (s_part (self, 0), error.text);
-        return DTCTL_EXIT_ERROR;
+        return document_refuse_at (self->filter->caller, DOCUMENT_BAD_TYPES, s_part (self, 0),
+                                   error.text);
     }
     (void) config_flatten (document, NULL, s_pass_part, self);
     config_value_destroy (&document);
@@ -225,14 +225,14 @@ static int s_write (s_merge_t *self)
     while (self->written < json_object_size (self->parts)) {
         s_pass (self, dt_bytes (NULL, 0));
     }
-    return 0;
+    return self->rc;
 }
 
 // Give one name its earlier type, if it takes part in the revert.
 static int s_merge_name (s_merge_t *self, dt_bytes_t name, bool *has_changed)
 {
-    const dtctl_revert_types_t *filter = self->filter;
-    const bool is_key = dtctl_revert_prefix (name).bytes == 0;
+    const document_revert_types_t *filter = self->filter;
+    const bool is_key = document_revert_prefix (name).bytes == 0;
     const dt_bytes_t path = is_key ? s_child (self, name, -1) : self->prefix;
     const json_int_t before = s_find (self->before, name);
     const json_int_t after = s_find (self->after, name);
@@ -244,12 +244,12 @@ static int s_merge_name (s_merge_t *self, dt_bytes_t name, bool *has_changed)
     dt_node_t node = {0};
     const int code = filter->is_undo && is_key && !change ? s_get (self, path, NOW, &node) : 0;
     if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
-        return dtctl_fail ("revert", path, code, self->result);
+        return filter->caller->fail (filter->caller, path, code, self->result);
     }
     if (filter->is_undo &&
         ((now != after && change != DT_DIFF_REMOVED) || node.meta.modify_index > filter->index)) {
-        dtctl_revert_say (path, "was changed again; undo the later changes first");
-        return DTCTL_EXIT_PRECONDITION;
+        return document_refuse_at (filter->caller, DOCUMENT_IN_THE_WAY, path,
+                                   "was changed again; undo the later changes first");
     }
     s_set (&self->now, name, json_integer (before));
     *has_changed = true;
@@ -290,7 +290,7 @@ static bool s_is_out_of_reach (int code)
     return code == DT_COMPACTED || code == DT_DENIED;
 }
 
-static int s_merge (dtctl_revert_types_t *filter, dt_bytes_t prefix, bool is_needed)
+static int s_merge (document_revert_types_t *filter, dt_bytes_t prefix, bool is_needed)
 {
     s_merge_t self = {.filter = filter, .prefix = prefix};
     int code = s_read (&self, NOW, &self.now);
@@ -298,12 +298,13 @@ static int s_merge (dtctl_revert_types_t *filter, dt_bytes_t prefix, bool is_nee
     code = code || !filter->is_undo ? code : s_read (&self, filter->index, &self.after);
     int rc = 0;
     if (code && (is_needed || !s_is_out_of_reach (code))) {
-        rc = dtctl_fail ("revert", s_part (&self, 0), code, self.result);
+        rc = filter->caller->fail (filter->caller, s_part (&self, 0), code, self.result);
     } else if (self.is_malformed && is_needed) {
-        dtctl_revert_say (s_part (&self, 0), "is or was malformed; revert that key by itself");
-        rc = DTCTL_EXIT_ERROR;
+        rc = document_refuse_at (filter->caller, DOCUMENT_BAD_TYPES, s_part (&self, 0),
+                                 "is or was malformed; revert that key by itself");
     } else if (code || self.is_malformed) {
-        dtctl_revert_say (s_part (&self, 0), "cannot be read, so any types stay as they are now");
+        document_note_at (filter->caller, s_part (&self, 0),
+                          "cannot be read, so any types stay as they are now");
     } else {
         rc = s_merge_names (&self);
     }
@@ -326,9 +327,9 @@ static int64_t s_position (dt_bytes_t segment)
 }
 
 // An element can go only if the next is missing, and come back only if the one before it is there.
-static int s_check_list (dtctl_revert_types_t *filter, dt_bytes_t path)
+static int s_check_list (document_revert_types_t *filter, dt_bytes_t path)
 {
-    s_merge_t self = {.filter = filter, .prefix = dtctl_revert_prefix (path)};
+    s_merge_t self = {.filter = filter, .prefix = document_revert_prefix (path)};
     const json_int_t change = s_find (filter->changes, path);
     const bool goes = change == DT_DIFF_CREATED;
     const int64_t position = s_position (s_segment (path));
@@ -345,18 +346,18 @@ static int s_check_list (dtctl_revert_types_t *filter, dt_bytes_t path)
     }
     int rc = 0;
     if (code && code != DT_NOT_FOUND && !s_is_out_of_reach (code)) {
-        rc = dtctl_fail ("revert", path, code, self.result);
+        rc = filter->caller->fail (filter->caller, path, code, self.result);
     } else if (s_find (self.now, dt_text (LIST))) {
-        dtctl_revert_say (path, "cannot go back alone, because its list would have a gap; revert "
-                                "the whole list to an index, or apply a new one");
-        rc = DTCTL_EXIT_PRECONDITION;
+        rc = document_refuse_at (filter->caller, DOCUMENT_IN_THE_WAY, path,
+                                 "cannot go back alone, because its list would have a gap; revert "
+                                 "the whole list to an index, or apply a new one");
     }
     s_deinit (&self);
     return rc;
 }
 
 // If the path is or was an ordinary key, its type is in the directory above.
-static int s_merge_top (dtctl_revert_types_t *filter)
+static int s_merge_top (document_revert_types_t *filter)
 {
     s_merge_t self = {.filter = filter};
     dt_node_t node;
@@ -364,17 +365,17 @@ static int s_merge_top (dtctl_revert_types_t *filter)
     const bool goes_back = s_find (filter->changes, filter->path) != 0;
     int rc = 0;
     if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
-        rc = dtctl_fail ("revert", filter->path, code, self.result);
+        rc = filter->caller->fail (filter->caller, filter->path, code, self.result);
     } else if (code || node.flags == DT_NODE_DIRECTORY ? goes_back : node.flags == 0) {
-        rc = s_merge (filter, dtctl_revert_prefix (filter->path), false);
+        rc = s_merge (filter, document_revert_prefix (filter->path), false);
     }
     s_deinit (&self);
     return rc;
 }
 
-int dtctl_revert_types_finish (dtctl_revert_types_t *self)
+int document_revert_types_finish (document_revert_types_t *self)
 {
-    if (self->path.bytes == 0 || dtctl_revert_is_types (self->path)) {
+    if (self->path.bytes == 0 || document_revert_is_types (self->path)) {
         return 0;
     }
     int rc = 0;
@@ -389,7 +390,7 @@ int dtctl_revert_types_finish (dtctl_revert_types_t *self)
     return rc ? rc : s_merge_top (self);
 }
 
-void dtctl_revert_types_clear (dtctl_revert_types_t *self)
+void document_revert_types_clear (document_revert_types_t *self)
 {
     json_decref (self->changes);
     json_decref (self->directories);

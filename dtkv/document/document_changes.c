@@ -1,4 +1,4 @@
-#include "dtkv/cli/files/dtctl_changes.h"
+#include "dtkv/document/document_changes.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 enum { PATH_SHOWN_MAX = 200 };
 
 typedef struct {
-    dtctl_entries_t *wanted;
+    document_changes_t *changes;
     dt_buffer_t kept; // The addresses of the values that s_merge has added, as uintptr_t.
 } s_flattening_t;
 
@@ -67,7 +67,7 @@ static int s_want (void *context, const config_key_t *key, const config_value_t 
 {
     const s_flattening_t *self = context;
     const uintptr_t address = (uintptr_t) value;
-    const dtctl_entry_t entry = {
+    const document_entry_t entry = {
         .path = dt_bytes (key->path, key->path_bytes),
         .value = dt_bytes (key->value, key->value_bytes),
         .type = value ? value->type : CONFIG_TEXT,
@@ -77,16 +77,20 @@ static int s_want (void *context, const config_key_t *key, const config_value_t 
                    bsearch (&address, self->kept.data, self->kept.bytes / sizeof address,
                             sizeof address, s_compare_addresses),
     };
-    return dtctl_entries_add (self->wanted, entry) ? 0 : DT_ERR_TOO_BIG;
+    return document_entries_add (&self->changes->wanted, entry, self->changes->room)
+               ? 0
+               : DT_ERR_TOO_BIG;
 }
 
 // Give the entries the types of the document that was built from them.
-static void s_note_types (dtctl_entries_t *stored, const config_value_t *value, dt_buffer_t *path)
+static void s_note_types (document_entries_t *stored, const config_value_t *value,
+                          dt_buffer_t *path)
 {
     if (value->type != CONFIG_TEXT && value->type != CONFIG_MAP) {
         dt_buffer_clear (path);
         config_value_path (value, path);
-        dtctl_entry_t *entry = dtctl_entries_find (stored, dt_bytes (path->data, path->bytes));
+        document_entry_t *entry =
+            document_entries_find (stored, dt_bytes (path->data, path->bytes));
         if (entry) {
             entry->type = value->type;
         }
@@ -96,12 +100,12 @@ static void s_note_types (dtctl_entries_t *stored, const config_value_t *value, 
     }
 }
 
-static int s_flatten (dtctl_changes_t *self, dtctl_entries_t *stored, config_value_t *document,
-                      bool prune, config_error_t *error)
+static int s_flatten (document_changes_t *self, document_entries_t *stored,
+                      config_value_t *document, bool prune, config_error_t *error)
 {
-    s_flattening_t flattening = {.wanted = &self->wanted};
+    s_flattening_t flattening = {.changes = self};
     config_value_t *existing = NULL;
-    int rc = dtctl_entries_document (stored, &existing, error);
+    int rc = document_entries_document (stored, &existing, error);
     if (rc == 0) {
         dt_buffer_t path = {0};
         s_note_types (stored, existing, &path);
@@ -120,16 +124,16 @@ static int s_flatten (dtctl_changes_t *self, dtctl_entries_t *stored, config_val
     return rc;
 }
 
-static bool s_has_same_value (const dtctl_entry_t *one, const dtctl_entry_t *other)
+static bool s_has_same_value (const document_entry_t *one, const document_entry_t *other)
 {
     return one->value.bytes == other->value.bytes &&
            memcmp (one->value.data, other->value.data, one->value.bytes) == 0;
 }
 
 // Note the changes at one path.
-static int s_compare_pair (dtctl_changes_t *self, dtctl_change_t pair, config_error_t *error)
+static int s_compare_pair (document_changes_t *self, document_change_t pair, config_error_t *error)
 {
-    const dtctl_entry_t *before = pair.before, *after = pair.after;
+    const document_entry_t *before = pair.before, *after = pair.after;
     if (before && before->is_foreign) {
         return after ? s_refuse (
                            error, before->path,
@@ -144,7 +148,7 @@ static int s_compare_pair (dtctl_changes_t *self, dtctl_change_t pair, config_er
     }
     if (before && before->holds_foreign) {
         // The directory has to stay. In a list it would be an extra element.
-        const dtctl_entry_t *parent = dtctl_entries_parent (&self->wanted, before->path);
+        const document_entry_t *parent = document_entries_parent (&self->wanted, before->path);
         return after || (parent && parent->type == CONFIG_LIST)
                    ? s_refuse (
                          error, before->path,
@@ -152,57 +156,58 @@ static int s_compare_pair (dtctl_changes_t *self, dtctl_change_t pair, config_er
                    : 0;
     }
     if (before) {
-        self->changes[self->count++] = (dtctl_change_t){.before = before};
+        self->changes[self->count++] = (document_change_t){.before = before};
     }
     if (after) {
-        self->changes[self->count++] = (dtctl_change_t){.after = after};
+        self->changes[self->count++] = (document_change_t){.after = after};
     }
     return 0;
 }
 
-static int s_compare (dtctl_changes_t *self, const dtctl_entries_t *stored, config_error_t *error)
+static int s_compare (document_changes_t *self, const document_entries_t *stored,
+                      config_error_t *error)
 {
-    const dtctl_entries_t *wanted = &self->wanted;
-    const dtctl_entry_t *kept = NULL;
+    const document_entries_t *wanted = &self->wanted;
+    const document_entry_t *kept = NULL;
     int rc = 0;
     self->changes = dt_zalloc (stored->count + wanted->count, sizeof *self->changes);
     for (size_t i = 0, j = 0; rc == 0 && (i < stored->count || j < wanted->count);) {
         const int order = i == stored->count ? 1
                           : j == wanted->count
                               ? -1
-                              : dtctl_entry_compare (&stored->items[i], &wanted->items[j]);
+                              : document_entry_compare (&stored->items[i], &wanted->items[j]);
         const dt_bytes_t path = order <= 0 ? stored->items[i].path : wanted->items[j].path;
         kept = order >= 0 && wanted->items[j].is_kept ? &wanted->items[j] : kept;
-        const dtctl_change_t pair = {order <= 0 ? &stored->items[i++] : NULL,
-                                     order >= 0 ? &wanted->items[j++] : NULL};
-        if (!dtctl_entry_covers (kept, path)) {
+        const document_change_t pair = {order <= 0 ? &stored->items[i++] : NULL,
+                                        order >= 0 ? &wanted->items[j++] : NULL};
+        if (!document_entry_covers (kept, path)) {
             rc = s_compare_pair (self, pair, error);
         }
     }
     return rc;
 }
 
-static bool s_shrinks (const dtctl_change_t *change)
+static bool s_shrinks (const document_change_t *change)
 {
     return change->before && change->after->value.bytes < change->before->value.bytes;
 }
 
 // What frees space comes first, so that a quota refuses only a result that does not fit.
-static void s_make_items (dtctl_changes_t *self)
+static void s_make_items (document_changes_t *self)
 {
-    const dtctl_change_t *end = self->changes + self->count;
-    const dtctl_entry_t *removed = NULL;
+    const document_change_t *end = self->changes + self->count;
+    const document_entry_t *removed = NULL;
     dt_patch_item_t *item = self->items = dt_zalloc (self->count + 1, sizeof *item);
-    for (const dtctl_change_t *change = self->changes; change < end; change++) {
-        if (!change->after && !dtctl_entry_covers (removed, change->before->path)) {
+    for (const document_change_t *change = self->changes; change < end; change++) {
+        if (!change->after && !document_entry_covers (removed, change->before->path)) {
             removed = change->before;
             *item++ = (dt_patch_item_t){.action = DT_PATCH_REMOVE_TREE, .path = removed->path};
         } else if (change->after && s_shrinks (change)) {
             *item++ = (dt_patch_item_t){DT_PATCH_PUT, change->after->path, change->after->value};
         }
     }
-    for (const dtctl_change_t *change = self->changes; change < end; change++) {
-        const dtctl_entry_t *after = change->after;
+    for (const document_change_t *change = self->changes; change < end; change++) {
+        const document_entry_t *after = change->after;
         if (after && !s_shrinks (change) &&
             !(change->before && s_has_same_value (change->before, after))) {
             *item++ = (dt_patch_item_t){after->is_directory ? DT_PATCH_MKDIR : DT_PATCH_PUT,
@@ -213,14 +218,15 @@ static void s_make_items (dtctl_changes_t *self)
     dt_assert (self->item_count <= self->count);
 }
 
-int dtctl_changes_init (dtctl_changes_t *self, dtctl_entries_t *stored, config_value_t *document,
-                        bool prune, config_error_t *error)
+int document_changes_init (document_changes_t *self, document_entries_t *stored,
+                           config_value_t *document, bool prune, const document_room_t *room,
+                           config_error_t *error)
 {
     dt_assert (config_value_is_container (document));
-    *self = (dtctl_changes_t){0};
+    *self = (document_changes_t){.room = room};
     int rc = s_flatten (self, stored, document, prune, error);
     if (rc == 0) {
-        dtctl_entries_sort (&self->wanted);
+        document_entries_sort (&self->wanted);
         rc = s_compare (self, stored, error);
     }
     if (rc == 0) {
@@ -229,16 +235,16 @@ int dtctl_changes_init (dtctl_changes_t *self, dtctl_entries_t *stored, config_v
     return rc;
 }
 
-void dtctl_changes_deinit (dtctl_changes_t *self)
+void document_changes_deinit (document_changes_t *self)
 {
-    dtctl_entries_deinit (&self->wanted);
+    document_entries_deinit (&self->wanted);
     free (self->changes);
     free (self->items);
 }
 
-bool dtctl_change_is_of_types (const dtctl_change_t *self)
+bool document_change_is_of_types (const document_change_t *self)
 {
-    const dt_bytes_t path = dtctl_change_entry (self)->path;
+    const dt_bytes_t path = document_change_entry (self)->path;
     const char *text = path.data;
     const char *dot = memrchr (text, '.', path.bytes);
     const char *name = dot ? dot + 1 : text;

@@ -1,40 +1,40 @@
-// dtctl_revert_types - makes revert treat a key's type as a part of that key, and keep lists whole.
+// document_revert_types - makes revert treat a key's type as a part of that key, and keep lists whole.
 //
 // One `%types` key describes a whole directory. If only some keys of the directory go back, it must
 // be merged name by name. This is a filter between the differences and the plan of a revert.
 
-#ifndef DTCTL_REVERT_TYPES_H
-#define DTCTL_REVERT_TYPES_H
+#ifndef DOCUMENT_REVERT_TYPES_H
+#define DOCUMENT_REVERT_TYPES_H
 
 #include <jansson.h>
 
-#include "dtkv/cli/dtctl.h"
+#include "dtkv/document/document_diff.h"
 
 // Set the first six members, and leave the rest zero.
 typedef struct {
-    dtctl_t *ctl;
+    document_caller_t *caller;
     dt_bytes_t path;
     uint64_t index;
     bool is_undo;
-    dtctl_diff_fn *each; // Gets the differences to take back.
+    document_diff_fn *each; // Gets the differences to take back.
     void *user;
     json_t *changes;     // The dt_diff_kind_t of each path that goes back.
     json_t *directories; // Those to merge, with a final dot; true if the write changed their types.
-} dtctl_revert_types_t;
+} document_revert_types_t;
 
 // Whether the path names a `%types` key.
-bool dtctl_revert_is_types (dt_bytes_t path);
+bool document_revert_is_types (dt_bytes_t path);
 
 // The directory of a path with its final dot; empty for the root.
-dt_bytes_t dtctl_revert_prefix (dt_bytes_t path);
+dt_bytes_t document_revert_prefix (dt_bytes_t path);
 
 // Take one difference, in path order. `user` is the filter.
-dtctl_diff_fn dtctl_revert_types_note;
+document_diff_fn document_revert_types_note;
 
-// Pass on the merged `%types` keys, which may be beside the path. Returns 0 or an exit code.
-int dtctl_revert_types_finish (dtctl_revert_types_t *self);
+// Pass on the merged `%types` keys, which may be beside the path.
+int document_revert_types_finish (document_revert_types_t *self);
 
 // Forget the differences. The filter can then be used again.
-void dtctl_revert_types_clear (dtctl_revert_types_t *self);
+void document_revert_types_clear (document_revert_types_t *self);
 
-#endif // DTCTL_REVERT_TYPES_H
+#endif // DOCUMENT_REVERT_TYPES_H

@@ -2,22 +2,24 @@
 // in all modify indexes and child versions: they then show the state at the moment between them.
 // This needs no history, and works across groups.
 
-#include "dtkv/cli/files/dtctl_stored.h"
+#include "dtkv/document/document_stored.h"
+
+#include <stdio.h>
 
 #include "base/dt_hash.h"
 
 enum { PASSES_MAX = 10, FOREIGN = DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_TOPIC };
 
 typedef struct {
-    dtctl_stored_t *stored;
-    dtctl_t *dtctl;
+    document_stored_t *stored;
+    document_caller_t *caller;
     dt_bytes_t path;
     bool for_patch;
     bool is_mixed;           // The pass has seen several indexes or groups.
     uint64_t child_versions; // Their sum.
 } s_pass_t;
 
-dt_bytes_t dtctl_whole_path (dt_buffer_t *buffer, dt_bytes_t top, dt_bytes_t relative)
+dt_bytes_t document_whole_path (dt_buffer_t *buffer, dt_bytes_t top, dt_bytes_t relative)
 {
     dt_buffer_clear (buffer);
     dt_buffer_append (buffer, top.data, top.bytes);
@@ -27,25 +29,25 @@ dt_bytes_t dtctl_whole_path (dt_buffer_t *buffer, dt_bytes_t top, dt_bytes_t rel
     return dt_bytes (buffer->data, buffer->bytes - 1);
 }
 
-static int s_refuse (const s_pass_t *self, dt_bytes_t name, int exit_code, const char *why)
+static int s_refuse (const s_pass_t *self, dt_bytes_t name, document_fault_t fault, const char *why)
 {
     dt_buffer_t buffer = {0};
-    const dt_bytes_t path = dtctl_whole_path (&buffer, self->path, name);
-    dtctl_complain ("%s: %s %s", self->dtctl->command->name,
-                    path.bytes > 0 ? (const char *) path.data : "the root", why);
+    const dt_bytes_t path = document_whole_path (&buffer, self->path, name);
+    const int rc = document_refuse (self->caller, fault, "%s %s",
+                                    path.bytes > 0 ? (const char *) path.data : "the root", why);
     dt_buffer_deinit (&buffer);
-    return exit_code;
+    return rc;
 }
 
 static int s_add (s_pass_t *self, dt_bytes_t name, const dt_node_t *node)
 {
-    dtctl_stored_t *stored = self->stored;
-    dtctl_entry_t entry = {.path = name,
-                           .is_directory = (node->flags & DT_NODE_DIRECTORY) != 0,
-                           .is_foreign = (node->flags & FOREIGN) != 0};
+    document_stored_t *stored = self->stored;
+    document_entry_t entry = {.path = name,
+                              .is_directory = (node->flags & DT_NODE_DIRECTORY) != 0,
+                              .is_foreign = (node->flags & FOREIGN) != 0};
     entry.type = entry.is_directory ? CONFIG_MAP : CONFIG_TEXT;
     if (name.bytes == 0 && (entry.is_foreign || !entry.is_directory)) {
-        return s_refuse (self, name, DTCTL_EXIT_PRECONDITION,
+        return s_refuse (self, name, DOCUMENT_IN_THE_WAY,
                          entry.is_foreign
                              ? "is temporary, a lock or a topic, and cannot hold a document"
                              : "is a key, but a document needs a directory");
@@ -58,30 +60,32 @@ static int s_add (s_pass_t *self, dt_bytes_t name, const dt_node_t *node)
         stored->fingerprint += dt_hash64 (entry.value.data, entry.value.bytes, seed);
         self->child_versions += node->meta.child_version;
     }
-    return dtctl_entries_add (&stored->entries, entry)
-               ? 0
-               : s_refuse (self, dt_text (""), DTCTL_EXIT_LIMIT,
-                           "has more than " DTCTL_ENTRIES_LIMIT
-                           ", which is too much for a document");
+    const document_room_t *room = self->caller->room;
+    if (document_entries_add (&stored->entries, entry, room)) {
+        return 0;
+    }
+    char why[128];
+    (void) snprintf (why, sizeof why, "has more than %s, which is too much for a document",
+                     room->text);
+    return s_refuse (self, dt_text (""), DOCUMENT_TOO_BIG, why);
 }
 
 // Add the top of the subtree, or the directory behind a mount point, if it exists.
 static int s_add_top (s_pass_t *self, dt_bytes_t name)
 {
-    const char *action = self->dtctl->command->name;
-    const dt_call_options_t options = dtctl_call_options (self->dtctl, DT_META);
+    const dt_call_options_t options = self->caller->options (self->caller, DT_META);
     dt_buffer_t buffer = {0};
-    const dt_bytes_t path = dtctl_whole_path (&buffer, self->path, name);
+    const dt_bytes_t path = document_whole_path (&buffer, self->path, name);
     dt_result_t *result = NULL;
     dt_node_t node;
-    const int code = dt_client_get (self->dtctl->client, path, &options, &result);
+    const int code = dt_client_get (self->caller->client, path, &options, &result);
     int rc = 0;
     if (code == DT_SUCCESS) {
-        rc =
-            dt_result_node (result, &node) ? s_add (self, name, &node) : dtctl_fail_answer (action);
+        rc = dt_result_node (result, &node) ? s_add (self, name, &node)
+                                            : document_refuse_reply (self->caller);
         self->stored->index = name.bytes == 0 ? result->index : self->stored->index;
     } else if (code != DT_NOT_FOUND) {
-        rc = dtctl_fail (action, path, code, result);
+        rc = self->caller->fail (self->caller, path, code, result);
     }
     dt_result_free (&result);
     dt_buffer_deinit (&buffer);
@@ -90,9 +94,9 @@ static int s_add_top (s_pass_t *self, dt_bytes_t name)
 
 static int s_add_item (s_pass_t *self, const dt_list_item_t *item)
 {
-    const dtctl_entries_t *entries = &self->stored->entries;
-    const dtctl_entry_t *last = &entries->items[entries->count - 1];
-    if ((last->is_foreign && dtctl_entry_covers (last, item->name)) ||
+    const document_entries_t *entries = &self->stored->entries;
+    const document_entry_t *last = &entries->items[entries->count - 1];
+    if ((last->is_foreign && document_entry_covers (last, item->name)) ||
         (self->path.bytes == 0 && *(const char *) item->name.data == '@')) {
         return 0;
     }
@@ -101,7 +105,7 @@ static int s_add_item (s_pass_t *self, const dt_list_item_t *item)
     }
     self->is_mixed = true;
     return self->for_patch
-               ? s_refuse (self, item->name, DTCTL_EXIT_PRECONDITION,
+               ? s_refuse (self, item->name, DOCUMENT_IN_THE_WAY,
                            "is a mount point, and a write cannot be atomic across groups; apply "
                            "separate files to the mount point and to the directories beside it")
                : s_add_top (self, item->name);
@@ -109,8 +113,8 @@ static int s_add_item (s_pass_t *self, const dt_list_item_t *item)
 
 static int s_list (s_pass_t *self)
 {
-    const dt_call_options_t options = dtctl_call_options (self->dtctl, DT_RECURSIVE | DT_META);
-    dt_list_t *list = dt_list_open (self->dtctl->client, self->path, 0, &options);
+    const dt_call_options_t options = self->caller->options (self->caller, DT_RECURSIVE | DT_META);
+    dt_list_t *list = dt_list_open (self->caller->client, self->path, 0, &options);
     dt_list_item_t item;
     uint64_t first_index = 0;
     int code = DT_SUCCESS, rc = 0;
@@ -124,26 +128,27 @@ static int s_list (s_pass_t *self)
         if (code == DT_SUCCESS) {
             rc = s_add_item (self, &item);
         } else if (!dt_list_done (list)) {
-            rc = dtctl_fail (self->dtctl->command->name, self->path, code,
-                             page && page->code == code ? page : NULL);
+            rc = self->caller->fail (self->caller, self->path, code,
+                                     page && page->code == code ? page : NULL);
         }
     }
     dt_list_close (&list);
     return rc;
 }
 
-int dtctl_stored_read (dtctl_stored_t *self, dtctl_t *dtctl, dt_bytes_t path, bool for_patch)
+int document_stored_read (document_stored_t *self, document_caller_t *caller, dt_bytes_t path,
+                          bool for_patch)
 {
-    const s_pass_t fresh = {.stored = self, .dtctl = dtctl, .path = path, .for_patch = for_patch};
+    const s_pass_t fresh = {.stored = self, .caller = caller, .path = path, .for_patch = for_patch};
     if (path.bytes > 0 && *(const char *) path.data == '@') {
-        return s_refuse (&fresh, dt_text (""), DTCTL_EXIT_USAGE,
+        return s_refuse (&fresh, dt_text (""), DOCUMENT_INVALID,
                          "begins with @, and cannot hold a document");
     }
     uint64_t previous = 0;
     for (int i = 0; i < PASSES_MAX; i++) {
         s_pass_t pass = fresh;
-        dtctl_entries_deinit (&self->entries);
-        *self = (dtctl_stored_t){0};
+        document_entries_deinit (&self->entries);
+        *self = (document_stored_t){0};
         int rc = s_add_top (&pass, dt_text (""));
         rc = rc || self->entries.count == 0 ? rc : s_list (&pass);
         if (rc) {
@@ -151,11 +156,11 @@ int dtctl_stored_read (dtctl_stored_t *self, dtctl_t *dtctl, dt_bytes_t path, bo
         }
         const uint64_t seen = self->fingerprint + pass.child_versions;
         if (for_patch || !pass.is_mixed || (i > 0 && seen == previous)) {
-            dtctl_entries_sort (&self->entries);
+            document_entries_sort (&self->entries);
             return 0;
         }
         previous = seen;
     }
-    return s_refuse (&fresh, dt_text (""), DTCTL_EXIT_UNAVAILABLE,
+    return s_refuse (&fresh, dt_text (""), DOCUMENT_UNSTEADY,
                      "kept changing while it was read; try again, or choose a smaller subtree");
 }

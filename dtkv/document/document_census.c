@@ -1,4 +1,4 @@
-#include "dtkv/cli/data/dtctl_census.h"
+#include "dtkv/document/document_census.h"
 
 // `skipped` is the last name that was not ordinary, with a dot. What is below it does not count either.
 static bool s_counts (const dt_list_item_t *item, bool is_in_root, dt_buffer_t *skipped)
@@ -17,19 +17,19 @@ static bool s_counts (const dt_list_item_t *item, bool is_in_root, dt_buffer_t *
     return !is_in_root || name.bytes == 0 || *(const char *) name.data != '@';
 }
 
-static int s_count_below (dtctl_t *self, dt_bytes_t path, uint64_t *count)
+static int s_count_below (document_caller_t *caller, dt_bytes_t path, uint64_t *count)
 {
     dt_page_t page = {0};
     dt_buffer_t skipped = {0};
     dt_result_t *result = NULL;
     int rc;
     do {
-        const dt_call_options_t options = dtctl_call_options (self, DT_RECURSIVE);
+        const dt_call_options_t options = caller->options (caller, DT_RECURSIVE);
         dt_result_t *previous = result;
-        const int code = dt_client_list (self->client, path, &page, &options, &result);
+        const int code = dt_client_list (caller->client, path, &page, &options, &result);
         dt_result_free (&previous);
         if (code != DT_SUCCESS) {
-            rc = dtctl_fail (self->command->name, path, code, result);
+            rc = caller->fail (caller, path, code, result);
             break;
         }
         dt_iterator_t items;
@@ -37,20 +37,20 @@ static int s_count_below (dtctl_t *self, dt_bytes_t path, uint64_t *count)
         for (dt_list_item_t item; is_readable && dt_list_item_next (&items, &item);) {
             *count += s_counts (&item, path.bytes == 0, &skipped);
         }
-        rc = is_readable && !items.malformed ? 0 : dtctl_fail_answer (self->command->name);
+        rc = is_readable && !items.malformed ? 0 : document_refuse_reply (caller);
     } while (rc == 0 && page.after.bytes > 0);
     dt_result_free (&result);
     dt_buffer_deinit (&skipped);
     return rc;
 }
 
-int dtctl_census (dtctl_t *self, dt_bytes_t path, dt_patch_t *patch)
+int document_census (document_caller_t *caller, dt_bytes_t path, dt_patch_t *patch)
 {
-    const dt_call_options_t options = dtctl_call_options (self, 0);
+    const dt_call_options_t options = caller->options (caller, 0);
     dt_result_t *result;
-    const int code = dt_client_get (self->client, path, &options, &result);
+    const int code = dt_client_get (caller->client, path, &options, &result);
     if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
-        return dtctl_fail_free (self->command->name, path, code, &result);
+        return document_fail_free (caller, path, code, &result);
     }
     dt_node_t top = {0};
     const bool exists = code == DT_SUCCESS && dt_result_node (result, &top);
@@ -58,5 +58,5 @@ int dtctl_census (dtctl_t *self, dt_bytes_t path, dt_patch_t *patch)
     patch->read_index = result->index;
     patch->read_count = exists && !(top.flags & ~(uint32_t) DT_NODE_DIRECTORY);
     dt_result_free (&result);
-    return top.flags == DT_NODE_DIRECTORY ? s_count_below (self, path, &patch->read_count) : 0;
+    return top.flags == DT_NODE_DIRECTORY ? s_count_below (caller, path, &patch->read_count) : 0;
 }

@@ -1,4 +1,4 @@
-#include "dtkv/cli/files/dtctl_entries.h"
+#include "dtkv/document/document_entries.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,19 +8,23 @@
 #include "dtkv/config/config_keys.h"
 #include "dtkv/core/tree/dtkv_path.h"
 
-void dtctl_entries_deinit (dtctl_entries_t *self)
+const document_room_t document_room_largest = {CONFIG_VALUES_MAX, CONFIG_FILE_BYTES_MAX,
+                                               "4 million keys or 256 MiB"};
+
+void document_entries_deinit (document_entries_t *self)
 {
     for (size_t i = 0; i < self->count; i++) {
         free ((void *) self->items[i].path.data);
     }
     free (self->items);
-    *self = (dtctl_entries_t){0};
+    *self = (document_entries_t){0};
 }
 
-bool dtctl_entries_add (dtctl_entries_t *self, dtctl_entry_t entry)
+bool document_entries_add (document_entries_t *self, document_entry_t entry,
+                           const document_room_t *room)
 {
     const size_t bytes = entry.path.bytes + entry.value.bytes;
-    if (self->count == CONFIG_VALUES_MAX || self->bytes + bytes > CONFIG_FILE_BYTES_MAX) {
+    if (self->count == room->count_max || self->bytes + bytes > room->bytes_max) {
         return false;
     }
     if (self->count == self->capacity) {
@@ -41,58 +45,58 @@ bool dtctl_entries_add (dtctl_entries_t *self, dtctl_entry_t entry)
     return true;
 }
 
-int dtctl_entry_compare (const void *one, const void *other)
+int document_entry_compare (const void *one, const void *other)
 {
-    const dt_bytes_t a = ((const dtctl_entry_t *) one)->path;
-    const dt_bytes_t b = ((const dtctl_entry_t *) other)->path;
+    const dt_bytes_t a = ((const document_entry_t *) one)->path;
+    const dt_bytes_t b = ((const document_entry_t *) other)->path;
     return dtkv_path_compare (a.data, a.bytes, b.data, b.bytes);
 }
 
-bool dtctl_entry_covers (const dtctl_entry_t *self, dt_bytes_t path)
+bool document_entry_covers (const document_entry_t *self, dt_bytes_t path)
 {
     return self && dtkv_path_is_below (path.data, path.bytes, self->path.data, self->path.bytes);
 }
 
-dtctl_entry_t *dtctl_entries_find (const dtctl_entries_t *self, dt_bytes_t path)
+document_entry_t *document_entries_find (const document_entries_t *self, dt_bytes_t path)
 {
-    const dtctl_entry_t key = {.path = path};
+    const document_entry_t key = {.path = path};
     return self->count > 0
-               ? bsearch (&key, self->items, self->count, sizeof key, dtctl_entry_compare)
+               ? bsearch (&key, self->items, self->count, sizeof key, document_entry_compare)
                : NULL;
 }
 
-dtctl_entry_t *dtctl_entries_parent (const dtctl_entries_t *self, dt_bytes_t path)
+document_entry_t *document_entries_parent (const document_entries_t *self, dt_bytes_t path)
 {
     if (path.bytes == 0) {
         return NULL;
     }
     const char *dot = memrchr (path.data, '.', path.bytes);
     path.bytes = dot ? (size_t) (dot - (const char *) path.data) : 0;
-    return dtctl_entries_find (self, path);
+    return document_entries_find (self, path);
 }
 
-void dtctl_entries_sort (dtctl_entries_t *self)
+void document_entries_sort (document_entries_t *self)
 {
     if (self->count > 0) {
-        qsort (self->items, self->count, sizeof *self->items, dtctl_entry_compare);
+        qsort (self->items, self->count, sizeof *self->items, document_entry_compare);
     }
     for (size_t i = self->count; i-- > 0;) {
-        const dtctl_entry_t *entry = &self->items[i];
-        dtctl_entry_t *parent = entry->is_foreign || entry->holds_foreign
-                                    ? dtctl_entries_parent (self, entry->path)
-                                    : NULL;
+        const document_entry_t *entry = &self->items[i];
+        document_entry_t *parent = entry->is_foreign || entry->holds_foreign
+                                       ? document_entries_parent (self, entry->path)
+                                       : NULL;
         if (parent) {
             parent->holds_foreign = true;
         }
     }
 }
 
-int dtctl_entries_document (const dtctl_entries_t *self, config_value_t **document,
-                            config_error_t *error)
+int document_entries_document (const document_entries_t *self, config_value_t **document,
+                               config_error_t *error)
 {
     config_builder_t *builder = config_builder_new ();
     for (size_t i = 0; i < self->count; i++) {
-        const dtctl_entry_t *entry = &self->items[i];
+        const document_entry_t *entry = &self->items[i];
         if (!entry->is_foreign && entry->path.bytes > 0) {
             config_builder_add (builder, &(config_key_t){.path = entry->path.data,
                                                          .path_bytes = entry->path.bytes,

@@ -1,0 +1,18 @@
+// dtctl_caller - lets dtkv/document work for a command. Its functions then return exit codes.
+
+#ifndef DTCTL_CALLER_H
+#define DTCTL_CALLER_H
+
+#include "dtkv/cli/dtctl.h"
+#include "dtkv/document/document_caller.h"
+
+typedef struct {
+    document_caller_t base;
+    dtctl_t *dtctl;
+    const char *subject; // Follows the command's name in refusals, unless it is NULL.
+} dtctl_caller_t;
+
+// Make the caller, after dtctl_connect. It owns nothing.
+dtctl_caller_t dtctl_caller (dtctl_t *dtctl);
+
+#endif // DTCTL_CALLER_H

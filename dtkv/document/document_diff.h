@@ -1,0 +1,23 @@
+// document_diff - reads what became of the nodes of a subtree, page after page.
+
+#ifndef DOCUMENT_DIFF_H
+#define DOCUMENT_DIFF_H
+
+#include "dtkv/client/dt_client_versions.h"
+#include "dtkv/document/document_caller.h"
+
+// Take one difference. A result other than 0 ends the reading, and is returned.
+typedef int (document_diff_fn) (void *user, const dt_diff_item_t *item);
+
+// Read the node's history. range->to_index is set if it was 0.
+int document_diff_each (document_caller_t *caller, dt_bytes_t path, uint32_t flags,
+                        dt_diff_range_t *range, document_diff_fn *each, void *user);
+
+// Not a failure: the versions cannot answer, but the node's history may.
+enum { DOCUMENT_ASK_HISTORY = -1 };
+
+// Read the kept versions, up to the present. After DOCUMENT_ASK_HISTORY nothing was reported, and what `each` has got must be thrown away.
+int document_diff_each_kept (document_caller_t *caller, dt_bytes_t path, dt_versions_diff_t diff,
+                             document_diff_fn *each, void *user);
+
+#endif // DOCUMENT_DIFF_H

@@ -1,0 +1,107 @@
+#include "dtkv/document/document_revert_rest.h"
+
+#include "base/dt_escape.h"
+#include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/dt_client_past.h"
+#include "dtkv/document/document_revert_types.h"
+
+enum { NAMES_MAX = 10 };
+
+void document_skipped_add (document_skipped_t *self, dt_bytes_t path)
+{
+    if (self->count++ < NAMES_MAX) {
+        dt_buffer_printf (&self->names, "%s", self->count > 1 ? ", " : ": ");
+        dt_escape (&self->names, path.data, path.bytes, "\\");
+    }
+}
+
+void document_skipped_say (const document_skipped_t *self, document_caller_t *caller,
+                           const char *reason)
+{
+    if (self->count > 0) {
+        dt_buffer_t text = {0};
+        dt_buffer_printf (&text, "%s (%zu skipped)%.*s%s", reason, self->count,
+                          (int) self->names.bytes, (const char *) self->names.data,
+                          self->count > NAMES_MAX ? ", ..." : "");
+        dt_buffer_append (&text, "", 1);
+        caller->note (caller, (const char *) text.data);
+        dt_buffer_deinit (&text);
+    }
+}
+
+bool document_revert_say_mounts (document_caller_t *caller, dt_bytes_t path)
+{
+    const dt_call_options_t options = caller->options (caller, DT_RECURSIVE | DT_MOUNTS_ONLY);
+    dt_list_t *list = dt_list_open (caller->client, path, 0, &options);
+    dt_list_item_t item;
+    int code;
+    bool is_whole = true;
+    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
+        uint32_t group = 0;
+        if (dt_node_group (&item.node, &group) && group != 0) {
+            dt_buffer_t name = {0};
+            dt_buffer_append (&name, path.data, path.bytes);
+            dt_buffer_append (&name, ".", path.bytes > 0);
+            dt_buffer_append (&name, item.name.data, item.name.bytes);
+            document_note_at (caller, dt_bytes (name.data, name.bytes),
+                              "is left out, because it is in another group; revert it separately, "
+                              "with an index of that group");
+            dt_buffer_deinit (&name);
+            is_whole = false;
+        }
+    }
+    if (!dt_list_done (list) && code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR) {
+        caller->note (caller, "could not look for mount points; other groups are left out");
+        is_whole &= code == DT_DENIED;
+    }
+    dt_list_close (&list);
+    return is_whole;
+}
+
+// Whether one path is at or below the other.
+static bool s_overlap (dt_bytes_t one, dt_bytes_t other)
+{
+    const size_t bytes = one.bytes < other.bytes ? one.bytes : other.bytes;
+    const char *longer = one.bytes < other.bytes ? other.data : one.data;
+    return bytes == 0 || (memcmp (one.data, other.data, bytes) == 0 &&
+                          (one.bytes == other.bytes || longer[bytes] == '.'));
+}
+
+// False if the history of the path's group cannot be read.
+static bool s_find_outside (document_caller_t *caller, dt_bytes_t path, uint64_t index,
+                            document_skipped_t *outside)
+{
+    dt_call_options_t options = caller->options (caller, DT_KEYS_ONLY);
+    dt_diff_range_t range = {.from_index = index - 1, .to_index = index};
+    dt_result_t *result = NULL;
+    bool is_known = dt_client_diff (caller->client, path, &range, &options, &result) == DT_SUCCESS;
+    options.group = is_known ? result->group : 0;
+    for (bool more = is_known; more; more = is_known && range.after.bytes > 0) {
+        dt_result_t *previous = result;
+        dt_iterator_t items;
+        is_known = dt_client_diff (caller->client, dt_text (""), &range, &options, &result) ==
+                       DT_SUCCESS &&
+                   result->group == options.group && dt_result_diff (result, &items, &range.after);
+        dt_result_free (&previous);
+        for (dt_diff_item_t item; is_known && dt_diff_item_next (&items, &item);) {
+            if (!s_overlap (item.path, path) && !document_revert_is_types (item.path)) {
+                document_skipped_add (outside, item.path);
+            }
+        }
+    }
+    dt_result_free (&result);
+    return is_known;
+}
+
+void document_revert_say_outside (document_caller_t *caller, dt_bytes_t path, uint64_t index,
+                                  bool may_be_move)
+{
+    document_skipped_t outside = {0};
+    if (!s_find_outside (caller, path, index, &outside) && may_be_move) {
+        caller->note (caller, "if that write moved keys into or out of this path, the other end "
+                              "of the move is not undone");
+    }
+    document_skipped_say (&outside, caller,
+                          "what that write changed outside this path is not undone");
+    dt_buffer_deinit (&outside.names);
+}

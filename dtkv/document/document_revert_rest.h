@@ -1,0 +1,28 @@
+// document_revert_rest - says what a revert leaves out.
+
+#ifndef DOCUMENT_REVERT_REST_H
+#define DOCUMENT_REVERT_REST_H
+
+#include "dtkv/document/document_caller.h"
+
+// Some paths, of which the first few are named. Start with all zero.
+typedef struct {
+    size_t count;
+    dt_buffer_t names;
+} document_skipped_t;
+
+void document_skipped_add (document_skipped_t *self, dt_bytes_t path);
+
+// Note the reason and the names, unless there are none.
+void document_skipped_say (const document_skipped_t *self, document_caller_t *caller,
+                           const char *reason);
+
+// Name the mount points below a path. Returns false if there are some, or if the search has failed.
+bool document_revert_say_mounts (document_caller_t *caller, dt_bytes_t path);
+
+// Name what the write at an index changed outside a path. If the history cannot tell, warn if
+// `may_be_move`.
+void document_revert_say_outside (document_caller_t *caller, dt_bytes_t path, uint64_t index,
+                                  bool may_be_move);
+
+#endif // DOCUMENT_REVERT_REST_H
