@@ -1,0 +1,285 @@
+"""Documents and kept versions over HTTP (docs/HTTP_DOCUMENTS.md)."""
+
+from __future__ import annotations
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import lib
+from lib import Cluster, Workspace, check, check_equal, until
+from test_access import Guarded
+from test_dtctl_publishing import run
+from test_topics_http import PORT, Api
+
+SHOP = {"db": {"port": 5432, "pin": "20"}, "hosts": ["a", "b"], "a.b": None, "empty": {}}
+
+
+class Documents(Api):
+    """Also sends and receives files."""
+
+    def read(self, path: str, status: int = 200, **headers: str) -> Any:
+        named = {name.replace("_", "-"): text for name, text in headers.items()}
+        answer = self.http.ask("GET", f"/v1/documents/{path}", None, {**self.headers, **named})
+        check_equal(answer.status, status, f"{path}: {answer.body[:400]!r}")
+        return answer
+
+    def tag(self, path: str) -> str:
+        return str(self.read(path).headers["ETag"])
+
+    def send(self, path: str, text: str, status: int = 200, **headers: str) -> Any:
+        named = {name.replace("_", "-"): value for name, value in headers.items()}
+        answer = self.http.ask("PUT", f"/v1/documents/{path}", text.encode(), named)
+        check_equal(answer.status, status, f"{path}: {answer.body[:400]!r}")
+        return answer.json()
+
+    def put(self, path: str, document: Any, status: int = 200, **headers: str) -> Any:
+        return self(status, f"PUT documents/{path}", document, **headers)
+
+    def holds(self, path: str, document: Any) -> None:
+        found = self.read(path).json()
+        check_equal(json.dumps(found, sort_keys=True), json.dumps(document, sort_keys=True))
+
+    def back(self, action: str, index: int, status: int = 200, at: str = "s", **more: Any) -> Any:
+        return self(status, f"POST log/{at}", {"do": action, "index": index, **more})
+
+
+def changes(answer: Any) -> list[tuple[Any, ...]]:
+    return [
+        (
+            item["change"],
+            item["path"],
+            *((item[at] or {}).get("text") for at in ("before", "after")),
+        )
+        for item in answer["changes"]
+    ]
+
+
+def says(error: Any, words: str) -> None:
+    check(words in error["detail"], f"{words!r} is not in {error}")
+
+
+def test_a_document_keeps_its_types_and_matches_dtctl(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Documents(node)
+    api.read("s", 404)
+    api.put("s", SHOP)
+    api.holds("s", SHOP)
+    api.holds("", {"s": SHOP})
+    for name in ("json", "yaml"):
+        text = api.read(f"s?format={name}").body.decode()
+        check_equal(text, node.ctl("export", "s", "--format", name).out.decode())
+        check_equal(api.send(f"s?format={name}&prune", text)["index"], None)
+    says(api.read("s/db?format=env", 409).json(), "no_types")
+    check(b"5432" in api.read("s/db?format=env&no_types").body, "the number is given as text")
+    api.send("t", "a = 1", Content_Type="application/toml")
+    api.holds("t", {"a": 1})
+    says(api.read("s/db/port", 409).json(), "is a key")
+    says(api.read("s?format=xml", 400).json(), "unknown format")
+    api.read("s?prune", 400)
+    api.read("@access", 400)
+
+
+def test_a_dry_run_shows_what_its_token_applies(workspace: Workspace) -> None:
+    api = Documents(workspace.node(console=PORT))
+    api.put("s", {"a": 1, "b": "x", "t": "20"})
+    api(201, "PUT topics/s/events")
+    wanted = {"a": 2, "c": {}, "t": 20}
+    plan = api.put("s?prune&dry_run", wanted)
+    expected = [
+        ("change", "s/a", "1", "2"),
+        ("remove", "s/b", "x", None),
+        ("create", "s/c/", None, None),
+        ("change", "s/t", "20", "20"),
+    ]
+    check_equal(changes(plan), expected)
+    check_equal(
+        [plan[name] for name in ("index", "created", "changed", "removed")], [None, 1, 2, 1]
+    )
+    check_equal(
+        [plan["changes"][3][f"{at}_type"] for at in ("before", "after")], ["text", "number"]
+    )
+    api.put(f"s?expect={plan['token']}", wanted, 412)
+    api.put("s?expect=", wanted, 400)
+    api.holds("s", {"a": 1, "b": "x", "t": "20"})
+    check_equal(changes(api.put(f"s?prune&expect={plan['token']}", wanted)), expected)
+    api.holds("s", wanted)
+    says(api.put("s", {"events": 1}, 409), "a topic")
+    says(api.put("s?prune", {}, 400), "allow_empty")
+    check_equal(api.put("s?prune&allow_empty", {})["removed"], 3)
+    api(200, "GET topics/s/events")
+
+
+def test_the_etag_covers_the_subtree(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Documents(node)
+    api.put("s", SHOP, 412, If_Match="*")
+    api.put("s", SHOP, If_None_Match="*")
+    api.put("s", SHOP, 412, If_None_Match="*")
+    tag = api.tag("s")
+    node.ctl("put", "other", "1")
+    node.ctl("put", "s.db.alive", "1", "--ttl", "1h")
+    check_equal(api.read("s", 304, If_None_Match=tag).headers["ETag"], tag)
+    for command in ("put s.db.pin 21", "rm s.db.pin", "mkdir s.new"):
+        node.ctl(*command.split())
+        api.put("s", {"z": 1}, 412, If_Match=tag)
+        tag = api.read("s", If_None_Match=tag).headers["ETag"]
+    api.put("s", {"z": 1}, If_Match=tag)
+
+
+def test_concurrent_writers_with_if_match_lose_nothing(workspace: Workspace) -> None:
+    api = Documents(workspace.node(console=PORT))
+    api.put("s", {"a": 0, "b": 0})
+
+    def count(_: int) -> None:
+        status = 412
+        while status == 412:
+            seen = api.read("s")
+            check_equal(seen.json()["a"], seen.json()["b"])
+            body = json.dumps(dict.fromkeys("ab", seen.json()["a"] + 1)).encode()
+            status = api.http.put("/v1/documents/s", body, If_Match=seen.headers["ETag"]).status
+        check_equal(status, 200)
+
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(count, range(20)))
+    api.holds("s", {"a": 20, "b": 20})
+
+
+def test_errors_name_line_and_cause(workspace: Workspace) -> None:
+    api = Documents(workspace.node(console=PORT))
+    check_equal(api(200, "POST check", {"format": "yaml", "text": "a: 1"}), {"valid": True})
+    text = "a: 1\nb: 2\na: 3\n"
+    cause = "a: duplicate key, first defined on line 1"
+    found = api(200, "POST check", {"format": "yaml", "text": text})
+    check_equal(found, {"valid": False, "line": 3, "cause": cause})
+    error = api.send("s?format=yaml", text, 400)
+    check_equal((error["line"], error["detail"]), (3, f"line 3: {cause}"))
+    for name, text in (("json", '{\n"a": }'), ("toml", "a = 1\nb ="), ("env", "A=1\n\0")):
+        check_equal(api(200, "POST check", {"format": name, "text": text})["line"], 2, name)
+    api(400, "POST check", {"format": "yaml"})
+    api(400, "POST check", {"format": "yaml", "text": "", "schema": ""})
+    says(api.send("s", "5", 400), "single value")
+    api.send("s", "", 400)
+    says(api.put("?dry_run", {"a": "x" * 1500000}, 413), "a value can have")
+    api.put("s?message=" + "m" * 1025, {}, 400)
+    api.read("s", 404)
+
+
+def test_what_is_too_large_is_refused(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Documents(node)
+    bomb = "a0: &a0 [x]\n" + "".join(f"a{i+1}: &a{i+1} [*a{i}, *a{i}]\n" for i in range(40))
+    says(api.send("s?format=yaml", bomb, 400), "aliases expand")
+    for name, text in (("json", "["), ("yaml", "["), ("toml", "a = [\n["), ("properties", "a.")):
+        deep = text + text[-2:].lstrip() * 100000 + "a"
+        says(api.send(f"s?format={name}", deep, 400), "levels")
+    says(api.send("s", " " * (2 << 20) + "{}", 413), "2 MiB")
+    says(api.put("s", [0] * 100001, 413), "100000 keys")
+    says(api.put("s", {"n" * 900: [0] * 20000}, 413), "8 MiB")
+    deepest = "[" * 126 + "]" * 126
+    for name, text in (("json", deepest), ("yaml", deepest), ("toml", f"a = {deepest}")):
+        check_equal(api(200, "POST check", {"format": name, "text": text}), {"valid": True})
+        api.send(f"{name}?format={name}", text)
+        again = api.read(f"{name}?format={name}").body.decode()
+        check_equal(api.send(f"{name}?format={name}", again)["changes"], [])
+    says(api.put("s?dry_run", {"n" * 70000: 1}, 413), "a path can have")
+    node.ctl("versions", "s", "--count", "5")
+    indexes = [api.put(f"s/{part}", {"v": "x" * 1000000})["index"] for part in range(9)]
+    says(api.read("s", 413).json(), "8 MiB")
+    says(api.back("revert", indexes[0] - 1, 413), "8 MiB")
+    check_equal(len(api.read("s/8").json()["v"]), 1000000)
+
+
+def test_the_log_is_paged_and_cuts_large_writes(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Documents(node)
+    check_equal(api(200, "GET log/s"), {"kept": False, "next": None, "items": []})
+    node.ctl("versions", "s", "--count", "5")
+    check_equal(api(200, "GET log/s"), {"kept": True, "next": None, "items": []})
+    first = api.put("s?message=the%20start", {"a": "1"})["index"]
+    large = api.put("s", {f"k{i}": "v" for i in range(12000)})
+    check_equal((large["created"], len(large["changes"]), large["more"]), (12000, 1000, True))
+    check_equal(len(api.read("s").json()), 12001)
+    last = api.put("s", {"a": "2"})["index"]
+    page = api(200, "GET log/s?limit=2")
+    found = [(item["index"], len(item["changes"]), item["more"]) for item in page["items"]]
+    check_equal(found, [(last, 1, False), (large["index"], 1000, True)])
+    check_equal(changes(page["items"][0]), [("change", "s/a", "1", "2")])
+    page = api(200, f"GET log/s?before={page['next']}")
+    check_equal(
+        [(item["index"], item["message"]) for item in page["items"]], [(first, "the start")]
+    )
+    check_equal(page["next"], None)
+    check_equal(api(200, "GET log/s?before=1")["items"], [])
+    check_equal(api.back("undo", large["index"])["removed"], 12000)
+    api.holds("s", {"a": "2"})
+
+
+def test_undo_and_revert_keep_types_across_a_restart(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Documents(node)
+    node.ctl("versions", "s", "--count", "9")
+    first = api.put("s", {"a": 1, "b": "20", "l": [1]})["index"]
+    second = api.put("s", {"a": "one"})["index"]
+    third = api.put("s", {"b": 20, "l": [1, True]})["index"]
+    node.ctl("snapshot", "take")
+    started = len(node.log())
+    node.restart()
+    api.http.address = node.wait_log(r"console at http://(\S+)/", started).group(1)
+    plan = api.back("undo", second, dry_run=True)
+    check_equal((plan["index"], changes(plan)[0]), (None, ("change", "s/a", "one", "1")))
+    api.holds("s", {"a": "one", "b": 20, "l": [1, True]})
+    undone = api.back("undo", second, message="back")
+    api.holds("s", {"a": 1, "b": 20, "l": [1, True]})
+    newest = api(200, "GET log/s?limit=1")["items"][0]
+    check_equal((newest["index"], newest["message"]), (undone["index"], "back"))
+    api.put("s", {"b": 21})
+    says(api.back("undo", third, 409), "s.b")
+    api.back("revert", first)
+    api.holds("s", {"a": 1, "b": "20", "l": [1]})
+    check_equal(api.back("revert", first)["index"], None)
+    says(api.back("revert", 10**9, 400), "future")
+    api.back("undo", 0, 400)
+    api.back("revert", first, 400, prune=True)
+
+
+def test_mount_points_are_read_but_not_written(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, 1, console=PORT).start()
+    cluster.ctl("group", "add", "5")
+    until(lambda: cluster.ctl("level", "raise", code=None).code == 0, "patches can be used")
+    api = Documents(cluster.nodes[1])
+    api.put("s", {"z": "1"})
+    run(cluster, "mount s.m 5")
+    api.put("s/m", [True])
+    api.holds("s", {"m": [True], "z": "1"})
+    tag = api.tag("s")
+    api.put("s/m", [False])
+    api.read("s", If_None_Match=tag)
+    says(api.put("s", {"z": 2}, 409), "s.m is a mount point")
+    index = api.put("other", {"a": 1})["index"]
+    run(cluster, "put s.z 2")
+    answer = api.back("revert", index)
+    check_equal((answer["complete"], changes(answer)), (False, [("change", "s/z", "2", "1")]))
+    check("s.m is left out" in answer["notes"][0], str(answer))
+
+
+def test_the_permissions_are_the_callers(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, console=PORT)
+    node = guarded.cluster.nodes[1]
+    guarded.admin("versions", "s", "--count", "5")
+    writer = Documents(node, guarded.add("writer", "read s", "write s"))
+    reader = Documents(node, guarded.add("reader", "read s"))
+    stranger = Documents(node, guarded.add("stranger", "read t"))
+    index = writer.put("s", {"a": 1})["index"]
+    reader.holds("s", {"a": 1})
+    check_equal(reader(200, "GET log/s")["items"][0]["writer_name"], "writer")
+    reader.put("s", {"a": 2}, 403)
+    reader.back("undo", index, 403)
+    stranger.read("s", 403)
+    stranger.put("s?dry_run", {"a": 2}, 403)
+    stranger(403, "GET log/s")
+    stranger.back("undo", index, 403, dry_run=True)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
