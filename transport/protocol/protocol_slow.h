@@ -19,11 +19,11 @@
 enum { PROTOCOL_SLOW_PATH_BYTES = 200 }; // longer paths are cut
 
 typedef struct {
-    uint64_t taken_us;    // the group began with it; before, it stood in queues
-    uint64_t durable_us;  // a write: it was on this node's disk; 0: else
-    uint64_t agreed_us;   // a write: on a quorum's disks; a read: this node might answer
-    uint32_t agreed_by;   // the node whose word was the last that this took; 0: nobody was asked
-    uint64_t answered_us; // the reply was ready
+    uint64_t taken_us;      // the group began with it; before, it stood in queues
+    uint64_t durable_us;    // a write: it was on this node's disk; 0: else
+    uint64_t agreed_us;     // a write: on a quorum's disks; a read: this node might answer
+    uint32_t agreed_by;     // the node whose word was the last that this took; 0: nobody was asked
+    uint64_t answered_us;   // the reply was ready
     uint64_t leaderless_us; // How long it waited for a leader after it was taken.
     uint64_t abandoned_us;  // The group stopped waiting and refused it; 0 if it did not.
     bool is_unwritten;      // It is an abandoned write that was still waiting for this node's disk.

@@ -46,7 +46,7 @@ export async function showSlow(_path, signal) {
       h('code', {}, 'dtctl put --trace'),
       ' or ',
       h('code', {}, 'dtctl get --trace'),
-      ' on its machine.',
+      ' on the machine of that client.',
     ),
     h(
       'p.legend',
