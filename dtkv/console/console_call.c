@@ -167,6 +167,14 @@ bool console_call_json (console_call_t *self, size_t flags, json_t **body)
     return *body != NULL;
 }
 
+bool console_call_has_path (console_call_t *self)
+{
+    if (self->path.bytes == 0) {
+        console_refuse (self, 400, DT_INVALID_KEY, "the URL must name a path other than the root");
+    }
+    return self->path.bytes > 0;
+}
+
 bool console_call_is_unconditional (console_call_t *self)
 {
     const bool has_condition = self->condition.match || self->condition.none_match;
@@ -206,7 +214,7 @@ bool console_call_take_turn (console_call_t *self)
     struct timespec deadline;
     clock_gettime (CLOCK_REALTIME, &deadline);
     deadline.tv_sec += TURN_WAIT_S;
-    while (sem_timedwait (self->turns, &deadline) != 0) {
+    while (!self->has_turn && sem_timedwait (self->turns, &deadline) != 0) {
         if (errno != EINTR) {
             console_refuse (self, 503, DT_BUSY,
                             "the console runs at most %d reads or large writes at a time, and this "
@@ -314,6 +322,15 @@ void console_answer_tag (console_call_t *self, uint64_t index)
     char tag[32];
     snprintf (tag, sizeof tag, "\"%" PRIu64 "\"", index);
     http_answer_header (self->answer, "ETag", tag);
+}
+
+void console_answer_index (console_call_t *self, uint64_t index)
+{
+    if (index > 0) {
+        char text[32];
+        snprintf (text, sizeof text, "%" PRIu64, index);
+        http_answer_header (self->answer, "Dongting-Index", text);
+    }
 }
 
 static void s_fail (console_call_t *self, int status, int code, dt_outcome_t outcome,

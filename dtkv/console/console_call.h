@@ -43,6 +43,7 @@ typedef struct {
     bool directory;                // it ended with a slash
     bool has_turn;                 // The request holds one of `turns`.
     console_condition_t condition; // All lines of If-Match and If-None-Match.
+    dt_call_options_t reading;     // How to read. Only console_stale_run sets it.
     json_t *error_fields;          // What console_error_field has collected, or NULL. Owned.
 } console_call_t;
 
@@ -56,6 +57,19 @@ static inline console_asker_t console_call_asker (const console_call_t *self)
     return (console_asker_t){.clients = self->clients,
                              .authorization = http_request_header (self->request, "Authorization"),
                              .client = self->client};
+}
+
+// The options of a read with these flags, which is stale if the request asks for that.
+static inline dt_call_options_t console_call_reading (const console_call_t *self, uint32_t flags)
+{
+    dt_call_options_t options = self->reading;
+    options.flags = flags;
+    return options;
+}
+
+static inline bool console_call_is_stale (const console_call_t *self)
+{
+    return self->reading.read_mode == DT_READ_STALE;
 }
 
 // Whether the address has a parameter, whatever its value. Flags take console_call_flag.
@@ -84,6 +98,9 @@ bool console_call_limit (console_call_t *self, uint64_t *limit);
 // The body as JSON, which the caller owns. `flags` are added to those for json_loadb.
 bool console_call_json (console_call_t *self, size_t flags, json_t **body);
 
+// The path is not the root.
+bool console_call_has_path (console_call_t *self);
+
 // The request has neither If-Match nor If-None-Match.
 bool console_call_is_unconditional (console_call_t *self);
 
@@ -94,7 +111,7 @@ bool console_call_has_no_tag (console_call_t *self);
 // hold a condition that was meant to limit a removal.
 bool console_call_is_removal (console_call_t *self, const char *const *parameters);
 
-// Wait for one of the turns, unless the wait gets too long.
+// Wait for one of the turns, unless the request has one or the wait gets too long.
 bool console_call_take_turn (console_call_t *self);
 // Give up the request's turn, if it has one.
 void console_call_leave_turn (console_call_t *self);
@@ -122,6 +139,9 @@ void console_answer_empty (console_call_t *self, int status);
 void console_answer_page (console_call_t *self, json_t *items, json_t *next);
 // The index of a key's last change, as its entity tag.
 void console_answer_tag (console_call_t *self, uint64_t index);
+
+// The index of the state that was read, as the header Dongting-Index. 0 adds no header.
+void console_answer_index (console_call_t *self, uint64_t index);
 
 // Answer as `look` does, or with its last answer if that was given within a second, to the same client
 // key and for the same question. So several open pages cost no more than one.

@@ -137,20 +137,28 @@ const console_action_t *console_fields_choose (const console_fields_t *self,
     return is_valid ? action : NULL;
 }
 
-void console_fields_dispatch (console_call_t *call, const console_action_t *actions)
+void console_fields_run (console_fields_t *self, const console_action_t *actions)
 {
     static const char *const parameters[] = {NULL};
-    console_fields_t self = {.call = call};
-    if (!console_call_allows (call, parameters) || !console_call_is_unconditional (call) ||
-        !console_call_consumer (call, &self.queue.topic, &self.queue.consumer) ||
-        !console_call_json (call, JSON_ALLOW_NUL, &self.body)) {
+    if (!console_call_allows (self->call, parameters) ||
+        !console_call_json (self->call, JSON_ALLOW_NUL, &self->body)) {
         return;
     }
-    const console_action_t *action = console_fields_choose (&self, actions);
+    const console_action_t *action = console_fields_choose (self, actions);
     if (action) {
-        action->run (&self, action->variant);
+        action->run (self, action->variant);
     }
-    json_decref (self.body);
+    json_decref (self->body);
+    self->body = NULL;
+}
+
+void console_fields_dispatch (console_call_t *call, const console_action_t *actions)
+{
+    console_fields_t self = {.call = call};
+    if (console_call_is_unconditional (call) &&
+        console_call_consumer (call, &self.queue.topic, &self.queue.consumer)) {
+        console_fields_run (&self, actions);
+    }
 }
 
 void console_answer_count (console_call_t *call, const char *name, int code, dt_result_t **result_p)

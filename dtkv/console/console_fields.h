@@ -23,7 +23,11 @@ typedef struct {
     const char *fields[7]; // All that are allowed, including "do". They end with NULL.
 } console_action_t;
 
-// Answer a POST with the action that it names. `actions` ends with a NULL name.
+// Read the body of a POST that takes no parameters, and answer with the action that it names.
+// `actions` ends with a NULL name.
+void console_fields_run (console_fields_t *self, const console_action_t *actions);
+
+// The same for an unconditional request whose path names a queue or a producer.
 void console_fields_dispatch (console_call_t *call, const console_action_t *actions);
 
 // The action that the body names, if its fields suit it. Returns NULL after answering the request.

@@ -1,14 +1,18 @@
 // console_keys - one key: read, written, removed, on conditions.
 
+#include "dtkv/console/console_keys.h"
+
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/console/console_condition.h"
+#include "dtkv/console/console_move.h"
 #include "dtkv/console/console_path.h"
+#include "dtkv/console/console_rewrite.h"
 #include "dtkv/console/console_routes.h"
+#include "dtkv/console/console_stale.h"
 #include "dtkv/console/console_writers.h"
-
-enum { TRIES_MAX = 16 }; // of a write whose key changes between look and write
 
 // --- reading -------------------------------------------------------------------------------------
 
@@ -18,7 +22,11 @@ static void s_lead_to_directory (console_call_t *self)
     dt_buffer_t place = {0};
     dt_buffer_printf (&place, "%s/v1/keys/", console_clients_options (self->clients)->prefix);
     console_path_write (&place, self->path.data, self->path.bytes);
-    dt_buffer_append (&place, "/", 2);
+    dt_buffer_printf (&place, "/%s", console_call_is_stale (self) ? "?stale" : "");
+    if (self->reading.max_age_ms > 0) {
+        dt_buffer_printf (&place, "&max_age_ms=%" PRIu32, self->reading.max_age_ms);
+    }
+    dt_buffer_append (&place, "", 1);
     http_answer_header (self->answer, "Location", (char *) place.data);
     console_refuse (self, 307, DT_DIR_EXISTS,
                     "this is a directory; request it with a slash at the end");
@@ -66,7 +74,8 @@ static void s_show (console_call_t *self, const dt_result_t *result, bool meta)
     if (meta) {
         json_t *shown = console_json_node (console_call_path (self), &node, true,
                                            past ? UINT64_MAX : dt_result_left_ms (result));
-        json_t *names = console_writers_ask (self);
+        // Looking up the names needs a quorum.
+        json_t *names = console_call_is_stale (self) ? NULL : console_writers_ask (self);
         console_writers_name (names, shown);
         json_decref (names);
         console_answer_json (self, 200, shown);
@@ -75,9 +84,9 @@ static void s_show (console_call_t *self, const dt_result_t *result, bool meta)
     }
 }
 
-void console_keys_get (console_call_t *self)
+static void s_get (console_call_t *self)
 {
-    static const char *const parameters[] = {"at", "meta", NULL};
+    static const char *const parameters[] = {"at", "meta", "stale", "max_age_ms", NULL};
     uint64_t at = 0;
     bool meta;
     if (!console_call_flag (self, "meta", &meta)) {
@@ -92,11 +101,12 @@ void console_keys_get (console_call_t *self)
         return;
     }
     bool past = console_call_has (self, "at");
-    const dt_call_options_t options = {.flags = DT_META};
+    const dt_call_options_t options = console_call_reading (self, DT_META);
     dt_result_t *result = NULL;
     int code =
         past ? dt_client_get_at (self->client, console_call_path (self), at, &options, &result)
              : dt_client_get (self->client, console_call_path (self), &options, &result);
+    console_answer_index (self, result ? result->index : 0);
     if (dt_code_is_success (code)) {
         s_show (self, result, meta);
     } else if (code == DT_CLIENT_REQ_ERROR && past) {
@@ -105,6 +115,11 @@ void console_keys_get (console_call_t *self)
         console_fail (self, code, result);
     }
     dt_result_free (&result);
+}
+
+void console_keys_get (console_call_t *self)
+{
+    console_stale_run (self, s_get);
 }
 
 // --- writing -------------------------------------------------------------------------------------
@@ -127,37 +142,16 @@ static int s_write (console_call_t *self, const s_write_t *write, dt_result_t **
                                     : dt_client_remove (self->client, path, &options, result);
 }
 
-// The index of the key's last change, 0 if it is not there, and whether it is a value. Returns a
-// code; *result says more about one that is no success.
-static int s_look (console_call_t *self, uint64_t *index, bool *value, dt_result_t **result)
+static bool s_plan (console_call_t *self, const dt_node_t *node, const void *wanted, dt_txn_t *txn)
 {
-    const dt_call_options_t options = {.flags = DT_META};
-    dt_node_t node;
-    *index = 0;
-    *value = false;
-    int code = dt_client_get (self->client, console_call_path (self), &options, result);
-    if (dt_code_is_success (code) && dt_result_node (*result, &node)) {
-        *index = node.meta.modify_index;
-        *value = node.has_value && !console_is_directory (&node);
+    const s_write_t *write = wanted;
+    const dt_bytes_t path = console_call_path (self);
+    if (node->has_value && !console_is_directory (node) && self->directory &&
+        write->what == S_REMOVE) {
+        console_fail (self, DT_PARENT_NOT_DIR, NULL);
+        return false;
     }
-    if (dt_code_is_success (code) || code == DT_NOT_FOUND) {
-        dt_result_free (result);
-        return DT_SUCCESS;
-    }
-    return code;
-}
-
-// Write if the key is still as it was at an index. *held: it was.
-static int s_write_at (console_call_t *self, const s_write_t *write, uint64_t index, bool *held,
-                       dt_result_t **result)
-{
-    dt_bytes_t path = console_call_path (self);
-    dt_txn_t *txn = dt_txn_new ();
-    if (index > 0) {
-        dt_txn_if_modify_index (txn, path, index);
-    } else {
-        dt_txn_if_absent (txn, path);
-    }
+    console_expect (txn, path, node->meta.modify_index);
     if (write->what == S_PUT) {
         dt_txn_put (txn, path, write->value, write->flags);
     } else if (write->what == S_MKDIR) {
@@ -165,62 +159,35 @@ static int s_write_at (console_call_t *self, const s_write_t *write, uint64_t in
     } else {
         dt_txn_remove (txn, path, write->flags);
     }
-    int code = dt_client_transaction (self->client, txn, NULL, result);
-    dt_txn_destroy (&txn);
-    dt_iterator_t results;
-    dt_result_t inner;
-    *held = true;
-    if (dt_code_is_success (code) && dt_result_txn (*result, held, &results) && *held &&
-        dt_txn_result_next (&results, &inner)) {
-        code = inner.code; // replaced, or new
-    }
-    return code;
+    return true;
 }
 
-// Look, judge, and write only if nobody was quicker. Returns a code; DT_CAS_MISMATCH: the condition
-// does not hold; DT_PARENT_NOT_DIR: a value would go where a directory was meant.
-static int s_write_if (console_call_t *self, const s_write_t *write,
-                       const console_condition_t *condition, dt_result_t **result)
+static void s_answer_written (console_call_t *self, const s_write_t *write,
+                              const dt_result_t *result)
 {
-    for (int i = 0; i < TRIES_MAX; i++) {
-        uint64_t index;
-        bool held, value;
-        int code = s_look (self, &index, &value, result);
-        if (!dt_code_is_success (code)) {
-            return code;
-        }
-        if (console_condition_judge (condition, index, false) != CONSOLE_HOLDS) {
-            return DT_CAS_MISMATCH;
-        }
-        if (value && self->directory && write->what == S_REMOVE) {
-            return DT_PARENT_NOT_DIR;
-        }
-        code = s_write_at (self, write, index, &held, result);
-        if (held) {
-            return code;
-        }
-        dt_result_free (result);
+    if (write->what == S_PUT) {
+        console_answer_tag (self, result->index);
     }
-    return DT_BUSY;
+    const bool created = write->what != S_REMOVE && result->code == DT_SUCCESS;
+    console_answer_empty (self, created ? 201 : 204);
 }
 
 static void s_carry_out (console_call_t *self, const s_write_t *write)
 {
-    const console_condition_t condition = self->condition;
-    dt_result_t *result = NULL;
     // Not the root, which has no index: the store says that it stays.
     bool of_directory =
         write->what == S_REMOVE && self->directory && console_call_path (self).bytes > 0;
-    bool looks = condition.match || condition.none_match || of_directory;
-    int code =
-        looks ? s_write_if (self, write, &condition, &result) : s_write (self, write, &result);
-    bool there = write->what == S_MKDIR && code == DT_DIR_EXISTS;
-    if (dt_code_is_success (code) || there) {
-        if (write->what == S_PUT) {
-            console_answer_tag (self, result->index);
+    if (self->condition.match || self->condition.none_match || of_directory) {
+        dt_result_t written;
+        if (console_rewrite (self, s_plan, write, &written)) {
+            s_answer_written (self, write, &written);
         }
-        bool created = write->what != S_REMOVE && code == DT_SUCCESS;
-        console_answer_empty (self, created ? 201 : 204);
+        return;
+    }
+    dt_result_t *result = NULL;
+    const int code = s_write (self, write, &result);
+    if (dt_code_is_success (code) || (write->what == S_MKDIR && code == DT_DIR_EXISTS)) {
+        s_answer_written (self, write, result);
     } else {
         console_fail (self, code, result);
     }
@@ -245,6 +212,17 @@ void console_keys_put (console_call_t *self)
     s_carry_out (self, &(s_write_t){.what = self->directory ? S_MKDIR : S_PUT,
                                     .value = dt_bytes (body->data, body->bytes),
                                     .flags = DT_PARENTS | (keep_ttl ? DT_KEEP_TTL : 0U)});
+}
+
+void console_keys_post (console_call_t *self)
+{
+    static const console_action_t actions[] = {
+        {"move", console_move, CONSOLE_MOVE, 2, {"do", "to"}},
+        {"copy", console_move, CONSOLE_COPY, 2, {"do", "to"}},
+        {0}};
+    if (console_call_has_path (self)) {
+        console_fields_run (&(console_fields_t){.call = self}, actions);
+    }
 }
 
 void console_keys_delete (console_call_t *self)

@@ -87,7 +87,7 @@ static int s_fetch_found (console_call_t *self, const s_query_t *query, s_page_t
         paths[i] = dt_bytes (page->paths.data + start, page->ends[i] - start);
         start = page->ends[i];
     }
-    const dt_call_options_t options = {.flags = DT_META};
+    const dt_call_options_t options = console_call_reading (self, DT_META);
     dt_result_t *result = NULL;
     dt_iterator_t nodes;
     dt_batch_item_t node;
@@ -113,6 +113,7 @@ static int s_fetch_found (console_call_t *self, const s_query_t *query, s_page_t
 
 static void s_fail (console_call_t *self, int code, const dt_result_t *result)
 {
+    console_answer_index (self, result ? result->index : 0);
     if (code == DT_PARENT_NOT_DIR) {
         console_refuse (self, 409, code,
                         "this is a key, not a directory; request it without a slash at the end");
@@ -127,9 +128,9 @@ static int s_take_page (console_call_t *self, s_query_t *query, s_page_t *page, 
 {
     bool searches = query->match.bytes > 0;
     uint64_t left = searches ? ITEMS_MAX : query->limit - page->found;
-    const dt_call_options_t options = {.flags =
-                                           (searches || query->names ? DT_KEYS_ONLY : DT_META) |
-                                           (searches || query->recursive ? DT_RECURSIVE : 0u)};
+    const dt_call_options_t options =
+        console_call_reading (self, (searches || query->names ? DT_KEYS_ONLY : DT_META) |
+                                        (searches || query->recursive ? DT_RECURSIVE : 0u));
     const dt_page_t wanted = {.items_max = (uint32_t) left,
                               .after = dt_bytes (query->after.data, query->after.bytes)};
     dt_result_t *result = NULL;
@@ -164,7 +165,7 @@ static int s_take_page (console_call_t *self, s_query_t *query, s_page_t *page, 
 
 bool console_list_mounts (console_call_t *self, json_t **mounts_p)
 {
-    const dt_call_options_t options = {.flags = DT_RECURSIVE | DT_MOUNTS_ONLY};
+    const dt_call_options_t options = console_call_reading (self, DT_RECURSIVE | DT_MOUNTS_ONLY);
     dt_list_t *list = dt_list_open (self->client, console_call_path (self), 0, &options);
     json_t *mounts = json_array ();
     dt_buffer_t path = {0};
@@ -197,6 +198,7 @@ static void s_answer (console_call_t *self, const s_query_t *query, const s_page
     if (ends_search && !console_list_mounts (self, &mounts)) {
         return;
     }
+    console_answer_index (self, page->index);
     dt_bytes_t next = dt_bytes (query->after.data, query->after.bytes);
     console_answer_json (self, 200,
                          json_pack ("{s:o, s:I, s:o, s:O, s:o*}", "path",
@@ -231,12 +233,14 @@ static void s_show_page (console_call_t *self, s_query_t *query)
 
 static void s_show_count (console_call_t *self, bool recursive)
 {
-    const dt_call_options_t options = {.flags = DT_COUNT_ONLY | (recursive ? DT_RECURSIVE : 0u)};
+    const dt_call_options_t options =
+        console_call_reading (self, DT_COUNT_ONLY | (recursive ? DT_RECURSIVE : 0u));
     dt_result_t *result = NULL;
     dt_iterator_t items;
     uint64_t count;
     int code = dt_client_list (self->client, console_call_path (self), NULL, &options, &result);
     if (dt_code_is_success (code) && dt_result_list (result, &items, NULL, &count)) {
+        console_answer_index (self, result->index);
         console_answer_json (self, 200, json_pack ("{s:I}", "count", (json_int_t) count));
     } else {
         s_fail (self, dt_code_is_success (code) ? DT_MALFORMED : code, result);
@@ -247,8 +251,9 @@ static void s_show_count (console_call_t *self, bool recursive)
 void console_list (console_call_t *self)
 {
     // A request with meta=false comes here too.
-    static const char *const parameters[] = {"limit",     "after", "names", "values", "match",
-                                             "recursive", "count", "meta",  NULL};
+    static const char *const parameters[] = {"limit", "after",      "names", "values",
+                                             "match", "recursive",  "count", "meta",
+                                             "stale", "max_age_ms", NULL};
     s_query_t query = {.limit = ITEMS_PRESET};
     bool count;
     if (console_call_allows (self, parameters) && console_call_flag (self, "names", &query.names) &&

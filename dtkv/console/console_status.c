@@ -42,6 +42,7 @@ int console_status (int code, dt_outcome_t outcome)
     case DT_PARENT_IS_LOCK:
     case DT_NOT_LOCK_NODE:
     case DT_IS_LOCK_NODE:
+    case DT_LOCK_BY_OTHER:
     case DT_IS_TOPIC:
     case DT_NOT_TOPIC:
     case DT_BEYOND_END:

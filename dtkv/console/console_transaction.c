@@ -1,4 +1,4 @@
-// console_transaction - acknowledges jobs, writes keys, publishes and sets timers, all or nothing.
+// console_transaction - reads and writes keys, acknowledges jobs and publishes, all or nothing.
 //
 // While a condition or an operation is read, the call's path is the path that it names. A function
 // that returns false has answered the request.
@@ -18,7 +18,7 @@ static bool s_read_path (const console_fields_t *fields)
 static bool s_add_condition (const console_fields_t *fields, dt_txn_t *txn)
 {
     static const char *const names[] = {"path", "exists",   "index", "value",
-                                        "end",  "position", NULL};
+                                        "end",  "position", "lock",  NULL};
     uint64_t number = 0;
     dt_bytes_t value = {0}, topic, consumer;
     if (!console_fields_allow (fields, names) || !s_read_path (fields) ||
@@ -26,12 +26,14 @@ static bool s_add_condition (const console_fields_t *fields, dt_txn_t *txn)
         !console_fields_number (fields, "index", 1, UINT64_MAX, &number) ||
         !console_fields_number (fields, "end", 0, INT64_MAX, &number) ||
         !console_fields_number (fields, "position", 0, INT64_MAX, &number) ||
+        !console_fields_number (fields, "lock", 1, UINT64_MAX, &number) ||
         !console_batch_bytes (fields, "value", &value)) {
         return false;
     }
     if (json_object_size (fields->body) != 2) {
-        console_refuse (fields->call, 400, DT_INVALID,
-                        "a condition needs exactly one of exists, index, value, end and position");
+        console_refuse (
+            fields->call, 400, DT_INVALID,
+            "a condition needs exactly one of exists, index, value, end, position and lock");
         return false;
     }
     const dt_bytes_t path = console_call_path (fields->call);
@@ -44,6 +46,8 @@ static bool s_add_condition (const console_fields_t *fields, dt_txn_t *txn)
         dt_txn_if_modify_index (txn, path, number);
     } else if (json_object_get (fields->body, "end")) {
         dt_txn_if_topic_end (txn, path, number);
+    } else if (json_object_get (fields->body, "lock")) {
+        dt_txn_if_lock (txn, path, number);
     } else if (value.data) {
         dt_txn_if_value (txn, path, value);
     } else if (number) {
@@ -82,6 +86,24 @@ static bool s_add_position (const console_fields_t *fields, dt_txn_t *txn)
     return true;
 }
 
+// A read needs a turn, because its reply can be much larger than the request.
+static bool s_add_get (const console_fields_t *fields, dt_txn_t *txn)
+{
+    dt_txn_get (txn, console_call_path (fields->call), DT_META);
+    return console_call_take_turn (fields->call);
+}
+
+static bool s_add_list (const console_fields_t *fields, dt_txn_t *txn)
+{
+    uint64_t is_recursive = 0;
+    if (!console_fields_flag (fields, "recursive", &is_recursive)) {
+        return false;
+    }
+    dt_txn_list (txn, console_call_path (fields->call),
+                 DT_META | (is_recursive ? DT_RECURSIVE : 0U));
+    return console_call_take_turn (fields->call);
+}
+
 static bool s_add_put (const console_fields_t *fields, dt_txn_t *txn)
 {
     dt_bytes_t value = {0};
@@ -97,11 +119,13 @@ static bool s_add_put (const console_fields_t *fields, dt_txn_t *txn)
 
 static bool s_add_delete (const console_fields_t *fields, dt_txn_t *txn)
 {
-    uint64_t is_recursive = 0;
-    if (!console_fields_flag (fields, "recursive", &is_recursive)) {
+    uint64_t is_recursive = 0, is_optional = 0;
+    if (!console_fields_flag (fields, "recursive", &is_recursive) ||
+        !console_fields_flag (fields, "absent_ok", &is_optional)) {
         return false;
     }
-    dt_txn_remove (txn, console_call_path (fields->call), is_recursive ? DT_RECURSIVE : 0U);
+    dt_txn_remove (txn, console_call_path (fields->call),
+                   (is_recursive ? DT_RECURSIVE : 0U) | (is_optional ? DT_ABSENT_OK : 0U));
     return true;
 }
 
@@ -167,13 +191,15 @@ static bool s_add_timer_cancel (const console_fields_t *fields, dt_txn_t *txn)
     return true;
 }
 
-static json_t *s_show_created (const dt_result_t *result)
+static json_t *s_show_created (dt_bytes_t path, const dt_result_t *result)
 {
+    (void) path;
     return json_pack ("{s:b}", "created", result->code == DT_SUCCESS);
 }
 
-static json_t *s_show_sum (const dt_result_t *result)
+static json_t *s_show_sum (dt_bytes_t path, const dt_result_t *result)
 {
+    (void) path;
     const int64_t exact_max = (INT64_C (1) << 53) - 1;
     int64_t sum;
     if (!dt_result_number (result, &sum)) {
@@ -184,35 +210,70 @@ static json_t *s_show_sum (const dt_result_t *result)
                       is_exact ? json_integer (sum) : json_sprintf ("%lld", (long long) sum));
 }
 
-static json_t *s_show_offset (const dt_result_t *result)
+static json_t *s_show_offset (dt_bytes_t path, const dt_result_t *result)
 {
+    (void) path;
     uint64_t offset;
     return dt_result_offset (result, &offset)
                ? json_pack ("{s:o}", "offset", console_json_number (offset))
                : json_null ();
 }
 
-static json_t *s_show_name (const dt_result_t *result)
+static json_t *s_show_name (dt_bytes_t path, const dt_result_t *result)
 {
+    (void) path;
     dt_bytes_t name;
     return dt_result_timer_name (result, &name)
                ? json_pack ("{s:o}", "name", console_json_text (name))
                : json_null ();
 }
 
-static json_t *s_show_existed (const dt_result_t *result)
+static json_t *s_show_existed (dt_bytes_t path, const dt_result_t *result)
 {
+    (void) path;
     bool existed;
     return dt_result_timer_existed (result, &existed) ? json_pack ("{s:b}", "existed", existed)
                                                       : json_null ();
+}
+
+static json_t *s_show_item (dt_bytes_t path, const dt_result_t *result)
+{
+    dt_node_t node;
+    return json_pack ("{s:o}", "item",
+                      result->code == DT_SUCCESS && dt_result_node (result, &node)
+                          ? console_json_node (path, &node, true, dt_result_left_ms (result))
+                          : json_null ());
+}
+
+static json_t *s_show_items (dt_bytes_t path, const dt_result_t *result)
+{
+    dt_iterator_t items;
+    dt_bytes_t next;
+    if (!dt_result_list (result, &items, &next, NULL)) {
+        return json_null ();
+    }
+    json_t *list = json_array ();
+    dt_buffer_t child = {0};
+    for (dt_list_item_t item; dt_list_item_next (&items, &item); dt_buffer_clear (&child)) {
+        dt_buffer_append (&child, path.data, path.bytes);
+        dt_buffer_append (&child, ".", 1);
+        dt_buffer_append (&child, item.name.data, item.name.bytes);
+        json_array_append_new (list, console_json_node (dt_bytes (child.data, child.bytes),
+                                                        &item.node, true, DT_LEFT_UNKNOWN));
+    }
+    dt_buffer_deinit (&child);
+    return json_pack ("{s:o, s:o}", "next",
+                      next.bytes ? console_json_path (next, false) : json_null (), "items", list);
 }
 
 // Name, how to show its result, the number of required fields, and the fields after "do" and "path".
 #define OPERATIONS(X)                                                                              \
     X (ack, NULL, 4, "token", "offset", "count")                                                   \
     X (position, NULL, 3, "offset", "topic_id")                                                    \
+    X (get, s_show_item, 2, NULL)                                                                  \
+    X (list, s_show_items, 2, "recursive")                                                         \
     X (put, s_show_created, 3, "value", "keep_ttl")                                                \
-    X (delete, NULL, 2, "recursive")                                                               \
+    X (delete, NULL, 2, "recursive", "absent_ok")                                                  \
     X (increment, s_show_sum, 2, "by")                                                             \
     X (publish, s_show_offset, 3, "messages")                                                      \
     X (publish_later, s_show_name, 3, "messages", "delay_ms", "at_ms")                             \
@@ -223,7 +284,7 @@ static json_t *s_show_existed (const dt_result_t *result)
 
 typedef struct {
     s_add_fn *add;
-    json_t *(*show) (const dt_result_t *result); // NULL if the result is an empty object.
+    json_t *(*show) (dt_bytes_t path, const dt_result_t *result); // NULL for an empty object.
 } s_handler_t;
 
 // Returns NULL after answering the request.
@@ -267,16 +328,21 @@ static json_t *s_show_results (console_call_t *call, const json_t *operations,
     dt_result_t result;
     for (size_t i = 0; i < json_array_size (operations) && dt_txn_result_next (results, &result);
          i++) {
-        const s_handler_t *handler = s_find_handler (
-            &(console_fields_t){.call = call, .body = json_array_get (operations, i)});
-        dt_assert (handler); // It was found before the transaction was sent.
-        json_array_append_new (list, handler->show ? handler->show (&result) : json_object ());
+        const console_fields_t fields = {.call = call, .body = json_array_get (operations, i)};
+        const s_handler_t *handler = s_find_handler (&fields);
+        const bool has_path = s_read_path (&fields);
+        dt_assert (handler); // Both were read before the transaction was sent.
+        dt_assert (has_path);
+        json_array_append_new (list, handler->show
+                                         ? handler->show (console_call_path (call), &result)
+                                         : json_object ());
     }
     return list;
 }
 
-static void s_commit (console_call_t *call, const dt_txn_t *txn, const json_t *operations)
+static void s_commit (console_call_t *call, const dt_txn_t *txn, const json_t *body)
 {
+    const json_t *otherwise = json_object_get (body, "else");
     dt_result_t *result = NULL;
     dt_iterator_t results;
     bool holds = false;
@@ -290,19 +356,40 @@ static void s_commit (console_call_t *call, const dt_txn_t *txn, const json_t *o
                 console_error_field (call, "operation", console_json_number (i));
             }
         }
+        if (otherwise) {
+            console_error_field (call, "branch", json_string (holds ? "then" : "else"));
+        }
         console_fail (call, code, result);
-    } else if (holds) {
+    } else if (holds || otherwise) {
+        const json_t *operations = holds ? json_object_get (body, "then") : otherwise;
         console_answer_json (call, 200,
-                             json_pack ("{s:o, s:o}", "index", console_json_number (result->index),
-                                        "results", s_show_results (call, operations, &results)));
+                             json_pack ("{s:o, s:o*, s:o}", "index",
+                                        console_json_number (result->index), "succeeded",
+                                        otherwise ? json_boolean (holds) : NULL, "results",
+                                        s_show_results (call, operations, &results)));
     } else {
         console_refuse (call, 412, DT_CAS_MISMATCH, "a condition of the transaction is false");
     }
     dt_result_free (&result);
 }
 
-static void s_run (console_call_t *call, const json_t *conditions, const json_t *operations)
+static bool s_add_else (console_call_t *call, const json_t *operations, dt_txn_t *txn)
 {
+    console_error_field (call, "branch", json_string ("else"));
+    if (json_array_size (operations) == 0) {
+        console_refuse (call, 400, DT_INVALID,
+                        "\"else\" must be an array of at least one operation");
+        return false;
+    }
+    dt_txn_else (txn);
+    return s_add_all (call, operations, "operation", s_add_operation, txn);
+}
+
+static void s_run (console_call_t *call, const json_t *body)
+{
+    const json_t *conditions = json_object_get (body, "if");
+    const json_t *operations = json_object_get (body, "then");
+    const json_t *otherwise = json_object_get (body, "else");
     if ((conditions && !json_is_array (conditions)) || json_array_size (operations) == 0) {
         console_refuse (call, 400, DT_INVALID,
                         "\"then\" must be an array of at least one operation, and \"if\" an array "
@@ -312,8 +399,9 @@ static void s_run (console_call_t *call, const json_t *conditions, const json_t 
     call->directory = false;
     dt_txn_t *txn = dt_txn_new ();
     if (s_add_all (call, conditions, "condition", s_add_condition, txn) &&
-        s_add_all (call, operations, "operation", s_add_operation, txn)) {
-        s_commit (call, txn, operations);
+        s_add_all (call, operations, "operation", s_add_operation, txn) &&
+        (!otherwise || s_add_else (call, otherwise, txn))) {
+        s_commit (call, txn, body);
     }
     dt_txn_destroy (&txn);
 }
@@ -321,12 +409,12 @@ static void s_run (console_call_t *call, const json_t *conditions, const json_t 
 void console_transaction (console_call_t *call)
 {
     static const char *const parameters[] = {NULL};
-    static const char *const names[] = {"if", "then", NULL};
+    static const char *const names[] = {"if", "then", "else", NULL};
     console_fields_t fields = {.call = call};
     if (console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
         console_call_json (call, JSON_ALLOW_NUL, &fields.body) &&
         console_fields_allow (&fields, names)) {
-        s_run (call, json_object_get (fields.body, "if"), json_object_get (fields.body, "then"));
+        s_run (call, fields.body);
     }
     json_decref (fields.body);
 }
