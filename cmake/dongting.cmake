@@ -23,6 +23,13 @@ foreach (package CZMQ:libczmq URING:liburing JANSSON:jansson MICROHTTPD:libmicro
         endif ()
     endif ()
 endforeach ()
+if (NOT DT_CLIENT_ONLY) # The console's editor is built into dtd.
+    find_path (CODEMIRROR_DIR mode/toml/toml.js PATHS /usr/share/javascript/codemirror
+               /usr/share/nodejs/codemirror /usr/local/lib/node_modules/codemirror NO_CMAKE_FIND_ROOT_PATH)
+    if (NOT CODEMIRROR_DIR AND PROJECT_IS_TOP_LEVEL)
+        message (FATAL_ERROR "CodeMirror 5 is missing: install libjs-codemirror, or give -DCODEMIRROR_DIR")
+    endif ()
+endif ()
 find_package (Threads REQUIRED)
 # Whatever links threads has DT_THREADS, through however many libraries unless one links them privately. Its tests
 # also run under ThreadSanitizer.

@@ -1,30 +1,34 @@
 # Write the files of the browser's page into a C file (console_page.h).
-#     cmake -DFOLDER=page -DOUT=console_pages.c -P page.cmake
+#     cmake -DFOLDER=page -DLIBRARY=library -DOUT=console_pages.c -P page.cmake
 
-set (BYTES_MAX 204800) # of all of them: it is to be there at once, over ssh as well
+set (BYTES_MAX 262144) # of what the page loads at first: it is to be there at once, over ssh as well
 set (TYPE_html "text/html; charset=utf-8")
 set (TYPE_css "text/css; charset=utf-8")
 set (TYPE_js "text/javascript; charset=utf-8")
 set (TYPE_svg "image/svg+xml")
 set (TYPE_png "image/png")
+set (TYPE_yaml "application/yaml")
 set (TYPE_txt "text/plain; charset=utf-8")
 
-file (GLOB files RELATIVE ${FOLDER} ${FOLDER}/*)
+file (GLOB files ${FOLDER}/* ${LIBRARY}/*)
 list (SORT files)
 set (sum 0)
 set (number 0)
 set (data "")
 set (table "")
-foreach (name IN LISTS files)
+foreach (file IN LISTS files)
+    get_filename_component (name ${file} NAME)
     string (REGEX REPLACE ".*\\." "" ending "${name}")
     if (NOT DEFINED TYPE_${ending})
-        message (FATAL_ERROR "${FOLDER}/${name}: what type is .${ending}? Add it to page.cmake")
+        message (FATAL_ERROR "${file}: what type is .${ending}? Add it to page.cmake")
     endif ()
-    file (SIZE ${FOLDER}/${name} bytes)
-    math (EXPR sum "${sum} + ${bytes}")
-    file (SHA256 ${FOLDER}/${name} hash)
+    file (SIZE ${file} bytes)
+    if (NOT name MATCHES "^(codemirror|openapi)[.]")
+        math (EXPR sum "${sum} + ${bytes}")
+    endif ()
+    file (SHA256 ${file} hash)
     string (SUBSTRING ${hash} 0 16 hash)
-    file (READ ${FOLDER}/${name} hex HEX)
+    file (READ ${file} hex HEX)
     string (REGEX REPLACE "([0-9a-f][0-9a-f])" "0x\\1," hex "${hex}")
     string (APPEND data "static const unsigned char s_${number}[] = {${hex}0};\n")
     string (APPEND table "    {\"${name}\", \"${TYPE_${ending}}\", \"\\\"${hash}\\\"\", s_${number}, ${bytes}},\n")

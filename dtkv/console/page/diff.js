@@ -1,5 +1,10 @@
-// Which lines two texts share. Pure.
+// Shows the difference between two texts: the changed lines, and the changed words in them.
 
+import { h } from './dom.js';
+import { count, visible } from './format.js';
+
+const LINES_AROUND = 3; // Unchanged lines that are shown beside a change.
+const CHARACTERS_AROUND = 60; // The same within a changed line.
 const CELLS_MAX = 4_000_000; // of the table; beyond that the middle counts as all different
 
 /**
@@ -7,9 +12,10 @@ const CELLS_MAX = 4_000_000; // of the table; beyond that the middle counts as a
  * @param {string} after
  * @returns {{ kind: ' ' | '-' | '+', line: string }[]}
  */
-export function diff(before, after) {
-  const a = before.split('\n');
-  const b = after.split('\n');
+export const diff = (before, after) => compare(before.split('\n'), after.split('\n'));
+
+/** Compare two lists of lines or of words. @param {string[]} a @param {string[]} b */
+function compare(a, b) {
   let head = 0;
   while (head < a.length && head < b.length && a[head] === b[head]) head++;
   let tail = 0;
@@ -22,7 +28,9 @@ export function diff(before, after) {
   }
   /** @type {{ kind: ' ' | '-' | '+', line: string }[]} */
   const lines = a.slice(0, head).map((line) => ({ kind: ' ', line }));
-  lines.push(...middle(a.slice(head, a.length - tail), b.slice(head, b.length - tail)));
+  for (const line of middle(a.slice(head, a.length - tail), b.slice(head, b.length - tail))) {
+    lines.push(line);
+  }
   for (const line of a.slice(a.length - tail)) lines.push({ kind: ' ', line });
   return lines;
 }
@@ -58,4 +66,76 @@ function middle(a, b) {
     }
   }
   return lines;
+}
+
+/** Join neighbors of the same kind. @param {{ kind: string, line: string }[]} items */
+function runs(items) {
+  /** @type {{ kind: string, texts: string[] }[]} */
+  const found = [];
+  for (const { kind, line } of items) {
+    if (found.at(-1)?.kind !== kind) found.push({ kind, texts: [] });
+    found[found.length - 1].texts.push(line);
+  }
+  return found;
+}
+
+/** Unchanged text in a changed line, without the middle of a long stretch. @param {string} text */
+function shortened(text) {
+  const characters = [...text];
+  const skipped = characters.length - 2 * CHARACTERS_AROUND;
+  if (skipped < CHARACTERS_AROUND) return visible(text);
+  return [
+    visible(characters.slice(0, CHARACTERS_AROUND).join('')),
+    h('span.skipped', {}, ` … ${count(skipped)} unchanged characters … `),
+    visible(characters.slice(-CHARACTERS_AROUND).join('')),
+  ];
+}
+
+/** The old and the new form of a line, with the changed words marked. @param {string} before @param {string} after */
+function changedLine(before, after) {
+  const words = (/** @type {string} */ text) => text.match(/[\p{L}\p{N}]{1,32}|./gsu) ?? [];
+  const parts = runs(compare(words(before), words(after)));
+  const side = (/** @type {string} */ sign) =>
+    parts
+      .filter(({ kind }) => kind === ' ' || kind === sign)
+      .map(({ kind, texts }) =>
+        kind === ' ' ? shortened(texts.join('')) : h('mark', {}, visible(texts.join(''))),
+      );
+  return [h('del', {}, '- ', side('-')), h('ins', {}, '+ ', side('+'))];
+}
+
+/** @param {string[]} lines */
+function unchangedLines(lines) {
+  const draw = (/** @type {string} */ line) => h('span', {}, '  ', shortened(line));
+  const skipped = lines.length - 2 * LINES_AROUND;
+  if (skipped < 2) return lines.map(draw);
+  return [
+    ...lines.slice(0, LINES_AROUND).map(draw),
+    h('span.skipped', {}, `  … ${count(skipped)} unchanged lines`),
+    ...lines.slice(-LINES_AROUND).map(draw),
+  ];
+}
+
+/** @param {string} before @param {string} after @returns {HTMLElement} */
+export function showDiff(before, after) {
+  const element = h('div.difference', { tabIndex: 0, 'aria-label': 'Changes' });
+  const blocks = runs(diff(before, after));
+  for (let at = 0; at < blocks.length; at++) {
+    const { kind, texts } = blocks[at];
+    if (kind === ' ') {
+      element.append(...unchangedLines(texts));
+      continue;
+    }
+    const removed = kind === '-' ? texts : [];
+    let added = kind === '+' ? texts : [];
+    if (kind === '-' && blocks[at + 1]?.kind === '+') added = blocks[++at].texts;
+    const pairs = removed.slice(0, added.length).map((line, n) => changedLine(line, added[n]));
+    for (const [n, line] of removed.entries()) {
+      element.append(pairs[n]?.[0] ?? h('del', {}, `- ${visible(line)}`));
+    }
+    for (const [n, line] of added.entries()) {
+      element.append(pairs[n]?.[1] ?? h('ins', {}, `+ ${visible(line)}`));
+    }
+  }
+  return element;
 }
