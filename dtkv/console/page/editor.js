@@ -80,7 +80,12 @@ export async function createEditor({ name, text, label, onChange, onSave }) {
     theme: 'dongting',
     screenReaderLabel: label,
     // Tab moves the focus, so that the keyboard can leave the editor.
-    extraKeys: { Tab: false, 'Shift-Tab': false, 'Ctrl-S': () => onSave(), 'Cmd-S': () => onSave() },
+    extraKeys: {
+      Tab: false,
+      'Shift-Tab': false,
+      'Ctrl-S': () => onSave(),
+      'Cmd-S': () => onSave(),
+    },
   });
   const currentText = () => /** @type {string} */ (editor.getValue(ends.join));
   let checks = 0; // Counts the changes, so that a late answer is dropped.
