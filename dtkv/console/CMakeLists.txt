@@ -10,4 +10,4 @@ file (GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} consol
 list (REMOVE_ITEM sources ${pure})
 dt_library (dt_console
     SOURCES ${sources} ${pages}
-    LINK dt_console_pure dt_admin dt_document dt_client dt_http dt_base PkgConfig::JANSSON Threads::Threads)
+    LINK dt_console_pure dt_admin dt_document dt_client dt_http dt_base_posix dt_base PkgConfig::JANSSON Threads::Threads)

@@ -9,9 +9,7 @@ static const document_room_t s_room = {100000, 8 << 20, "100000 keys and directo
 
 static dt_call_options_t s_options (document_caller_t *base, uint32_t flags)
 {
-    dt_call_options_t options = ((console_caller_t *) base)->reading;
-    options.flags = flags;
-    return options;
+    return console_call_reading (((console_caller_t *) base)->call, flags);
 }
 
 static dt_call_options_t s_write_options (document_caller_t *base)

@@ -9,8 +9,7 @@
 typedef struct {
     document_caller_t base;
     console_call_t *call;
-    dt_call_options_t reading; // The options of every read, apart from its flags.
-    json_t *notes;             // Owned: the library's notes, or NULL while there are none.
+    json_t *notes; // Owned: the library's notes, or NULL while there are none.
 } console_caller_t;
 
 // Set up the caller, and wait for a turn unless the request has one. Returns false after answering.

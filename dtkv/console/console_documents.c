@@ -6,6 +6,7 @@
 
 #include "dtkv/console/console_changes_json.h"
 #include "dtkv/console/console_file.h"
+#include "dtkv/console/console_stale.h"
 #include "dtkv/document/document_apply.h"
 
 // The parameters of a PUT, and its work.
@@ -75,7 +76,7 @@ static void s_show (console_call_t *call, const document_stored_t *stored, confi
 
 static void s_get (console_call_t *call)
 {
-    static const char *const parameters[] = {"format", "no_types", NULL};
+    static const char *const parameters[] = {"format", "no_types", "stale", "max_age_ms", NULL};
     config_format_t format = CONFIG_FORMAT_JSON;
     bool no_types;
     console_caller_t caller = {0};
@@ -95,7 +96,7 @@ static void s_get (console_call_t *call)
 
 void console_documents_get (console_call_t *call)
 {
-    s_get (call);
+    console_stale_run (call, s_get);
 }
 
 static bool s_take_parameters (s_put_t *self, console_call_t *call)

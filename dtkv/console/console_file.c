@@ -1,8 +1,9 @@
 #include "dtkv/console/console_file.h"
 
-#include <malloc.h>
 #include <stdio.h>
 #include <strings.h>
+
+#include "base/dt_heap_posix.h"
 
 enum { FILE_MIB_MAX = 2 };
 
@@ -104,7 +105,7 @@ bool console_file_read (console_caller_t *caller, config_format_t format, dt_byt
                         "the document has more than %s; use dtctl apply", room->text);
     }
     if (!*document && (!fits || s_may_be_large (format, text))) {
-        (void) malloc_trim (0); // Otherwise the allocator keeps that memory for each thread.
+        dt_heap_trim (); // Otherwise the allocator keeps that memory for each thread.
     }
     pthread_mutex_unlock (&s_parsing);
     return fits;

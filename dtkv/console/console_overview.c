@@ -11,8 +11,7 @@ static int s_open (void *context, dt_client_t **client_p, const dt_client_option
     return console_clients_open (asker->clients, asker->authorization, options, client_p);
 }
 
-// The question has the limit in its upper half, and the offset in its lower half.
-static void s_look (console_call_t *call, uint64_t question)
+bool console_overview_view (console_call_t *call, admin_cluster_t *view)
 {
     console_asker_t asker = console_call_asker (call);
     const admin_cluster_source_t source = {.client = call->client,
@@ -20,14 +19,21 @@ static void s_look (console_call_t *call, uint64_t question)
                                            .open = s_open,
                                            .context = &asker,
                                            .timeout_ms = ANSWER_MS};
+    const int code = admin_cluster_view (view, &source);
+    if (code != DT_SUCCESS) {
+        console_fail (call, code, NULL);
+    }
+    return code == DT_SUCCESS;
+}
+
+// The question has the limit in its upper half, and the offset in its lower half.
+static void s_look (console_call_t *call, uint64_t question)
+{
     const console_overview_range_t range = {.offset = (uint32_t) question,
                                             .limit = (uint32_t) (question >> 32)};
     admin_cluster_t view = {0};
-    int code = admin_cluster_view (&view, &source);
-    if (code == DT_SUCCESS) {
+    if (console_overview_view (call, &view)) {
         console_answer_json (call, 200, console_overview_json (&view, range));
-    } else {
-        console_fail (call, code, NULL);
     }
     admin_cluster_deinit (&view);
 }

@@ -4,6 +4,7 @@
 #ifndef CONSOLE_ROUTES_H
 #define CONSOLE_ROUTES_H
 
+#include "dtkv/admin/admin_cluster.h"
 #include "dtkv/client/dt_client_queue.h"
 #include "dtkv/console/console_call.h"
 
@@ -42,6 +43,12 @@ void console_cluster (console_call_t *self);
 
 // /v1/cluster/overview
 void console_overview (console_call_t *self);
+
+// Get a view of the whole cluster, which the caller frees. Returns false after answering with an error.
+bool console_overview_view (console_call_t *self, admin_cluster_t *view);
+
+// /v1/cluster/figures
+void console_figures (console_call_t *self);
 
 // /v1/cluster/leader, /v1/cluster/members
 void console_lead (console_call_t *self);

@@ -11,5 +11,6 @@ const console_route_t console_routes_cluster[] = {
     {"GET", "/v1/slow", console_slow},
     {"GET", "/v1/usage", console_usage},
     {"GET", "/v1/cluster/overview", console_overview},
+    {"GET", "/v1/cluster/figures", console_figures},
     {0},
 };

@@ -46,6 +46,7 @@ static void *s_make (void *argument)
     s_add (&made.body, "settings", &text);
     metrics_add_process (metrics, &process);
     metrics_text_write (metrics, &text);
+    dt_buffer_printf (&text, "# time_ms %lld\n", (long long) self->env->wall_ms (self->env));
     s_add (&made.body, "metrics", &text);
     dtd_log_tail (self->log, &text);
     s_add (&made.body, "log", &text);

@@ -2,6 +2,7 @@
 
 import { get, post } from './api.js';
 import { ask as dialog, h, row, table, tell } from './dom.js';
+import { figures } from './figures.js';
 import { count } from './format.js';
 import { groupTable, nodeTable, planTable, unknownVerdict, verdict } from './overview.js';
 
@@ -247,8 +248,8 @@ function details(cluster) {
   ];
 }
 
-/** Each argument is an answer, or the Error that came instead. @param {any} overview @param {any} cluster */
-function draw(overview, cluster) {
+/** @param {any} overview @param {any} cluster each an answer, or the Error that came instead @param {HTMLElement} graphs */
+function draw(overview, cluster, graphs) {
   /** @type {any[]} */
   const nodes = cluster.nodes ?? [];
   const insecure = new Set(nodes.filter((node) => node.insecure).map((node) => node.id));
@@ -258,6 +259,7 @@ function draw(overview, cluster) {
       ? unknownVerdict(overview.message)
       : [
           verdict(overview),
+          graphs,
           nodeTable(overview, insecure),
           planTable(overview),
           groupTable(overview),
@@ -276,6 +278,7 @@ function draw(overview, cluster) {
 export async function showCluster(path, signal) {
   const view = h('div.cluster');
   const routes = ['cluster/overview', /^\d+$/.test(path) ? `cluster?group=${path}` : 'cluster'];
+  const graphs = figures(signal);
   let last = '';
   let asking = false;
   const refresh = async () => {
@@ -294,7 +297,7 @@ export async function showCluster(path, signal) {
     if (text !== last) {
       const controls = () => [...view.querySelectorAll('a, button')];
       const at = controls().indexOf(document.activeElement);
-      view.replaceChildren(...draw(answers[0], answers[1]).filter(Boolean));
+      view.replaceChildren(...draw(answers[0], answers[1], graphs).filter(Boolean));
       controls()[at]?.focus({ preventScroll: true });
     }
     last = text;
@@ -302,9 +305,7 @@ export async function showCluster(path, signal) {
   await refresh();
   if (signal.aborted) return view;
   // The view is in the page only after this function has returned.
-  setTimeout(() =>
-    view.querySelector(path ? 'section' : 'h1')?.scrollIntoView({ block: 'center' }),
-  );
+  if (path) setTimeout(() => view.querySelector('section')?.scrollIntoView({ block: 'center' }));
   const timer = setInterval(() => document.hidden || asking || refresh(), EVERY_MS);
   signal.addEventListener('abort', () => clearInterval(timer));
   return view;

@@ -1,17 +1,10 @@
 // A line graph of the values that the page has seen in the last five minutes.
 
-import { h } from './dom.js';
+import { h, svg } from './dom.js';
 import { count, span } from './format.js';
 
 const WINDOW_MS = 300000;
 const WINDOW_MS_MIN = 10000;
-
-/** @param {string} tag @param {Record<string, string>} attributes */
-function svg(tag, attributes) {
-  const element = document.createElementNS('http://www.w3.org/2000/svg', tag);
-  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
-  return element;
-}
 
 /** @param {number} value */
 const rounded = (value) => (value < 10 ? String(+value.toFixed(1)) : count(Math.round(value)));
