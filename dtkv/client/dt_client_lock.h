@@ -45,6 +45,12 @@ DT_PUBLIC int dt_client_mkdir_temp (dt_client_t *self, dt_bytes_t path, uint64_t
 DT_PUBLIC int dt_client_update_ttl (dt_client_t *self, dt_bytes_t path, uint64_t ttl_ms,
                                     const dt_call_options_t *options, dt_result_t **result_p);
 
+// The same three operations in a transaction (dt_client.h).
+DT_PUBLIC void dt_txn_put_temp (dt_txn_t *self, dt_bytes_t path, dt_bytes_t value, uint64_t ttl_ms,
+                                uint32_t flags);
+DT_PUBLIC void dt_txn_mkdir_temp (dt_txn_t *self, dt_bytes_t path, uint64_t ttl_ms, uint32_t flags);
+DT_PUBLIC void dt_txn_update_ttl (dt_txn_t *self, dt_bytes_t path, uint64_t ttl_ms);
+
 // update_ttl: the time to live as it is now.
 DT_PUBLIC bool dt_result_ttl (const dt_result_t *result, uint64_t *ttl_ms);
 

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/console/console_condition.h"
 #include "dtkv/console/console_move.h"
@@ -12,6 +13,7 @@
 #include "dtkv/console/console_rewrite.h"
 #include "dtkv/console/console_routes.h"
 #include "dtkv/console/console_stale.h"
+#include "dtkv/console/console_ttl.h"
 #include "dtkv/console/console_writers.h"
 
 // --- reading -------------------------------------------------------------------------------------
@@ -131,12 +133,17 @@ typedef struct {
     s_what_t what;
     dt_bytes_t value;
     uint32_t flags;
+    uint64_t ttl_ms; // Of a put, or 0.
 } s_write_t;
 
 static int s_write (console_call_t *self, const s_write_t *write, dt_result_t **result)
 {
     const dt_call_options_t options = {.flags = write->flags};
     dt_bytes_t path = console_call_path (self);
+    if (write->ttl_ms > 0) {
+        return dt_client_put_temp (self->client, path, write->value, write->ttl_ms, &options,
+                                   result);
+    }
     return write->what == S_PUT ? dt_client_put (self->client, path, write->value, &options, result)
            : write->what == S_MKDIR ? dt_client_mkdir (self->client, path, &options, result)
                                     : dt_client_remove (self->client, path, &options, result);
@@ -152,7 +159,9 @@ static bool s_plan (console_call_t *self, const dt_node_t *node, const void *wan
         return false;
     }
     console_expect (txn, path, node->meta.modify_index);
-    if (write->what == S_PUT) {
+    if (write->ttl_ms > 0) {
+        dt_txn_put_temp (txn, path, write->value, write->ttl_ms, write->flags);
+    } else if (write->what == S_PUT) {
         dt_txn_put (txn, path, write->value, write->flags);
     } else if (write->what == S_MKDIR) {
         dt_txn_mkdir (txn, path, write->flags);
@@ -196,12 +205,21 @@ static void s_carry_out (console_call_t *self, const s_write_t *write)
 
 void console_keys_put (console_call_t *self)
 {
-    static const char *const of_keys[] = {"keep_ttl", NULL};
+    static const char *const of_keys[] = {"keep_ttl", "ttl_ms", NULL};
     static const char *const of_directories[] = {NULL};
     const dt_buffer_t *body = &self->request->body;
+    s_write_t write = {.what = self->directory ? S_MKDIR : S_PUT,
+                       .value = dt_bytes (body->data, body->bytes)};
     bool keep_ttl;
     if (!console_call_allows (self, self->directory ? of_directories : of_keys) ||
-        !console_call_flag (self, "keep_ttl", &keep_ttl)) {
+        !console_call_flag (self, "keep_ttl", &keep_ttl) ||
+        !console_call_number (self, "ttl_ms", CONSOLE_TTL_MS_MAX, &write.ttl_ms) ||
+        !console_ttl_put_flags (self, write.ttl_ms, keep_ttl, &write.flags)) {
+        return;
+    }
+    if (write.ttl_ms == 0 && console_call_has (self, "ttl_ms")) {
+        console_refuse (self, 400, DT_INVALID_TTL,
+                        "ttl_ms must not be 0; leave it out to write a permanent key");
         return;
     }
     if (self->directory && body->bytes > 0) {
@@ -209,14 +227,14 @@ void console_keys_put (console_call_t *self)
                         "a directory has no value; remove the slash at the end to write a key");
         return;
     }
-    s_carry_out (self, &(s_write_t){.what = self->directory ? S_MKDIR : S_PUT,
-                                    .value = dt_bytes (body->data, body->bytes),
-                                    .flags = DT_PARENTS | (keep_ttl ? DT_KEEP_TTL : 0U)});
+    s_carry_out (self, &write);
 }
 
 void console_keys_post (console_call_t *self)
 {
     static const console_action_t actions[] = {
+        {"renew", console_ttl, CONSOLE_RENEW, 1, {"do", "ttl_ms"}},
+        {"set_ttl", console_ttl, CONSOLE_SET_TTL, 2, {"do", "ttl_ms"}},
         {"move", console_move, CONSOLE_MOVE, 2, {"do", "to"}},
         {"copy", console_move, CONSOLE_COPY, 2, {"do", "to"}},
         {0}};

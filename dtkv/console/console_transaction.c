@@ -4,8 +4,10 @@
 // that returns false has answered the request.
 
 #include "base/dt_assert.h"
+#include "dtkv/client/dt_client_lock.h"
 #include "dtkv/console/console_routes.h"
 #include "dtkv/console/console_timers.h"
+#include "dtkv/console/console_ttl.h"
 #include "transport/protocol/protocol_topic.h"
 
 typedef bool (s_add_fn) (const console_fields_t *fields, dt_txn_t *txn);
@@ -107,13 +109,29 @@ static bool s_add_list (const console_fields_t *fields, dt_txn_t *txn)
 static bool s_add_put (const console_fields_t *fields, dt_txn_t *txn)
 {
     dt_bytes_t value = {0};
-    uint64_t keeps_ttl = 0;
+    uint64_t keeps_ttl = 0, ttl_ms = 0;
+    uint32_t flags;
     if (!console_batch_bytes (fields, "value", &value) ||
-        !console_fields_flag (fields, "keep_ttl", &keeps_ttl)) {
+        !console_fields_flag (fields, "keep_ttl", &keeps_ttl) ||
+        !console_fields_number (fields, "ttl_ms", 1, CONSOLE_TTL_MS_MAX, &ttl_ms) ||
+        !console_ttl_put_flags (fields->call, ttl_ms, keeps_ttl, &flags)) {
         return false;
     }
-    dt_txn_put (txn, console_call_path (fields->call), value,
-                DT_PARENTS | (keeps_ttl ? DT_KEEP_TTL : 0U));
+    if (ttl_ms > 0) {
+        dt_txn_put_temp (txn, console_call_path (fields->call), value, ttl_ms, flags);
+    } else {
+        dt_txn_put (txn, console_call_path (fields->call), value, flags);
+    }
+    return true;
+}
+
+static bool s_add_renew (const console_fields_t *fields, dt_txn_t *txn)
+{
+    uint64_t ttl_ms = 0;
+    if (!console_fields_number (fields, "ttl_ms", 1, CONSOLE_TTL_MS_MAX, &ttl_ms)) {
+        return false;
+    }
+    dt_txn_update_ttl (txn, console_call_path (fields->call), ttl_ms);
     return true;
 }
 
@@ -272,7 +290,8 @@ static json_t *s_show_items (dt_bytes_t path, const dt_result_t *result)
     X (position, NULL, 3, "offset", "topic_id")                                                    \
     X (get, s_show_item, 2, NULL)                                                                  \
     X (list, s_show_items, 2, "recursive")                                                         \
-    X (put, s_show_created, 3, "value", "keep_ttl")                                                \
+    X (put, s_show_created, 3, "value", "keep_ttl", "ttl_ms")                                      \
+    X (renew, NULL, 3, "ttl_ms")                                                                   \
     X (delete, NULL, 2, "recursive", "absent_ok")                                                  \
     X (increment, s_show_sum, 2, "by")                                                             \
     X (publish, s_show_offset, 3, "messages")                                                      \

@@ -11,6 +11,8 @@ from lib import Workspace, check, check_equal, until
 from test_access import Guarded
 from test_topics_http import PORT, Api
 
+HOUR_MS = 3_600_000
+
 
 def item(api: Api, path: str) -> Any:
     return api(200, f"GET keys/{path}?meta")
@@ -18,6 +20,53 @@ def item(api: Api, path: str) -> Any:
 
 def paths(api: Api, path: str) -> list[str]:
     return [each["path"] for each in api(200, f"GET keys/{path}/?recursive")["items"]]
+
+
+def test_a_temporary_key_is_renewed_and_expires(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2", console=PORT)
+    node.ctl("mount", "far", "2")
+    api = Api(node)
+    for bad in (
+        "k?ttl_ms=0",
+        "k?ttl_ms=x",
+        f"k?ttl_ms={2**53}",
+        "k?ttl_ms=9&keep_ttl",
+        "d/?ttl_ms=9",
+    ):
+        api(400, f"PUT keys/{bad}")
+    api(201, f"PUT keys/far/k?ttl_ms={HOUR_MS}", 1, If_None_Match="*")
+    api(412, f"PUT keys/far/k?ttl_ms={HOUR_MS}", 2, If_None_Match="*")
+    api(204, f"PUT keys/far/k?ttl_ms={2 * HOUR_MS}", 3)
+    api(409, "PUT keys/far/k", 4)
+    index = item(api, "far/k")["index"]
+    for fields, ttl_ms in ({}, 2 * HOUR_MS), ({"ttl_ms": HOUR_MS}, HOUR_MS):
+        check(api(200, "POST keys/far/k", {"do": "renew", **fields})["index"] > index, "a write")
+        now = item(api, "far/k")
+        check_equal((now["ttl_ms"], now["index"], now["value"]), (ttl_ms, index, {"text": "3"}))
+    api(412, "POST keys/far/k", {"do": "renew"}, If_Match='"1"')
+    api(400, "POST keys/far/k", {"do": "renew", "ttl_ms": None})
+    api(200, "POST keys/far/k", {"do": "renew", "ttl_ms": 1})
+    until(lambda: api.http.get("/v1/keys/far/k").status == 404, "the key expires")
+    api(404, "POST keys/far/k", {"do": "renew"})
+    put = {"do": "put", "path": "t", "value": "1", "ttl_ms": HOUR_MS}
+    api(400, "POST transaction", {"then": [{**put, "keep_ttl": True}]})
+    for operation in put, {"do": "renew", "path": "t", "ttl_ms": 2 * HOUR_MS}:
+        api(200, "POST transaction", {"then": [operation]})
+        check_equal(item(api, "t")["ttl_ms"], operation["ttl_ms"])
+
+
+def test_set_ttl_converts_keys_and_directories(workspace: Workspace) -> None:
+    api = Api(workspace.node(console=PORT))
+    api(201, "PUT keys/d/k", 1)
+    api(409, "PUT keys/d/k?ttl_ms=9", 2)
+    for path in "d/k", "d":
+        check_equal(api(409, f"POST keys/{path}", {"do": "renew"})["error"], "NOT_TEMP_NODE")
+        for bad in {}, {"ttl_ms": 0}:
+            api(400, f"POST keys/{path}", {"do": "set_ttl", **bad})
+        for ttl_ms in HOUR_MS, 2 * HOUR_MS, None, None:
+            api(200, f"POST keys/{path}", {"do": "set_ttl", "ttl_ms": ttl_ms})
+            check_equal(item(api, path).get("ttl_ms"), ttl_ms)
+            check_equal(item(api, "d/k")["value"], {"text": "1"})
 
 
 def test_a_move_or_copy_never_overwrites(workspace: Workspace) -> None:

@@ -106,7 +106,7 @@ def test_bad_input_changes_nothing(workspace: Workspace) -> None:
     bad: Any
     for bad in (
         7,
-        do("get", "k"),
+        do("fetch", "k"),
         do("put", "k"),
         do("put", "k", value=None),
         do("ack", "t", token=1, offset=0),

@@ -5,6 +5,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_txn.h"
 #include "dtkv/client/dt_client_lease.h"
+#include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/dt_client_range.h"
 #include "dtkv/client/dt_client_txn.h"
 #include "dtkv/client/request/client_refuse.h"
@@ -253,6 +254,27 @@ void dt_txn_put_attached (dt_txn_t *self, dt_bytes_t path, dt_bytes_t value, uin
     s_add_bytes (self, packed, value);
     msgpack_write_uint (packed, session_id);
     msgpack_write_uint (packed, flags);
+}
+
+void dt_txn_put_temp (dt_txn_t *self, dt_bytes_t path, dt_bytes_t value, uint64_t ttl_ms,
+                      uint32_t flags)
+{
+    dt_buffer_t *packed = s_operation (self, DT_OPERATION_PUT_TEMP, 4, path, flags);
+    s_add_bytes (self, packed, value);
+    msgpack_write_uint (packed, ttl_ms);
+    msgpack_write_uint (packed, flags);
+}
+
+void dt_txn_mkdir_temp (dt_txn_t *self, dt_bytes_t path, uint64_t ttl_ms, uint32_t flags)
+{
+    dt_buffer_t *packed = s_operation (self, DT_OPERATION_MKDIR_TEMP, 3, path, flags);
+    msgpack_write_uint (packed, ttl_ms);
+    msgpack_write_uint (packed, flags);
+}
+
+void dt_txn_update_ttl (dt_txn_t *self, dt_bytes_t path, uint64_t ttl_ms)
+{
+    msgpack_write_uint (s_operation (self, DT_OPERATION_UPDATE_TTL, 2, path, 0), ttl_ms);
 }
 
 void dt_txn_remove (dt_txn_t *self, dt_bytes_t path, uint32_t flags)
