@@ -293,8 +293,12 @@ static void s_restart (document_revert_t *self, bool is_kept)
     *self = (document_revert_t){.caller = self->caller,
                                 .options = options,
                                 .patch = self->patch,
-                                .types = {self->caller, options.path, options.index,
-                                          options.is_undo, s_note, self, NULL, NULL},
+                                .types = {.caller = self->caller,
+                                          .path = options.path,
+                                          .index = options.index,
+                                          .is_undo = options.is_undo,
+                                          .each = s_note,
+                                          .user = self},
                                 .txn = dt_txn_new (),
                                 .is_kept = is_kept,
                                 .top = options.path};
@@ -402,11 +406,18 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
 
 bool document_revert_say_rest (const document_revert_t *self)
 {
+    if (self->types.has_lost_type) {
+        document_note_at (
+            self->caller, self->options.path,
+            "keeps its present type, because its type at that index is no longer kept; "
+            "check it, and set it with apply");
+    }
     if (self->options.is_undo) {
         document_revert_say_outside (self->caller, self->options.path, self->options.index,
                                      self->may_be_move);
-        return true;
+        return !self->types.has_lost_type;
     }
     // A subtree that keeps versions is in one group.
-    return self->is_kept || document_revert_say_mounts (self->caller, self->options.path);
+    return (self->is_kept || document_revert_say_mounts (self->caller, self->options.path)) &&
+           !self->types.has_lost_type;
 }

@@ -21,7 +21,8 @@ typedef struct {
     dt_buffer_t path;             // Scratch space.
     dt_result_t *result;          // Of the last request.
     bool is_malformed;
-    int rc; // The first failure in passing a key on.
+    bool is_trimmed; // The versions no longer have the node that was last asked for.
+    int rc;          // The first failure in passing a key on.
 } s_merge_t;
 
 static json_int_t s_find (const json_t *map, dt_bytes_t name)
@@ -87,6 +88,7 @@ int document_revert_types_note (void *user, const dt_diff_item_t *item)
     if ((self->is_undo || is_top) && !stays_directory) {
         s_set (&self->changes, item->path, json_integer (item->kind));
     }
+    self->needs_no_type |= is_top && (!item->has_before || item->before.flags & DT_NODE_DIRECTORY);
     return self->each (self->user, item);
 }
 
@@ -116,10 +118,12 @@ static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *n
     dt_diff_item_t item;
     *node = (dt_node_t){0};
     dt_result_free (&self->result);
-    if (index != NOW &&
-        dt_client_versions_diff (client, path, (dt_versions_diff_t){.index = index}, &options,
-                                 &self->result) == DT_SUCCESS &&
-        dt_result_diff (self->result, &items, NULL)) {
+    const int kept =
+        index == NOW ? DT_NOT_FOUND
+                     : dt_client_versions_diff (client, path, (dt_versions_diff_t){.index = index},
+                                                &options, &self->result);
+    self->is_trimmed = kept == DT_COMPACTED;
+    if (kept == DT_SUCCESS && dt_result_diff (self->result, &items, NULL)) {
         if (dt_diff_item_next (&items, &item)) {
             *node = item.before;
             return item.has_before ? DT_SUCCESS : DT_NOT_FOUND;
@@ -302,6 +306,9 @@ static int s_merge (document_revert_types_t *filter, dt_bytes_t prefix, bool is_
     } else if (self.is_malformed && is_needed) {
         rc = document_refuse_at (filter->caller, DOCUMENT_BAD_TYPES, s_part (&self, 0),
                                  "is or was malformed; revert that key by itself");
+    } else if (code && self.is_trimmed && prefix.bytes < filter->path.bytes &&
+               !filter->needs_no_type) {
+        filter->has_lost_type = true;
     } else if (code || self.is_malformed) {
         document_note_at (filter->caller, s_part (&self, 0),
                           "cannot be read, so any types stay as they are now");

@@ -20,6 +20,8 @@ typedef struct {
     void *user;
     json_t *changes;     // The dt_diff_kind_t of each path that goes back.
     json_t *directories; // Those to merge, with a final dot; true if the write changed their types.
+    bool needs_no_type;  // The path itself goes back to being a directory, or absent.
+    bool has_lost_type;  // The path is a key whose earlier type is no longer kept.
 } document_revert_types_t;
 
 // Whether the path names a `%types` key.

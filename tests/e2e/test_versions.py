@@ -175,6 +175,34 @@ def test_a_type_goes_back_with_its_key(workspace: Workspace) -> None:
         _says(_run(node, f"revert v.a {index} --undo", 4), "v.a.x was changed again")
 
 
+def test_types_outlast_the_count_and_their_loss_is_reported(workspace: Workspace) -> None:
+    node = workspace.node()
+    _run(node, "versions v --count 2")
+    first = _apply(node, "v", "{a: 1}")
+    _apply(node, "v", "{a: x}")
+    added = [_apply(node, "v", f"{name}: 1") for name in "bcde"]
+    _run(node, f"forget {added[-1]}")
+    _run(node, f"revert v {added[0]} --undo")
+    check_equal(_run(node, f"revert v.a {first}").err, "")
+    _holds(node, "v", {"a": 1, "c": 1, "d": 1, "e": 1})
+    _run(node, f"revert v {first}")
+    _holds(node, "v", {"a": 1})
+
+    _run(node, "versions w --count 2")
+    first = _apply(node, "w", "{a: 1}")
+    _apply(node, "w", "{a: x}")
+    topic = Topic(node)
+    for number in range(101):
+        types = json.dumps({"number": [f"k{number}"]})
+        topic.call(PATCH, ["w", "", None, [[0, f"k{number}", "1"], [0, "%types", types]]])
+    _run(node, f"forget {_put(node, 'other 1')}")
+    _run(node, f"revert w {first} -n")
+    _run(node, f"forget {_apply(node, 'w', 'last: 1')}")
+    _says(_run(node, f"revert w {first}", 1), "w.%types at index")
+    _says(_run(node, f"revert w.a {first}", 1), "w.a keeps its present type")
+    check_equal(_run(node, "get w.a").lines, ["1"])
+
+
 def test_types_in_several_parts_are_merged(workspace: Workspace) -> None:
     node = _keeping(workspace)
     _apply(node, "v", "{k: a}")

@@ -73,18 +73,6 @@ static void s_write_item (dt_buffer_t *out, msgpack_slice_t path, dtkv_state_t b
     }
 }
 
-// Whether the last segment is `%types`, `%types2` and so on (docs/FORMATS.md).
-static bool s_is_types (msgpack_slice_t path)
-{
-    const size_t bytes = strlen (".%types");
-    size_t end = path.bytes;
-    while (end > 0 && path.data[end - 1] >= '0' && path.data[end - 1] <= '9') {
-        end--;
-    }
-    return end >= bytes && memcmp (path.data + end - bytes, ".%types", bytes) == 0 &&
-           (end == path.bytes || path.data[end] > (end + 1 == path.bytes ? '1' : '0'));
-}
-
 // Append an item if the path has to go back. Returns 0, or why it cannot.
 static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *out)
 {
@@ -108,7 +96,7 @@ static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *o
     }
     const dtkv_state_t after =
         self->is_undo ? dtkv_state_at (tree, &self->scope, path, self->index + 1) : now;
-    if (!dtkv_state_equals (after, now) && !(self->merges_types && s_is_types (path))) {
+    if (!dtkv_state_equals (after, now) && !(self->merges_types && dtkv_versions_is_types (path))) {
         return dtkv_versions_refuse (self->view->why, DTKV_CAS_MISMATCH, path,
                                      " was changed again at index %" PRIu64
                                      "; undo the later changes first",

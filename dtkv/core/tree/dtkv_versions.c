@@ -233,6 +233,17 @@ const dtkv_row_t *dtkv_versions_seek (const dtkv_versions_t *self, size_t top_by
     return row;
 }
 
+bool dtkv_versions_is_types (msgpack_slice_t path)
+{
+    const size_t bytes = strlen (".%types");
+    size_t end = path.bytes;
+    while (end > 0 && path.data[end - 1] >= '0' && path.data[end - 1] <= '9') {
+        end--;
+    }
+    return end >= bytes && memcmp (path.data + end - bytes, ".%types", bytes) == 0 &&
+           (end == path.bytes || path.data[end] > (end + 1 == path.bytes ? '1' : '0'));
+}
+
 dtkv_state_t dtkv_state_of_node (const dtkv_node_t *node)
 {
     if (!node || (node->flags & ~DTKV_NODE_DIRECTORY) || dtkv_tree_temporary_above (node->parent)) {

@@ -24,6 +24,7 @@ enum {
     DTKV_SCOPES_MAX = 256,
     DTKV_SCOPE_PATH_BYTES_MAX = 1024,
     DTKV_VERSIONS_COUNT_MAX = 1000000,
+    DTKV_VERSIONS_TYPES_EXTRA = 100, // Added to the count for `%types`, which many keys share.
     DTKV_VERSIONS_WRITE_NODES_MAX = 500000, // A write that changes more leaves a gap.
     DTKV_VERSIONS_WRITE_BYTES_MAX = 64 * 1024 * 1024,
     DTKV_VERSIONS_STEP = 1024, // So many versions are trimmed, erased or compared at a time.
@@ -135,6 +136,9 @@ msgpack_slice_t dtkv_versions_row_path (const dtkv_row_t *row, dt_buffer_t *path
 const dtkv_row_t *dtkv_versions_seek (const dtkv_versions_t *self, size_t top_bytes,
                                       msgpack_slice_t path, uint64_t index, bool is_exact);
 
+// Whether the last segment is `%types`, `%types2` and so on (docs/FORMATS.md).
+bool dtkv_versions_is_types (msgpack_slice_t path);
+
 // The state of a node, which may be NULL, and the state in a V row.
 dtkv_state_t dtkv_state_of_node (const dtkv_node_t *node);
 dtkv_state_t dtkv_state_of_row (const dtkv_row_t *row);
@@ -178,7 +182,7 @@ void dtkv_versions_settle (dtkv_tree_t *tree, const dtkv_change_t *change, uint6
 
 // --- dtkv_versions_trim.c ---
 
-// Drop the oldest version of a path if it has more than the scope's count. False if it has not.
+// Drop the oldest version of a path if it has more than the count allows. False if it has not.
 bool dtkv_versions_trim_path (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t path);
 
 // Call this when the count of a scope has changed. Trimming then applies it to all paths.

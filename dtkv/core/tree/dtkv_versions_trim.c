@@ -55,9 +55,11 @@ bool dtkv_versions_trim_path (dtkv_versions_t *self, dtkv_scope_t *scope, msgpac
     const dtkv_row_t *first = dtkv_versions_seek (self, path.bytes, path, 0, true);
     dt_buffer_deinit (&buffer);
     dt_assert (!last || first);
+    const uint64_t count =
+        scope->count + (dtkv_versions_is_types (path) ? DTKV_VERSIONS_TYPES_EXTRA : 0);
     if (!last ||
         dtkv_row_word (last, DTKV_VERSION_NUMBER) - dtkv_row_word (first, DTKV_VERSION_NUMBER) <
-            scope->count) {
+            count) {
         return false;
     }
     s_drop (self, scope, path, dtkv_versions_row_index (first));
