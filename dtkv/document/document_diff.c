@@ -89,7 +89,7 @@ int document_diff_each_kept (document_caller_t *caller, dt_bytes_t path, dt_vers
         dt_result_free (&previous);
         if (code != DT_SUCCESS) {
             rc = !diff.is_undo && s_should_ask_history (caller, path, diff.index, code)
-                     ? DOCUMENT_ASK_HISTORY
+                     ? (code == DT_COMPACTED ? DOCUMENT_SOME_LOST : DOCUMENT_NONE_KEPT)
                      : caller->fail (caller, path, code, result);
             break;
         }

@@ -13,10 +13,14 @@ typedef int (document_diff_fn) (void *user, const dt_diff_item_t *item);
 int document_diff_each (document_caller_t *caller, dt_bytes_t path, uint32_t flags,
                         dt_diff_range_t *range, document_diff_fn *each, void *user);
 
-// Not a failure: the versions cannot answer, but the node's history may.
-enum { DOCUMENT_ASK_HISTORY = -1 };
+// Not failures: the versions cannot answer, but the node's history may.
+enum {
+    DOCUMENT_NONE_KEPT = -1, // The path keeps no versions.
+    DOCUMENT_SOME_LOST = -2, // It does, but one that is needed is gone.
+};
 
-// Read the kept versions, up to the present. After DOCUMENT_ASK_HISTORY nothing was reported, and what `each` has got must be thrown away.
+// Read the kept versions, up to the present. After a negative result nothing was reported, and what
+// `each` has got must be thrown away.
 int document_diff_each_kept (document_caller_t *caller, dt_bytes_t path, dt_versions_diff_t diff,
                              document_diff_fn *each, void *user);
 

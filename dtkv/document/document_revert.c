@@ -5,7 +5,7 @@
 // fail.
 //
 // The kept versions are asked first, and then the history. A patch takes the place of the transaction
-// if there is a message, or if a revert from versions is too large for a transaction.
+// if there is a message, or if the path keeps versions and the revert is too large for a transaction.
 
 #include "dtkv/document/document_revert.h"
 
@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/dt_client_mount.h"
 #include "dtkv/document/document_census.h"
 #include "dtkv/document/document_revert_rest.h"
 #include "dtkv/document/document_revert_types.h"
@@ -34,13 +35,16 @@ struct document_revert {
     dt_buffer_t text;
     s_change_t *changes;
     size_t count, capacity;
-    document_skipped_t left;   // locks and temporary nodes, which stay as they are
-    document_skipped_t topics; // topics and consumers that differ, which stay too
+    document_skipped_t left;      // locks and temporary nodes, which stay as they are
+    document_skipped_t topics;    // topics and consumers that differ, which stay too
+    document_skipped_t unmounted; // Former mount points, which stay too.
+    dt_buffer_t mount;            // The last present or former mount point, with a final dot.
     dt_txn_t *txn;
-    size_t steps;     // conditions and operations of the transaction
-    bool is_kept;     // The changes come from kept versions.
-    bool may_be_move; // Something is created or removed.
-    dt_bytes_t top;   // All changes are at or below this path.
+    size_t steps;        // conditions and operations of the transaction
+    bool is_kept;        // The changes come from kept versions.
+    bool keeps_versions; // The path does, even if the changes come from the history.
+    bool may_be_move;    // Something is created or removed.
+    dt_bytes_t top;      // All changes are at or below this path.
 };
 
 static bool s_is_lasting (bool present, const dt_node_t *node)
@@ -48,15 +52,15 @@ static bool s_is_lasting (bool present, const dt_node_t *node)
     return !present || !(node->flags & (DT_NODE_LOCK | DT_NODE_TEMPORARY));
 }
 
-// A topic stays, so the directories that were created above it must stay too.
-static void s_keep_parents (document_revert_t *self, dt_bytes_t topic)
+// A topic or mount point stays, so the directories that were created above it must stay too.
+static void s_keep_parents (document_revert_t *self, dt_bytes_t path)
 {
     size_t count = 0;
     for (size_t i = 0; i < self->count; i++) {
         const s_change_t *change = &self->changes[i];
         const size_t bytes = change->path_bytes;
-        if (change->was || bytes >= topic.bytes || ((const char *) topic.data)[bytes] != '.' ||
-            memcmp (self->text.data + change->path_at, topic.data, bytes) != 0) {
+        if (change->was || bytes >= path.bytes || ((const char *) path.data)[bytes] != '.' ||
+            memcmp (self->text.data + change->path_at, path.data, bytes) != 0) {
             self->changes[count++] = *change;
         }
     }
@@ -116,6 +120,35 @@ static int s_note (void *user, const dt_diff_item_t *item)
     return 0;
 }
 
+static bool s_is_mount (bool present, const dt_node_t *node)
+{
+    uint32_t group = 0;
+    return present && dt_node_group (node, &group) && group != 0;
+}
+
+// Leave out what is or was in another group. Returns false if the item is not such.
+static bool s_skip_mounted (document_revert_t *self, const dt_diff_item_t *item)
+{
+    dt_buffer_t *mount = &self->mount;
+    if (mount->bytes > 0 && item->path.bytes > mount->bytes &&
+        memcmp (item->path.data, mount->data, mount->bytes) == 0) {
+        return true;
+    }
+    if (!s_is_mount (item->has_after, &item->after)) {
+        if (!s_is_mount (item->has_before, &item->before)) {
+            return false;
+        }
+        document_skipped_add (&self->unmounted, item->path);
+    }
+    dt_buffer_clear (mount);
+    dt_buffer_append (mount, item->path.data, item->path.bytes);
+    dt_buffer_append (mount, ".", 1);
+    if (item->has_after) {
+        s_keep_parents (self, item->path);
+    }
+    return true;
+}
+
 static int s_admit (void *user, const dt_diff_item_t *item)
 {
     document_revert_t *self = user;
@@ -129,7 +162,7 @@ static int s_admit (void *user, const dt_diff_item_t *item)
             self->caller, DOCUMENT_TOO_BIG,
             "the differences have more than %s; revert smaller subtrees one by one", room->text);
     }
-    return document_revert_types_note (&self->types, item);
+    return s_skip_mounted (self, item) ? 0 : document_revert_types_note (&self->types, item);
 }
 
 static dt_bytes_t s_path (const document_revert_t *self, const s_change_t *change)
@@ -281,6 +314,8 @@ static void s_clear (document_revert_t *self)
     dt_buffer_deinit (&self->text);
     dt_buffer_deinit (&self->left.names);
     dt_buffer_deinit (&self->topics.names);
+    dt_buffer_deinit (&self->unmounted.names);
+    dt_buffer_deinit (&self->mount);
     free (self->changes);
     document_revert_types_clear (&self->types);
 }
@@ -312,11 +347,13 @@ static int s_collect (document_revert_t *self)
                                      .merges_types = !document_revert_is_types (path)};
     s_restart (self, true);
     int rc = document_diff_each_kept (self->caller, path, diff, s_admit, self);
-    if (rc == DOCUMENT_ASK_HISTORY) {
+    const bool keeps_versions = rc != DOCUMENT_NONE_KEPT;
+    if (rc < 0) {
         dt_diff_range_t range = {.from_index = diff.index};
         s_restart (self, false);
         rc = document_diff_each (self->caller, path, DT_META, &range, s_admit, self);
     }
+    self->keeps_versions = keeps_versions;
     rc = rc == 0 ? document_revert_types_finish (&self->types) : rc;
     document_revert_types_clear (&self->types);
     s_build (self);
@@ -348,7 +385,7 @@ int document_revert_plan (document_revert_t *self)
     const dt_bytes_t path = self->options.path;
     if (self->patch.message.bytes == 0) {
         const int rc = s_collect (self);
-        if (rc != 0 || !self->is_kept || self->steps <= caller->limits.batch_items_max) {
+        if (rc != 0 || !self->keeps_versions || self->steps <= caller->limits.batch_items_max) {
             return rc;
         }
     }
@@ -387,6 +424,13 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
 {
     document_caller_t *caller = self->caller;
     *index = 0;
+    if (self->seen == 0 && self->count == 0) {
+        const int rc =
+            document_revert_check_path (caller, self->options.path, self->keeps_versions);
+        if (rc != 0) {
+            return rc;
+        }
+    }
     if (self->count == 0 && self->options.is_undo) {
         caller->note (caller, "there is nothing to undo at this path and index");
         return 0;
@@ -417,7 +461,9 @@ bool document_revert_say_rest (const document_revert_t *self)
                                      self->may_be_move);
         return !self->types.has_lost_type;
     }
+    document_skipped_say (&self->unmounted, self->caller,
+                          "subtrees that were in another group then are left out");
     // A subtree that keeps versions is in one group.
     return (self->is_kept || document_revert_say_mounts (self->caller, self->options.path)) &&
-           !self->types.has_lost_type;
+           !self->types.has_lost_type && self->unmounted.count == 0;
 }

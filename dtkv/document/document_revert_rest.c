@@ -3,6 +3,7 @@
 #include "base/dt_escape.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_past.h"
+#include "dtkv/document/document_log.h"
 #include "dtkv/document/document_revert_types.h"
 
 enum { NAMES_MAX = 10 };
@@ -27,6 +28,40 @@ void document_skipped_say (const document_skipped_t *self, document_caller_t *ca
         caller->note (caller, (const char *) text.data);
         dt_buffer_deinit (&text);
     }
+}
+
+static bool s_stop_at_first (void *user, const dt_version_t *version)
+{
+    (void) version;
+    *(bool *) user = true;
+    return false;
+}
+
+int document_revert_check_path (document_caller_t *caller, dt_bytes_t path, bool keeps_versions)
+{
+    const dt_call_options_t options = caller->options (caller, 0);
+    const int code = dt_client_get (caller->client, path, &options, NULL);
+    if (code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR) {
+        return 0;
+    }
+    bool has_versions = false;
+    document_log_t log = {.caller = caller,
+                          .path = path,
+                          .each = s_stop_at_first,
+                          .user = &has_versions,
+                          .has_more = keeps_versions};
+    int rc = 0;
+    while (rc == 0 && log.has_more) {
+        rc = document_log_page (&log);
+    }
+    dt_result_free (&log.result);
+    if (rc == 0 && keeps_versions && !has_versions) {
+        return caller->fail (caller, path, DT_NOT_FOUND, NULL);
+    }
+    if (rc == 0) {
+        document_note_at (caller, path, "does not exist, and there is nothing to bring back");
+    }
+    return rc;
 }
 
 bool document_revert_say_mounts (document_caller_t *caller, dt_bytes_t path)

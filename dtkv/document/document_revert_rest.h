@@ -17,6 +17,10 @@ void document_skipped_add (document_skipped_t *self, dt_bytes_t path);
 void document_skipped_say (const document_skipped_t *self, document_caller_t *caller,
                            const char *reason);
 
+// Call this if nothing differs. A path that does not exist is noted, as it may be misspelt. It is a
+// failure, DT_NOT_FOUND, if its subtree keeps versions and has none of it.
+int document_revert_check_path (document_caller_t *caller, dt_bytes_t path, bool keeps_versions);
+
 // Name the mount points below a path. Returns false if there are some, or if the search has failed.
 bool document_revert_say_mounts (document_caller_t *caller, dt_bytes_t path);
 

@@ -155,6 +155,37 @@ def test_revert_names_what_it_leaves_out(workspace: Workspace) -> None:
     _says(_run(node, f"revert v {index} --undo"), "the other end of the move is not undone")
 
 
+def test_revert_leaves_out_what_changed_its_group_since(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    _put(node, "z.old.k 1")
+    index = _put(node, "z.a 1")
+    _run(node, "mount -p z.new.m 2")
+    _run(node, "rm -ry z.old")
+    _run(node, "mount z.old 3")
+    mounted = _put(node, "z.a 2")
+    ran = _run(node, f"revert z {index}", 1)
+    check_equal(ran.lines[:-1], ["~ z.a"])
+    _says(ran, "z.new.m is left out")
+    _says(ran, "z.old is left out")
+    _run(node, "unmount z.new.m")
+    ran = _run(node, f"revert z {mounted}", 1)
+    check_equal(ran.lines[:-1], ["~ z.a"])
+    check_equal(_run(node, "get z.a").lines, ["2"])
+    _says(ran, "in another group then are left out (1 skipped): z.new.m")
+
+
+def test_a_busy_key_does_not_lower_the_limit_of_a_revert(workspace: Workspace) -> None:
+    node = workspace.node()
+    _run(node, "versions v --count 2")
+    before = {f"k{number}": "a" for number in range(6000)}
+    index = _apply(node, "v", json.dumps(before))
+    _apply(node, "v", json.dumps(dict.fromkeys(before, "b")))
+    for number in range(4):
+        _put(node, f"v.busy {number}")
+    _run(node, f"revert v {index}")
+    _holds(node, "v", before)
+
+
 def test_a_type_goes_back_with_its_key(workspace: Workspace) -> None:
     node = _keeping(workspace)
     index = _apply(node, "v.b", "{tls: false, k: a}")
@@ -231,6 +262,10 @@ def test_a_mistyped_path_is_noticed(workspace: Workspace) -> None:
     node = _keeping(workspace)
     index = _put(node, "v.secret 1")
     _run(node, "rm v.secret")
+    for flags in "", "--undo", "-m why":
+        _says(_run(node, f"revert v.typo {index} {flags}", 3), "v.typo")
+    for path in "v.secret", "typo":
+        _says(_run(node, f"revert {path} {index - 1}"), f"{path} does not exist")
     _says(_run(node, "log v.typo"), "no changes are kept")
     _says(_run(node, "forget --versions v.typo", 3), "nothing was erased")
     _run(node, f"get v.secret --at {index}")
