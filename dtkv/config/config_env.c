@@ -12,7 +12,9 @@ static int s_read_quoted (config_reader_t *reader)
 {
     uint32_t line = reader->line;
     char quote = *reader->at++;
-    for (char byte; (byte = *reader->at++) != quote;) {
+    // Between single quotes, a shell writes a quote as '\''.
+    for (char byte; (byte = *reader->at++) != quote ||
+                    (quote == '\'' && config_reader_take (reader, "\\''"));) {
         if (!byte) {
             reader->line = line;
             return CONFIG_SYNTAX (reader, "the closing quote is missing");

@@ -103,6 +103,25 @@ static void s_from_latin1 (dt_buffer_t *text)
     dt_buffer_deinit (&latin1);
 }
 
+// Joining two files leaves a byte order mark at the start of a line. These formats would make it an
+// invisible part of a name; the syntax of the others refuses it.
+static int s_check_marks (config_reader_t *reader, config_format_t format, const dt_buffer_t *text)
+{
+    if (format != CONFIG_FORMAT_PROPERTIES && format != CONFIG_FORMAT_INI &&
+        format != CONFIG_FORMAT_YAML) {
+        return 0;
+    }
+    const char *start = (const char *) text->data;
+    for (const char *at = start; (at = strstr (at, "\xEF\xBB\xBF")); at++) {
+        if (at > start && config_is_in (at[-1], "\r\n")) {
+            reader->line = s_line_at (text, (size_t) (at - start));
+            return CONFIG_SYNTAX (reader, "the line begins with a byte order mark (U+FEFF), as "
+                                          "when two files are joined; remove it");
+        }
+    }
+    return 0;
+}
+
 // Make decoded text what config_reader_t promises.
 static int s_prepare (config_reader_t *reader, config_format_t format, dt_buffer_t *text)
 {
@@ -143,6 +162,7 @@ int config_read (config_format_t format, const char *file, const void *data, siz
     }
     dt_buffer_t text = {0};
     int rc = config_decode (file, data, bytes, &text, error);
+    rc = rc ? rc : s_check_marks (&reader, format, &text);
     rc = rc ? rc : s_prepare (&reader, format, &text);
     rc = rc ? rc : FORMATS[format].read (&reader);
     if (rc == 0) {
