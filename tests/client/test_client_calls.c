@@ -440,6 +440,7 @@ START_TEST (codes_have_names)
     ck_assert_str_eq (dt_code_name (77), "OUTCOME_UNKNOWN");
     ck_assert_str_eq (dt_code_name (2), "NOT_FOUND");
     ck_assert_str_eq (dt_code_text (14), "the condition does not hold");
+    ck_assert (strstr (dt_code_hint (DT_NOT_OWNER), "the owner is another principal"));
     ck_assert_str_eq (dt_code_name (-5), "UNKNOWN");
 }
 END_TEST

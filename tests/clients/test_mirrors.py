@@ -149,9 +149,9 @@ def test_a_mirror_ends_when_its_permission_is_revoked(workspace):
     with dongting.connect(node.endpoint, key=alice, **PATIENT) as store:
         with mirrors(workspace, node.endpoint, alice) as expect, store.mirror("app") as mirror:
             lib.run([*access, "revoke", "alice", "all", "app"])
-            expect("stale", bool)
+            expect("stale", lambda error: "needs the permission watch" in str(error))
             for call in (lambda: mirror.wait_for(bool, 60), lambda: store.mirror("app")):
-                raises(dongting.Denied, "app", call)
+                raises(dongting.Denied, "app.*needs the permission watch", call)
 
 
 def test_a_cancelled_wait_takes_no_write_and_leaves_no_mirror(workspace):
@@ -192,11 +192,34 @@ def test_python_takes_over_a_registration(workspace):
             lib.check(not new.put_if_absent("web", "2", ttl=600), "the key exists")
             old.mkdir("dir", owned=True)
             raises(dongting.IsTempNode, "keep_ttl=True", old.put, "web", "2")
-            raises(dongting.NotOwner, "take_over=True", new.put, "web", "2", owned=True)
+            raises(
+                dongting.NotOwner,
+                "take_over=True.*another principal",
+                new.put,
+                "web",
+                "2",
+                owned=True,
+            )
             new.put("web", "up", take_over=True)
             new.mkdir("dir", take_over=True)
         lib.check_equal((new.get_text("web"), new.exists("dir")), ("up", True))
         raises(ValueError, "'web' is not JSON", new.get_json, "web")
+
+
+def test_a_directory_does_not_look_like_a_missing_key(workspace):
+    async def main():
+        async with dongting.aio.connect(endpoint, **PATIENT) as store:
+            for get in (store.get_text, store.get_json):
+                with raises(ValueError, "'db' is a directory: `mirror`"):
+                    await get("db")
+
+    endpoint = workspace.node().endpoint
+    with dongting.connect(endpoint, **PATIENT) as store:
+        store.put("db.port", "1")
+        for get in (store.get_text, store.get_json):
+            raises(ValueError, "'db' is a directory: `mirror`", get, "db")
+            lib.check_equal(get("none", "default"), "default")
+    asyncio.run(main())
 
 
 def test_javascript_writes_and_registrations(workspace):

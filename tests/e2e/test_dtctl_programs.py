@@ -334,7 +334,7 @@ def test_a_denial_removes_the_cache(workspace: lib.Workspace) -> None:
     process = site.start(*RENDER, "--watch")
     until(lambda: list(site.path.glob("cache/*.render")), "the state is cached")
     guarded.admin("access", "revoke", "app", "all", "shop")
-    site.expect("log", "permission watch")
+    site.expect("log", "not allowed here without the permission watch")
     check_equal(list(site.path.glob("cache/*")), [])
     process.kill()
     site.refuses(DENIED, "permission watch", *EXEC, *PRINT)

@@ -714,9 +714,9 @@ export interface Store<V = Buffer> {
 
   /** Whether a key or a directory exists. */
   exists(path: PathLike, options?: ReadOptions): Promise<boolean>;
-  /** Undefined if there is no key. Rejects with a SyntaxError if the value is not UTF-8. */
+  /** Undefined if there is no key. Rejects with a SyntaxError if the value is not UTF-8, and a TypeError for a directory. */
   getText(path: PathLike, options?: Omit<ReadOptions, 'encoding'>): Promise<string | undefined>;
-  /** Undefined if there is no key. Rejects with a SyntaxError if the value is not JSON. */
+  /** Like `getText`, with a SyntaxError if the value is not JSON. Integers from 2^53 on are BigInts. */
   getJson(path: PathLike, options?: Omit<ReadOptions, 'encoding'>): Promise<any>;
   putJson(path: PathLike, value: unknown, options?: ValueOptions): Promise<Written<V>>;
   /** Creates a key unless its path exists, and resolves with whether it was created. */

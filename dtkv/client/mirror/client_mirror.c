@@ -16,6 +16,8 @@
 
 enum { S_BYTES_MAX = 1 << 30 };
 
+static const char S_DENIED[] = "operation not allowed here without the permission watch";
+
 struct dt_mirror {
     dt_mirror_options_t options; // Constant. The path is owned.
     dt_client_t *client;         // Valid until the mirror has ended.
@@ -98,7 +100,7 @@ static dt_mirror_status_t s_take (dt_mirror_t *self, dt_watch_t *watch,
         return s_status (dt_watch_restart (watch) ? DT_MIRROR_ENDED : DT_MIRROR_AWAY, event->code,
                          "");
     case DT_WATCH_ENDED:
-        return s_status (DT_MIRROR_ENDED, event->code, "");
+        return s_status (DT_MIRROR_ENDED, event->code, event->code == DT_DENIED ? S_DENIED : "");
     case DT_WATCH_READY:
         if (!s_is_same_cluster (self)) {
             return s_status (DT_MIRROR_ENDED, DT_CLIENT_REQ_ERROR,

@@ -40,7 +40,8 @@ const char *dt_code_hint (int code)
     switch (code) {
     case DT_NOT_OWNER:
         return "another session owns it: put_temp or mkdir_temp with DT_TAKE_OVER takes it from a "
-               "session of the same principal";
+               "session of the same principal; if you gave that flag, the owner is another "
+               "principal";
     case DT_IS_TEMP_NODE:
         return "put with DT_KEEP_TTL replaces the value of a temporary key, put_temp renews the "
                "key, and DT_CONVERT makes it permanent";

@@ -14,16 +14,42 @@ export function exists(path, options) {
   return { ...get(path, options), read: (body, code) => code !== codes.NOT_FOUND };
 }
 
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** @param {string} token */
+const isBig = (token) => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
+
+/** @param {any} value @param {any} quoted the same value, with its big integers as strings */
+function withBigInts(value, quoted) {
+  if (typeof value !== typeof quoted) return BigInt(quoted);
+  if (value && typeof value === 'object') {
+    for (const name of Object.keys(value)) value[name] = withBigInts(value[name], quoted[name]);
+  }
+  return value;
+}
+
+/** JSON.parse alone rounds integers from 2^53 on. @param {string} json */
+function parseJson(json) {
+  const value = JSON.parse(json);
+  if (!/\d{16}/.test(json)) return value;
+  const quoted = json.replace(STRING_OR_NUMBER, (token) => (isBig(token) ? `"${token}"` : token));
+  return withBigInts(value, JSON.parse(quoted));
+}
+
 /** @param {Path} path @param {'UTF-8' | 'JSON'} format @param {Options} options @returns {Operation<any>} */
 export function getAs(path, format, options) {
-  const read = (/** @type {any} */ body) => {
+  const read = (/** @type {any} */ body, /** @type {number} */ code) => {
+    if (code === codes.NOT_FOUND) return undefined;
     const bytes = body?.[1];
-    if (!bytes) return undefined;
+    if (!bytes) {
+      const key = JSON.stringify(text(path));
+      throw new TypeError(`${key} is a directory: "mirror" reads it as one value`);
+    }
     const problem = `the value of ${JSON.stringify(text(path))} is not ${format}`;
     if (!isUtf8(bytes)) throw new SyntaxError(problem);
     if (format === 'UTF-8') return toText(bytes);
     try {
-      return JSON.parse(toText(bytes).replace(/^\ufeff/, ''));
+      return parseJson(toText(bytes).replace(/^\ufeff/, ''));
     } catch (cause) {
       throw new SyntaxError(problem, { cause });
     }

@@ -5,6 +5,7 @@
 
 import { Buffer, isUtf8 } from 'node:buffer';
 import { Document } from './document.js';
+import { DongtingError } from './errors.js';
 import { Watch } from './watch.js';
 import { toText } from './wire.js';
 import { Writes } from './writes.js';
@@ -63,6 +64,9 @@ export class Subtree {
     this.stale = true;
     if (failed) {
       this.error = failed.watch.error;
+      if (this.error instanceof DongtingError && this.error.code === 'DENIED') {
+        this.error.message += '; a mirror needs the permission watch';
+      }
       this.close();
     } else if (!this.#follow()) {
       this.#drop();

@@ -12,6 +12,22 @@ from .engine import Engine, Options
 from .names import Path, Text
 
 
+def _get_key(path: Path) -> do.Request[Optional[bytes]]:
+    """Like `get`, but a directory is an error."""
+    get = do.get(path)
+    plain = get.read
+
+    def read(reply: do.Reply) -> Optional[bytes]:
+        value = plain(reply)
+        if value is None and reply.code == 0:
+            key = do.to_text(do.to_path(path))
+            raise ValueError(f"{key!r} is a directory: `mirror` reads it as one value")
+        return value
+
+    get.read = read
+    return get
+
+
 def _decoded(path: Path, value: bytes, what: str, decode: Callable[[bytes], do.T]) -> do.T:
     try:
         return decode(value)
@@ -23,14 +39,14 @@ def _decoded(path: Path, value: bytes, what: str, decode: Callable[[bytes], do.T
 async def get_text(
     engine: Engine, options: Options, path: Path, default: Optional[str] = None
 ) -> Optional[str]:
-    """Return a key's value as str, or `default` if there is no key. Raises ValueError if it is not UTF-8."""
-    value = await engine.do(do.get(path), options)
+    """Return a key's value as str, or `default` if there is no key. ValueError: a directory, or not UTF-8."""
+    value = await engine.do(_get_key(path), options)
     return default if value is None else _decoded(path, value, "UTF-8", bytes.decode)
 
 
 async def get_json(engine: Engine, options: Options, path: Path, default: Any = None) -> Any:
-    """Return a key's value parsed as JSON, or `default` if there is no key. Raises ValueError if it is not JSON."""
-    value = await engine.do(do.get(path), options)
+    """Return a key's value parsed as JSON, or `default` if there is no key. ValueError: a directory, or not JSON."""
+    value = await engine.do(_get_key(path), options)
     return default if value is None else _decoded(path, value, "JSON", json.loads)
 
 

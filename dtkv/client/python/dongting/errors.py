@@ -210,7 +210,8 @@ _HINTS = {
     IsTempNode.code: "; put with ttl= or owned=True renews it, keep_ttl=True changes only its value, "
     "and convert=True makes it permanent",
     NotTempNode.code: "; put with ttl= or owned=True makes it temporary if you add convert=True",
-    NotOwner.code: "; another session owns it: put with take_over=True replaces an owner of the same principal",
+    NotOwner.code: "; another session owns it: put with take_over=True replaces an owner of the same principal; "
+    "if you gave that option, the owner is another principal",
     UnderTempDir.code: "; leave out ttl= and owned=, because it expires with that directory",
 }
 

@@ -9,7 +9,7 @@ from typing import Any, Callable, Dict, Iterator, NamedTuple, Optional, Tuple
 from .codes import TIMEOUT
 from .document import Document, Keys
 from .engine import Engine
-from .errors import Closed, DongtingError, InvalidValue, error_of
+from .errors import Closed, Denied, DongtingError, InvalidValue, error_of
 from .kernel import FOREVER, Promise, log
 from .names import Path
 from .operations import to_path, to_text
@@ -102,6 +102,9 @@ class Mirror:
                     self._drop()
                     self._report(stale=True)
                     await self._engine.kernel.sleep(RELOAD_S)
+        except Denied as error:
+            denied = Denied(f"{error}; a mirror needs the permission watch")
+            self._report(error=denied, stale=True, ended=True)
         except DongtingError as error:
             self._report(error=error, stale=True, ended=True)
         finally:

@@ -33,11 +33,22 @@ await store.put('bad.%types', '{');
 await assert.rejects(store.mirror('bad'), /bad\.%types/);
 await assert.rejects(store.mirror('a..b'), { code: 'INVALID_KEY' });
 await assert.rejects(store.getJson('bad.%types'), /is not JSON/);
+await assert.rejects(store.getJson('bad'), /"bad" is a directory: "mirror"/);
+await assert.rejects(store.getText('bad'), /"bad" is a directory: "mirror"/);
+assert.equal(await store.getJson('none'), undefined);
+const big = 123456789012345678901234567890n;
+await store.put('big', `${big}`);
+assert.equal(await store.getJson('big'), big);
+await store.put('big', `{"a":[-${big},"\\"${big}",${big}.0,9007199254740991,null],"1":${big}}`);
+assert.deepEqual(await store.getJson('big'), {
+  a: [-big, `"${big}`, Number(big), 9007199254740991, null],
+  1: big,
+});
 
 assert.equal(await other.putIfAbsent('web', '1', { owned: true }), true);
 assert.equal(await store.putIfAbsent('web', '2', { ttl: 600000 }), false);
 await assert.rejects(other.put('web', '2'), /"keepTtl"/);
-await assert.rejects(store.put('web', '2', { owned: true }), /"takeOver"/);
+await assert.rejects(store.put('web', '2', { owned: true }), /"takeOver".*another principal/);
 await store.put('web', '', { takeOver: true });
 await other.close();
 assert.equal(await store.getText('web'), '');
