@@ -1,0 +1,1808 @@
+# tests/e2e/test_http_openapi.py checks this description against a running node.
+openapi: 3.0.3
+
+info:
+  title: Dongting
+  version: '1'
+  description: |
+    The HTTP API of a Dongting node. The manual, docs/HTTP.md, explains the behaviour and the limits.
+
+    **Paths.** Separate the names in a path parameter with dots: pass `app.db.url`, not `app/db/url`. A generated client
+    percent-encodes a slash, and the node reads `%2F` as a slash inside a name, which is a different key. Inside a name,
+    write a dot as `%2E` and a percent sign as `%25`: pass `etc.nginx%2Econf` for the key `nginx.conf` in `etc`, and let
+    the client encode that once more. In a URL that you write yourself, plain slashes separate names too.
+
+    A path in a JSON body or response is already in the form of a URL, such as `etc/nginx%252Econf`. To pass it as a
+    parameter, drop a slash at its end, replace the other slashes with dots, and percent-decode it once. Do the same
+    with the `next` field of a page before you pass it as `after`.
+
+    **Compatibility.** Newer versions may add fields and values to responses; ignore those that you do not know. Unknown
+    parameters and unknown fields in a request are rejected with 400. A number of 2^53 or more is sent as a string of
+    digits.
+
+servers:
+  - {url: ., description: 'The console that serves this file, with its path prefix if it has one.'}
+
+security:
+  - {bearer: []}
+  - {}
+
+tags:
+  - {name: keys, description: 'Keys, directories, watches and transactions.'}
+  - {name: documents, description: 'Subtrees as documents, and their kept versions.'}
+  - {name: locks, description: Locks and sessions.}
+  - {name: topics, description: Topics and the ways to publish to them.}
+  - {name: queues, description: Work queues and their jobs.}
+  - {name: cluster, description: The state and the operation of the cluster.}
+
+paths:
+  /v1/keys/{path}:
+    parameters: [{$ref: '#/components/parameters/path'}]
+    get:
+      operationId: getKey
+      tags: [keys]
+      summary: Read a key
+      parameters:
+        - name: at
+          in: query
+          description: Read the value that the key had at this index.
+          schema: {type: integer, format: int64}
+        - name: meta
+          in: query
+          description: Return an item. This also works for a directory.
+          schema: {type: boolean}
+        - {$ref: '#/components/parameters/IfMatch'}
+        - {$ref: '#/components/parameters/IfNoneMatch'}
+      responses:
+        '200':
+          description: The raw value, or an item if you asked for `meta`.
+          headers: {ETag: {$ref: '#/components/headers/ETag'}}
+          content:
+            application/octet-stream: {schema: {type: string, format: binary}}
+            text/plain: {schema: {type: string}}
+            application/json: {schema: {$ref: '#/components/schemas/Item'}}
+        '304': {$ref: '#/components/responses/NotModified'}
+        '307':
+          description: The path is a directory. `Location` has the URL of its listing.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: putKey
+      tags: [keys]
+      summary: Write a key, and create its missing parent directories
+      parameters:
+        - {name: keep_ttl, in: query, description: Do not change when a temporary key expires., schema: {type: boolean}}
+        - {$ref: '#/components/parameters/IfMatch'}
+        - {$ref: '#/components/parameters/IfNoneMatch'}
+      requestBody: {required: true, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+      responses:
+        '201': {description: The key is new., headers: {ETag: {$ref: '#/components/headers/ETag'}}}
+        '204': {description: The key existed., headers: {ETag: {$ref: '#/components/headers/ETag'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: deleteKey
+      tags: [keys]
+      summary: Delete a key or a directory
+      parameters:
+        - {$ref: '#/components/parameters/recursive'}
+        - {$ref: '#/components/parameters/IfMatch'}
+        - {$ref: '#/components/parameters/IfNoneMatch'}
+      responses:
+        '204': {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/keys/{path}/:
+    parameters: [{$ref: '#/components/parameters/path'}]
+    get:
+      operationId: listDirectory
+      tags: [keys]
+      summary: List or search a directory
+      parameters:
+        - {$ref: '#/components/parameters/listLimit'}
+        - {$ref: '#/components/parameters/after'}
+        - {$ref: '#/components/parameters/names'}
+        - {$ref: '#/components/parameters/values'}
+        - {$ref: '#/components/parameters/recursive'}
+        - {$ref: '#/components/parameters/match'}
+        - {$ref: '#/components/parameters/count'}
+      responses:
+        '200': {$ref: '#/components/responses/Listing'}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: createDirectory
+      tags: [keys]
+      summary: Create a directory
+      parameters:
+        - {$ref: '#/components/parameters/IfMatch'}
+        - {$ref: '#/components/parameters/IfNoneMatch'}
+      responses:
+        '201': {$ref: '#/components/responses/Created'}
+        '204': {description: The directory existed.}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/keys/:
+    get:
+      operationId: listRoot
+      tags: [keys]
+      summary: List or search the root directory
+      parameters:
+        - {$ref: '#/components/parameters/listLimit'}
+        - {$ref: '#/components/parameters/after'}
+        - {$ref: '#/components/parameters/names'}
+        - {$ref: '#/components/parameters/values'}
+        - {$ref: '#/components/parameters/recursive'}
+        - {$ref: '#/components/parameters/match'}
+        - {$ref: '#/components/parameters/count'}
+      responses:
+        '200': {$ref: '#/components/responses/Listing'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/history/{path}:
+    parameters: [{$ref: '#/components/parameters/path'}]
+    get:
+      operationId: getHistory
+      tags: [keys]
+      summary: List the versions of a key, newest first
+      parameters: [{$ref: '#/components/parameters/limit'}]
+      responses:
+        '200':
+          description: The versions.
+          content: {application/json: {schema: {$ref: '#/components/schemas/History'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/watch/{path}:
+    parameters: [{$ref: '#/components/parameters/path'}]
+    get:
+      operationId: watch
+      tags: [keys]
+      summary: Stream the changes at and below a path
+      description: A watch reports no changes below a mount point.
+      parameters:
+        - {$ref: '#/components/parameters/watchAfter'}
+        - {$ref: '#/components/parameters/initial'}
+        - {$ref: '#/components/parameters/depth'}
+        - {$ref: '#/components/parameters/names'}
+        - {$ref: '#/components/parameters/previous'}
+        - {$ref: '#/components/parameters/LastEventId'}
+      responses:
+        '200': {$ref: '#/components/responses/Events'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/watch/:
+    get:
+      operationId: watchRoot
+      tags: [keys]
+      summary: Stream the changes below the root directory
+      parameters:
+        - {$ref: '#/components/parameters/watchAfter'}
+        - {$ref: '#/components/parameters/initial'}
+        - {$ref: '#/components/parameters/depth'}
+        - {$ref: '#/components/parameters/names'}
+        - {$ref: '#/components/parameters/previous'}
+        - {$ref: '#/components/parameters/LastEventId'}
+      responses:
+        '200': {$ref: '#/components/responses/Events'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/transaction:
+    post:
+      operationId: commitTransaction
+      tags: [keys]
+      summary: Apply several operations together or not at all
+      description: All paths must be in one group. If a condition is false, the status is 412.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Transaction'}}}}
+      responses:
+        '200':
+          description: All operations were applied.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Committed'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/documents/{path}:
+    parameters: [{$ref: '#/components/parameters/path'}]
+    get:
+      operationId: getDocument
+      tags: [documents]
+      summary: Read a subtree as one typed document
+      parameters:
+        - {$ref: '#/components/parameters/format'}
+        - {$ref: '#/components/parameters/no_types'}
+        - {$ref: '#/components/parameters/IfMatch'}
+        - {$ref: '#/components/parameters/IfNoneMatch'}
+      responses:
+        '200': {$ref: '#/components/responses/Document'}
+        '304': {$ref: '#/components/responses/NotModified'}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: applyDocument
+      tags: [documents]
+      summary: Write a document to a subtree, all or nothing
+      parameters:
+        - {$ref: '#/components/parameters/format'}
+        - {name: prune, in: query, description: Remove the keys that the document lacks., schema: {type: boolean}}
+        - {name: allow_empty, in: query, description: Let `prune` remove everything., schema: {type: boolean}}
+        - {name: dry_run, in: query, description: Change nothing., schema: {type: boolean}}
+        - {name: message, in: query, description: A message for the log., schema: {type: string}}
+        - name: expect
+          in: query
+          description: The `token` of a dry run. If anything differs from that run, the status is 412.
+          schema: {type: string}
+        - {$ref: '#/components/parameters/IfMatch'}
+        - {$ref: '#/components/parameters/IfNoneMatch'}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {}}, application/octet-stream: {schema: {type: string, format: binary}}}
+      responses:
+        '200':
+          description: What has changed, or would change.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Applied'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/check:
+    post:
+      operationId: checkDocument
+      tags: [documents]
+      summary: Check the syntax of a document
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [format, text]
+              properties:
+                format: {$ref: '#/components/schemas/Format'}
+                text: {type: string}
+      responses:
+        '200':
+          description: The verdict.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [valid]
+                properties:
+                  valid: {type: boolean}
+                  line: {type: integer, format: int64, nullable: true}
+                  cause: {type: string}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/log/{path}:
+    parameters: [{$ref: '#/components/parameters/path'}]
+    get:
+      operationId: getLog
+      tags: [documents]
+      summary: List the writes that a subtree has kept, newest first
+      parameters:
+        - {$ref: '#/components/parameters/limit'}
+        - name: before
+          in: query
+          description: The `next` field of the previous page.
+          schema: {type: integer, format: int64}
+      responses:
+        '200':
+          description: One page of writes.
+          content: {application/json: {schema: {$ref: '#/components/schemas/LogPage'}}}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: revert
+      tags: [documents]
+      summary: Take a subtree back to an index, or undo one write
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/LogAction'}}}}
+      responses:
+        '200':
+          description: What has changed, or would change.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Applied'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/locks/{path}:
+    parameters: [{$ref: '#/components/parameters/path'}]
+    get:
+      operationId: listLocks
+      tags: [locks]
+      summary: List the locks at and below a path
+      parameters:
+        - {$ref: '#/components/parameters/limit'}
+        - {$ref: '#/components/parameters/after'}
+      responses:
+        '200': {$ref: '#/components/responses/Locks'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/locks/:
+    get:
+      operationId: listAllLocks
+      tags: [locks]
+      summary: List the locks below the root directory
+      parameters:
+        - {$ref: '#/components/parameters/limit'}
+        - {$ref: '#/components/parameters/after'}
+      responses:
+        '200': {$ref: '#/components/responses/Locks'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/sessions:
+    get:
+      operationId: listSessions
+      tags: [locks]
+      summary: List the sessions of a group
+      parameters:
+        - {$ref: '#/components/parameters/group'}
+        - {$ref: '#/components/parameters/limit'}
+        - {$ref: '#/components/parameters/after'}
+      responses:
+        '200':
+          description: One page of sessions.
+          content: {application/json: {schema: {$ref: '#/components/schemas/SessionPage'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/sessions/{session}:
+    parameters: [{$ref: '#/components/parameters/session'}]
+    get:
+      operationId: getSession
+      tags: [locks]
+      summary: Read a session and the keys that it owns
+      parameters: [{$ref: '#/components/parameters/group'}]
+      responses:
+        '200':
+          description: The session.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Session'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/topics/:
+    get:
+      operationId: listAllTopics
+      tags: [topics]
+      summary: List all topics
+      parameters:
+        - {$ref: '#/components/parameters/limit'}
+        - {$ref: '#/components/parameters/after'}
+      responses:
+        '200': {$ref: '#/components/responses/Topics'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/topics/{path}/:
+    parameters: [{$ref: '#/components/parameters/path'}]
+    get:
+      operationId: listTopics
+      tags: [topics]
+      summary: List the topics at and below a directory
+      parameters:
+        - {$ref: '#/components/parameters/limit'}
+        - {$ref: '#/components/parameters/after'}
+      responses:
+        '200': {$ref: '#/components/responses/Topics'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/topics/{topic}:
+    parameters: [{$ref: '#/components/parameters/topic'}]
+    get:
+      operationId: getTopic
+      tags: [topics]
+      summary: Read a topic
+      responses:
+        '200': {description: The topic., content: {application/json: {schema: {$ref: '#/components/schemas/Topic'}}}}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: putTopic
+      tags: [topics]
+      summary: Add a topic, or change its settings
+      description: The conditional headers accept only `*`.
+      parameters:
+        - {$ref: '#/components/parameters/IfMatch'}
+        - {$ref: '#/components/parameters/IfNoneMatch'}
+      requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/TopicSettings'}}}}
+      responses:
+        '201': {$ref: '#/components/responses/Created'}
+        '204': {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: deleteTopic
+      tags: [topics]
+      summary: Remove a topic with everything in it
+      parameters: [{$ref: '#/components/parameters/topic_id'}]
+      responses:
+        '204': {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/messages/{topic}:
+    parameters: [{$ref: '#/components/parameters/topic'}]
+    get:
+      operationId: readMessages
+      tags: [topics]
+      summary: Read a page of messages
+      description: Give at most one of `from`, `last`, `time_ms` and `consumer`.
+      parameters:
+        - name: from
+          in: query
+          description: An offset, `first`, `last` or `end`.
+          schema: {type: string, pattern: '^([0-9]+|first|last|end)$'}
+        - name: last
+          in: query
+          description: Start this many messages before the end.
+          schema: {type: integer, format: int64}
+        - name: time_ms
+          in: query
+          description: Start at the first message since this time.
+          schema: {type: integer, format: int64}
+        - {name: consumer, in: query, description: Start at this consumer's position., schema: {type: string}}
+        - name: wait_ms
+          in: query
+          description: Wait this long for a message.
+          schema: {type: integer, format: int64, maximum: 60000}
+        - {$ref: '#/components/parameters/limit'}
+        - {$ref: '#/components/parameters/topic_id'}
+      responses:
+        '200':
+          description: The messages. Pass `next` as `from` to continue.
+          content: {application/json: {schema: {$ref: '#/components/schemas/MessagePage'}}}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: publish
+      tags: [topics]
+      summary: Publish messages together or not at all
+      description: >-
+        Repeating the request publishes the messages again. A single message may also be sent without the array.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/NewMessage'}}}}
+      responses:
+        '201':
+          description: The offset of the first message.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Published'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: trimTopic
+      tags: [topics]
+      summary: Delete the messages before an offset
+      parameters:
+        - name: before
+          in: query
+          required: true
+          description: The first offset to keep.
+          schema: {type: integer, format: int64}
+        - {$ref: '#/components/parameters/topic_id'}
+      responses:
+        '200':
+          description: The number of deleted messages.
+          content:
+            application/json:
+              schema: {type: object, required: [deleted], properties: {deleted: {type: integer, format: int64}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/positions/{topic}/{name}:
+    parameters:
+      - {$ref: '#/components/parameters/topic'}
+      - {$ref: '#/components/parameters/name'}
+    put:
+      operationId: setPosition
+      tags: [topics]
+      summary: Create or move a consumer
+      parameters: [{$ref: '#/components/parameters/topic_id'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Offset'}}}}
+      responses:
+        '204': {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: deletePosition
+      tags: [topics]
+      summary: Remove a consumer
+      parameters: [{$ref: '#/components/parameters/topic_id'}]
+      responses:
+        '204': {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/timers/{topic}/:
+    parameters: [{$ref: '#/components/parameters/topic'}]
+    get:
+      operationId: listTimers
+      tags: [topics]
+      summary: List the timers of a topic
+      parameters:
+        - {$ref: '#/components/parameters/limit'}
+        - {$ref: '#/components/parameters/after'}
+      responses:
+        '200':
+          description: One page of timers.
+          content: {application/json: {schema: {$ref: '#/components/schemas/TimerPage'}}}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: publishLater
+      tags: [topics]
+      summary: Set a timer with a generated name
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/NewTimer'}}}}
+      responses:
+        '201': {$ref: '#/components/responses/NewTimer'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/timers/{topic}/{name}:
+    parameters:
+      - {$ref: '#/components/parameters/topic'}
+      - {$ref: '#/components/parameters/name'}
+    get:
+      operationId: getTimer
+      tags: [topics]
+      summary: Read a timer and about 1 MiB of its messages
+      parameters:
+        - name: from
+          in: query
+          description: The `next` field of the previous response.
+          schema: {type: integer, format: int64}
+      responses:
+        '200': {description: The timer., content: {application/json: {schema: {$ref: '#/components/schemas/Timer'}}}}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: setTimer
+      tags: [topics]
+      summary: Set, replace or move a timer
+      parameters: [{$ref: '#/components/parameters/IfNoneMatch'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/NewTimer'}}}}
+      responses:
+        '201': {$ref: '#/components/responses/NewTimer'}
+        '204': {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: cancelTimer
+      tags: [topics]
+      summary: Cancel a timer
+      responses:
+        '204': {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/producers/{topic}/:
+    parameters: [{$ref: '#/components/parameters/topic'}]
+    get:
+      operationId: listProducers
+      tags: [topics]
+      summary: List the named producers of a topic
+      parameters:
+        - {$ref: '#/components/parameters/limit'}
+        - {$ref: '#/components/parameters/after'}
+      responses:
+        '200':
+          description: One page of producers.
+          content: {application/json: {schema: {$ref: '#/components/schemas/ProducerPage'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/producers/{topic}/{name}:
+    parameters:
+      - {$ref: '#/components/parameters/topic'}
+      - {$ref: '#/components/parameters/name'}
+    post:
+      operationId: useProducer
+      tags: [topics]
+      summary: Open a named producer, or publish its next batch
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/ProducerAction'}}}
+      responses:
+        '200':
+          description: The producer was opened.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Producer'}}}
+        '201':
+          description: The batch was published.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Published'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: deleteProducer
+      tags: [topics]
+      summary: Remove a named producer
+      responses:
+        '204': {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/sources/{topic}:
+    parameters: [{$ref: '#/components/parameters/topic'}]
+    put:
+      operationId: setSource
+      tags: [topics]
+      summary: Make a topic a change feed
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [source]
+              properties:
+                source: {type: string, description: 'A path, as in a URL.'}
+      responses:
+        '200':
+          description: Where the feed starts.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Offset'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: deleteSource
+      tags: [topics]
+      summary: Make a change feed an ordinary topic
+      responses:
+        '200':
+          description: Where the feed ends.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Offset'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/partitions/{topic}:
+    parameters: [{$ref: '#/components/parameters/topic'}]
+    get:
+      operationId: getPartitions
+      tags: [topics]
+      summary: Count the partitions of a topic
+      parameters: [{name: key, in: query, description: Also return the partition of this key., schema: {type: string}}]
+      responses:
+        '200':
+          description: The number of partitions.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [count]
+                properties:
+                  count: {type: integer, format: int64}
+                  partition: {type: integer, format: int64}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: createPartitions
+      tags: [topics]
+      summary: Add a partitioned topic
+      parameters:
+        - name: count
+          in: query
+          required: true
+          description: The number of partitions.
+          schema: {type: integer, format: int64}
+      requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/TopicSettings'}}}}
+      responses:
+        '201': {$ref: '#/components/responses/Created'}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: publishByKey
+      tags: [topics]
+      summary: Publish each message to the partition of its key
+      description: If only some partitions fail, the status is 409 and the error has `items`.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/NewMessage'}}}}
+      responses:
+        '201':
+          description: One item for each message.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items: {type: array, items: {$ref: '#/components/schemas/Placement'}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/queues/{topic}/{name}:
+    parameters:
+      - {$ref: '#/components/parameters/topic'}
+      - {$ref: '#/components/parameters/name'}
+    get:
+      operationId: getQueue
+      tags: [queues]
+      summary: Read a work queue
+      responses:
+        '200':
+          description: The queue, as a consumer of its topic.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Consumer'}}}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: putQueue
+      tags: [queues]
+      summary: Add a work queue, or change its settings
+      description: The conditional headers accept only `*`.
+      parameters:
+        - {$ref: '#/components/parameters/IfMatch'}
+        - {$ref: '#/components/parameters/IfNoneMatch'}
+      requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/QueueSettings'}}}}
+      responses:
+        '201': {$ref: '#/components/responses/Created'}
+        '204': {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: manageQueue
+      tags: [queues]
+      summary: Move a queue, or redrive or discard dead letters
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/QueueAction'}}}}
+      responses:
+        '200':
+          description: The number of dead letters.
+          content:
+            application/json:
+              schema: {type: object, required: [count], properties: {count: {type: integer, format: int64}}}
+        '204': {description: The queue was moved.}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: deleteQueue
+      tags: [queues]
+      summary: Remove a queue with its jobs and dead letters
+      parameters:
+        - name: queue_id
+          in: query
+          description: Remove only the queue with this id.
+          schema: {$ref: '#/components/schemas/Id'}
+      responses:
+        '204': {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/jobs/{topic}/{name}:
+    parameters:
+      - {$ref: '#/components/parameters/topic'}
+      - {$ref: '#/components/parameters/name'}
+    get:
+      operationId: listJobs
+      tags: [queues]
+      summary: List the jobs and dead letters of a queue, or read the message of one
+      parameters:
+        - name: state
+          in: query
+          description: Some of `held`, `delayed`, `ready` and `dead`, with commas between them.
+          schema: {type: string}
+        - name: from
+          in: query
+          description: The `next` field of the previous page.
+          schema: {type: integer, format: int64}
+        - {$ref: '#/components/parameters/limit'}
+        - name: message
+          in: query
+          description: Return the message at this offset. Give no other parameter.
+          schema: {type: integer, format: int64}
+      responses:
+        '200':
+          description: One page of jobs, or a message if you asked for one.
+          content:
+            application/json:
+              schema: {oneOf: [{$ref: '#/components/schemas/JobPage'}, {$ref: '#/components/schemas/Message'}]}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: work
+      tags: [queues]
+      summary: Take, extend or settle jobs
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/JobAction'}}}}
+      responses:
+        '200':
+          description: The result of the action.
+          content: {application/json: {schema: {$ref: '#/components/schemas/JobResult'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/cluster:
+    get:
+      operationId: getCluster
+      tags: [cluster]
+      summary: Ask each node for its status
+      parameters: [{$ref: '#/components/parameters/group'}]
+      responses:
+        '200':
+          description: The nodes, and the first 16 groups or the one that you asked for.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Cluster'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/cluster/overview:
+    get:
+      operationId: getOverview
+      tags: [cluster]
+      summary: Judge every group and node
+      parameters:
+        - {$ref: '#/components/parameters/limit'}
+        - {name: offset, in: query, description: Skip this many groups., schema: {type: integer, format: int64}}
+      responses:
+        '200':
+          description: The overview, whatever the verdict is.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Overview'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/cluster/leader:
+    post:
+      operationId: transferLeader
+      tags: [cluster]
+      summary: Change the leader of a group
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/LeaderRequest'}}}}
+      responses:
+        '200': {$ref: '#/components/responses/GroupChange'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/cluster/members:
+    post:
+      operationId: changeMembers
+      tags: [cluster]
+      summary: Change the members of a group
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/MembersRequest'}}}
+      responses:
+        '200': {$ref: '#/components/responses/GroupChange'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/quotas/{path}/:
+    parameters: [{$ref: '#/components/parameters/path'}]
+    get:
+      operationId: listQuotas
+      tags: [cluster]
+      summary: List the quotas at and below a path
+      parameters:
+        - {$ref: '#/components/parameters/limit'}
+        - {$ref: '#/components/parameters/after'}
+        - {$ref: '#/components/parameters/near'}
+      responses:
+        '200': {$ref: '#/components/responses/Quotas'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/quotas/:
+    get:
+      operationId: listAllQuotas
+      tags: [cluster]
+      summary: List all quotas
+      parameters:
+        - {$ref: '#/components/parameters/limit'}
+        - {$ref: '#/components/parameters/after'}
+        - {$ref: '#/components/parameters/near'}
+      responses:
+        '200': {$ref: '#/components/responses/Quotas'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/slow:
+    get:
+      operationId: listSlowRequests
+      tags: [cluster]
+      summary: List the slowest requests of the last hour
+      parameters:
+        - {name: limit, in: query, description: The most items in the response., schema: {type: integer, format: int64}}
+      responses:
+        '200':
+          description: The requests, slowest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items: {type: array, items: {$ref: '#/components/schemas/SlowRequest'}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/usage:
+    get:
+      operationId: getUsage
+      tags: [cluster]
+      summary: List what each principal uses
+      responses:
+        '200':
+          description: The usage, and the nodes and groups that could not be asked.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Usage'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+components:
+  securitySchemes:
+    bearer:
+      type: http
+      scheme: bearer
+      description: >-
+        A token from `dtctl token new`, or a client key file in base64. A cluster without a cluster key needs no
+        credentials.
+
+  headers:
+    ETag:
+      description: The version, in quotes, for `If-Match` and `If-None-Match`.
+      required: true
+      schema: {type: string}
+
+  parameters:
+    path:
+      name: path
+      in: path
+      required: true
+      description: A path with dots between its names, such as `app.db.url`. Do not use slashes.
+      schema: {type: string}
+    topic:
+      name: topic
+      in: path
+      required: true
+      description: The path of a topic, with dots between its names, such as `jobs.resize`.
+      schema: {type: string}
+    name:
+      name: name
+      in: path
+      required: true
+      description: One name. Write a dot in it as `%2E`.
+      schema: {type: string}
+    session:
+      name: session
+      in: path
+      required: true
+      description: The id of a session.
+      schema: {$ref: '#/components/schemas/Id'}
+    IfMatch:
+      name: If-Match
+      in: header
+      description: Only if the ETag is one of these, or with `*` if it exists; otherwise 412.
+      schema: {type: string}
+    IfNoneMatch:
+      name: If-None-Match
+      in: header
+      description: >-
+        Only if the ETag is none of these, or with `*` if it does not exist; otherwise 412, or 304 for a read.
+      schema: {type: string}
+    limit:
+      name: limit
+      in: query
+      description: The most items in the response.
+      schema: {type: integer, format: int64, minimum: 1, maximum: 1000}
+    after:
+      name: after
+      in: query
+      description: 'Continue after this item: the `next` field of the previous page.'
+      schema: {type: string}
+    group: {name: group, in: query, description: The Raft group., schema: {type: integer, format: int64}}
+    topic_id:
+      name: topic_id
+      in: query
+      description: Fail with 404 if the topic has been removed and added again.
+      schema: {$ref: '#/components/schemas/Id'}
+    listLimit:
+      name: limit
+      in: query
+      description: The most items in the page.
+      schema: {type: integer, format: int64, minimum: 1, maximum: 10000, default: 1000}
+    names:
+      name: names
+      in: query
+      description: Leave the values out. This needs only the `list` permission.
+      schema: {type: boolean}
+    values: {name: values, in: query, description: Include the values., schema: {type: boolean}}
+    recursive:
+      name: recursive
+      in: query
+      description: Include everything below the directory.
+      schema: {type: boolean}
+    match:
+      name: match
+      in: query
+      description: Search below the directory for paths that contain this text, ignoring case.
+      schema: {type: string}
+    count:
+      name: count
+      in: query
+      description: Return only `count`. It cannot be combined with `match`.
+      schema: {type: boolean}
+    near: {name: near, in: query, description: Leave out the quotas whose state is `ok`., schema: {type: boolean}}
+    watchAfter: {name: after, in: query, description: Resume after the event with this id., schema: {type: string}}
+    LastEventId:
+      name: Last-Event-ID
+      in: header
+      description: Like `after`, and takes precedence over it.
+      schema: {type: string}
+    initial: {name: initial, in: query, description: Send the current state first., schema: {type: boolean}}
+    depth:
+      name: depth
+      in: query
+      description: How much to watch.
+      schema: {type: string, enum: [node, children, subtree], default: subtree}
+    previous:
+      name: previous
+      in: query
+      description: Add each item as it was before the change.
+      schema: {type: boolean}
+    format:
+      name: format
+      in: query
+      description: The format of the document. The default is JSON.
+      schema: {$ref: '#/components/schemas/Format'}
+    no_types: {name: no_types, in: query, description: Return all values as text., schema: {type: boolean}}
+
+  responses:
+    Error:
+      description: |
+        The request failed.
+
+        - 400: it is invalid. 405: the method is not allowed. 415: the body has the wrong type or encoding.
+        - 401: the credentials are missing, expired or revoked. 403: a permission is missing.
+        - 404: it does not exist. 410: the history or the messages are no longer kept.
+        - 409: it conflicts with what exists. 412: a condition is false.
+        - 413: the value is too large. 414: the name is too long. 507: a quota, topic, disk or the memory is full.
+        - 503: retry after `Retry-After` seconds. Only this status can have a body of plain text.
+        - 504: no node answered in time; see `outcome`. 500: any other error.
+      content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}, text/plain: {schema: {type: string}}}
+    Done: {description: Done.}
+    Created: {description: Created.}
+    NotModified: {description: The ETag matches `If-None-Match`.}
+    Listing:
+      description: A page may be short or empty without being the last one.
+      content: {application/json: {schema: {$ref: '#/components/schemas/Listing'}}}
+    Events:
+      description: >-
+        Server-sent events, until either side closes the connection. The data of `ready`, `change`, `missed`, `begin`,
+        `state` and `end` is a WatchEvent. The data of `away` and `ended` is an Error. Read the body as a stream; a
+        generated client that waits for its end never returns.
+      content: {text/event-stream: {schema: {type: string}}}
+    Locks:
+      description: One page of locks.
+      content: {application/json: {schema: {$ref: '#/components/schemas/LockPage'}}}
+    Document:
+      description: The subtree. The ETag covers all of it.
+      headers: {ETag: {$ref: '#/components/headers/ETag'}}
+      content:
+        application/json: {schema: {}}
+        application/yaml: {schema: {}}
+        application/toml: {schema: {type: string}}
+        text/plain: {schema: {type: string}}
+    Topics:
+      description: One page of topics.
+      content: {application/json: {schema: {$ref: '#/components/schemas/TopicPage'}}}
+    NewTimer:
+      description: The new timer.
+      content:
+        application/json:
+          schema: {type: object, required: [name, path], properties: {name: {type: string}, path: {type: string}}}
+    GroupChange:
+      description: The group before and after the change.
+      content: {application/json: {schema: {$ref: '#/components/schemas/GroupChange'}}}
+    Quotas:
+      description: One page of quotas.
+      content: {application/json: {schema: {$ref: '#/components/schemas/QuotaPage'}}}
+
+  schemas:
+    Id: {type: string, pattern: '^[0-9]+$', description: 'A 64-bit id, as digits.'}
+    IdOrNull: {type: string, nullable: true, pattern: '^[0-9]+$'}
+    Bytes:
+      type: object
+      description: >-
+        A byte string: `text` if it is valid UTF-8, and `base64` otherwise. Requests may also give a plain string
+        instead of this object.
+      properties:
+        text: {type: string}
+        base64: {type: string}
+      minProperties: 1
+      maxProperties: 1
+    BytesOrNull:
+      type: object
+      nullable: true
+      properties:
+        text: {type: string}
+        base64: {type: string}
+      minProperties: 1
+      maxProperties: 1
+    Error:
+      type: object
+      required: [error, code, text, detail, outcome]
+      properties:
+        error: {type: string, description: 'The name of the error, such as `NOT_FOUND`.'}
+        code: {type: integer, format: int64}
+        text: {type: string}
+        detail: {type: string, nullable: true}
+        outcome:
+          type: string
+          enum: [not done, unknown, partly done]
+          description: If it is `unknown`, a write may have taken effect.
+        operation: {type: integer, format: int64, description: 'The operation of a transaction that failed, from 0.'}
+        condition: {type: integer, format: int64, description: 'The condition of a transaction that failed, from 0.'}
+        offset: {type: integer, format: int64, description: 'For `DUPLICATE`, where the batch already is.'}
+        sequence: {type: integer, format: int64, description: 'For `OUT_OF_SEQUENCE`, the expected number.'}
+        topic_id: {$ref: '#/components/schemas/Id'}
+        first: {type: integer, format: int64}
+        end: {type: integer, format: int64}
+        missed: {type: integer, format: int64, description: 'For `TRIMMED`, the number of deleted messages.'}
+        items: {type: array, items: {$ref: '#/components/schemas/Placement'}}
+        path: {type: string, description: The key of a document that caused the error.}
+        line: {type: integer, format: int64, nullable: true, description: The line of a document that caused the error.}
+        cause: {type: string}
+    Item:
+      type: object
+      description: A key or a directory. The request determines which fields it has.
+      properties:
+        name: {type: string, description: For display only.}
+        path: {type: string, description: As in a URL. The path of a directory ends with a slash.}
+        kind:
+          type: string
+          enum: [value, directory, temporary, temporary directory, lock, mount point, topic, consumer, partition count,
+            feed source, timer directory, producer directory, timer, producer]
+        bytes: {type: integer, format: int64}
+        version: {type: integer, format: int64}
+        index: {type: integer, format: int64, description: 'The log index of the last change, which is also the ETag.'}
+        create_index: {type: integer, format: int64}
+        create_time_ms: {type: integer, format: int64}
+        modify_time_ms: {type: integer, format: int64}
+        writer: {$ref: '#/components/schemas/Id'}
+        writer_name: {type: string, nullable: true}
+        ttl_ms: {type: integer, format: int64}
+        left_ms: {type: integer, format: int64}
+        owner_session: {$ref: '#/components/schemas/Id'}
+        value: {$ref: '#/components/schemas/Bytes'}
+        created: {type: boolean, description: 'In a watch, the item is new.'}
+        removed: {type: boolean, description: 'In a watch or a history, the item was deleted.'}
+        previous: {$ref: '#/components/schemas/Item'}
+    Listing:
+      type: object
+      description: One page of a directory, or only `count` if you asked for it.
+      properties:
+        path: {type: string}
+        index: {type: integer, format: int64}
+        next: {type: string, nullable: true, description: Null on the last page.}
+        items: {type: array, items: {$ref: '#/components/schemas/Item'}}
+        mounts: {type: array, items: {type: string}, description: The mount points at which a search stopped.}
+        count: {type: integer, format: int64}
+    WatchEvent:
+      type: object
+      description: The data of a watch's event, other than `away` and `ended`.
+      properties:
+        index: {type: integer, format: int64}
+        after: {type: integer, format: int64}
+        changes: {type: array, items: {$ref: '#/components/schemas/Item'}}
+    LeftOut:
+      type: object
+      description: A subtree whose group could not be asked.
+      required: [path, group, error]
+      properties:
+        path: {type: string}
+        group: {type: integer, format: int64}
+        error: {type: string}
+    History:
+      type: object
+      required: [complete, items]
+      properties:
+        complete: {type: boolean, description: False if older versions are missing.}
+        items: {type: array, items: {$ref: '#/components/schemas/Item'}}
+    Transaction:
+      type: object
+      required: [then]
+      properties:
+        if: {type: array, items: {$ref: '#/components/schemas/Condition'}}
+        then: {type: array, items: {$ref: '#/components/schemas/Operation'}}
+    Condition:
+      type: object
+      description: A path, as in a URL, and one other field.
+      required: [path]
+      properties:
+        path: {type: string}
+        exists: {type: boolean}
+        index: {type: integer, format: int64, description: The key has this ETag.}
+        value: {$ref: '#/components/schemas/Bytes'}
+        end: {type: integer, format: int64, description: The topic's next message gets this offset.}
+        position: {type: integer, format: int64, description: The consumer is at this offset.}
+    Operation:
+      type: object
+      description: |
+        The fields of each action, besides `path`; those in brackets are optional:
+
+        - `put`: value, [keep_ttl]
+        - `delete`: [recursive]
+        - `increment`: [by]
+        - `ack`: token, offset, [count]
+        - `position`: offset, [topic_id]
+        - `publish`: messages
+        - `publish_later`: messages, and delay_ms or at_ms
+        - `timer_set`: delay_ms or at_ms, [messages, keep_existing]
+        - `timer_cancel`: none
+      required: [do, path]
+      properties:
+        do:
+          type: string
+          enum: [put, delete, increment, ack, position, publish, publish_later, timer_set, timer_cancel]
+        path: {type: string, description: 'As in a URL, without a slash at the end.'}
+        value: {$ref: '#/components/schemas/Bytes'}
+        keep_ttl: {type: boolean}
+        recursive: {type: boolean}
+        by: {type: integer, format: int64}
+        token: {$ref: '#/components/schemas/Id'}
+        offset: {type: integer, format: int64}
+        count: {type: integer, format: int64}
+        topic_id: {$ref: '#/components/schemas/Id'}
+        messages: {type: array, items: {$ref: '#/components/schemas/NewMessage'}}
+        delay_ms: {type: integer, format: int64}
+        at_ms: {type: integer, format: int64}
+        keep_existing: {type: boolean}
+    Committed:
+      type: object
+      required: [index, results]
+      properties:
+        index: {type: integer, format: int64, description: The new ETag of the keys that were written.}
+        results: {type: array, items: {$ref: '#/components/schemas/OperationResult'}}
+    OperationResult:
+      type: object
+      properties:
+        created: {type: boolean}
+        sum: {oneOf: [{type: integer, format: int64}, {type: string, pattern: '^-?[0-9]+$'}]}
+        offset: {type: integer, format: int64}
+        name: {type: string}
+        existed: {type: boolean}
+    LockPage:
+      type: object
+      required: [next, items]
+      properties:
+        next: {type: string, nullable: true}
+        items: {type: array, items: {$ref: '#/components/schemas/Lock'}}
+        mounts:
+          type: array
+          items: {type: string}
+          description: The mount points below the path. Ask for their locks separately.
+    Lock:
+      type: object
+      required: [name, path, contenders]
+      properties:
+        name: {type: string}
+        path: {type: string}
+        contenders: {type: array, items: {$ref: '#/components/schemas/Contender'}}
+    Contender:
+      type: object
+      description: A holder or a waiter.
+      required: [holds, mode, token, session, left_ms, value]
+      properties:
+        holds: {type: boolean}
+        mode: {type: string, enum: [exclusive, shared, semaphore]}
+        token: {type: integer, format: int64, description: The fencing token.}
+        session: {$ref: '#/components/schemas/Id'}
+        left_ms: {type: integer, format: int64, nullable: true}
+        value: {$ref: '#/components/schemas/Bytes'}
+    SessionPage:
+      type: object
+      required: [next, items]
+      properties:
+        next: {$ref: '#/components/schemas/IdOrNull'}
+        items: {type: array, items: {$ref: '#/components/schemas/Session'}}
+    Session:
+      type: object
+      required: [session, ttl_ms, left_ms, owned]
+      properties:
+        session: {$ref: '#/components/schemas/Id'}
+        ttl_ms: {type: integer, format: int64}
+        left_ms: {type: integer, format: int64}
+        owned: {type: integer, format: int64}
+        keys: {type: array, items: {$ref: '#/components/schemas/Item'}}
+    Format: {type: string, enum: [json, yaml, toml, env, properties, ini, consul, etcd]}
+    LogAction:
+      type: object
+      required: [do, index]
+      properties:
+        do: {type: string, enum: [revert, undo]}
+        index: {type: integer, format: int64}
+        message: {type: string}
+        dry_run: {type: boolean}
+    Applied:
+      type: object
+      required: [index, token, created, changed, removed, changes, more]
+      properties:
+        index: {type: integer, format: int64, nullable: true, description: Null if nothing was written.}
+        token: {type: string, nullable: true}
+        created: {type: integer, format: int64}
+        changed: {type: integer, format: int64}
+        removed: {type: integer, format: int64}
+        changes: {type: array, items: {$ref: '#/components/schemas/Change'}}
+        more: {type: boolean, description: True if `changes` was cut short.}
+        complete: {type: boolean, description: False if a revert could not take everything back; see `notes`.}
+        notes: {type: array, items: {type: string}}
+    ChangeKind: {type: string, enum: [absent, key, directory, erased, unknown]}
+    Change:
+      type: object
+      required: [path, change, before, after, before_kind, after_kind]
+      properties:
+        path: {type: string}
+        change: {type: string, enum: [create, change, remove]}
+        before: {$ref: '#/components/schemas/BytesOrNull'}
+        after: {$ref: '#/components/schemas/BytesOrNull'}
+        before_kind: {$ref: '#/components/schemas/ChangeKind'}
+        after_kind: {$ref: '#/components/schemas/ChangeKind'}
+        before_type: {type: string, nullable: true}
+        after_type: {type: string, nullable: true}
+    LogPage:
+      type: object
+      required: [kept, next, items]
+      properties:
+        kept: {type: boolean, description: False if the path keeps no versions.}
+        next: {type: integer, format: int64, nullable: true}
+        items: {type: array, items: {$ref: '#/components/schemas/LogItem'}}
+    LogItem:
+      type: object
+      required: [index, time_ms, writer_name, message, complete, changes, more]
+      properties:
+        index: {type: integer, format: int64}
+        time_ms: {type: integer, format: int64}
+        writer_name: {type: string, nullable: true}
+        message: {type: string}
+        complete: {type: boolean}
+        changes: {type: array, items: {$ref: '#/components/schemas/Change'}}
+        more: {type: boolean}
+    TopicPage:
+      type: object
+      required: [next, items, left_out]
+      properties:
+        next: {type: string, nullable: true}
+        items: {type: array, items: {$ref: '#/components/schemas/Topic'}}
+        left_out: {type: array, items: {$ref: '#/components/schemas/LeftOut'}}
+    Topic:
+      type: object
+      required: [name, path, topic_id, first, end, messages, bytes, time_ms, timers, producers, source, settings,
+        consumers]
+      properties:
+        name: {type: string}
+        path: {type: string}
+        topic_id: {$ref: '#/components/schemas/Id'}
+        first: {type: integer, format: int64, description: The offset of the oldest message.}
+        end: {type: integer, format: int64, description: The offset that the next message will get.}
+        messages: {type: integer, format: int64}
+        bytes: {type: integer, format: int64}
+        time_ms: {type: integer, format: int64, nullable: true}
+        timers: {type: integer, format: int64}
+        producers: {type: integer, format: int64}
+        source: {type: string, nullable: true}
+        settings: {$ref: '#/components/schemas/TopicSettings'}
+        consumers: {type: array, items: {$ref: '#/components/schemas/Consumer'}}
+    TopicSettings:
+      type: object
+      description: Null means no limit. A request changes only the fields that it has.
+      properties:
+        keep_ms: {type: integer, format: int64, nullable: true}
+        max_bytes: {type: integer, format: int64, nullable: true}
+        max_messages: {type: integer, format: int64, nullable: true}
+        until_consumed: {type: boolean}
+        refuse_when_full: {type: boolean}
+    Consumer:
+      type: object
+      required: [name, path, offset, lag, missed, modify_time_ms]
+      properties:
+        name: {type: string}
+        path: {type: string}
+        offset: {type: integer, format: int64}
+        lag: {type: integer, format: int64}
+        missed: {type: integer, format: int64}
+        modify_time_ms: {type: integer, format: int64}
+        queue: {$ref: '#/components/schemas/Queue'}
+    Header:
+      type: object
+      required: [name, value]
+      properties:
+        name: {$ref: '#/components/schemas/Bytes'}
+        value: {$ref: '#/components/schemas/BytesOrNull'}
+    NewMessage:
+      type: object
+      required: [value]
+      properties:
+        value: {$ref: '#/components/schemas/BytesOrNull'}
+        key: {$ref: '#/components/schemas/BytesOrNull'}
+        headers: {type: array, items: {$ref: '#/components/schemas/Header'}}
+    Message:
+      type: object
+      required: [offset, time_ms, key, value, headers]
+      properties:
+        offset: {type: integer, format: int64}
+        time_ms: {type: integer, format: int64}
+        key: {$ref: '#/components/schemas/BytesOrNull'}
+        value: {$ref: '#/components/schemas/BytesOrNull'}
+        headers: {type: array, items: {$ref: '#/components/schemas/Header'}}
+        attempt: {type: integer, format: int64, description: Only for a job that was taken.}
+    MessagePage:
+      type: object
+      required: [next, topic_id, first, end, items]
+      properties:
+        next: {type: integer, format: int64}
+        topic_id: {$ref: '#/components/schemas/Id'}
+        first: {type: integer, format: int64}
+        end: {type: integer, format: int64}
+        items: {type: array, items: {$ref: '#/components/schemas/Message'}}
+    Published:
+      type: object
+      required: [offset, count]
+      properties:
+        offset: {type: integer, format: int64}
+        count: {type: integer, format: int64}
+        sequence: {type: integer, format: int64, description: 'For a named producer, the sequence of its next batch.'}
+    Offset:
+      type: object
+      required: [offset]
+      properties:
+        offset: {type: integer, format: int64, description: The offset of the next message.}
+    NewTimer:
+      type: object
+      description: Give either `delay_ms` or `at_ms`. Without `messages`, an existing timer is moved.
+      properties:
+        delay_ms: {type: integer, format: int64}
+        at_ms: {type: integer, format: int64}
+        messages: {type: array, items: {$ref: '#/components/schemas/NewMessage'}}
+    Timer:
+      type: object
+      required: [name, path, left_ms, count, bytes, modify_time_ms]
+      properties:
+        name: {type: string}
+        path: {type: string}
+        left_ms: {type: integer, format: int64}
+        count: {type: integer, format: int64}
+        bytes: {type: integer, format: int64}
+        modify_time_ms: {type: integer, format: int64}
+        next: {type: integer, format: int64, nullable: true}
+        messages: {type: array, items: {$ref: '#/components/schemas/NewMessage'}}
+    TimerPage:
+      type: object
+      required: [next, items]
+      properties:
+        next: {type: string, nullable: true}
+        items: {type: array, items: {$ref: '#/components/schemas/Timer'}}
+    ProducerAction:
+      type: object
+      description: >-
+        `open` takes no other field. `publish` needs `epoch`, `sequence` and `messages`, and is safe to repeat.
+      required: [do]
+      properties:
+        do: {type: string, enum: [open, publish]}
+        epoch: {$ref: '#/components/schemas/Id'}
+        sequence: {type: integer, format: int64}
+        messages: {type: array, items: {$ref: '#/components/schemas/NewMessage'}}
+        checkpoint: {$ref: '#/components/schemas/BytesOrNull'}
+    Producer:
+      type: object
+      required: [name, path, epoch, sequence, checkpoint, modify_time_ms]
+      properties:
+        name: {type: string}
+        path: {type: string}
+        epoch: {$ref: '#/components/schemas/Id'}
+        sequence: {type: integer, format: int64}
+        checkpoint: {$ref: '#/components/schemas/BytesOrNull'}
+        modify_time_ms: {type: integer, format: int64}
+    ProducerPage:
+      type: object
+      required: [next, items]
+      properties:
+        next: {type: string, nullable: true}
+        items: {type: array, items: {$ref: '#/components/schemas/Producer'}}
+    Placement:
+      type: object
+      description: Where a message was published, or why it was not.
+      required: [partition]
+      properties:
+        partition: {type: integer, format: int64}
+        offset: {type: integer, format: int64}
+        error: {type: string}
+        outcome: {type: string, enum: [not done, unknown]}
+    Start:
+      description: An offset, or an end of the topic.
+      oneOf: [{type: integer, format: int64}, {type: string, enum: [first, end]}]
+    Blocked:
+      type: string
+      enum: [paused, max_open, dead_letters, group_jobs, unknown, null]
+      nullable: true
+      description: Why the queue hands out no jobs.
+    Queue:
+      type: object
+      required: [queue_id, next, held, delayed, ready, dead, acknowledged, failures, waiting_takes, copied_bytes,
+        blocked, settings]
+      properties:
+        queue_id: {$ref: '#/components/schemas/Id'}
+        next: {type: integer, format: int64}
+        held: {type: integer, format: int64}
+        delayed: {type: integer, format: int64}
+        ready: {type: integer, format: int64}
+        dead: {type: integer, format: int64}
+        acknowledged: {type: integer, format: int64}
+        failures: {type: integer, format: int64}
+        waiting_takes: {type: integer, format: int64}
+        copied_bytes: {type: integer, format: int64}
+        blocked: {$ref: '#/components/schemas/Blocked'}
+        settings: {$ref: '#/components/schemas/QueueSettings'}
+    QueueSettings:
+      type: object
+      description: >-
+        A request changes only the fields that it has. `from` or `time_ms` says where a new queue starts, and is never
+        returned.
+      properties:
+        lease_ms: {type: integer, format: int64}
+        max_attempts: {type: integer, format: int64, nullable: true}
+        backoff_ms: {type: integer, format: int64}
+        max_backoff_ms: {type: integer, format: int64}
+        max_open: {type: integer, format: int64}
+        paused: {type: boolean}
+        order_by_key: {type: boolean}
+        from: {$ref: '#/components/schemas/Start'}
+        time_ms: {type: integer, format: int64}
+    QueueAction:
+      type: object
+      description: >-
+        `seek` takes `from` or `time_ms`. The other actions take `offset` with an optional `count`, or `all`.
+      required: [do]
+      properties:
+        do: {type: string, enum: [seek, redrive, discard]}
+        from: {$ref: '#/components/schemas/Start'}
+        time_ms: {type: integer, format: int64}
+        offset: {type: integer, format: int64}
+        count: {type: integer, format: int64}
+        all: {type: boolean}
+    JobPage:
+      type: object
+      required: [next, group, items]
+      properties:
+        next: {type: integer, format: int64, nullable: true}
+        group: {type: integer, format: int64}
+        items: {type: array, items: {$ref: '#/components/schemas/Job'}}
+    Job:
+      type: object
+      required: [offset, state, attempts, token, session, left_ms, time_ms, cause, reason]
+      properties:
+        offset: {type: integer, format: int64}
+        state: {type: string, enum: [held, delayed, ready, dead, unknown]}
+        attempts: {type: integer, format: int64}
+        token: {$ref: '#/components/schemas/IdOrNull'}
+        session: {$ref: '#/components/schemas/IdOrNull'}
+        left_ms: {type: integer, format: int64}
+        time_ms: {type: integer, format: int64}
+        cause: {type: string, enum: [failed, rejected, lease, session, unknown, null], nullable: true}
+        reason: {type: string, nullable: true}
+    JobAction:
+      type: object
+      description: |
+        The fields of each action; those in brackets are optional:
+
+        - `take`: [count, wait_ms, lease_ms, queue_id]
+        - `ack`: token, offset, [count]
+        - `fail`: token, offset, [count, delay_ms, reason]
+        - `reject`: token, offset, [count, reason]
+        - `release`: token, offset, [count, delay_ms]
+        - `extend`: token, [lease_ms]
+        - `end`: token
+      required: [do]
+      properties:
+        do: {type: string, enum: [take, ack, fail, reject, release, extend, end]}
+        token: {$ref: '#/components/schemas/Id'}
+        queue_id: {$ref: '#/components/schemas/Id'}
+        offset: {type: integer, format: int64}
+        count: {type: integer, format: int64}
+        wait_ms: {type: integer, format: int64}
+        lease_ms: {type: integer, format: int64}
+        delay_ms: {type: integer, format: int64}
+        reason: {type: string}
+    JobResult:
+      type: object
+      description: >-
+        `extend` and `end` return `count`, the actions that settle jobs return `dead`, and `take` returns the other
+        fields.
+      properties:
+        count: {type: integer, format: int64}
+        dead: {type: integer, format: int64}
+        queue_id: {$ref: '#/components/schemas/Id'}
+        token: {$ref: '#/components/schemas/IdOrNull'}
+        lease_ms: {type: integer, format: int64}
+        unfinished: {type: integer, format: int64}
+        missed: {type: integer, format: int64}
+        blocked: {$ref: '#/components/schemas/Blocked'}
+        items: {type: array, items: {$ref: '#/components/schemas/Message'}}
+    Cluster:
+      type: object
+      required: [node, version, cluster_id, principal, groups_there, nodes, groups]
+      properties:
+        node: {type: integer, format: int64, description: The node that answered.}
+        version: {type: string}
+        cluster_id: {$ref: '#/components/schemas/Id'}
+        principal: {type: string, nullable: true, description: Your user name.}
+        groups_there: {type: integer, format: int64}
+        nodes: {type: array, items: {$ref: '#/components/schemas/ClusterNode'}}
+        groups: {type: array, items: {$ref: '#/components/schemas/ClusterGroup'}}
+    ClusterNode:
+      type: object
+      required: [id, service, peer, answers, version, insecure]
+      properties:
+        id: {type: integer, format: int64}
+        service: {type: string}
+        peer: {type: string}
+        answers: {type: boolean}
+        version: {type: string, nullable: true}
+        insecure: {type: boolean}
+    ClusterGroup:
+      type: object
+      required: [group, leader, term, tolerates, spare, changing, members]
+      properties:
+        group: {type: integer, format: int64}
+        leader: {type: integer, format: int64, nullable: true}
+        term: {type: integer, format: int64}
+        tolerates: {type: integer, format: int64}
+        spare:
+          type: integer
+          format: int64
+          description: How many more voters may fail. It is negative without a quorum.
+        changing: {type: boolean}
+        members: {type: array, items: {$ref: '#/components/schemas/Member'}}
+    Member:
+      type: object
+      required: [id, role, answers, health, state, succeeds]
+      properties:
+        id: {type: integer, format: int64}
+        role: {type: string}
+        answers: {type: boolean}
+        health: {type: string}
+        state: {type: string}
+        succeeds: {type: integer, format: int64, nullable: true}
+        term: {type: integer, format: int64}
+        commit_index: {type: integer, format: int64}
+        applied_index: {type: integer, format: int64}
+        lag: {type: integer, format: int64}
+        compared_index: {type: integer, format: int64}
+        digest: {$ref: '#/components/schemas/Id'}
+        disk: {type: string}
+    Verdict: {type: string, enum: [healthy, degraded, unknown, unavailable]}
+    Overview:
+      type: object
+      required: [cluster_id, health, catalog, nodes, groups, plans]
+      properties:
+        cluster_id: {$ref: '#/components/schemas/Id'}
+        health: {$ref: '#/components/schemas/Health'}
+        catalog: {$ref: '#/components/schemas/Catalog'}
+        nodes: {type: array, items: {$ref: '#/components/schemas/OverviewNode'}}
+        groups: {type: array, items: {$ref: '#/components/schemas/OverviewGroup'}}
+        plans: {type: array, items: {$ref: '#/components/schemas/Plan'}, nullable: true}
+    Health:
+      type: object
+      required: [verdict, complete, failures_tolerated, weakest_group, groups, groups_unavailable, groups_degraded,
+        groups_unknown, groups_at_zone_risk, nodes_down]
+      properties:
+        verdict: {$ref: '#/components/schemas/Verdict'}
+        complete: {type: boolean}
+        failures_tolerated: {type: integer, format: int64, nullable: true}
+        weakest_group: {type: integer, format: int64, nullable: true}
+        groups: {type: integer, format: int64}
+        groups_unavailable: {type: integer, format: int64}
+        groups_degraded: {type: integer, format: int64}
+        groups_unknown: {type: integer, format: int64}
+        groups_at_zone_risk: {type: integer, format: int64, nullable: true}
+        nodes_down: {type: integer, format: int64}
+    Catalog:
+      type: object
+      required: [state, reconciler, failures_tolerated, backup_ms]
+      properties:
+        state: {type: string, enum: [ok, no reconciler, none, denied, unknown]}
+        reconciler: {type: integer, format: int64, nullable: true}
+        failures_tolerated: {type: integer, format: int64, nullable: true}
+        backup_ms: {type: integer, format: int64, nullable: true}
+    OverviewNode:
+      type: object
+      required: [id, state, up, zone, version, service, peer, replicas, leaders, bytes, disk_full]
+      properties:
+        id: {type: integer, format: int64}
+        state: {type: string}
+        up: {type: boolean}
+        zone: {type: string, nullable: true}
+        version: {type: string, nullable: true}
+        service: {type: string, nullable: true}
+        peer: {type: string, nullable: true}
+        replicas: {type: integer, format: int64}
+        leaders: {type: integer, format: int64}
+        bytes: {type: integer, format: int64}
+        disk_full: {type: boolean, nullable: true}
+    OverviewGroup:
+      type: object
+      required: [group, health, failures_tolerated, leader, voters, observers, healthy, changing, bytes]
+      properties:
+        group: {type: integer, format: int64}
+        health: {$ref: '#/components/schemas/Verdict'}
+        failures_tolerated: {type: integer, format: int64, nullable: true}
+        leader: {type: integer, format: int64, nullable: true}
+        voters: {type: array, items: {type: integer, format: int64}}
+        observers: {type: array, items: {type: integer, format: int64}}
+        healthy: {type: array, items: {type: integer, format: int64}}
+        changing: {type: boolean}
+        bytes: {type: integer, format: int64}
+    Plan:
+      type: object
+      required: [id, kind, state, node, successor, subtree, steps_done, steps_total, created_ms, ended_ms, asked_by,
+        message]
+      properties:
+        id: {type: integer, format: int64}
+        kind: {type: string}
+        state: {type: string}
+        node: {type: integer, format: int64, nullable: true}
+        successor: {type: integer, format: int64, nullable: true}
+        subtree:
+          type: object
+          nullable: true
+          required: [path, source, target]
+          properties:
+            path: {type: string}
+            source: {type: integer, format: int64}
+            target: {type: integer, format: int64}
+        steps_done: {type: integer, format: int64}
+        steps_total: {type: integer, format: int64}
+        created_ms: {type: integer, format: int64}
+        ended_ms: {type: integer, format: int64, nullable: true}
+        asked_by: {type: string, nullable: true}
+        message: {type: string, nullable: true}
+    LeaderRequest:
+      type: object
+      properties:
+        group: {type: integer, format: int64}
+        node: {type: integer, format: int64, description: 'Without it, the group chooses a voter.'}
+        dry_run: {type: boolean}
+    MembersRequest:
+      type: object
+      required: [do, node]
+      properties:
+        do: {type: string, enum: [add, observe, promote, demote, remove, replace]}
+        group: {type: integer, format: int64}
+        node: {type: integer, format: int64}
+        by: {type: integer, format: int64, description: The node that replaces `node`.}
+        peer: {type: string, description: A new node's address for other nodes.}
+        service: {type: string, description: A new node's address for clients.}
+        force: {type: boolean}
+        dry_run: {type: boolean}
+    GroupChange:
+      type: object
+      required: [done, before, after, note]
+      properties:
+        done: {type: boolean}
+        before: {$ref: '#/components/schemas/Membership'}
+        after: {$ref: '#/components/schemas/Membership'}
+        note: {type: string, nullable: true}
+    Membership:
+      type: object
+      required: [leader, voters, observers, tolerates]
+      properties:
+        leader: {type: integer, format: int64, nullable: true}
+        voters: {type: array, items: {type: integer, format: int64}}
+        observers: {type: array, items: {type: integer, format: int64}}
+        tolerates: {type: integer, format: int64}
+    QuotaPage:
+      type: object
+      required: [next, items, left_out]
+      properties:
+        next: {type: string, nullable: true}
+        items: {type: array, items: {$ref: '#/components/schemas/Quota'}}
+        left_out: {type: array, items: {$ref: '#/components/schemas/LeftOut'}}
+    Quota:
+      type: object
+      required: [name, path, state, keys, keys_max, bytes, bytes_max, warn, group]
+      properties:
+        name: {type: string}
+        path: {type: string}
+        state: {type: string, enum: [ok, near, full]}
+        keys: {type: integer, format: int64}
+        keys_max: {type: integer, format: int64, nullable: true}
+        bytes: {type: integer, format: int64}
+        bytes_max: {type: integer, format: int64, nullable: true}
+        disk: {type: integer, format: int64}
+        disk_max: {type: integer, format: int64, nullable: true}
+        warn: {type: integer, format: int64}
+        group: {type: integer, format: int64}
+    SlowRequest:
+      type: object
+      description: >-
+        `taken_us`, `durable_us`, `agreed_us` and `took_us` count from when the node read the request. The other fields
+        that end in `_us` are the stages, which add up to `took_us`.
+      required: [name, path, operation, time_ms, node, group, requests, principal, code, took_us, taken_us, durable_us,
+        agreed_us, agreed_by, queue_us, disk_us, quorum_us, apply_us, leader_us]
+      properties:
+        name: {type: string}
+        path: {type: string}
+        operation: {type: string}
+        time_ms: {type: integer, format: int64}
+        node: {type: integer, format: int64}
+        group: {type: integer, format: int64}
+        requests: {type: integer, format: int64}
+        principal: {$ref: '#/components/schemas/Id'}
+        code: {type: integer, format: int64}
+        took_us: {type: integer, format: int64}
+        taken_us: {type: integer, format: int64}
+        durable_us: {type: integer, format: int64}
+        agreed_us: {type: integer, format: int64}
+        agreed_by: {type: integer, format: int64}
+        queue_us: {type: integer, format: int64}
+        disk_us: {type: integer, format: int64}
+        quorum_us: {type: integer, format: int64}
+        apply_us: {type: integer, format: int64}
+        leader_us: {type: integer, format: int64}
+    Usage:
+      type: object
+      required: [items, left_out]
+      properties:
+        items:
+          type: array
+          items:
+            type: object
+            required: [principal, pool, node, group, used, limit, own_limit]
+            properties:
+              principal: {type: string, nullable: true}
+              pool: {type: string}
+              node: {type: integer, format: int64, nullable: true}
+              group: {type: integer, format: int64, nullable: true}
+              used: {type: integer, format: int64, nullable: true}
+              limit: {type: integer, format: int64, nullable: true}
+              own_limit: {type: boolean}
+        left_out:
+          type: array
+          items:
+            type: object
+            required: [node, group, error, detail]
+            properties:
+              node: {type: integer, format: int64, nullable: true}
+              group: {type: integer, format: int64, nullable: true}
+              error: {type: string}
+              detail: {type: string}

@@ -1,0 +1,304 @@
+"""The OpenAPI description (dtkv/console/page/openapi.yaml) agrees with the server.
+
+If you add a route, a parameter or a field, describe it there and use it in one of the tours below.
+"""
+
+from __future__ import annotations
+
+import copy
+import re
+import urllib.parse
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+import lib
+from lib import Workspace, check, check_equal, until
+from openapi import Client, Description
+from test_console import Http
+from test_queues_http import HOUR_MS
+from test_topics_http import PORT
+
+CONSOLE = Path(lib.ROOT, "dtkv/console")
+SOURCE = (CONSOLE / "page/openapi.yaml").read_bytes()
+DOCUMENT = yaml.load(SOURCE, yaml.CSafeLoader)
+
+IF_NEW = {"If-None-Match": "*"}
+IF_EXISTS = {"If-Match": "*"}
+TEXT = {"text": "v"}
+MESSAGES = [
+    {"value": TEXT, "key": TEXT, "headers": [{"name": TEXT, "value": None}]},
+    {"value": {"base64": "/wD+"}},
+    {"value": None},
+]
+LATER = {"delay_ms": HOUR_MS, "messages": MESSAGES}
+
+
+def connect(node: lib.Node, document: Any = DOCUMENT) -> Client:
+    return Client(Description(document), Http(node))
+
+
+def as_parameter(path: str) -> str:
+    """Convert a path in a response, by the rule in the description."""
+    return urllib.parse.unquote(path.rstrip("/").replace("/", "."))
+
+
+def tour_keys(call: Client, _node: lib.Node) -> None:
+    call("createDirectory", 201, path="app.db", **IF_NEW)
+    call("createDirectory", 204, path="app.db", **IF_EXISTS)
+    call("putKey", 201, b"\xff", path="app.db.url", **IF_NEW)
+    check_equal(call("getKey", 200, path="app.db.url", **IF_EXISTS), b"\xff")
+    first = call("getKey", 200, path="app.db.url", meta=True)["index"]
+    call("putKey", 204, b"two", path="app.db.url", keep_ttl=False, **{"If-Match": call.etag})
+    call("getKey", 304, path="app.db.url", **{"If-None-Match": call.etag})
+    check_equal(call("getKey", 200, path="app.db.url"), b"two")
+    check_equal(call("getKey", 200, path="app.db.url", at=first), b"\xff")
+    call("getKey", 307, path="app.db")
+    call("getKey", 404, path="missing")
+    call("putKey", 412, b"", path="app.db.url", **IF_NEW)
+    for name, place in ("listDirectory", {"path": "app"}), ("listRoot", {}):
+        check(call(name, 200, **place, recursive=True, values=True, after="a")["items"], name)
+        check(call(name, 200, **place, names=True, limit=1)["items"], name)
+        check(call(name, 200, **place, match="url")["items"], name)
+        check(call(name, 200, **place, count=True)["count"], name)
+    call("deleteKey", 204, path="app.db", recursive=True, **IF_EXISTS, **{"If-None-Match": '"1"'})
+    check_equal(len(call("getHistory", 200, path="app.db.url", limit=9)["items"]), 3)
+
+
+def tour_documents(call: Client, node: lib.Node) -> None:
+    call("applyDocument", 200, {"db": {"port": 1}, "old": True}, path="config", **IF_NEW)
+    node.ctl("versions", "config", "--count", "9")
+    for name in DOCUMENT["components"]["schemas"]["Format"]["enum"]:
+        call("getDocument", 200, path="config.db", format=name, no_types=True, **IF_EXISTS)
+    call("getDocument", 304, path="config.db", **{"If-None-Match": call.etag})
+    text = b"db: {port: 2}\nnew: x\n"
+    how = {"path": "config", "format": "yaml", "prune": True, "allow_empty": False}
+    token = call("applyDocument", 200, text, **how, dry_run=True)["token"]
+    index = call("applyDocument", 200, text, **how, expect=token, message="m", **IF_EXISTS)["index"]
+    call("applyDocument", 400, b"a: [", **how)
+    check(call("getLog", 200, path="config", limit=5, before=index + 1)["items"], "a write is kept")
+    call("revert", 200, {"do": "undo", "index": index, "message": "m"}, path="config")
+    call("revert", 200, {"do": "revert", "index": index, "dry_run": True}, path="config")
+    for source in "{}", "{":
+        call("checkDocument", 200, {"format": "json", "text": source})
+
+
+def tour_watches(call: Client, _node: lib.Node) -> None:
+    call("putKey", 201, b"0", path="watched")
+    for name, place in ("watch", {"path": "watched"}), ("watchRoot", {}):
+        start = call.events(name, "end", **place, initial=True, depth="children", names=True)
+        call("putKey", 204, b"1", path="watched")
+        call.events(name, "change", **place, after=start, previous=True)
+        call.events(name, "change", **place, **{"Last-Event-ID": start})
+
+
+def tour_locks(call: Client, node: lib.Node) -> None:
+    node.ctl_start("lock", "app.leader", "--value", "db1", "--", "sleep", "60")
+    locks = until(lambda: call("listLocks", 200, path="app", limit=5, after="a")["items"], "a lock")
+    check(call("listAllLocks", 200, limit=5, after="a")["items"], "the lock is listed")
+    session = locks[0]["contenders"][0]["session"]
+    check(call("listSessions", 200, group=1, limit=5, after="0")["items"], "a session is listed")
+    check(call("getSession", 200, session=session, group=1)["keys"], "the session owns a key")
+    call("listDirectory", 200, path="app", recursive=True)
+
+
+def tour_topics(call: Client, _node: lib.Node) -> None:
+    topic = {"topic": "jobs.mail"}
+    call("putTopic", 201, **topic, **IF_NEW)
+    limits = {"keep_ms": HOUR_MS, "max_bytes": None, "max_messages": 100}
+    flags = {"until_consumed": False, "refuse_when_full": False}
+    call("putTopic", 204, {**limits, **flags}, **topic, **IF_EXISTS)
+    same = {**topic, "topic_id": call("getTopic", 200, **topic)["topic_id"]}
+    call("publish", 201, MESSAGES, **topic)
+    call("setPosition", 204, {"offset": 1}, **same, name="reader")
+    start: Any
+    for start in {"from": "first"}, {"last": 2}, {"time_ms": 1}, {"consumer": "reader"}:
+        check(call("readMessages", 200, **same, **start, limit=5, wait_ms=1)["items"], str(start))
+    check(call("listTopics", 200, path="jobs", limit=5, after="a")["items"], "a topic is listed")
+    check(call("listAllTopics", 200, limit=5, after="a")["items"], "a topic is listed")
+    call("trimTopic", 200, **same, before=1)
+    call("readMessages", 410, **topic, **{"from": "0"})
+    call("deletePosition", 204, **same, name="reader")
+    call("setSource", 200, {"source": "app/db"}, **topic)
+    call("getTopic", 200, **topic)
+    call("deleteSource", 200, **topic)
+    call("deleteTopic", 204, **same)
+    call("createPartitions", 201, limits, topic="events", count=2)
+    call("getPartitions", 200, topic="events", key="k")
+    call("publishByKey", 201, MESSAGES[:1], topic="events")
+
+
+def tour_publishing(call: Client, _node: lib.Node) -> None:
+    topic = {"topic": "jobs.later"}
+    named = {**topic, "name": "one"}
+    call("putTopic", 201, **topic)
+    call("publishLater", 201, LATER, **topic)
+    call("setTimer", 201, LATER, **named, **IF_NEW)
+    due_ms = call("getTimer", 200, **named, **{"from": 0})["modify_time_ms"] + HOUR_MS
+    call("setTimer", 204, {"at_ms": due_ms}, **named)
+    check(call("listTimers", 200, **topic, limit=1, after="a")["items"], "a timer is listed")
+    epoch = call("useProducer", 200, {"do": "open"}, **named)["epoch"]
+    batch = {"do": "publish", "epoch": epoch, "messages": MESSAGES, "checkpoint": TEXT}
+    for status, sequence in (201, 0), (409, 0), (409, 9):
+        call("useProducer", status, {**batch, "sequence": sequence}, **named)
+    check(call("listProducers", 200, **topic, limit=1, after="a")["items"], "a producer is listed")
+    call("listRoot", 200, recursive=True, values=True)
+    call("cancelTimer", 204, **named)
+    call("deleteProducer", 204, **named)
+
+
+def tour_queues(call: Client, _node: lib.Node) -> None:
+    queue = {"topic": "jobs.resize", "name": "workers"}
+    call("putTopic", 201, topic="jobs.resize")
+    call("publish", 201, MESSAGES * 2, topic="jobs.resize")
+    call("putQueue", 201, {"from": "first"}, **queue, **IF_NEW)
+    described = call("getQueue", 200, **queue)["queue"]
+    call("putQueue", 204, described["settings"], **queue, **IF_EXISTS)
+    take = {"count": 6, "wait_ms": 1, "lease_ms": HOUR_MS, "queue_id": described["queue_id"]}
+    token = call("work", 200, {"do": "take", **take}, **queue)["token"]
+    for action in (
+        {"do": "extend", "lease_ms": HOUR_MS},
+        {"do": "ack", "offset": 0},
+        {"do": "fail", "offset": 1, "delay_ms": HOUR_MS, "reason": "busy"},
+        {"do": "reject", "offset": 2, "count": 2},
+        {"do": "release", "offset": 4},
+    ):
+        call("work", 200, {**action, "token": token}, **queue)
+    jobs = call("listJobs", 200, **queue, state="held,delayed,dead", limit=9, **{"from": 0})
+    check_equal(len(jobs["items"]), 4)
+    call("listJobs", 200, **queue, message=2)
+    call("work", 200, {"do": "end", "token": token}, **queue)
+    call("manageQueue", 200, {"do": "redrive", "offset": 2, "count": 1}, **queue)
+    call("manageQueue", 200, {"do": "discard", "all": True}, **queue)
+    call("manageQueue", 204, {"do": "seek", "from": 6}, **queue)
+    check_equal(call("work", 200, {"do": "take"}, **queue)["token"], None)
+    call("deleteQueue", 204, **queue, queue_id=described["queue_id"])
+
+
+def tour_transactions(call: Client, _node: lib.Node) -> None:
+    call("putTopic", 201, topic="t")
+    call("publish", 201, MESSAGES, topic="t")
+    token = call("work", 200, {"do": "take", "lease_ms": HOUR_MS}, topic="t", name="q")["token"]
+    operations = [
+        {"do": "ack", "path": "t/q", "token": token, "offset": 0, "count": 1},
+        {"do": "put", "path": "txn/a", "value": TEXT, "keep_ttl": False},
+        {"do": "increment", "path": "txn/n"},
+        {"do": "increment", "path": "txn/n", "by": -(2**60)},
+        {"do": "delete", "path": "txn", "recursive": True},
+        {"do": "position", "path": "t/c", "offset": 1},
+        {"do": "publish", "path": "t", "messages": MESSAGES},
+        {"do": "publish_later", "path": "t", **LATER},
+        {"do": "timer_set", "path": "t/@timers/a", "keep_existing": True, **LATER},
+        {"do": "timer_cancel", "path": "t/@timers/a"},
+    ]
+    described = DOCUMENT["components"]["schemas"]["Operation"]["properties"]["do"]["enum"]
+    check_equal({each["do"] for each in operations}, set(described), "the actions")
+    conditions = [{"path": "txn", "exists": False}, {"path": "t", "end": 3}]
+    call("commitTransaction", 200, {"if": conditions, "then": operations})
+    call("commitTransaction", 409, {"then": operations})
+    for false in {"index": 1}, {"value": TEXT}, {"position": 2}:
+        call("commitTransaction", 412, {"if": [{"path": "t/c", **false}], "then": operations[1:]})
+
+
+def tour_cluster(call: Client, node: lib.Node) -> None:
+    node.ctl("quota", "set", "app", "--keys", "100", "--disk", "1GiB")
+    for name, place in ("listQuotas", {"path": "app"}), ("listAllQuotas", {}):
+        check(call(name, 200, **place, limit=5, after="a", near=False)["items"], name)
+    check(call("listSlowRequests", 200, limit=20)["items"], "a slow request is listed")
+    check(call("getUsage", 200)["items"], "some usage is listed")
+    call("getOverview", 200, limit=5, offset=0)
+    leader = call("getCluster", 200, group=1)["groups"][0]["leader"]
+    other = leader % 3 + 1
+    call("transferLeader", 200, {"group": 1, "node": other, "dry_run": True})
+    new = {"peer": "tcp://127.0.0.1:1", "service": "tcp://127.0.0.1:2"}
+    for change in (
+        {"do": "add", "node": 4, **new},
+        {"do": "observe", "node": 4, **new},
+        {"do": "replace", "node": other, "by": 4, **new},
+        {"do": "promote", "node": other},
+        {"do": "demote", "node": other},
+        {"do": "remove", "node": other},
+    ):
+        call("changeMembers", 200, {**change, "group": 1, "force": True, "dry_run": True})
+
+
+def test_the_node_serves_the_description(workspace: Workspace) -> None:
+    answer = Http(workspace.node(console=PORT)).get("/openapi.yaml")
+    check_equal((answer.status, answer.headers.get_content_type()), (200, "application/yaml"))
+    check(answer.body == SOURCE, "the node serves the file as it is")
+
+
+def test_the_routes_in_the_source_are_the_described_ones(_workspace: Workspace) -> None:
+    tables = "".join(path.read_text() for path in CONSOLE.glob("console_routes_*.c"))
+    routes = set(re.findall(r'\{"([A-Z]+)",\s*"([^"]+?)/?"', tables))
+    check_equal(routes ^ Description(DOCUMENT).routes(), set(), "routes on one side only")
+
+
+def test_the_parameters_in_the_source_are_described(_workspace: Workspace) -> None:
+    source = "".join(path.read_text() for path in CONSOLE.glob("*.c"))
+    read = set(re.findall(r'console_call_\w+ \([\w>.-]+,\s*"(\w+)"', source))
+    check("wait_ms" in read, "the search finds the parameters")
+    operations = Description(DOCUMENT).operations.values()
+    described = {name for each in operations for name in each["parameters"]}
+    check_equal(read - described, set(), "parameters that are not described")
+
+
+def test_everything_that_is_described_works(workspace: Workspace) -> None:
+    cluster = lib.Cluster(workspace, console=PORT, election_time="5s").start()
+    node = cluster.nodes[cluster.leader()]
+    call = connect(node)
+    for name, tour in globals().items():
+        if name.startswith("tour_"):
+            tour(call, node)
+    unused = call.description.promises() - call.used
+    check_equal(sorted(unused), [], "described, but not used with success")
+
+
+def test_a_path_parameter_has_dots_between_its_names(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    call = connect(node)
+    paths = ["etc.100%25", "etc.a b+c", "etc.a/b", "etc.nginx%2Econf", "etc.é"]
+    for path in paths:
+        call("putKey", 201, path.encode(), path=path)
+        check_equal(node.ctl("get", path).text.strip(), path)
+    call("getKey", 404, path="etc/a/b")
+    page = {"next": ""}
+    for path in paths:
+        page = call("listDirectory", 200, path="etc", limit=1, after=as_parameter(page["next"]))
+        check_equal([as_parameter(item["path"]) for item in page["items"]], [path])
+
+
+def test_a_planted_error_is_noticed(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    node.ctl("put", "a", "1")
+    item = "components schemas Item"
+    get = "paths /v1/keys/{path} get responses"
+    for place, planted, complaint in (
+        (f"{item} properties version", None, "'version' was unexpected"),
+        (f"{item} properties version type", "string", "is not of type 'string'"),
+        (f"{item} properties writer_name nullable", None, "None is not of type"),
+        (f"{item} properties kind enum", ["lock"], "is not one of"),
+        (f"{item} required", ["colour"], "'colour' is a required property"),
+        (f"{get} 200", None, "has no status 200"),
+        (f"{get} 200 content application/json", None, "has no content type"),
+        (f"{get} 200 headers Age", {"required": True}, "did not send Age"),
+    ):
+        part = document = copy.deepcopy(DOCUMENT)
+        *parents, last = place.split()
+        for parent in parents:
+            part = part[parent]
+        if planted is None:
+            del part[last]
+        else:
+            part[last] = planted
+        noticed = ""
+        try:
+            connect(node, document)("getKey", 200, path="a", meta=True)
+        except lib.Failure as failure:
+            noticed = str(failure)
+        check(complaint in noticed, f"an error at {place} gave {noticed!r}")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
