@@ -26,6 +26,8 @@ DOCUMENT = yaml.load(SOURCE, yaml.CSafeLoader)
 
 IF_NEW = {"If-None-Match": "*"}
 IF_EXISTS = {"If-Match": "*"}
+IF_CHANGED = {"If-None-Match": '"1"'}
+STALE = {"stale": True, "max_age_ms": HOUR_MS}
 TEXT = {"text": "v"}
 MESSAGES = [
     {"value": TEXT, "key": TEXT, "headers": [{"name": TEXT, "value": None}]},
@@ -62,8 +64,23 @@ def tour_keys(call: Client, _node: lib.Node) -> None:
         check(call(name, 200, **place, names=True, limit=1)["items"], name)
         check(call(name, 200, **place, match="url")["items"], name)
         check(call(name, 200, **place, count=True)["count"], name)
-    call("deleteKey", 204, path="app.db", recursive=True, **IF_EXISTS, **{"If-None-Match": '"1"'})
+    call("deleteKey", 204, path="app.db", recursive=True, **IF_EXISTS, **IF_CHANGED)
     check_equal(len(call("getHistory", 200, path="app.db.url", limit=9)["items"]), 3)
+
+
+def tour_key_actions(call: Client, _node: lib.Node) -> None:
+    call("putKey", 201, b"v", path="cache.a", ttl_ms=HOUR_MS)
+    call("getKey", 200, path="cache.a", meta=True, **STALE)
+    call("listDirectory", 200, path="cache", **STALE)
+    call("listRoot", 200, **STALE)
+    for action in (
+        {"do": "renew"},
+        {"do": "renew", "ttl_ms": 2 * HOUR_MS},
+        {"do": "set_ttl", "ttl_ms": None},
+        {"do": "copy", "to": "cache/b"},
+        {"do": "move", "to": "cache/c"},
+    ):
+        call("changeKey", 200, action, path="cache.a", **IF_EXISTS, **IF_CHANGED)
 
 
 def tour_documents(call: Client, node: lib.Node) -> None:
@@ -72,6 +89,7 @@ def tour_documents(call: Client, node: lib.Node) -> None:
     for name in DOCUMENT["components"]["schemas"]["Format"]["enum"]:
         call("getDocument", 200, path="config.db", format=name, no_types=True, **IF_EXISTS)
     call("getDocument", 304, path="config.db", **{"If-None-Match": call.etag})
+    call("getDocument", 200, path="config", **STALE)
     text = b"db: {port: 2}\nnew: x\n"
     how = {"path": "config", "format": "yaml", "prune": True, "allow_empty": False}
     token = call("applyDocument", 200, text, **how, dry_run=True)["token"]
@@ -93,14 +111,23 @@ def tour_watches(call: Client, _node: lib.Node) -> None:
         call.events(name, "change", **place, **{"Last-Event-ID": start})
 
 
-def tour_locks(call: Client, node: lib.Node) -> None:
-    node.ctl_start("lock", "app.leader", "--value", "db1", "--", "sleep", "60")
-    locks = until(lambda: call("listLocks", 200, path="app", limit=5, after="a")["items"], "a lock")
+def tour_locks(call: Client, _node: lib.Node) -> None:
+    acquire = {"do": "acquire", "lease_ms": HOUR_MS, "wait_ms": 1, "value": TEXT}
+    grant = call("useLock", 200, {**acquire, "shared": True}, path="app.leader")
+    call("useLock", 200, {**acquire, "permits": 2}, path="app.pool")
+    session = grant["session"]
+    check(call("listLocks", 200, path="app", limit=5, after="a")["items"], "the lock is listed")
     check(call("listAllLocks", 200, limit=5, after="a")["items"], "the lock is listed")
-    session = locks[0]["contenders"][0]["session"]
     check(call("listSessions", 200, group=1, limit=5, after="0")["items"], "a session is listed")
     check(call("getSession", 200, session=session, group=1)["keys"], "the session owns a key")
     call("listDirectory", 200, path="app", recursive=True)
+    holds = [{"path": "app/leader", "lock": grant["token"]}]
+    call("commitTransaction", 200, {"if": holds, "then": [{"do": "get", "path": "app"}]})
+    held = {"session": session, "token": grant["token"]}
+    call("useLock", 200, {"do": "renew", **held}, path="app.leader")
+    call("useLock", 409, acquire, path="app.leader")
+    call("useLock", 204, {"do": "release", **held}, path="app.leader")
+    call("useLock", 409, {"do": "renew", **held}, path="app.leader")
 
 
 def tour_topics(call: Client, _node: lib.Node) -> None:
@@ -185,7 +212,12 @@ def tour_transactions(call: Client, _node: lib.Node) -> None:
         {"do": "put", "path": "txn/a", "value": TEXT, "keep_ttl": False},
         {"do": "increment", "path": "txn/n"},
         {"do": "increment", "path": "txn/n", "by": -(2**60)},
-        {"do": "delete", "path": "txn", "recursive": True},
+        {"do": "put", "path": "txn/t", "value": TEXT, "ttl_ms": HOUR_MS},
+        {"do": "renew", "path": "txn/t", "ttl_ms": HOUR_MS},
+        {"do": "get", "path": "txn/a"},
+        {"do": "get", "path": "txn/missing"},
+        {"do": "list", "path": "txn", "recursive": True},
+        {"do": "delete", "path": "txn", "recursive": True, "absent_ok": True},
         {"do": "position", "path": "t/c", "offset": 1},
         {"do": "publish", "path": "t", "messages": MESSAGES},
         {"do": "publish_later", "path": "t", **LATER},
@@ -197,6 +229,9 @@ def tour_transactions(call: Client, _node: lib.Node) -> None:
     conditions = [{"path": "txn", "exists": False}, {"path": "t", "end": 3}]
     call("commitTransaction", 200, {"if": conditions, "then": operations})
     call("commitTransaction", 409, {"then": operations})
+    both = {"if": conditions, "then": operations, "else": operations}
+    check_equal(call("commitTransaction", 409, both)["branch"], "else")
+    call("commitTransaction", 200, {**both, "else": operations[1:2]})
     for false in {"index": 1}, {"value": TEXT}, {"position": 2}:
         call("commitTransaction", 412, {"if": [{"path": "t/c", **false}], "then": operations[1:]})
 
@@ -208,6 +243,7 @@ def tour_cluster(call: Client, node: lib.Node) -> None:
     check(call("listSlowRequests", 200, limit=20)["items"], "a slow request is listed")
     check(call("getUsage", 200)["items"], "some usage is listed")
     call("getOverview", 200, limit=5, offset=0)
+    until(lambda: any(each["latency"] for each in call("getFigures", 200)["nodes"]), "figures")
     leader = call("getCluster", 200, group=1)["groups"][0]["leader"]
     other = leader % 3 + 1
     call("transferLeader", 200, {"group": 1, "node": other, "dry_run": True})

@@ -51,12 +51,16 @@ paths:
           in: query
           description: Return an item. This also works for a directory.
           schema: {type: boolean}
+        - {$ref: '#/components/parameters/stale'}
+        - {$ref: '#/components/parameters/max_age_ms'}
         - {$ref: '#/components/parameters/IfMatch'}
         - {$ref: '#/components/parameters/IfNoneMatch'}
       responses:
         '200':
           description: The raw value, or an item if you asked for `meta`.
-          headers: {ETag: {$ref: '#/components/headers/ETag'}}
+          headers:
+            ETag: {$ref: '#/components/headers/ETag'}
+            Dongting-Index: {$ref: '#/components/headers/Index'}
           content:
             application/octet-stream: {schema: {type: string, format: binary}}
             text/plain: {schema: {type: string}}
@@ -72,6 +76,10 @@ paths:
       summary: Write a key, and create its missing parent directories
       parameters:
         - {name: keep_ttl, in: query, description: Do not change when a temporary key expires., schema: {type: boolean}}
+        - name: ttl_ms
+          in: query
+          description: Make the key temporary, with this time to live.
+          schema: {type: integer, format: int64, minimum: 1}
         - {$ref: '#/components/parameters/IfMatch'}
         - {$ref: '#/components/parameters/IfNoneMatch'}
       requestBody: {required: true, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
@@ -90,6 +98,17 @@ paths:
       responses:
         '204': {$ref: '#/components/responses/Done'}
         default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: changeKey
+      tags: [keys]
+      summary: Move or copy a key or a directory, or change its time to live
+      parameters:
+        - {$ref: '#/components/parameters/IfMatch'}
+        - {$ref: '#/components/parameters/IfNoneMatch'}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/KeyAction'}}}}
+      responses:
+        '200': {description: Done., content: {application/json: {schema: {$ref: '#/components/schemas/KeyResult'}}}}
+        default: {$ref: '#/components/responses/Error'}
 
   /v1/keys/{path}/:
     parameters: [{$ref: '#/components/parameters/path'}]
@@ -105,6 +124,8 @@ paths:
         - {$ref: '#/components/parameters/recursive'}
         - {$ref: '#/components/parameters/match'}
         - {$ref: '#/components/parameters/count'}
+        - {$ref: '#/components/parameters/stale'}
+        - {$ref: '#/components/parameters/max_age_ms'}
       responses:
         '200': {$ref: '#/components/responses/Listing'}
         default: {$ref: '#/components/responses/Error'}
@@ -133,6 +154,8 @@ paths:
         - {$ref: '#/components/parameters/recursive'}
         - {$ref: '#/components/parameters/match'}
         - {$ref: '#/components/parameters/count'}
+        - {$ref: '#/components/parameters/stale'}
+        - {$ref: '#/components/parameters/max_age_ms'}
       responses:
         '200': {$ref: '#/components/responses/Listing'}
         default: {$ref: '#/components/responses/Error'}
@@ -189,11 +212,11 @@ paths:
       operationId: commitTransaction
       tags: [keys]
       summary: Apply several operations together or not at all
-      description: All paths must be in one group. If a condition is false, the status is 412.
+      description: All paths must be in one group. If a condition is false and there is no `else`, the status is 412.
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Transaction'}}}}
       responses:
         '200':
-          description: All operations were applied.
+          description: All operations of one branch were applied.
           content: {application/json: {schema: {$ref: '#/components/schemas/Committed'}}}
         default: {$ref: '#/components/responses/Error'}
 
@@ -206,6 +229,8 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/format'}
         - {$ref: '#/components/parameters/no_types'}
+        - {$ref: '#/components/parameters/stale'}
+        - {$ref: '#/components/parameters/max_age_ms'}
         - {$ref: '#/components/parameters/IfMatch'}
         - {$ref: '#/components/parameters/IfNoneMatch'}
       responses:
@@ -305,6 +330,17 @@ paths:
         - {$ref: '#/components/parameters/after'}
       responses:
         '200': {$ref: '#/components/responses/Locks'}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: useLock
+      tags: [locks]
+      summary: Acquire, renew or release a lock
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/LockAction'}}}}
+      responses:
+        '200':
+          description: You hold the lock.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Grant'}}}
+        '204': {description: The lock was released.}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/locks/:
@@ -790,6 +826,18 @@ paths:
           content: {application/json: {schema: {$ref: '#/components/schemas/Overview'}}}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/cluster/figures:
+    get:
+      operationId: getFigures
+      tags: [cluster]
+      summary: Read the request counters and the memory use of every node
+      description: This needs the permission `operate`, and can take several seconds.
+      responses:
+        '200':
+          description: The figures of the nodes that answered in time.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Figures'}}}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/cluster/leader:
     post:
       operationId: transferLeader
@@ -883,6 +931,10 @@ components:
       description: The version, in quotes, for `If-Match` and `If-None-Match`.
       required: true
       schema: {type: string}
+    Index:
+      description: The log index of the state that was read. A 404 of the same request has this header too.
+      required: true
+      schema: {type: integer, format: int64}
 
   parameters:
     path:
@@ -980,6 +1032,16 @@ components:
       in: query
       description: Add each item as it was before the change.
       schema: {type: boolean}
+    stale:
+      name: stale
+      in: query
+      description: Read from this node without a quorum. The data may be old.
+      schema: {type: boolean}
+    max_age_ms:
+      name: max_age_ms
+      in: query
+      description: Like `stale`, but fail with 503 if the data may be older than this.
+      schema: {type: integer, format: int64, minimum: 1}
     format:
       name: format
       in: query
@@ -1005,6 +1067,7 @@ components:
     NotModified: {description: The ETag matches `If-None-Match`.}
     Listing:
       description: A page may be short or empty without being the last one.
+      headers: {Dongting-Index: {$ref: '#/components/headers/Index'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/Listing'}}}
     Events:
       description: >-
@@ -1080,6 +1143,7 @@ components:
         end: {type: integer, format: int64}
         missed: {type: integer, format: int64, description: 'For `TRIMMED`, the number of deleted messages.'}
         items: {type: array, items: {$ref: '#/components/schemas/Placement'}}
+        branch: {type: string, enum: [then, else]}
         path: {type: string, description: The key of a document that caused the error.}
         line: {type: integer, format: int64, nullable: true, description: The line of a document that caused the error.}
         cause: {type: string}
@@ -1144,7 +1208,8 @@ components:
       required: [then]
       properties:
         if: {type: array, items: {$ref: '#/components/schemas/Condition'}}
-        then: {type: array, items: {$ref: '#/components/schemas/Operation'}}
+        then: {type: array, minItems: 1, items: {$ref: '#/components/schemas/Operation'}}
+        else: {type: array, minItems: 1, items: {$ref: '#/components/schemas/Operation'}}
     Condition:
       type: object
       description: A path, as in a URL, and one other field.
@@ -1156,13 +1221,17 @@ components:
         value: {$ref: '#/components/schemas/Bytes'}
         end: {type: integer, format: int64, description: The topic's next message gets this offset.}
         position: {type: integer, format: int64, description: The consumer is at this offset.}
+        lock: {type: integer, format: int64, description: This fencing token holds the lock.}
     Operation:
       type: object
       description: |
         The fields of each action, besides `path`; those in brackets are optional:
 
-        - `put`: value, [keep_ttl]
-        - `delete`: [recursive]
+        - `get`: none
+        - `list`: [recursive]
+        - `put`: value, [ttl_ms or keep_ttl]
+        - `renew`: ttl_ms
+        - `delete`: [recursive, absent_ok]
         - `increment`: [by]
         - `ack`: token, offset, [count]
         - `position`: offset, [topic_id]
@@ -1174,9 +1243,11 @@ components:
       properties:
         do:
           type: string
-          enum: [put, delete, increment, ack, position, publish, publish_later, timer_set, timer_cancel]
+          enum: [get, list, put, renew, delete, increment, ack, position, publish, publish_later, timer_set,
+            timer_cancel]
         path: {type: string, description: 'As in a URL, without a slash at the end.'}
         value: {$ref: '#/components/schemas/Bytes'}
+        ttl_ms: {type: integer, format: int64, minimum: 1}
         keep_ttl: {type: boolean}
         recursive: {type: boolean}
         by: {type: integer, format: int64}
@@ -1188,12 +1259,14 @@ components:
         delay_ms: {type: integer, format: int64}
         at_ms: {type: integer, format: int64}
         keep_existing: {type: boolean}
+        absent_ok: {type: boolean}
     Committed:
       type: object
       required: [index, results]
       properties:
         index: {type: integer, format: int64, description: The new ETag of the keys that were written.}
         results: {type: array, items: {$ref: '#/components/schemas/OperationResult'}}
+        succeeded: {type: boolean, description: 'Only with `else`: whether the conditions were true.'}
     OperationResult:
       type: object
       properties:
@@ -1202,6 +1275,11 @@ components:
         offset: {type: integer, format: int64}
         name: {type: string}
         existed: {type: boolean}
+        item:
+          description: Null if the key does not exist.
+          oneOf: [{$ref: '#/components/schemas/Item'}, {type: object, nullable: true, enum: [null]}]
+        next: {type: string, nullable: true}
+        items: {type: array, items: {$ref: '#/components/schemas/Item'}}
     LockPage:
       type: object
       required: [next, items]
@@ -1245,6 +1323,38 @@ components:
         left_ms: {type: integer, format: int64}
         owned: {type: integer, format: int64}
         keys: {type: array, items: {$ref: '#/components/schemas/Item'}}
+    KeyAction:
+      type: object
+      description: >-
+        `move` and `copy` need `to`, and never overwrite. `renew` restarts the time to live, or sets another one.
+        `set_ttl` needs `ttl_ms`; null makes the key permanent.
+      required: [do]
+      properties:
+        do: {type: string, enum: [move, copy, renew, set_ttl]}
+        to: {type: string, description: 'A path, as in a URL.'}
+        ttl_ms: {type: integer, format: int64, nullable: true}
+    KeyResult: {type: object, required: [index], properties: {index: {type: integer, format: int64}}}
+    LockAction:
+      type: object
+      description: >-
+        `renew` and `release` need `session` and `token`. The other fields are for `acquire`, which needs `lease_ms`.
+      required: [do]
+      properties:
+        do: {type: string, enum: [acquire, renew, release]}
+        lease_ms: {type: integer, format: int64}
+        wait_ms: {type: integer, format: int64}
+        shared: {type: boolean}
+        permits: {type: integer, format: int64, description: Makes the lock a semaphore with this many holders.}
+        value: {$ref: '#/components/schemas/Bytes'}
+        session: {$ref: '#/components/schemas/Id'}
+        token: {type: integer, format: int64}
+    Grant:
+      type: object
+      required: [token, session, lease_ms]
+      properties:
+        token: {type: integer, format: int64, description: The fencing token.}
+        session: {$ref: '#/components/schemas/Id'}
+        lease_ms: {type: integer, format: int64}
     Format: {type: string, enum: [json, yaml, toml, env, properties, ini, consul, etcd]}
     LogAction:
       type: object
@@ -1696,6 +1806,39 @@ components:
         ended_ms: {type: integer, format: int64, nullable: true}
         asked_by: {type: string, nullable: true}
         message: {type: string, nullable: true}
+    Figures:
+      type: object
+      required: [nodes, left_out, keys]
+      properties:
+        nodes: {type: array, items: {$ref: '#/components/schemas/NodeFigures'}}
+        left_out:
+          type: array
+          description: The ids of the nodes that did not answer in time.
+          items: {type: integer, format: int64}
+        keys:
+          type: integer
+          format: int64
+          nullable: true
+          description: The keys and directories of all groups. Null if a group did not answer, or beyond 100 groups.
+    NodeFigures:
+      type: object
+      description: The counters start at 0 when the node starts.
+      required: [id, time_ms, started_ms, memory_bytes, requests, latency]
+      properties:
+        id: {type: integer, format: int64}
+        time_ms: {type: integer, format: int64, description: When the figures were taken.}
+        started_ms: {type: integer, format: int64, description: When the node started.}
+        memory_bytes: {type: integer, format: int64, description: The resident memory.}
+        requests: {type: integer, format: int64}
+        latency:
+          type: array
+          description: How many requests took at most each time. The times ascend.
+          items:
+            type: object
+            required: [up_to_us, requests]
+            properties:
+              up_to_us: {type: integer, format: int64}
+              requests: {type: integer, format: int64}
     LeaderRequest:
       type: object
       properties:
