@@ -2,11 +2,11 @@
 //     node browser.js CHROMIUM ADDRESS...
 // the address of each node's page. A line `kill` asks it to kill node 1, whose answer is a line, too.
 
-/* global document -- in functions that run in the page */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { launch } from './chromium.js';
+import { awaitValue, saveValue, typeValue } from './editing.js';
 
 const [program, ...addresses] = process.argv.slice(2);
 
@@ -17,12 +17,7 @@ page.on('pageerror', (error) => errors.push(error.message));
 page.on('dialog', (dialog) => errors.push(`a dialog: ${dialog.message()}`));
 
 const open = (hash, node = 1) => page.goto(`${addresses[node - 1]}#/${hash}`);
-/** Wait until the key that is open has this value. */
-const reads = (text) =>
-  page.waitForFunction(
-    (wanted) => document.querySelector('.value textarea')?.value === wanted,
-    text,
-  );
+const reads = (text) => awaitValue(page, text);
 const see = (text) => page.getByText(text).first().waitFor();
 
 async function aKeyIsMadeAndEdited() {
@@ -31,9 +26,10 @@ async function aKeyIsMadeAndEdited() {
   await page.getByRole('textbox', { name: 'Name' }).fill('app/db/url');
   await page.getByRole('dialog').getByLabel('Value').fill('postgres://one');
   await page.getByRole('button', { name: 'Create' }).click();
-  const value = page.getByRole('textbox', { name: 'Value' });
-  await value.fill('postgres://two');
-  await value.press('Control+s');
+  await typeValue(page, 'postgres://two');
+  await page.keyboard.press('Control+s');
+  await page.locator('dialog ins mark', { hasText: 'two' }).waitFor();
+  await page.keyboard.press('Enter');
   await see('Saved.');
   await page.getByRole('button', { name: 'Undo' }).click();
   await reads('postgres://one');
@@ -44,8 +40,7 @@ async function aKeyIsMadeAndEdited() {
 }
 
 async function whoWasSlowerIsTold() {
-  const value = page.getByRole('textbox', { name: 'Value' });
-  await value.fill('mine');
+  await typeValue(page, 'mine');
   const answer = await fetch(`${addresses[1]}v1/keys/app/db/url`, {
     method: 'PUT',
     body: 'theirs',
@@ -61,10 +56,7 @@ async function whoWasSlowerIsTold() {
 async function textStaysText() {
   await open('keys/odd/');
   await page.getByRole('link', { name: '<img src=x onerror=alert(1)>' }).click();
-  assert.equal(
-    await page.getByRole('textbox', { name: 'Value' }).inputValue(),
-    '<script>alert(2)</script>',
-  );
+  await reads('<script>alert(2)</script>');
   assert.equal(await page.locator('main img').count(), 0);
 }
 
@@ -82,7 +74,7 @@ async function pathsAreShownAsDtctlTakesThem() {
 async function largeDirectoriesAreQuick() {
   await open('keys/many/');
   await see(/^100\s000$/);
-  const list = page.getByRole('group', { name: 'Directory contents' });
+  const list = page.getByRole('group', { name: 'Keys' });
   await list.getByRole('link', { name: 'key-000000' }).focus();
   await page.keyboard.press('End');
   await page.keyboard.press('ArrowDown');
@@ -118,9 +110,8 @@ async function aLeaderThatDiesIsSeen(line) {
   await see(/Node [23] is the leader\./);
   await page.locator('.lamp.bad').waitFor();
   await open('keys/app/db/url', 2);
-  await page.getByRole('textbox', { name: 'Value' }).fill('still writes');
-  await page.getByRole('button', { name: 'Save' }).click();
-  await see('Saved.');
+  await typeValue(page, 'still writes');
+  await saveValue(page);
   await open('cluster', 2);
   await page.getByRole('button', { name: 'Change node 1 in group 1' }).click();
   await page.getByRole('button', { name: 'Remove from group' }).click();

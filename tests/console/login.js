@@ -4,6 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { launch } from './chromium.js';
+import { awaitValue } from './editing.js';
 
 const [program, address, keyFile] = process.argv.slice(2);
 const { browser, context } = await launch(program);
@@ -19,10 +20,7 @@ async function logIn(hash) {
 
 await (await logIn('keys/')).getByRole('searchbox').waitFor();
 await (await logIn('keys/app/')).getByRole('link', { name: /^db/ }).waitFor();
-assert.equal(
-  await (await logIn('keys/app/db')).getByRole('textbox', { name: 'Value' }).inputValue(),
-  'db1',
-);
+await awaitValue(await logIn('keys/app/db'), 'db1');
 await (await logIn('watch/app')).getByText('Waiting for changes.').waitFor();
 
 const panel = (await logIn('keys/other')).locator('section.value');

@@ -1,372 +1,241 @@
-// One key: read, edited with compare-and-set, its history with what changed, undone.
+// The panel of a key: its value, edited with compare-and-set. An edit is kept until it is saved or discarded.
 
-import { Refusal, ask, get } from './api.js';
-import { ask as dialog, download, h, stored, tell } from './dom.js';
-import { diff } from './diff.js';
-import {
-  bytes,
-  count,
-  moment,
-  name,
-  quoted,
-  shown,
-  size,
-  span,
-  topicOf,
-  unescaped,
-} from './format.js';
+import { moveOrCopy, setTtl } from './actions.js';
+import { ask, get, isOutage } from './api.js';
+import { badge, blank, download, h, stored, tell } from './dom.js';
+import { createEditor } from './editor.js';
+import { compare, form, reason } from './form.js';
+import { bytes, count, shown, size, topicOf, unescaped } from './format.js';
+import { showHistory } from './history.js';
+import { drafts } from './kept.js';
+import { expireListings } from './listing.js';
+import { button, facts, fill, follow, heading, staleNotice } from './panel.js';
 
-const WHOLE_MAX = 256 * 1024; // bytes that are shown at once
+const WHOLE_MAX = 256 * 1024; // bytes that can be edited
 
-/** @param {string} before @param {string} after */
-export const changes = (before, after) =>
-  h(
-    'pre.diff',
-    { tabIndex: 0, 'aria-label': 'What changed' },
-    diff(before, after).map(({ kind, line }) =>
-      h(kind === '+' ? 'ins' : kind === '-' ? 'del' : 'span', {}, `${kind} ${line}\n`),
-    ),
-  );
+/** What stands in place of a value that cannot be edited. @param {any} node */
+function description(node) {
+  const { text } = node.value;
+  const topic = topicOf(node);
+  if (!topic) {
+    return text === undefined
+      ? blank(`${size(node.bytes)} of binary data.`)
+      : blank(`${size(node.bytes)} of text, which is too large to edit here.`);
+  }
+  if (node.kind !== 'consumer') {
+    const link = h('a', { href: `#/topics/${topic}` }, stored(shown(topic)));
+    return h('p', {}, `This ${node.kind} belongs to the topic `, link, '.');
+  }
+  return text === 'queue'
+    ? h(
+        'p',
+        {},
+        'This consumer is a ',
+        h('a', { href: `#/topics/${node.path}?queue` }, 'work queue'),
+        '.',
+      )
+    : h('p', {}, `This consumer reads offset ${count(text)} next.`);
+}
 
-/** Textareas make all line ends \n: give a text back those it had. @param {string} text @param {string} old */
-export const lineEnds = (text, old) =>
-  /\r\n/.test(old) && !/[^\r]\n|^\n/.test(old) ? text.replace(/\r?\n/g, '\r\n') : text;
+/**
+ * Write a value, and return its index.
+ * @param {string} path
+ * @param {any} body
+ * @param {{ index: number, kind: string } | null} over what must be there
+ */
+async function write(path, body, over) {
+  const answer = await ask('PUT', `keys/${path}${over?.kind === 'temporary' ? '?keep_ttl' : ''}`, {
+    body,
+    headers: over ? { 'If-Match': `"${over.index}"` } : { 'If-None-Match': '*' },
+  });
+  expireListings();
+  return Number((answer.headers.get('ETag') ?? '').replaceAll('"', ''));
+}
+
+/** @param {unknown} error */
+const complain = (error) => tell(reason(error));
 
 /**
  * @param {HTMLElement} panel
  * @param {string} path
  * @param {AbortSignal} signal
+ * @param {() => void} onDraft called when an unsaved edit may have begun or ended
  */
-export async function showValue(panel, path, signal) {
+export async function showValue(panel, path, signal, onDraft) {
   /** @type {any} */
   let node = null;
-  let edited = false;
+  /** @type {any} */
+  let error = null;
+  /** @type {Awaited<ReturnType<typeof createEditor>> | null} */
+  let editor = null;
+  const fileName = unescaped(path.split('/').pop() ?? '');
+  const [head, notes, body, tools, list] = [
+    h('div'),
+    h('div', { role: 'alert' }),
+    h('div.content'),
+    h('div.tools'),
+    h('dl'),
+  ];
+  const file = h('input', {
+    type: 'file',
+    hidden: true,
+    async onchange() {
+      const data = await file.files[0]?.arrayBuffer();
+      file.value = '';
+      if (data) replace(data, node).catch(complain);
+    },
+  });
 
-  const write = async (/** @type {any} */ body, /** @type {number | null} */ index) => {
-    const temporary = node?.kind === 'temporary' ? '?keep_ttl' : '';
-    const answer = await ask('PUT', `keys/${path}${temporary}`, {
-      body,
-      headers: index === null ? { 'If-None-Match': '*' } : { 'If-Match': `"${index}"` },
+  const refresh = follow(path, signal, async (reading) => {
+    ({ node, error } = reading);
+    if (node && node.value === undefined) return location.replace(`#/keys/${path}/`);
+    if (node && drafts.get(path)?.text === node.value.text) drafts.drop(path);
+    await drawValue();
+    drawRest();
+  });
+
+  /** @param {string} text */
+  function edited(text) {
+    const draft = drafts.get(path);
+    if (text === node?.value.text) drafts.drop(path);
+    else drafts.set(path, { text, index: draft?.index ?? node?.index ?? 0 });
+    if (Boolean(draft) !== Boolean(drafts.get(path))) drawRest();
+  }
+
+  async function discard() {
+    drafts.drop(path);
+    await drawValue();
+    drawRest();
+  }
+
+  /** Say what was done, with a way back. @param {string} said @param {any} old @param {number | null} index of what is there now */
+  function undoable(said, old, index) {
+    const over = index === null ? null : { ...old, index };
+    const undo = () => write(path, bytes(old.value), over).then(refresh, complain);
+    // A temporary key that is written anew would be permanent.
+    tell(said, old && (over || old.kind === 'value') && button('Undo', undo));
+  }
+
+  /** @param {any} value @param {any} old */
+  async function replace(value, old) {
+    const index = await write(path, value, old);
+    if (drafts.get(path)?.text === value) drafts.drop(path);
+    await refresh();
+    undoable('Saved.', old, index);
+  }
+
+  function review() {
+    const draft = drafts.get(path);
+    if (!draft || document.querySelector('dialog')) return;
+    const old = node;
+    if (old?.index !== draft.index) return conflict(draft.text, old);
+    form('Save these changes?', [compare(old.value, draft)], 'Save', () => save(draft.text, old), {
+      cancel: 'Keep editing',
     });
-    return Number((answer.headers.get('ETag') ?? '').replaceAll('"', ''));
-  };
+  }
 
-  /** Say what was done, with a way back. @param {string} said @param {any} old @param {number | null} index of what stands there */
-  const undoable = (said, old, index) =>
-    tell(
-      said,
-      old &&
-        h(
-          'button',
-          {
-            type: 'button',
-            async onclick() {
-              try {
-                await write(bytes(old), index);
-                if (index === null) location.hash = `#/keys/${path}`;
-                await load();
-              } catch (error) {
-                tell(
-                  error instanceof Refusal && error.status === 412
-                    ? 'Another client has changed this key in the meantime. Check its current value first.'
-                    : /** @type {Error} */ (error).message,
-                );
-              }
-            },
-          },
-          'Undo',
-        ),
+  /** @param {string} text @param {any} old */
+  const save = (text, old) =>
+    replace(text, old).catch(async (refusal) => {
+      if (refusal.status !== 412) throw refusal;
+      const theirs = await get(`keys/${path}?meta`).catch((failure) => {
+        if (failure.status !== 404) throw failure;
+        return null;
+      });
+      conflict(text, theirs);
+    });
+
+  /** Another client was quicker. @param {string} text @param {any} theirs */
+  function conflict(text, theirs) {
+    const give = button('Discard my changes', () => {
+      box.close();
+      discard().then(refresh);
+    });
+    const box = form(
+      'Another client changed this key while you were editing',
+      [
+        h('p', {}, theirs ? 'Your value would change theirs like this:' : 'The key was removed.'),
+        compare(theirs?.value, { text }),
+      ],
+      'Overwrite with my value',
+      () => save(text, theirs),
+      { cancel: 'Keep editing', isDanger: true, others: [give] },
     );
-
-  async function load() {
-    edited = false;
-    try {
-      node = await get(`keys/${path}?meta`, signal);
-    } catch (error) {
-      if (signal.aborted) return;
-      node = null;
-      const gone = error instanceof Refusal && error.status === 404;
-      panel.replaceChildren(
-        h(
-          'p.empty',
-          { role: 'alert' },
-          gone ? 'This key does not exist.' : /** @type {Error} */ (error).message,
-        ),
-        ...(gone ? [h('button', { type: 'button', onclick: past }, 'Show history')] : []),
-      );
-      return;
-    }
-    if (node.value === undefined) {
-      location.replace(`#/keys/${path}/`);
-    } // a directory
-    else draw();
-  }
-
-  /** @param {Uint8Array<ArrayBuffer> | string} body */
-  async function save(body) {
-    const old = node.value;
-    try {
-      const index = await write(body, node.index);
-      await load();
-      undoable('Saved.', old, index);
-    } catch (error) {
-      if (error instanceof Refusal && error.status === 412 && typeof body === 'string') {
-        await conflict(body);
-      } else tell(/** @type {Error} */ (error).message);
-    }
-  }
-
-  /** Somebody else was quicker. @param {string} mine */
-  async function conflict(mine) {
-    const theirs = await get(`keys/${path}?meta`).catch(() => null);
-    dialog('Another client changed this key while you were editing', (close) => [
-      theirs
-        ? changes(theirs.value.text ?? '(binary data)', mine)
-        : h('p', {}, 'The key was removed.'),
-      h(
-        'div.buttons',
-        {},
-        theirs &&
-          h(
-            'button',
-            {
-              type: 'button',
-              onclick() {
-                close();
-                load();
-              },
-            },
-            'Discard my changes',
-          ),
-        h(
-          'button.main',
-          {
-            type: 'button',
-            async onclick() {
-              close();
-              node = theirs ?? { ...node, kind: 'value' };
-              if (theirs) return save(mine);
-              return write(mine, null).then(load, (problem) => tell(problem.message));
-            },
-          },
-          'Overwrite with my value',
-        ),
-        h('button', { type: 'button', autofocus: true, onclick: close }, 'Keep editing'),
-      ),
-    ]);
-  }
-
-  async function past() {
-    const history = await get(`history/${path}?limit=100`).catch((error) => tell(error.message));
-    if (!history) return;
-    const shownPast = h('div');
-    /** @param {number} place */
-    const pick = (place) => {
-      const version = history.items[place];
-      const before = history.items
-        .slice(place + 1)
-        .find((/** @type {any} */ item) => !item.removed);
-      const text = version.removed ? '' : version.value.text;
-      shownPast.replaceChildren(
-        text === undefined
-          ? h('p', {}, `${size(version.bytes)} of binary data.`)
-          : changes(before?.value.text ?? '', text),
-        ...(version.removed ||
-        [version, node].some(topicOf) ||
-        (node && version.index === node.index)
-          ? []
-          : [
-              h(
-                'button',
-                {
-                  type: 'button',
-                  async onclick() {
-                    dialogOf.close();
-                    if (node) return save(version.value.text ?? bytes(version.value));
-                    return write(bytes(version.value), null).then(load, (problem) =>
-                      tell(problem.message),
-                    );
-                  },
-                },
-                'Restore this version',
-              ),
-            ]),
-      );
-    };
-    const dialogOf = dialog('History', (close) => [
-      history.items.length === 0 && h('p', {}, 'This node has no history for this key.'),
-      h(
-        'ol.versions',
-        {},
-        history.items.map((/** @type {any} */ item, /** @type {number} */ place) =>
-          h(
-            'li',
-            {},
-            h(
-              'button.quiet',
-              { type: 'button', onclick: () => pick(place) },
-              item.removed
-                ? `Removed at index ${count(item.index)}`
-                : `${moment(item.modify_time_ms)}, version ${item.version}, ${size(item.bytes)}`,
-            ),
-          ),
-        ),
-      ),
-      !history.complete &&
-        history.items.length > 0 &&
-        h('p.dim', {}, 'Older versions are no longer in the history.'),
-      shownPast,
-      h(
-        'div.buttons',
-        {},
-        h('button', { type: 'button', autofocus: true, onclick: close }, 'Close'),
-      ),
-    ]);
-    if (history.items.length > 0) pick(0);
   }
 
   async function remove() {
-    const old = node.value;
-    try {
-      await ask('DELETE', `keys/${path}`, { headers: { 'If-Match': `"${node.index}"` } });
-      await load();
-      undoable('Removed.', node ? null : old, null);
-    } catch (error) {
-      tell(
-        error instanceof Refusal && error.status === 412
-          ? 'Another client has changed this key in the meantime. Check its current value first.'
-          : /** @type {Error} */ (error).message,
-      );
-    }
+    const old = node;
+    await ask('DELETE', `keys/${path}`, { headers: { 'If-Match': `"${old.index}"` } });
+    expireListings();
+    await refresh();
+    undoable('Removed.', old, null);
   }
 
-  function draw() {
-    const text = node.value?.text;
-    const whole = node.bytes <= WHOLE_MAX;
-    const topic = topicOf(node);
-    const editable = !topic;
-    const area =
-      editable &&
-      text !== undefined &&
-      whole &&
-      h('textarea', {
-        value: text,
-        spellcheck: false,
-        wrap: 'off',
-        'aria-label': 'Value',
-        rows: Math.min(30, Math.max(4, text.split('\n').length + 1)),
+  /** The unsaved edit, unless the user may not read the key. */
+  const shownDraft = () =>
+    !error || error.status === 404 || isOutage(error) ? drafts.get(path) : null;
+
+  async function drawValue() {
+    const isEditable = node && !topicOf(node) && node.bytes <= WHOLE_MAX;
+    const text = shownDraft()?.text ?? (isEditable ? node.value.text : undefined);
+    if (text === undefined) {
+      editor = null;
+      fill(body, node && description(node));
+    } else if (!editor) {
+      editor = await createEditor({
+        name: fileName,
+        text,
+        label: 'Value',
+        onChange: edited,
+        onSave: review,
       });
-    const button = h(
-      'button.main',
-      { type: 'button', disabled: true, onclick: () => save(lineEnds(area.value, text)) },
-      'Save',
-    );
-    if (area) {
-      area.addEventListener('input', () => {
-        edited = area.value !== text.replace(/\r\n?/g, '\n');
-        button.disabled = !edited;
-      });
-      area.addEventListener('keydown', (/** @type {KeyboardEvent} */ event) => {
-        if ((event.ctrlKey || event.metaKey) && (event.key === 's' || event.key === 'Enter')) {
-          event.preventDefault();
-          if (edited) button.click();
-        }
-      });
-    }
-    const file = h('input', {
-      type: 'file',
-      hidden: true,
-      onchange: () =>
-        file.files[0]
-          ?.arrayBuffer()
-          .then((/** @type {ArrayBuffer} */ data) => save(new Uint8Array(data))),
-    });
-    const last = path.split('/').pop() ?? '';
-    panel.replaceChildren(
-      h('a.back', { href: `#/keys/${path.replace(/[^/]+$/, '')}` }, 'Back to the directory'),
-      h('h1', {}, stored(name(last))),
-      h('p.error', { role: 'alert', hidden: true }),
-      area ||
-        (topic &&
-          node.kind !== 'consumer' &&
-          h(
-            'p',
-            {},
-            `This ${node.kind} belongs to the topic `,
-            h('a', { href: `#/topics/${topic}` }, stored(shown(topic))),
-            '.',
-          )) ||
-        (!editable &&
-          text === 'queue' &&
-          h(
-            'p',
-            {},
-            'This consumer is a ',
-            h('a', { href: `#/topics/${node.path}?queue` }, 'work queue'),
-            '.',
-          )) ||
-        (!editable && h('p', {}, `This consumer reads offset ${count(text)} next.`)) ||
+      body.replaceChildren(editor.element);
+    } else if (editor.text() !== text) editor.setText(text);
+  }
+
+  function drawRest() {
+    const draft = shownDraft();
+    const isGone = error?.status === 404;
+    const isOwn = node && !topicOf(node);
+    const restore = (/** @type {any} */ value) => replace(bytes(value), node).catch(complain);
+    fill(head, (node || isGone || draft) && heading(path, draft && badge('Unsaved', 'warn')));
+    fill(
+      notes,
+      (node || isGone) && staleNotice(node ?? error),
+      error && h('p.empty', {}, isGone ? 'This key does not exist.' : error.message),
+      draft &&
+        node &&
+        draft.index !== node.index &&
         h(
-          'p.empty',
+          'p.notice',
           {},
-          text === undefined
-            ? `${size(node.bytes)} of binary data.`
-            : `${size(node.bytes)} of text, which is too large to edit here.`,
+          'Another client has changed this key. When you save, you can compare both values.',
         ),
-      h(
-        'div.tools',
-        {},
-        area && button,
-        h('button', { type: 'button', onclick: past }, 'History'),
-        h(
-          'button',
-          { type: 'button', onclick: () => download(unescaped(last), bytes(node.value)) },
-          'Download',
-        ),
-        editable && h('button', { type: 'button', onclick: () => file.click() }, 'Upload file'),
-        file,
-        editable && h('button.quiet', { type: 'button', onclick: remove }, 'Remove'),
-      ),
-      h(
-        'dl',
-        {},
-        [
-          ['Path', stored(shown(path))],
-          quoted(path) && quoted(path) !== shown(path) && ['In a shell', quoted(path)],
-          ['Kind', node.kind],
-          ['Size', size(node.bytes)],
-          ['Version', count(node.version)],
-          ['Modified', `${moment(node.modify_time_ms)}, index ${count(node.index)}`],
-          ['Created', `${moment(node.create_time_ms)}, index ${count(node.create_index)}`],
-          ['Written by', node.writer_name ?? node.writer],
-          node.left_ms !== undefined && [
-            topic ? 'Due in' : 'Expires in',
-            span(Number(node.left_ms)),
-          ],
-          node.owner_session && [
-            'Owned by',
-            h('a', { href: `#/sessions/${node.owner_session}` }, `session ${node.owner_session}`),
-          ],
-        ]
-          .filter(Boolean)
-          .flatMap((/** @type {any} */ [what, is]) => [h('dt', {}, what), h('dd', {}, is)]),
-      ),
     );
+    fill(
+      tools,
+      editor && Object.assign(button('Save', review, '.main'), { disabled: !draft }),
+      draft && button('Discard', discard),
+      (node || isGone) && button('History', () => showHistory(path, refresh, restore)),
+      node?.kind === 'value' && [
+        button('Rename', () => moveOrCopy('move', path)),
+        button('Copy', () => moveOrCopy('copy', path)),
+      ],
+      isOwn && button('Time to live', () => setTtl(path, node, refresh)),
+      node && button('Download', () => download(fileName, bytes(node.value))),
+      isOwn && [
+        button('Upload', () => file.click()),
+        button('Remove', () => remove().catch(complain), '.quiet.bad'),
+      ],
+    );
+    fill(
+      list,
+      node && facts(path, node, ['Size', size(node.bytes)], ['Version', count(node.version)]),
+    );
+    onDraft();
   }
 
-  await load();
-  return {
-    /** It was changed by the entry `index`. @param {number} index */
-    changed(index) {
-      if (node && index <= node.index) return;
-      if (!edited) {
-        load();
-        return;
-      }
-      const note = /** @type {HTMLElement} */ (panel.querySelector('.error'));
-      note.textContent =
-        'Another client has changed this key. When you save, you can compare both values.';
-      note.hidden = false;
-    },
-  };
+  await refresh();
+  panel.append(head, notes, body, tools, list, file);
+  return { node: () => node, refresh };
 }

@@ -1,0 +1,165 @@
+// The dialogs that create, rename, copy and remove, and that set a time to live.
+
+import { ask, get } from './api.js';
+import { h, stored, tell } from './dom.js';
+import { form } from './form.js';
+import { count, parent, shown, typed } from './format.js';
+import { drafts } from './kept.js';
+import { canonical } from './listing.js';
+
+const PATH_ADVICE =
+  'Separate names with slashes or dots, and write a dot in a name as %2E. Missing directories are created.';
+const UNITS = { seconds: 1000, minutes: 60000, hours: 3600000, days: 86400000 };
+
+/** @param {string} path @param {any} what @param {number} [index] that the item must still have */
+const act = async (path, what, index) =>
+  (
+    await ask('POST', `keys/${path}`, {
+      body: JSON.stringify(what),
+      headers: { 'Content-Type': 'application/json', ...(index && { 'If-Match': `"${index}"` }) },
+    })
+  ).json();
+
+/** A field for a time to live. `ms()` is null if it is empty. @param {number} [initialMs] */
+function ttlField(initialMs) {
+  const units = Object.entries(UNITS);
+  const initial = units.findLast(([, ms]) => initialMs && initialMs % ms === 0)?.[1] ?? 1000;
+  const amount = h('input', {
+    type: 'number',
+    min: 0.001,
+    step: 'any',
+    value: initialMs ? initialMs / initial : '',
+    placeholder: 'Never expires',
+  });
+  const unit = h(
+    'select',
+    { 'aria-label': 'Unit' },
+    units.map(([text, value]) => h('option', { value, selected: value === initial }, text)),
+  );
+  return {
+    element: h('div.ttl', {}, h('label', {}, 'Time to live', amount), unit),
+    ms: () => (amount.value === '' ? null : Math.round(amount.value * unit.value)),
+  };
+}
+
+/** @param {string} directory */
+export function createKey(directory) {
+  const becomes = h('p.dim', { id: 'becomes' }, PATH_ADVICE);
+  const where = h('input', {
+    required: true,
+    pattern: '.*[^\\/.].*',
+    'aria-describedby': 'becomes',
+    oninput: () => becomes.replaceChildren(shown(directory + typed(where.value))),
+  });
+  const text = h('textarea', { rows: 6 });
+  const ttl = ttlField();
+  const fields = [
+    h('label', {}, 'Name', where),
+    becomes,
+    h('label', {}, 'Value', text),
+    ttl.element,
+  ];
+  form(
+    directory ? `New key in ${shown(directory.slice(0, -1))}` : 'New key',
+    fields,
+    'Create',
+    async () => {
+      const path = directory + typed(where.value);
+      await ask('PUT', `keys/${path}${ttl.ms() === null ? '' : `?ttl_ms=${ttl.ms()}`}`, {
+        body: text.value,
+        headers: { 'If-None-Match': '*' },
+      }).catch((error) => {
+        throw error.status === 412 ? new Error('This key already exists.') : error;
+      });
+      location.hash = `#/keys/${path}`;
+    },
+  );
+}
+
+/** A name as `typed` takes it, or null if it cannot be typed. @param {string} part */
+function typable(part) {
+  try {
+    const text = decodeURIComponent(part);
+    return /[/\r\n]/.test(text) ? null : text;
+  } catch {
+    return null;
+  }
+}
+
+/** @param {'move' | 'copy'} what @param {string} path of a key or a directory */
+export function moveOrCopy(what, path) {
+  const verb = what === 'move' ? 'Rename' : 'Copy';
+  const source = path.replace(/\/$/, '');
+  const names = source.split('/').map(typable);
+  // If the path cannot be typed, the user gives a name in the same directory.
+  const base = names.includes(null) ? parent(path) : '';
+  const where = h('input', { required: true, value: names.includes(null) ? '' : names.join('.') });
+  const fields = [
+    h('label', {}, base ? 'New name' : 'New path', where),
+    h('p.dim', {}, `${PATH_ADVICE} Nothing is overwritten.`),
+  ];
+  form(`${verb} ${shown(source)}`, fields, verb, async () => {
+    const to = canonical(base + typed(where.value));
+    const { index } = await act(source, { do: what, to });
+    if (what === 'move') await moveDrafts(source, to, index);
+    tell(what === 'move' ? 'Renamed.' : 'Copied.');
+    location.hash = `#/keys/${to}${path.slice(source.length)}`;
+  });
+}
+
+/** Unsaved edits follow their keys. @param {string} from @param {string} to @param {number} index of the move */
+async function moveDrafts(from, to, index) {
+  for (const path of drafts.paths().filter((each) => `${each}/`.startsWith(`${from}/`))) {
+    const draft = drafts.get(path);
+    // The edit stays free of conflict only if the value that moved is the one that it began with.
+    const moved = await get(`keys/${path}?meta&at=${index - 1}`).catch(() => null);
+    if (!draft) continue;
+    drafts.drop(path);
+    drafts.set(
+      to + path.slice(from.length),
+      moved?.index === draft.index ? { ...draft, index } : draft,
+    );
+  }
+}
+
+/** @param {string} path @param {any} node @param {() => unknown} done */
+export function setTtl(path, node, done) {
+  const ttl = ttlField(node.ttl_ms);
+  const advice = h(
+    'p.dim',
+    {},
+    'The key is removed when this time has passed, counted from now. Leave the field empty to make the key permanent.',
+  );
+  form('Time to live', [ttl.element, advice], 'Set', async () => {
+    await act(path, { do: 'set_ttl', ttl_ms: ttl.ms() }, node.index);
+    done();
+  });
+}
+
+/** @param {string} directory */
+export async function removeDirectory(directory) {
+  const there = await get(`keys/${directory}?recursive&count`).catch((error) =>
+    tell(error.message),
+  );
+  if (!there) return;
+  const topics = await get(`topics/${directory}?limit=1`).catch(() => null);
+  if (topics?.items.length > 0) {
+    tell(
+      `This directory cannot be removed while it contains the topic ${shown(topics.items[0].path)}.`,
+    );
+    return;
+  }
+  const warning = h(
+    'p',
+    {},
+    stored(shown(directory.slice(0, -1))),
+    there.count
+      ? ` and everything in it (keys and directories: ${count(there.count)}) will be removed. You can undo this only if the path keeps versions.`
+      : ' is empty.',
+  );
+  const remove = async () => {
+    await ask('DELETE', `keys/${directory}?recursive`);
+    location.hash = `#/keys/${parent(directory)}`;
+  };
+  form('Remove this directory?', [warning], 'Remove', remove, { isDanger: true });
+}

@@ -1,0 +1,130 @@
+// Dialogs that ask before a write, and show why it failed.
+
+import { ask as dialog, h, stored } from './dom.js';
+import { showDiff } from './diff.js';
+import { count, shown } from './format.js';
+import { expireListings } from './listing.js';
+
+/** Why a write failed. @param {any} error */
+export function reason(error) {
+  if (error.status === 412) {
+    return 'Another client has changed this in the meantime. Check its current state first.';
+  }
+  return error.unknown
+    ? `It is not known whether the write took effect: ${error.message}`
+    : error.message;
+}
+
+/**
+ * A dialog with a form. It closes when `submit` is done, and stays to show the error if that throws.
+ * @param {string} title
+ * @param {any[]} content
+ * @param {string} verb the main button's text
+ * @param {() => Promise<unknown>} submit
+ * @param {{ cancel?: string, isDanger?: boolean, others?: HTMLElement[] }} [options] `others` are further buttons
+ * @returns {HTMLDialogElement}
+ */
+export function form(
+  title,
+  content,
+  verb,
+  submit,
+  { cancel = 'Cancel', isDanger = false, others = [] } = {},
+) {
+  const wrong = h('p.error', { role: 'alert' });
+  const main = h(isDanger ? 'button.danger' : 'button.main', {}, verb);
+  const box = dialog(title, (close) => {
+    const back = h('button', { type: 'button', onclick: close }, cancel);
+    const onsubmit = async (/** @type {Event} */ event) => {
+      event.preventDefault();
+      main.disabled = true;
+      wrong.textContent = '';
+      try {
+        await submit();
+        close();
+      } catch (error) {
+        wrong.textContent = reason(error);
+      }
+      main.disabled = false;
+      expireListings();
+    };
+    const element = h(
+      'form',
+      { onsubmit },
+      content,
+      wrong,
+      h('div.buttons', {}, others, back, main),
+    );
+    (element.querySelector('input, select') ?? (isDanger ? back : main)).autofocus = true;
+    return [element];
+  });
+  box.classList.toggle(
+    'wide',
+    content.some((part) => part?.matches?.('.compared')),
+  );
+  return box;
+}
+
+/** The difference between two values, each of which may be absent. @param {any} before @param {any} after */
+export function compare(before, after) {
+  if ([before, after].some((value) => value?.base64 !== undefined)) {
+    return h('div.compared', {}, h('p.dim', {}, 'Binary data cannot be compared.'));
+  }
+  const difference = showDiff(before?.text ?? '', after?.text ?? '');
+  // An absent value does not even have an empty line.
+  if (!before || !after) difference.querySelector(before ? 'ins' : 'del')?.remove();
+  return h('div.compared', {}, difference);
+}
+
+const OPEN_MAX = 20; // changes whose differences are drawn at once
+
+/** The changes of a write or a dry run (docs/HTTP_DOCUMENTS.md). @param {any} write */
+export function changeList(write) {
+  const entry = (/** @type {any} */ change, /** @type {number} */ at) => {
+    const isKept = ![change.before_kind, change.after_kind].some(
+      (kind) => kind === 'erased' || kind === 'unknown',
+    );
+    const types = [change.before_type, change.after_type];
+    const element = h(
+      'details',
+      { open: at < OPEN_MAX },
+      h(
+        'summary',
+        {},
+        h(
+          `span.badge.${{ create: 'good', remove: 'bad' }[String(change.change)] ?? 'info'}`,
+          {},
+          change.change,
+        ),
+        ' ',
+        stored(shown(change.path.replace(/\/$/, ''))),
+        change.path.endsWith('/') && h('span.dim', {}, ' (directory)'),
+        types.every(Boolean) &&
+          types[0] !== types[1] &&
+          h('span.dim', {}, ` (${types.join(' to ')})`),
+      ),
+    );
+    const draw = () => {
+      if (element.children.length > 1) return;
+      if (!isKept) element.append(h('p.dim', {}, 'A value of this change is no longer kept.'));
+      else if (change.before || change.after) element.append(compare(change.before, change.after));
+    };
+    if (element.open) draw();
+    else element.addEventListener('toggle', draw);
+    return element;
+  };
+  return h(
+    'div.compared',
+    {},
+    write.created !== undefined &&
+      h(
+        'p',
+        {},
+        `${count(write.created)} to create, ${count(write.changed)} to change, ${count(write.removed)} to remove.`,
+      ),
+    write.notes?.map((/** @type {string} */ note) => h('p.notice', {}, note)),
+    write.changes.map(entry),
+    write.more && h('p.notice', {}, 'There are more changes than are shown here.'),
+    write.complete === false && h('p.notice', {}, 'Some changes are left out.'),
+  );
+}

@@ -1,0 +1,31 @@
+// An unsaved edit while users sign out and in. test_page_keys.py starts a cluster with a key and runs
+//     node drafts.js CHROMIUM ADDRESS WRITER-KEY-FILE LISTER-KEY-FILE
+// app.db is "db1". The first client key may read and write `app`, and the second may only list it.
+
+import assert from 'node:assert/strict';
+import { launch } from './chromium.js';
+import { awaitValue, saveValue, typeValue } from './editing.js';
+
+const [program, address, writer, lister] = process.argv.slice(2);
+const { browser, context } = await launch(program);
+const page = await context.newPage();
+const signIn = (file) => page.getByLabel('Client key file').setInputFiles(file);
+const signOut = () => page.locator('#who').click();
+const row = page.locator('.long [href="#/keys/app/db"]');
+
+await page.goto(`${address}#/keys/app/db`);
+await signIn(writer);
+await row.getByText('db1').waitFor();
+await typeValue(page, 'db2');
+
+await signOut();
+await signIn(lister);
+await row.waitFor();
+assert.doesNotMatch(await page.locator('main').textContent(), /db[12]/);
+
+await signOut();
+await signIn(writer);
+await awaitValue(page, 'db2');
+await saveValue(page);
+await row.getByText('db2').waitFor();
+await browser.close();

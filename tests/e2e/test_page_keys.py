@@ -1,0 +1,60 @@
+"""The Keys view in a browser: the tree, what it keeps, its dialogs, and a cluster without a quorum."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+
+import lib
+from lib import check
+from test_access import Guarded
+from test_page import find_chromium
+
+SCRIPT = os.path.join(lib.ROOT, "tests/console/keys.js")
+LIMITS = '{\n  "orders_per_minute": 600,\n  "regions": ["eu", "us"],\n  "strict": true\n}'
+
+
+def test_keys_are_browsed_edited_and_read_without_a_quorum(workspace: lib.Workspace) -> None:
+    chromium = find_chromium()
+    cluster = lib.Cluster(workspace, console="tcp://127.0.0.1:*").start()
+    cluster.ctl("versions", "shop", "--count", "20")
+    lines = ["put shop.db.host db1", "put shop.db.port 5432", "put far.away mounted"]
+    lines += [f"put many.k{number:04} {number}" for number in range(2500)]
+    cluster.ctl("batch", "-p", "-", stdin="\n".join(lines).encode(), timeout="60s")
+    cluster.ctl("put", "shop.limits", LIMITS)
+    cluster.ctl("move-subtree", "far", "--to", "new", timeout="60s")
+    # The page must see its own writes on this node's replica.
+    if cluster.leader() != 1:
+        cluster.ctl("transfer-leader", "1")
+    address = cluster.nodes[1].wait_log(r"console at (http://\S+/)").group(1)
+    with subprocess.Popen(
+        ["node", SCRIPT, chromium, address, os.environ.get("DT_SCREENSHOT", "")],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    ) as user:
+        assert user.stdin and user.stdout and user.stderr
+        for numbers in (2, 3), (1,):
+            if user.stdout.readline() == "kill\n":
+                for number in numbers:
+                    cluster.nodes[number].kill()
+                user.stdin.write("killed\n")
+                user.stdin.flush()
+        said = user.stderr.read()
+    check(user.returncode == 0, said)
+
+
+def test_an_edit_outlives_signing_in_again(workspace: lib.Workspace) -> None:
+    chromium = find_chromium()
+    guarded = Guarded(workspace, console="tcp://127.0.0.1:*")
+    guarded.admin("put", "-p", "app.db", "db1")
+    writer = guarded.add("alice", "read app", "list app", "write app")
+    lister = guarded.add("bob", "list app")
+    address = guarded.cluster.nodes[1].wait_log(r"console at (http://\S+/)").group(1)
+    script = os.path.join(lib.ROOT, "tests/console/drafts.js")
+    lib.run(["node", script, chromium, address, writer, lister], wait_s=180)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
