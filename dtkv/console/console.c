@@ -12,6 +12,7 @@
 
 enum {
     CONNECTIONS_BESIDE_WATCHES = 224,
+    STALE_TURNS = 4,
     SILENCE_S = 30,
     HEAD_BYTES_MAX = 64 * 1024, // the longest name, with each byte as %NN, would take 96 KiB
     BODY_BYTES_MAX = 4 * 1024 * 1024,
@@ -25,6 +26,7 @@ struct console {
     atomic_uint waiting;      // Reads that wait for a message.
     atomic_uint takes;        // Takes that may wait for a job.
     sem_t turns;              // Counts those that are free.
+    sem_t stale_turns;        // Without a quorum, other reads hold all of `turns`.
     pthread_mutex_t encoding; // See console_call_t.
     console_seen_t seen;
     console_seen_t overview;
@@ -225,6 +227,9 @@ static void s_answer (void *argument, const http_request_t *received, http_answe
                                    .hosts = options->hosts};
     bool reads = strcmp (request->method, "GET") == 0 || strcmp (request->method, "HEAD") == 0;
     bool page = reads && strncmp (request->target, "/v1/", 4) != 0;
+    if (reads && (console_call_has (&call, "stale") || console_call_has (&call, "max_age_ms"))) {
+        call.turns = &self->stale_turns;
+    }
     const char *why = console_guard_refuse (&guard, page);
     http_answer_header (answer, "X-Content-Type-Options", "nosniff");
     http_answer_header (answer, "Cross-Origin-Resource-Policy", "same-origin");
@@ -253,6 +258,7 @@ static void s_free (console_t *self)
     console_clients_destroy (&self->clients);
     http_tls_destroy (&self->tls);
     sem_destroy (&self->turns);
+    sem_destroy (&self->stale_turns);
     pthread_mutex_destroy (&self->encoding);
     pthread_mutex_destroy (&self->seen.lock);
     dt_buffer_deinit (&self->seen.text);
@@ -267,6 +273,7 @@ int console_start (console_t **self_p, const console_options_t *options, const d
     self->env = env;
     self->clients = console_clients_new (options, env);
     sem_init (&self->turns, 0, CONSOLE_TURNS);
+    sem_init (&self->stale_turns, 0, STALE_TURNS);
     pthread_mutex_init (&self->encoding, NULL);
     pthread_mutex_init (&self->seen.lock, NULL);
     pthread_mutex_init (&self->overview.lock, NULL);

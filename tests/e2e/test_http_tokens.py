@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import os
+import select
 import signal
 
 import lib
@@ -123,6 +125,26 @@ def test_tokens_last_until_the_old_cluster_key_is_removed(workspace: lib.Workspa
     rotate("--finish")
     await_status(old, "/v1/keys/", 401)
     await_status(new, "/v1/keys/", 200)
+
+
+def test_stuck_reads_do_not_delay_stale_ones(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, 3, console=CONSOLE)
+    guarded.admin("put", "-p", "app.port", "80")
+    nodes = guarded.cluster.nodes
+    client = Client(console_url(nodes[1]), new_token(guarded, "admin")["token"])
+    await_status(client, "/v1/documents/app?stale", 200)
+    nodes[2].kill()
+    nodes[3].kill()
+    lib.until(lambda: client.ask("GET", "/v1/keys/app/port").status > 500, "the quorum is lost")
+    stuck = [client.connect() for _ in range(24)]  # Three times as many as may run at once.
+    for connection in stuck:
+        connection.request("GET", "/v1/keys/app/port", headers=client.headers)
+    for _ in range(3):
+        check_equal(json.loads(client.ask("GET", "/v1/documents/app?stale").body), {"port": "80"})
+    answered = select.select([connection.sock for connection in stuck], [], [], 0)[0]
+    check(len(answered) < 16, f"the stale reads were answered after {len(answered)} others")
+    for connection in stuck:
+        connection.close()
 
 
 def test_mistakes_in_the_command_are_named(workspace: lib.Workspace) -> None:

@@ -6,7 +6,7 @@ import { h } from './dom.js';
 import { count, size } from './format.js';
 
 const HISTORY = 'dongting-figures';
-const EVERY_MS = 4000;
+const EVERY_MS = 5000; // A node makes a new report no sooner.
 const ANSWER_MS = 20000;
 const KEEP_MS = 900000;
 
