@@ -83,20 +83,24 @@ static const console_route_t *s_find_route (console_call_t *call, const char **r
     return NULL;
 }
 
+static bool s_is_revoked (const console_call_t *call)
+{
+    return console_clients_expiry (call->clients, call->client) > 0 &&
+           console_credential_is_revoked (call->client);
+}
+
 // Set call->client, or answer why the caller has none.
 static bool s_authenticate (console_call_t *call)
 {
     char error[CONSOLE_ERROR_BYTES] = "";
     const char *authorization = http_request_header (call->request, "Authorization");
     int code = console_clients_take (call->clients, authorization, NULL, &call->client, error);
-    if (code == DT_SUCCESS && console_clients_expiry (call->clients, call->client) > 0 &&
-        console_credential_is_revoked (call->client)) {
+    if (code == DT_SUCCESS && s_is_revoked (call)) {
         console_clients_give_back (call->clients, call->client);
         snprintf (error, sizeof error, CONSOLE_REVOKED_TEXT);
         code = DT_DENIED;
     }
     if (code == DT_DENIED || code == DT_INVALID) {
-        http_answer_header (call->answer, "WWW-Authenticate", "Bearer");
         console_refuse (call, 401, DT_DENIED, "%s", error);
     } else if (code != DT_SUCCESS) {
         console_refuse (call, 503, code, "%s", error);
@@ -117,6 +121,9 @@ static void s_run_in_turn (console_call_t *call, const console_route_t *route)
     if (!needs_turn || console_call_take_turn (call)) {
         route->run (call);
         console_call_leave_turn (call);
+    }
+    if (call->answer->status == 403 && s_is_revoked (call)) { // It was revoked in the meantime.
+        console_refuse (call, 401, DT_DENIED, CONSOLE_REVOKED_TEXT);
     }
     console_clients_give_back (call->clients, call->client);
 }

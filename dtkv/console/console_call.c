@@ -338,6 +338,8 @@ static void s_fail (console_call_t *self, int status, int code, dt_outcome_t out
 {
     if (status == 503) {
         http_answer_header (self->answer, "Retry-After", "1");
+    } else if (status == 401) {
+        http_answer_header (self->answer, "WWW-Authenticate", "Bearer");
     }
     json_t *error = console_json_error (code, outcome, detail);
     json_object_update (error, self->error_fields);
@@ -353,6 +355,16 @@ void console_error_field (console_call_t *self, const char *name, json_t *value)
 void console_fail (console_call_t *self, int code, const dt_result_t *result)
 {
     dt_outcome_t outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
+    // Only the routes of the cluster and of sessions name a group. Elsewhere the client was sent in circles to
+    // the nodes of a path's group, and 404 would pass for "there is no such key".
+    const char *target = self->request->target;
+    if (code == DT_UNKNOWN_GROUP && outcome == DT_OUTCOME_NOT_DONE &&
+        strncmp (target, "/v1/cluster", 11) != 0 && strncmp (target, "/v1/sessions", 12) != 0) {
+        s_fail (self, 503, code, outcome,
+                dt_text ("no node that hosts the path's group has served the request; the group "
+                         "may have lost its quorum"));
+        return;
+    }
     s_fail (self, console_status (code, outcome), code, outcome,
             result ? result->message : dt_bytes (NULL, 0));
 }

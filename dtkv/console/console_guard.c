@@ -48,7 +48,9 @@ const char *console_guard_refuse (const console_guard_t *self, bool page)
                "console-hosts; other names are refused to prevent DNS rebinding";
     }
     // Browsers send Origin for the page's own scripts too, and those files are no secret.
-    if (self->origin && !page && !self->has_own_header &&
+    const bool is_own =
+        self->has_own_header || (self->site && strcmp (self->site, "same-origin") == 0);
+    if (self->origin && !page && !is_own &&
         (!self->host || strncmp (self->origin, scheme, skipped) != 0 ||
          strcasecmp (self->origin + skipped, self->host) != 0)) {
         return "cross-site requests are not allowed";

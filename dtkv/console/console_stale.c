@@ -58,7 +58,7 @@ void console_stale_run (console_call_t *call, void (*read) (console_call_t *call
     const int code = console_clients_take (asker.clients, asker.authorization,
                                            console_clients_endpoint (asker.clients), &local, error);
     if (code != DT_SUCCESS) {
-        console_refuse (call, 503, code, "%s", error);
+        console_refuse (call, code == DT_DENIED ? 401 : 503, code, "%s", error);
         return;
     }
     dt_client_read_at (local, s_own_node (local));

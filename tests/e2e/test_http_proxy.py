@@ -26,6 +26,8 @@ def check_api(client: Client, node: lib.Node) -> None:
     own = {"Origin": origin, "X_Requested_With": "console"}
     check_equal(client.ask("DELETE", "/v1/keys/app?recursive", Origin=origin).status, 403)
     check_equal(client.ask("GET", "/v1/keys/", Sec_Fetch_Site="cross-site", **own).status, 403)
+    same_origin = {"Origin": origin, "Sec_Fetch_Site": "same-origin"}
+    check_equal(client.ask("PUT", "/v1/keys/app/k", b"1", **same_origin).status, 201)
     preflight = client.ask("OPTIONS", "/v1/keys/app", Origin=origin)
     check(preflight.status == 403 and "Access-Control" not in str(preflight.headers), preflight)
     check_equal(client.ask("DELETE", "/v1/keys/app?recursive", **own).status, 204)
