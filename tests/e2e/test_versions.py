@@ -234,6 +234,22 @@ def test_types_outlast_the_count_and_their_loss_is_reported(workspace: Workspace
     check_equal(_run(node, "get w.a").lines, ["1"])
 
 
+def test_the_log_of_a_key_shows_a_change_of_its_type(workspace: Workspace) -> None:
+    node = _keeping(workspace)
+    _apply(node, "v", "{port: 1}")
+    index = _apply(node, "v", "{port: '1'}", "-m", "quote")
+    for text in "{other: 1}", "{port: 2}", "{port: '2'}":
+        _apply(node, "v", text)
+    quoted = "~ v.port\t1\t1\t(number -> text)"
+    check_equal(
+        [line for line in _run(node, "log v.port").lines if "v.port" in line],
+        ["~ v.port\t2\t2\t(number -> text)", "~ v.port\t1\t2", quoted, "+ v.port\t1"],
+    )
+    check_equal(_run(node, f"log v.port {index} -n 1").lines[1:], ["    quote", quoted])
+    record = _run(node, "log v.port -n 1 -o json").record()
+    check_equal([record["before_type"], record["after_type"]], ["number", "text"])
+
+
 def test_types_in_several_parts_are_merged(workspace: Workspace) -> None:
     node = _keeping(workspace)
     _apply(node, "v", "{k: a}")
