@@ -181,6 +181,17 @@ async function aFileIsImportedExportedAndUndone() {
   await press('Revert to this state', dialog);
   await confirm('Revert');
   await awaitValue(page, 'db3');
+
+  await press('Rename');
+  await dialog.getByLabel('New path').fill('shop/server');
+  await confirm('Rename');
+  await panel.getByRole('heading', { name: 'server' }).waitFor();
+  await press('History');
+  await press('Undo this write', dialog);
+  await confirm('Undo');
+  assert.deepEqual([await value('shop/db/host'), await value('shop/server')], ['db3', undefined]);
+  await open('shop/db/host');
+  await awaitValue(page, 'db3');
 }
 
 async function kill() {

@@ -130,7 +130,12 @@ export function setTtl(path, node, done) {
     {},
     'The key is removed when this time has passed, counted from now. Leave the field empty to make the key permanent.',
   );
-  form('Time to live', [ttl.element, advice], 'Set', async () => {
+  const effect = h(
+    'p.dim',
+    {},
+    'A key that expires is not exported and keeps no versions, so the log shows it as removed.',
+  );
+  form('Time to live', [ttl.element, advice, effect], 'Set', async () => {
     await act(path, { do: 'set_ttl', ttl_ms: ttl.ms() }, node.index);
     done();
   });

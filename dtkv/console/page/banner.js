@@ -15,7 +15,7 @@ function warning({ health, nodes }) {
   if (health.verdict === 'unknown') return ['Health unknown.', 'Some nodes do not answer.', true];
   // A single node is a choice, and a warning that is always there would hide real ones.
   if (health.failures_tolerated === 0 && nodes.length > 1) {
-    const cause = `One more failure can stop group ${health.weakest_group}.`;
+    const cause = `One more failure can stop group ${health.weakest_group}${health.groups > 1 ? ', and possibly others' : ''}.`;
     return ['No further node may fail.', cause, false];
   }
   return null;

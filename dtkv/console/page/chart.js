@@ -1,13 +1,14 @@
 // A chart of values over time, with axes and the values under the pointer.
 
 import { h, svg } from './dom.js';
+import { moment } from './format.js';
 
 const WIDTH_MS_MIN = 60000;
 
 /** @typedef {{ ms: number, values: (number | null)[] }} Point A null leaves a gap in its line. */
 
 /** @param {number} ms */
-const clock = (ms) => new Date(ms).toLocaleTimeString();
+const clock = (ms) => moment(ms).slice(-8);
 
 /** The top of the axis: a round number. @param {number} peak @param {number} base of the units */
 function top(peak, base) {

@@ -3,7 +3,7 @@
 import { get, post } from './api.js';
 import { ask as dialog, h, stored, tell } from './dom.js';
 import { changeList, compare, form } from './form.js';
-import { count, moment, quoted, size, topicOf } from './format.js';
+import { count, moment, parent, quoted, size, topicOf } from './format.js';
 import { button } from './panel.js';
 
 /** @typedef {{ title: string, line: any, draw: () => any[] }} Version */
@@ -43,9 +43,36 @@ function browse(versions, footer) {
   return { add, close: () => box.close() };
 }
 
-/** Show what going back would change, and then do it. @param {string} path @param {'undo' | 'revert'} what @param {number} index @param {() => unknown} done */
-async function goBack(path, what, index, done) {
+/** Whether a plan removes keys that its write may have moved here from elsewhere. @param {any} plan */
+const mayUndoHalfAMove = (plan) =>
+  plan.removed > 0 && plan.notes.some((/** @type {string} */ note) => note.includes('not undone'));
+
+/**
+ * Undoing a rename at its target alone would remove the keys and not bring them back. So the undo moves
+ * up to the directory that has both ends, as far as versions are kept.
+ * @param {string} path @param {'undo' | 'revert'} what @param {number} index
+ * @returns {Promise<{ path: string, plan: any }>}
+ */
+async function planGoingBack(path, what, index) {
   const plan = await post(`log/${path}`, { do: what, index, dry_run: true });
+  const above = parent(path);
+  if (what !== 'undo' || !above || !mayUndoHalfAMove(plan)) return { path, plan };
+  const wider = await planGoingBack(above, what, index).catch(() => null);
+  return wider && wider.plan.changes.length > plan.changes.length ? wider : { path, plan };
+}
+
+/** Show what going back would change, and then do it. @param {string} from @param {'undo' | 'revert'} what @param {number} index @param {() => unknown} done */
+async function goBack(from, what, index, done) {
+  const { path, plan } = await planGoingBack(from, what, index);
+  const warning =
+    what === 'undo' &&
+    plan.created === 0 &&
+    mayUndoHalfAMove(plan) &&
+    h(
+      'p.notice',
+      {},
+      'If this write was a rename, the keys are removed and do not return to their old path. Rename them back instead.',
+    );
   if (plan.changes.length === 0) throw new Error('This would change nothing.');
   const message = h('input', { maxLength: 1024, placeholder: 'Optional' });
   const [title, verb] =
@@ -54,7 +81,7 @@ async function goBack(path, what, index, done) {
       : [`Revert to the state after index ${count(index)}?`, 'Revert'];
   form(
     title,
-    [h('label', {}, 'Message for the log', message), changeList(plan)],
+    [h('label', {}, 'Message for the log', message), warning, changeList(plan)].filter(Boolean),
     verb,
     async () => {
       await post(`log/${path}`, { do: what, index, message: message.value || undefined });

@@ -62,6 +62,7 @@ export function importFile(directory) {
     h('label', {}, 'File', file),
     h('label', {}, 'Format', format),
     h('label', {}, prune, 'Remove the keys that the file lacks'),
+    h('p.dim', {}, 'You can undo an import only if the path keeps versions.'),
   ];
   form(`Import into ${titled(directory)}`, fields, 'Show changes', async () => {
     const body = await file.files[0].arrayBuffer();

@@ -129,9 +129,17 @@ export async function showValue(panel, path, signal, onDraft) {
     if (!draft || document.querySelector('dialog')) return;
     const old = node;
     if (old?.index !== draft.index) return conflict(draft.text, old);
-    form('Save these changes?', [compare(old.value, draft)], 'Save', () => save(draft.text, old), {
-      cancel: 'Keep editing',
-    });
+    const fault = document.querySelector('.editor .check.invalid')?.textContent;
+    const warnings = fault ? [h('p.notice', {}, 'The text is not valid. ', stored(fault))] : [];
+    form(
+      'Save these changes?',
+      [...warnings, compare(old.value, draft)],
+      'Save',
+      () => save(draft.text, old),
+      {
+        cancel: 'Keep editing',
+      },
+    );
   }
 
   /** @param {string} text @param {any} old */
