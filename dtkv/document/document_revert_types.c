@@ -17,6 +17,7 @@ typedef struct {
     dt_bytes_t prefix;
     json_t *before, *after, *now; // `after` is the state that the write to undo left.
     json_t *parts;                // The modify index of each present `%types` key.
+    json_t *part_values;          // The value of each of those keys.
     size_t written;               // The number of `%types` keys passed on.
     dt_buffer_t path;             // Scratch space.
     dt_result_t *result;          // Of the last request.
@@ -155,6 +156,9 @@ static int s_read (s_merge_t *self, uint64_t index, json_t **types)
         self->is_malformed |= !client_types_read (node.value, s_add_type, types);
         if (index == NOW) {
             s_set (&self->parts, path, json_integer ((json_int_t) node.meta.modify_index));
+            s_set (
+                &self->part_values, path,
+                json_stringn_nocheck (node.value.bytes ? node.value.data : "", node.value.bytes));
         }
     }
 }
@@ -165,6 +169,8 @@ static void s_pass (s_merge_t *self, dt_bytes_t value)
     dt_diff_item_t item = {.path = s_part (self, self->written++), .has_before = value.bytes > 0};
     item.before.value = value;
     item.after.meta.modify_index = (uint64_t) s_find (self->parts, item.path);
+    const json_t *now = json_object_getn (self->part_values, item.path.data, item.path.bytes);
+    item.after.value = dt_bytes (json_string_value (now), json_string_length (now));
     item.has_after = item.after.meta.modify_index > 0;
     self->rc = self->rc ? self->rc : self->filter->each (self->filter->user, &item);
 }
@@ -284,6 +290,7 @@ static void s_deinit (s_merge_t *self)
     json_decref (self->after);
     json_decref (self->now);
     json_decref (self->parts);
+    json_decref (self->part_values);
     dt_buffer_deinit (&self->path);
     dt_result_free (&self->result);
 }

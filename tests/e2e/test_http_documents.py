@@ -228,6 +228,8 @@ def test_undo_and_revert_keep_types_across_a_restart(workspace: Workspace) -> No
     api.http.address = node.wait_log(r"console at http://(\S+)/", started).group(1)
     plan = api.back("undo", second, dry_run=True)
     check_equal((plan["index"], changes(plan)[0]), (None, ("change", "s/a", "one", "1")))
+    (types,) = (change for change in plan["changes"] if change["path"] == "s/%25types")
+    check_equal(types["before"], {"text": node.ctl("get", "s.%types").text.strip()})
     api.holds("s", {"a": "one", "b": 20, "l": [1, True]})
     undone = api.back("undo", second, message="back")
     api.holds("s", {"a": 1, "b": 20, "l": [1, True]})
