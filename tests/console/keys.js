@@ -134,6 +134,9 @@ async function aKeyGetsAndLosesATimeToLive() {
   await dialog.getByLabel('Unit').selectOption('hours');
   await confirm('Set');
   await see('Expires in');
+  await press('Remove');
+  await see('You cannot undo this.');
+  await press('Cancel', dialog);
   assert.equal((await meta('other/moved')).ttl_ms, 7200000);
   await press('Time to live');
   await dialog.getByLabel('Time to live').fill('');

@@ -65,13 +65,11 @@ async function planGoingBack(path, what, index) {
 async function goBack(from, what, index, done) {
   const { path, plan } = await planGoingBack(from, what, index);
   const warning =
-    what === 'undo' &&
-    plan.created === 0 &&
-    mayUndoHalfAMove(plan) &&
+    (what === 'undo' ? plan.created === 0 && mayUndoHalfAMove(plan) : plan.removed > 0) &&
     h(
       'p.notice',
       {},
-      'If this write was a rename, the keys are removed and do not return to their old path. Rename them back instead.',
+      'Keys that were moved here from outside this path are removed, and do not return to their old path. Rename them back instead.',
     );
   if (plan.changes.length === 0) throw new Error('This would change nothing.');
   const message = h('input', { maxLength: 1024, placeholder: 'Optional' });

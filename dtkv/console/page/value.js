@@ -179,6 +179,13 @@ export async function showValue(panel, path, signal, onDraft) {
     undoable('Removed.', old, null);
   }
 
+  function askToRemove() {
+    if (node.kind === 'value') return remove().catch(complain); // It can be undone afterwards.
+    return form('Remove this key?', [h('p', {}, 'You cannot undo this.')], 'Remove', remove, {
+      isDanger: true,
+    });
+  }
+
   /** The unsaved edit, unless the user may not read the key. */
   const shownDraft = () =>
     !error || error.status === 404 || isOutage(error) ? drafts.get(path) : null;
@@ -231,10 +238,7 @@ export async function showValue(panel, path, signal, onDraft) {
       ],
       isOwn && button('Time to live', () => setTtl(path, node, refresh)),
       node && button('Download', () => download(fileName, bytes(node.value))),
-      isOwn && [
-        button('Upload', () => file.click()),
-        button('Remove', () => remove().catch(complain), '.quiet.bad'),
-      ],
+      isOwn && [button('Upload', () => file.click()), button('Remove', askToRemove, '.quiet.bad')],
     );
     fill(
       list,
