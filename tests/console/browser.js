@@ -89,7 +89,8 @@ async function largeDirectoriesAreQuick() {
 
 async function searchesCrossMountPoints() {
   await open('keys/');
-  await page.getByRole('searchbox').fill('mounted-key');
+  // The previous view, which searches in many/, stays until this one has loaded.
+  await page.getByPlaceholder('Search all names').fill('mounted-key');
   await page.getByRole('link', { name: 'mounted-key' }).waitFor();
   await open('locks/');
   await page.getByRole('link', { name: 'mounted-lock' }).waitFor();
