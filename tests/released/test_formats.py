@@ -33,6 +33,7 @@ def test_each_stored_format_is_listed_with_its_version_and_commit(_workspace: Wo
             "dtkv/core",
             "dtkv/cluster",
             "dtkv/backup",
+            "dtkv/admin",
             "dtkv/cli/program",
         )
         for path in glob.glob(os.path.join(ROOT, folder, "**/*.[ch]"), recursive=True)
