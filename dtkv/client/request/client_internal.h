@@ -37,7 +37,7 @@ static inline size_t client_operation_end (const uint8_t *request)
     return CLIENT_OPERATION_OFFSET + (request[CLIENT_OPERATION_OFFSET] < 128 ? 1 : 2);
 }
 
-#define CLIENT_NO_SLOT  UINT32_MAX
+#define CLIENT_NO_SLOT UINT32_MAX
 // Of what nobody waits for.
 #define CLIENT_GOODBYE_ID UINT32_C (0xfffffffd)
 
@@ -64,13 +64,13 @@ typedef struct {
     uint32_t bytes;
     uint32_t generation; // never 0
     union {
-        uint32_t next_free; // in a list of free slots
-        struct {            // in flight; both stop at UINT16_MAX
+        uint32_t next_free;   // in a list of free slots
+        struct {              // in flight; both stop at UINT16_MAX
             uint16_t hops;    // how often it was sent on to another group
             uint16_t freezes; // how often the present group's store has answered BUSY
         };
     };
-    uint32_t group;      // that the next attempt goes to
+    uint32_t group; // that the next attempt goes to
     uint8_t operation;
     uint8_t flags;          // SLOT_...
     uint8_t timeout_offset; // of the time limit in the request
@@ -182,10 +182,10 @@ struct dt_client {
     client_task_t task; // what the loop knows of the client; the first member, for client_of_task
 
     // Set by open, constant after.
-    uint32_t process; // whose it is (client_fork.h)
     dt_client_options_t options;
     client_loop_t *loop;
     const client_object_hooks_t *object_hooks;
+    uint32_t process; // whose it is (client_fork.h)
     uint32_t slot_count;
     client_slot_t *slots;
     _Atomic (int64_t) *due_ms; // per slot: when to look at it next
@@ -215,8 +215,8 @@ struct dt_client {
     _Atomic (uint64_t) frame_bytes_max;
     _Atomic (uint64_t) session_window;
     _Atomic (bool) names_sessions; // the program has opened, renewed or used a session by id
-    _Atomic (bool) has_mounts;  // some are remembered
-    _Atomic (uint32_t) read_at; // of dt_client_read_at
+    _Atomic (bool) has_mounts;     // some are remembered
+    _Atomic (uint32_t) read_at;    // of dt_client_read_at
 
     // Of the client's own group, and of those that subtrees live in: a list that only grows.
     client_session_t session;
@@ -231,12 +231,12 @@ struct dt_client {
 
     // The I/O thread's.
     client_side_t own;
-    bool moved;          // something did, since it was looked at last
-    bool has_waiters;    // as of the last exchange
-    bool calling;        // a callback runs
+    bool moved;       // something did, since it was looked at last
+    bool has_waiters; // as of the last exchange
+    bool calling;     // a callback runs
+    bool stop;
     int64_t due_ms_next; // the earliest of due_ms, or earlier
     uint64_t sent_mark;  // own.submitted when own lanes were sent last
-    bool stop;
     client_free_t reserved;
     dt_random_t random;
     dt_client_stats_t counters;
