@@ -85,9 +85,13 @@ static int s_read_entries (config_reader_t *reader, const config_value_t *dump, 
 
 static int s_read (config_reader_t *reader, bool is_etcd)
 {
-    config_reader_t json = {
-        .file = reader->file, .at = reader->at, .line = 1, .error = reader->error};
+    config_reader_t json = {.file = reader->file,
+                            .at = reader->at,
+                            .line = 1,
+                            .limits = reader->limits,
+                            .error = reader->error};
     int rc = config_json_read (&json);
+    reader->is_too_big = json.is_too_big;
     rc = rc ? rc : s_read_entries (reader, json.root, is_etcd);
     config_value_destroy (&json.root);
     dt_buffer_deinit (&json.name);

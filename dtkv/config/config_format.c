@@ -152,11 +152,13 @@ static int s_prepare (config_reader_t *reader, config_format_t format, dt_buffer
     return 0;
 }
 
-int config_read (config_format_t format, const char *file, const void *data, size_t bytes,
-                 config_value_t **document, config_error_t *error)
+int config_read_within (const config_limits_t *limits, config_format_t format, const char *file,
+                        const void *data, size_t bytes, config_value_t **document,
+                        config_error_t *error)
 {
     dt_assert (format != CONFIG_FORMAT_NONE);
-    config_reader_t reader = {.file = file, .line = 1, .error = error};
+    dt_assert (limits->values_max > 0);
+    config_reader_t reader = {.file = file, .line = 1, .limits = *limits, .error = error};
     if (!(FORMATS[format].holds & HOLDS_ANY_ROOT)) {
         config_reader_add (&reader, NULL, CONFIG_EMPTY, CONFIG_MAP, CONFIG_EMPTY);
     }
@@ -174,7 +176,15 @@ int config_read (config_format_t format, const char *file, const void *data, siz
     dt_buffer_deinit (&reader.name);
     dt_buffer_deinit (&reader.text);
     dt_buffer_deinit (&text);
-    return rc;
+    return reader.is_too_big ? DT_ERR_TOO_BIG : rc;
+}
+
+int config_read (config_format_t format, const char *file, const void *data, size_t bytes,
+                 config_value_t **document, config_error_t *error)
+{
+    static const config_limits_t LIMITS = {.values_max = CONFIG_VALUES_MAX,
+                                           .expansion_mib_max = CONFIG_EXPANSION_MIB_MAX};
+    return config_read_within (&LIMITS, format, file, data, bytes, document, error);
 }
 
 static int s_check_held (const s_format_t *format, const config_value_t *value,

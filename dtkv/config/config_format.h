@@ -5,9 +5,12 @@
 
 #include "dtkv/config/config_value.h"
 
-// The largest file that is read, and the most values in it.
+// The largest file that is read.
 #define CONFIG_FILE_BYTES_MAX ((size_t) 256 << 20)
-#define CONFIG_VALUES_MAX     8000000
+
+// The limits of config_read.
+#define CONFIG_VALUES_MAX        8000000
+#define CONFIG_EXPANSION_MIB_MAX 128
 
 // For help and error messages.
 #define CONFIG_FORMAT_NAMES "json, yaml, toml, env, properties, ini, consul, etcd"
@@ -24,6 +27,12 @@ typedef enum {
     CONFIG_FORMAT_ETCD,
 } config_format_t;
 
+// What a file may grow to while it is read. Reading stops at the first value beyond a limit.
+typedef struct {
+    size_t values_max;        // maps, lists and scalars, and in YAML, anchors and aliased copies
+    size_t expansion_mib_max; // of those copies: their names and texts, and 128 bytes for each
+} config_limits_t;
+
 // The format with one of CONFIG_FORMAT_NAMES, or CONFIG_FORMAT_NONE.
 config_format_t config_format_named (const char *name);
 
@@ -36,6 +45,13 @@ config_format_t config_format_of_dump (const config_value_t *document);
 
 // Read the bytes of a file, in UTF-8 or UTF-16. `file` is its name in errors. The caller owns the
 // document, which in JSON and YAML can be a single scalar. DT_ERR_INVALID: see `error`.
+// DT_ERR_TOO_BIG: the file exceeds one of the limits, which `error` names.
+int config_read_within (const config_limits_t *limits, config_format_t format, const char *file,
+                        const void *data, size_t bytes, config_value_t **document,
+                        config_error_t *error);
+
+// As config_read_within, with CONFIG_VALUES_MAX and CONFIG_EXPANSION_MIB_MAX. These allow more than
+// a gigabyte of memory, so a server must set its own limits for the files that it receives.
 int config_read (config_format_t format, const char *file, const void *data, size_t bytes,
                  config_value_t **document, config_error_t *error);
 

@@ -104,14 +104,16 @@ void config_quote (dt_buffer_t *out, config_span_t text);
 
 // The state of reading one file.
 typedef struct {
-    const char *file;      // its name in errors
-    const char *at;        // the rest: UTF-8 with LF for CRLF, which ends at its only zero
-    uint32_t line;         // the line of `at`
-    size_t values;         // number of values made so far
-    config_value_t *root;  // owned; may be incomplete after an error
-    dt_buffer_t name;      // scratch space for a name
-    dt_buffer_t text;      // scratch space for a scalar
-    config_error_t *error; // borrowed
+    const char *file;       // its name in errors
+    const char *at;         // the rest: UTF-8 with LF for CRLF, which ends at its only zero
+    uint32_t line;          // the line of `at`
+    size_t values;          // number of values made so far
+    config_limits_t limits; // the caller's
+    bool is_too_big;        // the error is that one of the limits is exceeded
+    config_value_t *root;   // owned; may be incomplete after an error
+    dt_buffer_t name;       // scratch space for a name
+    dt_buffer_t text;       // scratch space for a scalar
+    config_error_t *error;  // borrowed
 } config_reader_t;
 
 // Add a value to a map or list, or as the root if parent is NULL. Only a map uses the name.

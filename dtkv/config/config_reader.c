@@ -11,8 +11,9 @@ static int s_check_room (config_reader_t *self, const config_value_t *parent)
     if (depth > CONFIG_DEPTH_MAX) {
         return CONFIG_SYNTAX (self, "nested more than %d levels deep", CONFIG_DEPTH_MAX);
     }
-    if (++self->values > CONFIG_VALUES_MAX) {
-        return CONFIG_SYNTAX (self, "the file has more than %d values", CONFIG_VALUES_MAX);
+    if (++self->values > self->limits.values_max) {
+        self->is_too_big = true;
+        return CONFIG_SYNTAX (self, "the file has more than %zu values", self->limits.values_max);
     }
     return 0;
 }

@@ -7,9 +7,8 @@
 #include "base/dt_text.h"
 #include "dtkv/config/config_private.h"
 
-// The memory that copies made by aliases and merge keys may take, and the estimate for a value.
-#define EXPANSION_BYTES_MAX ((size_t) 128 << 20)
-#define VALUE_BYTES         128
+// The estimated memory of a value that an alias or a merge key copies, besides its name and text.
+#define VALUE_BYTES 128
 
 #define TAG_PREFIX "tag:yaml.org,2002:"
 
@@ -22,13 +21,23 @@ typedef struct {
     yaml_event_t event;      // the current event
     config_value_t *anchors; // table of the values that have an anchor
     config_value_t *aside;   // list of values outside the document: of `<<`, and anchored names
-    size_t expansion_bytes;  // at most EXPANSION_BYTES_MAX
+    size_t expansion_bytes;  // the memory of the copies so far
     size_t depth;            // open maps and lists, including those aside
 } s_yaml_t;
 
 static config_span_t s_span (const yaml_char_t *text)
 {
     return (config_span_t){(const char *) text, strlen ((const char *) text)};
+}
+
+// Whether the indentation of the reader's line has a tab.
+static bool s_is_indented_with_tab (const config_reader_t *reader)
+{
+    const char *at = reader->at;
+    for (uint32_t line = 1; line < reader->line && *at; at++) {
+        line += *at == '\n';
+    }
+    return at[strspn (at, " ")] == '\t';
 }
 
 static int s_next (s_yaml_t *self)
@@ -44,6 +53,12 @@ static int s_next (s_yaml_t *self)
     reader->line = (uint32_t) parser->problem_mark.line + 1;
     for (size_t i = 0; parser->error == YAML_READER_ERROR && i < parser->problem_offset; i++) {
         reader->line += reader->at[i] == '\n';
+    }
+    // A tab is allowed inside [] and {}. Within quotes it is too, so libyaml's cause is also given.
+    if (parser->error == YAML_SCANNER_ERROR && parser->flow_level == 0 &&
+        s_is_indented_with_tab (reader)) {
+        return CONFIG_SYNTAX (reader, "%s; the line is indented with a tab, but YAML needs spaces",
+                              parser->problem);
     }
     if (parser->context) {
         return CONFIG_SYNTAX (reader, "%s (%s, from line %zu)", parser->problem, parser->context,
@@ -172,9 +187,10 @@ static int s_scalar (s_yaml_t *self, config_span_t *text, config_type_t *type)
 static int s_charge (s_yaml_t *self, const config_value_t *value)
 {
     self->expansion_bytes += VALUE_BYTES + value->name_bytes + value->bytes;
-    if (self->expansion_bytes > EXPANSION_BYTES_MAX) {
-        return CONFIG_SYNTAX (self->reader, "aliases expand to more than %zu MiB",
-                              EXPANSION_BYTES_MAX >> 20);
+    const size_t mib_max = self->reader->limits.expansion_mib_max;
+    if (self->expansion_bytes > mib_max << 20) {
+        self->reader->is_too_big = true;
+        return CONFIG_SYNTAX (self->reader, "aliases expand to more than %zu MiB", mib_max);
     }
     return 0;
 }
@@ -326,6 +342,7 @@ static int s_read_value (s_yaml_t *self, config_value_t *parent)
     default:
         return CONFIG_SYNTAX (self->reader, "expected a value");
     }
+    self->reader->values += anchor != NULL; // Its entry in the table takes the memory of a value.
     config_value_t *value = rc ? NULL : config_reader_add (self->reader, parent, name, type, text);
     if (!value) {
         return DT_ERR_INVALID;

@@ -3,14 +3,19 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "base/dt_error.h"
 #include "base/dt_heap_posix.h"
 
 enum { FILE_MIB_MAX = 2 };
 
 #define FILE_NAME "body"
 
-// Before its values can be counted, a file may take a hundred times its size. The memory belongs to the
-// whole process, and so does this lock, which lets only one file be in that state.
+// These are above what a document may have, because a dump of Consul or etcd has several values for
+// each key, and because the expansion includes 128 bytes for each value.
+static const config_limits_t s_limits = {.values_max = 250000, .expansion_mib_max = 24};
+
+// While it is parsed, a file may take more memory than a document. The memory belongs to the whole
+// process, and so does this lock, which lets only one file be in that state.
 static pthread_mutex_t s_parsing = PTHREAD_MUTEX_INITIALIZER;
 
 bool console_file_format (console_call_t *call, dt_bytes_t name, config_format_t *format)
@@ -93,19 +98,25 @@ bool console_file_read (console_caller_t *caller, config_format_t format, dt_byt
     }
     size_t count = 0, bytes = 0;
     pthread_mutex_lock (&s_parsing);
-    if (config_read (format, FILE_NAME, text.data, text.bytes, document, error) == 0) {
+    const int rc =
+        config_read_within (&s_limits, format, FILE_NAME, text.data, text.bytes, document, error);
+    if (rc == 0) {
         s_measure (*document, &count, &bytes);
     } else {
         s_keep_cause (error);
     }
-    const bool fits = count <= room->count_max && bytes <= room->bytes_max;
-    if (!fits) {
+    const bool fits = rc != DT_ERR_TOO_BIG && count <= room->count_max && bytes <= room->bytes_max;
+    if (rc == DT_ERR_TOO_BIG) {
+        console_refuse (caller->call, 413, DT_TOO_BIG, "%s; use dtctl apply", error->text);
+    } else if (!fits) {
         config_value_destroy (document);
         console_refuse (caller->call, 413, DT_TOO_BIG,
                         "the document has more than %s; use dtctl apply", room->text);
     }
     if (!*document && (!fits || s_may_be_large (format, text))) {
-        dt_heap_trim (); // Otherwise the allocator keeps that memory for each thread.
+        // Otherwise the allocator keeps that memory for each thread.
+        dt_heap_trim ();
+        dt_heap_trim_thread ();
     }
     pthread_mutex_unlock (&s_parsing);
     return fits;

@@ -238,8 +238,75 @@ START_TEST (the_expansion_of_aliases_is_bounded)
         dt_buffer_printf (&text, ", &%d [*%d, *%d]", i + 1, i, i);
     }
     dt_buffer_printf (&text, "]");
-    s_assert_refused ("yaml", text_of (&text), "f:1: aliases expand to more than");
+    config_value_t *document = NULL;
+    config_error_t error;
+    int rc = config_read (CONFIG_FORMAT_YAML, "f", text.data, text.bytes, &document, &error);
+    ck_assert_int_eq (rc, DT_ERR_TOO_BIG);
+    ck_assert_str_eq (error.text, "f:1: aliases expand to more than 128 MiB");
+    const config_limits_t limits = {.values_max = 1000, .expansion_mib_max = 1};
+    rc = config_read_within (&limits, CONFIG_FORMAT_YAML, "f", text.data, text.bytes, &document,
+                             &error);
+    ck_assert_int_eq (rc, DT_ERR_TOO_BIG);
+    ck_assert_str_eq (error.text, "f:1: aliases expand to more than 1 MiB");
     dt_buffer_deinit (&text);
+}
+END_TEST
+
+// Reading each of these files makes four values.
+static const struct {
+    const char *format;
+    const char *text;
+} FOUR_VALUES[] = {
+    {"json", "[1, [2]]"},
+    {"yaml", "[&a 1, *a]"},
+    {"toml", "a.b.c = 1"},
+    {"env", "A=1\nB=2\nC=3"},
+    {"properties", "a.b.c=1"},
+    {"ini", "[a]\nb=1\nc=2"},
+    {"consul", "[{\"key\": \"a\", \"value\": \"\"}]"},
+    {"consul", "[{\"key\": \"a/b/c\", \"value\": \"\"}]"},
+};
+
+START_TEST (the_caller_limits_the_number_of_values)
+{
+    const config_format_t format = config_format_named (FOUR_VALUES[_i].format);
+    const char *text = FOUR_VALUES[_i].text;
+    config_limits_t limits = {.values_max = 3, .expansion_mib_max = 1};
+    config_value_t *document = NULL;
+    config_error_t error;
+    int rc = config_read_within (&limits, format, "f", text, strlen (text), &document, &error);
+    ck_assert_int_eq (rc, DT_ERR_TOO_BIG);
+    ck_assert_ptr_nonnull (strstr (error.text, "the file has more than 3 values"));
+    limits.values_max = 4;
+    rc = config_read_within (&limits, format, "f", text, strlen (text), &document, &error);
+    ck_assert_int_eq (rc, 0);
+    config_value_destroy (&document);
+}
+END_TEST
+
+static const struct {
+    const char *text;
+    uint32_t line;
+    bool is_cause;
+} TABS[] = {
+    {"a:\n\tb: 1", 2, true},
+    {"\ta: 1", 1, true},
+    {"a:\r\n  b: x\r\n  \tc: 2", 3, true},
+    {"a:\n  - 1\n\t- 2", 3, true},
+    {"a: [\n\t1, }", 2, false},
+    {"a: \"\t\"\nb: @", 2, false},
+};
+
+START_TEST (a_tab_in_the_indentation_of_yaml_is_named)
+{
+    const char *text = TABS[_i].text;
+    config_value_t *document = NULL;
+    config_error_t error;
+    int rc = config_read (CONFIG_FORMAT_YAML, "f", text, strlen (text), &document, &error);
+    ck_assert_int_eq (rc, DT_ERR_INVALID);
+    ck_assert_uint_eq (error.line, TABS[_i].line);
+    ck_assert_msg ((strstr (error.text, "indented with a tab") != NULL) == TABS[_i].is_cause, "%s",
+                   error.text);
 }
 END_TEST
 
@@ -266,6 +333,8 @@ int main (void)
     tcase_add_loop_test (tests, output_is_quoted_for_other_readers, 0, COUNT_OF (OUTPUTS));
     tcase_add_loop_test (tests, deep_nesting_is_refused, 0, COUNT_OF (LEVELS));
     tcase_add_test (tests, the_expansion_of_aliases_is_bounded);
+    tcase_add_loop_test (tests, the_caller_limits_the_number_of_values, 0, COUNT_OF (FOUR_VALUES));
+    tcase_add_loop_test (tests, a_tab_in_the_indentation_of_yaml_is_named, 0, COUNT_OF (TABS));
     tcase_add_test (tests, a_file_name_gives_the_format);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
