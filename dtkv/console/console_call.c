@@ -352,14 +352,26 @@ void console_error_field (console_call_t *self, const char *name, json_t *value)
     json_object_set_new (self->error_fields, name, value);
 }
 
+static void s_hint_quorum (console_call_t *self)
+{
+    console_error_field (self, "hint",
+                         json_string ("the group may have lost its quorum; dtctl cluster shows "
+                                      "which nodes are down"));
+}
+
 void console_fail (console_call_t *self, int code, const dt_result_t *result)
 {
     dt_outcome_t outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
+    if (code == DT_TIMEOUT || code == DT_OUTCOME_UNKNOWN || code == DT_NOT_LEADER ||
+        code == DT_NOT_READY) {
+        s_hint_quorum (self);
+    }
     // Only the routes of the cluster and of sessions name a group. Elsewhere the client was sent in circles to
     // the nodes of a path's group, and 404 would pass for "there is no such key".
     const char *target = self->request->target;
     if (code == DT_UNKNOWN_GROUP && outcome == DT_OUTCOME_NOT_DONE &&
         strncmp (target, "/v1/cluster", 11) != 0 && strncmp (target, "/v1/sessions", 12) != 0) {
+        s_hint_quorum (self);
         s_fail (self, 503, code, outcome,
                 dt_text ("no node that hosts the path's group has served the request; the group "
                          "may have lost its quorum"));

@@ -84,6 +84,7 @@ static void s_get (console_call_t *call)
     if (console_call_allows (call, parameters) && s_take_format (call, &format) &&
         console_call_flag (call, "no_types", &no_types) && console_caller_init (&caller, call) &&
         document_stored_read (&stored, &caller.base, console_call_path (call), false) == 0) {
+        console_answer_index (call, stored.state_index);
         if (stored.entries.count == 0) {
             console_fail (call, DT_NOT_FOUND, NULL);
         } else if (s_meets_condition (call, &stored, true)) {

@@ -86,6 +86,8 @@ static int s_add_top (s_pass_t *self, dt_bytes_t name)
         self->stored->index = name.bytes == 0 ? result->index : self->stored->index;
     } else if (code != DT_NOT_FOUND) {
         rc = self->caller->fail (self->caller, path, code, result);
+    } else if (name.bytes == 0 && result) {
+        self->stored->state_index = result->index;
     }
     dt_result_free (&result);
     dt_buffer_deinit (&buffer);
@@ -132,6 +134,7 @@ static int s_list (s_pass_t *self)
                                      page && page->code == code ? page : NULL);
         }
     }
+    self->stored->state_index = first_index;
     dt_list_close (&list);
     return rc;
 }

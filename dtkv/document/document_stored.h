@@ -10,6 +10,7 @@ typedef struct {
     document_entries_t entries; // Sorted. There are none if the path does not exist.
     size_t foreign;             // How many of them are foreign.
     uint64_t index;             // At which the reading began.
+    uint64_t state_index;       // At which the path's own group had these entries. Not for a patch.
     uint64_t fingerprint;       // Of the paths, values and modify indexes that are not foreign.
 } document_stored_t;
 

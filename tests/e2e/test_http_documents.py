@@ -9,6 +9,7 @@ from typing import Any
 import lib
 from lib import Cluster, Workspace, check, check_equal, until
 from test_access import Guarded
+from test_console import Events
 from test_dtctl_publishing import run
 from test_topics_http import PORT, Api
 
@@ -127,6 +128,25 @@ def test_the_etag_covers_the_subtree(workspace: Workspace) -> None:
     api.put("s", {"z": 1}, If_Match=tag)
 
 
+def test_a_read_gives_the_index_to_watch_from(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Documents(node)
+
+    def index(status: int, **headers: str) -> int:
+        return int(api.read("s", status, **headers).headers["Dongting-Index"])
+
+    before = api.put("other", {"a": 1})["index"]
+    check_equal(index(404), before)
+    written = api.put("s", {"a": "1"})["index"]
+    check_equal(index(200), written)
+    later = api.put("other", {"a": 2})["index"]
+    check_equal(index(304, If_None_Match=api.tag("s")), later)
+    changed = api.put("s", {"a": "2"})["index"]
+    events = Events(api.http, f"/v1/watch/s/?after=1.{later}")
+    check_equal(events.until("change")["index"], changed)
+    events.close()
+
+
 def test_concurrent_writers_with_if_match_lose_nothing(workspace: Workspace) -> None:
     api = Documents(workspace.node(console=PORT))
     api.put("s", {"a": 0, "b": 0})
@@ -169,7 +189,14 @@ def test_what_is_too_large_is_refused(workspace: Workspace) -> None:
     node = workspace.node(console=PORT)
     api = Documents(node)
     bomb = "a0: &a0 [x]\n" + "".join(f"a{i+1}: &a{i+1} [*a{i}, *a{i}]\n" for i in range(40))
-    says(api.send("s?format=yaml", bomb, 400), "aliases expand")
+    says(api.send("s?format=yaml", bomb, 413), "aliases expand to more than 24 MiB")
+    # The error at the end is never reached.
+    many = "[" + "0," * 250000 + "}"
+    for name in ("json", "yaml", "consul"):
+        says(api.send(f"s?format={name}", many, 413), "more than 250000 values")
+        says(api(413, "POST check", {"format": name, "text": many}), "more than 250000 values")
+    copies = f"- &a {['x' * 70] * 998}\n" + "- *a\n" * 99
+    check_equal(api(200, "POST check", {"format": "yaml", "text": copies}), {"valid": True})
     for name, text in (("json", "["), ("yaml", "["), ("toml", "a = [\n["), ("properties", "a.")):
         deep = text + text[-2:].lstrip() * 100000 + "a"
         says(api.send(f"s?format={name}", deep, 400), "levels")

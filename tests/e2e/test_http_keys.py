@@ -22,6 +22,17 @@ def paths(api: Api, path: str) -> list[str]:
     return [each["path"] for each in api(200, f"GET keys/{path}/?recursive")["items"]]
 
 
+def test_keep_ttl_with_if_match_does_not_bring_back_an_expired_key(workspace: Workspace) -> None:
+    api = Api(workspace.node(console=PORT))
+    api(201, f"PUT keys/k?ttl_ms={HOUR_MS}", 1)
+    api(204, "PUT keys/k?keep_ttl", 2, If_Match="*")
+    check_equal(item(api, "k")["ttl_ms"], HOUR_MS)
+    api(200, "POST keys/k", {"do": "renew", "ttl_ms": 1})
+    until(lambda: api.http.get("/v1/keys/k").status == 404, "the key expires")
+    api(412, "PUT keys/k?keep_ttl", 3, If_Match="*")
+    api(404, "GET keys/k")
+
+
 def test_a_temporary_key_is_renewed_and_expires(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2", console=PORT)
     node.ctl("mount", "far", "2")

@@ -75,7 +75,12 @@ paths:
       tags: [keys]
       summary: Write a key, and create its missing parent directories
       parameters:
-        - {name: keep_ttl, in: query, description: Do not change when a temporary key expires., schema: {type: boolean}}
+        - name: keep_ttl
+          in: query
+          description: >-
+            Do not change when a temporary key expires. Send `If-Match: *` with it, because otherwise a key that has
+            expired is created as a permanent one.
+          schema: {type: boolean}
         - name: ttl_ms
           in: query
           description: Make the key temporary, with this time to live.
@@ -1080,7 +1085,9 @@ components:
       content: {application/json: {schema: {$ref: '#/components/schemas/LockPage'}}}
     Document:
       description: The subtree. The ETag covers all of it.
-      headers: {ETag: {$ref: '#/components/headers/ETag'}}
+      headers:
+        ETag: {$ref: '#/components/headers/ETag'}
+        Dongting-Index: {$ref: '#/components/headers/Index'}
       content:
         application/json: {schema: {}}
         application/yaml: {schema: {}}
@@ -1130,6 +1137,7 @@ components:
         code: {type: integer, format: int64}
         text: {type: string}
         detail: {type: string, nullable: true}
+        hint: {type: string, description: 'For people: a likely cause, and how to check it.'}
         outcome:
           type: string
           enum: [not done, unknown, partly done]
@@ -1248,7 +1256,7 @@ components:
         path: {type: string, description: 'As in a URL, without a slash at the end.'}
         value: {$ref: '#/components/schemas/Bytes'}
         ttl_ms: {type: integer, format: int64, minimum: 1}
-        keep_ttl: {type: boolean}
+        keep_ttl: {type: boolean, description: A missing key is created as a permanent one; add a condition that it exists.}
         recursive: {type: boolean}
         by: {type: integer, format: int64}
         token: {$ref: '#/components/schemas/Id'}
