@@ -112,6 +112,10 @@ int dtctl_usage (const dtctl_t *self, const char *format, ...)
 // The exit code for a result's code.
 int dtctl_exit_of (int code, dt_outcome_t outcome);
 
+// The same with the result, which may be NULL. It tells a group whose nodes do not serve it
+// (DTCTL_EXIT_UNAVAILABLE) from a group that does not exist (DTCTL_EXIT_USAGE).
+int dtctl_exit_of_result (int code, const dt_result_t *result);
+
 // Complain that `action` ("put") on `path` failed: what, why, what to do. result may be NULL: the
 // request was not accepted. Returns the exit code.
 int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t *result);

@@ -10,6 +10,7 @@
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_watch.h"
+#include "transport/protocol/protocol_operation.h"
 
 static void s_complain (const char *format, va_list args)
 {
@@ -136,6 +137,25 @@ int dtctl_exit_of (int code, dt_outcome_t outcome)
     }
 }
 
+static bool s_is_about_a_node (const dt_result_t *result)
+{
+    return result && protocol_is (result->operation, PROTOCOL_KIND_NODE);
+}
+
+// The client follows a reply that names another node. If such a reply is the last one, the time ran
+// out before a host served the request. A node that knows that there is no such group names nobody.
+static bool s_is_group_away (int code, const dt_result_t *result)
+{
+    return code == DT_UNKNOWN_GROUP && result && result->leader_address.bytes > 0 &&
+           !s_is_about_a_node (result);
+}
+
+int dtctl_exit_of_result (int code, const dt_result_t *result)
+{
+    return dtctl_exit_of (s_is_group_away (code, result) ? DT_TIMEOUT : code,
+                          result ? result->outcome : DT_OUTCOME_NOT_DONE);
+}
+
 // What a person can do about a code; NULL if there is nothing general to say.
 static const char *s_remedy (int code, dt_outcome_t outcome)
 {
@@ -154,13 +174,14 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     case DT_HAS_CHILDREN:
         return "dtctl rm -r removes the directory with all its contents";
     case DT_IS_TEMP_NODE:
-        return "the key is temporary: put --keep-ttl replaces its value, and --convert makes it "
-               "permanent";
+        return "the key is temporary: put --ttl writes and renews it, --keep-ttl replaces only its "
+               "value, and --convert makes it permanent";
     case DT_NOT_TEMP_NODE:
         return "the key is permanent: add --convert to make it temporary";
     case DT_NOT_OWNER:
-        return "use --session to name the session that owns the key; put or mkdir with "
-               "--take-over takes it from another session of the same principal";
+        return "give --session with the owner's id, or take the key over for your own session with "
+               "put or mkdir --take-over --session ID, which works only if both sessions belong to "
+               "the same principal";
     case DT_UNDER_TEMP_DIR:
         return "leave out --ttl, --owned, --take-over and --attach: everything in a temporary "
                "directory ends with the directory";
@@ -176,9 +197,9 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
         return "dtctl work and dtctl queue are for queues; dtctl read and dtctl position are for "
                "positions";
     case DT_NOT_TOPIC:
-        return dtctl_partitioned_was_denied ()
-                   ? "if it is a partitioned topic, you must be allowed to read its key `partitions`"
-                   : "dtctl topic list shows the topics";
+        return dtctl_partitioned_was_denied () ? "if it is a partitioned topic, you must be "
+                                                 "allowed to read its key `partitions`"
+                                               : "dtctl topic list shows the topics";
     case DT_TRIMMED:
         return "to continue after the gap, move a consumer with dtctl position set PATH NAME "
                "first; without a consumer, read with --from first";
@@ -288,14 +309,26 @@ static void s_hint_guard (dt_buffer_t *text, int code)
     }
 }
 
-// NOT_LEADER names the leader if the node knows one. NOT_READY never does, and has other causes too,
-// so it allows only a guess.
-static void s_hint_quorum (dt_buffer_t *text, int code, const dt_result_t *result)
+// No reply says that a quorum is lost, so this is a guess. NOT_LEADER names the leader if the node
+// knows one. `has_cause`: the result's message gives another reason.
+static void s_hint_quorum (dt_buffer_t *text, int code, const dt_result_t *result, bool has_cause)
 {
-    if (code == DT_NOT_LEADER && result && result->leader_node_id == 0) {
+    static const char how[] = "(dtctl cluster shows which nodes are down)";
+    if (s_is_group_away (code, result)) {
+        dt_buffer_printf (text,
+                          "; no node that hosts the group has served the request, so it may "
+                          "have lost its quorum %s",
+                          how);
+    } else if (has_cause) {
+        return;
+    } else if (code == DT_NOT_LEADER && result && result->leader_node_id == 0) {
         dt_buffer_printf (text, "; the group has no known leader and may have lost its quorum");
     } else if (code == DT_NOT_READY) {
-        dt_buffer_printf (text, "; the group may have no leader because it has lost its quorum");
+        dt_buffer_printf (text, "; the group may have no leader because it has lost its quorum %s",
+                          how);
+    } else if ((code == DT_TIMEOUT || code == DT_OUTCOME_UNKNOWN || code == DT_NOT_LEADER) &&
+               !s_is_about_a_node (result)) {
+        dt_buffer_printf (text, "; the group may have lost its quorum %s", how);
     }
 }
 
@@ -342,9 +375,8 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
         dt_buffer_append (&text, " (", 2);
         dtctl_text_escape (&text, result->message.data, result->message.bytes);
         dt_buffer_append (&text, ")", 1);
-    } else {
-        s_hint_quorum (&text, code, result);
     }
+    s_hint_quorum (&text, code, result, news && !s_says (result, unreachable));
     if (remedy) {
         dt_buffer_printf (&text, "; %s", remedy);
     }
@@ -363,7 +395,7 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
     }
     dtctl_complain ("%.*s", (int) text.bytes, (char *) text.data);
     dt_buffer_deinit (&text);
-    return dtctl_exit_of (code, outcome);
+    return dtctl_exit_of_result (code, result);
 }
 
 int dtctl_fail_free (const char *action, dt_bytes_t path, int code, dt_result_t **result_p)

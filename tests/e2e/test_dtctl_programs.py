@@ -338,6 +338,10 @@ def test_a_denial_removes_the_cache(workspace: lib.Workspace) -> None:
     check_equal(list(site.path.glob("cache/*")), [])
     process.kill()
     site.refuses(DENIED, "permission watch", *EXEC, *PRINT)
+    said = site.run(*RENDER, code=DENIED).err
+    check_equal(
+        (said.count("watch"), "--key" in said, "access grant" in said), (1, False, True), said
+    )
 
     # One node refuses the key, and the other is down.
     guarded.admin("access", "grant", "app", "all", "shop")

@@ -19,7 +19,7 @@ def test_only_the_same_principal_takes_over(workspace: lib.Workspace) -> None:
     ask(web, f"mkdir svc.d --owned --session {old}")
     for write in ("put svc.a new", "mkdir svc.d"):
         refused = ask(web, f"{write} --owned --session {new}", 4)
-        check("--take-over" in refused.err, refused.err)
+        check("--take-over --session ID" in refused.err, refused.err)
         ask(web, f"{write} --take-over", 2)
         ask(other, f"{write} --take-over --session {foreign}", 4)
         ask(web, f"{write} --take-over --session {new}")

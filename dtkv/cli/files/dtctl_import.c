@@ -82,14 +82,14 @@ static void s_refused (s_import_t *self, const s_write_t *write, const dt_result
         dtctl_complain ("import: more keys were refused; they are counted but not listed");
     }
     if (!self->refused_exit) {
-        self->refused_exit = dtctl_exit_of (result->code, result->outcome);
+        self->refused_exit = dtctl_exit_of_result (result->code, result);
     }
 }
 
 // The node is gone, full or unwilling: all the others would fare alike.
 static void s_stopped (s_import_t *self, const s_write_t *write, const dt_result_t *result)
 {
-    int exit_code = dtctl_exit_of (result->code, result->outcome);
+    int exit_code = dtctl_exit_of_result (result->code, result);
     self->counts.unknown += exit_code == DTCTL_EXIT_UNKNOWN;
     self->counts.unserved += exit_code != DTCTL_EXIT_UNKNOWN;
     if (!self->counts.stop_exit) {
@@ -121,7 +121,7 @@ static void s_answered (void *user, const dt_result_t *result)
     if (dt_code_is_success (result->code) || (write->directory && result->code == DT_DIR_EXISTS)) {
         s_acknowledged (self, write);
     } else {
-        switch (dtctl_exit_of (result->code, result->outcome)) {
+        switch (dtctl_exit_of_result (result->code, result)) {
         case DTCTL_EXIT_UNAVAILABLE:
         case DTCTL_EXIT_UNKNOWN:
         case DTCTL_EXIT_DENIED:
@@ -217,8 +217,7 @@ static bool s_make_key (s_import_t *self, const dtctl_walk_entry_t *entry)
 static bool s_too_large (s_import_t *self, const char *path, uint64_t bytes, bool exact)
 {
     char why[128];
-    snprintf (why, sizeof why,
-              "it has %s%" PRIu64 " bytes, a value may have %" PRIu64 " at most",
+    snprintf (why, sizeof why, "it has %s%" PRIu64 " bytes, a value may have %" PRIu64 " at most",
               exact ? "" : "at least ", bytes, self->file_bytes_max);
     s_skip (self, path, why);
     return false;

@@ -173,6 +173,20 @@ static void s_poll (dtctl_feed_t *self, int fd)
     eventfd_read (self->wakeup, &count);
 }
 
+// The status names the missing permission, unless a node has refused the connection itself.
+static const char *s_denial_remedy (const dtctl_feed_t *self)
+{
+    if (self->status.code != DT_DENIED) {
+        return "";
+    }
+    if (!self->ctl->secret.is_named && !self->ctl->secret.is_in_use) {
+        return "; give a client key with --key";
+    }
+    return strstr (self->status.message, "permission")
+               ? "; an administrator can give it to your principal with dtctl access grant"
+               : "; check that the client key is registered, with dtctl access show";
+}
+
 static void s_report (dtctl_feed_t *self, const char *consequence)
 {
     if (self->status.state == DT_MIRROR_AWAY && self->status.code != DT_DENIED) {
@@ -181,10 +195,7 @@ static void s_report (dtctl_feed_t *self, const char *consequence)
         return;
     }
     dtctl_notice (&self->notice, "cannot read %s: %s%s%s", self->shown, self->status.message,
-                  self->status.code == DT_DENIED
-                      ? "; this needs a client key (--key) with the permission watch"
-                      : "",
-                  consequence);
+                  s_denial_remedy (self), consequence);
 }
 
 bool dtctl_feed_wait (dtctl_feed_t *self, int fd)

@@ -43,6 +43,8 @@ const dtctl_command_t dtctl_data_commands[] = {
      "A key is a path of names joined by dots, such as app.db.url. VALUE may be empty ('').\n"
      "Use - to read the value from standard input. Standard input and --file accept any bytes.\n"
      "\n"
+     "If a temporary key has expired, --keep-ttl creates a permanent key in its place. To write a\n"
+     "key that may have expired, use --ttl, which also restarts its time to live.\n\n"
      "  dtctl put -p app.db.url postgres://db/app\n"
      "  dtctl put app.logo --file logo.png\n"
      "  date | dtctl put app.started -\n"

@@ -76,7 +76,10 @@ export interface PutOptions extends WriteOptions {
   owned?: boolean;
   /** Like `owned`, even if another session of the same principal is the owner. */
   takeOver?: boolean;
-  /** Replace only the value of a temporary key, without restarting its time to live. */
+  /**
+   * Replace only the value of a temporary key, without restarting its time to live. If the key has expired, `put`
+   * creates a permanent one. Use this option with `compareAndSet` to prevent that.
+   */
   keepTtl?: boolean;
   /** Allow the write to make a temporary key permanent, or a permanent key temporary. */
   convert?: boolean;

@@ -523,6 +523,7 @@ def put(
     session: attach the key to this session, so that it is removed when the session ends. Other clients may still
         change the key, and a put without `session` detaches it. Raises NotFound if the session has ended.
     keep_ttl: if the key exists, change only its value. ttl, owned and session then apply only to a new key.
+        Give one of them too, because otherwise a key that has expired is created as a permanent one.
     convert: allow the write to make a permanent key temporary, or a temporary key permanent.
     parents: create missing parent directories.
     """
