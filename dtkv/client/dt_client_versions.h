@@ -71,6 +71,7 @@ typedef struct {
     dt_bytes_t path;
     dt_state_t before;
     dt_state_t after;
+    dt_bytes_t moved_from; // The path from which the write moved it here; or empty.
 } dt_version_t;
 
 // Get a page of the changes at and below a path, newest write first. A page may be empty although more
@@ -82,11 +83,17 @@ DT_PUBLIC bool dt_result_versions_log (const dt_result_t *result, dt_iterator_t 
                                        dt_versions_cursor_t *next);
 DT_PUBLIC bool dt_version_next (dt_iterator_t *iterator, dt_version_t *version);
 
+enum {
+    DT_VERSION_LOST = 1 << 15
+}; // In the flags of a difference's `before`, which has no value then.
+
 typedef struct {
     uint64_t index;
     bool is_undo;      // Compare only what the write at `index` changed, with the state before it.
     bool merges_types; // With is_undo: also return the `%types` keys that were changed again.
-    dt_bytes_t after;  // `next` of the page before; or empty.
+    bool
+        reports_lost; // A path whose version is gone is an item with DT_VERSION_LOST, not a failure.
+    dt_bytes_t after; // `next` of the page before; or empty.
 } dt_versions_diff_t;
 
 // Get a page of the differences between the state at an index and the present. Read it with

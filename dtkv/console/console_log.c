@@ -3,7 +3,7 @@
 #include "dtkv/console/console_caller.h"
 #include "dtkv/console/console_changes_json.h"
 #include "dtkv/console/console_documents.h"
-#include "dtkv/document/document_log.h"
+#include "dtkv/document/document_typed_log.h"
 
 // A page takes no further write once it has this many changes, or CONSOLE_CHANGES_BYTES.
 enum { PAGE_CHANGES = 5000 };
@@ -41,7 +41,8 @@ static void s_begin_write (s_page_t *self, const dt_version_t *version)
     json_array_append_new (self->items, self->write);
 }
 
-static bool s_take (void *user, const dt_version_t *version)
+static bool s_take (void *user, const dt_version_t *version, const char *before_type,
+                    const char *after_type)
 {
     s_page_t *self = user;
     if (version->index >= self->before) {
@@ -56,33 +57,41 @@ static bool s_take (void *user, const dt_version_t *version)
         }
         s_begin_write (self, version);
     }
-    return console_changes_add (&self->changes, version->path, version->before, version->after) !=
-           NULL;
+    json_t *item =
+        console_changes_add (&self->changes, version->path, version->before, version->after);
+    if (item && before_type) {
+        json_object_set_new (item, "before_type", json_string (before_type));
+        json_object_set_new (item, "after_type", json_string (after_type));
+    }
+    return item != NULL;
 }
 
 static void s_answer (s_page_t *self, console_caller_t *caller)
 {
-    document_log_t log = {&caller->base, console_call_path (caller->call), s_take, self,
-                          .may_keep_none = true};
+    document_typed_log_t typed = {
+        {&caller->base, console_call_path (caller->call), .may_keep_none = true},
+        s_take,
+        .user = self};
+    document_log_t *log = &typed.log;
     if (self->before != UINT64_MAX) { // An index of 0 would begin with the newest write.
-        log.cursor.index = self->before > 1 ? self->before - 1 : 1;
+        log->cursor.index = self->before > 1 ? self->before - 1 : 1;
     }
     int rc = 0;
     for (bool more = true; rc == 0 && more;) {
-        rc = document_log_page (&log);
-        more = log.has_more;
+        rc = document_typed_log_page (&typed);
+        more = log->has_more;
         if (self->changes.has_more) { // Skip the rest of this write without reading it.
             s_finish_write (self);
-            log.cursor = (dt_versions_cursor_t){.index = self->index - 1};
-            more = log.cursor.index > 0;
+            log->cursor = (dt_versions_cursor_t){.index = self->index - 1};
+            more = log->cursor.index > 0;
         }
     }
     s_finish_write (self);
-    dt_result_free (&log.result);
+    document_typed_log_deinit (&typed);
     if (rc == 0) {
         console_answer_json (
             caller->call, 200,
-            json_pack ("{s:b, s:o, s:O}", "kept", log.is_kept || self->index > 0, "next",
+            json_pack ("{s:b, s:o, s:O}", "kept", log->is_kept || self->index > 0, "next",
                        self->is_full ? console_json_number (self->index) : json_null (), "items",
                        self->items));
     }

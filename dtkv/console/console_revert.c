@@ -17,12 +17,14 @@ static void s_carry_out (console_caller_t *caller, document_revert_t *revert, bo
 {
     uint64_t index;
     if (document_revert_plan (revert) != 0 ||
+        (is_dry_run && document_revert_check_directories (revert) != 0) ||
         document_revert_send (revert, is_dry_run, &index) != 0) {
         return;
     }
     (void) document_revert_say_topics (revert);
     document_revert_say_temporary (revert);
-    const bool is_complete = document_revert_say_rest (revert);
+    const bool has_lost = document_revert_say_lost (revert);
+    const bool is_complete = document_revert_say_rest (revert) && !has_lost;
     console_changes_t changes = {0};
     document_revert_each (revert, s_add_change, &changes);
     json_t *answer = console_changes_answer (&changes, index);
@@ -38,13 +40,17 @@ static void s_revert (const console_fields_t *fields, int is_undo)
     console_call_t *call = fields->call;
     document_revert_options_t options = {
         .path = console_call_path (call), .is_undo = is_undo, .keeps_values = true};
-    uint64_t is_dry_run = 0;
+    uint64_t is_dry_run = 0, skips_lost = 0, removes_moved = 0;
     console_caller_t caller = {0};
     if (console_fields_number (fields, "index", is_undo ? 1 : 0, UINT64_MAX, &options.index) &&
         console_fields_text (fields, "message", &options.message) &&
         console_check_message (call, options.message) &&
         console_fields_flag (fields, "dry_run", &is_dry_run) &&
+        console_fields_flag (fields, "skip_lost", &skips_lost) &&
+        console_fields_flag (fields, "remove_moved", &removes_moved) &&
         console_caller_init (&caller, call)) {
+        options.skips_lost = skips_lost;
+        options.removes_moved = removes_moved;
         document_revert_t *revert = document_revert_new (&caller.base, options);
         s_carry_out (&caller, revert, is_dry_run);
         document_revert_destroy (&revert);
@@ -56,8 +62,12 @@ void console_log_post (console_call_t *call)
 {
     static const char *const parameters[] = {NULL};
     static const console_action_t actions[] = {
-        {"revert", s_revert, false, 2, {"do", "index", "message", "dry_run"}},
-        {"undo", s_revert, true, 2, {"do", "index", "message", "dry_run"}},
+        {"revert", s_revert, false, 2, {"do", "index", "message", "dry_run", "skip_lost"}},
+        {"undo",
+         s_revert,
+         true,
+         2,
+         {"do", "index", "message", "dry_run", "skip_lost", "remove_moved"}},
         {0},
     };
     console_fields_t fields = {.call = call};

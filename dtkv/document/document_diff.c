@@ -77,8 +77,31 @@ static bool s_should_ask_history (document_caller_t *caller, dt_bytes_t path, ui
     return dt_client_diff (caller->client, path, &range, &options, NULL) == DT_SUCCESS;
 }
 
+// A version is gone. Skipping keys does not help if the whole subtree has none from that time.
+static int s_fail_lost (document_caller_t *caller, dt_bytes_t path, dt_versions_diff_t diff,
+                        bool may_skip, const dt_result_t *result)
+{
+    const dt_call_options_t options = caller->options (caller, 0);
+    diff.reports_lost = true;
+    if (dt_client_versions_diff (caller->client, path, diff, &options, NULL) == DT_COMPACTED) {
+        return caller->fail (caller, path, DT_COMPACTED, result);
+    }
+    if (may_skip) {
+        return DOCUMENT_SKIP_LOST;
+    }
+    dt_buffer_t text = {0};
+    dt_buffer_append (&text, result->message.data, result->message.bytes);
+    dt_buffer_printf (
+        &text, "; to leave such keys as they are, use dtctl revert --skip-lost (HTTP: skip_lost)");
+    dt_result_t advised = *result;
+    advised.message = dt_bytes (text.data, text.bytes);
+    const int rc = caller->fail (caller, path, DT_COMPACTED, &advised);
+    dt_buffer_deinit (&text);
+    return rc;
+}
+
 int document_diff_each_kept (document_caller_t *caller, dt_bytes_t path, dt_versions_diff_t diff,
-                             document_diff_fn *each, void *user)
+                             bool may_skip, document_diff_fn *each, void *user)
 {
     dt_result_t *result = NULL;
     int rc;
@@ -88,8 +111,11 @@ int document_diff_each_kept (document_caller_t *caller, dt_bytes_t path, dt_vers
         const int code = dt_client_versions_diff (caller->client, path, diff, &options, &result);
         dt_result_free (&previous);
         if (code != DT_SUCCESS) {
-            rc = !diff.is_undo && s_should_ask_history (caller, path, diff.index, code)
+            rc = !diff.is_undo && !diff.reports_lost &&
+                         s_should_ask_history (caller, path, diff.index, code)
                      ? (code == DT_COMPACTED ? DOCUMENT_SOME_LOST : DOCUMENT_NONE_KEPT)
+                 : code == DT_COMPACTED && result
+                     ? s_fail_lost (caller, path, diff, may_skip && !diff.reports_lost, result)
                      : caller->fail (caller, path, code, result);
             break;
         }

@@ -17,11 +17,13 @@ int document_diff_each (document_caller_t *caller, dt_bytes_t path, uint32_t fla
 enum {
     DOCUMENT_NONE_KEPT = -1, // The path keeps no versions.
     DOCUMENT_SOME_LOST = -2, // It does, but one that is needed is gone.
+    DOCUMENT_SKIP_LOST = -3, // Likewise, and the history cannot help. See `may_skip`.
 };
 
 // Read the kept versions, up to the present. After a negative result nothing was reported, and what
-// `each` has got must be thrown away.
+// `each` has got must be thrown away. With `may_skip`, the caller can do without the keys whose
+// versions are gone.
 int document_diff_each_kept (document_caller_t *caller, dt_bytes_t path, dt_versions_diff_t diff,
-                             document_diff_fn *each, void *user);
+                             bool may_skip, document_diff_fn *each, void *user);
 
 #endif // DOCUMENT_DIFF_H

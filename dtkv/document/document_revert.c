@@ -14,7 +14,9 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/document/document_census.h"
+#include "dtkv/document/document_revert_moves.h"
 #include "dtkv/document/document_revert_rest.h"
 #include "dtkv/document/document_revert_types.h"
 
@@ -39,13 +41,22 @@ struct document_revert {
     document_skipped_t topics;    // topics and consumers that differ, which stay too
     document_skipped_t unmounted; // Former mount points, which stay too.
     dt_buffer_t mount;            // The last present or former mount point, with a final dot.
+    document_revert_lost_t lost;  // Keys without the needed version, which stay too.
+    json_t *sources;              // The paths outside to which an undo moves keys back.
     dt_txn_t *txn;
     size_t steps;        // conditions and operations of the transaction
     bool is_kept;        // The changes come from kept versions.
     bool keeps_versions; // The path does, even if the changes come from the history.
-    bool may_be_move;    // Something is created or removed.
+    bool may_be_move;    // Something comes back, which may have been moved away.
     dt_bytes_t top;      // All changes are at or below this path.
 };
+
+static int s_refuse_changed (document_caller_t *caller)
+{
+    return caller->refuse (
+        caller, DOCUMENT_CHANGED,
+        "the subtree changed while revert was running, so nothing was done; try again");
+}
 
 static bool s_is_lasting (bool present, const dt_node_t *node)
 {
@@ -81,6 +92,9 @@ static int s_note (void *user, const dt_diff_item_t *item)
     if (!s_is_lasting (item->has_before, &item->before) ||
         !s_is_lasting (item->has_after, &item->after)) {
         document_skipped_add (&self->left, item->path);
+        if (item->has_after) {
+            s_keep_parents (self, item->path);
+        }
         return 0;
     }
     s_change_t change = {
@@ -106,9 +120,10 @@ static int s_note (void *user, const dt_diff_item_t *item)
         self->changes = dt_realloc (self->changes, self->capacity * sizeof *self->changes);
     }
     self->changes[self->count++] = change;
-    self->may_be_move |= change.was != change.is;
-    const size_t prefix_bytes = document_revert_prefix (item->path).bytes;
-    if (prefix_bytes < self->top.bytes && document_revert_is_types (item->path)) {
+    self->may_be_move |= change.was && !change.is && !self->sources;
+    while (
+        !dtkv_path_is_below (item->path.data, item->path.bytes, self->top.data, self->top.bytes)) {
+        const size_t prefix_bytes = document_revert_prefix (self->top).bytes;
         self->top.bytes = prefix_bytes - (prefix_bytes > 0);
     }
     self->steps++;
@@ -161,6 +176,12 @@ static int s_admit (void *user, const dt_diff_item_t *item)
         return document_refuse (
             self->caller, DOCUMENT_TOO_BIG,
             "the differences have more than %s; revert smaller subtrees one by one", room->text);
+    }
+    if (document_revert_lost_skips (&self->lost, item)) {
+        return 0;
+    }
+    if (item->has_before && item->before.flags & DT_VERSION_LOST) { // It was lost just now.
+        return s_refuse_changed (self->caller);
     }
     return s_skip_mounted (self, item) ? 0 : document_revert_types_note (&self->types, item);
 }
@@ -227,13 +248,6 @@ void document_revert_each (const document_revert_t *self,
                                                               change->value_bytes)});
         }
     }
-}
-
-static int s_refuse_changed (document_caller_t *caller)
-{
-    return caller->refuse (
-        caller, DOCUMENT_CHANGED,
-        "the subtree changed while revert was running, so nothing was done; try again");
 }
 
 static int s_send_transaction (const document_revert_t *self, uint64_t *index)
@@ -316,6 +330,8 @@ static void s_clear (document_revert_t *self)
     dt_buffer_deinit (&self->topics.names);
     dt_buffer_deinit (&self->unmounted.names);
     dt_buffer_deinit (&self->mount);
+    document_revert_lost_deinit (&self->lost);
+    json_decref (self->sources);
     free (self->changes);
     document_revert_types_clear (&self->types);
 }
@@ -333,7 +349,8 @@ static void s_restart (document_revert_t *self, bool is_kept)
                                           .index = options.index,
                                           .is_undo = options.is_undo,
                                           .each = s_note,
-                                          .user = self},
+                                          .user = self,
+                                          .lost = &self->lost},
                                 .txn = dt_txn_new (),
                                 .is_kept = is_kept,
                                 .top = options.path};
@@ -342,19 +359,28 @@ static void s_restart (document_revert_t *self, bool is_kept)
 static int s_collect (document_revert_t *self)
 {
     const dt_bytes_t path = self->options.path;
-    const dt_versions_diff_t diff = {.index = self->options.index,
-                                     .is_undo = self->options.is_undo,
-                                     .merges_types = !document_revert_is_types (path)};
+    dt_versions_diff_t diff = {.index = self->options.index,
+                               .is_undo = self->options.is_undo,
+                               .merges_types = !document_revert_is_types (path)};
     s_restart (self, true);
-    int rc = document_diff_each_kept (self->caller, path, diff, s_admit, self);
+    int rc =
+        document_diff_each_kept (self->caller, path, diff, self->options.skips_lost, s_admit, self);
     const bool keeps_versions = rc != DOCUMENT_NONE_KEPT;
-    if (rc < 0) {
+    if (rc == DOCUMENT_SKIP_LOST) {
+        diff.reports_lost = true;
+        s_restart (self, true);
+        rc = document_revert_lost_find (&self->lost, self->caller, path, diff);
+        rc = rc ? rc : document_diff_each_kept (self->caller, path, diff, false, s_admit, self);
+    } else if (rc < 0) {
         dt_diff_range_t range = {.from_index = diff.index};
         s_restart (self, false);
         rc = document_diff_each (self->caller, path, DT_META, &range, s_admit, self);
     }
     self->keeps_versions = keeps_versions;
     rc = rc == 0 ? document_revert_types_finish (&self->types) : rc;
+    if (rc == 0 && diff.is_undo && self->count > 0 && !self->options.removes_moved) {
+        rc = document_revert_moves_restore (&self->types, &self->sources);
+    }
     document_revert_types_clear (&self->types);
     s_build (self);
     return rc;
@@ -392,10 +418,14 @@ int document_revert_plan (document_revert_t *self)
     // The count must come before the changes, or a removal between the two would go unnoticed.
     int rc = document_census (caller, path, &self->patch);
     rc = rc == 0 ? s_collect (self) : rc;
-    if (rc == 0 && self->top.bytes < path.bytes) { // The type of a key is stored beside it.
+    if (rc == 0 &&
+        self->top.bytes < path.bytes) { // The type of a key, or the source of a move, is outside.
         const dt_bytes_t parent = self->top;
         rc = document_census (caller, parent, &self->patch);
         rc = rc == 0 ? s_collect (self) : rc;
+        if (rc == 0 && self->top.bytes < parent.bytes) {
+            return s_refuse_changed (caller);
+        }
         self->top = parent;
         return rc;
     }
@@ -405,6 +435,45 @@ int document_revert_plan (document_revert_t *self)
         caller->note (caller, "the directory itself did not exist then, but it stays");
         memmove (self->changes, top + 1, --self->count * sizeof *top);
     }
+    return rc;
+}
+
+// For each outermost directory that goes, the number of nodes that go with it, including itself.
+static json_t *s_count_removals (const document_revert_t *self)
+{
+    json_t *counts = json_object ();
+    for (size_t i = 0; i < self->count; i++) {
+        const s_change_t *change = &self->changes[i];
+        const dt_bytes_t path = s_path (self, change);
+        json_t *count = NULL;
+        for (dt_bytes_t at = path; !count && (at = document_revert_prefix (at)).bytes > 0;) {
+            count = json_object_getn (counts, at.data, --at.bytes);
+        }
+        if (count && s_removes (change)) {
+            (void) json_integer_set (count, json_integer_value (count) + 1);
+        } else if (change->is_directory && s_removes (change)) {
+            document_revert_map_set (&counts, path, json_integer (1));
+        }
+    }
+    return counts;
+}
+
+int document_revert_check_directories (const document_revert_t *self)
+{
+    json_t *counts = self->options.is_undo ? s_count_removals (self) : NULL;
+    int rc = 0;
+    for (void *at = json_object_iter (counts); at && !rc; at = json_object_iter_next (counts, at)) {
+        const dt_bytes_t path = dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at));
+        dt_patch_t census = {0};
+        rc = document_census (self->caller, path, &census);
+        if (rc == 0 &&
+            census.read_count > (uint64_t) json_integer_value (json_object_iter_value (at))) {
+            rc = document_refuse_at (
+                self->caller, DOCUMENT_IN_THE_WAY, path,
+                "has other keys by now, so it cannot be removed; undo the later changes first");
+        }
+    }
+    json_decref (counts);
     return rc;
 }
 
@@ -418,6 +487,13 @@ bool document_revert_say_topics (const document_revert_t *self)
 void document_revert_say_temporary (const document_revert_t *self)
 {
     document_skipped_say (&self->left, self->caller, "locks and temporary keys stay unchanged");
+}
+
+bool document_revert_say_lost (const document_revert_t *self)
+{
+    document_skipped_say (&self->lost.names, self->caller,
+                          "keys whose version is no longer kept stay unchanged");
+    return self->lost.names.count > 0;
 }
 
 int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *index)
@@ -456,14 +532,20 @@ bool document_revert_say_rest (const document_revert_t *self)
             "keeps its present type, because its type at that index is no longer kept; "
             "check it, and set it with apply");
     }
+    if (self->lost.untyped) {
+        self->caller->note (self->caller,
+                            "where %types was skipped, keys keep their present types; "
+                            "check them, and set them with apply");
+    }
+    const bool has_types = !self->types.has_lost_type && !self->lost.untyped;
     if (self->options.is_undo) {
         document_revert_say_outside (self->caller, self->options.path, self->options.index,
-                                     self->may_be_move);
-        return !self->types.has_lost_type;
+                                     self->sources, self->may_be_move);
+        return has_types;
     }
     document_skipped_say (&self->unmounted, self->caller,
                           "subtrees that were in another group then are left out");
     // A subtree that keeps versions is in one group.
     return (self->is_kept || document_revert_say_mounts (self->caller, self->options.path)) &&
-           !self->types.has_lost_type && self->unmounted.count == 0;
+           has_types && self->unmounted.count == 0;
 }

@@ -104,7 +104,7 @@ static bool s_overlap (dt_bytes_t one, dt_bytes_t other)
 
 // False if the history of the path's group cannot be read.
 static bool s_find_outside (document_caller_t *caller, dt_bytes_t path, uint64_t index,
-                            document_skipped_t *outside)
+                            const json_t *undone, document_skipped_t *outside)
 {
     dt_call_options_t options = caller->options (caller, DT_KEYS_ONLY);
     dt_diff_range_t range = {.from_index = index - 1, .to_index = index};
@@ -119,7 +119,8 @@ static bool s_find_outside (document_caller_t *caller, dt_bytes_t path, uint64_t
                    result->group == options.group && dt_result_diff (result, &items, &range.after);
         dt_result_free (&previous);
         for (dt_diff_item_t item; is_known && dt_diff_item_next (&items, &item);) {
-            if (!s_overlap (item.path, path) && !document_revert_is_types (item.path)) {
+            if (!s_overlap (item.path, path) && !document_revert_is_types (item.path) &&
+                !json_object_getn (undone, item.path.data, item.path.bytes)) {
                 document_skipped_add (outside, item.path);
             }
         }
@@ -129,11 +130,11 @@ static bool s_find_outside (document_caller_t *caller, dt_bytes_t path, uint64_t
 }
 
 void document_revert_say_outside (document_caller_t *caller, dt_bytes_t path, uint64_t index,
-                                  bool may_be_move)
+                                  const json_t *undone, bool may_be_move)
 {
     document_skipped_t outside = {0};
-    if (!s_find_outside (caller, path, index, &outside) && may_be_move) {
-        caller->note (caller, "if that write moved keys into or out of this path, the other end "
+    if (!s_find_outside (caller, path, index, undone, &outside) && may_be_move) {
+        caller->note (caller, "if that write moved keys out of this path, the other end "
                               "of the move is not undone");
     }
     document_skipped_say (&outside, caller,

@@ -3,6 +3,8 @@
 #ifndef DOCUMENT_REVERT_REST_H
 #define DOCUMENT_REVERT_REST_H
 
+#include <jansson.h>
+
 #include "dtkv/document/document_caller.h"
 
 // Some paths, of which the first few are named. Start with all zero.
@@ -24,9 +26,9 @@ int document_revert_check_path (document_caller_t *caller, dt_bytes_t path, bool
 // Name the mount points below a path. Returns false if there are some, or if the search has failed.
 bool document_revert_say_mounts (document_caller_t *caller, dt_bytes_t path);
 
-// Name what the write at an index changed outside a path. If the history cannot tell, warn if
-// `may_be_move`.
+// Name what the write at an index changed outside a path, apart from the paths in the map `undone`. If
+// the history cannot tell, warn if `may_be_move`.
 void document_revert_say_outside (document_caller_t *caller, dt_bytes_t path, uint64_t index,
-                                  bool may_be_move);
+                                  const json_t *undone, bool may_be_move);
 
 #endif // DOCUMENT_REVERT_REST_H

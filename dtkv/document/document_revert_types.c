@@ -31,7 +31,7 @@ static json_int_t s_find (const json_t *map, dt_bytes_t name)
     return json_integer_value (json_object_getn (map, name.data, name.bytes));
 }
 
-static void s_set (json_t **map, dt_bytes_t name, json_t *value)
+void document_revert_map_set (json_t **map, dt_bytes_t name, json_t *value)
 {
     *map = *map ? *map : json_object ();
     const int rc =
@@ -73,21 +73,26 @@ int document_revert_types_note (void *user, const dt_diff_item_t *item)
     document_revert_types_t *self = user;
     const dt_bytes_t prefix = document_revert_prefix (item->path);
     const bool is_top = item->path.bytes == self->path.bytes;
+    if (!is_top && document_revert_is_types (item->path) &&
+        document_revert_lost_is_in (self->lost, prefix)) {
+        document_revert_map_set (&self->directories, prefix, json_true ());
+        return 0;
+    }
     if (self->is_undo && !is_top) {
         const bool is_whole = s_goes_back_whole (self, prefix);
         const bool is_newer = item->has_after && item->after.meta.modify_index > self->index;
         if (document_revert_is_types (item->path) && (!is_whole || is_newer)) {
-            s_set (&self->directories, prefix, json_true ());
+            document_revert_map_set (&self->directories, prefix, json_true ());
             return 0;
         }
         if (!is_whole && !json_object_getn (self->directories, prefix.data, prefix.bytes)) {
-            s_set (&self->directories, prefix, json_false ());
+            document_revert_map_set (&self->directories, prefix, json_false ());
         }
     }
     const bool stays_directory = item->has_before && item->has_after &&
                                  (item->before.flags & item->after.flags & DT_NODE_DIRECTORY);
     if ((self->is_undo || is_top) && !stays_directory) {
-        s_set (&self->changes, item->path, json_integer (item->kind));
+        document_revert_map_set (&self->changes, item->path, json_integer (item->kind));
     }
     self->needs_no_type |= is_top && (!item->has_before || item->before.flags & DT_NODE_DIRECTORY);
     return self->each (self->user, item);
@@ -141,7 +146,8 @@ static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *n
 
 static void s_add_type (void *user, dt_value_type_t type, dt_bytes_t segment)
 {
-    s_set (user, type == DT_VALUE_LIST ? dt_text (LIST) : segment, json_integer (type));
+    document_revert_map_set (user, type == DT_VALUE_LIST ? dt_text (LIST) : segment,
+                             json_integer (type));
 }
 
 static int s_read (s_merge_t *self, uint64_t index, json_t **types)
@@ -155,8 +161,9 @@ static int s_read (s_merge_t *self, uint64_t index, json_t **types)
         }
         self->is_malformed |= !client_types_read (node.value, s_add_type, types);
         if (index == NOW) {
-            s_set (&self->parts, path, json_integer ((json_int_t) node.meta.modify_index));
-            s_set (
+            document_revert_map_set (&self->parts, path,
+                                     json_integer ((json_int_t) node.meta.modify_index));
+            document_revert_map_set (
                 &self->part_values, path,
                 json_stringn_nocheck (node.value.bytes ? node.value.data : "", node.value.bytes));
         }
@@ -248,7 +255,9 @@ static int s_merge_name (s_merge_t *self, dt_bytes_t name, bool *has_changed)
     const json_int_t after = s_find (self->after, name);
     const json_int_t now = s_find (self->now, name);
     const json_int_t change = s_find (filter->changes, path);
-    if (before == now || (filter->is_undo && before == after && !change)) {
+    const bool stays = is_key ? document_revert_lost_covers (filter->lost, path)
+                              : !before && document_revert_lost_is_in (filter->lost, path);
+    if (stays || before == now || (filter->is_undo && before == after && !change)) {
         return 0;
     }
     dt_node_t node = {0};
@@ -261,7 +270,7 @@ static int s_merge_name (s_merge_t *self, dt_bytes_t name, bool *has_changed)
         return document_refuse_at (filter->caller, DOCUMENT_IN_THE_WAY, path,
                                    "was changed again; undo the later changes first");
     }
-    s_set (&self->now, name, json_integer (before));
+    document_revert_map_set (&self->now, name, json_integer (before));
     *has_changed = true;
     return 0;
 }
@@ -303,6 +312,9 @@ static bool s_is_out_of_reach (int code)
 
 static int s_merge (document_revert_types_t *filter, dt_bytes_t prefix, bool is_needed)
 {
+    if (document_revert_lost_is_untyped (filter->lost, prefix)) {
+        return 0;
+    }
     s_merge_t self = {.filter = filter, .prefix = prefix};
     int code = s_read (&self, NOW, &self.now);
     code = code ? code : s_read (&self, filter->index - filter->is_undo, &self.before);

@@ -8,9 +8,9 @@
 
 #include <jansson.h>
 
-#include "dtkv/document/document_diff.h"
+#include "dtkv/document/document_revert_lost.h"
 
-// Set the first six members, and leave the rest zero.
+// Set the first seven members, and leave the rest zero.
 typedef struct {
     document_caller_t *caller;
     dt_bytes_t path;
@@ -18,7 +18,8 @@ typedef struct {
     bool is_undo;
     document_diff_fn *each; // Gets the differences to take back.
     void *user;
-    json_t *changes;     // The dt_diff_kind_t of each path that goes back.
+    const document_revert_lost_t *lost; // These keys keep their types.
+    json_t *changes;                    // The dt_diff_kind_t of each path that goes back.
     json_t *directories; // Those to merge, with a final dot; true if the write changed their types.
     bool needs_no_type;  // The path itself goes back to being a directory, or absent.
     bool has_lost_type;  // The path is a key whose earlier type is no longer kept.
@@ -29,6 +30,9 @@ bool document_revert_is_types (dt_bytes_t path);
 
 // The directory of a path with its final dot; empty for the root.
 dt_bytes_t document_revert_prefix (dt_bytes_t path);
+
+// Put a value, which is consumed, into a map with any bytes as names. *map may be NULL.
+void document_revert_map_set (json_t **map, dt_bytes_t name, json_t *value);
 
 // Take one difference, in path order. `user` is the filter.
 document_diff_fn document_revert_types_note;

@@ -67,6 +67,7 @@ static void s_add (document_type_log_t *self, const dt_version_t *version)
     change->version.writer_name.data = entry.texts;
     change->version.message.data = entry.texts + version->writer_name.bytes;
     change->version.path = self->path;
+    change->version.moved_from = dt_bytes (NULL, 0);
     if (self->count == self->capacity) {
         self->capacity = self->capacity ? 2 * self->capacity : 8;
         self->entries = dt_realloc (self->entries, self->capacity * sizeof *self->entries);
@@ -115,11 +116,12 @@ static int s_newest_first (const void *one, const void *other)
 }
 
 // Get the present node. Its result is put in *result_p.
-static int s_get (const document_type_log_t *self, dt_result_t **result_p, dt_node_t *node)
+static int s_get (document_caller_t *caller, dt_bytes_t path, dt_result_t **result_p,
+                  dt_node_t *node)
 {
-    const dt_call_options_t options = self->caller->options (self->caller, 0);
+    const dt_call_options_t options = caller->options (caller, 0);
     dt_result_free (result_p);
-    const int code = dt_client_get (self->caller->client, self->path, &options, result_p);
+    const int code = dt_client_get (caller->client, path, &options, result_p);
     return code == DT_SUCCESS && !dt_result_node (*result_p, node) ? DT_NOT_FOUND : code;
 }
 
@@ -135,7 +137,7 @@ int document_type_log_open (document_caller_t *caller, dt_bytes_t path, uint64_t
     }
     self->segment = dt_bytes ((const char *) path.data + prefix.bytes, path.bytes - prefix.bytes);
     dt_node_t node = {0};
-    const int code = s_get (self, self->results, &node);
+    const int code = s_get (caller, path, self->results, &node);
     bool more = code == DT_SUCCESS ? node.flags == 0 : code == DT_NOT_FOUND;
     int rc = 0;
     for (size_t number = 1; rc == 0 && more; number++) {
@@ -170,33 +172,41 @@ void document_type_log_destroy (document_type_log_t **self_p)
 }
 
 // The state of the key at an index. It is unknown unless it was a key and is kept.
-static int s_state_at (const document_type_log_t *self, uint64_t index, dt_result_t **result_p,
-                       dt_state_t *state)
+static int s_state_at (document_caller_t *caller, dt_bytes_t path, uint64_t index,
+                       dt_result_t **result_p, dt_state_t *state)
 {
-    document_caller_t *caller = self->caller;
     const dt_call_options_t options = caller->options (caller, 0);
     dt_iterator_t items;
     dt_diff_item_t item = {0};
     *state = (dt_state_t){.kind = DT_STATE_UNKNOWN};
     dt_result_free (result_p);
-    int code = dt_client_versions_diff (caller->client, self->path,
-                                        (dt_versions_diff_t){.index = index}, &options, result_p);
+    int code = dt_client_versions_diff (caller->client, path, (dt_versions_diff_t){.index = index},
+                                        &options, result_p);
     if (code == DT_SUCCESS && !dt_result_diff (*result_p, &items, NULL)) {
         return document_refuse_reply (caller);
     }
     if (code == DT_SUCCESS && !dt_diff_item_next (&items, &item)) {
-        code = s_get (self, result_p, &item.before);
+        code = s_get (caller, path, result_p, &item.before);
         item.has_before = true;
-        item.path = self->path;
+        item.path = path;
     }
     if (code == DT_SUCCESS && item.has_before && item.before.flags == 0 &&
-        item.path.bytes == self->path.bytes) {
+        item.path.bytes == path.bytes) {
         *state = (dt_state_t){DT_STATE_KEY, item.before.value};
     }
     return code == DT_SUCCESS || code == DT_COMPACTED || code == DT_NOT_FOUND ||
                    code == DT_PARENT_NOT_DIR
                ? 0
-               : caller->fail (caller, self->path, code, *result_p);
+               : caller->fail (caller, path, code, *result_p);
+}
+
+int document_type_log_states (document_caller_t *caller, dt_version_t *version,
+                              dt_result_t *results[2])
+{
+    const int rc =
+        s_state_at (caller, version->path, version->index - 1, &results[0], &version->before);
+    return rc ? rc
+              : s_state_at (caller, version->path, version->index, &results[1], &version->after);
 }
 
 int document_type_log_next (document_type_log_t *self, uint64_t index,
@@ -218,8 +228,7 @@ int document_type_log_next (document_type_log_t *self, uint64_t index,
         if (change->before == change->after) {
             continue;
         }
-        rc = s_state_at (self, version->index - 1, &self->results[0], &version->before);
-        rc = rc ? rc : s_state_at (self, version->index, &self->results[1], &version->after);
+        rc = document_type_log_states (self->caller, version, self->results);
         if (rc == 0 && version->before.kind == DT_STATE_KEY &&
             version->after.kind == DT_STATE_KEY &&
             s_equals (version->before.value, version->after.value)) {

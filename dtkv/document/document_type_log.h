@@ -30,4 +30,9 @@ void document_type_log_destroy (document_type_log_t **self_p);
 int document_type_log_next (document_type_log_t *self, uint64_t index,
                             const document_type_change_t **change_p);
 
+// Set both states of a version from its path and index. A state is unknown unless it is a kept value.
+// The values point into the two results, which are replaced, and which the caller frees.
+int document_type_log_states (document_caller_t *caller, dt_version_t *version,
+                              dt_result_t *results[2]);
+
 #endif // DOCUMENT_TYPE_LOG_H

@@ -247,7 +247,7 @@ static void s_check_log (const s_model_t *self)
     for (uint32_t left = s_open_page (&cursor); left > 0; left--) {
         (void) msgpack_cursor_array (&cursor);
         const uint64_t index = msgpack_cursor_uint_max (&cursor, self->index);
-        for (int i = 0; i < 7; i++) {
+        for (int i = 0; i < 8; i++) {
             if (i == 5) {
                 is_shown[index][s_read_path (&cursor)] = true;
             }
@@ -333,6 +333,39 @@ START_TEST (versions_take_memory_and_are_trimmed_in_steps)
 }
 END_TEST
 
+static void s_put_both (const char *key, int number)
+{
+    EXPECT (TRANSACTION, SUCCESS, "[[] [[6 ['s.%s' '%d' 513]] [6 ['s.%%types' '%d' 513]]]]", key,
+            number, number);
+}
+
+START_TEST (old_types_stay_as_long_as_a_kept_change_needs_them)
+{
+    EXPECT (VERSIONS_SET, SUCCESS, "['s' 3 0]");
+    for (int index = 2; index < 1000; index++) {
+        s_put_both (index == 50 || index == 100 || index == 150 ? "quiet" : "busy", index);
+        ck_assert_uint_le (s_versions (), DTKV_VERSIONS_TYPES_EXTRA + 25);
+        if (index % 97 == 0) {
+            s_restart_twin ();
+        }
+    }
+    for (int index = 10; index < 800; index++) {
+        const bool is_needed = index <= 150 && (index % 50 == 0 || index % 50 == 49);
+        ck_assert_int_eq (ASK (VERSIONS_DIFF, "['s.%%types' %d]", index),
+                          is_needed ? DTKV_SUCCESS : DTKV_COMPACTED);
+    }
+    EXPECT (VERSIONS_LOG, SUCCESS, "['s.%%types' 51]");
+    ck_assert_ptr_nonnull (strstr (kv_reply (&s_kv), "[[[50 "));
+
+    EXPECT (VERSIONS_SET, SUCCESS, "['s' 1 0]");
+    s_finish_trimming ();
+    EXPECT (VERSIONS_DIFF, COMPACTED, "['s.%%types' 100]");
+    EXPECT (VERSIONS_DIFF, SUCCESS, "['s.%%types' 149]");
+    // Each of the other three paths has one version, for which `%types` keeps two more, or none.
+    ck_assert_uint_eq (s_versions (), 3 + 1 + DTKV_VERSIONS_TYPES_EXTRA + 2 + 2);
+}
+END_TEST
+
 START_TEST (a_write_that_is_too_large_leaves_a_gap_unless_it_fails)
 {
     static char value[1024 * 1024];
@@ -348,7 +381,7 @@ START_TEST (a_write_that_is_too_large_leaves_a_gap_unless_it_fails)
     EXPECT (REMOVE, SUCCESS, "['s' 4]");
     EXPECT (VERSIONS_DIFF, COMPACTED, "['s' 68]");
     EXPECT (VERSIONS_LOG, SUCCESS, "['s.1']");
-    ck_assert_ptr_nonnull (strstr (kv_reply (&s_kv), "false \"s.1\" 4 4]"));
+    ck_assert_ptr_nonnull (strstr (kv_reply (&s_kv), "false \"s.1\" 4 4 \"\"]"));
     s_pass (1000);
     EXPECT (VERSIONS_LIST, SUCCESS, "['']");
     ck_assert_str_eq (kv_reply (&s_kv), "[[[\"s\" 1 1000 69 0 0]] false]");
@@ -375,7 +408,7 @@ START_TEST (scopes_do_not_overlap_and_cursors_stay_in_their_path)
     EXPECT (REMOVE, SUCCESS, "['s' 4]");
     for (int i = 0; i < DTKV_SCOPES_MAX; i++) {
         EXPECT (VERSIONS_LOG, SUCCESS, "['s.%d']", i);
-        ck_assert_ptr_nonnull (strstr (kv_reply (&s_kv), "\"v\" 0]"));
+        ck_assert_ptr_nonnull (strstr (kv_reply (&s_kv), "\"v\" 0 \"\"]"));
     }
     EXPECT (MOUNT, MOUNT_POINT, "['s.1.a' 2 1]");
 }
@@ -404,6 +437,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, every_kept_state_is_exact_and_every_lost_one_is_refused, 0, SEEDS);
     tcase_add_test (tcase, versions_take_memory_and_are_trimmed_in_steps);
+    tcase_add_test (tcase, old_types_stay_as_long_as_a_kept_change_needs_them);
     tcase_add_test (tcase, a_write_that_is_too_large_leaves_a_gap_unless_it_fails);
     tcase_add_test (tcase, scopes_do_not_overlap_and_cursors_stay_in_their_path);
     tcase_add_test (tcase, a_snapshot_with_a_damaged_row_is_refused);

@@ -272,6 +272,31 @@ def test_undo_and_revert_keep_types_across_a_restart(workspace: Workspace) -> No
     api.back("revert", first, 400, prune=True)
 
 
+def test_the_log_shows_types_and_an_undo_loses_nothing_unasked(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Documents(node)
+    node.ctl("versions", "s", "--count", "2")
+    first = api.put("s", {"a": 1, "busy": "x"})["index"]
+    api.put("s", {"a": "1"})
+    for path in "s", "s/a":
+        change = api(200, f"GET log/{path}?limit=1")["items"][0]["changes"][-1]
+        found = [change[field] for field in ("path", "before_type", "after_type")]
+        check_equal(found, ["s/a", "number", "text"])
+    node.ctl("put", "out", "1")
+    moved = node.ctl("mv", "out", "s.in", "-o", "json").record()["index"]
+    plan = api.back("undo", moved, dry_run=True)
+    check_equal(changes(plan), [("remove", "s/in", "1", None), ("create", "out", None, "1")])
+    node.ctl("put", "out", "2")
+    says(api.back("undo", moved, 409), "remove_moved")
+    api.back("revert", moved, 400, remove_moved=True)
+    check_equal(api.back("undo", moved, remove_moved=True)["removed"], 1)
+    node.ctl("forget", str([api.put("s", {"busy": text})["index"] for text in "abc"][-1]))
+    says(api.back("revert", first, 410), "skip_lost")
+    answer = api.back("revert", first, skip_lost=True)
+    check(not answer["complete"] and "s.busy" in answer["notes"][0], str(answer))
+    api.holds("s", {"a": 1, "busy": "c"})
+
+
 def test_mount_points_are_read_but_not_written(workspace: Workspace) -> None:
     cluster = Cluster(workspace, 1, console=PORT).start()
     cluster.ctl("group", "add", "5")

@@ -147,12 +147,65 @@ def test_revert_names_what_it_leaves_out(workspace: Workspace) -> None:
     check_equal(_run(node, "get m.k").lines, ["1"])
     check_equal(_run(node, f"revert m.sub {inner}").err + _run(node, f"revert m.k {index}").err, "")
     _run(node, "versions v --count 5")
-    _put(node, "out 1")
     _put(node, "v.k 1")
-    index = _run(node, "mv out v.in -o json").record()["index"]
+    index = _run(node, "mv v.k out -o json").record()["index"]
     _says(_run(node, f"revert v {index} --undo -n"), "not undone (1 skipped): out")
-    _run(node, f"forget {_put(node, 'v.k 2')}")
+    _run(node, f"forget {_put(node, 'v.other 2')}")
     _says(_run(node, f"revert v {index} --undo"), "the other end of the move is not undone")
+
+
+def test_an_undo_moves_keys_back_or_refuses(workspace: Workspace) -> None:
+    node = _keeping(workspace)
+    _put(node, "v.stays 1")
+    document = {"n": 1, "l": [True]}
+    node.ctl("apply", "-", "--format", "json", "--to", "o.d", stdin=json.dumps(document).encode())
+    for path, flags in ("v", ""), ("v.in", "-m why"), ("v.in", ""):
+        index = _run(node, "mv -p o.d v.in -o json").record()["index"]
+        if path == "v":
+            _run(node, f"forget {_put(node, 'other 1')}")
+        check_equal(_run(node, f"revert {path} {index} --undo {flags}").err, "")
+        _holds(node, "o.d", document)
+        _run(node, "get v.in", 3)
+    index = _run(node, "mv other v.k -o json").record()["index"]
+    _put(node, "other 2")
+    for flags in "", "-n":
+        ran = _run(node, f"revert v {index} --undo {flags}", 4)
+        _says(ran, "v.k was moved here from other, which is in use again")
+        _says(ran, "--remove-moved")
+    _run(node, f"revert v {index} --remove-moved", 2)
+    check_equal(_run(node, f"revert v {index} --undo --remove-moved").lines[0], "- v.k")
+    check_equal(_run(node, "get other").lines, ["2"])
+
+
+def test_keys_without_versions_can_be_skipped(workspace: Workspace) -> None:
+    node = workspace.node()
+    _run(node, "versions v --count 2")
+    index = _apply(node, "v", "{a: 1, busy: x, gone: 1}")
+    for number in range(4):
+        _apply(node, "v", f"{{a: x, busy: {number}, new: {{busy: {number}}}}}", "--prune")
+    _run(node, f"forget {_apply(node, 'v', 'new: {quiet: true}')}")
+    _says(_run(node, f"revert v {index}", 1), "--skip-lost")
+    _says(_run(node, "revert v 1 --skip-lost", 1), "v at index 1 is not kept")
+    for flags in "-n", "-m why":
+        ran = _run(node, f"revert v {index} --skip-lost {flags}")
+        _says(ran, "(2 skipped): v.busy, v.new.busy")
+    _holds(node, "v", {"a": 1, "busy": 3, "gone": 1, "new": {"busy": 3}})
+
+
+def test_a_dry_run_lists_no_directory_that_stays(workspace: Workspace) -> None:
+    node = _keeping(workspace)
+    for top in "v", "unversioned":
+        index = _put(node, f"{top}.k 1")
+        _put(node, f"{top}.d.k 1")
+        _put(node, f"{top}.d.live 1 --ttl 1h")
+        check_equal(_run(node, f"revert {top} {index} -n").lines, [f"- {top}.d.k"])
+        check_equal(_run(node, f"revert {top} {index}").lines[:-1], [f"- {top}.d.k"])
+    index = _put(node, "v.e.k 1")
+    check_equal(_run(node, f"revert v {index} --undo -n").lines, ["- v.e.k", "- v.e."])
+    _put(node, "v.e.later 1")
+    ran = _run(node, f"revert v {index} --undo -n", 4)
+    check_equal(ran.lines, [])
+    _says(ran, "v.e has other keys")
 
 
 def test_revert_leaves_out_what_changed_its_group_since(workspace: Workspace) -> None:
@@ -221,17 +274,19 @@ def test_types_outlast_the_count_and_their_loss_is_reported(workspace: Workspace
 
     _run(node, "versions w --count 2")
     first = _apply(node, "w", "{a: 1}")
-    _apply(node, "w", "{a: x}")
+    second = _apply(node, "w", "{a: x}")
     topic = Topic(node)
-    for number in range(101):
-        types = json.dumps({"number": [f"k{number}"]})
-        topic.call(PATCH, ["w", "", None, [[0, f"k{number}", "1"], [0, "%types", types]]])
+    for number in range(120):
+        types = json.dumps({"boolean" if number % 2 else "number": ["busy"]})
+        value = "true" if number % 2 else "1"
+        topic.call(PATCH, ["w", "", None, [[0, "busy", value], [0, "%types", types]]])
     _run(node, f"forget {_put(node, 'other 1')}")
-    _run(node, f"revert w {first} -n")
-    _run(node, f"forget {_apply(node, 'w', 'last: 1')}")
-    _says(_run(node, f"revert w {first}", 1), "w.%types at index")
-    _says(_run(node, f"revert w.a {first}", 1), "w.a keeps its present type")
-    check_equal(_run(node, "get w.a").lines, ["1"])
+    _says(_run(node, f"revert w.a {second + 5} -n", 1), "w.a keeps its present type")
+    _says(_run(node, f"revert w {second + 5} -n --skip-lost", 1), "keep their present types")
+    for line in f"{second} --undo", first:
+        _says(_run(node, f"revert w.a {line} -n"), "~ w.%types")
+    _run(node, f"revert w.a {first}")
+    _holds(node, "w", {"a": 1, "busy": True})
 
 
 def test_the_log_of_a_key_shows_a_change_of_its_type(workspace: Workspace) -> None:
@@ -248,6 +303,16 @@ def test_the_log_of_a_key_shows_a_change_of_its_type(workspace: Workspace) -> No
     check_equal(_run(node, f"log v.port {index} -n 1").lines[1:], ["    quote", quoted])
     record = _run(node, "log v.port -n 1 -o json").record()
     check_equal([record["before_type"], record["after_type"]], ["number", "text"])
+    check_equal(
+        [line for line in _run(node, "log v").lines if "v.port" in line],
+        [
+            "~ v.port\t2\t2\t(number -> text)",
+            "~ v.port\t1\t2\t(text -> number)",
+            quoted,
+            "+ v.port\t1",
+        ],
+    )
+    check_equal(_run(node, f"log v {index} -n 1").lines[-1], quoted)
 
 
 def test_types_in_several_parts_are_merged(workspace: Workspace) -> None:

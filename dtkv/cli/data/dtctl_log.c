@@ -5,18 +5,15 @@
 #include "dtkv/cli/data/dtctl_versions.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/document/document_log.h"
-#include "dtkv/document/document_type_log.h"
+#include "dtkv/document/document_typed_log.h"
 
 static const char *const s_kinds[] = {"absent", "key", "directory", "erased", "unknown"};
 
 typedef struct {
     dtctl_output_t *out;
     bool has_values;
-    uint64_t writes_left;       // How many more writes may be shown.
-    uint64_t index;             // Of the last write that was shown; 0 before the first.
-    document_type_log_t *types; // Its changes are shown between the others.
-    int rc;                     // The first failure in reading them.
+    uint64_t writes_left; // How many more writes may be shown.
+    uint64_t index;       // Of the last write that was shown; 0 before the first.
 } s_log_t;
 
 static void s_print_write (const s_log_t *self, const dt_version_t *version)
@@ -59,19 +56,10 @@ static void s_print_state (const s_log_t *self, const char *field, dt_state_t st
     dtctl_output_null (self->out, field);
 }
 
-static const char *s_type_name (dt_value_type_t type)
+// False if enough writes have been shown.
+static bool s_print (void *user, const dt_version_t *version, const char *before, const char *after)
 {
-    return type == DT_VALUE_NUMBER     ? "number"
-           : type == DT_VALUE_BOOLEAN  ? "boolean"
-           : type == DT_VALUE_NULL     ? "null"
-           : type == DT_VALUE_DATETIME ? "datetime"
-                                       : "text";
-}
-
-// `types` is NULL unless only the type has changed. False if enough writes have been shown.
-static bool s_print (s_log_t *self, const dt_version_t *version,
-                     const document_type_change_t *types)
-{
+    s_log_t *self = user;
     dtctl_output_t *out = self->out;
     if (version->index != self->index) {
         if (self->writes_left == 0) {
@@ -98,8 +86,7 @@ static bool s_print (s_log_t *self, const dt_version_t *version,
     s_print_state (self, "before", version->before);
     dtctl_output_text (out, "after_kind", s_kinds[version->after.kind]);
     s_print_state (self, "after", version->after);
-    if (types) {
-        const char *before = s_type_name (types->before), *after = s_type_name (types->after);
+    if (before) {
         dtctl_output_simple (out, "\t(%s -> %s)", before, after);
         dtctl_output_text (out, "before_type", before);
         dtctl_output_text (out, "after_type", after);
@@ -110,26 +97,6 @@ static bool s_print (s_log_t *self, const dt_version_t *version,
     dtctl_output_end (out);
     dtctl_output_simple (out, "\n");
     return true;
-}
-
-// Show the changes of type after an index.
-static void s_print_types (s_log_t *self, uint64_t index)
-{
-    while (self->rc == 0 && self->writes_left > 0) {
-        const document_type_change_t *change;
-        self->rc = document_type_log_next (self->types, index, &change);
-        if (!change) {
-            return;
-        }
-        (void) s_print (self, &change->version, change);
-    }
-}
-
-static bool s_take (void *user, const dt_version_t *version)
-{
-    s_log_t *self = user;
-    s_print_types (self, version->index);
-    return self->rc == 0 && s_print (self, version, NULL);
 }
 
 int dtctl_log (dtctl_t *self)
@@ -147,21 +114,15 @@ int dtctl_log (dtctl_t *self)
     rc = rc == 0 ? dtctl_connect (self) : rc;
     rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], true, &path) : rc;
     dtctl_caller_t caller = dtctl_caller (self);
-    document_log_t pages = {&caller.base, path, s_take, &log, .cursor = cursor};
-    rc = rc == 0 ? document_type_log_open (&caller.base, path, cursor.index, &log.types) : rc;
+    document_typed_log_t pages = {{&caller.base, path, .cursor = cursor}, s_print, .user = &log};
     for (bool more = true; rc == 0 && more;) {
-        rc = document_log_page (&pages);
-        more = pages.has_more && !dtctl_output_is_unread (self->out);
+        rc = document_typed_log_page (&pages);
+        more = pages.log.has_more && !dtctl_output_is_unread (self->out);
     }
-    if (rc == 0 && !pages.has_more) {
-        s_print_types (&log, 0);
-    }
-    rc = rc == 0 ? log.rc : rc;
     if (rc == 0 && log.index == 0 && log.writes_left > 0) {
         dtctl_complain ("log: no changes are kept at this path%s",
                         self->args.arguments_count > 1 ? " up to this index" : "");
     }
-    document_type_log_destroy (&log.types);
-    dt_result_free (&pages.result);
+    document_typed_log_deinit (&pages);
     return rc;
 }

@@ -42,6 +42,10 @@ static void s_show (void *user, const document_step_t *step)
 static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t path)
 {
     const bool is_dry_run = dtctl_args_has (&self->args, "dry-run");
+    int rc = is_dry_run ? document_revert_check_directories (revert) : 0;
+    if (rc != 0) {
+        return rc;
+    }
     if (is_dry_run) {
         document_revert_each (revert, s_show, self);
     }
@@ -49,8 +53,9 @@ static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t pat
         (void) dtctl_note_topic (self, path, "topics are not rolled back");
     }
     document_revert_say_temporary (revert);
+    (void) document_revert_say_lost (revert);
     uint64_t index;
-    const int rc = document_revert_send (revert, is_dry_run, &index);
+    rc = document_revert_send (revert, is_dry_run, &index);
     if (rc != 0) {
         return rc;
     }
@@ -63,9 +68,14 @@ static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t pat
 
 int dtctl_revert (dtctl_t *self)
 {
-    document_revert_options_t options = {.message =
-                                             dt_text (dtctl_args_value (&self->args, "message")),
-                                         .is_undo = dtctl_args_has (&self->args, "undo")};
+    document_revert_options_t options = {
+        .message = dt_text (dtctl_args_value (&self->args, "message")),
+        .is_undo = dtctl_args_has (&self->args, "undo"),
+        .skips_lost = dtctl_args_has (&self->args, "skip-lost"),
+        .removes_moved = dtctl_args_has (&self->args, "remove-moved")};
+    if (options.removes_moved && !options.is_undo) {
+        return dtctl_usage (self, "--remove-moved needs --undo");
+    }
     if (options.message.bytes > DT_PATCH_MESSAGE_BYTES_MAX) {
         return dtctl_usage (self, "--message must not exceed %d bytes", DT_PATCH_MESSAGE_BYTES_MAX);
     }

@@ -387,6 +387,9 @@ const dtctl_flag_t dtctl_diff_flags[] = {
 };
 const dtctl_flag_t dtctl_revert_flags[] = {
     {"undo", 0, NULL, "take back only the write at INDEX; needs kept versions", false},
+    {"skip-lost", 0, NULL, "leave keys as they are if their version is no longer kept", false},
+    {"remove-moved", 0, NULL, "with --undo: remove keys that were moved in; do not move them back",
+     false},
     {"message", 'm', "TEXT", "the reason for the change, which dtctl log shows", false},
     {"dry-run", 'n', NULL, "only show what would be done", false},
     {0},

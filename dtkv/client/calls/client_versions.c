@@ -62,11 +62,12 @@ int dt_client_versions_log (dt_client_t *self, dt_bytes_t path, dt_versions_curs
 int dt_client_versions_diff (dt_client_t *self, dt_bytes_t path, dt_versions_diff_t diff,
                              const dt_call_options_t *options, dt_result_t **result_p)
 {
-    const s_request_t request = {DT_OPERATION_VERSIONS_DIFF,
-                                 path,
-                                 2,
-                                 {diff.index, diff.is_undo ? 1u + diff.merges_types : 0},
-                                 diff.after};
+    const s_request_t request = {
+        DT_OPERATION_VERSIONS_DIFF,
+        path,
+        2,
+        {diff.index, (diff.is_undo ? 1u + diff.merges_types : 0) + (diff.reports_lost ? 4 : 0)},
+        diff.after};
     WAIT_FOR (self, result_p, s_send, &request, options);
 }
 
@@ -143,7 +144,7 @@ bool dt_version_next (dt_iterator_t *iterator, dt_version_t *version)
     if (!client_cursor_resume (iterator, &cursor)) {
         return false;
     }
-    const uint32_t more = client_cursor_enter (&cursor, 9);
+    const uint32_t more = client_cursor_enter (&cursor, 10);
     version->index = msgpack_cursor_uint (&cursor);
     version->time_ms = msgpack_cursor_uint (&cursor);
     version->writer = msgpack_cursor_uint (&cursor);
@@ -153,6 +154,7 @@ bool dt_version_next (dt_iterator_t *iterator, dt_version_t *version)
     version->path = client_cursor_bytes (&cursor);
     version->before = s_read_state (&cursor);
     version->after = s_read_state (&cursor);
+    version->moved_from = client_cursor_bytes (&cursor);
     client_cursor_skip (&cursor, more);
     return client_cursor_suspend (iterator, &cursor);
 }

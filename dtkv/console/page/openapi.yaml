@@ -1372,6 +1372,8 @@ components:
         index: {type: integer, format: int64}
         message: {type: string}
         dry_run: {type: boolean}
+        skip_lost: {type: boolean, description: Leave keys as they are if their version is no longer kept.}
+        remove_moved: {type: boolean, description: Makes an undo remove keys that were moved in instead of moving them back.}
     Applied:
       type: object
       required: [index, token, created, changed, removed, changes, more]

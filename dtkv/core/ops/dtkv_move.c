@@ -4,6 +4,7 @@
 
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 int dtkv_decode_move (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -105,6 +106,7 @@ int dtkv_move (dtkv_context_t *self, const dtkv_request_t *request)
     }
     if (!code) {
         self->removals_left -= dtkv_node_subtree_nodes (node);
+        dtkv_versions_note_move (self->tree->versions, from, &request->to);
         dtkv_tree_move (self->tree, &self->change, node, from, parent, &request->to);
     }
     return dtkv_reply_nil (self, code);

@@ -10,6 +10,12 @@
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 
+enum {
+    MODE_MERGE = 2,     // The highest mode. All but 0 undo a write.
+    MODE_LOST = 4,      // Added to a mode: paths whose version is gone are items, not failures.
+    NODE_LOST = 1 << 15 // The flags of the old node of such an item.
+};
+
 typedef struct {
     const dtkv_view_t *view;
     dtkv_scope_t scope;
@@ -17,6 +23,7 @@ typedef struct {
     bool is_undo;        // Only the paths that the next entry changed go back.
     bool is_write_whole; // All versions that this entry made are kept.
     bool merges_types;   // The caller deals with `%types` keys that were changed again.
+    bool reports_lost;   // See MODE_LOST.
 } s_diff_t;
 
 int dtkv_decode_versions_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -24,7 +31,10 @@ int dtkv_decode_versions_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
     dtkv_decoder_open (decoder, 2);
     dtkv_decoder_path (decoder, &request->path);
     request->number = msgpack_cursor_uint (&decoder->cursor);
-    request->mode = dtkv_decoder_optional (decoder, request->number > 0 ? 2 : 0);
+    request->mode = dtkv_decoder_optional (decoder, MODE_LOST + MODE_MERGE);
+    if (request->mode % MODE_LOST > (request->number > 0 ? MODE_MERGE : 0)) {
+        msgpack_cursor_fail (&decoder->cursor);
+    }
     request->bytes_max = decoder->limits->list_bytes_max;
     dtkv_decoder_after (decoder, request);
     return dtkv_decoder_close (decoder);
@@ -51,7 +61,6 @@ static bool s_must_stay (const dtkv_tree_t *tree, const dtkv_node_t *node, msgpa
 static void s_write_item (dt_buffer_t *out, msgpack_slice_t path, dtkv_state_t before,
                           const dtkv_node_t *node)
 {
-    dt_assert (before.kind < DTKV_STATE_ERASED);
     msgpack_write_array (out, 4);
     msgpack_write_uint (out, before.kind == DTKV_STATE_ABSENT ? DTKV_DIFF_CREATED
                              : node                           ? DTKV_DIFF_CHANGED
@@ -59,7 +68,9 @@ static void s_write_item (dt_buffer_t *out, msgpack_slice_t path, dtkv_state_t b
     msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
     if (before.kind != DTKV_STATE_ABSENT) {
         msgpack_write_array (out, 2);
-        msgpack_write_uint (out, before.kind == DTKV_STATE_KEY ? 0 : DTKV_NODE_DIRECTORY);
+        msgpack_write_uint (out, before.kind == DTKV_STATE_KEY         ? 0
+                                 : before.kind == DTKV_STATE_DIRECTORY ? DTKV_NODE_DIRECTORY
+                                                                       : NODE_LOST);
     }
     if (before.kind == DTKV_STATE_KEY) {
         msgpack_write_bin (out, before.value.data, (uint32_t) before.value.bytes);
@@ -84,10 +95,14 @@ static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *o
     if (before.until_index == 0 || (self->is_undo && !is_in_write)) {
         return 0;
     }
-    if (before.kind >= DTKV_STATE_ERASED) {
-        return s_refuse_lost (self, path, before);
-    }
     const dtkv_node_t *node = dtkv_tree_find (tree, path.data, path.bytes);
+    if (before.kind >= DTKV_STATE_ERASED) {
+        if (!self->reports_lost) {
+            return s_refuse_lost (self, path, before);
+        }
+        s_write_item (out, path, before, node);
+        return 0;
+    }
     const dtkv_state_t now = dtkv_state_of_node (node);
     raft_pacer_charge (tree->pacer, dtkv_cost_of_item (before.value.bytes));
     if (dtkv_state_equals (before, now) ||
@@ -144,11 +159,13 @@ static int s_write_page (const s_diff_t *self, const dtkv_request_t *request, dt
 
 static int s_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
-    dt_assert (request->mode == 0 || request->number > 0);
+    const uint64_t mode = request->mode % MODE_LOST;
+    dt_assert (mode == 0 || request->number > 0);
     s_diff_t self = {.view = view,
-                     .index = request->number - (request->mode > 0),
-                     .is_undo = request->mode > 0,
-                     .merges_types = request->mode == 2};
+                     .index = request->number - (mode > 0),
+                     .is_undo = mode > 0,
+                     .merges_types = mode == MODE_MERGE,
+                     .reports_lost = request->mode >= MODE_LOST};
     const int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
     if (code) {
         return code;

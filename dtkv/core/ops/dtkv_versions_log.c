@@ -31,20 +31,34 @@ static void s_write_state (dt_buffer_t *out, dtkv_state_t state)
     }
 }
 
+static void s_pass (s_log_t *self, msgpack_slice_t path)
+{
+    dt_buffer_clear (&self->after);
+    dt_buffer_append (&self->after, path.data, path.bytes);
+}
+
 // `change` is NULL for a gap. Returns false if the page is full.
 static bool s_add (s_log_t *self, const dtkv_row_t *write, const dtkv_row_t *change)
 {
     const msgpack_slice_t path = change ? dtkv_versions_row_path (change, &self->path) : self->top;
+    // An old version of `%types` may be kept only for the sake of other keys, without the next one.
+    // The change that replaced it can be neither shown nor undone.
+    if (change && dtkv_versions_is_types (path) && self->index >= self->scope.oldest_index &&
+        dtkv_state_at (self->tree, &self->scope, path, self->index).kind == DTKV_STATE_UNKNOWN) {
+        s_pass (self, path);
+        return true;
+    }
     const dtkv_row_t *version =
         change ? dtkv_versions_seek (self->tree->versions, path.bytes, path, self->index, true)
                : NULL;
     const dtkv_state_t unknown = {.kind = DTKV_STATE_UNKNOWN};
-    const dtkv_state_t after = change ? (dtkv_state_t){.kind = dtkv_row_word (change, 0)} : unknown;
+    const dtkv_state_t after =
+        change ? (dtkv_state_t){.kind = dtkv_row_word (change, DTKV_CHANGE_KIND)} : unknown;
     const msgpack_slice_t text = dtkv_row_data (write, DTKV_WRITE_WORDS);
     const uint32_t name_bytes = (uint32_t) dtkv_row_word (write, DTKV_WRITE_NAME_BYTES);
     dt_buffer_t *out = self->page.reply;
     const size_t start = out->bytes;
-    msgpack_write_array (out, 9);
+    msgpack_write_array (out, 10);
     msgpack_write_uint (out, self->index);
     msgpack_write_uint (out, dtkv_row_word (write, DTKV_WRITE_WALL_MS));
     msgpack_write_uint (out, dtkv_row_word (write, DTKV_WRITE_WRITER));
@@ -56,11 +70,13 @@ static bool s_add (s_log_t *self, const dtkv_row_t *write, const dtkv_row_t *cha
     s_write_state (out, after.kind == DTKV_STATE_KEY
                             ? dtkv_state_at (self->tree, &self->scope, path, self->index)
                             : after);
+    const msgpack_slice_t source =
+        change ? dtkv_row_data (change, DTKV_CHANGE_WORDS) : (msgpack_slice_t){0};
+    msgpack_write_bin (out, source.bytes ? source.data : path.data, (uint32_t) source.bytes);
     if (!dtkv_page_keep (&self->page, start)) {
         return false;
     }
-    dt_buffer_clear (&self->after);
-    dt_buffer_append (&self->after, path.data, path.bytes);
+    s_pass (self, path);
     return true;
 }
 

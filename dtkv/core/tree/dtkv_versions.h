@@ -7,8 +7,8 @@
 //     S path                      those of dtkv_scope_t
 //     V path 0 0 index            DTKV_VERSION_...                the value
 //     W scope-id ~index           DTKV_WRITE_...                  the writer's name, the message
-//     W scope-id ~index path 0    the kind of the state afterwards
-//     T scope-id ~0                                               the V key at which trimming continues
+//     W scope-id ~index path 0    DTKV_CHANGE_...                 the path it was moved from, if any
+//     T scope-id ~0               1 in the pass over `%types`     the V key at which trimming continues
 //
 // A path is its sort key (dtkv_path.h), and numbers in keys are big-endian. So the versions of a path
 // are together, oldest first, and the writes of a scope are together, newest first.
@@ -44,6 +44,12 @@ enum {
     DTKV_WRITE_EXTENT, // A dtkv_extent_t.
     DTKV_WRITE_NAME_BYTES,
     DTKV_WRITE_WORDS,
+};
+
+enum {
+    DTKV_CHANGE_KIND,        // Of the state afterwards.
+    DTKV_CHANGE_SWEEP_INDEX, // Of a `%types` key: where dtkv_versions_sweep_types continues.
+    DTKV_CHANGE_WORDS,
 };
 
 enum { DTKV_WRITE_SCOPE_BYTES = 9, DTKV_WRITE_KEY_BYTES = 17 }; // Up to the id, and to the index.
@@ -85,6 +91,7 @@ typedef struct dtkv_versions {
     // These are about the current entry.
     dtkv_rows_t touched; // The state that each path had before it, under its V key for index 0.
     dtkv_rows_t gaps;    // The paths of the scopes in which it has changed too much.
+    dtkv_rows_t moves;   // The source of each move into a scope, under the target's path.
     uint64_t visits;
 } dtkv_versions_t;
 
@@ -168,6 +175,10 @@ static inline void dtkv_versions_notice (dtkv_tree_t *tree, const dtkv_node_t *n
 void dtkv_versions_touch_span (dtkv_tree_t *tree, const dtkv_directory_t *directory,
                                const dtkv_path_t *path, dtkv_range_span_t span);
 
+// Call this when a node moves. Accepts NULL.
+void dtkv_versions_note_move (dtkv_versions_t *self, const dtkv_path_t *from,
+                              const dtkv_path_t *to);
+
 // Forget what the entry has touched, because all its changes were taken back.
 void dtkv_versions_discard (dtkv_versions_t *self);
 
@@ -182,8 +193,15 @@ void dtkv_versions_settle (dtkv_tree_t *tree, const dtkv_change_t *change, uint6
 
 // --- dtkv_versions_trim.c ---
 
-// Drop the oldest version of a path if it has more than the count allows. False if it has not.
+// Drop the oldest version of a path if it has more than the count allows. False if it has not. This is
+// not for `%types` keys.
 bool dtkv_versions_trim_path (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t path);
+
+// Call this when a `%types` key has got a version; `previous_index` is that of the one before. It looks
+// at a few of the versions beyond the count, in rotation, and drops those that no kept change in the
+// directory needs. Returns DTKV_CHANGE_SWEEP_INDEX for the new version, and adds its work to *steps.
+uint64_t dtkv_versions_sweep_types (dtkv_versions_t *self, dtkv_scope_t *scope,
+                                    msgpack_slice_t path, uint64_t previous_index, uint32_t *steps);
 
 // Call this when the count of a scope has changed. Trimming then applies it to all paths.
 void dtkv_versions_recount (dtkv_versions_t *self, const dtkv_scope_t *scope);

@@ -101,8 +101,18 @@ void dtkv_versions_touch_span (dtkv_tree_t *tree, const dtkv_directory_t *direct
     }
 }
 
+void dtkv_versions_note_move (dtkv_versions_t *self, const dtkv_path_t *from, const dtkv_path_t *to)
+{
+    if (dtkv_versions_overlap (self, to)) {
+        dtkv_rows_put (&self->moves, (msgpack_slice_t){to->data, to->bytes},
+                       (dtkv_row_value_t){.data = {from->data, from->bytes}});
+        self->visits++; // The entry must be settled, even if no version comes of it.
+    }
+}
+
 void dtkv_versions_discard (dtkv_versions_t *self)
 {
+    dtkv_rows_deinit (&self->moves);
     dtkv_rows_deinit (&self->touched);
     dtkv_rows_deinit (&self->gaps);
     self->visits = 0;
@@ -116,6 +126,8 @@ typedef struct {
     dtkv_scope_t scope; // The one that is being settled.
     dt_buffer_t key;    // Scratch space.
     dt_buffer_t path;   // Likewise.
+    dt_buffer_t source; // Likewise.
+    uint32_t steps;     // The work on `%types` that the pacer has yet to be charged for.
 } s_settling_t;
 
 static void s_open_scope (s_settling_t *self, msgpack_slice_t path)
@@ -142,6 +154,25 @@ static void s_add_write (s_settling_t *self, dtkv_extent_t extent)
     dtkv_versions_schedule (versions, &self->scope);
 }
 
+// The path from which the entry has moved a node here, by itself or with a directory; or empty.
+static msgpack_slice_t s_source (s_settling_t *self, msgpack_slice_t path)
+{
+    const dtkv_rows_t *moves = &self->tree->versions->moves;
+    dt_buffer_clear (&self->source);
+    for (size_t end = moves->bytes > 0 ? path.bytes : 0; end > 0; end--) {
+        const dtkv_row_t *move = end == path.bytes || path.data[end] == '.'
+                                     ? dtkv_rows_get (moves, (msgpack_slice_t){path.data, end})
+                                     : NULL;
+        if (move) {
+            const msgpack_slice_t from = dtkv_row_data (move, 0);
+            dt_buffer_append (&self->source, from.data, from.bytes);
+            dt_buffer_append (&self->source, path.data + end, path.bytes - end);
+            break;
+        }
+    }
+    return (msgpack_slice_t){self->source.data, self->source.bytes};
+}
+
 // False if the path is as it was.
 static bool s_add_version (s_settling_t *self, msgpack_slice_t path, dtkv_state_t before)
 {
@@ -157,13 +188,19 @@ static bool s_add_version (s_settling_t *self, msgpack_slice_t path, dtkv_state_
                               last ? dtkv_row_word (last, DTKV_VERSION_NUMBER) + 1 : 0};
     dtkv_scope_put (versions, &self->scope, key,
                     (dtkv_row_value_t){words, DTKV_VERSION_WORDS, before.value});
-    dtkv_scope_put (versions, &self->scope,
-                    dtkv_write_key (&self->key, &self->scope, self->change->index, path),
-                    (dtkv_row_value_t){&after.kind, 1, {0}});
     self->scope.versions++;
-    if (words[DTKV_VERSION_NUMBER] >= self->scope.count) {
+    uint64_t change[DTKV_CHANGE_WORDS] = {after.kind};
+    if (dtkv_versions_is_types (path)) {
+        change[DTKV_CHANGE_SWEEP_INDEX] = dtkv_versions_sweep_types (
+            versions, &self->scope, path, words[DTKV_VERSION_SINCE], &self->steps);
+    } else if (words[DTKV_VERSION_NUMBER] >= self->scope.count) {
         (void) dtkv_versions_trim_path (versions, &self->scope, path);
     }
+    const msgpack_slice_t source =
+        after.kind == DTKV_STATE_ABSENT ? (msgpack_slice_t){0} : s_source (self, path);
+    dtkv_scope_put (versions, &self->scope,
+                    dtkv_write_key (&self->key, &self->scope, self->change->index, path),
+                    (dtkv_row_value_t){change, DTKV_CHANGE_WORDS, source});
     return true;
 }
 
@@ -177,7 +214,9 @@ static void s_settle_scope (s_settling_t *self, const dtkv_row_t *row)
     while (row) {
         has_changed |= !has_gap && s_add_version (self, dtkv_versions_row_path (row, &self->path),
                                                   dtkv_state_of_row (row));
-        raft_pacer_charge (self->tree->pacer, VERSION_NS + row->name_bytes + row->value_bytes);
+        raft_pacer_charge (self->tree->pacer, VERSION_NS + row->name_bytes + row->value_bytes +
+                                                  (uint64_t) self->steps * DTKV_COST_ITEM_NS);
+        self->steps = 0;
         const dtkv_row_t *next =
             dtkv_rows_after (touched, dtkv_row_key (row), self->scope.path_bytes + 2);
         dtkv_rows_remove (touched, row);
@@ -205,5 +244,6 @@ void dtkv_versions_settle (dtkv_tree_t *tree, const dtkv_change_t *change, uint6
     }
     dt_buffer_deinit (&self.key);
     dt_buffer_deinit (&self.path);
+    dt_buffer_deinit (&self.source);
     dtkv_versions_discard (versions);
 }

@@ -1,9 +1,15 @@
 // dtkv_versions_trim - drops the versions that are too many or too old, in bounded steps.
 
+#include <string.h>
+
 #include "base/dt_assert.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 
-enum { AT_ONCE_MS = 1 }; // A cluster time that has passed.
+enum {
+    AT_ONCE_MS = 1,     // A cluster time that has passed.
+    SWEEP_VERSIONS = 4, // More than a write adds, so that the sweep catches up.
+    SEARCH_STEPS = 32,  // A version of `%types` stays if so many rows do not show that it may go.
+};
 
 static const msgpack_slice_t s_no_path = {0};
 
@@ -44,26 +50,96 @@ static void s_drop (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t 
     s_shrink_write (self, scope, s_write_row (self, scope, index, s_no_path));
 }
 
-bool dtkv_versions_trim_path (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t path)
+// Whether a version of a path, which may be NULL, has at least `count` later ones.
+static bool s_is_beyond (const dtkv_versions_t *self, msgpack_slice_t path,
+                         const dtkv_row_t *version, uint64_t count)
 {
-    if (scope->count == 0) {
+    if (!version) {
         return false;
     }
     dt_buffer_t buffer = {0};
     const msgpack_slice_t end = dtkv_version_key (&buffer, path, UINT64_MAX);
     const dtkv_row_t *last = dtkv_rows_before (&self->rows, end, end.bytes - 8);
-    const dtkv_row_t *first = dtkv_versions_seek (self, path.bytes, path, 0, true);
     dt_buffer_deinit (&buffer);
-    dt_assert (!last || first);
-    const uint64_t count =
-        scope->count + (dtkv_versions_is_types (path) ? DTKV_VERSIONS_TYPES_EXTRA : 0);
-    if (!last ||
-        dtkv_row_word (last, DTKV_VERSION_NUMBER) - dtkv_row_word (first, DTKV_VERSION_NUMBER) <
-            count) {
+    dt_assert (last);
+    return dtkv_row_word (last, DTKV_VERSION_NUMBER) -
+               dtkv_row_word (version, DTKV_VERSION_NUMBER) >=
+           count;
+}
+
+bool dtkv_versions_trim_path (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t path)
+{
+    const dtkv_row_t *first =
+        scope->count > 0 ? dtkv_versions_seek (self, path.bytes, path, 0, true) : NULL;
+    if (!s_is_beyond (self, path, first, scope->count)) {
         return false;
     }
     s_drop (self, scope, path, dtkv_versions_row_index (first));
     return true;
+}
+
+// A change of a key needs the types of just before and after it. So a version of `%types` is needed if
+// a key in its directory has a kept change from the write that set these types to the one that replaced
+// them.
+static bool s_is_needed (const dtkv_versions_t *self, const dtkv_scope_t *scope,
+                         msgpack_slice_t directory, const dtkv_row_t *version, uint32_t *steps)
+{
+    const uint64_t since = dtkv_row_word (version, DTKV_VERSION_SINCE);
+    const size_t shared = DTKV_WRITE_KEY_BYTES + directory.bytes + 1;
+    const uint32_t end = *steps + SEARCH_STEPS;
+    dt_buffer_t key = {0};
+    dt_buffer_t path = {0};
+    bool is_needed = false;
+    for (uint64_t index = dtkv_versions_row_index (version); !is_needed && index > 0; index--) {
+        const dtkv_row_t *write = dtkv_rows_from (
+            &self->rows, dtkv_write_key (&key, scope, index, s_no_path), DTKV_WRITE_SCOPE_BYTES);
+        if (!write || dtkv_versions_row_index (write) < since) {
+            break;
+        }
+        index = dtkv_versions_row_index (write);
+        const dtkv_row_t *change =
+            dtkv_rows_from (&self->rows, dtkv_write_key (&key, scope, index, directory), shared);
+        while (++*steps < end && change &&
+               dtkv_versions_is_types (dtkv_versions_row_path (change, &path))) {
+            change = dtkv_rows_after (&self->rows, dtkv_row_key (change), shared);
+        }
+        is_needed = change || *steps >= end;
+    }
+    dt_buffer_deinit (&key);
+    dt_buffer_deinit (&path);
+    return is_needed;
+}
+
+// Drop the first version of a `%types` key from an index on, unless it is needed. Returns the index at
+// which to continue, or 0 if the remaining versions are within the count.
+static uint64_t s_sweep_one (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t path,
+                             uint64_t index, uint32_t *steps)
+{
+    const dtkv_row_t *version =
+        scope->count > 0 ? dtkv_versions_seek (self, path.bytes, path, index, true) : NULL;
+    if (!s_is_beyond (self, path, version, scope->count + DTKV_VERSIONS_TYPES_EXTRA)) {
+        return 0;
+    }
+    const uint8_t *dot = memrchr (path.data, '.', path.bytes);
+    dt_assert (dot);
+    index = dtkv_versions_row_index (version);
+    if (!s_is_needed (self, scope, (msgpack_slice_t){path.data, (size_t) (dot - path.data)},
+                      version, steps)) {
+        s_drop (self, scope, path, index);
+    }
+    return index + 1;
+}
+
+uint64_t dtkv_versions_sweep_types (dtkv_versions_t *self, dtkv_scope_t *scope,
+                                    msgpack_slice_t path, uint64_t previous_index, uint32_t *steps)
+{
+    const dtkv_row_t *previous = s_write_row (self, scope, previous_index, path);
+    uint64_t index = previous ? dtkv_row_word (previous, DTKV_CHANGE_SWEEP_INDEX) : 0;
+    uint32_t left = SWEEP_VERSIONS;
+    do {
+        index = s_sweep_one (self, scope, path, index, steps);
+    } while (index > 0 && --left > 0);
+    return index;
 }
 
 static msgpack_slice_t s_cursor_key (dt_buffer_t *buffer, const dtkv_scope_t *scope)
@@ -83,42 +159,62 @@ static const dtkv_row_t *s_cursor (const dtkv_versions_t *self, const dtkv_scope
 
 // Continue at a version next time, or end if it is NULL.
 static void s_set_cursor (dtkv_versions_t *self, const dtkv_scope_t *scope,
-                          const dtkv_row_t *version)
+                          const dtkv_row_t *version, bool is_types_pass)
 {
+    const uint64_t word = is_types_pass;
     dt_buffer_t key = {0};
     dtkv_rows_remove (&self->rows, s_cursor (self, scope));
     if (version) {
         dt_assert (dtkv_row_key (version).data[0] == 'V');
         dtkv_rows_put (&self->rows, s_cursor_key (&key, scope),
-                       (dtkv_row_value_t){.data = dtkv_row_key (version)});
+                       (dtkv_row_value_t){&word, 1, dtkv_row_key (version)});
     }
     dt_buffer_deinit (&key);
 }
 
-void dtkv_versions_recount (dtkv_versions_t *self, const dtkv_scope_t *scope)
+static const dtkv_row_t *s_first_version (const dtkv_versions_t *self, const dtkv_scope_t *scope)
 {
     const msgpack_slice_t top = {scope->path, scope->path_bytes};
-    s_set_cursor (self, scope,
-                  scope->count > 0 ? dtkv_versions_seek (self, top.bytes, top, 0, false) : NULL);
+    return dtkv_versions_seek (self, top.bytes, top, 0, false);
 }
 
+void dtkv_versions_recount (dtkv_versions_t *self, const dtkv_scope_t *scope)
+{
+    s_set_cursor (self, scope, scope->count > 0 ? s_first_version (self, scope) : NULL, false);
+}
+
+// The `%types` keys have a second pass, because the first one decides which of their versions are needed.
 static void s_trim_by_count (dtkv_versions_t *self, dtkv_scope_t *scope, uint32_t *budget)
 {
     const dtkv_row_t *cursor = s_cursor (self, scope);
     if (!cursor) {
         return;
     }
-    const msgpack_slice_t key = dtkv_row_data (cursor, 0);
+    const msgpack_slice_t key = dtkv_row_data (cursor, 1);
+    bool is_types_pass = dtkv_row_word (cursor, 0);
     const size_t shared = scope->path_bytes + 2;
     const dtkv_row_t *row =
         key.bytes > shared && key.data[0] == 'V' ? dtkv_rows_from (&self->rows, key, shared) : NULL;
     dt_buffer_t buffer = {0};
-    for (; row && *budget > 0; --*budget) {
-        const msgpack_slice_t path = dtkv_versions_row_path (row, &buffer);
-        const bool stays = dtkv_versions_trim_path (self, scope, path);
-        row = dtkv_versions_seek (self, scope->path_bytes, path, stays ? 0 : UINT64_MAX, false);
+    while (*budget > 0 && (row || !is_types_pass)) {
+        uint32_t steps = 1;
+        if (row) {
+            const msgpack_slice_t path = dtkv_versions_row_path (row, &buffer);
+            const uint64_t index = dtkv_versions_row_index (row);
+            const uint64_t next = dtkv_versions_is_types (path) != is_types_pass ? 0
+                                  : is_types_pass ? s_sweep_one (self, scope, path, index, &steps)
+                                  : dtkv_versions_trim_path (self, scope, path) ? index
+                                                                                : 0;
+            row =
+                dtkv_versions_seek (self, scope->path_bytes, path, next ? next : UINT64_MAX, false);
+        }
+        if (!row && !is_types_pass) {
+            is_types_pass = true;
+            row = s_first_version (self, scope);
+        }
+        *budget -= steps < *budget ? steps : *budget;
     }
-    s_set_cursor (self, scope, row);
+    s_set_cursor (self, scope, row, is_types_pass);
     dt_buffer_deinit (&buffer);
 }
 
