@@ -91,6 +91,27 @@ def test_a_file_is_replaced_only_when_it_changes_and_keeps_its_permissions(
     check_equal((site.path / "new").stat().st_mode & 0o777, 0o600)
 
 
+def test_a_watched_file_follows_values_types_and_names(workspace: lib.Workspace) -> None:
+    site = Site(workspace, workspace.node().endpoint)
+    site.write("in", "{{sql.host}}:{{#d.l}}{{.}},{{/d.l}}{{#d.m.*}}{{*}}={{.}};{{/d.m.*}}$")
+    site.run("mkdir", "-p", "shop.d.m")
+    site.start(*RENDER, "--watch")
+    for lines, text in [
+        ("put shop.sql.host b", "b:$"),
+        ("put shop.d.m.a%2Eb null\nput shop.d.m.a-b 1", "b:a.b=null;a-b=1;$"),
+        ("""put shop.d.m.%types '{"null":["a%2Eb"]}'""", "b:a.b=;a-b=1;$"),
+        ("put shop.d.m.a%2Eb x", "b:a.b=x;a-b=1;$"),
+        ("put shop.d.m.a%2Eb null", "b:a.b=;a-b=1;$"),
+        ("rm shop.d.m.a%2Eb\nput shop.d.m.c 2", "b:a-b=1;c=2;$"),
+        ("rm shop.d.m.c\nput shop.d.l k", "b:k,a-b=1;$"),
+        ("""rm shop.d.l\nput -p shop.d.l.%types '{"list":true}'""", "b:a-b=1;$"),
+        ("put shop.d.l.10 y\nput shop.d.l.2 x", "b:x,y,a-b=1;$"),
+        ("put shop.d.l.10 z\nput shop.sql.host c", "c:x,z,a-b=1;$"),
+    ]:
+        site.run("txn", "-", stdin=f"{lines}\n".encode())
+        site.expect("out", text)
+
+
 def test_a_failure_changes_no_file(workspace: lib.Workspace) -> None:
     site = Site(workspace, workspace.node(groups="1,2").endpoint)
     site.write("out", "old")

@@ -13,13 +13,12 @@
 
 #include "base/dt_memory.h"
 #include "base/dt_quantity.h"
+#include "dtkv/cli/program/dtctl_document.h"
 #include "dtkv/cli/program/dtctl_draft.h"
 #include "dtkv/cli/program/dtctl_feed.h"
 #include "dtkv/cli/program/dtctl_notice.h"
 #include "dtkv/cli/program/dtctl_program.h"
 #include "dtkv/cli/run/dtctl_child.h"
-#include "dtkv/client/mirror/client_view.h"
-#include "dtkv/config/config_keys.h"
 #include "dtkv/config/config_template.h"
 
 enum {
@@ -50,6 +49,7 @@ typedef struct {
     uint64_t command_ms;   // --command-timeout
     char marker[PATH_MAX]; // Empty if there is no reload command.
     dtctl_feed_t *feed;
+    dtctl_document_t document;
     dtctl_notice_t notice;
     bool owes_reload;   // Files have changed since the last reload that succeeded.
     bool is_reload_due; // A failed reload waits for its retry, or for files to change again.
@@ -147,28 +147,16 @@ static bool s_check (s_render_t *self)
     return !command || s_run (self, &args, 0, "check", "no file was changed");
 }
 
-static void s_add_key (void *builder, dt_bytes_t path, const dt_node_t *node)
-{
-    config_builder_add (builder, &(config_key_t){.path = path.data,
-                                                 .path_bytes = path.bytes,
-                                                 .is_directory = node->flags & DT_NODE_DIRECTORY,
-                                                 .value = node->value.data,
-                                                 .value_bytes = node->value.bytes});
-}
-
 static bool s_draft_all (s_render_t *self, const dt_view_t *view, bool *changed)
 {
-    config_builder_t *builder = config_builder_new ();
-    config_value_t *document = NULL;
     config_error_t error;
     dt_buffer_t content = {0};
-    client_view_each (view, s_add_key, builder);
-    int rc = config_builder_finish (&builder, &document, &error);
+    int rc = dtctl_document_update (&self->document, view, &error);
     bool done = rc == 0;
     for (size_t i = 0; done && i < self->count; i++) {
         s_file_t *file = &self->files[i];
         dt_buffer_clear (&content);
-        rc = config_template_render (file->parsed, document, &content, &error);
+        rc = config_template_render (file->parsed, self->document.root, &content, &error);
         done = rc == 0 && s_wrote (self, file->path, dtctl_draft_init (&file->draft, file->path)) &&
                s_wrote (self, file->path, dtctl_draft_write (&file->draft, &content, self->mode)) &&
                s_wrote (self, file->path, dtctl_feed_check_draft (self->feed, &file->draft));
@@ -177,7 +165,6 @@ static bool s_draft_all (s_render_t *self, const dt_view_t *view, bool *changed)
     if (rc) {
         dtctl_notice (&self->notice, "%s; no file was changed", error.text);
     }
-    config_value_destroy (&document);
     dt_buffer_deinit (&content);
     return done;
 }
@@ -376,6 +363,7 @@ int dtctl_render (dtctl_t *self)
         rc = s_is_stopped (&run) ? DTCTL_EXIT_SIGNAL : rc;
     }
     dtctl_feed_destroy (&run.feed);
+    dtctl_document_deinit (&run.document);
     for (size_t i = 0; i < run.count; i++) {
         free (run.files[i].source);
         config_template_destroy (&run.files[i].parsed);
