@@ -10,6 +10,8 @@
 // reading sends no request. Temporary keys are included. Locks, topics, paths that begin with `@`
 // and the `%types` keys are not.
 //
+// A single key has its type only if the principal may also watch the key's directory.
+//
 // Two groups have no common state, so a mount point below the path makes the mirror invalid. Use
 // one mirror for each group. The path itself may be mounted, and may move to another group.
 

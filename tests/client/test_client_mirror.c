@@ -232,6 +232,57 @@ START_TEST (values_convert_only_if_they_fit)
 }
 END_TEST
 
+static void s_count_texts (void *user, dt_mirror_t *self, const dt_view_t *view,
+                           const dt_mirror_status_t *status)
+{
+    (void) user;
+    (void) self;
+    (void) status;
+    torn += dt_value_type (dt_view_get (view, dt_text (""))) == DT_VALUE_TEXT;
+}
+
+static uint64_t s_put_typed (const char *value, const char *types)
+{
+    dt_txn_t *txn = dt_txn_new ();
+    dt_txn_put (txn, dt_text ("shop.port"), dt_text (value), DT_PARENTS);
+    dt_txn_put (txn, dt_text ("shop.%types"), dt_text (types), DT_PARENTS);
+    return s_commit (&txn);
+}
+
+static uint64_t s_remove (const char *path)
+{
+    dt_txn_t *txn = dt_txn_new ();
+    dt_txn_remove (txn, dt_text (path), DT_RECURSIVE);
+    return s_commit (&txn);
+}
+
+static dt_value_type_t s_type_after (uint64_t index, const char *path)
+{
+    ck_assert_int_eq (dt_mirror_wait (mirror, index, WAIT_MS), DT_SUCCESS);
+    dt_view_t *view = dt_mirror_view (mirror);
+    dt_value_type_t type = dt_value_type (dt_view_get (view, dt_text (path)));
+    dt_view_release (&view);
+    return type;
+}
+
+START_TEST (a_single_key_changes_together_with_its_type)
+{
+    s_start ("groups", "1");
+    s_put_typed ("1", "{\"number\":[\"port\"]}");
+    dt_mirror_options_t options = {.path = dt_text ("shop.port"), .callback = s_count_texts};
+    ck_assert_int_eq (dt_mirror_new (&mirror, client, &options), DT_SUCCESS);
+    ck_assert_int_eq (s_type_after (0, ""), DT_VALUE_NUMBER);
+    for (int i = 0; i < 3; i++) {
+        ck_assert_int_eq (s_type_after (s_put_typed ("null", "{\"null\":[\"port\"]}"), ""),
+                          DT_VALUE_NULL);
+        ck_assert_int_eq (s_type_after (s_remove ("shop.port"), ""), DT_VALUE_ABSENT);
+        ck_assert_int_eq (s_type_after (s_put ("shop.port.a.b", "x"), "a.b"), DT_VALUE_TEXT);
+        s_remove ("shop.port");
+    }
+    ck_assert_int_eq (torn, 0);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("client_mirror");
@@ -245,6 +296,7 @@ int main (void)
     tcase_add_test (tcase, a_mount_point_makes_a_mirror_invalid_until_it_is_gone);
     tcase_add_test (tcase, a_subtree_over_the_limit_ends_the_mirror);
     tcase_add_test (tcase, values_convert_only_if_they_fit);
+    tcase_add_test (tcase, a_single_key_changes_together_with_its_type);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -64,6 +64,8 @@ add_test (NAME clients_partitions
           COMMAND ${deps_js} /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_partitions.py ${CMAKE_BINARY_DIR})
 set_tests_properties (clients_partitions PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
+dt_program (mirror_reader SOURCES mirror_reader.c LINK dt_client)
+add_dependencies (e2e_programs mirror_reader)
 add_test (NAME clients_mirrors
           COMMAND ${deps_js} /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_mirrors.py ${CMAKE_BINARY_DIR})
 set_tests_properties (clients_mirrors PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)

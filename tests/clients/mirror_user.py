@@ -16,7 +16,7 @@ opened = threading.Event()
 
 def on_change(value):
     print(json.dumps(["value", value]), flush=True)
-    if "fail" in value:
+    if isinstance(value, dict) and "fail" in value:
         raise RuntimeError("a mistake in the callback")
 
 

@@ -28,6 +28,18 @@ static json_t *s_json (const dt_value_t *value)
     return json;
 }
 
+// A case with a path is about a single key. The tree is then the key's directory.
+static dt_view_t *s_view (const json_t *test, client_tree_t *tree, dt_mirror_status_t *status)
+{
+    const char *path = json_string_value (json_object_get (test, "path"));
+    if (!path) {
+        return client_view_new (tree, 1, dt_text (""), status);
+    }
+    const char *dot = strrchr (path, '.');
+    return client_view_of_key (tree, 1, dt_bytes (path, dot ? (size_t) (dot - path) : 0),
+                               dt_text (dot ? dot + 1 : path), status);
+}
+
 static void s_run_case (const json_t *test, bool key_by_key)
 {
     const char *about = json_string_value (json_object_get (test, "about"));
@@ -41,11 +53,13 @@ static void s_run_case (const json_t *test, bool key_by_key)
         dt_node_t node = {.flags = json_is_null (value) ? DT_NODE_DIRECTORY : 0,
                           .value =
                               dt_bytes (json_string_value (value), json_string_length (value))};
-        dt_view_t *earlier = key_by_key ? client_view_new (&tree, 1, dt_text (""), &status) : NULL;
-        ck_assert (client_tree_set (&tree, dt_text (json_object_iter_key (at)), &node));
+        dt_view_t *earlier = key_by_key ? s_view (test, &tree, &status) : NULL;
+        const char *path = json_object_iter_key (at);
+        const char *dot = json_object_get (test, "path") ? strrchr (path, '.') : NULL;
+        ck_assert (client_tree_set (&tree, dt_text (dot ? dot + 1 : path), &node));
         dt_view_release (&earlier);
     }
-    dt_view_t *view = client_view_new (&tree, 2, dt_text (""), &status);
+    dt_view_t *view = s_view (test, &tree, &status);
     client_tree_deinit (&tree);
     json_t *given = view ? s_json (dt_view_get (view, dt_text (""))) : NULL;
     ck_assert_msg (fails ? !view && strstr (status.message, fails)
@@ -58,7 +72,7 @@ static void s_run_case (const json_t *test, bool key_by_key)
 START_TEST (keys_give_the_same_document_as_in_the_other_clients)
 {
     json_t *file = json_load_file (DOCUMENTS_FILE, JSON_ALLOW_NUL, NULL);
-    const json_t *tests = json_object_get (file, "documents");
+    const json_t *tests = json_object_get (file, _i ? "single_keys" : "documents");
     ck_assert_uint_gt (json_array_size (tests), 0);
     for (size_t i = 0; i < json_array_size (tests); i++) {
         s_run_case (json_array_get (tests, i), false);
@@ -73,7 +87,7 @@ int main (void)
     Suite *suite = suite_create ("documents");
     TCase *tcase = tcase_create ("documents");
     tcase_set_timeout (tcase, 60);
-    tcase_add_test (tcase, keys_give_the_same_document_as_in_the_other_clients);
+    tcase_add_loop_test (tcase, keys_give_the_same_document_as_in_the_other_clients, 0, 2);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -5,6 +5,7 @@ import json
 import subprocess
 import sys
 import threading
+import time
 from contextlib import contextmanager
 from datetime import timedelta
 from pathlib import Path
@@ -15,6 +16,7 @@ sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "dtkv/client/python")]
 
 import dongting.aio  # noqa: E402
 import lib  # noqa: E402
+from mirror_readers import LANGUAGES, Reader, Requests  # noqa: E402
 from test_javascript import key_files  # noqa: E402
 
 LIVE = ROOT / "dtkv/client/js/test/live"
@@ -152,6 +154,75 @@ def test_a_mirror_ends_when_its_permission_is_revoked(workspace):
             expect("stale", lambda error: "needs the permission watch" in str(error))
             for call in (lambda: mirror.wait_for(bool, 60), lambda: store.mirror("app")):
                 raises(dongting.Denied, "app.*needs the permission watch", call)
+
+
+def typed(kind, text):
+    return {"app": text, "%types": json.dumps({kind: ["app"]})}
+
+
+def test_a_single_key_changes_together_with_its_type(workspace):
+    node = workspace.node()
+    with dongting.connect(node.endpoint, **PATIENT) as store:
+        store.put_many(typed("null", "null"))
+        with mirrors(workspace, node.endpoint, always=lambda v: not isinstance(v, str)) as expect:
+            expect("value", lambda value: value is None)
+            for number in range(50):
+                store.put_many(typed("boolean", "true"))
+                store.put_many(typed("number", str(number)))
+            expect("value", lambda value: value == 49)
+            store.put("%types", "{")
+            expect("stale", lambda error: "%types" in str(error))
+            store.put_many(typed("number", "nan"))
+            expect("value", lambda value: str(value) in ("nan", "None"))  # JavaScript prints null
+            store.delete("app")
+            store.put("app.deep.key", "1")
+            expect("value", lambda value: value == {"deep": {"key": "1"}})
+            store.remove("app", recursive=True)
+            store.put("app", "7")
+            expect("value", lambda value: value == 7)
+            expect("stale", lambda stale: not stale)
+
+
+def test_a_single_key_is_text_without_the_permission_for_its_directory(workspace):
+    def expect(value):
+        for reader in readers:
+            lib.until(lambda r=reader: r.read()[1] == value, f"{value!r} in {reader.language}")
+
+    cluster, alice = key_files(workspace)
+    node = workspace.node(cluster_key=cluster)
+    access = [workspace.program("dtctl"), "-e", f"ipc://{node.data_dir}/admin.sock", "access"]
+    lib.run([*access, "init", f"{workspace.path}/admin.key", "--cluster", cluster])
+    lib.run([*access, "add", "alice", alice])
+    for path in ("db", "db.port"):
+        lib.run([*access, "grant", "alice", "all", path])
+    with dongting.connect(node.endpoint, key=alice, **PATIENT) as store:
+        store.put_many({"db.port": "1", "db.%types": '{"number":["port"]}'})
+        readers = [Reader(workspace, each, node.endpoint, "db.port", alice) for each in LANGUAGES]
+        expect(1)
+        lib.run([*access, "revoke", "alice", "all", "db"])
+        expect("1")
+        readers += [Reader(workspace, each, node.endpoint, "db.port", alice) for each in LANGUAGES]
+        store.put("db.port", "2")
+        expect("2")
+    for reader in readers:
+        reader.close()
+
+
+def test_reads_of_a_mirror_reach_no_node(workspace):
+    node = workspace.node(metrics="tcp://127.0.0.1:*")
+    node.ctl("mkdir", "db")
+    node.ctl("put", "db.host", "a")
+    requests = Requests(node)
+    for language in LANGUAGES:
+        began = time.monotonic()
+        reader = Reader(workspace, language, node.endpoint, "db")
+        lib.check(requests.take() > 0, "the node counts the requests that load a mirror")
+        for _ in range(100):
+            lib.check_equal(reader.read(1000, "host")[1], "a")
+        count = requests.take()
+        keepalives_max = 3 + 4 * (time.monotonic() - began)
+        lib.check(count <= keepalives_max, f"{count} requests for 100,000 reads in {language}")
+        reader.close()
 
 
 def test_a_cancelled_wait_takes_no_write_and_leaves_no_mirror(workspace):

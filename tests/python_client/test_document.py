@@ -39,9 +39,9 @@ class Tests(unittest.TestCase):
         self.assertRaises(ValueError, dongting.split_path, "a..b")
 
     def test_shared_documents(self):
-        for case in CASES["documents"]:
+        for case in CASES["documents"] + CASES["single_keys"]:
             with self.subTest(case["about"]):
-                found = outcome(case["keys"])
+                found = outcome(case["keys"], Document(case.get("path", "")))
                 if "fails" in case:
                     self.assertIn(case["fails"], found.args[0])
                 else:

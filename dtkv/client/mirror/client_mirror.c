@@ -2,6 +2,10 @@
 //
 // The watch delivers all changes of a write in one event, however many pushes they took. While the
 // whole state is arriving, the tree is a mixture of several moments, so no view is made of it.
+//
+// The type of a key is in its directory's `%types`. So when the path turns out to be a key, the
+// mirror replaces its watch with one on that directory, which gives the value and the type of each
+// write together. It returns to its own path if that becomes a directory, or if the watch is denied.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +14,7 @@
 #include "dtkv/client/connection/client_fork.h"
 #include "dtkv/client/coordination/client_objects.h"
 #include "dtkv/client/dt_client_watch.h"
+#include "dtkv/client/mirror/client_types.h"
 #include "dtkv/client/mirror/client_view.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_submit.h"
@@ -21,8 +26,15 @@ static const char S_DENIED[] = "operation not allowed here without the permissio
 struct dt_mirror {
     dt_mirror_options_t options; // Constant. The path is owned.
     dt_client_t *client;         // Valid until the mirror has ended.
-    dt_watch_t *watch;           // Owned.
+    dt_bytes_t parent, segment;  // The path before and after its last dot.
     uint32_t process;            // See client_fork.h.
+
+    // Under the watch mutex, which is separate because a call on a watch takes the client's lock.
+    // Only the I/O thread changes the watches.
+    pthread_mutex_t watch_mutex;
+    dt_watch_t *watch;   // Owned.
+    dt_watch_t *retired; // The ended watch before it, whose callback may still run. Owned, or NULL.
+    bool destroying;     // The watches are not replaced any more.
 
     // Under the mutex. Only the I/O thread changes the view and the status.
     pthread_mutex_t mutex;
@@ -33,7 +45,9 @@ struct dt_mirror {
 
     // The I/O thread's.
     client_tree_t tree;
-    bool complete;              // The tree holds the whole subtree.
+    bool watches_parent; // The tree is the key's directory, with only the key and `%types` in it.
+    bool untyped;        // The key's directory cannot be watched, or is in another group.
+    bool complete;       // The tree holds the whole subtree.
     dt_mirror_status_t verdict; // On the complete tree: LIVE, or INVALID and why.
     uint64_t cluster_id;        // Of the first node that served the mirror.
 };
@@ -46,16 +60,30 @@ static dt_mirror_status_t s_status (dt_mirror_state_t state, int code, const cha
     return status;
 }
 
+static dt_bytes_t s_watched_path (const dt_mirror_t *self)
+{
+    return self->watches_parent ? self->parent : self->options.path;
+}
+
+// The path is relative to the watched one.
+static bool s_is_kept (const dt_mirror_t *self, dt_bytes_t path)
+{
+    if (self->watches_parent) {
+        return client_tree_compare (path, self->segment) == 0 || client_types_is_segment (path);
+    }
+    return self->options.path.bytes > 0 || path.bytes == 0 || *(const char *) path.data != '@';
+}
+
 // False: the subtree is over a limit.
 static bool s_apply (dt_mirror_t *self, dt_iterator_t changes)
 {
-    size_t skipped = self->options.path.bytes ? self->options.path.bytes + 1 : 0;
+    size_t skipped = s_watched_path (self).bytes ? s_watched_path (self).bytes + 1 : 0;
     for (dt_watch_change_t change; dt_watch_change_next (&changes, &change);) {
         const char *whole = change.path.data;
         dt_bytes_t path = change.path.bytes > skipped
                               ? dt_bytes (whole + skipped, change.path.bytes - skipped)
                               : dt_text ("");
-        if (skipped == 0 && path.bytes > 0 && *whole == '@') {
+        if (!s_is_kept (self, path)) {
             continue;
         }
         if (!client_tree_set (&self->tree, path, change.removed ? NULL : &change.node) ||
@@ -146,16 +174,80 @@ static void s_publish (dt_mirror_t *self, dt_view_t *view, dt_mirror_status_t *s
     }
 }
 
+static dt_watch_callback_t s_on_event;
+
+static int s_watch (dt_mirror_t *self, dt_watch_t **watch_p)
+{
+    dt_watch_options_t options = {.path = s_watched_path (self),
+                                  .depth =
+                                      self->watches_parent ? DT_WATCH_CHILDREN : DT_WATCH_SUBTREE,
+                                  .initial = true,
+                                  .progress = true,
+                                  .group = self->options.group,
+                                  .stale_ms = self->options.stale_ms,
+                                  .callback = s_on_event,
+                                  .user = self};
+    return dt_watch_new (watch_p, self->client, &options);
+}
+
+// Whether the mirror has to change between its own path and the directory above it.
+static bool s_needs_other_watch (dt_mirror_t *self, const dt_mirror_status_t *status)
+{
+    const client_entry_t *root = self->tree.root;
+    if (status->state != DT_MIRROR_LIVE) {
+        bool denied =
+            self->watches_parent && status->state == DT_MIRROR_ENDED && status->code == DT_DENIED;
+        self->untyped |= denied;
+        return denied;
+    }
+    if (self->watches_parent) {
+        const dt_value_t *child = root ? client_entry_child (root, self->segment) : NULL;
+        self->untyped = child && child->entry->type == DT_VALUE_ABSENT;
+        return self->untyped || (child && client_entry_is_directory (child->entry));
+    }
+    bool is_key = root && (root->type == DT_VALUE_TEXT || root->type == DT_VALUE_BYTES);
+    self->untyped &= is_key;
+    return is_key && !self->untyped && !client_types_is_segment (self->segment);
+}
+
+static dt_mirror_status_t s_replace_watch (dt_mirror_t *self)
+{
+    dt_watch_t *watch = NULL;
+    self->watches_parent = !self->watches_parent;
+    self->complete = false;
+    int code = self->client->stop ? DT_CLOSED : s_watch (self, &watch);
+    if (code) {
+        return s_status (DT_MIRROR_ENDED, code, "");
+    }
+    client_watch_end (self->watch, DT_CLOSED);
+    dt_watch_t *unused = watch;
+    pthread_mutex_lock (&self->watch_mutex);
+    if (!self->destroying) {
+        unused = self->retired;
+        self->retired = self->watch;
+        self->watch = watch;
+    }
+    pthread_mutex_unlock (&self->watch_mutex);
+    dt_watch_destroy (&unused);
+    return s_status (DT_MIRROR_LOADING, 0, "");
+}
+
 static void s_on_event (void *user, dt_watch_t *watch, const dt_watch_event_t *event)
 {
     dt_mirror_t *self = user;
-    if (self->status.state == DT_MIRROR_ENDED) {
+    if (self->status.state == DT_MIRROR_ENDED || watch != self->watch) {
         return;
     }
     dt_mirror_status_t status = s_take (self, watch, event);
+    if (s_needs_other_watch (self, &status)) {
+        status = s_replace_watch (self);
+    }
     dt_view_t *view = NULL;
     if (status.state == DT_MIRROR_LIVE && self->tree.changed) {
-        view = client_view_new (&self->tree, event->index, self->options.path, &status);
+        view = self->watches_parent
+                   ? client_view_of_key (&self->tree, event->index, self->parent, self->segment,
+                                         &status)
+                   : client_view_new (&self->tree, event->index, self->options.path, &status);
         status.state = view ? DT_MIRROR_LIVE : DT_MIRROR_INVALID;
         self->tree.changed = false;
         self->verdict = status;
@@ -166,6 +258,16 @@ static void s_on_event (void *user, dt_watch_t *watch, const dt_watch_event_t *e
         client_watch_end (watch, status.code);
     }
     s_publish (self, view, &status, event->index);
+}
+
+static void s_split_path (dt_mirror_t *self)
+{
+    self->parent = dt_bytes (self->options.path.data, 0);
+    for (dt_bytes_t rest = self->options.path; rest.bytes;) {
+        size_t before = self->options.path.bytes - rest.bytes;
+        self->parent.bytes = before ? before - 1 : 0;
+        self->segment = client_tree_shift (&rest);
+    }
 }
 
 int dt_mirror_new (dt_mirror_t **mirror_p, dt_client_t *client, const dt_mirror_options_t *options)
@@ -191,15 +293,10 @@ int dt_mirror_new (dt_mirror_t **mirror_p, dt_client_t *client, const dt_mirror_
     pthread_cond_init (&self->changed, &monotonic);
     pthread_condattr_destroy (&monotonic);
     pthread_mutex_init (&self->mutex, NULL);
-    dt_watch_options_t watched = {.path = path,
-                                  .initial = true,
-                                  .progress = true,
-                                  .group = options->group,
-                                  .stale_ms = options->stale_ms,
-                                  .callback = s_on_event,
-                                  .user = self};
+    pthread_mutex_init (&self->watch_mutex, NULL);
+    s_split_path (self);
     *mirror_p = self; // The callback may run, and even destroy the mirror, before this returns.
-    int code = dt_watch_new (&self->watch, client, &watched);
+    int code = s_watch (self, &self->watch);
     if (code) {
         dt_mirror_destroy (mirror_p);
     }
@@ -213,7 +310,13 @@ void dt_mirror_destroy (dt_mirror_t **self_p)
     if (!self || client_is_inherited (self->process)) {
         return;
     }
-    dt_watch_destroy (&self->watch);
+    pthread_mutex_lock (&self->watch_mutex);
+    self->destroying = true;
+    dt_watch_t *watch = self->watch; // A callback that is running still reads the member.
+    pthread_mutex_unlock (&self->watch_mutex);
+    dt_watch_destroy (&watch);
+    dt_watch_destroy (&self->retired);
+    pthread_mutex_destroy (&self->watch_mutex);
     dt_view_release (&self->view);
     client_tree_deinit (&self->tree);
     pthread_cond_destroy (&self->changed);
@@ -239,7 +342,9 @@ int dt_mirror_wait (dt_mirror_t *self, uint64_t index, uint32_t wait_ms)
         return code;
     }
     if (status.index < index) {
+        pthread_mutex_lock (&self->watch_mutex);
         dt_watch_ask (self->watch); // The write may have been outside the subtree.
+        pthread_mutex_unlock (&self->watch_mutex);
     }
     int64_t until_ms = client_now_ms () + wait_ms;
     struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};

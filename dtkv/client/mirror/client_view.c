@@ -157,6 +157,26 @@ dt_view_t *client_view_new (client_tree_t *tree, uint64_t index, dt_bytes_t path
     return self;
 }
 
+dt_view_t *client_view_of_key (client_tree_t *tree, uint64_t index, dt_bytes_t path,
+                               dt_bytes_t segment, dt_mirror_status_t *status)
+{
+    client_tree_t alone = {0};
+    const dt_value_t *key = tree->root ? client_entry_child (tree->root, segment) : NULL;
+    if (!key) {
+        return client_view_new (&alone, index, path, status);
+    }
+    dt_view_t *directory = client_view_new (tree, index, path, status);
+    if (!directory) {
+        return NULL;
+    }
+    client_tree_set (&alone, dt_text (""), &(dt_node_t){.value = key->entry->value});
+    dt_view_t *self = client_view_new (&alone, index, path, status);
+    self->root.type = key->type;
+    client_tree_deinit (&alone);
+    dt_view_release (&directory);
+    return self;
+}
+
 void dt_view_release (dt_view_t **self_p)
 {
     dt_view_t *self = *self_p;

@@ -17,6 +17,11 @@ struct dt_view {
 dt_view_t *client_view_new (client_tree_t *tree, uint64_t index, dt_bytes_t path,
                             dt_mirror_status_t *status);
 
+// The same for the key `segment` of the directory at `path`, with the type that the directory gives
+// it. The tree holds that directory.
+dt_view_t *client_view_of_key (client_tree_t *tree, uint64_t index, dt_bytes_t path,
+                               dt_bytes_t segment, dt_mirror_status_t *status);
+
 // Visit the root and all that is stored below it, including `%types`, with parents first. Giving
 // each to client_tree_set makes an equal tree.
 typedef void (client_view_fn) (void *user, dt_bytes_t path, const dt_node_t *node);

@@ -45,6 +45,15 @@ function parseTypes(path, text) {
   );
 }
 
+/** By segment. @param {any[]} parts @returns {Map<string, string>} */
+function kindsIn(parts) {
+  const kinds = new Map();
+  for (const part of parts) {
+    for (const kind of KINDS) for (const segment of part[kind] ?? []) kinds.set(segment, kind);
+  }
+  return kinds;
+}
+
 class Directory {
   /** @type {Map<string, string | Buffer | Directory>} */ children = new Map(); // by segment
   /** @type {Set<string>} */ changed = new Set(); // segments; cleared only when `render` succeeds
@@ -76,10 +85,7 @@ class Directory {
   #readTypes(prefix) {
     const segments = [...this.children.keys()].filter((segment) => TYPES.test(segment)).sort();
     const parts = segments.map((each) => parseTypes(prefix + each, this.children.get(each)));
-    const kinds = new Map();
-    for (const part of parts) {
-      for (const kind of KINDS) for (const segment of part[kind] ?? []) kinds.set(segment, kind);
-    }
+    const kinds = kindsIn(parts);
     for (const segment of this.children.keys()) {
       if (kinds.get(segment) !== this.#kinds.get(segment)) this.changed.add(segment);
     }
@@ -111,10 +117,11 @@ class Directory {
   }
 }
 
-/** The subtree at a root. All paths are whole paths at or below it. */
+/** The subtree at a root. All paths are whole paths at or below it, or paths for which `isTypes` is true. */
 export class Document {
   #root;
   #prefix;
+  #above; // the root without its last segment
   /** @type {Map<string, Stored>} */ #keys = new Map();
   #top = new Directory();
 
@@ -122,6 +129,23 @@ export class Document {
   constructor(root) {
     this.#root = root;
     this.#prefix = root && `${root}.`;
+    this.#above = root.slice(0, root.lastIndexOf('.') + 1);
+    this.parent = this.#above.slice(0, -1);
+  }
+
+  /** Whether the path is a `%types` key in the same directory as the root. @param {string} path */
+  isTypes(path) {
+    return path.startsWith(this.#above) && TYPES.test(path.slice(this.#above.length));
+  }
+
+  /** Whether the root is a key, whose type is kept in its directory. */
+  get needsTypes() {
+    return (this.#keys.get(this.#root) ?? null) !== null && !this.isTypes(this.#root);
+  }
+
+  /** @param {string} path */
+  #isBelow(path) {
+    return path !== this.#root && path.startsWith(this.#prefix);
   }
 
   /** @param {string} path @param {Stored} value */
@@ -129,7 +153,7 @@ export class Document {
     const old = this.#keys.get(path);
     if (Buffer.isBuffer(old) && Buffer.isBuffer(value) ? old.equals(value) : old === value) return;
     this.#keys.set(path, value);
-    if (path === this.#root) return;
+    if (!this.#isBelow(path)) return;
     const segments = path.slice(this.#prefix.length).split('.');
     let directory = this.#top;
     for (const [i, segment] of segments.entries()) {
@@ -144,7 +168,7 @@ export class Document {
 
   /** The children of a directory have to be deleted too, in any order. @param {string} path */
   delete(path) {
-    if (!this.#keys.delete(path) || path === this.#root) return;
+    if (!this.#keys.delete(path) || !this.#isBelow(path)) return;
     const segments = path.slice(this.#prefix.length).split('.');
     let directory = this.#top;
     for (const [i, segment] of segments.entries()) {
@@ -164,6 +188,12 @@ export class Document {
 
   /** The same value as before if nothing has changed. After INVALID_VALUE, further changes may repair it. @returns {any} */
   render() {
-    return this.#keys.get(this.#root) ?? this.#top.render(this.#prefix);
+    const value = this.#keys.get(this.#root) ?? null;
+    if (value === null) return this.#top.render(this.#prefix);
+    const paths = [...this.#keys.keys()].filter(
+      (path) => path !== this.#root && this.isTypes(path),
+    );
+    const kinds = kindsIn(paths.sort().map((path) => parseTypes(path, this.#keys.get(path))));
+    return scalar(value, kinds.get(this.#root.slice(this.#above.length)));
   }
 }

@@ -75,7 +75,7 @@ export class Mirror {
   /** @param {MirrorOptions<any>['onChange']} onChange @param {MirrorOptions<any>['onStale']} onStale */
   async #callBack(onChange, onStale) {
     for (let value, stale = false; !this.#closed;) {
-      if (value !== this.value) await this.#call(onChange, (value = this.value));
+      if (!Object.is(value, this.value)) await this.#call(onChange, (value = this.value));
       else if (stale === this.stale) {
         if (this.#subtree.over) return;
         await this.#waiters.wait();

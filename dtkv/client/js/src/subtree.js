@@ -2,6 +2,10 @@
 //
 // It has one watch for its path, and one for each mount point below. When the mount points change, it loads everything
 // again. One write can change two subtrees that are mounted from the same group, so their watches advance together.
+//
+// The type of a key is in its directory's `%types`. So when the path turns out to be a key, the mirror watches that
+// directory instead, which gives the value and the type of each write together. It returns to its own path if that
+// becomes a directory, or if the watch is denied.
 
 import { Buffer, isUtf8 } from 'node:buffer';
 import { Document } from './document.js';
@@ -20,6 +24,7 @@ import { Writes } from './writes.js';
  */
 
 const RELOAD_MS = 50; // mount points are briefly inconsistent while a subtree moves
+const DIRECTORY = 1;
 const MOUNT = 8;
 const LOCK_OR_TOPIC = 2 | 32;
 
@@ -36,6 +41,8 @@ export class Subtree {
   #document;
   /** @type {Map<string, Part>} */ #parts = new Map(); // by path
   /** @type {Map<string, Stored> | undefined} */ #loading; // collects the keys until all parts have their state
+  #watchesParent = false; // the only part is the directory of the key at `path`
+  #untyped = false; // that directory cannot be watched, or is in another group
   #changed = false; // since the document was last rendered
 
   /** @param {Core} core @param {string} path @param {() => void} wake must have `advance` called later */
@@ -62,11 +69,15 @@ export class Subtree {
     if (!this.#parts.size) return;
     const failed = [...this.#parts.values()].find(({ watch }) => watch.error);
     this.stale = true;
-    if (failed) {
-      this.error = failed.watch.error;
-      if (this.error instanceof DongtingError && this.error.code === 'DENIED') {
-        this.error.message += '; a mirror needs the permission watch';
-      }
+    const error = failed?.watch.error;
+    const denied = error instanceof DongtingError && error.code === 'DENIED';
+    if (denied && this.#watchesParent) {
+      const mirror = `the mirror of ${JSON.stringify(this.path)}`;
+      this.#core.warn?.(`${mirror} has no type without the permission watch on its directory`);
+      this.#replaceWatch(true);
+    } else if (error) {
+      if (denied) error.message += '; a mirror needs the permission watch';
+      this.error = error;
       this.close();
     } else if (!this.#follow()) {
       this.#drop();
@@ -76,9 +87,18 @@ export class Subtree {
 
   /** @param {string} path @param {number} group */
   #add(path, group) {
-    const watch = new Watch(this.#core, path, { initial: true }, this.#wake);
+    const [watched, depth] = this.#watchesParent ? [this.#document.parent, 1] : [path, 2];
+    const watch = new Watch(this.#core, watched, { initial: true, depth }, this.#wake);
     watch.notify = this.#wake;
     this.#parts.set(path, { watch, writes: new Writes(watch, true), group });
+  }
+
+  /** Change between the subtree's own path and the directory above it. */
+  #replaceWatch(untyped = false) {
+    this.#watchesParent = !this.#watchesParent;
+    this.#untyped = untyped;
+    this.#drop();
+    this.#add(this.path, 0);
   }
 
   /** @param {Part} [keep] */
@@ -100,6 +120,7 @@ export class Subtree {
     for (const part of this.#parts.values()) {
       for (let write; (write = part.writes.take(horizons[part.group]));) {
         if (!this.#apply(part, write)) return false;
+        if (part.watch.over) return true; // it has been replaced
       }
     }
     const isWhole = (/** @type {Part} */ { watch, group, index }) =>
@@ -119,6 +140,12 @@ export class Subtree {
     const keys = this.#loading ?? this.#document;
     for (const { path, node } of events) {
       if (!this.path && path.startsWith('@')) continue;
+      if (this.#watchesParent && path === this.path) {
+        if (node?.[0] & (DIRECTORY | MOUNT)) {
+          this.#replaceWatch(Boolean(node[0] & MOUNT));
+          return true;
+        }
+      } else if (this.#watchesParent && !this.#document.isTypes(path)) continue;
       if (node?.[0] & MOUNT || (this.#parts.get(path) ?? part) !== part) {
         if (!reset || this.#parts.has(path)) return false;
         const group = Number(toText(node[1])); // 0: the subtree has left
@@ -131,6 +158,13 @@ export class Subtree {
 
   #publish() {
     if (this.#loading) this.#document.replace(this.#loading);
+    if (!this.#watchesParent) {
+      this.#untyped &&= this.#document.needsTypes;
+      if (this.#document.needsTypes && !this.#untyped) {
+        this.#replaceWatch();
+        return;
+      }
+    }
     try {
       if (this.#changed) [this.value, this.error] = [this.#document.render(), undefined];
     } catch (error) {

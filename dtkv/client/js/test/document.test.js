@@ -39,6 +39,13 @@ test('the shared documents, each after each other', () => {
   }
 });
 
+test('the shared single keys', () => {
+  for (const { about, path, keys, gives, fails } of cases.single_keys) {
+    if (fails) assert.throws(() => render(keys, new Document(path)), new RegExp(fails), about);
+    else assert.equal(render(keys, new Document(path)), gives, about);
+  }
+});
+
 test('numbers that JSON lacks', () => {
   const keys = { a: '-inf', b: 'nan', c: '9007199254740993', '%types': '{"number":["a","b","c"]}' };
   assert.deepEqual(render(keys), { a: -Infinity, b: NaN, c: 9007199254740993n });

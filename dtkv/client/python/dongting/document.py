@@ -8,7 +8,7 @@ import json
 import re
 from contextlib import suppress
 from datetime import date, datetime, time
-from typing import Any, Dict, NoReturn, Optional, Set, Tuple, Union
+from typing import Any, Dict, List, NoReturn, Optional, Set, Tuple, Union
 
 from .errors import InvalidValue
 from .names import unescape
@@ -74,6 +74,11 @@ def _parse_types(path: str, data: object) -> Dict[str, Any]:
     raise InvalidValue(f'{path!r} must be a JSON object such as {{"list":true,"number":["0"]}}')
 
 
+def _kinds_in(parts: List[Dict[str, Any]]) -> Dict[str, str]:
+    """By segment."""
+    return {name: kind for part in parts for kind in _KINDS for name in part.get(kind, ())}
+
+
 class _Directory:
     def __init__(self) -> None:
         self.children: Dict[str, Union[bytes, _Directory]] = {}  # by segment
@@ -104,7 +109,7 @@ class _Directory:
     def _read_types(self, prefix: str) -> None:
         segments = sorted(filter(_TYPES.fullmatch, self.children))
         parts = [_parse_types(prefix + segment, self.children[segment]) for segment in segments]
-        kinds = {name: kind for part in parts for kind in _KINDS for name in part.get(kind, ())}
+        kinds = _kinds_in(parts)
         self.changed.update(name for name, _ in kinds.items() ^ self._kinds.items())
         self._kinds, self._is_list = kinds, any(part.get("list") for part in parts)
 
@@ -131,19 +136,32 @@ class _Directory:
 
 
 class Document:
-    """The subtree at `root`. All paths are whole paths at or below it."""
+    """The subtree at `root`. All paths are whole paths at or below it, or paths for which `is_types` is true."""
 
     def __init__(self, root: str) -> None:
         self._root = root
         self._prefix = root + "." if root else ""
         self._keys: Keys = {}
         self._top = _Directory()
+        self.parent, _, self._segment = root.rpartition(".")
+
+    def is_types(self, path: str) -> bool:
+        """Whether the path is a `%types` key in the same directory as the root."""
+        parent, _, segment = path.rpartition(".")
+        return parent == self.parent and bool(_TYPES.fullmatch(segment))
+
+    def needs_types(self) -> bool:
+        """Whether the root is a key, whose type is kept in its directory."""
+        return self._keys.get(self._root) is not None and not self.is_types(self._root)
+
+    def _is_below(self, path: str) -> bool:
+        return path != self._root and path.startswith(self._prefix)
 
     def put(self, path: str, value: Optional[bytes]) -> None:
         if self._keys.get(path, False) == value:
             return
         self._keys[path] = value
-        if path == self._root:
+        if not self._is_below(path):
             return
         *above, last = path[len(self._prefix) :].split(".")
         directory = self._top
@@ -159,7 +177,7 @@ class Document:
 
     def remove(self, path: str) -> None:
         """The children of a directory have to be removed too, in any order."""
-        if self._keys.pop(path, False) is False or path == self._root:
+        if self._keys.pop(path, False) is False or not self._is_below(path):
             return
         *above, last = path[len(self._prefix) :].split(".")
         directory = self._top
@@ -181,4 +199,8 @@ class Document:
     def render(self) -> Any:
         """The same map or list as before if nothing has changed. After InvalidValue, further changes may repair it."""
         data = self._keys.get(self._root)
-        return self._top.render(self._prefix) if data is None else _scalar(data, None)
+        if data is None:
+            return self._top.render(self._prefix)
+        paths = sorted(filter(self.is_types, self._keys.keys() - {self._root}))
+        kinds = _kinds_in([_parse_types(path, self._keys[path]) for path in paths])
+        return _scalar(data, kinds.get(self._segment))

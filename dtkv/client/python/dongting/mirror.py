@@ -2,6 +2,10 @@
 
 It has one watch for its path, and one for each mount point below. When the mount points change, it loads everything
 again. One write can change two subtrees that are mounted from the same group, so their watches advance together.
+
+The type of a key is in its directory's `%types`. So when the path turns out to be a key, the mirror watches that
+directory instead, which gives the value and the type of each write together. It returns to its own path if that becomes
+a directory, or if the watch is denied.
 """
 
 from typing import Any, Callable, Dict, Iterator, NamedTuple, Optional, Tuple
@@ -18,6 +22,7 @@ from .writes import Write, Writes
 
 RELOAD_S = 0.05  # mount points are briefly inconsistent while a subtree moves
 LOCK_OR_TOPIC = 2 | 32  # node flags
+UNLOADED = object()  # None is the value of a key with the type null
 
 Callback = Optional[Callable[[Any], object]]
 
@@ -25,7 +30,7 @@ Callback = Optional[Callable[[Any], object]]
 class Status(NamedTuple):
     """All that other threads read. It is replaced as a whole."""
 
-    value: Any = None  # None until the mirror is loaded
+    value: Any = UNLOADED
     stale: bool = False
     error: Optional[DongtingError] = None
     ended: bool = False
@@ -52,6 +57,8 @@ class Mirror:
         self._document = Document(self.path)
         self._parts: Dict[str, Part] = {}  # by path
         self._loading: Optional[Keys] = None  # collects the keys until all parts have their state
+        self._watches_parent = False  # the only part is the directory of the key at `path`
+        self._untyped = False  # that directory cannot be watched, or is in another group
         self._changed = False  # since the document was last rendered
         self._news: Promise[None] = Promise(engine.kernel)  # from a watch
         self._reported: Promise[None] = Promise(engine.kernel)  # a new status
@@ -60,7 +67,7 @@ class Mirror:
         """Wait for the first value. The caller closes the mirror if this fails."""
         self._task = self._task or self._engine.kernel.background(self._run())
         deadline = self._engine.kernel.now + timeout
-        while self.status.value is None:
+        while self.status.value is UNLOADED:
             if self.status.error or self.status.ended:
                 raise self.status.error or Closed()
             if not await self.wait(self.status, deadline):
@@ -84,7 +91,7 @@ class Mirror:
         old, new = self.status, self.status._replace(**fields)
         if old.ended or all(a is b for a, b in zip(old, new)):
             return
-        if new.error and old.value is not None and str(new.error) != str(old.error):
+        if new.error and old.value is not UNLOADED and str(new.error) != str(old.error):
             log.warning("the mirror of %r keeps its last value: %s", self.path, new.error)
         self.status = new
         self._reported.resolve(None)
@@ -96,7 +103,7 @@ class Mirror:
                 self._news = Promise(self._engine.kernel)
                 if not self._parts:
                     self._add(self.path, 0)
-                if self._advance():
+                if self._follow():
                     await self._news
                 else:
                     self._drop()
@@ -112,12 +119,32 @@ class Mirror:
             self.close()
 
     def _add(self, path: str, group: int) -> None:
-        self._parts[path] = Part(Writes(self._engine, path, initial=True), group)
+        watched, depth = (self._document.parent, 1) if self._watches_parent else (path, 2)
+        self._parts[path] = Part(Writes(self._engine, watched, initial=True, depth=depth), group)
         self._parts[path].watch.notify = self._wake
 
     def _drop(self, keep: Optional[str] = None) -> None:
         for path in self._parts.keys() - {keep}:
             self._parts.pop(path).watch.close()
+
+    def _replace_watch(self, untyped: bool = False) -> None:
+        """Change between the mirror's own path and the directory above it."""
+        self._watches_parent, self._untyped = not self._watches_parent, untyped
+        self._drop()
+        self._add(self.path, 0)
+
+    def _follow(self) -> bool:
+        try:
+            return self._advance()
+        except Denied:
+            if not self._watches_parent:
+                raise
+        log.warning(
+            "the mirror of %r has no type without the permission watch on its directory", self.path
+        )
+        self._replace_watch(untyped=True)
+        self._report(stale=True)
+        return True
 
     def _advance(self) -> bool:
         """Apply the writes that have come, and report the result. False: everything has to be loaded again."""
@@ -152,6 +179,12 @@ class Mirror:
         for _, path, value, _, node, _ in write.changes:
             if not self.path and path.startswith("@"):
                 continue
+            if self._watches_parent and path == self.path:
+                if node and (node.is_mount or node.is_directory):
+                    self._replace_watch(untyped=node.is_mount)
+                    return True
+            elif self._watches_parent and not self._document.is_types(path):
+                continue
             if (node and node.is_mount) or self._parts.get(path, part) is not part:
                 if not write.reset or path in self._parts:
                     return False
@@ -172,14 +205,21 @@ class Mirror:
         value, _, error, _ = self.status
         if self._loading is not None:
             self._document.replace(self._loading)
+        if not self._watches_parent:
+            self._untyped &= self._document.needs_types()
+            if self._document.needs_types() and not self._untyped:
+                self._replace_watch()
+                self._report(stale=True)
+                return
         if self._changed:
             try:
                 value, error = self._document.render(), None
             except InvalidValue as invalid:
                 error = invalid
         self._loading, self._changed = None, False
-        if isinstance(value, (str, bytes)) and value == self.status.value:
-            value = self.status.value
+        old = self.status.value
+        if type(value) is type(old) and not isinstance(value, (dict, tuple)):
+            value = old if repr(value) == repr(old) else value  # unlike ==, this works for nan
         self._report(value=value, error=error, stale=error is not None or not in_touch)
 
 
@@ -200,7 +240,7 @@ class BaseMirror:
     def value(self) -> Any:
         """The subtree as read-only dicts, tuples and scalars. Read it once for settings that belong together."""
         value = self._core.status.value
-        if value is None:
+        if value is UNLOADED:
             raise RuntimeError("the mirror is not loaded: await it, or use `async with`")
         return value
 

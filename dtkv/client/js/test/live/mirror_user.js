@@ -8,7 +8,7 @@ const store = await connect(process.argv[2], { timeout: 60000, keyFile: process.
 const mirror = await store.mirror('app', {
   async onChange(value) {
     console.log(JSON.stringify(['value', value]));
-    if (value.fail) throw new Error('a mistake in the callback');
+    if (value?.fail) throw new Error('a mistake in the callback');
   },
   onStale: (stale) => console.log(JSON.stringify(['stale', stale && String(mirror.error)])),
 });
