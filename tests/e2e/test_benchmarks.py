@@ -128,6 +128,14 @@ def test_bench_render(workspace):
     check_lines(text, r"^\| 10( \| [\d.]+ ms){3} \|$")
 
 
+def test_bench_mirror(workspace):
+    if lib.run([os.path.join(lib.ROOT, "scripts/deps-js")], code=None, wait_s=300).code:
+        lib.leave_out("bench-mirror", "the JavaScript client needs Node.js 20 and its packages")
+        return
+    text = output_of(workspace, "bench-mirror", "--keys", "10", "--reads", "1000")
+    check_lines(text, r"^\| JavaScript \| 1000 \| \d+ ns \| \d+ \| \d+ \|$")
+
+
 def test_bench_move(workspace):
     text = output_of(workspace, "bench-move", "--keys", "5000", "--seconds", "1")
     check_lines(
