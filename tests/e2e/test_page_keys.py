@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import pathlib
 import subprocess
 
 import lib
@@ -12,6 +13,7 @@ from test_page import find_chromium
 
 SCRIPT = os.path.join(lib.ROOT, "tests/console/keys.js")
 LIMITS = '{\n  "orders_per_minute": 600,\n  "regions": ["eu", "us"],\n  "strict": true\n}'
+TYPED = '{port: 5432, pin: "20", tls: true, proxy: null, since: 2025-01-31, zones: [a], a.b: 1}'
 
 
 def test_keys_are_browsed_edited_and_read_without_a_quorum(workspace: lib.Workspace) -> None:
@@ -54,6 +56,19 @@ def test_an_edit_outlives_signing_in_again(workspace: lib.Workspace) -> None:
     address = guarded.cluster.nodes[1].wait_log(r"console at (http://\S+/)").group(1)
     script = os.path.join(lib.ROOT, "tests/console/drafts.js")
     lib.run(["node", script, chromium, address, writer, lister], wait_s=180)
+
+
+def test_types_renames_and_line_endings_in_the_keys_view(workspace: lib.Workspace) -> None:
+    chromium = find_chromium()
+    guarded = Guarded(workspace, console="tcp://127.0.0.1:*")
+    guarded.admin("versions", "app", "--count", "20")
+    file = pathlib.Path(workspace.path, "db.yaml")
+    file.write_text(TYPED)
+    guarded.admin("apply", str(file), "--to", "app.db")
+    writer = guarded.add("alice", "read app", "list app", "write app")
+    address = guarded.cluster.nodes[1].wait_log(r"console at (http://\S+/)").group(1)
+    script = os.path.join(lib.ROOT, "tests/console/configuration.js")
+    lib.run(["node", script, chromium, address, writer], wait_s=180)
 
 
 if __name__ == "__main__":

@@ -113,12 +113,13 @@ async function moveDrafts(from, to, index) {
     const draft = drafts.get(path);
     // The edit stays free of conflict only if the value that moved is the one that it began with.
     const moved = await get(`keys/${path}?meta&at=${index - 1}`).catch(() => null);
+    // A key that moves with its directory does not get the index of the move.
+    const target = to + path.slice(from.length);
+    const arrived = await get(`keys/${target}?meta&at=${index}`).catch(() => null);
     if (!draft) continue;
     drafts.drop(path);
-    drafts.set(
-      to + path.slice(from.length),
-      moved?.index === draft.index ? { ...draft, index } : draft,
-    );
+    const isCurrent = arrived && moved?.index === draft.index;
+    drafts.set(target, isCurrent ? { ...draft, index: arrived.index } : draft);
   }
 }
 
@@ -128,7 +129,7 @@ export function setTtl(path, node, done) {
   const advice = h(
     'p.dim',
     {},
-    'The key is removed when this time has passed, counted from now. Leave the field empty to make the key permanent.',
+    `${path.endsWith('/') ? 'The directory and everything in it are' : 'The key is'} removed when this time has passed, counted from now. Leave the field empty to make it permanent.`,
   );
   const effect = h(
     'p.dim',
@@ -136,7 +137,7 @@ export function setTtl(path, node, done) {
     'A key that expires is not exported and keeps no versions, so the log shows it as removed.',
   );
   form('Time to live', [ttl.element, advice, effect], 'Set', async () => {
-    await act(path, { do: 'set_ttl', ttl_ms: ttl.ms() }, node.index);
+    await act(path.replace(/\/$/, ''), { do: 'set_ttl', ttl_ms: ttl.ms() }, node.index);
     done();
   });
 }

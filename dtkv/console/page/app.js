@@ -78,6 +78,8 @@ async function show() {
     if (link.textContent === title) link.setAttribute('aria-current', 'page');
     else link.removeAttribute('aria-current');
   }
+  const current = /** @type {HTMLElement} */ (nav.querySelector('[aria-current]'));
+  nav.scrollLeft = current.offsetLeft - (nav.clientWidth - current.offsetWidth) / 2;
   /** @type {HTMLElement} */ (who.parentElement).hidden = !key.known();
   main.setAttribute('aria-busy', 'true');
   /** @type {any} */
@@ -104,6 +106,13 @@ nav.append(
     h('a', { href: `#/${view}${view === 'keys' ? '/' : ''}` }, icon(ICONS[view]), title),
   ),
 );
+/** On a narrow screen the navigation scrolls, and an arrow marks each side that has more. */
+function markOverflow() {
+  nav.classList.toggle('more-before', nav.scrollLeft > 1);
+  nav.classList.toggle('more-after', nav.scrollLeft + nav.clientWidth < nav.scrollWidth - 1);
+}
+nav.addEventListener('scroll', markOverflow);
+new ResizeObserver(markOverflow).observe(nav);
 key.needed = (refusal) => {
   if (main.querySelector('form.login') && !main.hasAttribute('aria-busy')) return;
   stop.abort(); // The view that asked is not shown, or ends. Unsaved edits stay in the tab.

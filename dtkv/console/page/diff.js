@@ -8,11 +8,23 @@ const CHARACTERS_AROUND = 60; // The same within a changed line.
 const CELLS_MAX = 4_000_000; // of the table; beyond that the middle counts as all different
 
 /**
+ * The lines keep their endings only if the two texts have more than one kind of ending.
  * @param {string} before
  * @param {string} after
  * @returns {{ kind: ' ' | '-' | '+', line: string }[]}
  */
-export const diff = (before, after) => compare(before.split('\n'), after.split('\n'));
+function diff(before, after) {
+  const isMixed = [/\r\n/, /(?<!\r)\n/].every((end) => end.test(before) || end.test(after));
+  const lines = (/** @type {string} */ text) =>
+    isMixed ? (text.match(/[^\n]*\n|(?<![^\n])[^\n]*$/g) ?? []) : text.split(/\r?\n/);
+  return compare(lines(before), lines(after));
+}
+
+/** A line without its ending. @param {string} line */
+const content = (line) => line.replace(/\r?\n$/, '');
+
+/** The name of a line's ending, or '' if it has none. @param {string} line */
+const ending = (line) => (line.endsWith('\r\n') ? 'CRLF' : line.endsWith('\n') ? 'LF' : '');
 
 /** Compare two lists of lines or of words. @param {string[]} a @param {string[]} b */
 function compare(a, b) {
@@ -94,19 +106,23 @@ function shortened(text) {
 /** The old and the new form of a line, with the changed words marked. @param {string} before @param {string} after */
 function changedLine(before, after) {
   const words = (/** @type {string} */ text) => text.match(/[\p{L}\p{N}]{1,32}|./gsu) ?? [];
-  const parts = runs(compare(words(before), words(after)));
+  const parts = runs(compare(words(content(before)), words(content(after))));
   const side = (/** @type {string} */ sign) =>
     parts
       .filter(({ kind }) => kind === ' ' || kind === sign)
       .map(({ kind, texts }) =>
         kind === ' ' ? shortened(texts.join('')) : h('mark', {}, visible(texts.join(''))),
       );
-  return [h('del', {}, '- ', side('-')), h('ins', {}, '+ ', side('+'))];
+  const [was, is] = [ending(before), ending(after)];
+  const endsDiffer = was !== is && (Boolean(was && is) || content(before) === content(after));
+  const end = (/** @type {string} */ name) =>
+    endsDiffer && name !== '' && h('mark.ending', { title: 'Line ending' }, name);
+  return [h('del', {}, '- ', side('-'), end(was)), h('ins', {}, '+ ', side('+'), end(is))];
 }
 
 /** @param {string[]} lines */
 function unchangedLines(lines) {
-  const draw = (/** @type {string} */ line) => h('span', {}, '  ', shortened(line));
+  const draw = (/** @type {string} */ line) => h('span', {}, '  ', shortened(content(line)));
   const skipped = lines.length - 2 * LINES_AROUND;
   if (skipped < 2) return lines.map(draw);
   return [
@@ -131,10 +147,10 @@ export function showDiff(before, after) {
     if (kind === '-' && blocks[at + 1]?.kind === '+') added = blocks[++at].texts;
     const pairs = removed.slice(0, added.length).map((line, n) => changedLine(line, added[n]));
     for (const [n, line] of removed.entries()) {
-      element.append(pairs[n]?.[0] ?? h('del', {}, `- ${visible(line)}`));
+      element.append(pairs[n]?.[0] ?? h('del', {}, `- ${visible(content(line))}`));
     }
     for (const [n, line] of added.entries()) {
-      element.append(pairs[n]?.[1] ?? h('ins', {}, `+ ${visible(line)}`));
+      element.append(pairs[n]?.[1] ?? h('ins', {}, `+ ${visible(content(line))}`));
     }
   }
   return element;

@@ -1,12 +1,22 @@
 // The panel of a directory: what it is, and what can be done with all of it.
 
-import { moveOrCopy, removeDirectory } from './actions.js';
+import { moveOrCopy, removeDirectory, setTtl } from './actions.js';
 import { blank, h } from './dom.js';
 import { count, topicOf } from './format.js';
 import { showHistory } from './history.js';
 import { button, facts, fill, follow, heading, staleNotice } from './panel.js';
 import { read } from './stale.js';
 import { exportDirectory, importFile } from './transfer.js';
+import { loadTypes } from './types.js';
+
+/** The tree hides `%types` keys, so this is the way to repair one. @param {string} path */
+const malformedNotice = (path) =>
+  h(
+    'p.notice',
+    {},
+    'The key that records the types in this directory is malformed, so an export fails. ',
+    h('a', { href: `#/keys/${path}` }, 'Correct or remove it.'),
+  );
 
 /** @param {HTMLElement} panel @param {string} path @param {AbortSignal} signal */
 export async function showDirectory(panel, path, signal) {
@@ -15,7 +25,9 @@ export async function showDirectory(panel, path, signal) {
   const notes = h('div', { role: 'alert' });
   const tools = h('div.tools');
   const list = h('dl');
+  const fault = h('div');
   let items = '';
+  let isList = false;
 
   const refresh = follow(path, signal, ({ node: found, error }) => {
     node = found;
@@ -34,17 +46,21 @@ export async function showDirectory(panel, path, signal) {
         button('History', () => showHistory(path, refresh)),
         isPlain && button('Rename', () => moveOrCopy('move', path)),
         isPlain && button('Copy', () => moveOrCopy('copy', path)),
+        (isPlain || node?.kind === 'temporary directory') &&
+          button('Time to live', () => setTtl(path, node, refresh)),
         path !== '' &&
           !isGone &&
           button('Remove directory', () => removeDirectory(path), '.quiet.bad'),
       ],
     );
     if (!node) return list.replaceChildren();
-    const show = () => fill(list, facts(path, node, ['Items', items]));
+    const show = () => fill(list, facts(path, node, isList && ['Type', 'list'], ['Items', items]));
     show();
-    read(`keys/${path}?count`).then(
-      (answer) => {
-        items = count(answer.count);
+    Promise.all([read(`keys/${path}?count`), loadTypes(path)]).then(
+      ([answer, types]) => {
+        items = count(Math.max(0, answer.count - types.parts));
+        ({ isList } = types);
+        fill(fault, types.malformed && malformedNotice(types.malformed));
         if (node) show();
       },
       () => {}, // The tree shows why the directory cannot be listed.
@@ -54,6 +70,7 @@ export async function showDirectory(panel, path, signal) {
   panel.append(
     h('div', {}, heading(path)),
     notes,
+    fault,
     tools,
     list,
     blank(

@@ -44,7 +44,7 @@ export const icon = (d) =>
 /** A short state in a colored pill. @param {string} text @param {'good' | 'warn' | 'bad' | 'info' | ''} [tone] */
 export const badge = (text, tone = '') => h(`span.badge${tone && `.${tone}`}`, {}, text);
 
-/** What stands in place of an empty list. @param {string} title @param {...any} advice */
+/** A note that is shown instead of an empty list. @param {string} title @param {...any} advice */
 export const blank = (title, ...advice) => h('div.blank.empty', {}, h('strong', {}, title), advice);
 
 /** A text of the store, kept apart from what stands around it whatever its direction. @param {string} text */

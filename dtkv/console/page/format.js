@@ -60,6 +60,9 @@ export function name(part) {
   }
 }
 
+/** A segment where it is shown alone, so that its dots need no escape. @param {string} part */
+export const label = (part) => name(part).replaceAll('%2E', '.');
+
 /** A path as dtctl writes it. @param {string} path */
 export const shown = (path) => path.split('/').map(name).join('.') || '.';
 

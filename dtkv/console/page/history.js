@@ -5,6 +5,7 @@ import { ask as dialog, h, stored, tell } from './dom.js';
 import { changeList, compare, form } from './form.js';
 import { count, moment, parent, quoted, size, topicOf } from './format.js';
 import { button } from './panel.js';
+import { isTypesKey } from './types.js';
 
 /** @typedef {{ title: string, line: any, draw: () => any[] }} Version */
 
@@ -43,6 +44,36 @@ function browse(versions, footer) {
   return { add, close: () => box.close() };
 }
 
+/** Whether a plan brings back exactly the values that it removes, as the undo of a whole rename does. @param {any} plan */
+function hasBothEnds(plan) {
+  const values = (/** @type {string} */ kind, /** @type {string} */ side) =>
+    plan.changes
+      .filter(
+        (/** @type {any} */ each) => each.change === kind && each[side] && !isTypesKey(each.path),
+      )
+      .map((/** @type {any} */ each) => JSON.stringify(each[side]))
+      .sort()
+      .join();
+  return (
+    plan.created > 0 &&
+    plan.removed > 0 &&
+    !plan.more &&
+    values('create', 'after') === values('remove', 'before')
+  );
+}
+
+/**
+ * A dry run. If the node cannot see what else the write changed, it warns that a move may have another end.
+ * That warning is left out if the plan has both ends.
+ * @param {string} path @param {'undo' | 'revert'} what @param {number} index
+ */
+async function dryRun(path, what, index) {
+  const plan = await post(`log/${path}`, { do: what, index, dry_run: true });
+  if (!hasBothEnds(plan)) return plan;
+  const notes = plan.notes.filter((/** @type {string} */ note) => !note.includes('the other end'));
+  return { ...plan, notes };
+}
+
 /** Whether a plan removes keys that its write may have moved here from elsewhere. @param {any} plan */
 const mayUndoHalfAMove = (plan) =>
   plan.removed > 0 && plan.notes.some((/** @type {string} */ note) => note.includes('not undone'));
@@ -54,7 +85,7 @@ const mayUndoHalfAMove = (plan) =>
  * @returns {Promise<{ path: string, plan: any }>}
  */
 async function planGoingBack(path, what, index) {
-  const plan = await post(`log/${path}`, { do: what, index, dry_run: true });
+  const plan = await dryRun(path, what, index);
   const above = parent(path);
   if (what !== 'undo' || !above || !mayUndoHalfAMove(plan)) return { path, plan };
   const wider = await planGoingBack(above, what, index).catch(() => null);

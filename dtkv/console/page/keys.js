@@ -8,6 +8,7 @@ import { parent, shown, topicOf } from './format.js';
 import { drafts, place } from './kept.js';
 import { canonical, expireListings, listings } from './listing.js';
 import { keyTree } from './tree.js';
+import { expireTypes, isTypesKey } from './types.js';
 import { showValue } from './value.js';
 
 const TYPING_MS = 250;
@@ -86,7 +87,9 @@ export async function showKeys(address, signal) {
     if (event === 'change') {
       listings.get(directory)?.expire();
       const paths = data.changes.map((/** @type {any} */ change) => canonical(change.path));
-      if (!isKey || paths.includes(path)) selected.refresh();
+      const isRetyped = paths.some(isTypesKey);
+      if (isRetyped) expireTypes();
+      if (!isKey || isRetyped || paths.includes(path)) selected.refresh();
     } else if (event === 'away' || event === 'end') {
       expireListings();
       selected.refresh();

@@ -2,6 +2,7 @@
 
 import { isOutage } from './api.js';
 import { forgetOnSignIn, read } from './stale.js';
+import { expireTypes, isTypesKey } from './types.js';
 
 const PAGE = 1000;
 const PREVIEW_MAX = 160; // characters
@@ -27,6 +28,9 @@ function brief({ path, kind, bytes, value }) {
   const preview = value?.text?.slice(0, PREVIEW_MAX).split(/\s+/).join(' ');
   return { path: canonical(path), kind, bytes, preview };
 }
+
+/** @param {Item} item */
+const isShown = ({ path }) => !isTypesKey(path);
 
 export class Listing {
   /** @param {string} directory @param {string} search empty for the directory's own items */
@@ -74,7 +78,7 @@ export class Listing {
         if (error.status !== 403) throw error;
         return read(`${url}&names`); // The permission `list` is enough for this.
       });
-      this.items.push(...page.items.map(brief));
+      this.items.push(...page.items.map(brief).filter(isShown));
       this.stale ||= Boolean(page.stale);
       this.cursor.after = page.next ?? '';
       if (!page.next) paths.splice(0, 1, ...(page.mounts ?? []));
@@ -123,7 +127,8 @@ export function searchOf(directory, search) {
   return listing;
 }
 
-/** Have all listings read again, after a write or a sign-in. */
+/** Have all listings and types read again, after a write or a sign-in. */
 export function expireListings() {
   for (const listing of [...listings.values(), ...searches.values()]) listing.expire();
+  expireTypes();
 }

@@ -1,8 +1,8 @@
 // What the panels of a key and of a directory share.
 
-import { isOutage } from './api.js';
+import { isOutage, key } from './api.js';
 import { badge, h, stored } from './dom.js';
-import { count, moment, name, parent, quoted, shown, span, topicOf } from './format.js';
+import { count, label, moment, parent, quoted, shown, span, topicOf } from './format.js';
 import { forgetOnSignIn, read } from './stale.js';
 
 const REFRESH_MS = 5000;
@@ -13,12 +13,17 @@ const KNOWN_MAX = 50;
 const known = new Map();
 forgetOnSignIn(known);
 
+/** The names of principals by their numbers, because a stale read has no names. @type {Map<string, string>} */
+const writers = new Map();
+forgetOnSignIn(writers);
+
 /** @typedef {{ node: any, error: any }} Reading `node` is null if there is an error */
 
 /** Read an item. If the node does not answer, give what it said last. @param {string} path @returns {Promise<Reading>} */
 async function readItem(path) {
   try {
     const node = await read(`keys/${path}?meta`);
+    if (node.writer_name) writers.set(node.writer, node.writer_name);
     known.delete(path);
     known.set(path, { ...node, stale: true, readMs: Date.now() });
     if (known.size > KNOWN_MAX) known.delete([...known.keys()][0]);
@@ -89,10 +94,10 @@ export function heading(path, ...badges) {
         { 'aria-label': 'Path' },
         h('a', { href: '#/keys/' }, 'All keys'),
         above.map((part, at) =>
-          h('a', { href: `#/keys/${above.slice(0, at + 1).join('/')}/` }, stored(name(part))),
+          h('a', { href: `#/keys/${above.slice(0, at + 1).join('/')}/` }, stored(label(part))),
         ),
       ),
-    h('div.title', {}, h('h1', {}, path ? stored(name(own)) : 'All keys'), badges),
+    h('div.title', {}, h('h1', {}, path ? stored(label(own)) : 'All keys'), badges),
   ];
 }
 
@@ -107,6 +112,15 @@ export const staleNotice = (reading) =>
       ? ` The node does not answer. This is the last known state, read at ${moment(reading.readMs)}.`
       : ' No quorum answers. This is the last state that this node knows, and it may be out of date.',
   );
+
+/** @param {any} node */
+function writer(node) {
+  const named = node.writer_name ?? (node.stale && writers.get(node.writer));
+  if (named) return stored(named);
+  return node.stale && key.known()
+    ? 'The name cannot be looked up without a quorum.'
+    : `client id ${node.writer}`;
+}
 
 /** The metadata of an item. @param {string} path @param {any} node @param {...any} own further pairs of a term and its value */
 export function facts(path, node, ...own) {
@@ -125,8 +139,7 @@ export function facts(path, node, ...own) {
       'Created',
       `${moment(node.create_time_ms)}, index ${count(node.create_index)}`,
     ],
-    node.writer_name && ['Written by', stored(node.writer_name)],
-    !node.writer_name && Number(node.writer) > 0 && ['Written by', node.writer],
+    Number(node.writer) > 0 && ['Written by', writer(node)],
     node.left_ms !== undefined && [
       topicOf(node) ? 'Due in' : 'Expires in',
       span(Number(node.left_ms)),

@@ -42,7 +42,7 @@ export async function showSlow(_path, signal) {
     h(
       'p',
       {},
-      'A node measures from reading a request until its reply is ready. To see the network and the retries of a client too, run ',
+      'These times run from a request’s arrival at the node until its reply is ready. To add the client’s network and retries, run ',
       h('code', {}, 'dtctl put --trace'),
       ' or ',
       h('code', {}, 'dtctl get --trace'),

@@ -1,10 +1,11 @@
 // The tree of keys with a preview of each value, or the results of a search in its place.
 
 import { badge, h, icon, stored } from './dom.js';
-import { count, name, parent, shown, size } from './format.js';
+import { count, label, parent, shown, size } from './format.js';
 import { drafts, place } from './kept.js';
 import { longList } from './list.js';
 import { listingOf, listings, searchOf } from './listing.js';
+import { areTypesDue, describer, loadTypes, typeName } from './types.js';
 
 const FOUND_MAX = 2000;
 const TICK_MS = 250;
@@ -51,7 +52,8 @@ function addRows(rows, directory, depth, open) {
 }
 
 /** @param {import('./listing.js').Item} item */
-function details({ kind, bytes, preview }) {
+function details({ path, kind, bytes, preview }) {
+  const type = typeName(path, preview);
   const isValue = kind === 'value' || kind === 'temporary';
   return [
     h(
@@ -60,6 +62,7 @@ function details({ kind, bytes, preview }) {
       isValue &&
         (preview === undefined ? h('i', {}, `binary, ${size(bytes ?? 0)}`) : stored(preview)),
     ),
+    type && h('span.type', {}, type),
     kind && kind !== 'value' && kind !== 'directory' && badge(kind, isValue ? '' : 'info'),
   ];
 }
@@ -123,7 +126,7 @@ export function keyTree(open, signal) {
       },
       h('span.twist', {}, expands && icon(CHEVRON)),
       icon(isDirectory ? FOLDER : FILE),
-      h('span.label', {}, stored(place.search ? shown(own) : name(own))),
+      h('span.label', {}, stored(place.search ? shown(own) : label(own))),
       details(item),
       drafts.get(path) && badge('unsaved', 'warn'),
     );
@@ -172,16 +175,22 @@ export function keyTree(open, signal) {
     const row =
       unread ??
       seen.find((each) => !each.listing.busy && (each.more || each.listing.dueMs <= Date.now()));
-    if (!row) return;
-    const { listing } = row;
-    const { directory, search } = listing;
+    const untyped = seen.find(({ item }) => item?.kind && areTypesDue(describer(item.path)));
+    if (!row && !untyped) return;
     busy = true;
+    if (row) await loadListing(row.listing);
+    else if (untyped) await loadTypes(describer(untyped.id));
+    busy = false;
+    document.dispatchEvent(new window.Event('listed'));
+  }
+
+  /** @param {Listing} listing */
+  async function loadListing(listing) {
+    const { directory, search } = listing;
     await listing.load(search ? listing.items.length : (place.expanded[directory] ?? 0));
     if (!search && !listing.error && (!directory || directory in place.expanded)) {
       place.expanded[directory] = listing.items.length;
     }
-    busy = false;
-    document.dispatchEvent(new window.Event('listed'));
   }
 
   list.box.addEventListener('scroll', () => {

@@ -5,15 +5,16 @@ import { ask, get, isOutage } from './api.js';
 import { badge, blank, download, h, stored, tell } from './dom.js';
 import { createEditor } from './editor.js';
 import { compare, form, reason } from './form.js';
-import { bytes, count, shown, size, topicOf, unescaped } from './format.js';
+import { bytes, count, parent, shown, size, topicOf, unescaped } from './format.js';
 import { showHistory } from './history.js';
 import { drafts } from './kept.js';
 import { expireListings } from './listing.js';
 import { button, facts, fill, follow, heading, staleNotice } from './panel.js';
+import { loadTypes, recordedType, typeName } from './types.js';
 
 const WHOLE_MAX = 256 * 1024; // bytes that can be edited
 
-/** What stands in place of a value that cannot be edited. @param {any} node */
+/** A note that is shown instead of a value that cannot be edited. @param {any} node */
 function description(node) {
   const { text } = node.value;
   const topic = topicOf(node);
@@ -52,6 +53,21 @@ async function write(path, body, over) {
   return Number((answer.headers.get('ETag') ?? '').replaceAll('"', ''));
 }
 
+/** A warning if a new value would turn a typed key into text. @param {string} path @param {any} old @param {string} text */
+async function typeWarning(path, old, text) {
+  const type = recordedType(path, await loadTypes(parent(path)));
+  if (!type?.fits(old?.value.text ?? '') || type.fits(text)) return null;
+  const hasSpace = type.fits(text.trim());
+  return h(
+    'p.notice',
+    {},
+    `This key has the type ${type.name}, and the new value does not fit that type. If you save it, exports and programs get it as text. `,
+    hasSpace
+      ? 'To keep the type, remove the spaces and line breaks around the value.'
+      : `To keep the type, write a value like ${type.example}.`,
+  );
+}
+
 /** @param {unknown} error */
 const complain = (error) => tell(reason(error));
 
@@ -82,7 +98,7 @@ export async function showValue(panel, path, signal, onDraft) {
     async onchange() {
       const data = await file.files[0]?.arrayBuffer();
       file.value = '';
-      if (data) replace(data, node).catch(complain);
+      if (data) upload(data, node).catch(complain);
     },
   });
 
@@ -92,6 +108,7 @@ export async function showValue(panel, path, signal, onDraft) {
     if (node && drafts.get(path)?.text === node.value.text) drafts.drop(path);
     await drawValue();
     drawRest();
+    if (node) loadTypes(parent(path)).then(drawRest);
   });
 
   /** @param {string} text */
@@ -112,7 +129,7 @@ export async function showValue(panel, path, signal, onDraft) {
   function undoable(said, old, index) {
     const over = index === null ? null : { ...old, index };
     const undo = () => write(path, bytes(old.value), over).then(refresh, complain);
-    // A temporary key that is written anew would be permanent.
+    // Undoing the removal of a temporary key would make it permanent.
     tell(said, old && (over || old.kind === 'value') && button('Undo', undo));
   }
 
@@ -124,17 +141,27 @@ export async function showValue(panel, path, signal, onDraft) {
     undoable('Saved.', old, index);
   }
 
-  function review() {
+  /** @param {ArrayBuffer} data @param {any} old */
+  async function upload(data, old) {
+    const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(data);
+    const retyped = await typeWarning(path, old, text);
+    if (retyped) form('Save this file?', [retyped], 'Save as text', () => replace(data, old));
+    else await replace(data, old);
+  }
+
+  async function review() {
     const draft = drafts.get(path);
-    if (!draft || document.querySelector('dialog')) return;
+    if (!draft) return;
     const old = node;
-    if (old?.index !== draft.index) return conflict(draft.text, old);
+    const retyped = await typeWarning(path, old, draft.text);
+    if (signal.aborted || document.querySelector('dialog')) return;
+    if (old?.index !== draft.index) return conflict(draft.text, old, retyped);
     const fault = document.querySelector('.editor .check.invalid')?.textContent;
     const warnings = fault ? [h('p.notice', {}, 'The text is not valid. ', stored(fault))] : [];
     form(
       'Save these changes?',
-      [...warnings, compare(old.value, draft)],
-      'Save',
+      [retyped, ...warnings, compare(old.value, draft)],
+      retyped ? 'Save as text' : 'Save',
       () => save(draft.text, old),
       {
         cancel: 'Keep editing',
@@ -150,11 +177,11 @@ export async function showValue(panel, path, signal, onDraft) {
         if (failure.status !== 404) throw failure;
         return null;
       });
-      conflict(text, theirs);
+      conflict(text, theirs, await typeWarning(path, theirs, text));
     });
 
-  /** Another client was quicker. @param {string} text @param {any} theirs */
-  function conflict(text, theirs) {
+  /** Another client was quicker. @param {string} text @param {any} theirs @param {any} warning */
+  function conflict(text, theirs, warning) {
     const give = button('Discard my changes', () => {
       box.close();
       discard().then(refresh);
@@ -163,6 +190,7 @@ export async function showValue(panel, path, signal, onDraft) {
       'Another client changed this key while you were editing',
       [
         h('p', {}, theirs ? 'Your value would change theirs like this:' : 'The key was removed.'),
+        warning,
         compare(theirs?.value, { text }),
       ],
       'Overwrite with my value',
@@ -212,6 +240,7 @@ export async function showValue(panel, path, signal, onDraft) {
     const draft = shownDraft();
     const isGone = error?.status === 404;
     const isOwn = node && !topicOf(node);
+    const type = typeName(path, node?.value.text);
     const restore = (/** @type {any} */ value) => replace(bytes(value), node).catch(complain);
     fill(head, (node || isGone || draft) && heading(path, draft && badge('Unsaved', 'warn')));
     fill(
@@ -242,7 +271,14 @@ export async function showValue(panel, path, signal, onDraft) {
     );
     fill(
       list,
-      node && facts(path, node, ['Size', size(node.bytes)], ['Version', count(node.version)]),
+      node &&
+        facts(
+          path,
+          node,
+          type && ['Type', type],
+          ['Size', size(node.bytes)],
+          ['Version', count(node.version)],
+        ),
     );
     onDraft();
   }

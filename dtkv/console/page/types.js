@@ -1,0 +1,118 @@
+// The types of keys, as each directory's `%types` keys record them (docs/FORMATS.md).
+
+import { parent } from './format.js';
+import { forgetOnSignIn, read } from './stale.js';
+
+const REFRESH_MS = 30000;
+const KNOWN_MAX = 2000; // directories
+
+const DAY = String.raw`\d{4}-\d\d-\d\d`;
+const MINUTE = String.raw`([01]\d|2[0-3]):[0-5]\d`;
+const TIME = String.raw`${MINUTE}:([0-5]\d|60)(\.\d+)?`;
+const DATE = new RegExp(`^(${TIME}|${DAY}([Tt ]${TIME}([Zz]|[-+]${MINUTE})?)?)$`);
+const NUMBER = /^(-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?|-?inf|nan)$/;
+
+/** @param {string} text */
+function isDate(text) {
+  if (!DATE.test(text)) return false;
+  const day = text.slice(0, 10);
+  return text[2] === ':' || Boolean(new Date(day).toJSON()?.startsWith(day));
+}
+
+/** @typedef {{ name: string, fits: (text: string) => boolean, example: string }} Type */
+
+/** By their names in `%types`. The rules are those of config_type_accepts. @type {Record<string, Type>} */
+const TYPES = {
+  number: { name: 'number', fits: (text) => NUMBER.test(text), example: '20 or -1.5' },
+  boolean: {
+    name: 'boolean',
+    fits: (text) => text === 'true' || text === 'false',
+    example: 'true or false',
+  },
+  null: { name: 'null', fits: (text) => text === 'null', example: 'null' },
+  datetime: { name: 'date', fits: isDate, example: '2025-01-31 or 2025-01-31T10:00:00Z' },
+};
+
+/**
+ * `keys` has the types by name. `parts` counts the `%types` keys, and `malformed` is the path of a bad one.
+ * @typedef {{ keys: Map<string, Type>, isList: boolean, parts: number, malformed?: string }} Types
+ */
+
+/** By directory, oldest first. @type {Map<string, { types: Types, dueMs: number }>} */
+const known = new Map();
+forgetOnSignIn(known);
+
+/** Whether this is the path of a `%types` key. @param {string} path */
+export const isTypesKey = (path) => /(^|\/)%25types([2-9]|[1-9]\d+)?$/.test(path);
+
+/** Add the text of one `%types` key. Throws if it is malformed. @param {Types} types @param {string} text */
+function addPart(types, text) {
+  const part = JSON.parse(text);
+  if (Object.getPrototypeOf(part) !== Object.prototype) throw new TypeError('not an object');
+  types.isList ||= part.list === true;
+  for (const [member, type] of Object.entries(TYPES)) {
+    (part[member] ?? []).forEach((/** @type {string} */ name) => types.keys.set(name, type));
+  }
+}
+
+/** @param {string} directory @returns {Promise<Types>} */
+async function readTypes(directory) {
+  /** @type {Types} */
+  const types = { keys: new Map(), isList: false, parts: 0 };
+  for (; ; types.parts++) {
+    const path = `${directory}%25types${types.parts > 0 ? types.parts + 1 : ''}`;
+    const node = await read(`keys/${path}?meta`).catch((error) => {
+      if (error.status !== 404 && error.status !== 403) throw error;
+    });
+    if (!node) return types;
+    try {
+      addPart(types, node.value.text);
+    } catch {
+      types.malformed ??= path;
+    }
+  }
+}
+
+/** Read a directory's types again. If that fails, the last known ones stay. @param {string} directory */
+export async function loadTypes(directory) {
+  /** @type {Types} */
+  const types = { keys: new Map(), isList: false, parts: 0 };
+  const entry = known.get(directory) ?? { types, dueMs: 0 };
+  entry.dueMs = Date.now() + REFRESH_MS;
+  known.delete(directory);
+  known.set(directory, entry);
+  if (known.size > KNOWN_MAX) known.delete([...known.keys()][0]);
+  entry.types = await readTypes(directory).catch(() => entry.types);
+  return entry.types;
+}
+
+/** @param {string} directory */
+export const areTypesDue = (directory) => (known.get(directory)?.dueMs ?? 0) <= Date.now();
+
+/** Have all types read again when they are next shown. */
+export function expireTypes() {
+  for (const entry of known.values()) entry.dueMs = 0;
+}
+
+/** The directory whose `%types` keys describe an item. @param {string} path */
+export const describer = (path) => (path.endsWith('/') ? path : parent(path));
+
+/** The type that is recorded for a key. @param {string} path @param {Types | undefined} types of its directory */
+export function recordedType(path, types) {
+  try {
+    return types?.keys.get(decodeURIComponent(path.slice(parent(path).length)));
+  } catch {
+    return undefined; // Only a name that is text can be listed.
+  }
+}
+
+/**
+ * The name of an item's type as far as it is known, or undefined for text and for a plain directory.
+ * @param {string} path @param {string} [text] the value of a key
+ */
+export function typeName(path, text) {
+  const types = known.get(describer(path))?.types;
+  if (path.endsWith('/')) return types?.isList ? 'list' : undefined;
+  const type = recordedType(path, types);
+  return text !== undefined && type?.fits(text) ? type.name : undefined;
+}
