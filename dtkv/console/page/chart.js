@@ -89,7 +89,9 @@ export function chart({ title, series, format, base = 1000 }) {
         tick(clock(end - width), 'x', { left: '0' }),
         tick(clock(end), 'x', { right: '0' }),
       );
-      newest.textContent = text(points.at(-1)?.values[0]);
+      // A rate needs two reports, and the first point is a gap.
+      const isStarting = points.length < 3 && typeof points.at(-1)?.values[0] !== 'number';
+      newest.textContent = isStarting ? 'Measuring…' : text(points.at(-1)?.values[0]);
     },
   };
 }

@@ -83,6 +83,7 @@ export async function loadTypes(directory) {
   known.set(directory, entry);
   if (known.size > KNOWN_MAX) known.delete([...known.keys()][0]);
   entry.types = await readTypes(directory).catch(() => entry.types);
+  document.dispatchEvent(new window.Event('listed')); // The tree may not be the caller.
   return entry.types;
 }
 
