@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { launch } from './chromium.js';
-import { awaitValue, saveValue, typeValue } from './editing.js';
+import { awaitValue, typeValue } from './editing.js';
 
 const [program, address, keyFile] = process.argv.slice(2);
 const { browser, context } = await launch(program);
@@ -106,7 +106,8 @@ async function anEditFollowsItsRenamedDirectory() {
   await open('new/calm');
   await awaitValue(page, 'mine');
   assert.doesNotMatch(await panel.innerText(), /Another client/);
-  await saveValue(page);
+  await press('Save');
+  await confirm('Save');
   assert.equal(await value('new/calm'), 'mine');
   await open('new/contested');
   await panel.getByText('Another client has changed this key.').waitFor();
@@ -117,6 +118,7 @@ async function lineEndingsAreMarkedOnlyWhereTheyDiffer() {
     await put('lines', text);
     await open('lines');
     await press('History');
+    await dialog.locator('.difference').waitFor();
     const lines = await dialog.locator('.difference > *').allTextContents();
     await confirm('Close');
     return lines;
