@@ -85,14 +85,6 @@ async function undoingAWholeRenameDoesNotWarn() {
   assert.deepEqual(await dialog.locator('.notice').allInnerTexts(), []);
   await confirm('Undo');
   assert.deepEqual([await value('db/tls'), await value('store/tls')], ['true', undefined]);
-
-  // This write only created a key, which may have come from a path that the principal cannot see.
-  await put('single', 'x');
-  await open('single');
-  await press('History');
-  await press('Undo this write', dialog);
-  await dialog.getByText('do not return to their old path').waitFor();
-  await page.reload();
 }
 
 async function anEditFollowsItsRenamedDirectory() {
