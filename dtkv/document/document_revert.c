@@ -121,8 +121,11 @@ static int s_note (void *user, const dt_diff_item_t *item)
     }
     self->changes[self->count++] = change;
     self->may_be_move |= change.was && !change.is && !self->sources;
+    // A patch cannot remove its own directory, so it must begin above one that becomes a key.
+    const bool becomes_key = change.is_directory && change.was;
     while (
-        !dtkv_path_is_below (item->path.data, item->path.bytes, self->top.data, self->top.bytes)) {
+        !dtkv_path_is_below (item->path.data, item->path.bytes, self->top.data, self->top.bytes) ||
+        (becomes_key && self->top.bytes > 0 && self->top.bytes == item->path.bytes)) {
         const size_t prefix_bytes = document_revert_prefix (self->top).bytes;
         self->top.bytes = prefix_bytes - (prefix_bytes > 0);
     }
@@ -164,9 +167,21 @@ static bool s_skip_mounted (document_revert_t *self, const dt_diff_item_t *item)
     return true;
 }
 
+// The history also lists a key that was written since, but has its earlier value again.
+static bool s_is_same (const dt_diff_item_t *item)
+{
+    const dt_bytes_t before = item->before.value, after = item->after.value;
+    return item->has_before && item->has_after && item->before.flags == 0 &&
+           item->after.flags == 0 && before.bytes == after.bytes &&
+           (before.bytes == 0 || memcmp (before.data, after.data, before.bytes) == 0);
+}
+
 static int s_admit (void *user, const dt_diff_item_t *item)
 {
     document_revert_t *self = user;
+    if (!self->is_kept && s_is_same (item)) {
+        return 0;
+    }
     const document_room_t *room = self->caller->room;
     self->seen++;
     self->seen_bytes += item->path.bytes + (item->has_before ? item->before.value.bytes : 0) +
@@ -377,10 +392,10 @@ static int s_collect (document_revert_t *self)
         rc = document_diff_each (self->caller, path, DT_META, &range, s_admit, self);
     }
     self->keeps_versions = keeps_versions;
-    rc = rc == 0 ? document_revert_types_finish (&self->types) : rc;
     if (rc == 0 && diff.is_undo && self->count > 0 && !self->options.removes_moved) {
         rc = document_revert_moves_restore (&self->types, &self->sources);
     }
+    rc = rc == 0 ? document_revert_types_finish (&self->types) : rc;
     document_revert_types_clear (&self->types);
     s_build (self);
     return rc;
@@ -418,8 +433,7 @@ int document_revert_plan (document_revert_t *self)
     // The count must come before the changes, or a removal between the two would go unnoticed.
     int rc = document_census (caller, path, &self->patch);
     rc = rc == 0 ? s_collect (self) : rc;
-    if (rc == 0 &&
-        self->top.bytes < path.bytes) { // The type of a key, or the source of a move, is outside.
+    if (rc == 0 && self->top.bytes < path.bytes) { // The patch must begin further up.
         const dt_bytes_t parent = self->top;
         rc = document_census (caller, parent, &self->patch);
         rc = rc == 0 ? s_collect (self) : rc;

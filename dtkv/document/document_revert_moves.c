@@ -5,7 +5,7 @@
 #include "dtkv/document/document_log.h"
 
 typedef struct {
-    const document_revert_types_t *filter;
+    document_revert_types_t *filter;
     json_t **sources;
     int rc; // The first failure.
 } s_moves_t;
@@ -26,14 +26,19 @@ static int s_refuse (document_caller_t *caller, const dt_version_t *version, con
     return rc;
 }
 
+static bool s_is_outermost (const s_moves_t *self, dt_bytes_t source)
+{
+    const dt_bytes_t prefix = document_revert_prefix (source);
+    return prefix.bytes == 0 || !json_object_getn (*self->sources, prefix.data, prefix.bytes - 1);
+}
+
 static int s_check_source (const s_moves_t *self, const dt_version_t *version)
 {
     document_caller_t *caller = self->filter->caller;
-    const dt_bytes_t prefix = document_revert_prefix (version->moved_from);
     if (version->after.kind != DT_STATE_KEY && version->after.kind != DT_STATE_DIRECTORY) {
         return s_refuse (caller, version, "cannot get a value that is no longer kept");
     }
-    if (prefix.bytes > 0 && json_object_getn (*self->sources, prefix.data, prefix.bytes - 1)) {
+    if (!s_is_outermost (self, version->moved_from)) {
         return 0; // Its directory comes back too, and was checked.
     }
     const dt_call_options_t options = caller->options (caller, 0);
@@ -75,12 +80,13 @@ static bool s_take (void *user, const dt_version_t *version)
         item.before.flags = version->after.kind == DT_STATE_DIRECTORY ? DT_NODE_DIRECTORY : 0;
         item.before.value = version->after.value;
         document_revert_map_set (self->sources, source, json_true ());
-        self->rc = filter->each (filter->user, &item);
+        self->rc = document_revert_types_move_back (self->filter, &item, version->path,
+                                                    s_is_outermost (self, source));
     }
     return self->rc == 0;
 }
 
-int document_revert_moves_restore (const document_revert_types_t *filter, json_t **sources)
+int document_revert_moves_restore (document_revert_types_t *filter, json_t **sources)
 {
     s_moves_t self = {.filter = filter, .sources = sources};
     document_log_t log = {filter->caller, filter->path, s_take, &self,

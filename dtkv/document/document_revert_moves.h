@@ -6,8 +6,8 @@
 #include "dtkv/document/document_revert_types.h"
 
 // Call the filter's `each` to create the source of each node that the undo removes. The filter must have
-// been finished, but not cleared. The sources are added to the map *sources. Refuses if one of them is
+// all differences, and not be finished. The sources are added to the map *sources. Refuses if one is
 // in use or cannot be read.
-int document_revert_moves_restore (const document_revert_types_t *filter, json_t **sources);
+int document_revert_moves_restore (document_revert_types_t *filter, json_t **sources);
 
 #endif // DOCUMENT_REVERT_MOVES_H

@@ -7,6 +7,7 @@
 #include "dtkv/client/dt_client_versions.h"
 #include "dtkv/client/mirror/client_types.h"
 #include "dtkv/config/config_keys.h"
+#include "dtkv/document/document_revert_lists.h"
 
 #define NOW  UINT64_MAX
 #define LIST "." // Stands for the directory among its segments, which have no dots.
@@ -68,6 +69,33 @@ static bool s_goes_back_whole (const document_revert_types_t *self, dt_bytes_t p
     return prefix.bytes > 0 && s_find (self->changes, dt_bytes (prefix.data, prefix.bytes - 1));
 }
 
+static json_t *s_at (const json_t *map, dt_bytes_t name)
+{
+    return json_object_getn (map, name.bytes ? name.data : "", name.bytes);
+}
+
+// Put a value, which is consumed, into the map that `maps` has for a directory.
+static void s_set_in (json_t **maps, dt_bytes_t prefix, dt_bytes_t name, json_t *value)
+{
+    json_t *map = json_incref (s_at (*maps, prefix));
+    document_revert_map_set (&map, name, value);
+    document_revert_map_set (maps, prefix, map);
+}
+
+// Note that a path is written although its directory does not go back as a whole. `is_named` says
+// that the user has asked for it, and so must be told if its type cannot be read.
+static void s_add_child (document_revert_types_t *self, dt_bytes_t path, bool will_exist,
+                         bool is_named)
+{
+    const dt_bytes_t prefix = document_revert_prefix (path);
+    const json_t *known = s_at (self->directories, prefix);
+    if (!known || (is_named && json_is_null (known))) {
+        document_revert_map_set (&self->directories, prefix,
+                                 is_named ? json_false () : json_null ());
+    }
+    s_set_in (&self->children, prefix, s_segment (path), json_boolean (will_exist));
+}
+
 int document_revert_types_note (void *user, const dt_diff_item_t *item)
 {
     document_revert_types_t *self = user;
@@ -85,13 +113,15 @@ int document_revert_types_note (void *user, const dt_diff_item_t *item)
             document_revert_map_set (&self->directories, prefix, json_true ());
             return 0;
         }
-        if (!is_whole && !json_object_getn (self->directories, prefix.data, prefix.bytes)) {
-            document_revert_map_set (&self->directories, prefix, json_false ());
-        }
     }
     const bool stays_directory = item->has_before && item->has_after &&
                                  (item->before.flags & item->after.flags & DT_NODE_DIRECTORY);
-    if ((self->is_undo || is_top) && !stays_directory) {
+    const bool is_part = is_top || (self->is_undo && !s_goes_back_whole (self, prefix)) ||
+                         document_revert_lost_is_in (self->lost, prefix);
+    if (is_part && !stays_directory) {
+        s_add_child (self, item->path, item->has_before, true);
+    }
+    if ((self->is_undo || is_top || self->lost->paths) && !stays_directory) {
         document_revert_map_set (&self->changes, item->path, json_integer (item->kind));
     }
     self->needs_no_type |= is_top && (!item->has_before || item->before.flags & DT_NODE_DIRECTORY);
@@ -130,7 +160,7 @@ static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *n
                                                 &options, &self->result);
     self->is_trimmed = kept == DT_COMPACTED;
     if (kept == DT_SUCCESS && dt_result_diff (self->result, &items, NULL)) {
-        if (dt_diff_item_next (&items, &item)) {
+        if (dt_diff_item_next (&items, &item) && item.path.bytes == path.bytes) {
             *node = item.before;
             return item.has_before ? DT_SUCCESS : DT_NOT_FOUND;
         }
@@ -275,21 +305,99 @@ static int s_merge_name (s_merge_t *self, dt_bytes_t name, bool *has_changed)
     return 0;
 }
 
-static int s_merge_names (s_merge_t *self)
+static bool s_starts_with (dt_bytes_t text, dt_bytes_t start)
 {
-    bool has_changed = false;
+    return start.bytes <= text.bytes &&
+           (start.bytes == 0 || memcmp (text.data, start.data, start.bytes) == 0);
+}
+
+static bool s_is_inside (const document_revert_types_t *filter, dt_bytes_t prefix)
+{
+    return prefix.bytes > filter->path.bytes && s_starts_with (prefix, filter->path) &&
+           ((const char *) prefix.data)[filter->path.bytes] == '.';
+}
+
+static bool s_is_parent (const document_revert_types_t *filter, dt_bytes_t prefix)
+{
+    return prefix.bytes == document_revert_prefix (filter->path).bytes &&
+           s_starts_with (filter->path, prefix);
+}
+
+static int s_merge_names (s_merge_t *self, bool *has_changed)
+{
     int rc = 0;
-    if (self->prefix.bytes < self->filter->path.bytes) {
-        rc = s_merge_name (self, s_segment (self->filter->path), &has_changed);
-    } else {
+    if (s_is_parent (self->filter, self->prefix)) {
+        rc = s_merge_name (self, s_segment (self->filter->path), has_changed);
+    } else if (s_is_inside (self->filter, self->prefix)) {
         json_t *all = json_object ();
         (void) json_object_update (all, self->before);
         (void) json_object_update (all, self->now);
         for (void *at = json_object_iter (all); at && !rc; at = json_object_iter_next (all, at)) {
-            rc = s_merge_name (self, s_name (at), &has_changed);
+            rc = s_merge_name (self, s_name (at), has_changed);
         }
         json_decref (all);
     }
+    return rc;
+}
+
+// Give a name its earlier type. If the earlier types could not be read, `moved` has what is known.
+static bool s_restore (s_merge_t *self, dt_bytes_t name, bool is_read)
+{
+    const json_t *moved = s_at (self->filter->moved, self->prefix);
+    const json_int_t type = s_find (is_read ? self->before : moved, name);
+    if ((!is_read && !type) || type == s_find (self->now, name)) {
+        return false;
+    }
+    document_revert_map_set (&self->now, name, json_integer (type));
+    return true;
+}
+
+// Restore the kind of a directory that is created on the way, and the types of keys that move back.
+static bool s_restore_rest (s_merge_t *self, bool is_read)
+{
+    bool has_changed =
+        s_at (self->filter->missing, self->prefix) && s_restore (self, dt_text (LIST), is_read);
+    json_t *moved = s_at (self->filter->moved, self->prefix);
+    for (void *at = json_object_iter (moved); at; at = json_object_iter_next (moved, at)) {
+        if (document_revert_prefix (s_name (at)).bytes == 0) {
+            has_changed |= s_restore (self, s_name (at), is_read);
+        }
+    }
+    return has_changed;
+}
+
+// Whether the directory existed at the target index.
+static bool s_existed (s_merge_t *self)
+{
+    json_t *map = s_at (self->filter->children, self->prefix);
+    bool existed = self->prefix.bytes == 0;
+    for (void *at = json_object_iter (map); at; at = json_object_iter_next (map, at)) {
+        existed |= json_is_true (json_object_iter_value (at));
+    }
+    dt_node_t node;
+    return existed || (s_get (self, dt_bytes (self->prefix.data, self->prefix.bytes - 1),
+                              self->filter->index - self->filter->is_undo, &node) == DT_SUCCESS &&
+                       node.flags & DT_NODE_DIRECTORY);
+}
+
+// Merge the types, check the result, and pass it on. `is_read`: the earlier types are known.
+static int s_settle (s_merge_t *self, bool is_read)
+{
+    const document_revert_types_t *filter = self->filter;
+    const json_t *before = is_read ? self->before : s_at (filter->moved, self->prefix);
+    document_revert_directory_t directory = {.prefix = self->prefix,
+                                             .children = s_at (filter->children, self->prefix),
+                                             .was_list = s_find (before, dt_text (LIST)) != 0,
+                                             .is_list = s_find (self->now, dt_text (LIST)) != 0};
+    bool has_changed = s_restore_rest (self, is_read);
+    int rc = is_read ? s_merge_names (self, &has_changed) : 0;
+    if (rc != 0 || (!has_changed && !directory.children)) {
+        return rc;
+    }
+    directory.will_be_list = s_find (self->now, dt_text (LIST)) != 0;
+    directory.is_known =
+        directory.was_list || (is_read && directory.will_be_list && s_existed (self));
+    rc = document_revert_lists_check (filter->caller, &directory);
     return rc == 0 && has_changed ? s_write (self) : rc;
 }
 
@@ -310,90 +418,113 @@ static bool s_is_out_of_reach (int code)
     return code == DT_COMPACTED || code == DT_DENIED;
 }
 
-static int s_merge (document_revert_types_t *filter, dt_bytes_t prefix, bool is_needed)
+// `need` is the directory's value in the filter's `directories`.
+static int s_merge (document_revert_types_t *filter, dt_bytes_t prefix, const json_t *need)
 {
     if (document_revert_lost_is_untyped (filter->lost, prefix)) {
         return 0;
     }
+    const bool is_needed = json_is_true (need);
     s_merge_t self = {.filter = filter, .prefix = prefix};
     int code = s_read (&self, NOW, &self.now);
+    const bool has_present = code == DT_SUCCESS && !self.is_malformed;
     code = code ? code : s_read (&self, filter->index - filter->is_undo, &self.before);
     code = code || !filter->is_undo ? code : s_read (&self, filter->index, &self.after);
+    const bool is_read = code == DT_SUCCESS && !self.is_malformed;
+    // A directory that is only on the way needs no earlier types, unless it is created.
+    const bool is_missed =
+        !json_is_null (need) ||
+        (s_at (filter->moved, prefix) ? !has_present : s_at (filter->missing, prefix) != NULL);
     int rc = 0;
     if (code && (is_needed || !s_is_out_of_reach (code))) {
         rc = filter->caller->fail (filter->caller, s_part (&self, 0), code, self.result);
     } else if (self.is_malformed && is_needed) {
         rc = document_refuse_at (filter->caller, DOCUMENT_BAD_TYPES, s_part (&self, 0),
                                  "is or was malformed; revert that key by itself");
-    } else if (code && self.is_trimmed && prefix.bytes < filter->path.bytes &&
-               !filter->needs_no_type) {
+    } else if (code && self.is_trimmed && s_is_parent (filter, prefix) && !filter->needs_no_type) {
         filter->has_lost_type = true;
-    } else if (code || self.is_malformed) {
+    } else if (!is_read && is_missed) {
         document_note_at (filter->caller, s_part (&self, 0),
                           "cannot be read, so any types stay as they are now");
-    } else {
-        rc = s_merge_names (&self);
     }
+    rc = rc == 0 && has_present ? s_settle (&self, is_read) : rc;
     s_deinit (&self);
     return rc;
 }
 
-// The position that a segment has in a list, or -1.
-static int64_t s_position (dt_bytes_t segment)
+// Note the types that a move took from `source` to the directory of `target`, and likewise for the
+// directories above them. The source may have no versions, so this is all that is sure to be known.
+static int s_note_moved (document_revert_types_t *filter, dt_bytes_t source, dt_bytes_t target)
 {
-    const char *digits = segment.data;
-    int64_t number = 0;
-    for (size_t i = 0; i < segment.bytes; i++) {
-        if (digits[i] < '0' || digits[i] > '9' || number > INT32_MAX) {
-            return -1;
+    const dt_bytes_t name = s_segment (source);
+    int rc = 0;
+    for (bool is_first = true; rc == 0 && source.bytes > 0 && target.bytes > 0; is_first = false) {
+        const dt_bytes_t prefix = document_revert_prefix (source);
+        s_merge_t self = {.filter = filter, .prefix = document_revert_prefix (target)};
+        int code = s_read (&self, filter->index - 1, &self.before);
+        code = code ? code : s_read (&self, filter->index, &self.after);
+        const bool came_along = code == DT_SUCCESS && !self.is_malformed && !self.before;
+        const json_t *types = came_along ? self.after : NULL;
+        if (is_first) {
+            s_set_in (&filter->moved, prefix, name,
+                      json_integer (s_find (types, s_segment (target))));
         }
-        number = number * 10 + digits[i] - '0';
+        s_set_in (&filter->moved, prefix, dt_text (LIST),
+                  json_integer (s_find (types, dt_text (LIST))));
+        if (code && !s_is_out_of_reach (code)) {
+            rc = filter->caller->fail (filter->caller, s_part (&self, 0), code, self.result);
+        }
+        source.bytes = prefix.bytes - (prefix.bytes > 0);
+        target.bytes = self.prefix.bytes - (self.prefix.bytes > 0);
+        s_deinit (&self);
     }
-    return number;
+    return rc;
 }
 
-// An element can go only if the next is missing, and come back only if the one before it is there.
-static int s_check_list (document_revert_types_t *filter, dt_bytes_t path)
+int document_revert_types_move_back (document_revert_types_t *self, const dt_diff_item_t *item,
+                                     dt_bytes_t target, bool is_outermost)
 {
-    s_merge_t self = {.filter = filter, .prefix = document_revert_prefix (path)};
-    const json_int_t change = s_find (filter->changes, path);
-    const bool goes = change == DT_DIFF_CREATED;
-    const int64_t position = s_position (s_segment (path));
-    if (change == DT_DIFF_CHANGED || position < (goes ? 0 : 1) ||
-        s_goes_back_whole (filter, self.prefix)) {
+    int rc = 0;
+    if (is_outermost && !document_revert_is_types (item->path)) {
+        s_add_child (self, item->path, true, false);
+        rc = s_note_moved (self, item->path, target);
+    }
+    return rc ? rc : self->each (self->user, item);
+}
+
+// If a directory is gone, writing into it creates it, which is a write into the directory above.
+static int s_note_missing (document_revert_types_t *filter, dt_bytes_t prefix)
+{
+    if (prefix.bytes == 0 || s_goes_back_whole (filter, prefix)) {
         return 0;
     }
-    const dt_bytes_t neighbor = s_child (&self, dt_text (""), position + (goes ? 1 : -1));
-    int code = DT_SUCCESS;
-    if (!s_find (filter->changes, neighbor)) {
-        dt_node_t node;
-        code = s_get (&self, neighbor, NOW, &node);
-        code = code == (goes ? DT_SUCCESS : DT_NOT_FOUND) ? s_read (&self, NOW, &self.now) : code;
-    }
+    const dt_bytes_t path = dt_bytes (prefix.data, prefix.bytes - 1);
+    s_merge_t self = {.filter = filter};
+    dt_node_t node;
+    const int code = s_get (&self, path, NOW, &node);
     int rc = 0;
-    if (code && code != DT_NOT_FOUND && !s_is_out_of_reach (code)) {
+    if (code == DT_NOT_FOUND) {
+        document_revert_map_set (&filter->missing, prefix, json_true ());
+        s_add_child (filter, path, true, false);
+    } else if (code != DT_SUCCESS && !s_is_out_of_reach (code)) {
         rc = filter->caller->fail (filter->caller, path, code, self.result);
-    } else if (s_find (self.now, dt_text (LIST))) {
-        rc = document_refuse_at (filter->caller, DOCUMENT_IN_THE_WAY, path,
-                                 "cannot go back alone, because its list would have a gap; revert "
-                                 "the whole list to an index, or apply a new one");
     }
     s_deinit (&self);
     return rc;
 }
 
-// If the path is or was an ordinary key, its type is in the directory above.
-static int s_merge_top (document_revert_types_t *filter)
+// If the path is an ordinary key, its type in the directory above may differ although its value does not.
+static int s_note_top (document_revert_types_t *filter)
 {
     s_merge_t self = {.filter = filter};
     dt_node_t node;
     const int code = s_get (&self, filter->path, NOW, &node);
-    const bool goes_back = s_find (filter->changes, filter->path) != 0;
     int rc = 0;
     if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
         rc = filter->caller->fail (filter->caller, filter->path, code, self.result);
-    } else if (code || node.flags == DT_NODE_DIRECTORY ? goes_back : node.flags == 0) {
-        rc = s_merge (filter, document_revert_prefix (filter->path), false);
+    } else if (code == DT_SUCCESS && node.flags == 0) {
+        document_revert_map_set (&filter->directories, document_revert_prefix (filter->path),
+                                 json_false ());
     }
     s_deinit (&self);
     return rc;
@@ -404,21 +535,24 @@ int document_revert_types_finish (document_revert_types_t *self)
     if (self->path.bytes == 0 || document_revert_is_types (self->path)) {
         return 0;
     }
-    int rc = 0;
-    json_t *map = self->changes;
+    int rc = s_note_top (self);
+    json_t *map = self->children; // It grows at its end meanwhile, so the loop reaches each parent.
     for (void *at = json_object_iter (map); at && !rc; at = json_object_iter_next (map, at)) {
-        rc = s_check_list (self, s_name (at));
+        rc = s_note_missing (self, s_name (at));
     }
     map = self->directories;
     for (void *at = json_object_iter (map); at && !rc; at = json_object_iter_next (map, at)) {
-        rc = s_merge (self, s_name (at), json_is_true (json_object_iter_value (at)));
+        rc = s_merge (self, s_name (at), json_object_iter_value (at));
     }
-    return rc ? rc : s_merge_top (self);
+    return rc;
 }
 
 void document_revert_types_clear (document_revert_types_t *self)
 {
     json_decref (self->changes);
     json_decref (self->directories);
-    self->changes = self->directories = NULL;
+    json_decref (self->children);
+    json_decref (self->missing);
+    json_decref (self->moved);
+    self->changes = self->directories = self->children = self->missing = self->moved = NULL;
 }

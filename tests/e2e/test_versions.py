@@ -339,6 +339,66 @@ def test_revert_leaves_no_gap_in_a_list(workspace: Workspace) -> None:
     _says(_run(node, f"revert v.l.2 {three}", 4), "gap")
 
 
+def test_a_partial_revert_keeps_the_kind_of_each_directory(workspace: Workspace) -> None:
+    node = _keeping(workspace)
+    # The three states of `l`, the path to take back to the first, and the result or the refusal.
+    cases: list[tuple[str, str, str, str, object]] = [
+        ("[a, b, c]", "[a, b]", "", "l.2", "gap"),
+        ("[1]", "[]", "", "l.0", [1]),
+        ("[[{k: 1}]]", "[[{}]]", "", "l.0.0.k", [[{"k": 1}]]),
+        ("[a, {k: 1}]", "[a, {}]", "", "l.1.k", "gap"),
+        ("[a, {k: 1}]", "[a, {}]", "[b]", "l.1.k", ["b", {"k": 1}]),
+        ("{p: 1, q: 2}", "{p: 1}", "[x]", "l.q", "was a map then"),
+        ("{m: {k: 1}}", "{m: {}}", "[x]", "l.m.k", "was a map then"),
+        ("[a, b]", "[a]", "{p: 1}", "l.1", "was a list then"),
+    ]
+    for first, second, third, path, expected in cases:
+        _apply(node, "v", f"{{z: 1, l: {first}}}", "--prune")
+        index = _apply(node, "v", f"{{z: 1, l: {second}}}", "--prune")
+        for line in f"v {index} --undo", f"v.{path} {index - 1}", f"v.{path} {index - 1} -m why":
+            _apply(node, "v", f"{{z: 1, l: {third}}}" if third else "z: 1", "--prune")
+            if isinstance(expected, str):
+                _says(_run(node, f"revert {line}", 4), expected)
+            else:
+                _run(node, f"revert {line}")
+                _holds(node, "v", {"z": 1, "l": expected})
+
+
+def test_a_directory_becomes_a_key_again_with_a_message(workspace: Workspace) -> None:
+    node = _keeping(workspace)
+    _apply(node, "v", "{z: 1, b: x}")
+    for back, flags in (1, ""), (0, "--undo"):
+        index = _apply(node, "v", "{z: 1, b: {c: 1}}", "--prune")
+        _run(node, f"revert v.b {index - back} {flags} -m why")
+        _holds(node, "v", {"z": 1, "b": "x"})
+        _says(_run(node, "log v -n 1"), "why")
+
+
+def test_a_revert_from_the_history_lists_only_differences(workspace: Workspace) -> None:
+    node = workspace.node()
+    _run(node, "versions v --count 2")
+    index, *_ = (_put(node, f"v.k {number}") for number in range(5))
+    check_equal(_run(node, f"revert v {index}").lines[0], "~ v.k")
+    for flags in "-n", "", "-m why":
+        check_equal(_run(node, f"revert v {index} {flags}").lines, [])
+
+
+def test_a_part_of_a_moved_directory_moves_back_with_its_type(workspace: Workspace) -> None:
+    node = _keeping(workspace)
+    _put(node, "v.stays 1")
+    document = b"{p: 1, q: true, l: [2], m: [3, 4]}"
+    for name in "remembered", "forgotten":
+        node.ctl("apply", "-", "--format", "yaml", "--to", f"o.{name}", stdin=document)
+        index = _run(node, f"mv o.{name} v.{name} -o json").record()["index"]
+        if name == "forgotten":
+            _run(node, f"forget {_put(node, 'other 1')}")
+        for path in "l.0", "p", "q":
+            _run(node, f"revert v.{name}.{path} {index} --undo")
+        _says(_run(node, f"revert v.{name}.m.1 {index} --undo", 4), "gap")
+        _holds(node, f"o.{name}", {"p": 1, "q": True, "l": [2]})
+        _holds(node, f"v.{name}", {"l": [], "m": [3, 4]})
+
+
 def test_a_mistyped_path_is_noticed(workspace: Workspace) -> None:
     node = _keeping(workspace)
     index = _put(node, "v.secret 1")
