@@ -1,6 +1,7 @@
 // Types, renames and line endings in the Keys view, in headless Chromium. test_page_keys.py runs
 //     node configuration.js CHROMIUM ADDRESS KEY-FILE
-// The key's principal may use only `app`, so the node cannot show it what a write changed elsewhere.
+// The key's principal may use only `app`, `brief` and `plain`, so it cannot see all that a write changed.
+// `app` keeps 20 versions of each key, `brief` keeps one, and `plain` keeps none.
 
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
@@ -87,6 +88,86 @@ async function undoingAWholeRenameDoesNotWarn() {
   assert.deepEqual([await value('db/tls'), await value('store/tls')], ['true', undefined]);
 }
 
+const send = async (method, path, body, type = 'application/json') => {
+  const options = { method, body, headers: { ...headers, 'Content-Type': type } };
+  const answer = await fetch(`${address}v1/${path}`, options);
+  assert.ok(answer.ok, await answer.text());
+};
+const apply = (path, content) => send('PUT', `documents/${path}`, JSON.stringify(content));
+const exported = async (path) =>
+  (await fetch(`${address}v1/documents/${path}`, { headers })).json();
+
+async function openHistory(path) {
+  await page.goto(`${address}#/keys/${path}`);
+  await page.locator(`.long [href="#/keys/${path}"][aria-current]`).waitFor();
+  await panel.getByRole('heading', { name: path.match(/([^/]+)\/?$/)[1] }).waitFor();
+  await press('History');
+}
+
+async function aKeyThatCannotMoveBackIsRemovedOnRequest() {
+  await put('from/key', 'moved');
+  await rename('from/key', 'target');
+  await put('from/key', 'newer');
+  await press('History');
+  await press('Undo this write', dialog);
+  await dialog.getByText('is in use again').waitFor();
+  assert.doesNotMatch(await dialog.innerText(), /dtctl/);
+  await press('Remove the keys without moving them back', dialog);
+  await dialog.getByText('do not return to their old path').waitFor();
+  assert.equal(await value('target'), 'moved');
+  await confirm('Undo');
+  assert.deepEqual([await value('from/key'), await value('target')], ['newer', undefined]);
+}
+
+async function keysWithoutVersionsAreSkippedOnRequest() {
+  await openHistory('brief/');
+  await dialog.getByRole('button', { name: /both keys/ }).click();
+  await press('Revert to this state', dialog);
+  await press('Skip keys whose version is gone', dialog);
+  await dialog.locator('.notice', { hasText: 'brief.busy' }).waitFor();
+  assert.deepEqual(await dialog.locator('summary').allTextContents(), ['change brief.calm']);
+  await press('Revert', dialog);
+  await dialog.getByText('Not everything went back').waitFor();
+  await dialog.locator('.notice', { hasText: 'brief.busy' }).waitFor();
+  await confirm('Close');
+  assert.deepEqual(await exported('brief'), { busy: 'd', calm: 'a', mark: 'a' });
+}
+
+async function aNewTypeIsShownOnItsKey() {
+  await apply('app/typed', { port: 1 });
+  await apply('app/typed', { port: '1' });
+  await openHistory('app/typed/');
+  await dialog.locator('summary').first().waitFor();
+  assert.deepEqual(await dialog.locator('summary').allTextContents(), [
+    'change app.typed.port (number to text)',
+  ]);
+  await press('Undo this write', dialog);
+  await dialog.getByText('Types change in app.typed.').waitFor();
+  assert.doesNotMatch(await dialog.innerText(), /%types/);
+  await confirm('Undo');
+  assert.deepEqual(await exported('app/typed'), { port: 1 });
+}
+
+async function aRestoredVersionHasItsTypeOrAWarning() {
+  const restore = async (path) => {
+    await openHistory(path);
+    await dialog.locator('ol button').nth(1).click();
+    await press('Restore this version', dialog);
+  };
+  await apply('plain', { port: 1 });
+  await apply('plain', { port: 'none' });
+  await restore('plain/port');
+  await confirm('Revert');
+  assert.deepEqual(await exported('plain'), { port: 1 });
+
+  await send('PUT', 'keys/plain/lease?ttl_ms=600000', 'old', 'text/plain');
+  await send('PUT', 'keys/plain/lease?keep_ttl', 'new', 'text/plain');
+  await restore('plain/lease');
+  await dialog.getByText('does not get back the type').waitFor();
+  await confirm('Restore the value');
+  await awaitValue(page, 'old');
+}
+
 async function anEditFollowsItsRenamedDirectory() {
   for (const name of ['calm', 'contested']) {
     await put(`old/${name}`, 'first');
@@ -148,6 +229,10 @@ for (const use of [
   theTreeShowsTypes,
   losingATypeIsAnnounced,
   undoingAWholeRenameDoesNotWarn,
+  aKeyThatCannotMoveBackIsRemovedOnRequest,
+  keysWithoutVersionsAreSkippedOnRequest,
+  aNewTypeIsShownOnItsKey,
+  aRestoredVersionHasItsTypeOrAWarning,
   anEditFollowsItsRenamedDirectory,
   lineEndingsAreMarkedOnlyWhereTheyDiffer,
   aDirectoryGetsAndLosesATimeToLive,

@@ -65,7 +65,17 @@ def test_types_renames_and_line_endings_in_the_keys_view(workspace: lib.Workspac
     file = pathlib.Path(workspace.path, "db.yaml")
     file.write_text(TYPED)
     guarded.admin("apply", str(file), "--to", "app.db")
-    writer = guarded.add("alice", "read app", "list app", "write app")
+    guarded.admin("versions", "brief", "--count", "1")
+    file.write_text("{busy: a, calm: a}")
+    guarded.admin("apply", str(file), "--to", "brief")
+    file.write_text("{busy: b, calm: a, mark: a}")
+    guarded.admin("apply", str(file), "--to", "brief", "-m", "both keys")
+    for key, text in ("calm", "b"), ("busy", "c"), ("busy", "d"):
+        guarded.admin("put", f"brief.{key}", text)
+    guarded.admin("forget", guarded.admin("log", "brief", "-n", "1").text.split()[1])
+    paths = "app", "brief", "plain"
+    rules = [f"{verb} {path}" for verb in ("read", "list", "write") for path in paths]
+    writer = guarded.add("alice", *rules)
     address = guarded.cluster.nodes[1].wait_log(r"console at (http://\S+/)").group(1)
     script = os.path.join(lib.ROOT, "tests/console/configuration.js")
     lib.run(["node", script, chromium, address, writer], wait_s=180)

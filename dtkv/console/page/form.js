@@ -2,8 +2,9 @@
 
 import { ask as dialog, h, stored } from './dom.js';
 import { showDiff } from './diff.js';
-import { count, shown } from './format.js';
+import { count, parent, shown } from './format.js';
 import { expireListings } from './listing.js';
+import { isTypesKey } from './types.js';
 
 /** Why a write failed. @param {any} error */
 export function reason(error) {
@@ -78,8 +79,29 @@ export function compare(before, after) {
 
 const OPEN_MAX = 20; // changes whose differences are drawn at once
 
+/**
+ * Name the directories whose types change, unless a key there shows its new type. The plan of a revert has no types,
+ * so a change of types alone would otherwise look like no change.
+ * @param {any[]} hidden the changes of `%types` keys @param {any[]} visible the other changes
+ */
+function typesNote(hidden, visible) {
+  const directories = new Set(hidden.map((change) => parent(change.path)));
+  for (const change of visible) {
+    if (change.before_type) directories.delete(parent(change.path));
+    directories.delete(change.path); // It comes or goes with its types.
+  }
+  const names = [...directories].map((path) => shown(path.replace(/\/$/, '')));
+  return names.length > 0 && h('p.dim', {}, 'Types change in ', stored(names.join(', ')), '.');
+}
+
 /** The changes of a write or a dry run (docs/HTTP_DOCUMENTS.md). @param {any} write */
 export function changeList(write) {
+  /** @type {any[]} */
+  const all = write.changes;
+  const hidden = all.filter((change) => isTypesKey(change.path));
+  const visible = all.filter((change) => !isTypesKey(change.path));
+  const without = (/** @type {number} */ total, /** @type {string} */ kind) =>
+    count(total - hidden.filter(({ change }) => change === kind).length);
   const entry = (/** @type {any} */ change, /** @type {number} */ at) => {
     const isKept = ![change.before_kind, change.after_kind].some(
       (kind) => kind === 'erased' || kind === 'unknown',
@@ -120,10 +142,11 @@ export function changeList(write) {
       h(
         'p',
         {},
-        `${count(write.created)} to create, ${count(write.changed)} to change, ${count(write.removed)} to remove.`,
+        `${without(write.created, 'create')} to create, ${without(write.changed, 'change')} to change, ${without(write.removed, 'remove')} to remove.`,
       ),
     write.notes?.map((/** @type {string} */ note) => h('p.notice', {}, note)),
-    write.changes.map(entry),
+    visible.map(entry),
+    typesNote(hidden, visible),
     write.more && h('p.notice', {}, 'There are more changes than are shown here.'),
     write.complete === false && h('p.notice', {}, 'Some changes are left out.'),
   );

@@ -3,11 +3,19 @@
 import { get, post } from './api.js';
 import { ask as dialog, h, stored, tell } from './dom.js';
 import { changeList, compare, form } from './form.js';
-import { count, moment, parent, quoted, size, topicOf } from './format.js';
+import { count, moment, quoted, size, topicOf } from './format.js';
 import { button } from './panel.js';
 import { isTypesKey } from './types.js';
 
 /** @typedef {{ title: string, line: any, draw: () => any[] }} Version */
+
+/** @typedef {{ do: 'undo' | 'revert', index: number, skip_lost?: true, remove_moved?: true }} Request */
+
+/** The options that a refusal can name. Each gives something up, so only the user turns it on. */
+const WAYS_OUT = /** @type {const} */ ([
+  { option: 'skip_lost', label: 'Skip keys whose version is gone' },
+  { option: 'remove_moved', label: 'Remove the keys without moving them back' },
+]);
 
 /**
  * A dialog with versions, newest first, beside the chosen one.
@@ -65,59 +73,81 @@ function hasBothEnds(plan) {
 /**
  * A dry run. If the node cannot see what else the write changed, it warns that a move may have another end.
  * That warning is left out if the plan has both ends.
- * @param {string} path @param {'undo' | 'revert'} what @param {number} index
+ * @param {string} path @param {Request} request
  */
-async function dryRun(path, what, index) {
-  const plan = await post(`log/${path}`, { do: what, index, dry_run: true });
+async function dryRun(path, request) {
+  const plan = await post(`log/${path}`, { ...request, dry_run: true });
   if (!hasBothEnds(plan)) return plan;
   const notes = plan.notes.filter((/** @type {string} */ note) => !note.includes('the other end'));
   return { ...plan, notes };
 }
 
-/** Whether a plan removes keys that its write may have moved here from elsewhere. @param {any} plan */
-const mayUndoHalfAMove = (plan) =>
-  plan.removed > 0 && plan.notes.some((/** @type {string} */ note) => note.includes('not undone'));
-
-/**
- * Undoing a rename at its target alone would remove the keys and not bring them back. So the undo moves
- * up to the directory that has both ends, as far as versions are kept.
- * @param {string} path @param {'undo' | 'revert'} what @param {number} index
- * @returns {Promise<{ path: string, plan: any }>}
- */
-async function planGoingBack(path, what, index) {
-  const plan = await dryRun(path, what, index);
-  const above = parent(path);
-  if (what !== 'undo' || !above || !mayUndoHalfAMove(plan)) return { path, plan };
-  const wider = await planGoingBack(above, what, index).catch(() => null);
-  return wider && wider.plan.changes.length > plan.changes.length ? wider : { path, plan };
+/** What a plan that removes keys does to those that were moved here. @param {Request} request */
+function moveWarning(request) {
+  if (request.remove_moved) {
+    return 'Keys that this write moved here are removed, and do not return to their old path.';
+  }
+  return (
+    request.do === 'revert' &&
+    'Keys that were moved here from outside this path are removed, and do not return to their old path. Rename them back instead.'
+  );
 }
 
-/** Show what going back would change, and then do it. @param {string} from @param {'undo' | 'revert'} what @param {number} index @param {() => unknown} done */
-async function goBack(from, what, index, done) {
-  const { path, plan } = await planGoingBack(from, what, index);
-  const warning =
-    (what === 'undo' ? plan.created === 0 && mayUndoHalfAMove(plan) : plan.removed > 0) &&
-    h(
-      'p.notice',
-      {},
-      'Keys that were moved here from outside this path are removed, and do not return to their old path. Rename them back instead.',
-    );
-  if (plan.changes.length === 0) throw new Error('This would change nothing.');
+/** Say what was done. A dialog stays open to show what was left. @param {string} said @param {any} answer */
+function report(said, answer) {
+  if (answer.complete) return tell(said);
+  return dialog('Not everything went back', (close) => [
+    ...answer.notes.map((/** @type {string} */ note) => h('p.notice', {}, stored(note))),
+    h('div.buttons', {}, h('button', { type: 'button', autofocus: true, onclick: close }, 'Close')),
+  ]);
+}
+
+/** Show what going back would change, and then do it. @param {string} path @param {Request} request @param {() => unknown} done */
+async function goBack(path, request, done) {
+  const plan = await dryRun(path, request);
+  if (plan.changes.length === 0) {
+    throw new Error(['This would change nothing.', ...plan.notes].join(' '));
+  }
+  const warning = plan.removed > 0 && moveWarning(request);
   const message = h('input', { maxLength: 1024, placeholder: 'Optional' });
-  const [title, verb] =
-    what === 'undo'
-      ? [`Undo the write at index ${count(index)}?`, 'Undo']
-      : [`Revert to the state after index ${count(index)}?`, 'Revert'];
+  const [title, verb, said] =
+    request.do === 'undo'
+      ? [`Undo the write at index ${count(request.index)}?`, 'Undo', 'Undone.']
+      : [`Revert to the state after index ${count(request.index)}?`, 'Revert', 'Reverted.'];
   form(
     title,
-    [h('label', {}, 'Message for the log', message), warning, changeList(plan)].filter(Boolean),
+    [
+      h('label', {}, 'Message for the log', message),
+      warning && h('p.notice', {}, warning),
+      changeList(plan),
+    ].filter(Boolean),
     verb,
     async () => {
-      await post(`log/${path}`, { do: what, index, message: message.value || undefined });
+      const answer = await post(`log/${path}`, { ...request, message: message.value || undefined });
       done();
-      tell(what === 'undo' ? 'Undone.' : 'Reverted.');
+      report(said, answer);
     },
   );
+}
+
+/**
+ * Go back, or show the refusal in `place`, with a button for the option that it names.
+ * @param {HTMLElement} place @param {string} path @param {Request} request @param {() => unknown} done
+ */
+async function tryGoingBack(place, path, request, done) {
+  place.replaceChildren();
+  try {
+    await goBack(path, request, done);
+  } catch (error) {
+    const { message } = /** @type {Error} */ (error);
+    const way = WAYS_OUT.find(({ option }) => message.endsWith(`(HTTP: ${option})`));
+    // The button replaces the advice for dtctl and HTTP, which is the last clause.
+    const cause = way ? message.replace(/[.;] [^.;]*$/, '.') : message;
+    place.replaceChildren(h('p.error', { role: 'alert' }, stored(cause)));
+    if (!way) return;
+    const retry = () => tryGoingBack(place, path, { ...request, [way.option]: true }, done);
+    place.append(h('div.tools', {}, button(way.label, retry)));
+  }
 }
 
 /** @param {string} path @param {any} first the first page of the log @param {() => unknown} done */
@@ -130,15 +160,13 @@ function showLog(path, first, done) {
       [write.writer_name, `index ${count(write.index)}`, write.message].filter(Boolean).join(' · '),
     ),
     draw() {
-      const wrong = h('p.error', { role: 'alert' });
+      const wrong = h('div');
       const finish = () => {
         view.close();
         done();
       };
       const back = (/** @type {'undo' | 'revert'} */ what) => () =>
-        goBack(path, what, write.index, finish).catch((error) =>
-          wrong.replaceChildren(error.message),
-        );
+        tryGoingBack(wrong, path, { do: what, index: write.index }, finish);
       return [
         h(
           'div.tools',
@@ -172,7 +200,28 @@ function showLog(path, first, done) {
   const view = browse(first.items.map(version), older);
 }
 
-/** @param {any} history @param {((value: any) => unknown) | undefined} restore */
+/**
+ * Bring back a version from the short history. Only a revert brings back its type too. A revert leaves temporary
+ * keys alone and may be refused, so writing the value remains as a second way.
+ * @param {string} path @param {any} item @param {() => unknown} done @param {(value: any) => unknown} restore
+ */
+async function restoreVersion(path, item, done, restore) {
+  try {
+    await goBack(path, { do: 'revert', index: item.index }, done);
+  } catch (error) {
+    form(
+      'Restore only the value?',
+      [
+        h('p', {}, 'A revert is not possible. ', stored(/** @type {Error} */ (error).message)),
+        h('p.notice', {}, 'The key does not get back the type that this version had.'),
+      ],
+      'Restore the value',
+      async () => restore(item.value),
+    );
+  }
+}
+
+/** @param {any} history @param {((item: any) => unknown) | undefined} restore */
 function showShortHistory(history, restore) {
   /** @type {Version[]} */
   const versions = history.items.map((/** @type {any} */ item, /** @type {number} */ at) => ({
@@ -194,7 +243,7 @@ function showShortHistory(history, restore) {
           {},
           button('Restore this version', () => {
             view.close();
-            restore(item.value);
+            restore(item);
           }),
         ),
       compare(history.items[at + 1]?.value, item.value),
@@ -218,7 +267,10 @@ export async function showHistory(path, done, restore) {
     const log = await get(`log/${bare}`);
     if (log.items.length > 0) showLog(bare, log, done);
     else if (path && path === bare) {
-      showShortHistory(await get(`history/${path}?limit=100`), restore);
+      showShortHistory(
+        await get(`history/${path}?limit=100`),
+        restore && ((item) => restoreVersion(path, item, done, restore)),
+      );
     } else if (log.kept) {
       browse([], h('p', {}, 'Nothing has changed since this directory began to keep versions.'));
     } else {
