@@ -75,6 +75,7 @@ def test_types_renames_and_line_endings_in_the_keys_view(workspace: lib.Workspac
     guarded.admin("forget", guarded.admin("log", "brief", "-n", "1").text.split()[1])
     paths = "app", "brief", "plain"
     rules = [f"{verb} {path}" for verb in ("read", "list", "write") for path in paths]
+    rules.append("watch plain")  # The short history is read with a watch.
     writer = guarded.add("alice", *rules)
     address = guarded.cluster.nodes[1].wait_log(r"console at (http://\S+/)").group(1)
     script = os.path.join(lib.ROOT, "tests/console/configuration.js")
