@@ -171,6 +171,9 @@ def test_a_backup_reads_the_newest_tree_format(workspace: Workspace) -> None:
         lib.run([dtctl, "snapshot", "status", str(file)])
 
     node.ctl("rm", "app.x.n.b")
+    # The keys that _wait tried in the other groups may still be counted for a moment.
+    until(lambda: _usage(node.ctl, "app")[0] == 3, "one key is free", period_s=0.05)
+    _wait(node.ctl, 0, "app.x.n.new")
     node.ctl(
         "snapshot", "restore", os.path.join(folder, "group-3.snapshot"), "app.x.n", "--dry-run"
     )
