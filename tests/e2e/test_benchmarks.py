@@ -49,9 +49,11 @@ def test_bench_etcd(workspace):
     if not (shutil.which("etcd") and os.path.isdir("/usr/share/gocode/src/go.etcd.io/etcd")):
         raise lib.Skipped("etcd-server or golang-etcd-server-dev is not installed")
     text = output_of(workspace, "bench-etcd", "--rounds", "1", "--seconds", "1", "--keys", "1000")
-    check_lines(text, rf"{NUMBER} times as many as etcd", 5)
+    check_lines(text, rf"{NUMBER} times as many as etcd", 6)
     check_lines(text, rf"connections?: {NUMBER} s, etcd {NUMBER} s$", 4)
     check_lines(text, rf"^  (etcd|Dongting) +{NUMBER} MiB", 2)
+    text = output_of(workspace, "bench-etcd", "--kubernetes", "2000", "--seconds", "1")
+    check_lines(text, rf"^  (etcd|Dongting) +CPU time {NUMBER} s; .* page p50 {NUMBER} ms", 2)
 
 
 def test_bench_failover(workspace):

@@ -156,8 +156,9 @@ class Server:
 class Etcd(Server):
     """A real etcd of one member, in a folder of the test."""
 
-    def __init__(self, workspace: Workspace, name: str = "etcd") -> None:
+    def __init__(self, workspace: Workspace, name: str = "etcd", *flags: str) -> None:
         need("etcd")
+        self.flags = flags
         port, self.peer = lib.free_ports(2)
         super().__init__(workspace, name, port)
 
@@ -179,6 +180,7 @@ class Etcd(Server):
             peer,
             "--initial-cluster",
             f"{self.name}={peer}",
+            *self.flags,
         ]
 
 

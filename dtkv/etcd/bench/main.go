@@ -21,7 +21,7 @@ import (
 
 var (
 	endpoints   = flag.String("endpoints", "127.0.0.1:2379", "separated by commas")
-	work        = flag.String("work", "put", "put, get, txn (compare and set), watch (each worker watches, one writes), or fill (write each key once)")
+	work        = flag.String("work", "put", "put, get, txn (compare and set), watch (each worker watches, one writes), kubernetes, or fill (write each key once)")
 	connections = flag.Int("connections", 10, "that the workers share")
 	workers     = flag.Int("workers", 100, "each with one request at a time")
 	keyCount    = flag.Int("keys", 10000, "get finds them only after fill")
@@ -151,6 +151,11 @@ func processorTime() time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
+func percentileMs(times []time.Duration, percent int) float64 {
+	sort.Slice(times, func(a, b int) bool { return times[a] < times[b] })
+	return times[len(times)*percent/100].Seconds() * 1000
+}
+
 func measure(all []*worker, ask func(*worker, context.Context) error) map[string]float64 {
 	start := time.Now().Add(*warmup)
 	before := make(chan time.Duration, 1)
@@ -164,12 +169,11 @@ func measure(all []*worker, ask func(*worker, context.Context) error) map[string
 	for _, some := range each {
 		times = append(times, some...)
 	}
-	sort.Slice(times, func(a, b int) bool { return times[a] < times[b] })
 	return map[string]float64{
 		"seconds":      seconds,
 		"per_second":   float64(len(times)) / seconds,
-		"p50_ms":       times[len(times)/2].Seconds() * 1000,
-		"p99_ms":       times[len(times)*99/100].Seconds() * 1000,
+		"p50_ms":       percentileMs(times, 50),
+		"p99_ms":       percentileMs(times, 99),
 		"client_cores": taken.Seconds() / seconds,
 	}
 }
@@ -227,6 +231,8 @@ func main() {
 		together(connect(), (*worker).fill)
 	} else if *work == "watch" {
 		report(watch(connect()))
+	} else if *work == "kubernetes" {
+		report(kubernetes(connect()))
 	} else if ask == nil {
 		log.Fatalf("no work is called %q", *work)
 	} else {
