@@ -145,6 +145,8 @@ static bool s_begin (etcd_connection_t *self)
     }
     self->session = http2 ? etcd_http2_new (self->service, s_on_more, self)
                           : etcd_http1_new (self->service, s_on_more, self);
+    self->common_name = self->tls ? tcp_tls_common_name (self->tls) : NULL;
+    self->session->link.common_name = self->common_name;
     return true;
 }
 
@@ -253,6 +255,7 @@ void etcd_connection_close (etcd_connection_t *self)
         self->session = NULL;
     }
     tcp_tls_link_destroy (&self->tls);
+    free (self->common_name);
     dt_buffer_deinit (&self->begun);
     dt_buffer_deinit (&self->unsent);
     self->on_closed (self->owner, self);

@@ -21,6 +21,7 @@ typedef struct etcd_connection {
     etcd_service_t *service;
     etcd_buffers_t *buffers;
     tcp_tls_link_t *tls;     // NULL: the socket has what is spoken
+    char *common_name;       // owned; in the client's certificate, or NULL
     etcd_session_t *session; // NULL: nobody knows yet what the client speaks
     dt_buffer_t begun;       // the bytes that do not tell it yet
     dt_buffer_t unsent;      // what the socket did not take

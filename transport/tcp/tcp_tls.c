@@ -168,6 +168,29 @@ const char *tcp_tls_why (const tcp_tls_link_t *self)
     return self->why;
 }
 
+char *tcp_tls_common_name (const tcp_tls_link_t *self)
+{
+    const X509 *certificate = SSL_get0_peer_certificate (self->ssl);
+    if (!certificate || SSL_get_verify_result (self->ssl) != X509_V_OK) {
+        return NULL;
+    }
+    // Of several common names, Go takes the last.
+    const X509_NAME *subject = X509_get_subject_name (certificate);
+    int last = -1;
+    for (int at = -1; (at = X509_NAME_get_index_by_NID (subject, NID_commonName, at)) >= 0;) {
+        last = at;
+    }
+    if (last < 0) {
+        return NULL;
+    }
+    unsigned char *text = NULL;
+    int bytes =
+        ASN1_STRING_to_UTF8 (&text, X509_NAME_ENTRY_get_data (X509_NAME_get_entry (subject, last)));
+    char *name = bytes > 0 && !memchr (text, 0, (size_t) bytes) ? dt_strdup ((char *) text) : NULL;
+    OPENSSL_free (text);
+    return name;
+}
+
 bool tcp_tls_seal (tcp_tls_link_t *self, const uint8_t *data, size_t bytes, dt_buffer_t *sealed)
 {
     dt_assert (bytes <= INT_MAX);

@@ -35,6 +35,10 @@ bool tcp_tls_open (tcp_tls_link_t *self, const uint8_t *data, size_t bytes, dt_b
 // Why no connection came about, in static words; NULL: it did, or nothing was wrong.
 const char *tcp_tls_why (const tcp_tls_link_t *self);
 
+// The common name (CN) in the client's verified certificate; free () it. NULL: there is no such
+// certificate, or it has no name that is a C string.
+char *tcp_tls_common_name (const tcp_tls_link_t *self);
+
 // Append bytes for the client to `sealed`, as the socket is to carry them.
 bool tcp_tls_seal (tcp_tls_link_t *self, const uint8_t *data, size_t bytes, dt_buffer_t *sealed);
 

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
@@ -115,6 +116,9 @@ static void s_need_no_leader (etcd_call_t *self)
 static void s_forget (etcd_call_t *self, etcd_code_t code)
 {
     if (self->known) {
+        if (self->hold) {
+            self->link->service->gate->on_gone (self);
+        }
         self->known = false;
         self->link->known--;
         self->route->tally->ended[code]++;
@@ -127,7 +131,7 @@ static void s_tell_gone (etcd_call_t *self, etcd_code_t code)
 {
     if (self->known) {
         s_forget (self, code);
-        if (self->route->method->on_gone) {
+        if (self->delivered && self->route->method->on_gone) {
             self->route->method->on_gone (self);
         }
     }
@@ -243,6 +247,18 @@ void etcd_call_hear_message (etcd_call_t *self, const ProtobufCMessage *message)
     }
     self->heard = true;
     s_make_known (self);
+    etcd_gate_t *gate = self->link->service->gate;
+    if (gate) {
+        gate->on_message (gate, self, message);
+    } else {
+        etcd_call_deliver (self, message, NULL);
+    }
+}
+
+void etcd_call_deliver (etcd_call_t *self, const ProtobufCMessage *message, const char *denial)
+{
+    self->delivered = true;
+    self->denial = denial;
     self->route->method->on_message (self, message);
 }
 
@@ -278,6 +294,7 @@ void etcd_call_hear_end (etcd_call_t *self)
     }
     if (self->route->method->on_end) {
         s_make_known (self);
+        self->delivered = true;
         self->route->method->on_end (self);
     } else if (!self->heard) {
         etcd_call_refuse (self, ETCD_INTERNAL, "the request has no message");
@@ -379,9 +396,26 @@ void etcd_call_set_context (etcd_call_t *self, void *context)
     self->context = context;
 }
 
+const char *etcd_call_user_token (const etcd_call_t *self)
+{
+    static const char prefix[] = ETCD_USER_TOKEN_PREFIX;
+    return self->token && strncmp (self->token, prefix, sizeof prefix - 1) == 0 ? self->token
+                                                                                : NULL;
+}
+
 const char *etcd_call_token (const etcd_call_t *self)
 {
-    return self->token;
+    return etcd_call_user_token (self) ? NULL : self->token;
+}
+
+const char *etcd_call_common_name (const etcd_call_t *self)
+{
+    return self->link->common_name;
+}
+
+const char *etcd_call_denial (const etcd_call_t *self)
+{
+    return self->denial;
 }
 
 tcp_loop_t *etcd_call_loop (const etcd_call_t *self)

@@ -101,8 +101,20 @@ size_t *etcd_call_backlogs_bytes (const etcd_call_t *call);
 void *etcd_call_context (const etcd_call_t *call);
 void etcd_call_set_context (etcd_call_t *call, void *context);
 
-// The token of the client's login, or NULL. Valid as long as the call.
+// Tokens of etcd's users begin with this. Those of the cluster's principals have no dot.
+#define ETCD_USER_TOKEN_PREFIX "user."
+
+// The token of the client's login as a principal, or as one of etcd's users; or NULL. Valid as long as
+// the call.
 const char *etcd_call_token (const etcd_call_t *call);
+const char *etcd_call_user_token (const etcd_call_t *call);
+
+// The common name in the client's verified certificate, or NULL. Valid as long as the call.
+const char *etcd_call_common_name (const etcd_call_t *call);
+
+// Within on_message of a method that takes many requests: NULL, or the reason why the method must
+// refuse this one. Other methods never see a request that is not permitted.
+const char *etcd_call_denial (const etcd_call_t *call);
 
 tcp_loop_t *etcd_call_loop (const etcd_call_t *call);
 etcd_store_t *etcd_call_store (const etcd_call_t *call);

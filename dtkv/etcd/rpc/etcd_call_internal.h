@@ -24,8 +24,17 @@ enum {
     ETCD_LINK_CALLS_MAX = 100000,                // of one connection at a time
 };
 
+// Stands between clients and methods, and checks permissions (auth/etcd_guard.h).
+typedef struct etcd_gate {
+    // Pass a request on with etcd_call_deliver, now or later, or end its call.
+    void (*on_message) (struct etcd_gate *self, etcd_call_t *call, const ProtobufCMessage *message);
+    // A call whose `hold` is set has gone.
+    void (*on_gone) (etcd_call_t *call);
+} etcd_gate_t;
+
 // What all calls of a gateway share.
 typedef struct {
+    etcd_gate_t *gate; // NULL: all requests are delivered
     tcp_loop_t *loop;
     etcd_store_t *store;
     const etcd_router_t *router;
@@ -45,9 +54,10 @@ void etcd_service_set_led (etcd_service_t *self, bool led);
 // What the calls of a connection share.
 typedef struct {
     etcd_service_t *service;
-    size_t held_bytes; // see ETCD_LINK_BYTES_MAX
-    size_t calls;      // that exist
-    size_t known;      // that methods have
+    size_t held_bytes;       // see ETCD_LINK_BYTES_MAX
+    size_t calls;            // that exist
+    size_t known;            // that methods have
+    const char *common_name; // the connection's; see etcd_call_common_name
 } etcd_link_t;
 
 typedef struct {
@@ -73,6 +83,9 @@ struct etcd_call {
     const etcd_form_t *form;   // NULL: not known yet
     const etcd_route_t *route; // NULL: it has no method
     void *context;             // the method's
+    void *hold;                // the gate's, while it keeps requests back; else NULL
+    const char *denial;        // see etcd_call_denial
+    bool delivered;            // the method knows of the call
     char *token;               // owned; NULL: none
     tcp_timer_t limit;         // of time
     dt_buffer_t in;            // of the request, not understood yet
@@ -123,6 +136,9 @@ void etcd_call_need_leader (etcd_call_t *self);
 // call has ended.
 void etcd_call_hear (etcd_call_t *self, const void *data, size_t bytes);
 void etcd_call_hear_message (etcd_call_t *self, const ProtobufCMessage *message);
+
+// Give the method a request that has passed the gate. `denial`: see etcd_call_denial.
+void etcd_call_deliver (etcd_call_t *self, const ProtobufCMessage *message, const char *denial);
 
 // The client has said everything.
 void etcd_call_hear_end (etcd_call_t *self);

@@ -28,6 +28,19 @@
     X (ROOT_USER_NOT_EXIST, FAILED_PRECONDITION, "etcdserver: root user does not exist")           \
     X (USER_NOT_FOUND, FAILED_PRECONDITION, "etcdserver: user name not found")                     \
     X (ROLE_NOT_FOUND, FAILED_PRECONDITION, "etcdserver: role name not found")                     \
+    X (ROOT_ROLE_NOT_EXIST, FAILED_PRECONDITION, "etcdserver: root user does not have root role")  \
+    X (USER_EXISTS, FAILED_PRECONDITION, "etcdserver: user name already exists")                   \
+    X (USER_EMPTY, INVALID_ARGUMENT, "etcdserver: user name is empty")                             \
+    X (ROLE_EXISTS, FAILED_PRECONDITION, "etcdserver: role name already exists")                   \
+    X (ROLE_EMPTY, INVALID_ARGUMENT, "etcdserver: role name is empty")                             \
+    X (ROLE_NOT_GRANTED, FAILED_PRECONDITION, "etcdserver: role is not granted to the user")       \
+    X (PERMISSION_NOT_GIVEN, INVALID_ARGUMENT, "etcdserver: permission not given")                 \
+    X (PERMISSION_NOT_GRANTED, FAILED_PRECONDITION,                                                \
+       "etcdserver: permission is not granted to the role")                                        \
+    X (INVALID_AUTH_MANAGEMENT, INVALID_ARGUMENT, "etcdserver: invalid auth management")           \
+    X (NO_PASSWORD_USER, UNKNOWN,                                                                  \
+       "auth: authentication failed, password was given for no password user")                     \
+    X (PASSWORD_TOO_LONG, UNKNOWN, "bcrypt: password length exceeds 72 bytes")                     \
     X (AUTH_FAILED, INVALID_ARGUMENT,                                                              \
        "etcdserver: authentication failed, invalid user ID or password")                           \
     X (PERMISSION_DENIED, PERMISSION_DENIED, "etcdserver: permission denied")                      \
