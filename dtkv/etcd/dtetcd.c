@@ -76,24 +76,20 @@ static int s_take_signals (dtetcd_t *self)
     return self->signals.fd < 0 ? -1 : tcp_loop_watch (self->loop, &self->signals, EPOLLIN);
 }
 
-// Read the certificates, again at SIGHUP: they are renewed while it runs.
 static int s_read_certificates (dtetcd_t *self)
 {
     const dtetcd_options_t *options = &self->options;
-    char why[1024];
+    if (!*options->cert) {
+        return 0;
+    }
+    const tcp_tls_files_t files = {
+        .cert = options->cert,
+        .key = options->cert_key,
+        .client_ca = *options->client_ca ? options->client_ca : NULL,
+    };
     tcp_tls_t *tls = NULL;
-    int rc = !*options->cert
-                 ? 0
-                 : tcp_tls_new (&tls,
-                                &(tcp_tls_files_t){
-                                    .cert = options->cert,
-                                    .key = options->cert_key,
-                                    .client_ca = *options->client_ca ? options->client_ca : NULL,
-                                },
-                                why, sizeof why);
-    if (rc != 0) {
-        dt_log_error (&self->env, s_part, "%s", why);
-    } else if (tls) {
+    const int rc = tcp_tls_new (&tls, &files, &self->env);
+    if (rc == 0) {
         etcd_gateway_set_tls (self->gateway, &tls);
     }
     return rc;
@@ -174,9 +170,8 @@ static void s_serve (dtetcd_t *self)
     for (bool looked = false; !self->signal; looked = looked || s_look_at_limits (self)) {
         tcp_loop_turn (self->loop, TURN_MS);
         reported = reported || s_report_other_group (self);
-        if (self->signal == SIGHUP) {
+        if (self->signal == SIGHUP) { // Renewed certificates are used without it.
             self->signal = 0;
-            (void) s_read_certificates (self); // those that it has stay if these are no good
         }
     }
     dt_log_info (&self->env, s_part, "%s: stopping", strsignal (self->signal));

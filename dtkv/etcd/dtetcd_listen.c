@@ -1,12 +1,15 @@
 #include "dtkv/etcd/dtetcd_listen.h"
 
+#include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/dt_error.h"
+#include "transport/protocol/protocol_endpoint.h"
 #include "transport/tcp/tcp_listen.h"
 
 static const char s_part[] = "dtetcd"; // in log lines
@@ -40,15 +43,38 @@ static void s_name (dtetcd_listen_t *self, const char *address)
               everywhere ? host : address, everywhere ? port : "");
 }
 
+// Go listens at the IPv4 address of a name that has both kinds, and clients that are given 127.0.0.1
+// for a server at localhost rely on that. Returns whether the host was a name, not an address.
+static bool s_prefer_ipv4 (char endpoint[DTETCD_URL_BYTES], char host[PROTOCOL_HOST_BYTES])
+{
+    (void) protocol_endpoint_host (endpoint, host);
+    if (strchr (host, ':') || host[strspn (host, "0123456789.*")] == 0) {
+        return false;
+    }
+    const struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *found = NULL;
+    char address[INET_ADDRSTRLEN], port[8];
+    if (getaddrinfo (host, NULL, &hints, &found) != 0) {
+        return true;
+    }
+    if (getnameinfo (found->ai_addr, found->ai_addrlen, address, sizeof address, NULL, 0,
+                     NI_NUMERICHOST) == 0) {
+        snprintf (port, sizeof port, "%s", strrchr (endpoint, ':'));
+        snprintf (endpoint, DTETCD_URL_BYTES, "tcp://%s%s", address, port);
+    }
+    freeaddrinfo (found);
+    return true;
+}
+
 static int s_listen (dtetcd_listen_t *self, const char *url, size_t bytes,
                      const dtetcd_options_t *options, const dt_env_t *env)
 {
-    bool secure = bytes > 8 && memcmp (url, "https://", 8) == 0;
+    bool secure = bytes > 8 && strncasecmp (url, "https://", 8) == 0;
     bytes -= bytes > 0 && url[bytes - 1] == '/';
     bool bare = !memchr (url, '/', bytes) && memchr (url, ':', bytes); // HOST:PORT
     size_t skip = bare ? 0 : secure ? 8 : 7;
     char endpoint[DTETCD_URL_BYTES], address[TCP_ADDRESS_BYTES];
-    if (bytes <= skip || (skip == 7 && memcmp (url, "http://", 7) != 0) || bytes > 300) {
+    if (bytes <= skip || (skip == 7 && strncasecmp (url, "http://", 7) != 0) || bytes > 300) {
         dt_log_error (env, s_part, "listen: %.*s is not a URL like http://127.0.0.1:2379",
                       (int) (bytes < 100 ? bytes : 100), url);
         return DT_ERR_USAGE;
@@ -62,11 +88,22 @@ static int s_listen (dtetcd_listen_t *self, const char *url, size_t bytes,
         return DT_ERR_USAGE;
     }
     snprintf (endpoint, sizeof endpoint, "tcp://%.*s", (int) (bytes - skip), url + skip);
+    const char *why = protocol_endpoint_refuse (endpoint, strlen (endpoint));
+    if (why) {
+        dt_log_error (env, s_part, "listen: %.*s is not a URL like http://127.0.0.1:2379: %s",
+                      (int) bytes, url,
+                      memchr (url + skip, '/', bytes - skip) ? "it has a path" : why);
+        return DT_ERR_USAGE;
+    }
+    char host[PROTOCOL_HOST_BYTES], named[PROTOCOL_HOST_BYTES + 8];
+    const bool is_name = s_prefer_ipv4 (endpoint, host);
     int rc = tcp_listen (env, "listen", endpoint, BACKLOG, &self->sockets[self->count], address);
     if (rc == 0) {
         self->secure[self->count] = secure;
         if (self->count++ == 0) {
-            s_name (self, address);
+            // A certificate is usually issued for the name, so clients are given the name.
+            snprintf (named, sizeof named, "%s%.7s", host, strrchr (address, ':'));
+            s_name (self, is_name && secure ? named : address);
         }
     }
     return rc;
@@ -103,6 +140,29 @@ static int s_check_exposed (const dtetcd_listen_t *self, const dtetcd_options_t 
     return 0;
 }
 
+// An operator who gives --client-ca believes that clients are checked.
+static int s_check_tls_is_used (const dtetcd_listen_t *self, const dtetcd_options_t *options,
+                                const dt_env_t *env)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        if (self->secure[i]) {
+            return 0;
+        }
+    }
+    if (*options->client_ca) {
+        dt_log_error (env, s_part,
+                      "client-ca: no URL in --listen begins with https://, so no client would be "
+                      "asked for a certificate");
+        return DT_ERR_USAGE;
+    }
+    if (*options->cert) {
+        dt_log_warn (
+            env, s_part,
+            "cert: no URL in --listen begins with https://, so clients connect without TLS");
+    }
+    return 0;
+}
+
 int dtetcd_listen (dtetcd_listen_t *self, const dtetcd_options_t *options, const dt_env_t *env)
 {
     *self = (dtetcd_listen_t){0};
@@ -116,6 +176,7 @@ int dtetcd_listen (dtetcd_listen_t *self, const dtetcd_options_t *options, const
         dt_log_error (env, s_part, "listen: no URL is given; use one like http://127.0.0.1:2379");
         rc = DT_ERR_USAGE;
     }
+    rc = rc ? rc : s_check_tls_is_used (self, options, env);
     rc = rc ? rc : s_check_exposed (self, options, env);
     if (rc == 0 && *options->advertise) {
         snprintf (self->url, sizeof self->url, "%s", options->advertise);

@@ -5,12 +5,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/dt_env.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_settings_posix.h"
 #include "base/dt_word.h"
+#include "transport/protocol/protocol_endpoint.h"
 
 static const struct {
     const char *name, *preset, *help;
@@ -20,6 +22,8 @@ static const struct {
     DTETCD_SETTINGS (S_ROW)
 #undef S_ROW
 };
+
+enum { ROOT_BYTES_MAX = 4096 }; // half of the default key-bytes-max
 
 enum { SETTINGS = sizeof s_settings / sizeof *s_settings };
 
@@ -82,8 +86,61 @@ static int s_set (void *context, int row, const char *text, dt_source_t source)
     return 0;
 }
 
+// Why a text is not the path of a directory for etcd's keys; NULL: it is.
+static const char *s_refuse_root (const char *root)
+{
+    const size_t bytes = strlen (root);
+    if (bytes == 0) {
+        return "it is empty";
+    }
+    if (root[0] == '.' || root[bytes - 1] == '.' || strstr (root, "..")) {
+        return "a path has dots only between its names, as in app.etcd";
+    }
+    if (bytes > ROOT_BYTES_MAX) {
+        return "it is longer than 4096 bytes";
+    }
+    return root[0] == '@' ? "paths that begin with @ are reserved for the cluster" : NULL;
+}
+
+// Why clients could not connect to a URL; NULL: they could. The scheme may be left out.
+static const char *s_refuse_url (const char *url)
+{
+    const size_t scheme = strncasecmp (url, "https://", 8) == 0  ? 8
+                          : strncasecmp (url, "http://", 7) == 0 ? 7
+                                                                 : 0;
+    const char *address = url + scheme;
+    const char *slash = strchr (address, '/');
+    if (strpbrk (url, ", ")) {
+        return "only one URL is allowed";
+    }
+    if (slash && slash[1]) {
+        return scheme == 0 && slash[1] == '/' ? "it does not begin with http:// or https://"
+                                              : "it has a path";
+    }
+    if (*address == ':' || *address == '*') {
+        return "it has no host";
+    }
+    char endpoint[PROTOCOL_HOST_BYTES + 32];
+    const char *why = protocol_endpoint_read (address, strlen (address), endpoint, sizeof endpoint);
+    if (why && scheme > 0 && !strchr (address, ':')) { // The scheme implies a port.
+        return *address ? NULL : "it has no host";
+    }
+    return why || strtoul (strrchr (endpoint, ':') + 1, NULL, 10) > 0
+               ? why
+               : "its port is not a number from 1 to 65535";
+}
+
 static int s_check (const dtetcd_options_t *self)
 {
+    const char *why = s_refuse_root (self->root);
+    if (why) {
+        return s_complain ("root: '%.60s' cannot hold etcd's keys: %s", self->root, why);
+    }
+    why = *self->advertise ? s_refuse_url (self->advertise) : NULL;
+    if (why) {
+        return s_complain ("advertise: '%.100s' is not a URL like https://db1:2379: %s",
+                           self->advertise, why);
+    }
     if (!*self->cert != !*self->cert_key) {
         return s_complain ("--cert and --cert-key must be given together");
     }

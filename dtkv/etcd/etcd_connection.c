@@ -23,11 +23,17 @@ enum {
 
 // --- writing -------------------------------------------------------------------------------------
 
+static void s_watch (etcd_connection_t *self)
+{
+    tcp_loop_change (self->service->loop, &self->source,
+                     (self->input_ended ? 0 : EPOLLIN) | (self->waits_for_room ? EPOLLOUT : 0));
+}
+
 static void s_wait_for_room (etcd_connection_t *self, bool waits)
 {
     if (self->waits_for_room != waits) {
         self->waits_for_room = waits;
-        tcp_loop_change (self->service->loop, &self->source, EPOLLIN | (waits ? EPOLLOUT : 0));
+        s_watch (self);
     }
 }
 
@@ -188,6 +194,19 @@ static void s_open (etcd_connection_t *self, const uint8_t *data, size_t bytes)
     }
 }
 
+// A probe like `echo ... | nc` closes its half and still waits for the answer. For any other call the
+// end means that the client has gone, which must release the locks that it waits for.
+static void s_on_input_end (etcd_connection_t *self)
+{
+    if (self->input_ended || !self->session || !self->session->outlasts_input) {
+        etcd_connection_close (self);
+        return;
+    }
+    self->input_ended = true;
+    s_watch (self);
+    etcd_connection_stop (self);
+}
+
 static void s_on_ready (tcp_source_t *source, uint32_t events)
 {
     etcd_connection_t *self = (etcd_connection_t *) source;
@@ -201,7 +220,9 @@ static void s_on_ready (tcp_source_t *source, uint32_t events)
     ssize_t bytes = ETCD_GATEWAY_IN_BYTES;
     for (int round = 0; round < ROUNDS_MAX && bytes == ETCD_GATEWAY_IN_BYTES; round++) {
         bytes = read (self->source.fd, self->buffers->in, ETCD_GATEWAY_IN_BYTES);
-        if (bytes == 0 || (bytes < 0 && errno != EAGAIN && errno != EINTR)) {
+        if (bytes == 0) {
+            s_on_input_end (self);
+        } else if (bytes < 0 && errno != EAGAIN && errno != EINTR) {
             etcd_connection_close (self);
         } else if (bytes > 0) {
             s_open (self, self->buffers->in, (size_t) bytes);

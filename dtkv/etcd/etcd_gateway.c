@@ -130,6 +130,9 @@ static void s_on_client (tcp_source_t *source, uint32_t events)
 {
     (void) events;
     etcd_gateway_t *self = ((s_listener_t *) source)->gateway;
+    if (((s_listener_t *) source)->secure) {
+        tcp_tls_renew (self->tls);
+    }
     for (int i = 0; i < ACCEPTED_MAX; i++) {
         int fd = accept4 (source->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS)) {
@@ -157,6 +160,9 @@ static void s_on_look (void *argument)
     for (etcd_connection_t *connection = self->connections; connection; connection = next) {
         next = connection->next;
         etcd_connection_look (connection);
+    }
+    if (self->tls) { // Report bad files and an expiry even if no client connects.
+        tcp_tls_renew (self->tls);
     }
     tcp_timer_start (self->service.loop, &self->look, LOOK_MS, s_on_look, self);
 }

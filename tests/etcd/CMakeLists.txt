@@ -41,6 +41,11 @@ foreach (name same_as_etcd live edges locks watch_faults logins as_a_process his
     add_test (NAME etcd_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
     set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 endforeach ()
+# TLS, settings, HTTP's details and refusals; the connections of logins.
+foreach (name tls wire)
+    add_test (NAME etcd_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
+    set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+endforeach ()
 dt_schedule ("^etcd_(same_as_etcd|live|edges|locks|history)$" LABEL extended) # these need etcd or Go
 dt_schedule ("^etcd_(edges|history|watch_faults)$" COST 30)
 dt_schedule ("^etcd_floods$" COST 200 ALONE) # it moves gigabytes against a deadline

@@ -143,7 +143,10 @@ START_TEST (json_that_is_wrong_is_refused_with_a_reason)
     static const char *const rows[][2] = {
         {"{\"key\":", "unexpected EOF"},
         {"{\"key\":\"Zm9", "unexpected EOF"},
-        {"{\"key\":\"Zm9\"}", "illegal base64 data in key"},
+        {"{\"key\":\"Zm9vY\"}", "illegal base64 data in key"},
+        {"{\"key\":\"Zg=\"}", "illegal base64 data in key"},
+        {"{\"key\":\"Zm 9v\"}", "illegal base64 data in key"},
+        {"{\"key\":\"Zg==\\nZg==\"}", "illegal base64 data in key"},
         {"{\"limit\":1.5}", "cannot read '1.5' as an integer"},
         {"{\"limit\":9223372036854775808}", "cannot read '9223372036854775808' as an integer"},
         {"{\"limit\":\"\"}", "invalid character '}' looking for beginning of value"},

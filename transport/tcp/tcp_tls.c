@@ -3,17 +3,16 @@
 #include <limits.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "transport/tcp/tcp_certificates.h"
 
 enum { RECORD_BYTES = 16 * 1024 }; // that TLS encrypts at once, at most
 
 struct tcp_tls {
-    SSL_CTX *context;
+    tcp_certificates_t *certificates;
 };
 
 struct tcp_tls_link {
@@ -37,73 +36,34 @@ static int s_choose_protocol (SSL *ssl, const unsigned char **chosen, unsigned c
     return rc == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
 
-// A key under a passphrase is refused: OpenSSL would ask for it on the terminal.
-static int s_no_passphrase (char *to, int bytes, int writes, void *user)
+static void s_configure (SSL_CTX *context)
 {
-    (void) to;
-    (void) bytes;
-    (void) writes;
-    (void) user;
-    return 0;
-}
-
-static bool s_require_clients (SSL_CTX *context, const char *file)
-{
-    STACK_OF (X509_NAME) *names = SSL_load_client_CA_file (file);
-    if (!names || SSL_CTX_load_verify_locations (context, file, NULL) != 1) {
-        sk_X509_NAME_pop_free (names, X509_NAME_free);
-        return false;
-    }
-    SSL_CTX_set_client_CA_list (context, names);
-    SSL_CTX_set_verify (context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
-    return true;
-}
-
-// The file that is no good; NULL: all are.
-static const char *s_load (SSL_CTX *context, const tcp_tls_files_t *files)
-{
-    if (SSL_CTX_use_certificate_chain_file (context, files->cert) != 1) {
-        return files->cert;
-    }
-    if (SSL_CTX_use_PrivateKey_file (context, files->key, SSL_FILETYPE_PEM) != 1) {
-        return files->key;
-    }
-    return files->client_ca && !s_require_clients (context, files->client_ca) ? files->client_ca
-                                                                              : NULL;
-}
-
-int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, char *why, size_t why_bytes)
-{
-    static const unsigned char name[] = "dtetcd";
-    *self_p = NULL;
-    SSL_CTX *context = SSL_CTX_new (TLS_server_method ());
-    dt_assert (context);
     SSL_CTX_set_min_proto_version (context, TLS1_2_VERSION);
     SSL_CTX_set_options (context, SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE);
     SSL_CTX_set_mode (context, SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_alpn_select_cb (context, s_choose_protocol, NULL);
-    SSL_CTX_set_default_passwd_cb (context, s_no_passphrase);
-    SSL_CTX_set_session_id_context (context, name, sizeof name - 1);
-    ERR_clear_error ();
-    const char *bad = s_load (context, files);
-    if (bad) {
-        unsigned long error = ERR_peek_last_error ();
-        const char *reason = ERR_reason_error_string (error);
-        snprintf (why, why_bytes, "cannot load %s for TLS: %s", bad,
-                  reason ? reason : "the file cannot be read");
-        ERR_clear_error ();
-        SSL_CTX_free (context);
-        return DT_ERR_USAGE;
+}
+
+int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, const dt_env_t *env)
+{
+    tcp_certificates_t *certificates = NULL;
+    const int rc = tcp_certificates_new (&certificates, files, s_configure, env);
+    if (rc == 0) {
+        *self_p = dt_zalloc (1, sizeof **self_p);
+        (*self_p)->certificates = certificates;
     }
-    *self_p = dt_zalloc (1, sizeof **self_p);
-    (*self_p)->context = context;
-    return 0;
+    return rc;
+}
+
+void tcp_tls_renew (tcp_tls_t *self)
+{
+    tcp_certificates_renew (self->certificates);
 }
 
 void tcp_tls_destroy (tcp_tls_t **self_p)
 {
     if (*self_p) {
-        SSL_CTX_free ((*self_p)->context);
+        tcp_certificates_destroy (&(*self_p)->certificates);
         free (*self_p);
         *self_p = NULL;
     }
@@ -114,7 +74,7 @@ void tcp_tls_destroy (tcp_tls_t **self_p)
 tcp_tls_link_t *tcp_tls_link_new (tcp_tls_t *tls)
 {
     tcp_tls_link_t *self = dt_zalloc (1, sizeof *self);
-    self->ssl = SSL_new (tls->context);
+    self->ssl = SSL_new (tcp_certificates_context (tls->certificates));
     self->in = BIO_new (BIO_s_mem ());
     self->out = BIO_new (BIO_s_mem ());
     dt_assert (self->ssl && self->in && self->out);
@@ -157,7 +117,9 @@ bool tcp_tls_open (tcp_tls_link_t *self, const uint8_t *data, size_t bytes, dt_b
     } while (got > 0);
     int error = SSL_get_error (self->ssl, got);
     if (error == SSL_ERROR_SSL && !SSL_is_init_finished (self->ssl)) {
-        self->why = ERR_reason_error_string (ERR_peek_last_error ());
+        const long verdict = SSL_get_verify_result (self->ssl);
+        self->why = verdict != X509_V_OK ? X509_verify_cert_error_string (verdict)
+                                         : ERR_reason_error_string (ERR_peek_last_error ());
     }
     s_take_out (self, sealed);
     return error == SSL_ERROR_WANT_READ;

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 #include "base/dt_buffer.h"
+#include "base/dt_env.h"
 
 typedef struct tcp_tls tcp_tls_t;           // certificates
 typedef struct tcp_tls_link tcp_tls_link_t; // one connection
@@ -18,8 +19,13 @@ typedef struct {
         *client_ca; // file: clients need a certificate that one of these vouches for; NULL: none
 } tcp_tls_files_t;
 
-// Read the files, which need not stay. DT_ERR_USAGE: one of them is no good; `why` says which.
-int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, char *why, size_t why_bytes);
+// Read the files. Their names are copied, and env is borrowed. An expired certificate is only logged.
+// DT_ERR_USAGE: a file is unusable or the key does not match; the log names the file and the cause.
+int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, const dt_env_t *env);
+
+// Read the files again, for the connections that are made from now on. Files that are unusable, do not
+// match or are not valid now are logged once, and never replace those in use.
+void tcp_tls_renew (tcp_tls_t *self);
 
 // Connections that there are go on. Accepts NULL.
 void tcp_tls_destroy (tcp_tls_t **self_p);

@@ -159,6 +159,7 @@ static void s_begin (s_http1_t *self, const etcd_http_head_t *head)
     s_begin_call (self);
     self->closes = head->closes;
     self->old = head->old;
+    self->session.outlasts_input = head->only_reads;
     self->parser.data = self;
     self->left = head->length;
     self->call.token = head->token.data ? strndup (head->token.data, head->token.bytes) : NULL;
@@ -214,6 +215,40 @@ static char *s_copy_lines (s_http1_t *self, const uint8_t *data, size_t bytes)
     return (char *) self->lines.data;
 }
 
+// The length of a head, whose lines may end in CRLF or in LF; 0: it is not complete.
+static size_t s_head_bytes (const uint8_t *data, size_t bytes, bool *has_bare_feed)
+{
+    const uint8_t *line = data;
+    for (const uint8_t *feed; (feed = memchr (line, '\n', bytes - (size_t) (line - data)));) {
+        const bool has_return = feed > line && feed[-1] == '\r';
+        *has_bare_feed = *has_bare_feed || !has_return;
+        if (feed - has_return == line) {
+            return (size_t) (feed - data) + 1;
+        }
+        line = feed + 1;
+    }
+    return 0;
+}
+
+// Probes written with echo and nc end their lines in LF alone. A proxy may split such lines in another
+// way, so they are taken only from a request that changes nothing and is the last of its connection.
+static int s_read_loose_head (s_http1_t *self, etcd_http_head_t *head, const uint8_t *data,
+                              size_t bytes)
+{
+    dt_buffer_t *lines = &self->lines;
+    dt_buffer_clear (lines);
+    for (size_t i = 0; i < bytes; i++) {
+        if (data[i] == '\n' && (i == 0 || data[i - 1] != '\r')) {
+            dt_buffer_append (lines, "\r", 1);
+        }
+        dt_buffer_append (lines, data + i, 1);
+    }
+    dt_buffer_append (lines, "", 1);
+    int status = etcd_http_head_read (head, &self->parser, (char *) lines->data, lines->bytes - 1);
+    head->closes = true;
+    return status != 0 || head->only_reads ? status : 400;
+}
+
 // Each of these reads from the beginning of `data` and returns how many bytes that were; 0: it needs more.
 
 static size_t s_read_head (s_http1_t *self, const uint8_t *data, size_t bytes)
@@ -225,16 +260,16 @@ static size_t s_read_head (s_http1_t *self, const uint8_t *data, size_t bytes)
     if (blank > 0) {
         return blank;
     }
-    const uint8_t *end = memmem (data, bytes, "\r\n\r\n", 4);
-    size_t length = end ? (size_t) (end - data) + 4 : 0;
+    bool has_bare_feed = false;
+    size_t length = s_head_bytes (data, bytes, &has_bare_feed);
     if (length == 0 && bytes < ETCD_HTTP_HEAD_BYTES_MAX) {
         return 0;
     }
     etcd_http_head_t head;
-    int status =
-        length == 0 || length > ETCD_HTTP_HEAD_BYTES_MAX
-            ? 431
-            : etcd_http_head_read (&head, &self->parser, s_copy_lines (self, data, length), length);
+    int status = length == 0 || length > ETCD_HTTP_HEAD_BYTES_MAX ? 431
+                 : has_bare_feed ? s_read_loose_head (self, &head, data, length)
+                                 : etcd_http_head_read (&head, &self->parser,
+                                                        s_copy_lines (self, data, length), length);
     if (status != 0) {
         s_fail (self, status);
         return bytes;
@@ -327,6 +362,7 @@ static void s_next (s_http1_t *self)
 {
     etcd_call_deinit (&self->call);
     self->busy = false;
+    self->session.outlasts_input = false;
     self->state = STATE_HEAD;
     if (!self->closes && self->in.bytes > 0) {
         (void) s_take (&self->session, (const uint8_t *) "", 0);

@@ -40,7 +40,12 @@ static int s_on_url (http_parser *parser, const char *data, size_t bytes)
 {
     s_reader_t *self = parser->data;
     const char *query = memchr (data, '?', bytes);
-    self->head->path = (etcd_http_text_t){data, query ? (size_t) (query - data) : bytes};
+    const char *end = query ? query : data + bytes;
+    // A server must take the form that is sent to proxies, http://host/path [RFC 9112 3.2.2].
+    const char *host = *data == '/' ? NULL : memmem (data, (size_t) (end - data), "://", 3);
+    const char *path = host ? memchr (host + 3, '/', (size_t) (end - host - 3)) : NULL;
+    path = path ? path : data;
+    self->head->path = (etcd_http_text_t){path, (size_t) (end - path)};
     // The library checks only the first letter of "HTTP", and takes a request without a version.
     return strncmp (data + bytes, " HTTP/", 6) == 0 ? 0 : -1;
 }
@@ -74,7 +79,7 @@ static int s_on_value (http_parser *parser, const char *data, size_t bytes)
         self->status = head->chunked ? 0 : 501;
     } else if (s_is (self->name, "expect")) {
         head->waits = s_is (value, "100-continue");
-        self->status = head->waits ? 0 : 417;
+        self->status = head->waits || value.bytes == 0 ? 0 : 417;
     } else if (s_is (self->name, "connection")) {
         self->has_connection = true;
     } else if (s_is (self->name, "authorization")) {
@@ -106,6 +111,9 @@ int etcd_http_head_read (etcd_http_head_t *self, http_parser *parser, char *data
     const char *verb = http_method_str (parser->method);
     self->verb = (etcd_http_text_t){verb, strlen (verb)};
     self->old = parser->http_minor == 0;
+    self->waits = self->waits && !self->old; // HTTP/1.0 has no status 100 [RFC 9110 10.1.1].
+    self->only_reads = (parser->method == HTTP_GET || parser->method == HTTP_HEAD) &&
+                       !self->chunked && self->length == 0;
     // The library takes Proxy-Connection for Connection, which must not keep HTTP/1.0 open.
     self->closes = !http_should_keep_alive (parser) || (self->old && !reader.has_connection);
     // After CONNECT the library expects a tunnel and would not read a body.

@@ -24,10 +24,11 @@ typedef struct {
     etcd_http_text_t limit;      // Grpc-Timeout; NULL: none
     uint64_t length;             // of the body, unless it is chunked
     bool chunked;
-    bool closes;  // the client wants no further answer on this connection
-    bool waits;   // the client sends its body only after "100 Continue"
-    bool old;     // HTTP/1.0, which has no chunks
-    bool of_page; // a page in a browser sent it
+    bool closes;     // the client wants no further answer on this connection
+    bool waits;      // the client sends its body only after "100 Continue"
+    bool old;        // HTTP/1.0, which has no chunks
+    bool only_reads; // GET or HEAD, without a body
+    bool of_page;    // a page in a browser sent it
 } etcd_http_head_t;
 
 // Read a complete head, with its empty last line; the texts point into `data`. Returns 0, or the

@@ -342,6 +342,35 @@ static bool s_read_number (s_reader_t *self, const ProtobufCFieldDescriptor *fie
     }
 }
 
+// Append what base64 stands for, in every form that etcd takes: in lines, with the alphabet for URLs,
+// without padding, or with unused bits that are set. `text` is changed to the canonical form.
+static bool s_read_base64 (dt_buffer_t *text, dt_buffer_t *data)
+{
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    if (dt_base64_read (data, (const char *) text->data, text->bytes) == 0) {
+        return true;
+    }
+    size_t count = 0;
+    for (size_t i = 0; i < text->bytes; i++) {
+        const uint8_t letter = text->data[i];
+        if (letter != '\r' && letter != '\n') {
+            text->data[count++] = letter == '-' ? '+' : letter == '_' ? '/' : letter;
+        }
+    }
+    text->bytes = count;
+    while (count > 0 && text->data[count - 1] == '=') {
+        count--;
+    }
+    if (count % 4 >= 2) {
+        const char *last = memchr (digits, text->data[count - 1], sizeof digits - 1);
+        if (last) {
+            text->data[count - 1] = (uint8_t) digits[(last - digits) & (count % 4 == 2 ? 48 : 60)];
+        }
+        dt_buffer_append (text, "==", count == text->bytes ? 4 - count % 4 : 0);
+    }
+    return dt_base64_read (data, (const char *) text->data, text->bytes) == 0;
+}
+
 static bool s_read_bytes (s_reader_t *self, const ProtobufCFieldDescriptor *field, dt_buffer_t *out)
 {
     if (!s_read_string (self)) {
@@ -354,7 +383,7 @@ static bool s_read_bytes (s_reader_t *self, const ProtobufCFieldDescriptor *fiel
         return true;
     }
     dt_buffer_t data = {0};
-    bool good = dt_base64_read (&data, (const char *) self->text.data, self->text.bytes) == 0;
+    bool good = s_read_base64 (&self->text, &data);
     if (good) {
         s_write_tag (out, field, 2);
         s_write_varint (out, data.bytes);

@@ -25,6 +25,7 @@ typedef struct {
 
 struct etcd_session {
     const etcd_session_type_t *type;
+    bool outlasts_input; // The present request is answered even if the client has stopped sending.
     etcd_link_t link;
     void (*on_more) (void *owner); // give has something, again and again until it is asked
     void *owner;
