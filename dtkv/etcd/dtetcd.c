@@ -123,6 +123,7 @@ static int s_start (dtetcd_t *self)
         return DT_ERR_INVALID;
     }
     self->gateway = etcd_gateway_new (&self->env, self->loop, self->store, s_tables);
+    etcd_gateway_set_version (self->gateway, &self->options.reported);
     rc = s_read_certificates (self);
     for (size_t i = 0; rc == 0 && i < listen.count; i++) {
         rc = etcd_gateway_listen (self->gateway, listen.sockets[i], listen.secure[i]);

@@ -130,7 +130,7 @@ static const char *s_refuse_url (const char *url)
                : "its port is not a number from 1 to 65535";
 }
 
-static int s_check (const dtetcd_options_t *self)
+static int s_check (dtetcd_options_t *self)
 {
     const char *why = s_refuse_root (self->root);
     if (why) {
@@ -150,6 +150,11 @@ static int s_check (const dtetcd_options_t *self)
     if (strcmp (self->insecure, "warn") != 0 && strcmp (self->insecure, "no") != 0 &&
         strcmp (self->insecure, "yes") != 0) {
         return s_complain ("insecure must be warn, no or yes, not '%.60s'", self->insecure);
+    }
+    if (!etcd_version_parse (&self->reported, self->etcd_version)) {
+        return s_complain ("etcd-version must be three numbers such as " ETCD_VERSION
+                           ", at least 3.4.0 and below 4.0.0, not '%.60s'",
+                           self->etcd_version);
     }
     dt_log_level_t level;
     if (!dt_log_level_parse (self->log_level, &level)) {

@@ -8,6 +8,8 @@
 
 #include <stdbool.h>
 
+#include "dtkv/etcd/rpc/etcd_version.h"
+
 // X (member, name, default, help) for every setting.
 #define DTETCD_SETTINGS(X)                                                                         \
     X (listen, "listen", "http://127.0.0.1:2379",                                                  \
@@ -31,13 +33,17 @@
     X (insecure, "insecure", "warn",                                                               \
        "What to do if other machines can use the gateway without authentication. warn: log a "     \
        "warning; no: refuse to start; yes: start without a warning.")                              \
+    X (etcd_version, "etcd-version", ETCD_VERSION,                                                 \
+       "Version of etcd to report to clients, 3.4.0 or later. It does not change which calls are " \
+       "served.")                                                                                  \
     X (log_level, "log-level", "info", "Lowest level that is logged: debug, info, warn or error.")
 
 typedef struct {
 #define DTETCD_MEMBER(member, ...) char *member; // owned, never NULL once read
     DTETCD_SETTINGS (DTETCD_MEMBER)
 #undef DTETCD_MEMBER
-    bool help, version; // print and exit
+    etcd_version_t reported; // The setting `etcd-version`, parsed.
+    bool help, version;      // print and exit
 } dtetcd_options_t;
 
 // Read all sources. DT_ERR_USAGE: a setting is wrong; the reason is on standard error.

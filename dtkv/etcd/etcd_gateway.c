@@ -197,6 +197,11 @@ etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_st
     return self;
 }
 
+void etcd_gateway_set_version (etcd_gateway_t *self, const etcd_version_t *version)
+{
+    self->service.version = *version;
+}
+
 int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure)
 {
     dt_assert (!secure || self->tls);

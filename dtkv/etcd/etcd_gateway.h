@@ -15,6 +15,9 @@ typedef struct etcd_gateway etcd_gateway_t;
 etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_store_t *store,
                                   const etcd_method_t *const *tables);
 
+// Set the version of etcd that it reports. Call this before it listens.
+void etcd_gateway_set_version (etcd_gateway_t *self, const etcd_version_t *version);
+
 // Take clients from a socket that listens, which is the gateway's from then on. `secure`: they speak TLS.
 int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure);
 

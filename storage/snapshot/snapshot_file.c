@@ -182,6 +182,26 @@ void snapshot_trailer_encode (const snapshot_trailer_t *trailer, uint32_t salt, 
     bytes_put_u32 (data + 12, s_block_crc (salt, data, SNAPSHOT_TRAILER_BYTES));
 }
 
+size_t snapshot_suffix_size (const uint8_t *tail, uint64_t file_bytes)
+{
+    if (file_bytes % SNAPSHOT_SUFFIX_ALIGN != SNAPSHOT_SUFFIX_HASH_BYTES) {
+        return 0;
+    }
+    for (size_t padding = 0; padding < SNAPSHOT_SUFFIX_ALIGN; padding++) {
+        const size_t suffix = padding + SNAPSHOT_SUFFIX_HASH_BYTES;
+        const uint8_t *end = tail + SNAPSHOT_TAIL_BYTES - suffix;
+        const uint8_t *trailer = end - SNAPSHOT_TRAILER_BYTES;
+        if (bytes_get_u64 (trailer) == TRAILER_MAGIC &&
+            bytes_get_u64 (trailer + 48) == file_bytes - suffix) {
+            return suffix;
+        }
+        if (end[-1] != 0) {
+            break;
+        }
+    }
+    return 0;
+}
+
 // Do the counts of a trailer agree with each other and with the file?
 static bool s_trailer_fits (const snapshot_trailer_t *trailer, const snapshot_header_t *header,
                             uint64_t file_bytes)

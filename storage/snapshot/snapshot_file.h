@@ -40,6 +40,10 @@
 //           56      zeros up to 64
 //
 // Every byte of the file is covered by a check, and every place follows from header and trailer.
+//
+// A copy that `etcdctl snapshot save` wrote has a suffix, because etcd's clients insist on it: zeros
+// up to a multiple of 512 bytes, and the SHA-256 of all bytes before. Readers of copies skip the
+// suffix. They do not compare the hash, because the checks above cover all that they use.
 
 #ifndef SNAPSHOT_FILE_H
 #define SNAPSHOT_FILE_H
@@ -60,6 +64,10 @@ enum {
     SNAPSHOT_CHUNK_HEADER_BYTES = 16,
     SNAPSHOT_CHUNK_BYTES = 1024 * 1024 - SNAPSHOT_CHUNK_HEADER_BYTES, // body of a full chunk
     SNAPSHOT_TRAILER_BYTES = 64,
+    SNAPSHOT_SUFFIX_ALIGN = 512,
+    SNAPSHOT_SUFFIX_HASH_BYTES = 32,
+    // The end of a copy that is certain to contain both the trailer and the suffix.
+    SNAPSHOT_TAIL_BYTES = SNAPSHOT_TRAILER_BYTES + SNAPSHOT_SUFFIX_ALIGN + SNAPSHOT_SUFFIX_HASH_BYTES,
 };
 
 // What a snapshot is of.
@@ -121,6 +129,9 @@ uint64_t snapshot_digest_step (uint64_t digest, const uint8_t *body, size_t byte
 
 // Encode to SNAPSHOT_TRAILER_BYTES.
 void snapshot_trailer_encode (const snapshot_trailer_t *trailer, uint32_t salt, uint8_t *data);
+
+// The size of the suffix of a file whose last SNAPSHOT_TAIL_BYTES are at `tail`; 0: it has none.
+size_t snapshot_suffix_size (const uint8_t *tail, uint64_t file_bytes);
 
 // Decode and verify a trailer against header and file size. DT_ERR_CORRUPT with *why,
 // DT_ERR_NEWER_FORMAT.

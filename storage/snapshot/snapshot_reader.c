@@ -103,6 +103,19 @@ static int s_read_header (snapshot_reader_t *self, uint64_t index, uint64_t term
     return rc;
 }
 
+// Leave the suffix of a copy out of the file's size. The header alone is longer than the tail.
+static int s_skip_suffix (snapshot_reader_t *self)
+{
+    if (self->file_bytes % SNAPSHOT_SUFFIX_ALIGN != SNAPSHOT_SUFFIX_HASH_BYTES) {
+        return 0;
+    }
+    int rc = s_read (self, self->chunk, SNAPSHOT_TAIL_BYTES, self->file_bytes - SNAPSHOT_TAIL_BYTES);
+    if (rc == 0) {
+        self->file_bytes -= snapshot_suffix_size (self->chunk, self->file_bytes);
+    }
+    return rc;
+}
+
 static int s_read_trailer (snapshot_reader_t *self)
 {
     uint8_t *data = self->chunk;
@@ -136,6 +149,9 @@ int snapshot_reader_open_path (snapshot_store_t *store, const char *path, uint64
     }
     if (rc == 0) {
         rc = s_read_header (self, index, term);
+    }
+    if (rc == 0 && self->is_copy) {
+        rc = s_skip_suffix (self);
     }
     if (rc == 0) {
         rc = s_read_trailer (self);

@@ -22,6 +22,12 @@ if (NOT TARGET dt_etcd_key)
     return ()
 endif ()
 
+# The calls of etcd 3.5 and later, progress of watches, and snapshots. They need no real etcd.
+foreach (name api progress snapshot)
+    add_test (NAME etcd_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
+    set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+endforeach ()
+
 dt_test (test_etcd_key SOURCES test_etcd_key.c LINK dt_etcd_key)
 dt_test (test_etcd_writes SOURCES test_etcd_writes.c LINK dt_etcd_store)
 dt_test (test_etcd_watch_state SOURCES test_etcd_watch_state.c LINK dt_etcd_live dt_base)

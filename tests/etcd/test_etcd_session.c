@@ -50,8 +50,8 @@ START_TEST (requests_are_answered_in_order_however_they_arrive)
     static const char wanted[] =
         JSON_HEAD "Content-Length: 24\r\n\r\n{\"kvs\":[{\"key\":\"Zm9v\"}]}" JSON_HEAD
                   "Content-Length: 24\r\n\r\n{\"kvs\":[{\"key\":\"YmFy\"}]}" JSON_HEAD
-                  "Content-Length: 45\r\n\r\n"
-                  "{\"etcdserver\":\"3.4.31\",\"etcdcluster\":\"3.4.0\"}";
+                  "Content-Length: 62\r\n\r\n"
+                  "{\"etcdserver\":\"3.6.5\",\"etcdcluster\":\"3.6.0\",\"storage\":\"3.6.0\"}";
     static const size_t pieces[] = {1, 2, 7, 50, 10000};
     s_expect (text, wanted, pieces[_i]);
 }

@@ -222,6 +222,52 @@ START_TEST (progress_is_told_to_those_who_heard_nothing)
 }
 END_TEST
 
+START_TEST (requested_progress_is_not_from_before_the_start)
+{
+    (void) s_create (1, 0, 100);
+    etcd_watch_state_progress (&world.state, 98);
+    ck_assert_uint_eq (world.count, 1);
+    etcd_watch_state_progress (&world.state, 99);
+    ck_assert_uint_eq (world.count, 2);
+    ck_assert_int_eq (s_last ()->id, ETCD_WATCH_NONE);
+    ck_assert_int_eq (s_last ()->revision, 99);
+}
+END_TEST
+
+START_TEST (progress_does_not_go_back_behind_an_event)
+{
+    etcd_watch_t *watch = s_create (1, 0, 0);
+    watch->notify = watch->quiet = true;
+    s_happen (watch, 7, 1, 1);
+    etcd_watch_state_progress (&world.state, 5);
+    ck_assert_int_eq (s_last ()->id, ETCD_WATCH_NONE);
+    ck_assert_int_eq (s_last ()->revision, 7);
+    etcd_watch_state_notify (&world.state, watch, 6);
+    etcd_watch_state_notify (&world.state, watch, 6);
+    ck_assert_uint_eq (world.count, 3);
+}
+END_TEST
+
+START_TEST (watches_that_are_not_equally_far_get_their_own_progress)
+{
+    etcd_watch_t *ahead = s_create (1, 1, 0);
+    etcd_watch_t *behind = s_create (1, 2, 0);
+    s_happen (ahead, 7, 1, 1);
+    etcd_watch_state_passed (behind, 5);
+    etcd_watch_state_progress (&world.state, 5);
+    ck_assert_uint_eq (world.count, 5);
+    ck_assert_int_eq (world.answers[3].id, 1);
+    ck_assert_int_eq (world.answers[3].revision, 7);
+    ck_assert_int_eq (world.answers[4].id, 2);
+    ck_assert_int_eq (world.answers[4].revision, 5);
+    etcd_watch_state_passed (behind, 9);
+    etcd_watch_state_progress (&world.state, 6);
+    ck_assert_uint_eq (world.count, 6);
+    ck_assert_int_eq (s_last ()->id, ETCD_WATCH_NONE);
+    ck_assert_int_eq (s_last ()->revision, 7);
+}
+END_TEST
+
 START_TEST (a_lost_history_ends_the_watch_with_the_oldest_revision)
 {
     etcd_watch_state_cancel (&world.state, s_create (90, 0, 3), 90, 50, NULL);
@@ -277,6 +323,9 @@ int main (void)
     tcase_add_test (tests, fragments_are_as_large_as_allowed_and_marked);
     tcase_add_test (tests, progress_is_not_told_of_a_revision_that_is_still_to_come);
     tcase_add_test (tests, progress_is_told_to_those_who_heard_nothing);
+    tcase_add_test (tests, requested_progress_is_not_from_before_the_start);
+    tcase_add_test (tests, progress_does_not_go_back_behind_an_event);
+    tcase_add_test (tests, watches_that_are_not_equally_far_get_their_own_progress);
     tcase_add_test (tests, a_lost_history_ends_the_watch_with_the_oldest_revision);
     tcase_add_loop_test (tests, every_revision_comes_once_whatever_the_sources_repeat, 0, 100);
     suite_add_tcase (suite, tests);

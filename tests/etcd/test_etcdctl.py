@@ -249,11 +249,8 @@ def test_maintenance_is_done_or_refused_in_words(workspace: Workspace) -> None:
     check_equal(server.lines("alarm", "disarm"), [])
     check("Finished defragmenting" in server.ctl("defrag").text, "defrag")
     saved = os.path.join(workspace.path, "saved")
-    if peer_is_etcd():
-        server.ctl("snapshot", "save", saved)
-        return
-    ran = server.ctl("snapshot", "save", saved, code=None)
-    check(ran.code != 0 and "dtctl snapshot save" in ran.err, f"it names what does it: {ran.err}")
+    server.ctl("snapshot", "save", saved)
+    check_equal(os.path.getsize(saved) % 512, 32, "the file ends with a checksum")
 
 
 def test_without_logins_there_are_no_users(workspace: Workspace) -> None:

@@ -1,6 +1,7 @@
 # KV, Cluster, Maintenance and Auth.
 dt_library (dt_etcd_kv SOURCES etcd_auth.c etcd_cluster.c etcd_hash.c etcd_kv.c etcd_maintenance.c etcd_txn.c
-    LINK dt_etcd_store dt_admin)
+                               etcd_download.c etcd_range_stream.c etcd_snapshot.c
+    LINK dt_etcd_store dt_admin dt_backup)
 
 # Watch, Lease, Lock and Election.
 dt_library (dt_etcd_live

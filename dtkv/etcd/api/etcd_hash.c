@@ -43,6 +43,7 @@ static void s_on_status (void *user, const dt_result_t *result)
     etcd_store_header (self->store, &header, self->present);
     answer.header = &header;
     answer.hash = (uint32_t) (self->hash ^ self->hash >> 32);
+    answer.hash_revision = (int64_t) self->revision;
     answer.compact_revision = (int64_t) etcd_store_status_number (result, "history_from");
     etcd_call_reply (self->unary.call, &answer.base);
     free (self);

@@ -3,6 +3,7 @@
 #include "dtkv/etcd/api/etcd_kv.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_past.h"
+#include "dtkv/etcd/api/etcd_download.h"
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/store/etcd_key.h"
@@ -101,8 +102,9 @@ static void s_get (s_range_t *self, const ProtobufCBinaryData *key)
 static void s_range (etcd_call_t *call, const ProtobufCMessage *message)
 {
     const Etcdserverpb__RangeRequest *request = (const Etcdserverpb__RangeRequest *) message;
-    if (request->key.len == 0) {
-        etcd_error_end (call, ETCD_ERROR_EMPTY_KEY);
+    etcd_error_t error;
+    if (!etcd_range_check (request, &error)) {
+        etcd_error_end (call, error);
         return;
     }
     etcd_store_t *store = etcd_store_of (call);
@@ -280,6 +282,15 @@ const etcd_method_t etcd_kv_methods[] = {
         .answer = &etcdserverpb__range_response__descriptor,
         .on_message = s_range,
         .on_gone = etcd_unary_gone,
+    },
+    {
+        .path = "/etcdserverpb.KV/RangeStream", // etcd has no JSON form of it either.
+        .request = &etcdserverpb__range_request__descriptor,
+        .answer = &etcdserverpb__range_stream_response__descriptor,
+        .streams = true,
+        .on_message = etcd_range_stream,
+        .on_gone = etcd_download_gone,
+        .on_room = etcd_download_room,
     },
     {
         .path = "/etcdserverpb.KV/Put",

@@ -5,6 +5,9 @@
 
 #include "dtkv/etcd/rpc/etcd_call.h"
 
+// RangeStream (etcd_range_stream.c). Its on_gone and on_room are those of etcd_download.h.
+void etcd_range_stream (etcd_call_t *call, const ProtobufCMessage *message);
+
 // Txn (etcd_txn.c).
 void etcd_txn (etcd_call_t *call, const ProtobufCMessage *message);
 

@@ -1,8 +1,10 @@
 // Maintenance: what the gateway's own node says of itself, and who leads.
 
 #include "dtkv/admin/admin_node.h"
+#include "dtkv/etcd/api/etcd_download.h"
 #include "dtkv/etcd/api/etcd_hash.h"
 #include "dtkv/etcd/api/etcd_methods.h"
+#include "dtkv/etcd/api/etcd_snapshot.h"
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_version.h"
@@ -54,11 +56,14 @@ static void s_on_status (void *user, const dt_result_t *result)
     etcd_call_t *call = s_read (self, result, &node);
     if (call) {
         Etcdserverpb__StatusResponse answer = ETCDSERVERPB__STATUS_RESPONSE__INIT;
+        Etcdserverpb__DowngradeInfo downgrade = ETCDSERVERPB__DOWNGRADE_INFO__INIT;
         Etcdserverpb__ResponseHeader header;
         char *errors[2];
         etcd_store_header (self->store, &header, s_revision (&node, result));
         answer.header = &header;
-        answer.version = ETCD_VERSION;
+        answer.version = (char *) etcd_call_version (call)->server;
+        answer.storageversion = (char *) etcd_call_version (call)->cluster;
+        answer.downgradeinfo = &downgrade;
         // As etcd's file, with the past, in whole pages and never of none: people divide by it.
         answer.dbsizeinuse = (int64_t) (etcd_store_status_number (result, "bytes") +
                                         etcd_store_status_number (result, "history_bytes"));
@@ -175,12 +180,35 @@ static void s_defragment (etcd_call_t *call, const ProtobufCMessage *message)
     }
 }
 
-static void s_snapshot (etcd_call_t *call, const ProtobufCMessage *message)
+// A downgrade prepares etcd's files for an older program. There are no such files, so none is ever
+// in progress, and one that etcd would start is refused.
+static void s_downgrade (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    (void) message;
-    etcd_call_end (call, ETCD_UNIMPLEMENTED,
-                   "etcdserver: snapshots in etcd's format are not supported; "
-                   "use `dtctl snapshot save`");
+    const Etcdserverpb__DowngradeRequest *request =
+        (const Etcdserverpb__DowngradeRequest *) message;
+    const etcd_version_t *version = etcd_call_version (call);
+    etcd_store_t *store = etcd_store_of (call);
+    unsigned major, minor;
+    if (!store) {
+        return;
+    }
+    if (request->action == ETCDSERVERPB__DOWNGRADE_REQUEST__DOWNGRADE_ACTION__CANCEL) {
+        Etcdserverpb__DowngradeResponse answer = ETCDSERVERPB__DOWNGRADE_RESPONSE__INIT;
+        Etcdserverpb__ResponseHeader header;
+        etcd_store_header (store, &header, 0);
+        answer.header = &header;
+        answer.version = (char *) version->cluster;
+        etcd_call_reply (call, &answer.base);
+    } else if (!etcd_version_parse_target (request->version, &major, &minor)) {
+        etcd_call_end (call, ETCD_INVALID_ARGUMENT,
+                       "etcdserver: wrong downgrade target version format");
+    } else if (major != 3 || minor + 1 != version->minor) {
+        etcd_call_end (call, ETCD_INVALID_ARGUMENT, "etcdserver: invalid downgrade target version");
+    } else {
+        etcd_call_end (call, ETCD_FAILED_PRECONDITION,
+                       "etcdserver: there is no etcd storage to downgrade; to report another "
+                       "version, start the gateway with --etcd-version");
+    }
 }
 
 // --- MoveLeader ----------------------------------------------------------------------------------
@@ -238,16 +266,17 @@ const etcd_method_t etcd_maintenance_methods[] = {
     S_METHOD ("Status", "/v3/maintenance/status", status_, s_status),
     S_METHOD ("Defragment", "/v3/maintenance/defragment", defragment_, s_defragment),
     S_METHOD ("Hash", "/v3/maintenance/hash", hash_, s_hash),
-    // etcd gives both the same path in JSON, and answers Hash there.
-    S_METHOD ("HashKV", NULL, hash_kv, etcd_hash_kv),
+    S_METHOD ("Downgrade", "/v3/maintenance/downgrade", downgrade_, s_downgrade),
+    S_METHOD ("HashKV", "/v3/maintenance/hashkv", hash_kv, etcd_hash_kv),
     {
         .path = "/etcdserverpb.Maintenance/Snapshot",
         .json_path = "/v3/maintenance/snapshot",
         .request = &etcdserverpb__snapshot_request__descriptor,
         .answer = &etcdserverpb__snapshot_response__descriptor,
         .streams = true,
-        .on_message = s_snapshot,
-        .on_gone = etcd_unary_gone,
+        .on_message = etcd_snapshot,
+        .on_gone = etcd_download_gone,
+        .on_room = etcd_download_room,
     },
     S_METHOD ("MoveLeader", "/v3/maintenance/transfer-leadership", move_leader_, s_move_leader),
     {0},

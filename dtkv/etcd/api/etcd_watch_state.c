@@ -123,6 +123,7 @@ etcd_watch_t *etcd_watch_state_create (etcd_watch_state_t *self, int64_t revisio
     watch->id = s_choose_id (self, request->watch_id);
     watch->next = request->start_revision > 0 ? request->start_revision : revision + 1;
     watch->awaited = watch->next > revision + 1 ? watch->next : 0;
+    watch->told = watch->next - 1;
     watch->fragment = request->fragment;
     watch->notify = request->progress_notify;
     s_insert (self, watch);
@@ -157,6 +158,7 @@ void etcd_watch_state_events (etcd_watch_state_t *self, etcd_watch_t *watch, int
         return;
     }
     watch->next = revision + 1;
+    watch->told = revision;
     watch->quiet = false;
     while (count) {
         Etcdserverpb__WatchResponse answer = ETCDSERVERPB__WATCH_RESPONSE__INIT;
@@ -178,23 +180,62 @@ void etcd_watch_state_passed (etcd_watch_t *watch, int64_t revision)
     watch->next = revision >= watch->next ? revision + 1 : watch->next;
 }
 
+static void s_say_progress (etcd_watch_state_t *self, int64_t id, int64_t revision)
+{
+    Etcdserverpb__WatchResponse answer = ETCDSERVERPB__WATCH_RESPONSE__INIT;
+    answer.watch_id = id;
+    self->answer (self->context, revision, &answer);
+}
+
 void etcd_watch_state_notify (etcd_watch_state_t *self, etcd_watch_t *watch, int64_t revision)
 {
     bool quiet = watch->quiet;
     watch->quiet = true;
     // Until the store is where a watch begins, its feed stands at a revision that is still to come.
-    if (watch->notify && quiet && revision >= watch->awaited) {
-        Etcdserverpb__WatchResponse answer = ETCDSERVERPB__WATCH_RESPONSE__INIT;
-        answer.watch_id = watch->id;
-        self->answer (self->context, revision, &answer);
+    if (watch->notify && quiet && revision >= watch->awaited && revision >= watch->told) {
+        watch->told = revision;
+        s_say_progress (self, watch->id, revision);
     }
+}
+
+// Whether it is not known that the store has reached the revision before the watch's first.
+static bool s_is_in_future (const etcd_watch_t *watch, int64_t revision)
+{
+    return watch->told < watch->awaited && revision < watch->told;
+}
+
+// The lowest revision from `revision` on that is right for every watch, or 0.
+static int64_t s_common_progress (const etcd_watch_state_t *self, int64_t revision)
+{
+    int64_t lowest = revision;
+    int64_t highest = INT64_MAX;
+    for (size_t i = 0; i < self->count; i++) {
+        const etcd_watch_t *watch = self->items[i];
+        if (s_is_in_future (watch, revision)) {
+            return 0;
+        }
+        const int64_t sent = watch->next - 1 > revision ? watch->next - 1 : revision;
+        lowest = watch->told > lowest ? watch->told : lowest;
+        highest = sent < highest ? sent : highest;
+    }
+    return lowest <= highest ? lowest : 0;
 }
 
 void etcd_watch_state_progress (etcd_watch_state_t *self, int64_t revision)
 {
-    Etcdserverpb__WatchResponse answer = ETCDSERVERPB__WATCH_RESPONSE__INIT;
-    answer.watch_id = ETCD_WATCH_NONE;
-    self->answer (self->context, revision, &answer);
+    const int64_t common = s_common_progress (self, revision);
+    for (size_t i = 0; i < self->count; i++) {
+        etcd_watch_t *watch = self->items[i];
+        if (common) {
+            watch->told = common;
+        } else if (!s_is_in_future (watch, revision)) {
+            watch->told = revision > watch->told ? revision : watch->told;
+            s_say_progress (self, watch->id, watch->told);
+        }
+    }
+    if (common) {
+        s_say_progress (self, ETCD_WATCH_NONE, common);
+    }
 }
 
 // --- the end -------------------------------------------------------------------------------------

@@ -24,6 +24,7 @@ typedef struct {
     int64_t id;      // on its stream
     int64_t next;    // changes of this revision and later are to come
     int64_t awaited; // its first revision, if that lay in the future; else 0
+    int64_t told;    // The client may resume after this revision, so no progress is below it.
     bool fragment;   // answers that would be too large are divided
     bool notify;     // says how far it is while nothing happens
     bool quiet;      // nothing was sent since it was last looked at for that
@@ -67,7 +68,10 @@ void etcd_watch_state_passed (etcd_watch_t *watch, int64_t revision);
 // nothing since the last time.
 void etcd_watch_state_notify (etcd_watch_state_t *self, etcd_watch_t *watch, int64_t revision);
 
-// Everything up to `revision` was sent to every watch.
+// Answer a progress request: everything up to `revision` was sent to every watch. Clients resume
+// after the revision of such an answer, so no watch gets one from before its start or its last
+// event. If no single revision is right for all watches, each watch gets an answer of its own. A
+// watch that starts in the future gets none.
 void etcd_watch_state_progress (etcd_watch_state_t *self, int64_t revision);
 
 // End a watch and free it. `compacted`: what it needs is gone, and this is the oldest revision from which

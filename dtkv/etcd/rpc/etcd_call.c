@@ -364,16 +364,28 @@ void etcd_call_end (etcd_call_t *self, etcd_code_t code, const char *text)
     s_end (self, code, text);
 }
 
-void etcd_call_reply (etcd_call_t *self, const ProtobufCMessage *answer)
+bool etcd_call_offer (etcd_call_t *self, const ProtobufCMessage *answer)
 {
     // Thousands of calls may have been let in before the first of their answers came. This one may have
     // written something, which only that error leaves open; clients repeat a read after it.
     if (s_is_full (self->link) && protobuf_c_message_get_packed_size (answer) > SMALL_BYTES) {
         etcd_error_end (self, ETCD_ERROR_TIMEOUT);
-        return;
+        return false;
     }
     etcd_call_answer (self, answer);
-    etcd_call_end (self, ETCD_OK, NULL);
+    return true;
+}
+
+void etcd_call_reply (etcd_call_t *self, const ProtobufCMessage *answer)
+{
+    if (etcd_call_offer (self, answer)) {
+        etcd_call_end (self, ETCD_OK, NULL);
+    }
+}
+
+const etcd_version_t *etcd_call_version (const etcd_call_t *self)
+{
+    return &self->link->service->version;
 }
 
 size_t etcd_call_waiting (const etcd_call_t *self)

@@ -21,6 +21,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "dtkv/etcd/rpc/etcd_version.h"
 #include "transport/tcp/tcp_loop.h"
 
 typedef struct etcd_call etcd_call_t;
@@ -82,6 +83,9 @@ void etcd_call_answer (etcd_call_t *call, const ProtobufCMessage *answer);
 // The call is over. `text` is for ETCD_OK NULL, else what etcd says: clients compare it.
 void etcd_call_end (etcd_call_t *call, etcd_code_t code, const char *text);
 
+// Send an answer unless the connection or the gateway holds too much. False: the call was ended.
+bool etcd_call_offer (etcd_call_t *call, const ProtobufCMessage *answer);
+
 // Answer and end, as most methods do.
 void etcd_call_reply (etcd_call_t *call, const ProtobufCMessage *answer);
 
@@ -100,6 +104,9 @@ size_t *etcd_call_backlogs_bytes (const etcd_call_t *call);
 // What the method keeps for this call; NULL at first.
 void *etcd_call_context (const etcd_call_t *call);
 void etcd_call_set_context (etcd_call_t *call, void *context);
+
+// The version of etcd that the gateway reports.
+const etcd_version_t *etcd_call_version (const etcd_call_t *call);
 
 // Tokens of etcd's users begin with this. Those of the cluster's principals have no dot.
 #define ETCD_USER_TOKEN_PREFIX "user."

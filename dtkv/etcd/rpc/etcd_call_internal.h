@@ -38,6 +38,7 @@ typedef struct {
     tcp_loop_t *loop;
     etcd_store_t *store;
     const etcd_router_t *router;
+    etcd_version_t version;
     etcd_arena_t arena;    // of the message that a method looks at
     dt_buffer_t wire;      // of a message that came as JSON
     size_t held_bytes;     // of all connections, see ETCD_GATEWAY_BYTES_MAX

@@ -6,7 +6,7 @@
 #include "dtkv/client/dt_client.h"
 #include "dtkv/etcd/rpc/etcd_call.h"
 
-// X (name, code, text): those of etcd 3.4 that can happen here, then our own for what etcd does not have.
+// X (name, code, text): those of etcd that can happen here, then our own for what etcd does not have.
 #define ETCD_ERROR_TABLE(X)                                                                        \
     X (EMPTY_KEY, INVALID_ARGUMENT, "etcdserver: key is not provided")                             \
     X (KEY_NOT_FOUND, INVALID_ARGUMENT, "etcdserver: key not found")                               \
@@ -14,6 +14,7 @@
     X (LEASE_PROVIDED, INVALID_ARGUMENT, "etcdserver: lease is provided")                          \
     X (TOO_MANY_OPERATIONS, INVALID_ARGUMENT, "etcdserver: too many operations in txn request")    \
     X (DUPLICATE_KEY, INVALID_ARGUMENT, "etcdserver: duplicate key given in txn request")          \
+    X (INVALID_SORT_OPTION, INVALID_ARGUMENT, "etcdserver: invalid sort option")                   \
     X (COMPACTED, OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted")          \
     X (FUTURE_REVISION, OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision")  \
     X (NO_SPACE, RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded")                  \

@@ -222,9 +222,11 @@ static bool s_is (etcd_http_text_t text, const char *wanted)
 static bool s_show_page (etcd_call_t *call, etcd_http_text_t path)
 {
     if (s_is (path, "/version")) {
-        s_show (call, 200, &s_version,
-                "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_VERSION_CLUSTER
-                "\"}");
+        const etcd_version_t *version = etcd_call_version (call);
+        dt_buffer_printf (&call->out,
+                          "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%s\",\"storage\":\"%s\"}",
+                          version->server, version->cluster, version->cluster);
+        s_show (call, 200, &s_version, "");
     } else if (s_is (path, "/metrics")) {
         etcd_metrics_write (&call->out, call->link->service);
         s_show (call, 200, &s_metrics, "");

@@ -170,7 +170,8 @@ static void s_on_page (void *user, const dt_result_t *result)
     dt_buffer_append (&self->pages, &result, sizeof result);
     etcd_store_keep (result);
     self->bytes += result->body.bytes;
-    if (etcd_range_take (self, result)) {
+    self->is_complete = etcd_range_take (self, result);
+    if (self->is_complete || self->by_page) {
         self->done (self->user, true, 0);
     } else if (self->bytes > S_BYTES_MAX) {
         self->done (self->user, false, ETCD_ERROR_REQUEST_TOO_LARGE);
@@ -186,6 +187,15 @@ void etcd_range_fetch (etcd_range_t *self, etcd_range_done_t *done, void *user)
     self->done = done;
     self->user = user;
     s_ask (self);
+}
+
+void etcd_range_drop_rows (etcd_range_t *self)
+{
+    Etcdserverpb__RangeRequest request = self->rows.request;
+    request.limit -= request.limit > 0 ? (int64_t) self->rows.count : 0;
+    etcd_rows_deinit (&self->rows);
+    etcd_rows_init (&self->rows, &request);
+    s_drop_pages (self);
 }
 
 void etcd_range_answer (etcd_range_t *self, Etcdserverpb__RangeResponse *answer)

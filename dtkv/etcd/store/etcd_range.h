@@ -37,6 +37,8 @@ typedef struct {
     uint32_t attempts; // to read all pages of one moment
     const etcd_writes_t *writes; // of its transaction; NULL: it is in none
     size_t earlier;              // of these, that came before it
+    bool by_page;                // Each fetch ends after one page, and never begins again.
+    bool is_complete;            // The last page that is needed was fetched.
     etcd_range_done_t *done;
     void *user;
 } etcd_range_t;
@@ -54,6 +56,9 @@ bool etcd_range_take (etcd_range_t *self, const dt_result_t *page);
 
 // Fetch the pages that are missing.
 void etcd_range_fetch (etcd_range_t *self, etcd_range_done_t *done, void *user);
+
+// With by_page: free the rows that were fetched. They still count towards the request's limit.
+void etcd_range_drop_rows (etcd_range_t *self);
 
 // Fill an answer but for its header. It points into the range.
 void etcd_range_answer (etcd_range_t *self, Etcdserverpb__RangeResponse *answer);

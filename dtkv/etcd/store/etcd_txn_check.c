@@ -32,6 +32,18 @@ static bool s_refuse (etcd_error_t *error, etcd_error_t why)
 
 // --- sizes and keys --------------------------------------------------------------------------------
 
+bool etcd_range_check (const Etcdserverpb__RangeRequest *request, etcd_error_t *error)
+{
+    if (request->key.len == 0) {
+        return s_refuse (error, ETCD_ERROR_EMPTY_KEY);
+    }
+    if ((unsigned) request->sort_order > ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__DESCEND ||
+        (unsigned) request->sort_target > ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VALUE) {
+        return s_refuse (error, ETCD_ERROR_INVALID_SORT_OPTION);
+    }
+    return true;
+}
+
 bool etcd_put_check (const Etcdserverpb__PutRequest *request, etcd_error_t *error)
 {
     if (request->key.len == 0) {
@@ -61,7 +73,7 @@ static bool s_check_operation (const Etcdserverpb__RequestOp *operation, size_t 
 {
     switch (operation->request_case) {
     case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE:
-        return operation->request_range->key.len > 0 || s_refuse (error, ETCD_ERROR_EMPTY_KEY);
+        return etcd_range_check (operation->request_range, error);
     case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT:
         return etcd_put_check (operation->request_put, error);
     case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE:

@@ -17,6 +17,7 @@ enum {
 
 // False: *error says what is wrong. The same for the requests that a transaction is made of.
 bool etcd_txn_check (const Etcdserverpb__TxnRequest *request, etcd_error_t *error);
+bool etcd_range_check (const Etcdserverpb__RangeRequest *request, etcd_error_t *error);
 bool etcd_put_check (const Etcdserverpb__PutRequest *request, etcd_error_t *error);
 
 #endif // ETCD_TXN_CHECK_H
