@@ -6,7 +6,7 @@ import os
 import select
 import subprocess
 
-from etcd_lib import Etcd, line_of, lines_of, peer_is_etcd, serve
+from etcd_lib import Etcd, line_of, lines_of, serve
 import lib
 from lib import Workspace, check, check_equal, until
 

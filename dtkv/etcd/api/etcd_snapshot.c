@@ -127,12 +127,17 @@ static bool s_lacks_keys (const backup_group_t *group, dt_bytes_t root)
     return false;
 }
 
+static void s_fail_as_damaged (s_snapshot_t *self)
+{
+    s_fail (self, ETCD_DATA_LOSS, "the node's file is damaged: ", backup_scan_why (self->scan));
+}
+
 static void s_finish (s_snapshot_t *self)
 {
     static const uint8_t zeros[SNAPSHOT_SUFFIX_ALIGN];
     backup_group_t group;
     if (backup_scan_finish (self->scan, &group) != 0) {
-        s_fail (self, ETCD_DATA_LOSS, "the node's file is damaged: ", backup_scan_why (self->scan));
+        s_fail_as_damaged (self);
         return;
     }
     const bool lacks_keys =
@@ -168,7 +173,7 @@ static void s_on_piece (s_snapshot_t *self, const dt_result_t *result)
         s_fail (self, ETCD_UNAVAILABLE, "the node replaced the snapshot during the download",
                 "; try again");
     } else if (backup_scan_feed (self->scan, piece.data, piece.bytes) != 0) {
-        s_finish (self); // It reports the damage.
+        s_fail_as_damaged (self);
     } else if (backup_scan_names_files (self->scan)) {
         s_fail (self, ETCD_FAILED_PRECONDITION,
                 "the first group has topics, and a snapshot cannot hold their messages",
