@@ -20,7 +20,7 @@
 //    10  usage of quotas in other groups (dtkv/core/tree/dtkv_remote.h), moves of subtrees, patch,
 //        put_temp and mkdir_temp with the flag TAKE_OVER,
 //        shares of the replies that sessions keep, removals of any size, limits for one principal,
-//        the setting transaction-work-max, kept versions, and topics
+//        the setting transaction-work-max, kept versions, tracked paths, and topics
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
 
@@ -46,6 +46,7 @@ enum {
     DT_LEVEL_VERSIONS = 10,
     DT_LEVEL_TRANSACTION_WORK = 10,
     DT_LEVEL_TOPICS = 10,
+    DT_LEVEL_TRACKS = 10,
     DT_LEVEL = 10, // of this version
 };
 

@@ -228,6 +228,8 @@
        "a named producer can publish under an old sequence number")                                \
     X (FEED_KEEPS_ABORTED, "feed-keeps-aborted",                                                   \
        "a change feed gets the changes of a transaction that has failed")                          \
+    X (TRACK_KEEPS_ABORTED, "track-keeps-aborted",                                                 \
+       "a transaction that has failed counts as a change of a tracked path")                       \
     X (VERSION_NOT_IN_SNAPSHOT, "version-not-in-snapshot",                                         \
        "a snapshot loses the versions that are trimmed after its start")                           \
     X (VERSION_LOSS_UNNOTICED, "version-loss-unnoticed",                                           \

@@ -12,6 +12,7 @@
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_migration.h"
 #include "dtkv/core/tree/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_tracks.h"
 #include "storage/topic/topic_manifest.h"
 
 typedef struct s_parser s_parser_t;
@@ -138,8 +139,11 @@ static int s_on_migration (backup_scan_t *self, s_parser_t *parser)
 {
     dtkv_migration_t migration = {0};
     dt_buffer_t hidden_path = {0};
-    const bool is_valid = dtkv_migration_read (
-        &migration, &hidden_path, (msgpack_slice_t){parser->part.data, parser->part.bytes});
+    dtkv_tracks_t *tracks = NULL;
+    msgpack_slice_t rest = {parser->part.data, parser->part.bytes};
+    const bool is_valid = dtkv_tracks_read (&tracks, &rest, UINT64_MAX) &&
+                          dtkv_migration_read (&migration, &hidden_path, rest);
+    dtkv_tracks_destroy (&tracks);
     self->group.index_offset = migration.index_offset;
     self->group.switch_index = migration.switch_index;
     self->group.is_switching = migration.departure.phase == PROTOCOL_SUBTREE_SWITCHED;
@@ -167,7 +171,7 @@ static int s_on_tree_header (backup_scan_t *self, s_parser_t *parser)
         parser->wanted++;
         return 0;
     }
-    if (header.migration_bytes > DTKV_MIGRATION_BYTES_MAX) {
+    if (header.migration_bytes > DTKV_TRACKS_BYTES_MAX + DTKV_MIGRATION_BYTES_MAX) {
         return s_corrupt (self, s_bad_tree);
     }
     self->group.is_tree = true;

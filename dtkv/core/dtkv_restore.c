@@ -20,6 +20,7 @@
 #include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_tracks.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 
@@ -106,16 +107,17 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     const uint64_t remotes_bytes = self->header.remotes_bytes;
     const uint64_t migration_bytes = self->header.migration_bytes;
     if (remotes_bytes > (self->header.agreed.quotas ? DTKV_REMOTE_BYTES_MAX : 0) ||
-        migration_bytes > DTKV_MIGRATION_BYTES_MAX) {
+        migration_bytes > DTKV_TRACKS_BYTES_MAX + DTKV_MIGRATION_BYTES_MAX) {
         return DT_ERR_CORRUPT;
     }
     if (bytes - (size_t) taken < remotes_bytes + migration_bytes) {
         return 0;
     }
     dtkv_tree_t *tree = &self->store->tree;
+    msgpack_slice_t rest = {data + taken + remotes_bytes, migration_bytes};
     if (!dtkv_remotes_read (&tree->remotes, data + taken, remotes_bytes) ||
-        !dtkv_migration_read (&tree->migration, &tree->hidden.path,
-                              (msgpack_slice_t){data + taken + remotes_bytes, migration_bytes}) ||
+        !dtkv_tracks_read (&tree->tracks, &rest, self->header.applied_index) ||
+        !dtkv_migration_read (&tree->migration, &tree->hidden.path, rest) ||
         tree->migration.index_offset > self->header.applied_index) {
         return DT_ERR_CORRUPT;
     }
@@ -270,7 +272,7 @@ static s_take_t s_take_session (dtkv_restore_t *self, const uint8_t *data, size_
     if (bytes < whole + identity_bytes) {
         return 0;
     }
-    if (record.identified && (self->header.migration_bytes == 0 ||
+    if (record.identified && (!self->store->tree.migration.is_used ||
                               !dtkv_record_read_identity (data + whole, &identity))) {
         return DT_ERR_CORRUPT;
     }

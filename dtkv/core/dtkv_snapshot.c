@@ -28,6 +28,7 @@
 #include "dtkv/core/topic/dtkv_queue_record.h"
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_tracks.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
@@ -45,7 +46,7 @@ struct dtkv_snapshot {
     s_stage_t stage;
     dtkv_header_t header;   // of the state shown
     uint64_t digest;        // of the state shown
-    dt_buffer_t remotes;    // its remote records and its migration, encoded
+    dt_buffer_t remotes;    // its remote records, tracked paths and migration, encoded
     dt_buffer_t passed;     // path of the last node the stream has passed
     dt_buffer_t passed_key; // its sort key
     dtkv_order_t overlay;   // owned nodes under their sort keys
@@ -151,6 +152,7 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .sessions = dt_planted (DT_PLANTED_SNAPSHOT_WITHOUT_SESSIONS) ? 0 : store->sessions.count,
     };
     dt_buffer_append (&self->remotes, store->tree.remotes.encoded.data, self->header.remotes_bytes);
+    dtkv_tracks_write (store->tree.tracks, &self->remotes);
     dtkv_migration_write (&store->tree, &self->remotes);
     self->header.migration_bytes = self->remotes.bytes - self->header.remotes_bytes;
     self->digest = dtkv_store_digest (store);

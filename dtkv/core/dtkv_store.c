@@ -21,6 +21,7 @@
 #include "dtkv/core/topic/dtkv_job_copy.h"
 #include "dtkv/core/topic/dtkv_queues.h"
 #include "dtkv/core/tree/dtkv_past.h"
+#include "dtkv/core/tree/dtkv_tracks.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -563,6 +564,9 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
             self->history.floor = self->applied_index;
         }
         dtkv_pasts_forget (self->pasts, dtkv_history_oldest (&self->history));
+    }
+    if (__builtin_expect (self->tree.tracks != NULL, 0)) {
+        dtkv_tracks_settle (&self->tree, self->applied_index, dtkv_history_oldest (&self->history));
     }
     return entry->operation == PROTOCOL_TRANSACTION
                ? dtkv_store_expect_page (self, body, outcome->code)

@@ -26,6 +26,7 @@
 #include "dtkv/core/tree/dtkv_switches.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "raft/machine/dt_machine.h"
+#include "transport/protocol/protocol_changed.h"
 
 typedef struct dtkv_store dtkv_store_t;
 
@@ -145,6 +146,9 @@ uint64_t dtkv_store_applied_index (const dtkv_store_t *self);
 
 // That entry's position in the log.
 uint64_t dtkv_store_log_index (const dtkv_store_t *self);
+
+// What a reply says about the tracked path with this id (dtkv_tracks.h).
+protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t tracked_id);
 
 // The client id with which the next entries were sent, as dtkv_identity_t has it; 0 if this node did
 // not receive them from a client. It changes no result.

@@ -3,6 +3,7 @@
 #include "base/dt_hash.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/tree/dtkv_digest.h"
+#include "dtkv/core/tree/dtkv_tracks.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 
 // Each part adds 0 while it is not in use, so the digest is then the one that older programs compute.
@@ -23,7 +24,8 @@ static uint64_t s_agreed (const dtkv_store_t *self)
 
 static uint64_t s_past (const dtkv_store_t *self)
 {
-    return dt_hash_mix (self->tree.forgotten) + dtkv_versions_digest (self->tree.versions);
+    return dt_hash_mix (self->tree.forgotten) + dtkv_versions_digest (self->tree.versions) +
+           dtkv_tracks_digest (self->tree.tracks);
 }
 
 static uint64_t s_remotes (const dtkv_store_t *self)

@@ -1,9 +1,11 @@
 #include "dtkv/core/dtkv_store_read.h"
 
+#include "base/dt_level.h"
 #include "dtkv/core/dtkv_long_read.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/ops/dtkv_route.h"
+#include "dtkv/core/tree/dtkv_tracks.h"
 
 enum { LONG_PAGE_BYTES = 64 * 1024 };
 
@@ -48,6 +50,32 @@ static bool s_look_back (const dtkv_store_t *self, uint16_t operation, dtkv_requ
         operation == PROTOCOL_GET_AT || (operation == PROTOCOL_RANGE_LIST && request->number != 0);
     return !is_past ||
            dtkv_switches_look_back (switches, path->data, path->bytes, false, &request->number);
+}
+
+// A tracked subtree can be read at an index that the history has lost, if it did not change between
+// that index and one that can be read. Returns the operation that does so.
+static uint16_t s_skip_quiet_past (const dtkv_store_t *self, uint16_t operation,
+                                   dtkv_request_t *request)
+{
+    if ((operation != PROTOCOL_GET_AT && operation != PROTOCOL_RANGE_LIST) || request->number == 0) {
+        return operation;
+    }
+    const uint64_t until = dtkv_tracks_same_until (self->tree.tracks, &request->path, request->number);
+    if (until == request->number) {
+        return operation;
+    }
+    const bool is_present = until == self->applied_index;
+    request->number = is_present ? 0 : until;
+    return is_present && operation == PROTOCOL_GET_AT ? PROTOCOL_GET : operation;
+}
+
+// Below the level nothing is told, so that no client raises the level just by sending `track`.
+protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t tracked_id)
+{
+    _Static_assert(DT_LEVEL_TRACKS == DT_LEVEL_LARGE_REMOVALS, "one flag stands for both");
+    protocol_changed_t changed = dtkv_tracks_find (self->tree.tracks, tracked_id);
+    changed.is_told = self->agreed.large_removals || changed.index > 0;
+    return changed;
 }
 
 int dtkv_store_read (const dtkv_store_t *self, uint16_t operation, const void *body, size_t bytes,
@@ -95,6 +123,9 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         !s_look_back (self, operation, &request)) {
         msgpack_write_nil (reply);
         return DTKV_COMPACTED;
+    }
+    if (__builtin_expect (self->tree.tracks != NULL, 0)) {
+        operation = s_skip_quiet_past (self, operation, &request);
     }
     const dtkv_view_t view = {
         .tree = &self->tree,

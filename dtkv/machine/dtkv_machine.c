@@ -428,6 +428,12 @@ uint64_t dtkv_machine_index_offset (const dt_machine_t *self)
                                : 0;
 }
 
+protocol_changed_t dtkv_machine_changed (const dt_machine_t *self, uint64_t tracked_id)
+{
+    return self->ops == &s_ops ? dtkv_store_changed (s_of_const (self)->store, tracked_id)
+                               : (protocol_changed_t){0};
+}
+
 uint32_t dtkv_machine_orphans (dt_machine_t *self, uint64_t *session_ids, uint32_t count_max)
 {
     if (self->ops != &s_ops) {

@@ -10,6 +10,7 @@
 #include "raft/machine/dt_machine.h"
 #include "raft/machine/raft_machine_talk.h"
 #include "transport/protocol/protocol_hello.h"
+#include "transport/protocol/protocol_changed.h"
 
 // Create a machine around an empty store.
 dt_machine_t *dtkv_machine_new (const dtkv_store_options_t *options);
@@ -56,6 +57,9 @@ void dtkv_machine_limits (const dtkv_limits_t *limits, protocol_limits_t *told);
 void dtkv_machine_tell_sender (dt_machine_t *self, uint64_t client_id);
 void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level);
 uint64_t dtkv_machine_index_offset (const dt_machine_t *self);
+
+// What replies say about a tracked path. All 0 for a machine of another kind.
+protocol_changed_t dtkv_machine_changed (const dt_machine_t *self, uint64_t tracked_id);
 raft_feed_t *dtkv_machine_feed (dt_machine_t *self);
 struct raft_topic_outbox *dtkv_machine_outbox (dt_machine_t *self);
 

@@ -246,6 +246,7 @@ const raft_machine_talk_t node_machine_talk = {
     .restores_aside = dtkv_machine_is,
     .tell_level = dtkv_machine_tell_level,
     .index_offset = dtkv_machine_index_offset,
+    .changed = dtkv_machine_changed,
     .feed = dtkv_machine_feed,
     .outbox = dtkv_machine_outbox,
     .may_want_copies = dtkv_machine_wants_copies,

@@ -53,6 +53,9 @@ static void s_reply (raft_machine_host_t *self, const net_requests_t *requests, 
         answer.has_digest = true;
         answer.digest = self->machine->ops->digest (self->machine);
     }
+    if (__builtin_expect (request->tracked_id != 0, 0) && self->talk.changed) {
+        answer.changed = self->talk.changed (self->machine, request->tracked_id);
+    }
     if (request->want_stages && self->passed) {
         answer.passed = self->passed;
         answer.now_ns = self->env->now_ns (self->env);

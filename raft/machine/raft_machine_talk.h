@@ -49,6 +49,8 @@ typedef struct {
     void (*tell_level) (dt_machine_t *machine, uint32_t level);
     // What the machine adds to positions in the log when it gives indexes to clients. It only grows.
     uint64_t (*index_offset) (const dt_machine_t *machine);
+    // What the reply to a request with this net_request_t.tracked_id says about the present state.
+    protocol_changed_t (*changed) (const dt_machine_t *machine, uint64_t tracked_id);
     // The feed by which the watch actor serves the machine's streams. If there is none, the machine's
     // own actor serves them, through the stream_* functions.
     raft_feed_t *(*feed) (dt_machine_t *machine);

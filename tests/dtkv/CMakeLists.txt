@@ -86,6 +86,12 @@ add_test (NAME dtkv_planted_access-of-the-past COMMAND test_dtkv_watch_planted)
 set_tests_properties (dtkv_planted_access-of-the-past PROPERTIES ENVIRONMENT DT_PLANTED=access-of-the-past)
 dt_schedule ("^dtkv_planted_" LABEL extended)
 dt_test (test_dtkv_permit SOURCES test_dtkv_permit.c LINK dt_kv_model)
+dt_test (test_dtkv_tracks
+    SOURCES test_dtkv_tracks.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/tree/dtkv_tracks.c
+    LINK dt_kv_model)
+target_compile_definitions (test_dtkv_tracks PRIVATE DT_PLANTED_BUGS)
+add_test (NAME dtkv_planted_track-keeps-aborted COMMAND test_dtkv_tracks)
+set_tests_properties (dtkv_planted_track-keeps-aborted PROPERTIES ENVIRONMENT DT_PLANTED=track-keeps-aborted)
 dt_test (test_dtkv_orphans SOURCES test_dtkv_orphans.c LINK dt_kv_model)
 dt_test (test_dtkv_access SOURCES test_dtkv_access.c LINK dt_kv_model)
 dt_fuzz (fuzz_dtkv_rules SOURCES fuzz_dtkv_rules.c LINK dt_kv_model)

@@ -108,6 +108,7 @@ static const s_case_t s_cases[] = {
     {PROTOCOL_PUT_ATTACHED, "['secret.x' 'v' 0]"},
     {PROTOCOL_FORGET, "[1]"},
     {PROTOCOL_VERSIONS_SET, "['secret' 0 0]"},
+    {PROTOCOL_TRACK, "['secret']"},
     {PROTOCOL_VERSIONS_LIST, "['secret']"},
     {PROTOCOL_VERSIONS_LOG, "['secret']"},
     {PROTOCOL_VERSIONS_DIFF, "['secret' 1]"},

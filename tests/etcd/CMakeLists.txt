@@ -54,4 +54,6 @@ foreach (name tls wire)
 endforeach ()
 dt_schedule ("^etcd_(same_as_etcd|live|edges|locks|history)$" LABEL extended) # these need etcd or Go
 dt_schedule ("^etcd_(edges|history|watch_faults)$" COST 30)
+add_test (NAME etcd_revisions COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_revisions.py ${CMAKE_BINARY_DIR})
+set_tests_properties (etcd_revisions PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 dt_schedule ("^etcd_floods$" COST 200 ALONE) # it moves gigabytes against a deadline

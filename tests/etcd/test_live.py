@@ -1,4 +1,6 @@
-"""Watches and leases are as at etcd: the same random steps at both, and the same comes back, but for revisions.
+"""Watches and leases are as at etcd: the same random steps at both, and the same comes back.
+
+Revisions are compared as the steps that made them, also those in headers.
 
 TEST_SEED and TEST_STEPS in the environment choose another run, or a longer one.
 """
@@ -50,7 +52,7 @@ class Side:
         if answer.header.revision not in self.steps:
             self.steps[answer.header.revision] = step
             self.revisions[step] = answer.header.revision
-        return self.plain(answer)
+        return {**self.plain(answer), "header": self.steps[answer.header.revision]}
 
     def plain(self, message: Any) -> Any:
         """A message without what differs: header, revisions as steps, time left."""
@@ -82,6 +84,7 @@ class Side:
                 )
             elif not answer.events:
                 about.append("progress")
+            check(answer.header.revision in self.steps, f"no step made the revision of {answer}")
             revisions = [event.kv.mod_revision for event in answer.events]
             check_equal(revisions, sorted(revisions), "revisions of an answer")
             check(
@@ -180,6 +183,9 @@ class Pair:
 
     def do_put(self) -> None:
         self.ask("KV", "Put", self.put())
+
+    def do_first_put(self) -> None:
+        self.ask("KV", "Put", self.rpc.PutRequest(key=self.key()))
 
     def do_delete(self) -> None:
         bounds = self.bounds()
@@ -283,7 +289,7 @@ class Pair:
             + [self.do_grant, self.do_revoke, self.do_left, self.do_cancel, self.do_progress]
         )
         for self.step in range(1, steps + 1):
-            self.chance.choice(kinds)() if self.step > 1 else self.do_put()
+            self.chance.choice(kinds)() if self.step > 1 else self.do_first_put()
         self.settle()
 
 

@@ -1,7 +1,7 @@
 """The same random requests to a real etcd and to the gateway: every answer is the same one.
 
-Revisions differ: here they are indexes of a log that has other entries, too. Those of one side are told
-apart by their order, and stand for those of the other. TEST_SEED and TEST_STEPS make other requests.
+The gateway's revisions have gaps, so each one stands for the revision of etcd that the same request made. Both
+must rise with the same requests, and with no others. TEST_SEED and TEST_STEPS make other requests.
 """
 
 from __future__ import annotations
@@ -78,7 +78,7 @@ class Twins:
                     self._replace(each, function)
 
     def _strip(self, answer: Any) -> None:
-        """Forget headers: they name members, and what a read saw, which may be further on here."""
+        """Forget headers: they name members, and their revisions have been compared."""
         for field, value in answer.ListFields():
             if field.name == "header":
                 answer.ClearField("header")
@@ -119,6 +119,17 @@ class Twins:
             )
         return etcd
 
+    def ask_about_the_next_revision(self) -> None:
+        """A lease has used the next index of the gateway's log, and yet that revision is in the future."""
+        errors = []
+        for kv, leases, last in zip(self.kvs, self.leases, self.last):
+            leases.LeaseGrant(rpc.LeaseGrantRequest(TTL=3600), timeout=60)
+            try:
+                kv.Range(rpc.RangeRequest(key=b"a", revision=last + 1), timeout=60)
+            except grpc.RpcError as error:
+                errors.append((error.code(), error.details()))
+        check(len(errors) == 2 and errors[0] == errors[1], f"errors of both: {errors}")
+
     def _hear(self, method: str, etcd: Any, gateway: Any) -> None:
         new = [etcd.header.revision, gateway.header.revision]
         check(
@@ -134,6 +145,8 @@ class Twins:
             self.back[new[1]] = new[0]
             if method == "Txn":
                 self._check_headers(gateway, new[1])
+        elif self.last[1]:
+            check_equal(new[1], self.last[1], f"revision after a {method} that changed nothing")
         self.last = new
 
 
@@ -351,6 +364,8 @@ def test_random_requests_have_the_same_answers(workspace: Workspace) -> None:
         request = chance.request(kind)
         try:
             twins.ask(kind, request)
+            if step % 50 == 49:
+                twins.ask_about_the_next_revision()
             if step % 300 == 299:
                 twins.ask("Compact", rpc.CompactionRequest(revision=chance.revision()))
         except Failure as failure:

@@ -112,6 +112,7 @@ void net_batch_add (net_batch_t *self, const net_batch_place_t *place, const net
     item->session_seq = request->session_seq;
     item->session_ack = request->session_ack;
     item->min_index = request->min_index;
+    item->tracked_id = request->want_changed;
     item->operation = (uint16_t) request->operation;
     item->read_mode = (uint8_t) request->read_mode;
     item->want_digest = request->want_digest;

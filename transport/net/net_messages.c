@@ -255,6 +255,11 @@ static void s_write_with_extras (dt_buffer_t *frame, const net_requests_t *reque
         protocol_stages_write (&stages, &told);
         reply.stages = (msgpack_slice_t){stages.data, stages.bytes};
     }
+    uint8_t changed[4 * MSGPACK_HEADER_BYTES_MAX];
+    if (answer->changed.is_told) {
+        const uint8_t *end = protocol_changed_put (changed, &answer->changed);
+        reply.changed = (msgpack_slice_t){changed, (size_t) (end - changed)};
+    }
     protocol_reply_write (frame, &reply);
     dt_buffer_deinit (&stages);
 }
@@ -284,7 +289,7 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
     dt_buffer_t *frame = &open->frame;
     size_t before = frame->bytes;
     if (!answer->has_digest && !answer->text && request->trace_bytes == 0 &&
-        !request->want_stages) {
+        !request->want_stages && !answer->changed.is_told) {
         protocol_reply_write_plain (frame, request->id, s_number (answer->code), answer->index,
                                     answer->body, answer->body_bytes);
     } else {

@@ -15,6 +15,7 @@
 #include "base/dt_blob.h"
 #include "transport/net/net_answered.h"
 #include "transport/net/net_witness.h"
+#include "transport/protocol/protocol_changed.h"
 #include "transport/protocol/protocol_reply.h"
 #include "transport/transport_port.h"
 
@@ -77,6 +78,7 @@ typedef struct {
     uint64_t session_seq; //
     uint64_t session_ack; //
     uint64_t min_index;   // a read waits for it
+    uint64_t tracked_id;  // The path that its reply reports on (protocol_changed.h); 0: none.
     const uint8_t *body;  // in the blob; one msgpack object
     uint32_t body_bytes;  //
     uint32_t client;      // position in clients
@@ -189,6 +191,7 @@ typedef struct {
     int64_t now_ns;             // the same; env's clock
     uint32_t leader_id;         // 0: not said
     const char *leader_address; // NULL: not said
+    protocol_changed_t changed; // For a request that has a tracked_id.
 } net_answer_t;
 
 void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint32_t at,

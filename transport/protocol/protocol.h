@@ -48,7 +48,8 @@ enum {
     X (WANT_DIGEST, 6, "want-digest")                                                              \
     X (TRACE, 7, "trace")                                                                          \
     X (MAX_AGE_MS, 8, "max-age-ms")                                                                \
-    X (WANT_STAGES, 9, "want-stages")
+    X (WANT_STAGES, 9, "want-stages")                                                              \
+    X (WANT_CHANGED, 10, "want-changed")
 
 #define PROTOCOL_WATCH_OPTION_TABLE(X)                                                             \
     X (DEPTH, 1, "depth")                                                                          \
@@ -67,7 +68,8 @@ enum {
     X (MESSAGE, 3, "message")                                                                      \
     X (LEADER_ADDRESS, 4, "leader-address")                                                        \
     X (TRACE, 5, "trace")                                                                          \
-    X (STAGES, 6, "stages")
+    X (STAGES, 6, "stages")                                                                        \
+    X (CHANGED, 7, "changed")
 
 enum {
 #define PROTOCOL_KEY_ENUM(NAME, number, name) PROTOCOL_HEADER_##NAME = (number),

@@ -251,6 +251,8 @@ typedef enum {
        "[ path, index, mode ?, after ? ]; mode 0, or 1 with an index above 0") \
     X (VERSIONS_FORGET,   165, versions_forget,   WRITE,  ADMIN,   NO,         VERSIONS, ONE,     GUARDED,     YES,    NONE,    \
        "[ path, index ?, after ? ]") \
+    X (TRACK,             167, track,             WRITE,  WRITE,   NO,         TRACKS,   ONE,     NO,          YES,    SMALL,   \
+       "[ path, stop ? ]; stop 0 or 1") \
     X (SUBTREE_MOVE,      141, subtree_move,      WRITE,  OPERATE, NO,         SUBTREES, ONE,     NO,          YES,    NONE,    \
        "[ path, target, holder, token ]; the token must not be 0") \
     X (SUBTREE_CANCEL,    128, subtree_cancel,    WRITE,  OPERATE, NO,         SUBTREES, NONE,    NO,          YES,    NONE,    \

@@ -3,7 +3,8 @@
 static uint32_t s_count_extras (const protocol_reply_t *reply)
 {
     return reply->has_digest + !!reply->leader_node_id + !!reply->message.data +
-           !!reply->leader_address.data + !!reply->trace.data + !!reply->stages.data;
+           !!reply->leader_address.data + !!reply->trace.data + !!reply->stages.data +
+           !!reply->changed.data;
 }
 
 void protocol_reply_open (dt_buffer_t *buffer, const protocol_reply_t *reply)
@@ -49,6 +50,10 @@ void protocol_reply_close (dt_buffer_t *buffer, const protocol_reply_t *reply)
         msgpack_write_uint (buffer, PROTOCOL_EXTRA_STAGES);
         dt_buffer_append (buffer, reply->stages.data, reply->stages.bytes);
     }
+    if (reply->changed.data) {
+        msgpack_write_uint (buffer, PROTOCOL_EXTRA_CHANGED);
+        dt_buffer_append (buffer, reply->changed.data, reply->changed.bytes);
+    }
 }
 
 void protocol_reply_write (dt_buffer_t *buffer, const protocol_reply_t *reply)
@@ -83,6 +88,9 @@ static void s_read_extra (msgpack_cursor_t *cursor, uint64_t key, protocol_reply
         break;
     case PROTOCOL_EXTRA_STAGES:
         reply->stages = msgpack_cursor_object (cursor, MSGPACK_DEPTH_MAX - 2);
+        break;
+    case PROTOCOL_EXTRA_CHANGED:
+        reply->changed = msgpack_cursor_object (cursor, MSGPACK_DEPTH_MAX - 2);
         break;
     default:
         msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX - 2);

@@ -2,7 +2,7 @@
 //
 //     reply  = [ id, code, index, body, extras ? ]
 //     extras = { 1: digest, 2: leader-node-id, 3: message, 4: leader-address, 5: trace,
-//                6: stages }
+//                6: stages, 7: changed }
 
 #ifndef PROTOCOL_REPLY_H
 #define PROTOCOL_REPLY_H
@@ -28,6 +28,7 @@ typedef struct {
     msgpack_slice_t leader_address; // endpoint of the leader's client port; data NULL: not said
     msgpack_slice_t trace;          // the request's; data NULL: none
     msgpack_slice_t stages;         // as it stands (protocol_slow.h); data NULL: none
+    msgpack_slice_t changed;        // Encoded (protocol_changed.h); data NULL: none.
 } protocol_reply_t;
 
 // Append a reply. Extras that are not set are left out.

@@ -95,6 +95,15 @@ static msgpack_slice_t s_take_trace (msgpack_cursor_t *cursor)
     return trace;
 }
 
+// Earlier versions ignore this option, so a value of another type is still ignored.
+static uint64_t s_take_id (msgpack_cursor_t *cursor)
+{
+    msgpack_cursor_t trial = *cursor;
+    const uint64_t id = msgpack_cursor_uint (&trial);
+    msgpack_cursor_skip (cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
+    return trial.rc ? 0 : id;
+}
+
 static void s_read_options (protocol_frame_t *self, protocol_request_t *request)
 {
     msgpack_cursor_t *cursor = &self->cursor;
@@ -127,6 +136,9 @@ static void s_read_options (protocol_frame_t *self, protocol_request_t *request)
             request->want_stages = self->strict
                                        ? msgpack_cursor_bool (cursor)
                                        : s_take_true (cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
+            break;
+        case PROTOCOL_OPTION_WANT_CHANGED:
+            request->want_changed = self->strict ? msgpack_cursor_uint (cursor) : s_take_id (cursor);
             break;
         case PROTOCOL_OPTION_TRACE:
             request->trace = s_take_trace (cursor);
@@ -268,7 +280,8 @@ static uint32_t s_count_options (const protocol_request_t *request)
 {
     return !!request->session_seq + !!request->session_id + !!request->session_ack +
            !!request->min_index + !!request->read_mode + request->want_digest +
-           request->want_stages + !!request->trace.data + !!request->max_age_ms;
+           request->want_stages + !!request->trace.data + !!request->max_age_ms +
+           !!request->want_changed;
 }
 
 void protocol_request_open (dt_buffer_t *buffer, const protocol_request_t *request)
@@ -308,6 +321,7 @@ void protocol_request_close (dt_buffer_t *buffer, const protocol_request_t *requ
         msgpack_write_bin (buffer, request->trace.data, (uint32_t) request->trace.bytes);
     }
     s_write_pair (buffer, PROTOCOL_OPTION_MAX_AGE_MS, request->max_age_ms);
+    s_write_pair (buffer, PROTOCOL_OPTION_WANT_CHANGED, request->want_changed);
 }
 
 void protocol_request_write (dt_buffer_t *buffer, const protocol_request_t *request)

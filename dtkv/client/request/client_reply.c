@@ -48,10 +48,10 @@ static void s_read (const client_loop_t *self, uint32_t link, const protocol_rep
     result->message = s_bytes (reply->message);
     result->leader_address = s_bytes (reply->leader_address);
     result->body = s_bytes (reply->body);
-    // Extras stand behind the body; dt_result_stages reads them again.
+    // Extras stand behind the body; dt_result_stages and client_track_result read them again.
     const uint8_t *behind = reply->body.data + reply->body.bytes;
-    result->tail_bytes =
-        reply->stages.data ? (uint32_t) (reply->stages.data + reply->stages.bytes - behind) : 0;
+    const msgpack_slice_t last = reply->changed.data ? reply->changed : reply->stages;
+    result->tail_bytes = last.data ? (uint32_t) (last.data + last.bytes - behind) : 0;
 }
 
 // What the loop asked by itself. False: it did not.

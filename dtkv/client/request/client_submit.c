@@ -20,7 +20,7 @@
 // Array header, id, operation, group, time limit.
 #define PREFIX_BYTES_MAX (1 + 9 + 2 + 5 + 5)
 // Map header, session number, session, minimum index, read mode, digest, age.
-#define OPTIONS_BYTES_MAX (1 + 10 + 10 + 10 + 2 + 2 + 6)
+#define OPTIONS_BYTES_MAX (1 + 10 + 10 + 10 + 2 + 2 + 2 + 10 + 6)
 #define GUARDS_MAX        16
 
 bool client_on_io_thread (const dt_client_t *self)
@@ -492,9 +492,10 @@ static uint8_t *s_put_pair (uint8_t *place, uint32_t key, uint64_t value)
 static uint8_t *s_write_options (const client_request_t *self, uint8_t *place)
 {
     const dt_call_options_t *options = self->options;
+    const uint64_t tracked_id = atomic_load_explicit (&self->client->tracked_id, memory_order_relaxed);
     unsigned count = (self->sequence != 0) + (options->session != 0) + (options->min_index != 0) +
                      (options->read_mode != 0) + options->want_digest + (options->max_age_ms != 0) +
-                     options->want_stages;
+                     options->want_stages + (tracked_id != 0);
     if (count == 0) {
         return place;
     }
@@ -513,6 +514,7 @@ static uint8_t *s_write_options (const client_request_t *self, uint8_t *place)
     if (options->want_stages) {
         place = msgpack_put_true (msgpack_put_uint (place, PROTOCOL_OPTION_WANT_STAGES));
     }
+    place = s_put_pair (place, PROTOCOL_OPTION_WANT_CHANGED, tracked_id);
     return s_put_pair (place, PROTOCOL_OPTION_MAX_AGE_MS, options->max_age_ms);
 }
 

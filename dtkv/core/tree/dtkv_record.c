@@ -5,8 +5,10 @@
 //              on (dtkv_agreed.h): u32 flags (1: guarded, 2: quotas, 4: attached nodes, or
 //              sessions with a client-chosen id), u32 x 5: longest key, longest value, depth, items of
 //              a batch, ms of a transaction's work; then u64 index up to which the history was
-//              forgotten; then u64 bytes of the remote records; then u64 bytes of the migration
+//              forgotten; then u64 bytes of the remote records; then u64 bytes of the tracks and
+//              the migration together
 //     remotes  as dtkv_remote.h encodes them
+//     tracks   as dtkv_tracks.h encodes them
 //     migration  as dtkv_migration.h encodes it. The applied index includes its offset
 //     node     u8 1, u8 flags, u16 depth, u16 name bytes, u16 0, u32 value bytes,
 //              u64 x 10: create index, modify index, version, child version, create ms, modify ms,
@@ -27,8 +29,8 @@
 //
 // Version 7 adds topics around this stream (dtkv_topic_record.h).
 //
-// A state without remote records, a migration or a limit on the work of a transaction is written as
-// version 5, with a header of 80 bytes.
+// A state without remote records, tracks, a migration or a limit on the work of a transaction is
+// written as version 5, with a header of 80 bytes.
 // If nothing is attached, client-chosen or forgotten either, it is written as version 4, with a
 // header of 72 bytes; if nothing was agreed on either, as version 3, with one of 48 bytes, and if
 // there are no rules of who may do what (dtkv_access.h) either, as version 2, in which no session is

@@ -49,7 +49,7 @@ typedef struct {
     bool has_versions;  // Rows of kept versions follow the sessions.
     uint64_t forgotten; // up to which entry the history was dropped for good
     uint64_t remotes_bytes; // of the remote records, which follow the header
-    uint64_t migration_bytes; // of the migration (dtkv_migration.h), which follows those
+    uint64_t migration_bytes; // of the tracks and the migration, which follow those
 } dtkv_header_t;
 
 // The fixed part of a node's record.

@@ -8,6 +8,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_tracks.h"
 #include "dtkv/core/tree/dtkv_tree_digest.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
@@ -87,6 +88,7 @@ void dtkv_tree_deinit (dtkv_tree_t *self)
     dtkv_migration_deinit (&self->migration);
     dtkv_hidden_deinit (&self->hidden);
     dtkv_versions_destroy (&self->versions);
+    dtkv_tracks_destroy (&self->tracks);
     if (self->root) {
         dtkv_node_t *root = &self->root->node;
         dtkv_tree_free_detached (&root);
@@ -397,6 +399,16 @@ static void s_bump (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_directo
     s_bump_by (self, change, directory, path, path_bytes, 1);
 }
 
+void dtkv_tree_announce (const dtkv_tree_t *self, const dtkv_notice_t *notice)
+{
+    if (self->listener) {
+        self->listener (self, notice);
+    }
+    if (self->tracks) {
+        dtkv_tracks_notice (self, notice);
+    }
+}
+
 static inline void s_notify (dtkv_tree_t *self, dtkv_notice_kind_t kind,
                              const dtkv_change_t *change, const dtkv_node_t *node,
                              const dtkv_path_t *path)
@@ -404,8 +416,8 @@ static inline void s_notify (dtkv_tree_t *self, dtkv_notice_kind_t kind,
     if (kind != DTKV_TREE_UPDATED) {
         dtkv_versions_notice (self, node, path, kind == DTKV_TREE_CREATED);
     }
-    if (__builtin_expect (self->listener != NULL, 0)) {
-        self->listener (self, &(dtkv_notice_t){kind, change->index, node, path, NULL});
+    if (__builtin_expect (self->listener != NULL || self->tracks != NULL, 0)) {
+        dtkv_tree_announce (self, &(dtkv_notice_t){kind, change->index, node, path, NULL});
     }
 }
 
@@ -659,10 +671,8 @@ void dtkv_tree_remove_span (dtkv_tree_t *self, const dtkv_change_t *change,
         return;
     }
     dtkv_versions_touch_span (self, directory, path, *span);
-    if (self->listener) {
-        self->listener (
-            self, &(dtkv_notice_t){DTKV_TREE_REMOVING, change->index, &directory->node, path, span});
-    }
+    dtkv_tree_announce (
+        self, &(dtkv_notice_t){DTKV_TREE_REMOVING, change->index, &directory->node, path, span});
     if (span->values < self->large_removal || !s_goes_at_once (self, path, span->values) ||
         (path->bytes == 0 && s_root_has_special_value (self))) {
         s_each_value (self, change, directory, path, *span, true);

@@ -90,6 +90,7 @@ typedef struct dtkv_tree {
     struct dtkv_topics *topics; // Borrowed from the store. The tree itself does not use them.
     dtkv_listener_fn *listener; // NULL unless the group has a change feed.
     struct dtkv_versions *versions; // Owned. NULL until a subtree keeps versions.
+    struct dtkv_tracks *tracks;     // Owned. NULL unless a path is tracked.
 } dtkv_tree_t;
 
 // Which entry changes the tree.
@@ -174,6 +175,9 @@ void dtkv_tree_record_gone (dtkv_tree_t *self, const dtkv_change_t *change, cons
                             const uint8_t *path, size_t path_bytes);
 void dtkv_tree_record_come (dtkv_tree_t *self, const dtkv_change_t *change, const dtkv_node_t *node,
                             const uint8_t *path, size_t path_bytes);
+
+// Tell the listener and the tracked paths of a change.
+void dtkv_tree_announce (const dtkv_tree_t *self, const dtkv_notice_t *notice);
 
 // For dtkv_undo and dtkv_restore: the same without metadata and without events.
 

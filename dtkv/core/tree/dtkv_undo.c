@@ -152,8 +152,6 @@ void dtkv_undo_rollback (dtkv_undo_t *self, dtkv_tree_t *tree)
     if (tree->versions) {
         dtkv_versions_discard (tree->versions);
     }
-    if (tree->listener) {
-        tree->listener (tree, &(dtkv_notice_t){.kind = DTKV_TREE_UNDONE});
-    }
+    dtkv_tree_announce (tree, &(dtkv_notice_t){.kind = DTKV_TREE_UNDONE});
     s_clear (self);
 }

@@ -422,6 +422,7 @@ static void s_give_changes (etcd_feed_t *self, s_told_t *told)
         s_free_told (told);
         return;
     }
+    etcd_head_hear_change (etcd_store_head (self->store), told->event.index);
     self->coming = self->readers;
     for (etcd_reader_t *reader; (reader = s_next_reader (self));) {
         if (!reader->held) {

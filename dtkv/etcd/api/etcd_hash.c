@@ -106,7 +106,7 @@ static void s_on_present (void *user, const dt_result_t *result)
     if (s_is_over (self, result->code == DT_NOT_FOUND ? DT_SUCCESS : result->code)) {
         return;
     }
-    if (self->revision > result->index) {
+    if (etcd_store_is_future (self->store, result, (int64_t) self->revision)) {
         etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
         free (self);
         return;

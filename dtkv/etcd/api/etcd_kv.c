@@ -56,6 +56,10 @@ static void s_on_got (void *user, const dt_result_t *result)
         etcd_error_end (self->unary.call, etcd_error_of_result (result));
         goto out;
     }
+    if (etcd_store_is_future (self->store, result, self->request.revision)) {
+        etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
+        goto out;
+    }
     if (dt_result_node (result, &node) && node.has_value) {
         answer.count = 1;
         etcd_store_key_value (&row, dt_bytes (self->key.data, self->key.bytes), &node);
@@ -128,6 +132,7 @@ typedef struct {
     etcd_unary_t unary;
     etcd_store_t *store;
     dt_buffer_t key; // of a put that tells what was there
+    int64_t revision; // of a compaction
 } s_write_t;
 
 static s_write_t *s_write_new (etcd_call_t *call, etcd_store_t *store)
@@ -257,6 +262,22 @@ static void s_on_compacted (void *user, const dt_result_t *result)
     s_write_destroy (self);
 }
 
+// The store would also accept an index between the current revision and its own.
+static void s_on_present (void *user, const dt_result_t *result)
+{
+    s_write_t *self = user;
+    if (self->unary.call && result->index == 0) {
+        etcd_error_end (self->unary.call, etcd_error_of_result (result));
+    } else if (self->unary.call && etcd_store_is_future (self->store, result, self->revision)) {
+        etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
+    } else if (self->unary.call) {
+        ETCD_STORE_ASK (self->store, s_on_compacted, self, dt_client_forget_async,
+                        (uint64_t) self->revision, NULL);
+        return;
+    }
+    s_write_destroy (self);
+}
+
 static void s_compact (etcd_call_t *call, const ProtobufCMessage *message)
 {
     const Etcdserverpb__CompactionRequest *request =
@@ -270,8 +291,9 @@ static void s_compact (etcd_call_t *call, const ProtobufCMessage *message)
         etcd_error_end (call, ETCD_ERROR_COMPACTED);
         return;
     }
-    ETCD_STORE_ASK (store, s_on_compacted, s_write_new (call, store), dt_client_forget_async,
-                    (uint64_t) request->revision, NULL);
+    s_write_t *self = s_write_new (call, store);
+    self->revision = request->revision;
+    ETCD_STORE_ASK (store, s_on_present, self, dt_client_get_async, etcd_store_root (store), NULL);
 }
 
 const etcd_method_t etcd_kv_methods[] = {

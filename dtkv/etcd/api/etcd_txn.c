@@ -46,6 +46,7 @@ static void s_answer (s_txn_t *self)
     Etcdserverpb__ResponseHeader header;
     Etcdserverpb__TxnResponse *answer = etcd_txn_plan_answer (&self->plan);
     etcd_store_header (self->store, &header, self->result->index);
+    header.revision = answer->header->revision; // As it was known when the reply came.
     if (self->unary.call && self->is_put) {
         Etcdserverpb__PutResponse *put = answer->responses[0]->response_put;
         put->header = &header;

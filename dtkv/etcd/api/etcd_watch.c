@@ -62,6 +62,7 @@ struct s_stream {
     size_t behind; // watches that were not sent everything up to the first of these
     s_reader_t *paused, **paused_end; // wait for the client to read; the longest waiting is first
     bool resumes;                     // the loop will call s_resume
+    bool notifies;                    // The store will call s_notify.
     tcp_timer_t retry, notify;
 };
 
@@ -250,15 +251,38 @@ static void s_on_lost (etcd_reader_t *reader, int64_t compacted, int code, const
 
 static const etcd_reader_calls_t s_calls = {s_on_changed, s_on_passed, s_on_lost};
 
-static void s_on_notify (void *argument)
+static void s_free_stream (s_stream_t *self);
+
+static void s_notify (void *user, const dt_result_t *result)
 {
-    s_stream_t *self = argument;
+    s_stream_t *self = user;
+    (void) result; // The store has taken note of its revision.
+    self->notifies = false;
+    if (!self->call) {
+        s_free_stream (self);
+        return;
+    }
+    const etcd_head_t *head = etcd_store_head (self->store);
     for (size_t i = 0; i < self->state.count; i++) {
         etcd_watch_t *watch = self->state.items[i];
         s_reader_t *reader = watch->user;
         if (watch->notify && !reader->paused_at && !etcd_call_is_full (self->call)) {
-            etcd_watch_state_notify (&self->state, watch, etcd_feed_position (&reader->reader));
+            const uint64_t position = (uint64_t) etcd_feed_position (&reader->reader);
+            const uint64_t revision = position > 0 ? etcd_head_revision (head, position) : 0;
+            etcd_watch_state_notify (&self->state, watch, (int64_t) revision);
         }
+    }
+}
+
+// A feed knows only up to which index it has come. Which revision that is, a reply has to tell.
+static void s_on_notify (void *argument)
+{
+    s_stream_t *self = argument;
+    if (!self->notifies) {
+        const dt_call_options_t options = {.read_mode = DT_READ_STALE, .timeout_ms = S_NOTIFY_MS / 5};
+        self->notifies = true;
+        ETCD_STORE_ASK (self->store, s_notify, self, dt_client_get_async, etcd_store_root (self->store),
+                        &options);
     }
     tcp_timer_start (etcd_call_loop (self->call), &self->notify, S_NOTIFY_MS, s_on_notify, self);
 }
@@ -289,6 +313,9 @@ static void s_create (s_stream_t *self, int64_t revision, Etcdserverpb__WatchCre
     if (!watch) {
         return;
     }
+    // The history may have dropped the entries since the last change, which concerned no key.
+    const uint64_t after = (uint64_t) watch->next - 1;
+    etcd_watch_state_passed (watch, (int64_t) etcd_head_same_until (etcd_store_head (self->store), after));
     s_reader_t *reader = dt_zalloc (1, sizeof *reader);
     reader->reader.calls = &s_calls;
     reader->stream = self;
@@ -346,7 +373,7 @@ static void s_free_request (s_stream_t *self)
 // The client has gone. The stream is freed once the store and the loop have made their last calls.
 static void s_free_stream (s_stream_t *self)
 {
-    if (self->asked || self->resumes) {
+    if (self->asked || self->resumes || self->notifies) {
         return;
     }
     while (self->first) {
@@ -373,7 +400,8 @@ static void s_on_revision (void *user, const dt_result_t *result)
         s_free_stream (self);
         return;
     }
-    int64_t revision = (int64_t) result->index;
+    const etcd_head_t *head = etcd_store_head (self->store);
+    int64_t revision = result->index > 0 ? (int64_t) etcd_head_revision (head, result->index) : 0;
     if (result->code == DT_DENIED) {
         revision = s_last_revision (self); // each watch will hear whether it may be
     }

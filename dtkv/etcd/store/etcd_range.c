@@ -167,6 +167,10 @@ static void s_on_page (void *user, const dt_result_t *result)
         self->done (self->user, false, s_error (self, result));
         return;
     }
+    if (etcd_store_is_future (self->store, result, self->rows.request.revision)) {
+        self->done (self->user, false, ETCD_ERROR_FUTURE_REVISION);
+        return;
+    }
     dt_buffer_append (&self->pages, &result, sizeof result);
     etcd_store_keep (result);
     self->bytes += result->body.bytes;

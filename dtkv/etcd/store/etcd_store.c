@@ -7,6 +7,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_track.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_poll.h"
@@ -21,6 +22,7 @@
 enum {
     S_INLINE_BYTES = 384, // a longer answer takes an allocation more
     S_IN_FLIGHT_MAX = 100000,
+    S_TRACK_PAUSE_MS = 10000, // between attempts to have the root tracked
     S_IN_FLIGHT_BYTES_MAX = 256 * 1024 * 1024,
 };
 
@@ -30,6 +32,7 @@ struct etcd_store_ask {
     etcd_store_done_t *done;
     void *user;
     dt_result_t result; // points into `bytes`
+    protocol_changed_t changed; // What the reply says about the root.
     uint8_t *bytes;     // `inline_bytes`, or owned
     bool handed_out;    // `done` runs
     bool kept;          // longer than that
@@ -51,13 +54,16 @@ struct etcd_store {
     dt_buffer_t path; // the root, a dot and the name of the key asked for last
     uint64_t kept_bytes;
     uint64_t cluster;  // its id; 0: not known yet
-    uint64_t revision; // the highest heard of
+    etcd_head_t head;  // Only that of a home is used, for all stores that share the home.
     uint64_t term;     // of the last leader heard of
     uint32_t writer;   // the node that answered the last write: it leads
     uint32_t member;   // without a home: that node; 0: not known yet
     uint32_t group;    // without a home: the last other group than the first that answered; 0: none
     bool asks_term;    // the answer is under way
     bool asks_member;  // likewise
+    int64_t track_ms;  // The store does not ask to have the root tracked before this time.
+    int track_code;    // The last reason why that failed which was logged.
+    bool verifies_root; // It asks once even if the root seems tracked, to rule out a shared id.
     etcd_feeds_t *feeds;
     const dt_env_t *env;       // borrowed; NULL: nothing is logged
     int64_t log_ms;            // no refused watch is logged before
@@ -87,6 +93,7 @@ etcd_store_ask_t *etcd_store_ask (etcd_store_t *self, etcd_store_done_t *done, v
     ask->done = done;
     ask->user = user;
     ask->bytes = ask->inline_bytes;
+    ask->changed = (protocol_changed_t){0};
     ask->handed_out = false;
     ask->kept = false;
     return ask;
@@ -119,6 +126,7 @@ void etcd_store_answered (void *user, const dt_result_t *result)
     }
     uint8_t *to = ask->bytes;
     ask->result = *result;
+    ask->changed = client_track_result (result);
     ask->result.tail_bytes = 0;
     ask->result.body = s_copy (&to, result->body);
     ask->result.message = s_copy (&to, result->message);
@@ -135,6 +143,7 @@ void etcd_store_asked (etcd_store_ask_t *ask, int rc)
 }
 
 static void s_hear (etcd_store_t *self, const dt_result_t *result);
+static void s_hear_revision (etcd_store_t *self, const etcd_store_ask_t *ask);
 
 static void s_ask_destroy (etcd_store_ask_t *ask)
 {
@@ -201,6 +210,7 @@ static void s_hand_out (etcd_store_t *self)
     while (ask) {
         etcd_store_ask_t *next = ask->next;
         s_hear (self, &ask->result);
+        s_hear_revision (self, ask);
         if (etcd_error_is_connection_limit (&ask->result)) {
             s_log_refused_connection (self, ask->result.message);
         } else if (ask->result.code == DT_BATCH_TOO_LARGE) {
@@ -277,9 +287,6 @@ static bool s_is_write (const dt_result_t *result)
 static void s_hear (etcd_store_t *self, const dt_result_t *result)
 {
     dt_limits_t limits;
-    if (result->index > self->revision) {
-        self->revision = result->index;
-    }
     if (result->group != 0 && result->index > 0) {
         self->home->group = result->group;
     }
@@ -296,6 +303,66 @@ static void s_hear (etcd_store_t *self, const dt_result_t *result)
 uint32_t etcd_store_other_group (const etcd_store_t *self)
 {
     return self->home->group;
+}
+
+// --- revisions -----------------------------------------------------------------------------------
+
+static void s_on_tracked (void *user, const dt_result_t *result)
+{
+    etcd_store_t *self = user;
+    if (dt_code_is_success (result->code) || !self->client) {
+        return;
+    }
+    bool is_tracked = self->home->head.changed.index > 0;
+    if (is_tracked && result->code == DT_CLIENT_REQ_ERROR) { // Another path has the root's id.
+        client_track_ask (self->client, dt_bytes (NULL, 0));
+        is_tracked = false;
+    }
+    if (self->env && !is_tracked && result->code != self->track_code) {
+        const dt_bytes_t why =
+            result->message.bytes > 0 ? result->message : dt_text (dt_code_text (result->code));
+        self->track_code = result->code;
+        dt_log_info (self->env, "dtetcd",
+                     "the cluster does not track the directory %.*s yet, so requests that change no "
+                     "key also raise the revision: %.*s",
+                     (int) self->root_bytes, (const char *) self->path.data, (int) why.bytes,
+                     (const char *) why.data);
+    }
+}
+
+// A store asks for tracking only if the group is at the feature level for it: an operator who has not
+// raised the level may still want to downgrade.
+static void s_hear_revision (etcd_store_t *self, const etcd_store_ask_t *ask)
+{
+    // The home of a store that is being closed may be gone.
+    if (!self->client || !etcd_head_hear (&self->home->head, &ask->result, &ask->changed) ||
+        !ask->changed.is_told || ask->result.code == DT_DENIED ||
+        (ask->changed.index > 0 && !self->verifies_root)) {
+        return;
+    }
+    const int64_t now_ms = tcp_loop_now_ms (self->loop);
+    if (now_ms >= self->track_ms) {
+        self->track_ms = now_ms + S_TRACK_PAUSE_MS;
+        self->verifies_root = false;
+        ETCD_STORE_ASK (self, s_on_tracked, self, client_track_async, etcd_store_root (self));
+    }
+}
+
+// Every reply is heard, so there is nothing more to do with this one.
+static void s_on_root (void *user, const dt_result_t *result)
+{
+    (void) user;
+    (void) result;
+}
+
+etcd_head_t *etcd_store_head (const etcd_store_t *self)
+{
+    return &self->home->head;
+}
+
+bool etcd_store_is_future (const etcd_store_t *self, const dt_result_t *result, int64_t revision)
+{
+    return revision > 0 && (uint64_t) revision > etcd_head_revision (&self->home->head, result->index);
 }
 
 // --- the gateway's own node ------------------------------------------------------------------------
@@ -341,6 +408,7 @@ static etcd_store_t *s_new (tcp_loop_t *loop, dt_client_t *client, const char *r
     dt_buffer_append (&self->path, root, self->root_bytes);
     dt_buffer_append (&self->path, ".", 1);
     self->home = self;
+    client_track_ask (client, dt_text (root));
     return self;
 }
 
@@ -418,6 +486,13 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
     self->client_url = dt_strdup (options->client_url);
     s_ask_member (self->home);
     s_ask_term (self);
+    if (self->own_home) {
+        self->own_home->track_ms = INT64_MAX; // It has no session, and may not reach the leader.
+    }
+    if (!options->home) {
+        self->verifies_root = true;
+        ETCD_STORE_ASK (self, s_on_root, self, dt_client_get_async, etcd_store_root (self), NULL);
+    }
     if (options->announce) {
         etcd_members_announce (self);
     }
@@ -593,11 +668,11 @@ void etcd_store_key_value (Mvccpb__KeyValue *to, dt_bytes_t key, const dt_node_t
 // --- headers ---------------------------------------------------------------------------------------
 
 void etcd_store_header (const etcd_store_t *self, Etcdserverpb__ResponseHeader *header,
-                        uint64_t revision)
+                        uint64_t index)
 {
     etcdserverpb__response_header__init (header);
     header->cluster_id = self->cluster;
     header->member_id = etcd_store_member (self);
-    header->revision = (int64_t) (revision ? revision : self->revision);
+    header->revision = (int64_t) etcd_head_revision (&self->home->head, index);
     header->raft_term = self->term;
 }

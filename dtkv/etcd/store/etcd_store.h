@@ -19,6 +19,7 @@
 #include "dtkv/client/dt_client.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_call.h"
+#include "dtkv/etcd/store/etcd_head.h"
 
 typedef struct {
     // Of nodes, as dt_client_options_t has them; NULL: those in the key file. The first one is the
@@ -135,8 +136,15 @@ etcd_feeds_t **etcd_store_feeds (etcd_store_t *self);
 
 // --- headers -------------------------------------------------------------------------------------
 
-// Fill an answer's header. revision: dt_result_t.index of what is answered; 0: the last one heard of.
+// What the gateway knows about revisions. While `done` runs, the last reply is the one that it was given.
+etcd_head_t *etcd_store_head (const etcd_store_t *self);
+
+// Whether a client that asks for this revision is ahead of the reply that `done` was given.
+bool etcd_store_is_future (const etcd_store_t *self, const dt_result_t *result, int64_t revision);
+
+// Fill an answer's header, with the revision that belongs to `index`. That is dt_result_t.index of what
+// is answered, or a revision, or 0 for the last one heard of.
 void etcd_store_header (const etcd_store_t *self, Etcdserverpb__ResponseHeader *header,
-                        uint64_t revision);
+                        uint64_t index);
 
 #endif // ETCD_STORE_H

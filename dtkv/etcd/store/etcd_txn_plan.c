@@ -422,11 +422,11 @@ static void *s_take (etcd_txn_plan_t *self, size_t bytes)
 }
 
 // As in etcd, with a revision and nothing else: Kubernetes takes the version of an object from there.
-static Etcdserverpb__ResponseHeader *s_header (etcd_txn_plan_t *self, uint64_t revision)
+static Etcdserverpb__ResponseHeader *s_header (etcd_txn_plan_t *self, uint64_t index)
 {
     Etcdserverpb__ResponseHeader *header = s_take (self, sizeof *header);
     etcdserverpb__response_header__init (header);
-    header->revision = (int64_t) revision;
+    header->revision = (int64_t) etcd_head_revision (etcd_store_head (self->store), index);
     return header;
 }
 

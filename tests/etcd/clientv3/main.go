@@ -11,6 +11,7 @@ import (
 
 	"go.etcd.io/etcd/clientv3"
 	"go.etcd.io/etcd/clientv3/concurrency"
+	recipe "go.etcd.io/etcd/contrib/recipes"
 	"go.etcd.io/etcd/etcdserver/api/v3rpc/rpctypes"
 )
 
@@ -157,6 +158,31 @@ func memory(client *clientv3.Client) {
 	check(len(answer.Kvs[0].Value) == workers*rounds, "%d of %d additions", len(answer.Kvs[0].Value), workers*rounds)
 }
 
+// The recipe expects the put of its key at the revision that a read reports.
+func barrier(client *clientv3.Client) {
+	gate := recipe.NewBarrier(client, "barrier")
+	must(gate.Hold(), "hold")
+	_, err := client.Grant(ctx, 60)
+	must(err, "a lease, which is not a change")
+	read, err := client.Get(ctx, "barrier")
+	must(err, "get")
+	check(read.Header.Revision == read.Kvs[0].ModRevision, "revision %d without a write", read.Header.Revision)
+	passed := make(chan error)
+	go func() { passed <- gate.Wait() }()
+	select {
+	case <-passed:
+		check(false, "the barrier does not hold")
+	case <-time.After(100 * time.Millisecond):
+	}
+	must(gate.Release(), "release")
+	select {
+	case err = <-passed:
+		must(err, "wait")
+	case <-ctx.Done():
+		check(false, "the barrier still holds after its release")
+	}
+}
+
 func main() {
 	defer cancel()
 	client, err := clientv3.New(clientv3.Config{Endpoints: os.Args[1:], DialTimeout: 5 * time.Second})
@@ -166,7 +192,7 @@ func main() {
 	for _, part := range []struct {
 		name string
 		run  func(*clientv3.Client)
-	}{{"keys", keys}, {"watches", watches}, {"locks", locks}, {"elections", elections}, {"memory", memory}} {
+	}{{"keys", keys}, {"watches", watches}, {"locks", locks}, {"elections", elections}, {"memory", memory}, {"barrier", barrier}} {
 		start := time.Now()
 		part.run(client)
 		fmt.Printf("%s %d ms\n", part.name, time.Since(start).Milliseconds())

@@ -1,0 +1,48 @@
+// track: the group begins or stops keeping the index of the last change at or below a path.
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_tracks.h"
+#include "transport/protocol/msgpack_writer.h"
+
+int dtkv_decode_track (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 1);
+    dtkv_decoder_path (decoder, &request->path);
+    request->number = dtkv_decoder_optional (decoder, 1);
+    return dtkv_decoder_close (decoder);
+}
+
+static int s_refuse (dtkv_context_t *self, int code, const char *text, int limit)
+{
+    return dtkv_reply_nil (self, dtkv_migration_refuse (self->why, code, "%s %d", text, limit));
+}
+
+int dtkv_track (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    const msgpack_slice_t path = {request->path.data, request->path.bytes};
+    const bool stops = request->number == 1;
+    if (path.bytes == 0 || path.bytes > DTKV_TRACK_PATH_BYTES_MAX) {
+        return s_refuse (self, DTKV_CLIENT_REQ_ERROR,
+                         "the length of a tracked path in bytes must be from 1 to",
+                         DTKV_TRACK_PATH_BYTES_MAX);
+    }
+    if (stops) {
+        dtkv_tracks_remove (&self->tree->tracks, path);
+        return dtkv_reply_nil (self, DTKV_SUCCESS);
+    }
+    const dtkv_track_result_t result =
+        dtkv_tracks_add (&self->tree->tracks, path, self->change.index);
+    if (result == DTKV_TRACK_FULL) {
+        return s_refuse (self, DTKV_CLIENT_REQ_ERROR,
+                         "the group cannot track another path, because its limit is",
+                         DTKV_TRACKS_MAX);
+    }
+    if (result == DTKV_TRACK_AMBIGUOUS) {
+        return dtkv_reply_nil (self, dtkv_migration_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
+                                                            "another tracked path has the same id"));
+    }
+    msgpack_write_array (self->body, 1);
+    msgpack_write_uint (self->body, protocol_changed_id (path.data, path.bytes));
+    return DTKV_SUCCESS;
+}
