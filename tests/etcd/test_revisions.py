@@ -114,6 +114,7 @@ def test_requests_that_change_nothing_keep_the_revision(workspace: Workspace) ->
     for service, method, fields in requests:
         answer = client.call(service, method, **fields)
         check_equal(answer.header.revision, revision, f"revision of {method}")
+        check_equal(getattr(answer, "hash_revision", revision), revision, "revision of the hash")
         for response in getattr(answer, "responses", []):
             check_equal(response.response_range.header.revision, revision, "that of its range")
         check_equal(other.revision(), revision, f"revision at the other gateway after {method}")

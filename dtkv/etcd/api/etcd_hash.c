@@ -15,7 +15,7 @@ typedef struct {
     etcd_store_t *store;  // as the caller sees it
     etcd_store_t *source; // of the pages
     uint64_t revision;    // that is hashed
-    uint64_t present;     // how far the cluster was
+    uint64_t present;     // The current revision when the call began.
     uint64_t hash;        // of the pages so far
 } s_hash_t;
 
@@ -111,7 +111,7 @@ static void s_on_present (void *user, const dt_result_t *result)
         free (self);
         return;
     }
-    self->present = result->index;
+    self->present = etcd_head_revision (etcd_store_head (self->store), result->index);
     self->revision = self->revision ? self->revision : self->present;
     s_ask_page (self, dt_bytes (NULL, 0));
 }
