@@ -57,10 +57,12 @@ static bool s_look_back (const dtkv_store_t *self, uint16_t operation, dtkv_requ
 static uint16_t s_skip_quiet_past (const dtkv_store_t *self, uint16_t operation,
                                    dtkv_request_t *request)
 {
-    if ((operation != PROTOCOL_GET_AT && operation != PROTOCOL_RANGE_LIST) || request->number == 0) {
+    if ((operation != PROTOCOL_GET_AT && operation != PROTOCOL_RANGE_LIST) ||
+        request->number == 0) {
         return operation;
     }
-    const uint64_t until = dtkv_tracks_same_until (self->tree.tracks, &request->path, request->number);
+    const uint64_t until =
+        dtkv_tracks_same_until (self->tree.tracks, &request->path, request->number);
     if (until == request->number) {
         return operation;
     }

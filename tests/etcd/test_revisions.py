@@ -128,7 +128,9 @@ def test_requests_that_change_nothing_keep_the_revision(workspace: Workspace) ->
     check(revision < leased < revoked, f"changes have revisions {revision}, {leased}, {revoked}")
     node.ctl("put", "etcd.native", "1")
     status = other.call("Maintenance", "Status").header.revision
-    check_equal(status, client.call("KV", "Range", key=b"native").kvs[0].mod_revision, "after dtctl")
+    check_equal(
+        status, client.call("KV", "Range", key=b"native").kvs[0].mod_revision, "after dtctl"
+    )
 
 
 def test_the_revision_after_the_current_one_is_in_the_future(workspace: Workspace) -> None:

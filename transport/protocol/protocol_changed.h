@@ -14,12 +14,14 @@
 #include "transport/protocol/msgpack_writer.h"
 
 typedef struct {
-    uint64_t index; // Nothing at or below the path has changed after this entry. 0: it is not tracked.
+    uint64_t
+        index; // Nothing at or below the path has changed after this entry. 0: it is not tracked.
     // An earlier period without a change, in which the node's history begins: the subtree was the same
     // at all indexes from quiet_after to quiet_until. Both are 0 if there is no such period.
     uint64_t quiet_after;
     uint64_t quiet_until;
-    bool is_told; // The reply has the extra, so its group can track paths at its present feature level.
+    bool
+        is_told; // The reply has the extra, so its group can track paths at its present feature level.
 } protocol_changed_t;
 
 // The number by which requests name a tracked path. It is never 0.

@@ -39,8 +39,9 @@ int dtkv_track (dtkv_context_t *self, const dtkv_request_t *request)
                          DTKV_TRACKS_MAX);
     }
     if (result == DTKV_TRACK_AMBIGUOUS) {
-        return dtkv_reply_nil (self, dtkv_migration_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
-                                                            "another tracked path has the same id"));
+        return dtkv_reply_nil (self,
+                               dtkv_migration_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
+                                                      "another tracked path has the same id"));
     }
     msgpack_write_array (self->body, 1);
     msgpack_write_uint (self->body, protocol_changed_id (path.data, path.bytes));

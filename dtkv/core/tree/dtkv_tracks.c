@@ -170,7 +170,8 @@ uint64_t dtkv_tracks_same_until (const dtkv_tracks_t *self, const dtkv_path_t *p
 {
     for (uint32_t i = 0; self && i < self->count; i++) {
         if (s_covers (&self->items[i], path)) {
-            index = protocol_changed_same_until (&self->items[i].changed, index, self->applied_index);
+            index =
+                protocol_changed_same_until (&self->items[i].changed, index, self->applied_index);
         }
     }
     return index;
@@ -212,8 +213,10 @@ bool dtkv_tracks_read (dtkv_tracks_t **self_p, msgpack_slice_t *encoded, uint64_
     for (uint32_t i = 0; i < count; i++) {
         const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
         const uint64_t changed = msgpack_cursor_uint_max (&cursor, index);
-        if (cursor.rc || changed == 0 || path.bytes == 0 || path.bytes > DTKV_TRACK_PATH_BYTES_MAX ||
-            dtkv_tracks_add (self_p, path, changed) != DTKV_TRACK_DONE || (*self_p)->count != i + 1) {
+        if (cursor.rc || changed == 0 || path.bytes == 0 ||
+            path.bytes > DTKV_TRACK_PATH_BYTES_MAX ||
+            dtkv_tracks_add (self_p, path, changed) != DTKV_TRACK_DONE ||
+            (*self_p)->count != i + 1) {
             return false;
         }
         (*self_p)->applied_index = index;

@@ -48,7 +48,8 @@ void dtkv_tracks_settle (const dtkv_tree_t *tree, uint64_t index, uint64_t oldes
 protocol_changed_t dtkv_tracks_find (const dtkv_tracks_t *self, uint64_t id);
 
 // The latest index at which everything at and below `path` is known to be as it was at `index`.
-uint64_t dtkv_tracks_same_until (const dtkv_tracks_t *self, const dtkv_path_t *path, uint64_t index);
+uint64_t dtkv_tracks_same_until (const dtkv_tracks_t *self, const dtkv_path_t *path,
+                                 uint64_t index);
 
 // What the tracks add to the digest of the state: 0 if there are none.
 uint64_t dtkv_tracks_digest (const dtkv_tracks_t *self);

@@ -131,7 +131,7 @@ static void s_range (etcd_call_t *call, const ProtobufCMessage *message)
 typedef struct {
     etcd_unary_t unary;
     etcd_store_t *store;
-    dt_buffer_t key; // of a put that tells what was there
+    dt_buffer_t key;  // of a put that tells what was there
     int64_t revision; // of a compaction
 } s_write_t;
 

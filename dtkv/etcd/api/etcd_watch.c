@@ -279,10 +279,11 @@ static void s_on_notify (void *argument)
 {
     s_stream_t *self = argument;
     if (!self->notifies) {
-        const dt_call_options_t options = {.read_mode = DT_READ_STALE, .timeout_ms = S_NOTIFY_MS / 5};
+        const dt_call_options_t options = {.read_mode = DT_READ_STALE,
+                                           .timeout_ms = S_NOTIFY_MS / 5};
         self->notifies = true;
-        ETCD_STORE_ASK (self->store, s_notify, self, dt_client_get_async, etcd_store_root (self->store),
-                        &options);
+        ETCD_STORE_ASK (self->store, s_notify, self, dt_client_get_async,
+                        etcd_store_root (self->store), &options);
     }
     tcp_timer_start (etcd_call_loop (self->call), &self->notify, S_NOTIFY_MS, s_on_notify, self);
 }
@@ -315,7 +316,8 @@ static void s_create (s_stream_t *self, int64_t revision, Etcdserverpb__WatchCre
     }
     // The history may have dropped the entries since the last change, which concerned no key.
     const uint64_t after = (uint64_t) watch->next - 1;
-    etcd_watch_state_passed (watch, (int64_t) etcd_head_same_until (etcd_store_head (self->store), after));
+    etcd_watch_state_passed (watch,
+                             (int64_t) etcd_head_same_until (etcd_store_head (self->store), after));
     s_reader_t *reader = dt_zalloc (1, sizeof *reader);
     reader->reader.calls = &s_calls;
     reader->stream = self;

@@ -17,7 +17,8 @@ static bool s_comes_from_store (const dt_result_t *result)
             protocol_is (result->operation, PROTOCOL_KIND_WRITE));
 }
 
-bool etcd_head_hear (etcd_head_t *self, const dt_result_t *result, const protocol_changed_t *changed)
+bool etcd_head_hear (etcd_head_t *self, const dt_result_t *result,
+                     const protocol_changed_t *changed)
 {
     if (changed->index > 0) {
         self->is_tracked = true;

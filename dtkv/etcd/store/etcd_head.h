@@ -19,7 +19,8 @@ typedef struct {
 } etcd_head_t;
 
 // Take note of a reply. Returns true if it shows the state of a group.
-bool etcd_head_hear (etcd_head_t *self, const dt_result_t *result, const protocol_changed_t *changed);
+bool etcd_head_hear (etcd_head_t *self, const dt_result_t *result,
+                     const protocol_changed_t *changed);
 
 // A watch has reported that this entry changed a key.
 void etcd_head_hear_change (etcd_head_t *self, uint64_t index);

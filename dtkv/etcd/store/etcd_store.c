@@ -31,11 +31,11 @@ struct etcd_store_ask {
     etcd_store_t *store;
     etcd_store_done_t *done;
     void *user;
-    dt_result_t result; // points into `bytes`
+    dt_result_t result;         // points into `bytes`
     protocol_changed_t changed; // What the reply says about the root.
-    uint8_t *bytes;     // `inline_bytes`, or owned
-    bool handed_out;    // `done` runs
-    bool kept;          // longer than that
+    uint8_t *bytes;             // `inline_bytes`, or owned
+    bool handed_out;            // `done` runs
+    bool kept;                  // longer than that
     uint8_t inline_bytes[S_INLINE_BYTES];
 };
 
@@ -53,16 +53,16 @@ struct etcd_store {
     size_t root_bytes;
     dt_buffer_t path; // the root, a dot and the name of the key asked for last
     uint64_t kept_bytes;
-    uint64_t cluster;  // its id; 0: not known yet
-    etcd_head_t head;  // Only that of a home is used, for all stores that share the home.
-    uint64_t term;     // of the last leader heard of
-    uint32_t writer;   // the node that answered the last write: it leads
-    uint32_t member;   // without a home: that node; 0: not known yet
-    uint32_t group;    // without a home: the last other group than the first that answered; 0: none
-    bool asks_term;    // the answer is under way
-    bool asks_member;  // likewise
-    int64_t track_ms;  // The store does not ask to have the root tracked before this time.
-    int track_code;    // The last reason why that failed which was logged.
+    uint64_t cluster; // its id; 0: not known yet
+    etcd_head_t head; // Only that of a home is used, for all stores that share the home.
+    uint64_t term;    // of the last leader heard of
+    uint32_t writer;  // the node that answered the last write: it leads
+    uint32_t member;  // without a home: that node; 0: not known yet
+    uint32_t group;   // without a home: the last other group than the first that answered; 0: none
+    bool asks_term;   // the answer is under way
+    bool asks_member; // likewise
+    int64_t track_ms; // The store does not ask to have the root tracked before this time.
+    int track_code;   // The last reason why that failed which was logged.
     bool verifies_root; // It asks once even if the root seems tracked, to rule out a shared id.
     etcd_feeds_t *feeds;
     const dt_env_t *env;       // borrowed; NULL: nothing is logged
@@ -322,11 +322,12 @@ static void s_on_tracked (void *user, const dt_result_t *result)
         const dt_bytes_t why =
             result->message.bytes > 0 ? result->message : dt_text (dt_code_text (result->code));
         self->track_code = result->code;
-        dt_log_info (self->env, "dtetcd",
-                     "the cluster does not track the directory %.*s yet, so requests that change no "
-                     "key also raise the revision: %.*s",
-                     (int) self->root_bytes, (const char *) self->path.data, (int) why.bytes,
-                     (const char *) why.data);
+        dt_log_info (
+            self->env, "dtetcd",
+            "the cluster does not track the directory %.*s yet, so requests that change no "
+            "key also raise the revision: %.*s",
+            (int) self->root_bytes, (const char *) self->path.data, (int) why.bytes,
+            (const char *) why.data);
     }
 }
 
@@ -362,7 +363,8 @@ etcd_head_t *etcd_store_head (const etcd_store_t *self)
 
 bool etcd_store_is_future (const etcd_store_t *self, const dt_result_t *result, int64_t revision)
 {
-    return revision > 0 && (uint64_t) revision > etcd_head_revision (&self->home->head, result->index);
+    return revision > 0 &&
+           (uint64_t) revision > etcd_head_revision (&self->home->head, result->index);
 }
 
 // --- the gateway's own node ------------------------------------------------------------------------
