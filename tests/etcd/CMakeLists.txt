@@ -22,8 +22,8 @@ if (NOT TARGET dt_etcd_key)
     return ()
 endif ()
 
-# The calls of etcd 3.5 and later, progress of watches, and snapshots. They need no real etcd.
-foreach (name api progress snapshot)
+# The calls of etcd 3.5 and later, progress of watches, snapshots, and differences from etcd. They need no real etcd.
+foreach (name api progress snapshot differences)
     add_test (NAME etcd_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
     set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 endforeach ()
