@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 from typing import Any
 
-from etcd_wire import Message, Stream
+from etcd_wire import Message, Stream, Wire
 import lib
 from lib import Workspace, check, check_equal, until
 from test_api import KIB, Served
@@ -65,6 +65,29 @@ def test_progress_waits_for_a_watch_that_catches_up(workspace: Workspace) -> Non
     check_equal(check_order(stream, 2), written)
     check_equal(progress(stream, 1), progress(stream, 2))
     stream.close()
+
+
+def test_progress_waits_for_watches_whose_client_does_not_read(workspace: Workspace) -> None:
+    """One change is too much for the stream's buffer, so most watches wait for the client."""
+    served = Served(workspace)
+    count = 30
+    slow = Wire(served.gateway, served.wire.messages).stream("/etcdserverpb.Watch/Watch")
+    quick = served.wire.stream("/etcdserverpb.Watch/Watch")
+    for stream in (quick, *[slow] * count):
+        create(served, stream, key=b"k")
+    until(lambda: quick.answers and len(slow.answers) == count, "the watches are created")
+    slow.pause()
+    written = served.put(b"k", b"x" * 900 * KIB)
+    until(lambda: len(quick.answers) == 2, "the gateway has the change")
+    for stream in (slow, quick):
+        request_progress(served, stream)
+    until(lambda: progress(quick, 0), "the client that reads is answered")
+    slow.go_on()
+    until(lambda: progress(slow, 0), "the other client is answered")
+    for watch_id in range(count):
+        check_equal(check_order(slow, watch_id), [written], f"the events of watch {watch_id}")
+    slow.close()
+    quick.close()
 
 
 def test_progress_is_in_order_with_concurrent_writes(workspace: Workspace) -> None:
