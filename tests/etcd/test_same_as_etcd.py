@@ -1,7 +1,8 @@
 """The same random requests to a real etcd and to the gateway: every answer is the same one.
 
 The gateway's revisions have gaps, so each one stands for the revision of etcd that the same request made. Both
-must rise with the same requests, and with no others. TEST_SEED and TEST_STEPS make other requests.
+must rise with the same requests, and with no others. TEST_SEED chooses one seed, and TEST_STEPS the
+number of requests for each seed.
 """
 
 from __future__ import annotations
@@ -42,7 +43,8 @@ OF_REVISIONS = (
     "min_create_revision",
     "max_create_revision",
 )
-STEPS = int(os.environ.get("TEST_STEPS", "800"))
+SEEDS = [int(os.environ["TEST_SEED"])] if "TEST_SEED" in os.environ else [1, 2, 3, 4]
+STEPS = int(os.environ.get("TEST_STEPS", "250"))
 LATER = 10**12  # behind the last revision
 
 
@@ -59,6 +61,13 @@ class Twins:
         self.there: dict[int, int] = {}  # etcd's revision to the gateway's
         self.back: dict[int, int] = {}
         self.last = [1, 0]
+
+    def clear(self) -> None:
+        """Delete all keys and forget their revisions, so that a seed's requests do not depend on other seeds."""
+        self.ask("Put", rpc.PutRequest(key=b"a"))
+        self.there.clear()
+        self.back.clear()
+        self.ask("DeleteRange", rpc.DeleteRangeRequest(key=b"\0", range_end=b"\0"))
 
     def translate(self, message: Any) -> Any:
         """A request with the gateway's revisions in the place of etcd's."""
@@ -190,6 +199,13 @@ class Chance:
         known = list(self.twins.there)[-30:]
         return 10**9 if not known or self.often(3) else self.random.choice(known)
 
+    def revision_near(self, key: bytes) -> int:
+        """Mostly one of the key's own two, because only those tell one comparison from the other."""
+        rows = self.twins.kvs[0].Range(rpc.RangeRequest(key=key or b"a"), timeout=60).kvs
+        if rows and self.often(70):
+            return int(self.random.choice([rows[0].create_revision, rows[0].mod_revision]))
+        return 0 if self.often(40) else self.revision()
+
     def lease(self) -> int:
         return self.random.choice(LEASES + [5]) if self.often(30) else 0
 
@@ -249,11 +265,10 @@ class Chance:
         elif comparison.target == rpc.Compare.LEASE:
             comparison.lease = some.choice([0, LEASES[0], LEASES[1]])
         else:
-            number = 0 if self.often(40) else self.revision()
             setattr(
                 comparison,
                 "mod_revision" if comparison.target == rpc.Compare.MOD else "create_revision",
-                number,
+                self.revision_near(comparison.key),
             )
         return comparison
 
@@ -284,7 +299,7 @@ class Chance:
 
 
 def start(workspace: Workspace) -> Twins:
-    etcd = etcd_lib.Etcd(workspace).start()
+    etcd = etcd_lib.Etcd(workspace, "etcd", "--unsafe-no-fsync").start()
     etcd_lib.program(workspace)
     return Twins(
         etcd.address,
@@ -351,13 +366,8 @@ def test_ranges_of_many_keys_are_compared_and_removed_at_once(workspace: Workspa
     check_equal(answer.responses[0].response_delete_range.deleted, 12000, "keys that were removed")
 
 
-def test_random_requests_have_the_same_answers(workspace: Workspace) -> None:
-    twins = start(workspace)
-    for stub in twins.leases:
-        for lease in LEASES:
-            stub.LeaseGrant(rpc.LeaseGrantRequest(ID=lease, TTL=3600), timeout=10)
-    seed = int(os.environ.get("TEST_SEED", "1"))
-    print(f"  TEST_SEED={seed}", flush=True)
+def send_random_requests(twins: Twins, seed: int) -> None:
+    twins.clear()
     chance = Chance(seed, twins)
     for step in range(STEPS):
         kind = chance.random.choice(["Range"] * 8 + ["Put"] * 8 + ["DeleteRange"] * 2 + ["Txn"] * 8)
@@ -366,10 +376,19 @@ def test_random_requests_have_the_same_answers(workspace: Workspace) -> None:
             twins.ask(kind, request)
             if step % 50 == 49:
                 twins.ask_about_the_next_revision()
-            if step % 300 == 299:
+            if step % 150 == 149:
                 twins.ask("Compact", rpc.CompactionRequest(revision=chance.revision()))
         except Failure as failure:
-            raise Failure(f"step {step}: {failure}") from failure
+            raise Failure(f"TEST_SEED={seed}, step {step}: {failure}") from failure
+
+
+def test_random_requests_have_the_same_answers(workspace: Workspace) -> None:
+    twins = start(workspace)
+    for stub in twins.leases:
+        for lease in LEASES:
+            stub.LeaseGrant(rpc.LeaseGrantRequest(ID=lease, TTL=3600), timeout=10)
+    for seed in SEEDS:
+        send_random_requests(twins, seed)
 
 
 if __name__ == "__main__":
