@@ -123,7 +123,7 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     }
     taken += (int) (remotes_bytes + migration_bytes);
     self->store->applied_index = self->store->restored_index = self->header.applied_index;
-    self->store->history.floor = self->header.applied_index;
+    self->store->history.floor = self->store->history_start = self->header.applied_index;
     self->store->tree.forgotten = self->header.forgotten;
     self->store->cluster_time_ms = self->header.cluster_time_ms;
     dtkv_store_agree (self->store, &self->header.agreed);

@@ -64,6 +64,7 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     self->tree.topics = &self->topics;
     dtkv_sessions_init (&self->sessions, &self->limits);
     dtkv_history_init (&self->history, options->history_bytes_max, options->history_share);
+    self->history_saved_above = options->history_saved_above;
     self->command = options->command;
     self->command_argument = options->command_argument;
     self->group_id = self->tree.migration.group_id = options->group_id;
@@ -377,7 +378,7 @@ static void s_pace_history (dtkv_store_t *self, const dt_entry_t *entry)
     }
     if (passed_ms >= PACE_MS) {
         bool fast = self->pace_bytes / passed_ms > dtkv_history_bound (&self->history) / PACE_MS;
-        s_set_history_rests (self, fast && self->history_may_rest &&
+        s_set_history_rests (self, fast && self->history_may_rest && !dtkv_store_saves_history (self) &&
                                        self->cluster_time_ms >= self->history_awake_ms);
         self->pace_from_ms = self->cluster_time_ms;
         self->pace_bytes = 0;
@@ -402,6 +403,17 @@ void dtkv_store_keep_history (dtkv_store_t *self, uint64_t bytes_max)
     dt_assert (bytes_max > 0);
     self->history.bytes_max = bytes_max;
     dtkv_history_trim (&self->history);
+}
+
+bool dtkv_store_saves_history (const dtkv_store_t *self)
+{
+    return self->history_saved_above > 0 && self->history.bytes_max > self->history_saved_above;
+}
+
+bool dtkv_store_history_is_full (const dtkv_store_t *self)
+{
+    const uint64_t complete = dtkv_history_complete_after (&self->history);
+    return complete > self->history_start && complete > self->tree.forgotten;
 }
 
 void dtkv_store_let_history_rest (dtkv_store_t *self, bool may)

@@ -47,6 +47,7 @@ typedef struct {
     uint64_t history_bytes_max; // of the last changes kept (dtkv_history.h), of this node only; 0:
                                 // none, and no watches
     dtkv_history_share_t *history_share; // borrowed: with other stores of the node; NULL: none
+    uint64_t history_saved_above; // A history with a higher limit is saved with snapshots. 0: none is.
     dtkv_command_fn *command; // NULL: it is a tree. Else only the sessions are used, and writes
                               // that they admit are the command's (dtkv/machine/session_machine.h)
     void *command_argument;
@@ -192,6 +193,13 @@ uint64_t dtkv_store_memory (const dtkv_store_t *self);
 
 // Change how many bytes of the last changes are kept, in a store that keeps some.
 void dtkv_store_keep_history (dtkv_store_t *self, uint64_t bytes_max);
+
+// Whether the history is meant to survive restarts (dtkv_history_stream.h). Such a history never rests.
+bool dtkv_store_saves_history (const dtkv_store_t *self);
+
+// Whether the history begins where it does because of its size limit, and not because of a `forget` or of
+// how the store was loaded.
+bool dtkv_store_history_is_full (const dtkv_store_t *self);
 
 // Nobody watches, or somebody does. While nobody does and changes come so fast that the history
 // would not reach back a second, none is recorded: it costs much and is of little use. At first it

@@ -164,6 +164,10 @@ static const struct {
     {"group_watch_lag", "Lag of the slowest watcher, in log entries."},
     {"group_history_bytes", "Memory used by the history of recent changes."},
     {"group_history_from", "Index at which the history of changes starts."},
+    {"group_history_age_seconds", "How far back in time this replica's history of changes reaches."},
+    {"group_history_full",
+     "1 if the history starts where it does because of its size limit, not a compaction."},
+    {"group_history_saved", "1 if the history is saved with snapshots and survives a restart."},
     // A group: its topics.
     {"group_topics", "Number of topics."},
     {"group_topic_messages", "Messages that the group's topics keep."},
@@ -229,6 +233,7 @@ static const metrics_item_t s_items[] = {
     {"repairs", "group_repairs_total", 1, false, false},
     {"snapshot_taken_ms", "group_snapshot_timestamp_seconds", 1e-3, false, true},
     {"backup_taken_ms", "group_backup_timestamp_seconds", 1e-3, false, true},
+    {"history_age_ms", "group_history_age_seconds", 1e-3, false, false},
     {"quota_use_percent", "group_quota_use_ratio", 1e-2, false, false},
     {"topic_published", "group_topic_published_total", 1, false, false},
     {"topic_timers_fired", "group_topic_timers_fired_total", 1, false, false},

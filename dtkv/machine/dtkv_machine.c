@@ -7,10 +7,12 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/dtkv_history_stream.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/ops/dtkv_refusal.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
 #include "dtkv/machine/dtkv_config.h"
+#include "dtkv/machine/machine_history.h"
 #include "dtkv/machine/watch_feed.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -32,6 +34,7 @@ typedef struct {
     dtkv_store_t *store;           // owned
     dtkv_restore_t *restore;       // owned; NULL: none going on
     raft_feed_t *watches;          // owned; NULL: nobody may watch
+    machine_history_t *history;    // Owned. NULL if the history is never saved.
     uint64_t reply_index;          // of the entry applied last
     uint64_t cluster_ms;           // the group's time, told before reads; 0: never
     uint64_t who;                  // asks what is read next
@@ -186,7 +189,8 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
-    return 24 + has_offset;
+    machine_history_t *history = s_of_const (self)->history;
+    return 24 + has_offset + (history ? machine_history_status (history, store, map) : 0);
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)
@@ -230,6 +234,9 @@ static int s_restore_finish (dt_machine_t *self)
         if (machine->watches) {
             watch_feed_rebase (machine->watches, store);
         }
+        if (machine->history) {
+            machine_history_abandon (machine->history);
+        }
         dtkv_store_retire (store, &machine->store);
         machine->store = store;
         dtkv_store_tell_sender (store, machine->sender);
@@ -249,6 +256,41 @@ static void s_keep_history (dt_machine_t *self, uint64_t bytes_max)
         dtkv_store_keep_history (machine->store, bytes_max);
     }
 }
+
+static bool s_can_save_history (const dt_machine_t *self)
+{
+    return dtkv_machine_is (self) && s_of_const (self)->history;
+}
+
+static bool s_history_span (const dt_machine_t *self, raft_history_span_t *span)
+{
+    const dtkv_store_t *store = s_of_const (self)->store;
+    *span = (raft_history_span_t){dtkv_history_stream_floor (store), dtkv_store_applied_index (store)};
+    return dtkv_store_saves_history (store);
+}
+
+static bool s_save_history (dt_machine_t *self, const raft_history_span_t *begin, size_t bytes_max,
+                            dt_buffer_t *out)
+{
+    return machine_history_save (s_of (self)->history, s_of (self)->store, begin, bytes_max, out);
+}
+
+static int s_load_history (dt_machine_t *self, const dt_buffer_t *piece, bool is_first, bool is_last)
+{
+    s_machine_t *machine = s_of (self);
+    const int rc = machine_history_load (machine->history, machine->store, piece, is_first, is_last);
+    if (rc == 0 && is_last && machine->watches) {
+        watch_feed_rebase (machine->watches, machine->store);
+    }
+    return rc;
+}
+
+const raft_history_ops_t dtkv_machine_history_ops = {
+    .can_save = s_can_save_history,
+    .span = s_history_span,
+    .save = s_save_history,
+    .load = s_load_history,
+};
 
 // --- streams -------------------------------------------------------------------------------------
 
@@ -296,6 +338,7 @@ static void s_destroy (dt_machine_t *self)
     s_count_memory (machine, 0, 1);
     rules_reader_deinit (&machine->rules);
     dtkv_restore_destroy (&machine->restore);
+    machine_history_destroy (&machine->history);
     watch_feed_destroy (&machine->watches);
     dtkv_store_destroy (&machine->store);
     raft_topic_outbox_deinit (&machine->outbox);
@@ -347,6 +390,12 @@ void dtkv_machine_let_watch (dt_machine_t *self, const dtkv_watches_options_t *o
     s_machine_t *machine = s_of (self);
     dt_assert (!machine->watches);
     machine->watches = watch_feed_new (options, machine->store, &machine->rules);
+}
+
+void dtkv_machine_let_save_history (dt_machine_t *self, const dt_env_t *env)
+{
+    dt_assert (!s_of (self)->history);
+    s_of (self)->history = machine_history_new (env);
 }
 
 raft_topic_outbox_t *dtkv_machine_outbox (dt_machine_t *self)

@@ -3,6 +3,7 @@
 #ifndef DTKV_MACHINE_H
 #define DTKV_MACHINE_H
 
+#include "base/dt_env.h"
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/core/watch/dtkv_watch.h"
 #include "dtkv/machine/rules_board.h"
@@ -17,6 +18,10 @@ dt_machine_t *dtkv_machine_new (const dtkv_store_options_t *options);
 
 // Let clients watch it. Once, before it is used; its store needs a history.
 void dtkv_machine_let_watch (dt_machine_t *self, const dtkv_watches_options_t *options);
+
+// Let it save its history if the store's options say so, and report the history's age by this borrowed
+// clock. Once, before it is used.
+void dtkv_machine_let_save_history (dt_machine_t *self, const dt_env_t *env);
 
 // Tell it the group's time, for the reads to come. False: it is another kind of machine.
 bool dtkv_machine_tell_time (dt_machine_t *self, uint64_t cluster_ms);
@@ -62,6 +67,7 @@ uint64_t dtkv_machine_index_offset (const dt_machine_t *self);
 protocol_changed_t dtkv_machine_changed (const dt_machine_t *self, uint64_t tracked_id);
 raft_feed_t *dtkv_machine_feed (dt_machine_t *self);
 struct raft_topic_outbox *dtkv_machine_outbox (dt_machine_t *self);
+extern const raft_history_ops_t dtkv_machine_history_ops;
 
 // For a machine that has an outbox: may_want_copies and plan_copy of raft_machine_talk_t.
 raft_copies_wanted_t dtkv_machine_wants_copies (const dt_machine_t *self);

@@ -95,11 +95,15 @@ static const dt_server_machine_t *s_find (const node_config_t *config, uint32_t 
     return found;
 }
 
+// The default of history-bytes-max. A group whose limit was raised has clients that depend on its history.
+enum { HISTORY_SAVED_ABOVE = 16 * 1024 * 1024 };
+
 static dtkv_store_options_t s_store_options (const node_config_t *config)
 {
     dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT};
     options.limits.sessions_max = (uint32_t) config->sessions_max;
     options.history_bytes_max = config->presets.values[GROUP_SETTING_HISTORY_BYTES_MAX];
+    options.history_saved_above = HISTORY_SAVED_ABOVE;
     return options;
 }
 
@@ -151,6 +155,7 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
         return machine;
     }
     dt_machine_t *machine = dtkv_machine_new (&store);
+    dtkv_machine_let_save_history (machine, env);
     if (shares) {
         dtkv_machine_count_memory (machine, shares->memory);
         dtkv_machine_heed (machine, shares->rules);
@@ -247,6 +252,7 @@ const raft_machine_talk_t node_machine_talk = {
     .tell_level = dtkv_machine_tell_level,
     .index_offset = dtkv_machine_index_offset,
     .changed = dtkv_machine_changed,
+    .history = &dtkv_machine_history_ops,
     .feed = dtkv_machine_feed,
     .outbox = dtkv_machine_outbox,
     .may_want_copies = dtkv_machine_wants_copies,

@@ -585,6 +585,14 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
             self->ends_overtaken--;
         }
         break;
+    case MACHINE_HISTORY_NEXT:
+        if (self->ends_overtaken == 0) {
+            raft_machine_history_next (self, (machine_history_next_t *) message);
+        }
+        break;
+    case MACHINE_HISTORY_LOAD:
+        raft_machine_history_load (self, (machine_restore_t *) message);
+        break;
     case MACHINE_RESTORE:
         raft_machine_restore (self, (machine_restore_t *) message);
         break;

@@ -34,6 +34,8 @@ enum {
     MACHINE_SNAPSHOT_NEXT = 310, // actor_message_t: answered by MACHINE_SNAPSHOT_CHUNK
     MACHINE_SNAPSHOT_END,        // actor_message_t: no more of it is wanted
     MACHINE_RESTORE,             // machine_restore_t: answered by MACHINE_RESTORED
+    MACHINE_HISTORY_NEXT,        // machine_history_next_t: answered by MACHINE_SNAPSHOT_CHUNK
+    MACHINE_HISTORY_LOAD,        // machine_restore_t: answered by MACHINE_RESTORED
     // Machine to group.
     MACHINE_APPLIED = 350, // machine_applied_t
     // Machine to snapshot actor.
@@ -98,7 +100,16 @@ typedef struct {
     actor_message_t message;
     raft_snapshot_meta_t meta;
     uint64_t digest; // BEGUN: of the machine's state
+    bool has_history;            // BEGUN: the machine wants a history saved,
+    raft_history_span_t history; // and this is how far it reaches.
 } machine_snapshot_t;
+
+// Only between the beginning and the end of a snapshot.
+typedef struct {
+    actor_message_t message;
+    bool is_first;            // A stream begins,
+    raft_history_span_t span; // with these changes.
+} machine_history_next_t;
 
 typedef struct {
     actor_message_t message;

@@ -193,6 +193,10 @@ void raft_machine_snapshot_next (raft_machine_host_t *self);
 // Hand over a last chunk that was held back, if the side effects are on disk by now.
 void raft_machine_finish_snapshot (raft_machine_host_t *self);
 
+// Hand the snapshot actor the next chunk of the history; and feed the machine a piece of it.
+void raft_machine_history_next (raft_machine_host_t *self, const machine_history_next_t *next);
+void raft_machine_history_load (raft_machine_host_t *self, const machine_restore_t *piece);
+
 // Stop reading the snapshot, whole or not.
 void raft_machine_snapshot_end (raft_machine_host_t *self);
 

@@ -23,7 +23,10 @@ static size_t s_message_bytes (uint16_t type)
     case MACHINE_SNAPSHOT_NEXT:
     case MACHINE_SNAPSHOT_END:
         return sizeof (actor_message_t);
+    case MACHINE_HISTORY_NEXT:
+        return sizeof (machine_history_next_t);
     case MACHINE_RESTORE:
+    case MACHINE_HISTORY_LOAD:
         return sizeof (machine_restore_t);
     case MACHINE_APPLIED:
         return sizeof (machine_applied_t);
@@ -56,6 +59,7 @@ static void s_message_free (actor_message_t *message)
         dt_buffer_deinit (&((machine_chunk_t *) message)->bytes);
         break;
     case MACHINE_RESTORE:
+    case MACHINE_HISTORY_LOAD:
         dt_buffer_deinit (&((machine_restore_t *) message)->bytes);
         break;
     case MACHINE_COPY:

@@ -7,6 +7,9 @@
 // One step of a snapshot: what a write may have to wait for.
 enum { SNAPSHOT_CHUNK_BYTES = 64 * 1024 };
 
+// The history is only copied, so a step can be larger.
+enum { HISTORY_CHUNK_BYTES = 256 * 1024 };
+
 // Once a load is large, the heap is grown ahead of it after each step.
 enum { LARGE_LOAD_BYTES = 32 * 1024 * 1024, HEAP_STEP_BYTES = 4 * 1024 * 1024 };
 
@@ -31,6 +34,9 @@ void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t 
                                                            self->group_id, snapshot->meta.index);
     }
     snapshot->digest = self->machine->ops->digest (self->machine);
+    const raft_history_ops_t *history = self->talk.history;
+    snapshot->has_history = history && history->can_save (self->machine) &&
+                            history->span (self->machine, &snapshot->history);
     snapshot->message.type = MACHINE_SNAPSHOT_BEGUN;
     actor_answer (self->actor, self->snapshot, &snapshot->message);
 }
@@ -60,6 +66,22 @@ void raft_machine_snapshot_next (raft_machine_host_t *self)
     } else {
         actor_answer (self->actor, self->snapshot, &chunk->message);
     }
+}
+
+void raft_machine_history_next (raft_machine_host_t *self, const machine_history_next_t *next)
+{
+    dt_assert (self->reading);
+    machine_chunk_t *chunk = raft_machine_message_new (MACHINE_SNAPSHOT_CHUNK);
+    chunk->done = self->talk.history->save (self->machine, next->is_first ? &next->span : NULL,
+                                            HISTORY_CHUNK_BYTES, &chunk->bytes);
+    actor_answer (self->actor, self->snapshot, &chunk->message);
+}
+
+void raft_machine_history_load (raft_machine_host_t *self, const machine_restore_t *piece)
+{
+    machine_restored_t *loaded = raft_machine_message_new (MACHINE_RESTORED);
+    loaded->rc = self->talk.history->load (self->machine, &piece->bytes, piece->first, piece->last);
+    actor_answer (self->actor, self->snapshot, &loaded->message);
 }
 
 void raft_machine_snapshot_end (raft_machine_host_t *self)

@@ -9,6 +9,7 @@
 #include "raft/core/raft_config.h"
 #include "raft/machine/dt_machine.h"
 #include "raft/machine/raft_feed.h"
+#include "raft/machine/raft_history.h"
 #include "raft/machine/raft_pacer.h"
 #include "transport/net/net_actor.h"
 
@@ -51,6 +52,8 @@ typedef struct {
     uint64_t (*index_offset) (const dt_machine_t *machine);
     // What the reply to a request with this net_request_t.tracked_id says about the present state.
     protocol_changed_t (*changed) (const dt_machine_t *machine, uint64_t tracked_id);
+    // How the machine's history survives a restart.
+    const raft_history_ops_t *history;
     // The feed by which the watch actor serves the machine's streams. If there is none, the machine's
     // own actor serves them, through the stream_* functions.
     raft_feed_t *(*feed) (dt_machine_t *machine);

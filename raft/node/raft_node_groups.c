@@ -182,6 +182,7 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
 {
     const raft_node_options_t *options = &node->options;
     const bool aside = options->talk.restores_aside && options->talk.restores_aside (machine);
+    const bool has_history = options->talk.history && options->talk.history->can_save (machine);
     const raft_lane_t *lane = &node->lanes[self->lane];
     char name[NAME_BYTES];
     char directory[64];
@@ -212,6 +213,7 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
                                                           .env = s_env (node, self),
                                                           .is_hidden = self->is_hidden,
                                                           .restores_aside = aside,
+                                                          .has_history = has_history,
                                                           .topic_gate = self->topic_gate,
                                                           .reserve = options->reserve,
                                                       });

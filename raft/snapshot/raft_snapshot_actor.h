@@ -116,6 +116,7 @@ typedef struct {
     const dt_env_t *env; // Borrowed. NULL selects that of the host.
     bool is_hidden;      // Its messages carry PEER_KIND_HIDDEN.
     bool restores_aside; // See raft_machine_talk_t. A start then reads the snapshot only once.
+    bool has_history;    // The machine can save a history (raft_history.h).
     raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
 } raft_snapshots_options_t;
 

@@ -6,6 +6,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "raft/snapshot/raft_snapshot_history.h"
 #include "raft/snapshot/raft_snapshot_internal.h"
 
 enum { PATH_BYTES = 1024 };
@@ -26,6 +27,9 @@ struct snapshot_disk {
     bool loading_first;   // the next piece is the first
     bool loading_last;    // the last piece was sent
     topic_manifest_t manifest; // The message files that it names.
+    // The history is saved before the snapshot, and loaded after it.
+    snapshot_history_t *history; // Owned. NULL if the machine has none, or the store is not open.
+    bool is_at_history;          // The machine's next answer is about the history.
 };
 
 static void s_ask_machine (snapshot_disk_t *self, uint16_t type)
@@ -52,6 +56,10 @@ static void s_end_saving (snapshot_disk_t *self, int rc, uint64_t bytes)
         raft_files_end_snapshot (owner->files, rc == 0 ? bytes : 0);
     }
     s_ask_machine (self, MACHINE_SNAPSHOT_END);
+    if (self->history) {
+        self->is_at_history = false;
+        raft_snapshot_history_end_saving (self->history, rc == 0);
+    }
     snapshot_saved_t *saved = raft_snapshots_message_new (SNAPSHOT_SAVED);
     saved->rc = rc;
     saved->index = self->saving->meta.index;
@@ -88,7 +96,10 @@ static void s_on_begun (snapshot_disk_t *self, machine_snapshot_t *begun)
         s_end_saving (self, rc, 0);
         return;
     }
-    s_ask_machine (self, MACHINE_SNAPSHOT_NEXT);
+    self->is_at_history = self->history && raft_snapshot_history_save (self->history, begun);
+    if (!self->is_at_history) {
+        s_ask_machine (self, MACHINE_SNAPSHOT_NEXT);
+    }
 }
 
 // All of it was written: make it count.
@@ -110,6 +121,13 @@ static int s_finish_saving (snapshot_disk_t *self, snapshot_info_t *info)
 
 static void s_on_chunk (snapshot_disk_t *self, const machine_chunk_t *chunk)
 {
+    if (self->is_at_history) {
+        self->is_at_history = raft_snapshot_history_take_chunk (self->history, chunk);
+        if (!self->is_at_history) {
+            s_ask_machine (self, MACHINE_SNAPSHOT_NEXT);
+        }
+        return;
+    }
     // Ask for the next piece before the disk is busy with this one.
     if (!chunk->done) {
         s_ask_machine (self, MACHINE_SNAPSHOT_NEXT);
@@ -277,6 +295,9 @@ static void s_on_load (snapshot_disk_t *self, const snapshot_load_t *load)
         s_answer_loaded (self, rc, true);
         return;
     }
+    if (owner->options.has_history && !self->history) {
+        self->history = raft_snapshot_history_new (owner);
+    }
     self->info = (snapshot_info_t){.index = load->index, .term = load->term};
     self->unverified = !self->installing && owner->options.restores_aside &&
                        snapshot_store_list (owner->store, &self->info, 1) > 0;
@@ -293,6 +314,13 @@ static void s_on_load (snapshot_disk_t *self, const snapshot_load_t *load)
 static void s_on_restored (snapshot_disk_t *self, const machine_restored_t *restored)
 {
     raft_snapshots_t *owner = self->snapshots;
+    if (self->is_at_history) {
+        self->is_at_history = raft_snapshot_history_go_on (self->history, restored->rc);
+        if (!self->is_at_history) {
+            s_answer_loaded (self, 0, true);
+        }
+        return;
+    }
     if (restored->rc == 0 && !self->loading_last) {
         int read_rc = s_send_piece (self);
         if (read_rc != 0) {
@@ -320,8 +348,16 @@ static void s_on_restored (snapshot_disk_t *self, const machine_restored_t *rest
                      (unsigned long long) self->info.index,
                      (unsigned long long) self->info.total_bytes);
     }
+    self->is_at_history = rc == 0 && self->history && !self->installing &&
+                          raft_snapshot_history_load (self->history, &self->info);
+    if (self->is_at_history) {
+        return;
+    }
     s_answer_loaded (self, rc, true);
     if (rc == 0 && self->installing) {
+        if (self->history) {
+            raft_snapshot_history_discard (self->history);
+        }
         // Whatever cannot be removed now can be after the next snapshot; the store logs why.
         (void) raft_snapshots_prune (owner);
     }
@@ -364,6 +400,7 @@ static void s_run_disk (void *argument)
         // A snapshot cut off by the stop is not one: it has no trailer, and goes.
         snapshot_writer_abort (&self->writer);
         snapshot_reader_close (&self->reader);
+        raft_snapshot_history_destroy (&self->history);
     }
     self->runs = false;
     raft_snapshots_fiber_ended (self->snapshots);
@@ -416,6 +453,7 @@ void raft_snapshot_disk_destroy (snapshot_disk_t **self_p)
         actor_message_t *message = left;
         actor_message_free (&message);
     }
+    raft_snapshot_history_destroy (&self->history);
     topic_manifest_deinit (&self->manifest);
     fiber_channel_destroy (&self->messages);
     free (self);

@@ -20,6 +20,8 @@ struct snapshot_store {
     vfs_t *vfs;
     const dt_env_t *env;
     char *directory; // owned
+    const char *suffix; // Static: of the names of complete files.
+    const char *noun;   // Static: what these files are called in the log.
     storage_identity_t identity;
     bool readonly;
     int failed;                // 0 or DT_ERR_DISK_FAILED, for ever
@@ -30,9 +32,13 @@ struct snapshot_store {
     uint32_t known_count;
 };
 
-// The path of a snapshot. suffix: ".snapshot", or another.
+// The path of a snapshot. suffix: the store's, or another.
 void snapshot_path (const snapshot_store_t *store, uint64_t index, uint64_t term,
                     const char *suffix, char path[SNAPSHOT_PATH_BYTES]);
+
+// The path of a file that the next open removes. The stores of one directory get different paths.
+void snapshot_temporary_path (const snapshot_store_t *store, uint64_t index, uint64_t term,
+                              const char *tag, char path[SNAPSHOT_PATH_BYTES]);
 
 // Note the result of verifying a snapshot.
 void snapshot_note (snapshot_store_t *store, uint64_t index, uint64_t term, bool sound);

@@ -187,7 +187,7 @@ int snapshot_reader_open (snapshot_store_t *store, uint64_t index, uint64_t term
 {
     char path[SNAPSHOT_PATH_BYTES];
     snapshot_report_t report = {0};
-    snapshot_path (store, index, term, ".snapshot", path);
+    snapshot_path (store, index, term, store->suffix, path);
     int rc = snapshot_reader_open_path (store, path, index, term, self, &report);
     if (rc == DT_ERR_CORRUPT) {
         dt_log_error (store->env, "snapshot", "group %u: %s: %s (offset %llu)",

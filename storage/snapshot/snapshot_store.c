@@ -26,6 +26,14 @@ void snapshot_path (const snapshot_store_t *store, uint64_t index, uint64_t term
     dt_assert (bytes < SNAPSHOT_PATH_BYTES);
 }
 
+void snapshot_temporary_path (const snapshot_store_t *store, uint64_t index, uint64_t term,
+                              const char *tag, char path[SNAPSHOT_PATH_BYTES])
+{
+    char suffix[48];
+    snprintf (suffix, sizeof suffix, "%s.%s.tmp", store->suffix == s_suffix ? "" : store->suffix, tag);
+    snapshot_path (store, index, term, suffix, path);
+}
+
 static bool s_digits (const char *text, uint64_t *number)
 {
     uint64_t value = 0;
@@ -43,10 +51,10 @@ static bool s_digits (const char *text, uint64_t *number)
     return true;
 }
 
-static bool s_parse_name (const char *name, uint64_t *index, uint64_t *term)
+static bool s_parse_name (const char *name, const char *suffix, uint64_t *index, uint64_t *term)
 {
-    return strlen (name) == NAME_BYTES - 1 && s_digits (name, index) && name[DIGITS] == '-' &&
-           s_digits (name + DIGITS + 1, term) && strcmp (name + DIGITS + 1 + DIGITS, s_suffix) == 0;
+    return strlen (name) > DIGITS + 1 + DIGITS && s_digits (name, index) && name[DIGITS] == '-' &&
+           s_digits (name + DIGITS + 1, term) && strcmp (name + DIGITS + 1 + DIGITS, suffix) == 0;
 }
 
 int snapshot_disk_error (snapshot_store_t *store, int rc, const char *call, const char *path)
@@ -57,8 +65,8 @@ int snapshot_disk_error (snapshot_store_t *store, int rc, const char *call, cons
         return rc;
     }
     dt_log_error (store->env, "snapshot",
-                  "group %u: cannot %s %s: %s; this node will write no more snapshots of the group",
-                  store->identity.group_id, call, path, dt_error_text (rc));
+                  "group %u: cannot %s %s: %s; this node will write no more %s of the group",
+                  store->identity.group_id, call, path, dt_error_text (rc), store->noun);
     store->failed = DT_ERR_DISK_FAILED;
     return store->failed;
 }
@@ -97,6 +105,7 @@ static const snapshot_verdict_t *s_verdict (const snapshot_store_t *self,
 // --- the directory -------------------------------------------------------------------------------
 
 typedef struct {
+    const char *suffix;         // Of the files that are wanted.
     snapshot_info_t *snapshots; // owned
     uint32_t snapshot_count;
     char **leftovers; // owned: names of temporary files
@@ -111,7 +120,7 @@ static void s_found (void *argument, const char *name, bool is_directory)
     if (is_directory) {
         return;
     }
-    if (s_parse_name (name, &info.index, &info.term)) {
+    if (s_parse_name (name, listing->suffix, &info.index, &info.term)) {
         listing->snapshots =
             dt_realloc (listing->snapshots, (listing->snapshot_count + 1) * sizeof info);
         listing->snapshots[listing->snapshot_count++] = info;
@@ -174,6 +183,8 @@ static snapshot_store_t *s_new (const snapshot_store_options_t *options, bool re
     self->vfs = options->vfs;
     self->env = options->env;
     self->directory = dt_strdup (options->directory);
+    self->suffix = s_suffix;
+    self->noun = "snapshots";
     self->identity = options->identity;
     self->readonly = readonly;
     return self;
@@ -182,7 +193,7 @@ static snapshot_store_t *s_new (const snapshot_store_options_t *options, bool re
 int snapshot_store_open (const snapshot_store_options_t *options, snapshot_store_t **self_p)
 {
     snapshot_store_t *self = s_new (options, false);
-    listing_t listing = {0};
+    listing_t listing = {.suffix = self->suffix};
     int rc = s_make_directory (self);
     if (rc == 0) {
         rc = self->vfs->ops->list (self->vfs, self->directory, s_found, &listing);
@@ -220,6 +231,18 @@ int snapshot_store_open_readonly (const snapshot_store_options_t *options, snaps
     return rc;
 }
 
+snapshot_store_t *snapshot_store_open_beside (const snapshot_store_t *other, const char *suffix,
+                                              const char *noun)
+{
+    dt_assert (strlen (suffix) < sizeof s_suffix);
+    const snapshot_store_options_t options = {other->vfs, other->env, other->directory,
+                                              other->identity};
+    snapshot_store_t *self = s_new (&options, other->readonly);
+    self->suffix = suffix;
+    self->noun = noun;
+    return self;
+}
+
 void snapshot_store_close (snapshot_store_t **self_p)
 {
     snapshot_store_t *self = *self_p;
@@ -253,7 +276,7 @@ static int s_newest_first (const void *a, const void *b)
 // All complete snapshots, newest first; the caller frees them.
 static int s_snapshots (snapshot_store_t *self, snapshot_info_t **snapshots, uint32_t *count)
 {
-    listing_t listing = {0};
+    listing_t listing = {.suffix = self->suffix};
     int rc = self->vfs->ops->list (self->vfs, self->directory, s_found, &listing);
     if (rc == 0 && listing.snapshot_count) {
         qsort (listing.snapshots, listing.snapshot_count, sizeof *listing.snapshots,
@@ -290,7 +313,7 @@ int snapshot_store_verify (snapshot_store_t *self, uint64_t index, uint64_t term
     snapshot_report_t unused;
     report = report ? report : &unused;
     memset (report, 0, sizeof *report);
-    snapshot_path (self, index, term, s_suffix, path);
+    snapshot_path (self, index, term, self->suffix, path);
     int rc = snapshot_verify_path (self, path, index, term, info, report);
     report->snapshots = rc != DT_ERR_NOT_FOUND;
     report->damaged = rc == DT_ERR_CORRUPT || rc == DT_ERR_IO;
@@ -353,7 +376,7 @@ static int s_find (snapshot_store_t *self, uint64_t index, char path[SNAPSHOT_PA
     }
     for (uint32_t i = 0; i < count && rc == DT_ERR_NOT_FOUND; i++) {
         if (snapshots[i].index == index) {
-            snapshot_path (self, index, snapshots[i].term, s_suffix, path);
+            snapshot_path (self, index, snapshots[i].term, self->suffix, path);
             rc = 0;
         }
     }
@@ -417,8 +440,8 @@ static int s_remove (snapshot_store_t *self, const snapshot_info_t *info)
 {
     char path[SNAPSHOT_PATH_BYTES];
     char leftover[SNAPSHOT_PATH_BYTES];
-    snapshot_path (self, info->index, info->term, s_suffix, path);
-    snapshot_path (self, info->index, info->term, ".removed.tmp", leftover);
+    snapshot_path (self, info->index, info->term, self->suffix, path);
+    snapshot_temporary_path (self, info->index, info->term, "removed", leftover);
     dt_log_info (self->env, "snapshot", "group %u: removing %s", self->identity.group_id, path);
     // Under a name that is no snapshot's first, and durably so: a part of one must never look like
     // one.
@@ -435,6 +458,12 @@ static int s_remove (snapshot_store_t *self, const snapshot_info_t *info)
         rc = self->vfs->ops->unlink (self->vfs, leftover);
     }
     return rc ? snapshot_disk_error (self, rc, "remove", path) : 0;
+}
+
+int snapshot_store_remove (snapshot_store_t *self, const snapshot_info_t *info)
+{
+    dt_assert (!self->readonly);
+    return self->failed ? self->failed : s_remove (self, info);
 }
 
 // Decide which of `count` snapshots, newest first, go. Nothing goes unless a newer one is known to

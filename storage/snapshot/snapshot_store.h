@@ -63,6 +63,12 @@ int snapshot_store_open (const snapshot_store_options_t *options, snapshot_store
 // (asserted). DT_ERR_NOT_FOUND: no such directory.
 int snapshot_store_open_readonly (const snapshot_store_options_t *options, snapshot_store_t **self);
 
+// A store for other files of the same format, in the directory of an open store. Their names end in
+// `suffix`, and the log calls them `noun`. Both texts are static. Neither store sees the other's files, or
+// shares its final errors. This does not touch the disk.
+snapshot_store_t *snapshot_store_open_beside (const snapshot_store_t *other, const char *suffix,
+                                              const char *noun);
+
 // Free the store. No writer or reader may be left (asserted). Accepts NULL.
 void snapshot_store_close (snapshot_store_t **self_p);
 
@@ -87,6 +93,9 @@ int snapshot_store_list (snapshot_store_t *self, snapshot_info_t *infos, uint32_
 // newer sound one exists; soundness is what newest, verify and finish found, or a reader that
 // read a snapshot from its beginning to its end. *removed may be NULL.
 int snapshot_store_prune (snapshot_store_t *self, uint32_t keep, uint32_t *removed);
+
+// Remove one file that snapshot_store_list has named. It may be back after a crash.
+int snapshot_store_remove (snapshot_store_t *self, const snapshot_info_t *info);
 
 // 0, or DT_ERR_DISK_FAILED after a final error.
 int snapshot_store_failed (const snapshot_store_t *self);

@@ -54,9 +54,9 @@ static void s_free (snapshot_writer_t **self_p)
 static int s_create (snapshot_writer_t *self)
 {
     snapshot_store_t *store = self->store;
-    char suffix[32];
-    snprintf (suffix, sizeof suffix, ".%llu.tmp", (unsigned long long) ++store->writer_number);
-    snapshot_path (store, self->header.meta.index, self->header.meta.term, suffix, self->path);
+    char tag[24];
+    snprintf (tag, sizeof tag, "%llu", (unsigned long long) ++store->writer_number);
+    snapshot_temporary_path (store, self->header.meta.index, self->header.meta.term, tag, self->path);
     int rc = store->vfs->ops->open (store->vfs, self->path, VFS_WRITE | VFS_CREATE | VFS_TRUNCATE,
                                     &self->file);
     if (rc) {
@@ -193,7 +193,7 @@ static int s_publish (snapshot_writer_t *self)
 {
     snapshot_store_t *store = self->store;
     char path[SNAPSHOT_PATH_BYTES];
-    snapshot_path (store, self->header.meta.index, self->header.meta.term, ".snapshot", path);
+    snapshot_path (store, self->header.meta.index, self->header.meta.term, store->suffix, path);
     int rc = store->vfs->ops->rename (store->vfs, self->path, path);
     if (rc) {
         return s_fail (self, rc, "rename");

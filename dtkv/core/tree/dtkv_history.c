@@ -146,7 +146,9 @@ size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t
     if (self->next - self->first == self->capacity) {
         s_grow (self);
     }
-    uint32_t after_bytes = s_add_image (self, after);
+    s_add_image (self, after);
+    const uint32_t after_bytes = (uint32_t) (self->record.bytes - sizeof (dtkv_event_t)) -
+                                 self->path_bytes - self->before_bytes;
     size_t bytes = (self->record.bytes + LINE_BYTES - 1) / LINE_BYTES * LINE_BYTES;
     dt_buffer_reserve (&self->record, LINE_BYTES); // whole lines are copied
     dtkv_history_chunk_t *chunk = s_chunk_with_room (self, bytes);
@@ -158,7 +160,7 @@ size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t
         .path_bytes = self->path_bytes,
         .before_bytes = self->before_bytes,
         .after_bytes = after_bytes,
-        .kind = after ? DTKV_EVENT_PUT : DTKV_EVENT_REMOVE,
+        .kind = after_bytes > 0 ? DTKV_EVENT_PUT : DTKV_EVENT_REMOVE,
     };
     memcpy (self->record.data, &event, sizeof event);
     // Most of it is never read: it must not push the tree out of the cache.
@@ -167,6 +169,16 @@ size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t
     chunk->used += bytes;
     chunk->last = ++self->next;
     return bytes + sizeof *self->events;
+}
+
+void dtkv_history_add (dtkv_history_t *self, uint64_t index, msgpack_slice_t path,
+                       msgpack_slice_t before, msgpack_slice_t after)
+{
+    dtkv_history_begin (self, path.data, path.bytes, NULL);
+    dt_buffer_append (&self->record, before.data, before.bytes);
+    dt_buffer_append (&self->record, after.data, after.bytes);
+    self->before_bytes = (uint32_t) before.bytes;
+    dtkv_history_end (self, index, NULL);
 }
 
 void dtkv_history_leave_gap (dtkv_history_t *self, uint64_t index, dtkv_gap_t *gap)

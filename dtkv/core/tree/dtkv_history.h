@@ -17,6 +17,7 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/tree/dtkv_gap.h"
+#include "transport/protocol/msgpack_cursor.h"
 
 struct dtkv_node;
 
@@ -81,6 +82,10 @@ void dtkv_history_deinit (dtkv_history_t *self);
 void dtkv_history_begin (dtkv_history_t *self, const uint8_t *path, size_t path_bytes,
                          const struct dtkv_node *before);
 size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const struct dtkv_node *after);
+
+// Record a change from its images, as an earlier history had them. They are copied.
+void dtkv_history_add (dtkv_history_t *self, uint64_t index, msgpack_slice_t path,
+                       msgpack_slice_t before, msgpack_slice_t after);
 
 // Some events of an entry were not recorded. Nobody may ask for what was before it any more, but watches
 // that the gap does not concern still get their events. Takes the contents of `gap`.
