@@ -297,6 +297,16 @@ groups:
           summary: "A change feed in group {{ $labels.group }} got a reload message instead of the changes of a large write"
           description: "Check that the feed's readers have read the subtree again. See docs/MONITORING.md."
 
+      # Kubernetes compacts every 5 minutes, up to a revision that is 5 minutes old, so it needs 10 minutes.
+      # Only groups whose history-bytes-max was raised have a saved history.
+      - alert: DongtingHistoryShort
+        expr: min by (group) (dongting_group_history_age_seconds and dongting_group_history_full == 1 and dongting_group_history_saved == 1) < 600
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Group {{ $labels.group }} keeps only {{ $value | humanizeDuration }} of history, because its size limit drops changes that nobody has compacted"
+          description: "Raise the group's history-bytes-max. See docs/MONITORING.md."
+
       - alert: DongtingTopicsLeftOut
         expr: dongting_topic_series_complete == 0
         for: 15m

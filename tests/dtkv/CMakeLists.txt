@@ -45,6 +45,8 @@ dt_test (test_dtkv_watch_switch SOURCES test_dtkv_watch_switch.c LINK dt_kv_mode
 dt_fuzz (fuzz_dtkv_step SOURCES fuzz_dtkv_step.c LINK dt_kv_model)
 dt_test (test_dtkv_order SOURCES test_dtkv_order.c LINK dt_dtkv_core)
 dt_test (test_dtkv_history SOURCES test_dtkv_history.c LINK dt_kv_model)
+dt_test (test_dtkv_history_stream SOURCES test_dtkv_history_stream.c LINK dt_kv_model)
+dt_fuzz (fuzz_dtkv_history SOURCES fuzz_dtkv_history.c LINK dt_kv_model)
 dt_test (test_dtkv_session SOURCES test_dtkv_session.c LINK dt_kv_model)
 dt_test (test_dtkv_reply_shares SOURCES test_dtkv_reply_shares.c LINK dt_kv_model)
 dt_test (test_dtkv_session_list SOURCES test_dtkv_session_list.c LINK dt_kv_model)

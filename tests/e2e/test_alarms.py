@@ -255,6 +255,11 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
     "DongtingQueueBlocked": [("dongting_queue_blocked", "", "3")],
     "DongtingQueueStalled": [("dongting_topic_consumer_lag_messages", "workers", "2")],
     "DongtingFeedReloaded": [("dongting_group_topic_feed_reloads_total", "", "+1")],
+    "DongtingHistoryShort": [
+        ("dongting_group_history_full", "", "1"),
+        ("dongting_group_history_saved", "", "1"),
+        ("dongting_group_history_age_seconds", "", "6"),
+    ],
     "DongtingTopicsLeftOut": [("dongting_topic_series_complete", 'instance="db2"', "0")],
     "DongtingClocksDiffer": [("dongting_group_clocks_ok", "", "0")],
     "DongtingRefusedConnections": [("dongting_connections_refused_total", 'at="clients"', "+120")],
@@ -397,6 +402,18 @@ def test_alarms_that_depend_on_history(workspace: Workspace) -> None:
             ),
         },
     )
+
+    def history(age: int, full: int, saved: int) -> dict[str, str]:
+        given = {"age_seconds": age, "full": full, "saved": saved}
+        return {f'group_history_{k}{{group="1",instance="a"}}': f"{v}x5" for k, v in given.items()}
+
+    shortages = {
+        "the limit drops young changes": (True, history(6, 1, 1)),
+        "the limit drops old changes": (False, history(3600, 1, 1)),
+        "a compaction or a leader's snapshot": (False, history(6, 0, 1)),
+        "a group with the default limit": (False, history(6, 1, 0)),
+    }
+    judge("DongtingHistoryShort", "1m", "5m", shortages)
 
     def queue(instance: str = "a", **given: str) -> dict[str, str]:
         labels = f'{{group="1",topic="t",consumer="q",instance="{instance}"}}'

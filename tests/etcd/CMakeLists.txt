@@ -41,6 +41,10 @@ dt_fuzz (fuzz_etcd_http SOURCES fuzz_etcd_http.c LINK dt_etcd_fake)
 dt_fuzz (fuzz_etcd_json SOURCES fuzz_etcd_json.c LINK dt_etcd_fake)
 dt_test (test_etcd_txn_check SOURCES test_etcd_txn_check.c LINK dt_etcd_store dt_etcd_net)
 
+# Past revisions across restarts.
+add_test (NAME etcd_past COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_past.py ${CMAKE_BINARY_DIR})
+set_tests_properties (etcd_past PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+
 # Random requests to the gateway and to etcd, of what is asked and of what is told; edges; locks; watches when things break;
 # names and passwords; the gateway as a process; histories under faults; clients that ask for much and take little.
 foreach (name same_as_etcd live edges locks watch_faults logins as_a_process history floods)

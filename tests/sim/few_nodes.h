@@ -28,6 +28,7 @@ typedef struct {
     uint32_t extra_group;   // The node's settings list this group too, unless it is 0.
     uint64_t memory_max;    // For its next start; 0 means no limit.
     uint64_t catch_up_rate; // Likewise.
+    uint64_t history_bytes_max; // Likewise. The history is saved with snapshots. 0 means none.
 } few_node_t;
 
 struct few_nodes {

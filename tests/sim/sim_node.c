@@ -123,6 +123,9 @@ static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
     dt_machine_t *machine = dtkv_machine_new (&store);
     dtkv_machine_count_memory (machine, &self->memory);
     dtkv_machine_heed (machine, self->rules);
+    if (store.history_saved_above) {
+        dtkv_machine_let_save_history (machine, self->options.env);
+    }
     if (self->options.store.history_bytes_max) {
         dtkv_machine_let_watch (machine, &(dtkv_watches_options_t){.watches_max = WATCHES_MAX,
                                                                    .streams_max = STREAMS_MAX});
