@@ -16,6 +16,7 @@
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/tree/dtkv_past.h"
 #include "dtkv/core/tree/dtkv_path.h"
@@ -117,9 +118,11 @@ static void s_write_header (dtkv_history_writer_t *self, dt_buffer_t *out)
 
 static void s_write_restart (dtkv_history_writer_t *self, dt_buffer_t *out)
 {
-    const size_t start = s_open_record (out, RECORD_RESTART, 1);
-    msgpack_write_uint (out, s_smaller (self->history->floor, self->last));
-    s_close_record (out, start);
+    if (!dt_planted (DT_PLANTED_HISTORY_LOSS_UNNOTICED)) {
+        const size_t start = s_open_record (out, RECORD_RESTART, 1);
+        msgpack_write_uint (out, s_smaller (self->history->floor, self->last));
+        s_close_record (out, start);
+    }
     self->next = s_smaller (self->history->first, self->end);
 }
 
@@ -135,9 +138,11 @@ static uint64_t s_find_before (dtkv_history_writer_t *self, const dtkv_event_t *
         return 0;
     }
     const dtkv_event_t *earlier = dtkv_history_at (self->history, seen - 1);
-    const bool is_equal =
-        earlier->after_bytes == event->before_bytes &&
-        memcmp (dtkv_event_after (earlier), dtkv_event_before (event), event->before_bytes) == 0;
+    const uint8_t *written = dtkv_event_after (earlier);
+    const uint8_t *before = dtkv_event_before (event);
+    // Large images are shared. Comparing their bytes would make a step long, although it writes little.
+    const bool is_equal = earlier->after_bytes == event->before_bytes &&
+                          (written == before || memcmp (written, before, event->before_bytes) == 0);
     return is_equal ? *slot - seen : 0;
 }
 

@@ -142,6 +142,19 @@ static void s_give_up_saving (snapshot_history_t *self, const char *why)
             (unsigned long long) self->fresh.index, why);
 }
 
+// The log and the snapshot need the space more, and a large file would use up the disk's reserve at once.
+static bool s_yield_space (snapshot_history_t *self)
+{
+    if (!raft_snapshots_lack_room (self->owner)) {
+        return false;
+    }
+    if (self->count > 0 || self->writer) { // Otherwise there is nothing to give up.
+        s_give_up_saving (self, "the disk is almost full");
+        raft_snapshot_history_discard (self);
+    }
+    return true;
+}
+
 static int s_begin_file (snapshot_history_t *self, const s_file_t *previous)
 {
     dt_buffer_t link = {0};
@@ -167,14 +180,7 @@ bool raft_snapshot_history_save (snapshot_history_t *self, const machine_snapsho
     self->fresh = (s_file_t){snapshot->meta.index, snapshot->meta.term, snapshot->digest, span->last};
     self->floor = span->after;
     self->is_written = false;
-    if (!snapshot->has_history) {
-        return false;
-    }
-    if (raft_snapshots_lack_room (self->owner)) { // The snapshot needs the space more.
-        if (self->count > 0) {
-            s_give_up_saving (self, "the disk is almost full");
-            raft_snapshot_history_discard (self);
-        }
+    if (!snapshot->has_history || s_yield_space (self)) {
         return false;
     }
     const s_file_t newest = self->count > 0 ? self->chain[self->count - 1] : (s_file_t){0};
@@ -191,6 +197,9 @@ bool raft_snapshot_history_save (snapshot_history_t *self, const machine_snapsho
 
 bool raft_snapshot_history_take_chunk (snapshot_history_t *self, const machine_chunk_t *chunk)
 {
+    if (s_yield_space (self)) {
+        return false;
+    }
     int rc = snapshot_writer_add (self->writer, chunk->bytes.data, chunk->bytes.bytes);
     if (rc == 0 && !chunk->done) {
         s_ask (self, NULL);

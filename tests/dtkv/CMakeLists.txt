@@ -45,7 +45,12 @@ dt_test (test_dtkv_watch_switch SOURCES test_dtkv_watch_switch.c LINK dt_kv_mode
 dt_fuzz (fuzz_dtkv_step SOURCES fuzz_dtkv_step.c LINK dt_kv_model)
 dt_test (test_dtkv_order SOURCES test_dtkv_order.c LINK dt_dtkv_core)
 dt_test (test_dtkv_history SOURCES test_dtkv_history.c LINK dt_kv_model)
-dt_test (test_dtkv_history_stream SOURCES test_dtkv_history_stream.c LINK dt_kv_model)
+dt_test (test_dtkv_history_stream
+    SOURCES test_dtkv_history_stream.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/dtkv_history_stream.c
+    LINK dt_kv_model)
+target_compile_definitions (test_dtkv_history_stream PRIVATE DT_PLANTED_BUGS)
+add_test (NAME dtkv_planted_history-loss-unnoticed COMMAND test_dtkv_history_stream)
+set_tests_properties (dtkv_planted_history-loss-unnoticed PROPERTIES ENVIRONMENT DT_PLANTED=history-loss-unnoticed)
 dt_fuzz (fuzz_dtkv_history SOURCES fuzz_dtkv_history.c LINK dt_kv_model)
 dt_test (test_dtkv_session SOURCES test_dtkv_session.c LINK dt_kv_model)
 dt_test (test_dtkv_reply_shares SOURCES test_dtkv_reply_shares.c LINK dt_kv_model)

@@ -29,6 +29,7 @@ typedef struct {
     uint64_t memory_max;    // For its next start; 0 means no limit.
     uint64_t catch_up_rate; // Likewise.
     uint64_t history_bytes_max; // Likewise. The history is saved with snapshots. 0 means none.
+    uint64_t reserve_bytes; // Likewise. The disk's reserve. 0 means none.
 } few_node_t;
 
 struct few_nodes {

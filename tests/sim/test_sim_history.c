@@ -148,6 +148,27 @@ START_TEST (a_history_file_that_cannot_be_written_does_not_fail_its_snapshot)
 }
 END_TEST
 
+// The reserve is released for the snapshot's file, or for the history file that has been begun.
+START_TEST (a_disk_that_is_almost_full_gives_up_the_history_files)
+{
+    s_setup_with ((uint64_t) _i);
+    s_world.nodes[s_id].reserve_bytes = LIMIT;
+    s_restart (s_id);
+    s_step ();
+    s_step ();
+    s_put (2, 10);
+    vfs_sim_fail_at (s_world.nodes[s_id].disk, VFS_SIM_CREATE, 1 + (uint64_t) _i, DT_ERR_NO_SPACE);
+    ck_assert_uint_eq (s_take_snapshot (s_id), 0);
+    ck_assert (few_nodes_logged (&s_world, "the disk is almost full. If the node restarts"));
+    ck_assert_int_le (s_count_history_files (), 0);
+    few_nodes_pass (&s_world, 20000); // The reserve is back.
+    s_step ();
+    s_restart (s_id);
+    ck_assert_uint_eq (s_judge (), 0);
+    few_nodes_deinit (&s_world);
+}
+END_TEST
+
 // Each of three files is deleted, or damaged in its header, its content or a sector.
 START_TEST (the_history_begins_after_a_file_that_is_damaged_or_missing)
 {
@@ -237,6 +258,7 @@ int main (void)
     tcase_add_loop_test (tcase, a_history_file_that_cannot_be_written_does_not_fail_its_snapshot, 0,
                          2);
     tcase_add_loop_test (tcase, the_history_begins_after_a_file_that_is_damaged_or_missing, 0, 12);
+    tcase_add_loop_test (tcase, a_disk_that_is_almost_full_gives_up_the_history_files, 0, 2);
     tcase_add_test (tcase, a_start_from_the_previous_snapshot_has_the_history_too);
     tcase_add_loop_test (tcase, the_history_begins_at_a_snapshot_from_the_leader, 0, 2);
     tcase_add_test (tcase, history_files_are_bounded_in_size_and_number);
