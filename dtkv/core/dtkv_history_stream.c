@@ -55,7 +55,8 @@ struct dtkv_history_writer {
     const dtkv_history_t *history; // Borrowed.
     uint64_t after, last;          // As in the header.
     uint64_t next, end;            // The positions of the events that are still to be written.
-    uint64_t *slots;    // Owned. By the hash of a path: the position after its last written event, or 0.
+    uint64_t
+        *slots; // Owned. By the hash of a path: the position after its last written event, or 0.
     size_t slots_count; // A power of 2. Paths that share a slot only make the stream longer.
     bool has_begun;     // The header is written.
 };
@@ -338,7 +339,8 @@ int dtkv_history_loader_feed (dtkv_history_loader_t *self, const void *data, siz
     size_t taken = 0;
     while (self->rc == 0 && pending->bytes - taken >= PREFIX_BYTES) {
         const uint8_t *at = pending->data + taken;
-        const size_t size = (size_t) at[1] << 24 | (size_t) at[2] << 16 | (size_t) at[3] << 8 | at[4];
+        const size_t size =
+            (size_t) at[1] << 24 | (size_t) at[2] << 16 | (size_t) at[3] << 8 | at[4];
         if (at[0] != 0xc6 || size > RECORD_BYTES_MAX) {
             self->rc = DT_ERR_CORRUPT;
         } else if (pending->bytes - taken - PREFIX_BYTES < size) {

@@ -405,9 +405,15 @@ void dtkv_store_keep_history (dtkv_store_t *self, uint64_t bytes_max)
     dtkv_history_trim (&self->history);
 }
 
+void dtkv_store_tell_history_inherited (dtkv_store_t *self, bool is_inherited)
+{
+    self->is_history_inherited = is_inherited;
+}
+
 bool dtkv_store_saves_history (const dtkv_store_t *self)
 {
-    return self->history_saved_above > 0 && self->history.bytes_max > self->history_saved_above;
+    return self->history_saved_above > 0 && self->history.bytes_max > self->history_saved_above &&
+           (!self->is_history_inherited || self->tree.tracks);
 }
 
 bool dtkv_store_history_is_full (const dtkv_store_t *self)

@@ -194,6 +194,10 @@ uint64_t dtkv_store_memory (const dtkv_store_t *self);
 // Change how many bytes of the last changes are kept, in a store that keeps some.
 void dtkv_store_keep_history (dtkv_store_t *self, uint64_t bytes_max);
 
+// Say whether the history's limit is only the node's, which applies to all its groups. Such a history is
+// saved only while a path is tracked, as the etcd gateway's root is. At first the limit is the group's own.
+void dtkv_store_tell_history_inherited (dtkv_store_t *self, bool is_inherited);
+
 // Whether the history is meant to survive restarts (dtkv_history_stream.h). Such a history never rests.
 bool dtkv_store_saves_history (const dtkv_store_t *self);
 

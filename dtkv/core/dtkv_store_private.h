@@ -37,6 +37,7 @@ struct dtkv_store {
     void *command_argument;
     uint32_t group_id;
     bool history_may_rest;
+    bool is_history_inherited; // Its limit is the node's, not the group's own.
     uint64_t history_saved_above; // As the options say.
     uint64_t history_start;       // The history's floor when the store had been loaded.
     uint64_t pace_from_ms; // cluster time since which

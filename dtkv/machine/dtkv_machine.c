@@ -35,6 +35,7 @@ typedef struct {
     dtkv_restore_t *restore;       // owned; NULL: none going on
     raft_feed_t *watches;          // owned; NULL: nobody may watch
     machine_history_t *history;    // Owned. NULL if the history is never saved.
+    bool is_history_inherited;     // Kept for a store that is restored.
     uint64_t reply_index;          // of the entry applied last
     uint64_t cluster_ms;           // the group's time, told before reads; 0: never
     uint64_t who;                  // asks what is read next
@@ -240,6 +241,7 @@ static int s_restore_finish (dt_machine_t *self)
         dtkv_store_retire (store, &machine->store);
         machine->store = store;
         dtkv_store_tell_sender (store, machine->sender);
+        dtkv_store_tell_history_inherited (store, machine->is_history_inherited);
         s_follow_limits (machine);
         rules_reader_note (&machine->rules, store, NULL);
         s_count_memory (machine, dtkv_store_memory (store), 1);
@@ -468,6 +470,14 @@ void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level)
 {
     if (self->ops == &s_ops) {
         dtkv_store_tell_level (s_of (self)->store, level);
+    }
+}
+
+void dtkv_machine_tell_history_inherited (dt_machine_t *self, bool is_inherited)
+{
+    if (self->ops == &s_ops) {
+        s_of (self)->is_history_inherited = is_inherited;
+        dtkv_store_tell_history_inherited (s_of (self)->store, is_inherited);
     }
 }
 

@@ -15,7 +15,7 @@ struct machine_history {
     dtkv_history_writer_t *writer; // Owned, or NULL.
     dtkv_history_loader_t *loader; // Owned, or NULL.
     uint64_t seen_oldest;          // The oldest index at the last status request,
-    uint64_t seen_ms;              // and the wall time when it was first seen. 0 before any request.
+    uint64_t seen_ms; // and the wall time when it was first seen. 0 before any request.
 };
 
 machine_history_t *machine_history_new (const dt_env_t *env)

@@ -206,8 +206,7 @@ static const node_setting_t s_settings[SETTINGS] = {
          "container."},
     [SET_HISTORY_BYTES_MAX] = {"history-bytes-max", KIND_SIZE, "16MiB", 0, 1024 * 1024 * MIB, NULL,
                                "Memory limit for each group's history of recent changes. Watches "
-                               "are served from this history. Above 16MiB, it is also saved on disk "
-                               "and survives a restart. 0: no history and no watches."},
+                               "are served from this history. 0: no history and no watches."},
     [SET_HISTORY_BYTES_TOTAL] =
         {"history-bytes-total", KIND_SIZE, "64MiB", 64 * KIB, 1024 * 1024 * MIB, NULL,
          "Memory limit for the histories of all groups together. It is divided equally among the "

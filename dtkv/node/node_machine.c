@@ -189,8 +189,13 @@ static void s_tell_time (dt_machine_t *machine, uint64_t cluster_ms)
 
 static void s_tell_settings (dt_machine_t *machine, const group_settings_t *settings)
 {
+    const uint64_t bytes_max = settings->values[GROUP_SETTING_HISTORY_BYTES_MAX];
     if (machine->ops->keep_history) {
-        machine->ops->keep_history (machine, settings->values[GROUP_SETTING_HISTORY_BYTES_MAX]);
+        machine->ops->keep_history (machine, bytes_max);
+    }
+    if (bytes_max > 0) { // Otherwise the machine keeps the limit that it was created with.
+        dtkv_machine_tell_history_inherited (
+            machine, !group_settings_has (settings, GROUP_SETTING_HISTORY_BYTES_MAX));
     }
 }
 

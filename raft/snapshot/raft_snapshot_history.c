@@ -34,7 +34,7 @@ struct snapshot_history {
     s_file_t fresh;            // The file of the snapshot that is being saved.
     bool is_written;           // That file is durable.
     bool continues;            // It continues the chain. Otherwise it replaces the chain.
-    uint64_t floor;            // Files that end at or before this index of the machine are not needed.
+    uint64_t floor; // Files that end at or before this index of the machine are not needed.
     // Loading.
     snapshot_reader_t *reader; // Owned. NULL between files.
     uint32_t loaded;           // The files of the chain that have been read to their end.
@@ -177,14 +177,16 @@ bool raft_snapshot_history_save (snapshot_history_t *self, const machine_snapsho
 {
     dt_assert (!self->writer);
     const raft_history_span_t *span = &snapshot->history;
-    self->fresh = (s_file_t){snapshot->meta.index, snapshot->meta.term, snapshot->digest, span->last};
+    self->fresh =
+        (s_file_t){snapshot->meta.index, snapshot->meta.term, snapshot->digest, span->last};
     self->floor = span->after;
     self->is_written = false;
     if (!snapshot->has_history || s_yield_space (self)) {
         return false;
     }
     const s_file_t newest = self->count > 0 ? self->chain[self->count - 1] : (s_file_t){0};
-    self->continues = self->count > 0 && self->count < CHAIN_MAX && newest.index < self->fresh.index;
+    self->continues =
+        self->count > 0 && self->count < CHAIN_MAX && newest.index < self->fresh.index;
     const s_file_t previous = self->continues ? newest : (s_file_t){0};
     const int rc = s_begin_file (self, &previous);
     if (rc != 0) {

@@ -108,8 +108,8 @@ def test_a_damaged_history_file_only_shortens_the_history(workspace: Workspace) 
     check_equal(read(gateway, 0), "2", "the current value")
 
 
-def test_only_a_raised_limit_costs_disk_space(workspace: Workspace) -> None:
-    node = workspace.node(metrics="tcp://127.0.0.1:*")
+def test_only_a_raised_limit_of_the_group_costs_disk_space(workspace: Workspace) -> None:
+    node = workspace.node(metrics="tcp://127.0.0.1:*", history_bytes_max="32MiB")
     for limit, count in (("default", 0), ("17MiB", 1), ("16MiB", 0)):
         if limit != "default":
             node.ctl("group", "set", "1", f"history-bytes-max={limit}")
@@ -117,6 +117,19 @@ def test_only_a_raised_limit_costs_disk_space(workspace: Workspace) -> None:
         node.ctl("snapshot", "take")
         check_equal(len(files(node)), count, f"files with {limit}")
         until(lambda count=count: history(node).get("saved") == count, "the metric agrees")
+
+
+def test_the_nodes_limit_saves_the_history_of_a_gateway(workspace: Workspace) -> None:
+    program(workspace)
+    node = workspace.node(metrics="tcp://127.0.0.1:*", history_bytes_max="32MiB")
+    node.ctl("group", "set", "1", "transaction-work-max=1m")  # This raises the feature level to 10.
+    gateway = Gateway(workspace, node.endpoint).start()
+    until(lambda: put(gateway, "a", b"") and history(node).get("saved") == 1, "the root is tracked")
+    revision = put(gateway, "a", b"old")
+    put(gateway, "a", b"new")
+    node.ctl("snapshot", "take")
+    node.restart()
+    check_equal(read(gateway, revision), "old")
 
 
 def test_metrics_tell_the_limit_from_a_compaction(workspace: Workspace) -> None:

@@ -22,14 +22,14 @@ typedef struct {
     uint32_t id;
     dt_env_t env;
     vfs_sim_disk_t *disk;
-    sim_clock_t *clock;     // NULL while the node is down.
-    sim_node_t *node;       // NULL while the node is down.
-    const raft_call_t *due; // The call that the node is to make to itself next, or NULL.
-    uint32_t extra_group;   // The node's settings list this group too, unless it is 0.
-    uint64_t memory_max;    // For its next start; 0 means no limit.
-    uint64_t catch_up_rate; // Likewise.
+    sim_clock_t *clock;         // NULL while the node is down.
+    sim_node_t *node;           // NULL while the node is down.
+    const raft_call_t *due;     // The call that the node is to make to itself next, or NULL.
+    uint32_t extra_group;       // The node's settings list this group too, unless it is 0.
+    uint64_t memory_max;        // For its next start; 0 means no limit.
+    uint64_t catch_up_rate;     // Likewise.
     uint64_t history_bytes_max; // Likewise. The history is saved with snapshots. 0 means none.
-    uint64_t reserve_bytes; // Likewise. The disk's reserve. 0 means none.
+    uint64_t reserve_bytes;     // Likewise. The disk's reserve. 0 means none.
 } few_node_t;
 
 struct few_nodes {
