@@ -1,10 +1,8 @@
 #include "dtkv/dtd/dtd_metrics_process.h"
 
-#include <dirent.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/statvfs.h>
 
 #include "dtkv/dtd/dtd_connections.h"
@@ -16,19 +14,6 @@ enum { OPERATIONS = 256 };
 static void s_add (metrics_text_t *text, const char *name, double value)
 {
     metrics_text_add (text, name, strlen (name), "", value);
-}
-
-static double s_open_files (void)
-{
-    double count = -3; // the directory's own, "." and ".."
-    DIR *directory = opendir ("/proc/self/fd");
-    while (directory && readdir (directory)) {
-        count++;
-    }
-    if (directory) {
-        closedir (directory);
-    }
-    return count < 0 ? 0 : count;
 }
 
 static void s_add_audit (metrics_text_t *text, const metrics_process_t *self)
@@ -43,15 +28,11 @@ static void s_add_audit (metrics_text_t *text, const metrics_process_t *self)
 
 static void s_add_process (metrics_text_t *text, const metrics_process_t *self)
 {
-    struct rlimit files;
     struct statvfs disk;
     metrics_text_add (text, "build_info", 10, "version=\"" NODE_VERSION "\"", 1);
     s_add (text, "process_start_time_seconds", (double) self->start_ms / 1000);
     metrics_text_add_process (text);
-    s_add (text, "process_open_fds", s_open_files ());
-    if (getrlimit (RLIMIT_NOFILE, &files) == 0) {
-        s_add (text, "process_max_fds", (double) files.rlim_cur);
-    }
+    metrics_text_add_files (text);
     uint64_t bytes, bytes_max;
     node_memory (self->node, &bytes, &bytes_max);
     s_add (text, "memory_bytes", (double) bytes);

@@ -21,7 +21,7 @@
 #include "dtkv/etcd/etcd_gateway.h"
 #include "dtkv/etcd/rpc/etcd_call_internal.h"
 #include "dtkv/etcd/rpc/etcd_version.h"
-#include "dtkv/etcd/store/etcd_store.h"
+#include "dtkv/etcd/store/etcd_monitor.h"
 #include "transport/tcp/tcp_loop_run.h"
 #include "transport/tcp/tcp_tls.h"
 
@@ -36,11 +36,9 @@ enum {
 };
 
 static const etcd_method_t *const s_tables[] = {
-    etcd_auth_methods,     etcd_cluster_methods,
-    etcd_election_methods, etcd_health_methods,
-    etcd_kv_methods,       etcd_lease_methods,
-    etcd_lock_methods,     etcd_maintenance_methods,
-    etcd_watch_methods,    NULL,
+    etcd_auth_methods,    etcd_cluster_methods, etcd_election_methods, etcd_health_methods,
+    etcd_kv_methods,      etcd_lease_methods,   etcd_lock_methods,     etcd_maintenance_methods,
+    etcd_metrics_methods, etcd_probe_methods,   etcd_watch_methods,    NULL,
 };
 
 typedef struct {
@@ -95,15 +93,12 @@ static int s_read_certificates (dtetcd_t *self)
     return rc;
 }
 
-static int s_start (dtetcd_t *self)
+// Create everything that knows of the cluster. After s_close, this can be done again.
+static int s_open (dtetcd_t *self)
 {
-    self->loop = tcp_loop_new (&self->env);
-    if (!self->loop || s_take_signals (self) != 0) {
-        dt_log_error (&self->env, s_part, "cannot start: %s", strerror (errno));
-        return DT_ERR_IO;
-    }
-    dtetcd_listen_t listen;
+    dtetcd_listen_t listen, metrics;
     int rc = dtetcd_listen (&listen, &self->options, &self->env);
+    rc = rc ? rc : dtetcd_listen_metrics (&metrics, &self->options, &self->env);
     if (rc != 0) {
         return rc;
     }
@@ -114,7 +109,8 @@ static int s_start (dtetcd_t *self)
                               .key_file = *self->options.key ? self->options.key : NULL,
                               .root = self->options.root,
                               .client_url = listen.url,
-                              .announce = *self->options.advertise,
+                              .is_advertised = *self->options.advertise,
+                              .is_monitored = true,
                               .env = &self->env,
                           },
                           why, sizeof why);
@@ -126,12 +122,48 @@ static int s_start (dtetcd_t *self)
     etcd_gateway_set_version (self->gateway, &self->options.reported);
     rc = s_read_certificates (self);
     for (size_t i = 0; rc == 0 && i < listen.count; i++) {
-        rc = etcd_gateway_listen (self->gateway, listen.sockets[i], listen.secure[i]);
+        rc = etcd_gateway_listen (self->gateway, listen.sockets[i], listen.secure[i], false);
+    }
+    for (size_t i = 0; rc == 0 && i < metrics.count; i++) {
+        rc = etcd_gateway_listen (self->gateway, metrics.sockets[i], metrics.secure[i], true);
+    }
+    if (rc == 0 && metrics.count > 0) {
+        dt_log_info (&self->env, s_part, "probes and metrics are at %s", metrics.url);
     }
     if (rc == 0) {
         dt_log_info (&self->env, s_part, "serves at %s", listen.url);
     }
     return rc;
+}
+
+static void s_close (dtetcd_t *self)
+{
+    etcd_gateway_destroy (&self->gateway);
+    etcd_store_close (&self->store);
+}
+
+static int s_start (dtetcd_t *self)
+{
+    self->loop = tcp_loop_new (&self->env);
+    if (!self->loop || s_take_signals (self) != 0) {
+        dt_log_error (&self->env, s_part, "cannot start: %s", strerror (errno));
+        return DT_ERR_IO;
+    }
+    return s_open (self);
+}
+
+// Revisions, watches, logins and leases of one cluster mean nothing in the next. Clients see what they
+// would see of an etcd that was restarted with other data.
+static int s_follow_cluster (dtetcd_t *self)
+{
+    if (!etcd_monitor_state (etcd_store_monitor (self->store))->is_replaced) {
+        return 0;
+    }
+    dt_log_warn (&self->env, s_part,
+                 "the cluster was created again or restored from a backup; disconnecting all "
+                 "clients and starting again");
+    s_close (self);
+    return s_open (self);
 }
 
 // Say so if the cluster refuses values that etcd takes. False: it has not answered yet.
@@ -165,11 +197,15 @@ static bool s_report_other_group (dtetcd_t *self)
     return group != 0;
 }
 
-static void s_serve (dtetcd_t *self)
+static int s_serve (dtetcd_t *self)
 {
     bool reported = false;
     for (bool looked = false; !self->signal; looked = looked || s_look_at_limits (self)) {
         tcp_loop_turn (self->loop, TURN_MS);
+        const int rc = s_follow_cluster (self);
+        if (rc != 0) {
+            return rc;
+        }
         reported = reported || s_report_other_group (self);
         if (self->signal == SIGHUP) { // Renewed certificates are used without it.
             self->signal = 0;
@@ -182,6 +218,7 @@ static void s_serve (dtetcd_t *self)
         tcp_loop_turn (self->loop, 50);
     }
     dt_log_info (&self->env, s_part, "stopped");
+    return 0;
 }
 
 static int s_run (dtetcd_t *self)
@@ -192,10 +229,9 @@ static int s_run (dtetcd_t *self)
     dt_env_posix_log_through (&self->env, lines);
     int rc = s_start (self);
     if (rc == 0) {
-        s_serve (self);
+        rc = s_serve (self);
     }
-    etcd_gateway_destroy (&self->gateway);
-    etcd_store_close (&self->store);
+    s_close (self);
     tcp_loop_destroy (&self->loop);
     (void) dt_log_queue_stop (&lines, LAST_LINES_MS); // else its thread goes with the process
     return rc == 0               ? EXIT_SUCCESS

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
+#include "dtkv/etcd/dtetcd_url.h"
 #include "transport/protocol/protocol_endpoint.h"
 #include "transport/tcp/tcp_listen.h"
 
@@ -75,29 +76,31 @@ static int s_listen (dtetcd_listen_t *self, const char *url, size_t bytes,
     size_t skip = bare ? 0 : secure ? 8 : 7;
     char endpoint[DTETCD_URL_BYTES], address[TCP_ADDRESS_BYTES];
     if (bytes <= skip || (skip == 7 && strncasecmp (url, "http://", 7) != 0) || bytes > 300) {
-        dt_log_error (env, s_part, "listen: %.*s is not a URL like http://127.0.0.1:2379",
-                      (int) (bytes < 100 ? bytes : 100), url);
+        dt_log_error (env, s_part, "%s: %.*s is not a URL like http://127.0.0.1:2379",
+                      self->setting, (int) (bytes < 100 ? bytes : 100), url);
         return DT_ERR_USAGE;
     }
     if (secure && !*options->cert) {
-        dt_log_error (env, s_part, "listen: an https URL needs --cert and --cert-key");
+        dt_log_error (env, s_part, "%s: an https URL needs --cert and --cert-key", self->setting);
         return DT_ERR_USAGE;
     }
     if (self->count == DTETCD_LISTEN_MAX) {
-        dt_log_error (env, s_part, "listen: at most %d URLs are allowed", DTETCD_LISTEN_MAX);
+        dt_log_error (env, s_part, "%s: at most %d URLs are allowed", self->setting,
+                      DTETCD_LISTEN_MAX);
         return DT_ERR_USAGE;
     }
     snprintf (endpoint, sizeof endpoint, "tcp://%.*s", (int) (bytes - skip), url + skip);
     const char *why = protocol_endpoint_refuse (endpoint, strlen (endpoint));
     if (why) {
-        dt_log_error (env, s_part, "listen: %.*s is not a URL like http://127.0.0.1:2379: %s",
-                      (int) bytes, url,
+        dt_log_error (env, s_part, "%s: %.*s is not a URL like http://127.0.0.1:2379: %s",
+                      self->setting, (int) bytes, url,
                       memchr (url + skip, '/', bytes - skip) ? "it has a path" : why);
         return DT_ERR_USAGE;
     }
     char host[PROTOCOL_HOST_BYTES], named[PROTOCOL_HOST_BYTES + 8];
     const bool is_name = s_prefer_ipv4 (endpoint, host);
-    int rc = tcp_listen (env, "listen", endpoint, BACKLOG, &self->sockets[self->count], address);
+    int rc =
+        tcp_listen (env, self->setting, endpoint, BACKLOG, &self->sockets[self->count], address);
     if (rc == 0) {
         self->secure[self->count] = secure;
         if (self->count++ == 0) {
@@ -163,15 +166,33 @@ static int s_check_tls_is_used (const dtetcd_listen_t *self, const dtetcd_option
     return 0;
 }
 
-int dtetcd_listen (dtetcd_listen_t *self, const dtetcd_options_t *options, const dt_env_t *env)
+static int s_listen_at_all (dtetcd_listen_t *self, const char *urls,
+                            const dtetcd_options_t *options, const dt_env_t *env)
 {
-    *self = (dtetcd_listen_t){0};
     int rc = 0;
-    for (const char *url = options->listen; rc == 0 && *url;) {
+    for (const char *url = urls; rc == 0 && *url;) {
         size_t bytes = strcspn (url, ", ");
         rc = s_listen (self, url, bytes, options, env);
         url += bytes + strspn (url + bytes, ", ");
     }
+    return rc;
+}
+
+int dtetcd_listen_metrics (dtetcd_listen_t *self, const dtetcd_options_t *options,
+                           const dt_env_t *env)
+{
+    *self = (dtetcd_listen_t){.setting = "listen-metrics"};
+    const int rc = s_listen_at_all (self, options->listen_metrics, options, env);
+    while (rc != 0 && self->count > 0) {
+        close (self->sockets[--self->count]);
+    }
+    return rc;
+}
+
+int dtetcd_listen (dtetcd_listen_t *self, const dtetcd_options_t *options, const dt_env_t *env)
+{
+    *self = (dtetcd_listen_t){.setting = "listen"};
+    int rc = s_listen_at_all (self, options->listen, options, env);
     if (rc == 0 && self->count == 0) {
         dt_log_error (env, s_part, "listen: no URL is given; use one like http://127.0.0.1:2379");
         rc = DT_ERR_USAGE;
@@ -180,6 +201,8 @@ int dtetcd_listen (dtetcd_listen_t *self, const dtetcd_options_t *options, const
     rc = rc ? rc : s_check_exposed (self, options, env);
     if (rc == 0 && *options->advertise) {
         snprintf (self->url, sizeof self->url, "%s", options->advertise);
+    } else if (rc == 0) {
+        dtetcd_url_choose (self, options);
     }
     while (rc != 0 && self->count > 0) {
         close (self->sockets[--self->count]);

@@ -15,8 +15,11 @@
     X (listen, "listen", "http://127.0.0.1:2379",                                                  \
        "URLs to serve clients on, separated by commas. An https:// URL requires the setting "      \
        "`cert`.")                                                                                  \
+    X (listen_metrics, "listen-metrics", "",                                                       \
+       "URLs that serve only /health, /livez, /readyz and /metrics, separated by commas. An "      \
+       "http:// URL needs no client certificate.")                                                 \
     X (advertise, "advertise", "",                                                                 \
-       "URL that clients use to reach this gateway. Empty: the first URL in the setting "          \
+       "URL that clients use to reach this gateway. Empty: derived from the setting "              \
        "`listen`.")                                                                                \
     X (endpoint, "endpoint", "tcp://127.0.0.1:9332",                                               \
        "Client endpoints of the cluster's nodes, separated by commas, nearest first.")             \

@@ -153,6 +153,7 @@ static bool s_begin (etcd_connection_t *self)
                           : etcd_http1_new (self->service, s_on_more, self);
     self->common_name = self->tls ? tcp_tls_common_name (self->tls) : NULL;
     self->session->link.common_name = self->common_name;
+    self->session->link.pages_only = self->pages_only;
     return true;
 }
 

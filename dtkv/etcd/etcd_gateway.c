@@ -30,6 +30,7 @@ typedef struct {
     tcp_source_t source; // first
     struct etcd_gateway *gateway;
     bool secure;
+    bool pages_only;
 } s_listener_t;
 
 struct etcd_gateway {
@@ -95,13 +96,14 @@ static void s_on_closed (void *owner, etcd_connection_t *connection)
     self->service.connections--;
 }
 
-static void s_add (etcd_gateway_t *self, int fd, bool secure)
+static void s_add (etcd_gateway_t *self, int fd, const s_listener_t *listener)
 {
-    etcd_connection_t *connection =
-        etcd_connection_new (&self->service, &self->buffers, secure ? self->tls : NULL, fd);
+    etcd_connection_t *connection = etcd_connection_new (&self->service, &self->buffers,
+                                                         listener->secure ? self->tls : NULL, fd);
     if (!connection) {
         return;
     }
+    connection->pages_only = listener->pages_only;
     connection->on_closed = s_on_closed;
     connection->on_bad_tls = s_on_bad_tls;
     connection->owner = self;
@@ -148,7 +150,7 @@ static void s_on_client (tcp_source_t *source, uint32_t events)
             s_log_full (self, "the limit on open files is reached; raise it (ulimit -n)");
             close (fd);
         } else {
-            s_add (self, fd, ((s_listener_t *) source)->secure);
+            s_add (self, fd, (s_listener_t *) source);
         }
     }
 }
@@ -189,6 +191,7 @@ etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_st
     self->env = env;
     self->service =
         (etcd_service_t){.loop = loop, .store = store, .router = etcd_router_new (tables)};
+    self->service.start_ms = env->wall_ms (env);
     etcd_arena_init (&self->service.arena);
     self->buffers.in = dt_malloc (ETCD_GATEWAY_IN_BYTES);
     self->connections_max = s_connections_max ();
@@ -202,13 +205,15 @@ void etcd_gateway_set_version (etcd_gateway_t *self, const etcd_version_t *versi
     self->service.version = *version;
 }
 
-int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure)
+int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure, bool pages_only)
 {
     dt_assert (!secure || self->tls);
     dt_assert (self->listeners_count < LISTENERS_MAX);
     s_listener_t *listener = &self->listeners[self->listeners_count];
-    *listener = (s_listener_t){
-        .source = {.fd = socket, .on_ready = s_on_client}, .gateway = self, .secure = secure};
+    *listener = (s_listener_t){.source = {.fd = socket, .on_ready = s_on_client},
+                               .gateway = self,
+                               .secure = secure,
+                               .pages_only = pages_only};
     if (tcp_loop_watch (self->service.loop, &listener->source, EPOLLIN) != 0) {
         dt_log_error (self->env, s_part, "cannot wait for clients: %s", strerror (errno));
         close (socket);

@@ -19,7 +19,8 @@ etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_st
 void etcd_gateway_set_version (etcd_gateway_t *self, const etcd_version_t *version);
 
 // Take clients from a socket that listens, which is the gateway's from then on. `secure`: they speak TLS.
-int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure);
+// `pages_only`: they get probes and metrics, and cannot call any method.
+int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure, bool pages_only);
 
 // The certificates for TLS from now on; *tls_p is the gateway's then.
 void etcd_gateway_set_tls (etcd_gateway_t *self, tcp_tls_t **tls_p);

@@ -4,7 +4,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/open/client_open.h"
-#include "dtkv/etcd/store/etcd_store.h"
+#include "dtkv/etcd/store/etcd_monitor.h"
 
 static const char s_part[] = "gateway"; // in log lines
 
@@ -17,7 +17,6 @@ enum {
 struct etcd_health_check {
     const dt_env_t *env;
     etcd_service_t *service; // NULL: it is freed once the store has answered
-    bool asked;              // once at least: who was given a wrong endpoint is to hear of it
     bool denied;             // the log has said that the gateway gets no session
     tcp_timer_t timer;       // does not run while the store is asked
 };
@@ -73,13 +72,8 @@ static void s_on_time (void *argument)
     etcd_health_check_t *self = argument;
     etcd_store_t *store = self->service->store;
     s_log_denial (self);
-    if (self->asked && !self->service->need_leader && !self->service->leaderless) {
-        s_wait (self);
-        return;
-    }
-    self->asked = true;
-    ETCD_STORE_ASK (store, s_on_read, self, dt_client_get_async, etcd_store_root (store),
-                    &(dt_call_options_t){.timeout_ms = S_PATIENCE_MS});
+    etcd_monitor_read (etcd_store_monitor (store),
+                       &(dt_call_options_t){.timeout_ms = S_PATIENCE_MS}, s_on_read, self);
 }
 
 etcd_health_check_t *etcd_health_check_new (const dt_env_t *env, etcd_service_t *service)

@@ -2,8 +2,8 @@
 //
 // A watch hears nothing while there is none, or while the gateway is cut off. Clients that would rather go
 // elsewhere then say so (`hasleader`, Go's WithRequireLeader), and etcd ends their streams after three
-// election times. Here the cluster is asked for a linearizable read at the start, and once a second while
-// there is such a stream.
+// election times. Here the cluster is asked for a linearizable read once a second. That also keeps the
+// monitor's has_leader up to date.
 
 #ifndef ETCD_HEALTH_CHECK_H
 #define ETCD_HEALTH_CHECK_H

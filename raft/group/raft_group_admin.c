@@ -1,6 +1,7 @@
 // Requests about the group itself: its state, its members, its leader, its snapshots.
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,7 @@
 #include "raft/group/raft_group_internal.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_hello.h"
+#include "transport/protocol/protocol_histogram.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_settings.h"
 
@@ -56,6 +58,24 @@ static bool s_is_joining (const raft_group_t *self, const raft_status_t *status)
     const raft_config_at_t *at = raft_core_config (self->core);
     return !status->retired && status->role != RAFT_LEADER &&
            !(at && raft_config_is_member (&at->config, self->options.node_id));
+}
+
+// Returns the number of fields that it has added.
+static uint32_t s_add_latencies (const raft_measures_t *measures, dt_buffer_t *pairs)
+{
+    uint32_t count = 2;
+    protocol_histogram_add (pairs, PROTOCOL_HISTOGRAM_LOG_WRITE, &measures->log_writes);
+    protocol_histogram_add (pairs, PROTOCOL_HISTOGRAM_COMMIT, &measures->commits);
+    for (int i = 0; i < RAFT_MEASURES_PEERS; i++) {
+        const raft_trips_t *peer = atomic_load (&measures->peers[i]);
+        if (peer) {
+            char name[32];
+            snprintf (name, sizeof name, PROTOCOL_HISTOGRAM_PEER "%" PRIu32, peer->node);
+            protocol_histogram_add (pairs, name, &peer->trips);
+            count++;
+        }
+    }
+    return count;
 }
 
 static void s_on_status (raft_group_t *self, net_requests_t *requests)
@@ -139,6 +159,11 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
         protocol_status_add_text (pairs, "clocks", (const char *) clocks.data);
         dt_buffer_deinit (&clocks);
         message->count++;
+    }
+    uint64_t latencies = 0;
+    if (protocol_number_read (s_body (requests), &latencies) == 0 && latencies == 1 &&
+        self->options.measures) {
+        message->count += s_add_latencies (self->options.measures, pairs);
     }
     raft_group_to_machine (self, &message->message);
 }

@@ -28,6 +28,10 @@ foreach (name api progress snapshot differences)
     set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 endforeach ()
 
+# Probes, metrics, alarms and the member list.
+add_test (NAME etcd_operations COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_operations.py ${CMAKE_BINARY_DIR})
+set_tests_properties (etcd_operations PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+
 dt_test (test_etcd_key SOURCES test_etcd_key.c LINK dt_etcd_key)
 dt_test (test_etcd_writes SOURCES test_etcd_writes.c LINK dt_etcd_store)
 dt_test (test_etcd_watch_state SOURCES test_etcd_watch_state.c LINK dt_etcd_live dt_base)

@@ -2,6 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/etcd/rpc/etcd_query.h"
 
 enum { BLOB_BYTES = 32 * 1024 }; // of one answer
 
@@ -145,7 +146,18 @@ static void s_on_snapshot (etcd_call_t *call, const ProtobufCMessage *message)
     s_on_room (call);
 }
 
+static void s_on_page (etcd_call_t *call, const char *query)
+{
+    const bool excludes = etcd_query_has (query, "exclude", "NOSPACE");
+    dt_assert (!excludes || etcd_query_has (query, "exclude", NULL));
+    dt_buffer_t body = {0};
+    dt_buffer_printf (&body, "%s\n", excludes ? "ok" : "full");
+    etcd_call_show (call, excludes ? 200 : 503, ETCD_PAGE_TEXT, &body);
+    dt_buffer_deinit (&body);
+}
+
 static const etcd_method_t s_methods[] = {
+    {.path = "/health", .on_page = s_on_page},
     {.path = "/etcdserverpb.KV/Range",
      .json_path = "/v3/kv/range",
      .request = &etcdserverpb__range_request__descriptor,

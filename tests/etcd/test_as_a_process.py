@@ -59,7 +59,7 @@ def test_pages_answer_head_without_a_body(workspace: Workspace) -> None:
         [head[:12] for head in heads],
         [f"HTTP/1.1 {status}" for status in (*statuses.values(), 200)],
     )
-    check_equal(body, '{"health":"true"}')
+    check_equal(body, '{"health":"true","reason":""}')
     check(f"Content-Length: {len(body)}" in heads[0], f"the length of what GET gives: {heads[0]}")
 
 

@@ -17,7 +17,8 @@ GONE = 104  # one that came and went
 GROUPS = ("1", "5", str(GUEST))
 NOT_FOUND, DENIED, NOT_SERVED, UNKNOWN, OVER_LIMIT = 3, 5, 6, 7, 8  # exit codes of dtctl
 # These directories are compared as rules, quotas and etcd's keys. Nodes copy the rules to other groups whenever they like.
-TOLD_OTHERWISE = ("@access", "@quota", "etcd")
+# A gateway publishes its URL in etcd-members as soon as it runs.
+TOLD_OTHERWISE = ("@access", "@quota", "etcd", "etcd-members")
 SMALL = {"segment_size": "256KiB", "snapshot_after": "512KiB"}  # a second of load makes many files
 WRITES_MIN = 1500  # of a load; they fill more than ten SMALL segments
 

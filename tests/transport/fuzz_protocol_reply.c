@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "transport/protocol/protocol_hello.h"
+#include "transport/protocol/protocol_histogram.h"
 #include "transport/protocol/protocol_reply.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
@@ -53,6 +54,10 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
 {
     msgpack_cursor_t cursor;
     protocol_reply_t reply;
+    protocol_histogram_t histogram;
+    if (protocol_histogram_read (&histogram, data, bytes)) {
+        dt_assert (histogram.bounds <= PROTOCOL_HISTOGRAM_BOUNDS_MAX);
+    }
     msgpack_cursor_init (&cursor, data, bytes);
     int rc;
     while ((rc = protocol_reply_next (&cursor, &reply)) == 1) {

@@ -1,5 +1,6 @@
 #include "transport/http/http_metrics.h"
 
+#include <dirent.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -56,30 +57,57 @@ void metrics_text_add_histogram (metrics_text_t *self, const char *name, const c
                                        5000,   10000,   25000,   50000,   100000,  250000,
                                        500000, 1000000, 2500000, 5000000, 10000000};
     enum { ENDS = sizeof ends_us / sizeof *ends_us };
-    metric_t *metric = s_find (self, name);
-    if (!metric) {
-        return;
-    }
-    metric->is_histogram = true;
     uint64_t ends_ns[ENDS], counts[ENDS];
     for (int i = 0; i < ENDS; i++) {
         ends_ns[i] = ends_us[i] * 1000;
     }
     double sum = (double) dt_histogram_get (&histogram->sum) / 1e9;
-    unsigned long long count = dt_histogram_below (histogram, ends_ns, counts, ENDS);
+    const uint64_t count = dt_histogram_below (histogram, ends_ns, counts, ENDS);
+    metrics_text_add_buckets (self, name, labels,
+                              &(metrics_buckets_t){ends_ns, counts, ENDS, count, sum});
+}
+
+void metrics_text_add_buckets (metrics_text_t *self, const char *name, const char *labels,
+                               const metrics_buckets_t *buckets)
+{
+    metric_t *metric = s_find (self, name);
+    if (!metric) {
+        return;
+    }
+    metric->is_histogram = true;
+    const unsigned long long count = buckets->count;
     const char *comma = *labels ? "," : "";
-    for (int i = 0; i < ENDS; i++) {
+    for (size_t i = 0; i < buckets->bounds; i++) {
         dt_buffer_printf (&metric->samples, "%s%s_bucket{%s%sle=\"%g\"} %llu\n", self->prefix, name,
-                          labels, comma, (double) ends_us[i] / 1e6, (unsigned long long) counts[i]);
+                          labels, comma, (double) buckets->bounds_ns[i] / 1e9,
+                          (unsigned long long) buckets->counts[i]);
     }
     dt_buffer_printf (&metric->samples, "%s%s_bucket{%s%sle=\"+Inf\"} %llu\n", self->prefix, name,
                       labels, comma, count);
     const char *open = *labels ? "{" : "";
     const char *close = *labels ? "}" : "";
     dt_buffer_printf (&metric->samples, "%s%s_sum%s%s%s %.9g\n", self->prefix, name, open, labels,
-                      close, sum);
+                      close, buckets->sum_seconds);
     dt_buffer_printf (&metric->samples, "%s%s_count%s%s%s %llu\n", self->prefix, name, open, labels,
                       close, count);
+}
+
+void metrics_text_add_files (metrics_text_t *self)
+{
+    static const char open[] = "process_open_fds", most[] = "process_max_fds";
+    double count = -3; // the directory's own, "." and ".."
+    DIR *directory = opendir ("/proc/self/fd");
+    while (directory && readdir (directory)) {
+        count++;
+    }
+    if (directory) {
+        closedir (directory);
+    }
+    metrics_text_add (self, open, strlen (open), "", count < 0 ? 0 : count);
+    struct rlimit files;
+    if (getrlimit (RLIMIT_NOFILE, &files) == 0) {
+        metrics_text_add (self, most, strlen (most), "", (double) files.rlim_cur);
+    }
 }
 
 void metrics_text_add_process (metrics_text_t *self)

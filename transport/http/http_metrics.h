@@ -39,6 +39,21 @@ void metrics_text_add (metrics_text_t *self, const char *name, size_t name_bytes
 void metrics_text_add_histogram (metrics_text_t *self, const char *name, const char *labels,
                                  const dt_histogram_t *histogram);
 
+// A histogram that has been sorted into buckets already.
+typedef struct {
+    const uint64_t *bounds_ns; // They ascend.
+    const uint64_t *counts;    // For each bound, the number of values that do not exceed it.
+    size_t bounds;             // The length of both arrays.
+    uint64_t count;            // Of all values.
+    double sum_seconds;
+} metrics_buckets_t;
+
+void metrics_text_add_buckets (metrics_text_t *self, const char *name, const char *labels,
+                               const metrics_buckets_t *buckets);
+
+// Add process_open_fds and process_max_fds.
+void metrics_text_add_files (metrics_text_t *self);
+
 // Add process_cpu_seconds_total and process_resident_memory_bytes.
 void metrics_text_add_process (metrics_text_t *self);
 

@@ -136,7 +136,7 @@ typedef enum {
     X (TRANSFER_LEADER,    44, transfer_leader,   ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ node ? ]") \
     X (STATUS,             46, status,            ADMIN,  NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       "nil") \
+       "[ latencies ? ]") \
     X (CONFIG_PREPARE,     47, config_prepare,    ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ [ voter ... ], [ observer ... ], [ [ node, peer, service, succeeds ? ] ... ], change-flags ?, [ ] ?, " \
        "made-from ? ]") \

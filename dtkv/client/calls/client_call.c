@@ -82,6 +82,7 @@ int dt_client_admin_async (dt_client_t *self, dt_admin_t operation, dt_bytes_t b
                  operation == DT_ADMIN_REPORT || operation == DT_ADMIN_NODE_SETTINGS ||
                  operation == DT_ADMIN_CLUSTER_GET || operation == DT_ADMIN_SUBTREE_STATUS ||
                  operation == DT_ADMIN_SUBTREE_CHECK || operation == DT_ADMIN_USAGE ||
+                 operation == (dt_admin_t) DT_OPERATION_STATUS ||
                  operation == (dt_admin_t) DT_OPERATION_TOPIC_FILE_READ;
     uint8_t flags = reads ? SLOT_SAFE : SLOT_WRITE;
     client_call_t call = {(uint8_t) operation, flags, options, callback, user, {0}};

@@ -33,12 +33,13 @@ static void s_on_list (void *user, const dt_result_t *result, etcd_members_t *me
 
 static void s_list (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    (void) message;
+    const Etcdserverpb__MemberListRequest *request =
+        (const Etcdserverpb__MemberListRequest *) message;
     etcd_store_t *store = etcd_store_of (call);
     if (store) {
         s_cluster_t *self = etcd_unary_new (call, sizeof *self);
         self->store = store;
-        etcd_members_ask (store, s_on_list, self);
+        etcd_members_ask (store, request->linearizable, s_on_list, self);
     }
 }
 
@@ -92,7 +93,7 @@ static void s_change (etcd_call_t *call, uint64_t id, bool promote)
         self->store = store;
         self->id = id;
         self->promote = promote;
-        etcd_members_ask (store, s_on_member, self);
+        etcd_members_ask (store, false, s_on_member, self);
     }
 }
 

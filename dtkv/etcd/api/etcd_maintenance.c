@@ -1,6 +1,7 @@
 // Maintenance: what the gateway's own node says of itself, and who leads.
 
 #include "dtkv/admin/admin_node.h"
+#include "dtkv/etcd/api/etcd_alarm.h"
 #include "dtkv/etcd/api/etcd_download.h"
 #include "dtkv/etcd/api/etcd_hash.h"
 #include "dtkv/etcd/api/etcd_methods.h"
@@ -8,7 +9,7 @@
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_version.h"
-#include "dtkv/etcd/store/etcd_store.h"
+#include "dtkv/etcd/store/etcd_monitor.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { S_PAGE_BYTES = 4096 };
@@ -19,13 +20,15 @@ typedef struct {
 } s_ask_t;
 
 // Ask the node for its status on behalf of a call.
-static void s_ask (etcd_call_t *call, etcd_store_done_t *done)
+static void s_ask (etcd_call_t *call, etcd_store_t *(*whom) (etcd_store_t *),
+                   etcd_store_done_t *done)
 {
     etcd_store_t *store = etcd_store_of (call);
     if (store) {
         s_ask_t *self = etcd_unary_new (call, sizeof *self);
         self->store = store;
-        ETCD_STORE_ASK (etcd_store_home (store), done, self, dt_client_status_async, NULL);
+        store = whom (store);
+        ETCD_STORE_ASK (store, done, self, dt_client_status_async, NULL);
     }
 }
 
@@ -58,7 +61,7 @@ static void s_on_status (void *user, const dt_result_t *result)
         Etcdserverpb__StatusResponse answer = ETCDSERVERPB__STATUS_RESPONSE__INIT;
         Etcdserverpb__DowngradeInfo downgrade = ETCDSERVERPB__DOWNGRADE_INFO__INIT;
         Etcdserverpb__ResponseHeader header;
-        char *errors[2];
+        etcd_status_errors_t errors;
         etcd_store_header (self->store, &header, s_revision (&node, result));
         answer.header = &header;
         answer.version = (char *) etcd_call_version (call)->server;
@@ -72,14 +75,15 @@ static void s_on_status (void *user, const dt_result_t *result)
         answer.raftindex = node.commit_index;
         answer.raftterm = node.term;
         answer.raftappliedindex = node.applied_index;
-        answer.islearner = strcmp (node.role, "observer") == 0;
-        answer.errors = errors;
+        answer.islearner = etcd_monitor_state (etcd_store_monitor (self->store))->is_learner;
+        answer.errors = errors.list;
         if (node.leader == 0) {
-            errors[answer.n_errors++] = "etcdserver: no leader";
+            errors.list[answer.n_errors++] = "etcdserver: no leader";
         }
         if (strcmp (admin_node_health (&node), "ok") != 0) {
-            errors[answer.n_errors++] = (char *) admin_node_health (&node);
+            errors.list[answer.n_errors++] = (char *) admin_node_health (&node);
         }
+        etcd_alarm_add_to_status (call, result->node_id, &answer, &errors);
         etcd_call_reply (call, &answer.base);
     }
     free (self);
@@ -88,7 +92,7 @@ static void s_on_status (void *user, const dt_result_t *result)
 static void s_status (etcd_call_t *call, const ProtobufCMessage *message)
 {
     (void) message;
-    s_ask (call, s_on_status);
+    s_ask (call, etcd_store_reporter, s_on_status);
 }
 
 // --- Hash ----------------------------------------------------------------------------------------
@@ -117,52 +121,7 @@ static void s_on_hash (void *user, const dt_result_t *result)
 static void s_hash (etcd_call_t *call, const ProtobufCMessage *message)
 {
     (void) message;
-    s_ask (call, s_on_hash);
-}
-
-// --- Alarm ---------------------------------------------------------------------------------------
-
-// Alarms are what is so at the moment: they come and go with it, and cannot be set or taken away.
-static void s_on_alarm (void *user, const dt_result_t *result)
-{
-    s_ask_t *self = user;
-    admin_node_t node;
-    etcd_call_t *call = s_read (self, result, &node);
-    if (call) {
-        Etcdserverpb__AlarmResponse answer = ETCDSERVERPB__ALARM_RESPONSE__INIT;
-        Etcdserverpb__ResponseHeader header;
-        Etcdserverpb__AlarmMember alarms[2] = {ETCDSERVERPB__ALARM_MEMBER__INIT,
-                                               ETCDSERVERPB__ALARM_MEMBER__INIT};
-        Etcdserverpb__AlarmMember *order[2];
-        const struct {
-            bool is;
-            Etcdserverpb__AlarmType type;
-        } known[] = {{node.disk_full, ETCDSERVERPB__ALARM_TYPE__NOSPACE},
-                     {node.diverged, ETCDSERVERPB__ALARM_TYPE__CORRUPT}};
-        for (size_t i = 0; i < 2; i++) {
-            if (known[i].is) {
-                alarms[i].memberid = result->node_id;
-                alarms[i].alarm = known[i].type;
-                order[answer.n_alarms++] = &alarms[i];
-            }
-        }
-        etcd_store_header (self->store, &header, s_revision (&node, result));
-        answer.header = &header;
-        answer.alarms = order;
-        etcd_call_reply (call, &answer.base);
-    }
-    free (self);
-}
-
-static void s_alarm (etcd_call_t *call, const ProtobufCMessage *message)
-{
-    const Etcdserverpb__AlarmRequest *request = (const Etcdserverpb__AlarmRequest *) message;
-    if (request->action == ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__ACTIVATE) {
-        etcd_call_end (call, ETCD_UNIMPLEMENTED,
-                       "etcdserver: alarms are raised automatically and cannot be activated");
-    } else {
-        s_ask (call, s_on_alarm);
-    }
+    s_ask (call, etcd_store_home, s_on_hash);
 }
 
 // --- what there is nothing to do for ---------------------------------------------------------------
@@ -262,7 +221,7 @@ static void s_move_leader (etcd_call_t *call, const ProtobufCMessage *message)
     }
 
 const etcd_method_t etcd_maintenance_methods[] = {
-    S_METHOD ("Alarm", "/v3/maintenance/alarm", alarm_, s_alarm),
+    S_METHOD ("Alarm", "/v3/maintenance/alarm", alarm_, etcd_alarm),
     S_METHOD ("Status", "/v3/maintenance/status", status_, s_status),
     S_METHOD ("Defragment", "/v3/maintenance/defragment", defragment_, s_defragment),
     S_METHOD ("Hash", "/v3/maintenance/hash", hash_, s_hash),

@@ -14,6 +14,8 @@ extern const etcd_method_t etcd_kv_methods[];
 extern const etcd_method_t etcd_lease_methods[];
 extern const etcd_method_t etcd_lock_methods[];
 extern const etcd_method_t etcd_maintenance_methods[];
+extern const etcd_method_t etcd_metrics_methods[];
+extern const etcd_method_t etcd_probe_methods[];
 extern const etcd_method_t etcd_watch_methods[];
 
 #endif // ETCD_METHODS_H

@@ -121,7 +121,8 @@ static void s_forget (etcd_call_t *self, etcd_code_t code)
         }
         self->known = false;
         self->link->known--;
-        self->route->tally->ended[code]++;
+        etcd_tally_end (self->route->tally, code,
+                        tcp_loop_now_ms (self->link->service->loop) - self->begun_ms);
         tcp_timer_stop (&self->limit);
     }
 }
@@ -171,6 +172,10 @@ void etcd_call_free (etcd_call_t *self)
 
 bool etcd_call_admit (etcd_call_t *self, const etcd_route_t *route)
 {
+    if (self->link->pages_only && !route->method->on_page) {
+        etcd_call_refuse (self, ETCD_UNIMPLEMENTED, "this port serves only probes and metrics");
+        return false;
+    }
     self->route = route;
     if (self->link->service->stops) {
         etcd_call_refuse (self, ETCD_UNAVAILABLE, "%s", etcd_error_text (ETCD_ERROR_STOPPED));
@@ -228,7 +233,15 @@ static void s_make_known (etcd_call_t *self)
         self->known = true;
         self->link->known++;
         self->route->tally->begun++;
+        self->begun_ms = tcp_loop_now_ms (self->link->service->loop);
     }
+}
+
+void etcd_call_hear_page (etcd_call_t *self, const char *query)
+{
+    s_make_known (self);
+    self->delivered = true;
+    self->route->method->on_page (self, query);
 }
 
 void etcd_call_hear_message (etcd_call_t *self, const ProtobufCMessage *message)
@@ -246,6 +259,7 @@ void etcd_call_hear_message (etcd_call_t *self, const ProtobufCMessage *message)
         return;
     }
     self->heard = true;
+    self->route->tally->received++;
     s_make_known (self);
     etcd_gate_t *gate = self->link->service->gate;
     if (gate) {
@@ -323,6 +337,10 @@ void etcd_call_refuse (etcd_call_t *self, etcd_code_t code, const char *format, 
     va_start (arguments, format);
     vsnprintf (text, sizeof text, format, arguments);
     va_end (arguments);
+    if (self->route && !self->known) { // Alerts about failed calls must see this one too.
+        self->route->tally->begun++;
+        etcd_tally_end (self->route->tally, code, 0);
+    }
     s_tell_gone (self, code);
     s_end (self, code, text);
 }
@@ -351,6 +369,7 @@ void etcd_call_answer (etcd_call_t *self, const ProtobufCMessage *answer)
     dt_assert (self->known);
     dt_assert (answer->descriptor == self->route->method->answer);
     s_drop_taken (self);
+    self->route->tally->sent++;
     self->form->answer (self, answer);
     s_account (self);
     self->full = self->full || s_is_above (self, ETCD_CALL_WAITING_HIGH);
@@ -396,6 +415,11 @@ size_t etcd_call_waiting (const etcd_call_t *self)
 size_t *etcd_call_backlogs_bytes (const etcd_call_t *self)
 {
     return &self->link->service->backlogs_bytes;
+}
+
+const char *etcd_call_path (const etcd_call_t *self)
+{
+    return self->route->method->path;
 }
 
 void *etcd_call_context (const etcd_call_t *self)

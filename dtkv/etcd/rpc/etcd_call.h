@@ -21,6 +21,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/dt_buffer.h"
 #include "dtkv/etcd/rpc/etcd_version.h"
 #include "transport/tcp/tcp_loop.h"
 
@@ -66,6 +67,9 @@ typedef struct {
     void (*on_gone) (etcd_call_t *call);
     // The call was full, and is not any more. NULL: the method only answers what it is asked.
     void (*on_room) (etcd_call_t *call);
+    // Set for a page like "/health", which is fetched by HTTP GET and needs no login. A page has only
+    // `path` and on_gone besides, and ends with etcd_call_show. `query` is valid until this returns.
+    void (*on_page) (etcd_call_t *call, const char *query);
 } etcd_method_t;
 
 // Bytes of answers that a client has not taken: a call is full from the one down to the other. Where
@@ -88,6 +92,14 @@ bool etcd_call_offer (etcd_call_t *call, const ProtobufCMessage *answer);
 
 // Answer and end, as most methods do.
 void etcd_call_reply (etcd_call_t *call, const ProtobufCMessage *answer);
+
+typedef enum { ETCD_PAGE_TEXT, ETCD_PAGE_JSON, ETCD_PAGE_METRICS } etcd_page_type_t;
+
+// Answer the request for a page with an HTTP status and a body, and end the call.
+void etcd_call_show (etcd_call_t *call, int status, etcd_page_type_t type, const dt_buffer_t *body);
+
+// The `path` of the call's method.
+const char *etcd_call_path (const etcd_call_t *call);
 
 // Bytes of answers that the client has not taken yet.
 size_t etcd_call_waiting (const etcd_call_t *call);

@@ -12,6 +12,7 @@
 #include "base/dt_buffer.h"
 #include "dtkv/etcd/rpc/etcd_arena.h"
 #include "dtkv/etcd/rpc/etcd_call.h"
+#include "dtkv/etcd/rpc/etcd_metrics.h"
 #include "dtkv/etcd/rpc/etcd_router.h"
 
 enum {
@@ -44,9 +45,12 @@ typedef struct {
     size_t held_bytes;     // of all connections, see ETCD_GATEWAY_BYTES_MAX
     size_t backlogs_bytes; // see etcd_call_backlogs_bytes
     size_t connections;
-    etcd_call_t *need_leader; // streams that end when there is none
-    bool leaderless;          // calls that need one are refused
-    bool stops;               // no new calls
+    etcd_probe_counts_t probes;
+    int64_t start_ms;                              // of the wall clock, when the counting began
+    uint64_t grpc_received_bytes, grpc_sent_bytes; // of all messages
+    etcd_call_t *need_leader;                      // streams that end when there is none
+    bool leaderless;                               // calls that need one are refused
+    bool stops;                                    // no new calls
 } etcd_service_t;
 
 // The cluster has a leader, or it has none.
@@ -59,6 +63,7 @@ typedef struct {
     size_t calls;            // that exist
     size_t known;            // that methods have
     const char *common_name; // the connection's; see etcd_call_common_name
+    bool pages_only;         // the client may fetch pages, but call no method
 } etcd_link_t;
 
 typedef struct {
@@ -88,6 +93,7 @@ struct etcd_call {
     const char *denial;        // see etcd_call_denial
     bool delivered;            // the method knows of the call
     char *token;               // owned; NULL: none
+    int64_t begun_ms;          // when the method got the call
     tcp_timer_t limit;         // of time
     dt_buffer_t in;            // of the request, not understood yet
     dt_buffer_t out;           // of the answer
@@ -140,6 +146,9 @@ void etcd_call_hear_message (etcd_call_t *self, const ProtobufCMessage *message)
 
 // Give the method a request that has passed the gate. `denial`: see etcd_call_denial.
 void etcd_call_deliver (etcd_call_t *self, const ProtobufCMessage *message, const char *denial);
+
+// Give a request for a page to its method.
+void etcd_call_hear_page (etcd_call_t *self, const char *query);
 
 // The client has said everything.
 void etcd_call_hear_end (etcd_call_t *self);

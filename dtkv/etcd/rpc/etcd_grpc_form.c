@@ -13,6 +13,7 @@ static void s_answer (etcd_call_t *call, const ProtobufCMessage *answer)
     etcd_grpc_write_prefix (to, (uint32_t) bytes);
     protobuf_c_message_pack (answer, to + ETCD_GRPC_PREFIX_BYTES);
     call->out.bytes += ETCD_GRPC_PREFIX_BYTES + bytes;
+    call->link->service->grpc_sent_bytes += bytes;
     if (call->route->method->streams) { // else it leaves with the end
         call->carrier->send (call);
     }
@@ -54,6 +55,7 @@ static size_t s_hear_whole (etcd_call_t *call, const uint8_t *data, size_t bytes
             bytes - heard - ETCD_GRPC_PREFIX_BYTES < length) {
             break;
         }
+        call->link->service->grpc_received_bytes += length;
         etcd_call_hear (call, data + heard + ETCD_GRPC_PREFIX_BYTES, length);
         heard += ETCD_GRPC_PREFIX_BYTES + length;
     }

@@ -163,7 +163,7 @@ static void s_begin (s_http1_t *self, const etcd_http_head_t *head)
     self->parser.data = self;
     self->left = head->length;
     self->call.token = head->token.data ? strndup (head->token.data, head->token.bytes) : NULL;
-    etcd_web_begin (&self->call, head->verb, head->path, head->of_page);
+    etcd_web_begin (&self->call, head->verb, head->path, head->query, head->of_page);
     int64_t limit_ms =
         head->limit.data ? etcd_grpc_timeout_ms (head->limit.data, head->limit.bytes) : -1;
     if (limit_ms >= 0 && !self->call.ended) {

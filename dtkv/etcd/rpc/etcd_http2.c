@@ -316,9 +316,11 @@ static void s_begin (etcd_http2_t *self, s_stream_t *stream)
         etcd_grpc_begin (call, path, head->path.bytes);
     } else {
         const char *query = memchr (path, '?', head->path.bytes);
+        const size_t bytes = query ? (size_t) (query - path) : head->path.bytes;
         etcd_web_begin (
             call, (etcd_http_text_t){head->verb, strlen (head->verb)},
-            (etcd_http_text_t){path, query ? (size_t) (query - path) : head->path.bytes},
+            (etcd_http_text_t){path, bytes},
+            (etcd_http_text_t){query ? query + 1 : NULL, query ? head->path.bytes - bytes - 1 : 0},
             head->of_page);
     }
     if (head->encoded) {

@@ -46,6 +46,9 @@ static int s_on_url (http_parser *parser, const char *data, size_t bytes)
     const char *path = host ? memchr (host + 3, '/', (size_t) (end - host - 3)) : NULL;
     path = path ? path : data;
     self->head->path = (etcd_http_text_t){path, (size_t) (end - path)};
+    if (query) {
+        self->head->query = (etcd_http_text_t){query + 1, (size_t) (data + bytes - query) - 1};
+    }
     // The library checks only the first letter of "HTTP", and takes a request without a version.
     return strncmp (data + bytes, " HTTP/", 6) == 0 ? 0 : -1;
 }

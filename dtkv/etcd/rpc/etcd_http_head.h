@@ -20,6 +20,7 @@ typedef struct {
 
 typedef struct {
     etcd_http_text_t verb, path; // the path is without its query
+    etcd_http_text_t query;      // what follows the question mark
     etcd_http_text_t token;      // Authorization; NULL: none
     etcd_http_text_t limit;      // Grpc-Timeout; NULL: none
     uint64_t length;             // of the body, unless it is chunked

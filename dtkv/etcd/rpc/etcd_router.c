@@ -61,7 +61,7 @@ etcd_router_t *etcd_router_new (const etcd_method_t *const *tables)
     for (; *tables; tables++) {
         for (const etcd_method_t *method = *tables; method->path; method++) {
             etcd_route_t route = {method, dt_zalloc (1, sizeof *route.tally),
-                                  s_nests (method->request, 0)};
+                                  !method->on_page && s_nests (method->request, 0)};
             s_add (self, method->path, route);
             if (method->json_path) {
                 s_add (self, method->json_path, route);
@@ -102,7 +102,14 @@ const etcd_route_t *etcd_router_next (const etcd_router_t *self, const etcd_rout
 const etcd_route_t *etcd_router_find (const etcd_router_t *self, const char *path, size_t bytes)
 {
     const s_slot_t *slot = s_find (self, path, bytes);
-    return s_is_first (slot) ? &slot->route : NULL;
+    return s_is_first (slot) && !slot->route.method->on_page ? &slot->route : NULL;
+}
+
+const etcd_route_t *etcd_router_find_page (const etcd_router_t *self, const char *path,
+                                           size_t bytes)
+{
+    const s_slot_t *slot = s_find (self, path, bytes);
+    return slot->path && slot->route.method->on_page ? &slot->route : NULL;
 }
 
 static bool s_skip (const char **path, size_t *bytes, const char *prefix)

@@ -4,12 +4,7 @@
 #define ETCD_ROUTER_H
 
 #include "dtkv/etcd/rpc/etcd_call.h"
-
-// How often a method was called.
-typedef struct {
-    uint64_t begun;
-    uint64_t ended[ETCD_CODES];
-} etcd_tally_t;
+#include "dtkv/etcd/rpc/etcd_tally.h"
 
 typedef struct {
     const etcd_method_t *method;
@@ -27,11 +22,15 @@ void etcd_router_destroy (etcd_router_t **self_p);
 // By "/etcdserverpb.KV/Range". NULL: there is none.
 const etcd_route_t *etcd_router_find (const etcd_router_t *self, const char *path, size_t bytes);
 
+// By "/health". NULL: there is no such page.
+const etcd_route_t *etcd_router_find_page (const etcd_router_t *self, const char *path,
+                                           size_t bytes);
+
 // By "/v3/kv/range". Other names that etcd knows for it count, too: /v3beta/..., /v3/kv/lease/...
 const etcd_route_t *etcd_router_find_json (const etcd_router_t *self, const char *path,
                                            size_t bytes);
 
-// The method after this one, in any order; NULL begins and ends.
+// The method or page after this one, in any order; NULL begins and ends.
 const etcd_route_t *etcd_router_next (const etcd_router_t *self, const etcd_route_t *route);
 
 // Whether any method belongs to the service of a path, "/etcdserverpb.KV/Strange": one error or the

@@ -1,17 +1,13 @@
 #include "dtkv/etcd/rpc/etcd_web.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "base/dt_memory.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_json.h"
-#include "dtkv/etcd/rpc/etcd_metrics.h"
 #include "dtkv/etcd/rpc/etcd_version.h"
-
-enum { HEALTH_MS = 1000 }; // for the cluster to answer
-
-static const char s_range[] = "/etcdserverpb.KV/Range"; // what /health asks by
 
 const char *etcd_web_status_text (int status)
 {
@@ -152,22 +148,7 @@ static const etcd_form_t s_json = {
     .end = s_end,
 };
 
-// --- health --------------------------------------------------------------------------------------
-
-// The cluster is well if it can be read: one key, which need not be there.
-static void s_ask_health (etcd_call_t *call)
-{
-    Etcdserverpb__RangeRequest range = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    range.key = (ProtobufCBinaryData){.len = 6, .data = (uint8_t *) "health"};
-    range.count_only = true;
-    etcd_call_hear_message (call, &range.base);
-}
-
-static void s_answer_nothing (etcd_call_t *call, const ProtobufCMessage *answer)
-{
-    (void) call;
-    (void) answer;
-}
+// --- pages ---------------------------------------------------------------------------------------
 
 static void s_hear_nothing (etcd_call_t *call, const uint8_t *data, size_t bytes)
 {
@@ -176,26 +157,51 @@ static void s_hear_nothing (etcd_call_t *call, const uint8_t *data, size_t bytes
     (void) bytes;
 }
 
-static void s_end_health (etcd_call_t *call)
+static void s_hear_no_end (etcd_call_t *call)
 {
-    call->status = call->code == ETCD_OK ? 200 : 503;
-    dt_buffer_printf (&call->out, "{\"health\":\"%s\"}", call->code == ETCD_OK ? "true" : "false");
+    (void) call;
+}
+
+static void s_end_page (etcd_call_t *call)
+{
+    if (call->code != ETCD_OK) { // The gateway is stopping or overloaded.
+        call->status = s_status (call->code);
+        dt_buffer_printf (&call->out, "%s\n", call->text);
+    }
     call->carrier->send (call);
 }
 
-static const etcd_form_t s_health = {
-    .hear = s_hear_nothing,
-    .hear_end = s_ask_health,
-    .type = "application/json",
-    .answer = s_answer_nothing,
-    .end = s_end_health,
+#define S_PAGE(content)                                                                            \
+    {                                                                                              \
+        .hear = s_hear_nothing, .hear_end = s_hear_no_end, .type = (content), .end = s_end_page    \
+    }
+
+static const etcd_form_t s_pages[] = {
+    [ETCD_PAGE_TEXT] = S_PAGE ("text/plain; charset=utf-8"),
+    [ETCD_PAGE_JSON] = S_PAGE ("application/json"),
+    [ETCD_PAGE_METRICS] = S_PAGE ("text/plain; version=0.0.4; charset=utf-8"),
 };
 
-// --- pages ---------------------------------------------------------------------------------------
+void etcd_call_show (etcd_call_t *call, int status, etcd_page_type_t type, const dt_buffer_t *body)
+{
+    call->form = &s_pages[type];
+    call->status = (uint16_t) status;
+    dt_buffer_append (&call->out, body->data, body->bytes);
+    etcd_call_end (call, ETCD_OK, NULL);
+}
 
-static const etcd_form_t s_text = {.type = "text/plain; charset=utf-8"};
-static const etcd_form_t s_version = {.type = "application/json"};
-static const etcd_form_t s_metrics = {.type = "text/plain; version=0.0.4; charset=utf-8"};
+static void s_begin_page (etcd_call_t *call, const etcd_route_t *route, etcd_http_text_t query)
+{
+    call->form = &s_pages[ETCD_PAGE_TEXT];
+    if (etcd_call_admit (call, route)) {
+        char *text = dt_zalloc (1, query.bytes + 1);
+        if (query.bytes > 0) {
+            memcpy (text, query.data, query.bytes);
+        }
+        etcd_call_hear_page (call, text);
+        free (text);
+    }
+}
 
 static void s_show (etcd_call_t *call, int status, const etcd_form_t *form, const char *text)
 {
@@ -210,7 +216,7 @@ void etcd_web_fail (etcd_call_t *call, int status)
 {
     char text[64];
     snprintf (text, sizeof text, "%s\n", etcd_web_status_text (status));
-    s_show (call, status, &s_text, text);
+    s_show (call, status, &s_pages[ETCD_PAGE_TEXT], text);
 }
 
 static bool s_is (etcd_http_text_t text, const char *wanted)
@@ -226,39 +232,38 @@ static bool s_show_page (etcd_call_t *call, etcd_http_text_t path)
         dt_buffer_printf (&call->out,
                           "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%s\",\"storage\":\"%s\"}",
                           version->server, version->cluster, version->cluster);
-        s_show (call, 200, &s_version, "");
-    } else if (s_is (path, "/metrics")) {
-        etcd_metrics_write (&call->out, call->link->service);
-        s_show (call, 200, &s_metrics, "");
+        s_show (call, 200, &s_pages[ETCD_PAGE_JSON], "");
     } else {
         return false;
     }
     return true;
 }
 
-void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t path, bool of_page)
+void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t path,
+                     etcd_http_text_t query, bool of_page)
 {
     const etcd_router_t *router = call->link->service->router;
-    bool health = s_is (path, "/health");
-    const etcd_route_t *route = health ? etcd_router_find (router, s_range, strlen (s_range))
-                                       : etcd_router_find_json (router, path.data, path.bytes);
+    const etcd_route_t *page = etcd_router_find_page (router, path.data, path.bytes);
+    const etcd_route_t *route = page ? page : etcd_router_find_json (router, path.data, path.bytes);
     call->head_only = s_is (verb, "HEAD");
     bool get = call->head_only || s_is (verb, "GET");
     if (of_page) {
         // Browsers let pages of any site send requests to this machine, and any of them could write.
-        s_show (call, 403, &s_text,
+        s_show (call, 403, &s_pages[ETCD_PAGE_TEXT],
                 "requests from browsers (with an Origin header) are refused, because any website "
                 "could otherwise read and write keys\n");
+    } else if (!page && call->link->pages_only) {
+        etcd_web_fail (call, 404);
     } else if (!route && get && s_show_page (call, path)) {
         return;
     } else if (!route) {
         etcd_web_fail (call, 404);
-    } else if (health ? !get : !s_is (verb, "POST")) {
+    } else if (page ? !get : !s_is (verb, "POST")) {
         etcd_web_fail (call, 405);
+    } else if (page) {
+        s_begin_page (call, page, query);
     } else {
-        call->form = health ? &s_health : &s_json;
-        if (etcd_call_admit (call, route) && health) {
-            etcd_call_set_limit (call, HEALTH_MS);
-        }
+        call->form = &s_json;
+        (void) etcd_call_admit (call, route);
     }
 }

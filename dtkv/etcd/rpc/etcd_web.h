@@ -1,4 +1,4 @@
-// etcd_web - what clients ask by plain HTTP: methods in JSON, /version, /health, /metrics.
+// etcd_web - what clients ask by plain HTTP: methods in JSON, /version, and the pages in the method tables.
 
 #ifndef ETCD_WEB_H
 #define ETCD_WEB_H
@@ -9,7 +9,8 @@
 enum { ETCD_WEB_BODY_BYTES_MAX = 4 * 1024 * 1024 }; // 2 MiB as base64, and what is around it
 
 // The call is for this path. `of_page`: a page in a browser asks.
-void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t path, bool of_page);
+void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t path,
+                     etcd_http_text_t query, bool of_page);
 
 // Answer with a status and its name: the request cannot be understood.
 void etcd_web_fail (etcd_call_t *call, int status);

@@ -15,7 +15,7 @@
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/store/etcd_key.h"
 #include "dtkv/etcd/store/etcd_login.h"
-#include "dtkv/etcd/store/etcd_members.h"
+#include "dtkv/etcd/store/etcd_monitor.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/tcp/tcp_loop_run.h"
 
@@ -60,10 +60,11 @@ struct etcd_store {
     uint32_t member;  // without a home: that node; 0: not known yet
     uint32_t group;   // without a home: the last other group than the first that answered; 0: none
     bool asks_term;   // the answer is under way
-    bool asks_member; // likewise
     int64_t track_ms; // The store does not ask to have the root tracked before this time.
     int track_code;   // The last reason why that failed which was logged.
     bool verifies_root; // It asks once even if the root seems tracked, to rule out a shared id.
+    etcd_monitor_t *monitor; // In the main store, which owns it, and in its home. Otherwise NULL.
+    bool owns_monitor;
     etcd_feeds_t *feeds;
     const dt_env_t *env;       // borrowed; NULL: nothing is logged
     int64_t log_ms;            // no refused watch is logged before
@@ -215,6 +216,9 @@ static void s_hand_out (etcd_store_t *self)
             s_log_refused_connection (self, ask->result.message);
         } else if (ask->result.code == DT_BATCH_TOO_LARGE) {
             s_log_too_large (self, ask->result.message);
+        }
+        if (!dt_code_is_success (ask->result.code) && self->client && self->home->monitor) {
+            etcd_monitor_note_failure (self->home->monitor, &ask->result);
         }
         ask->handed_out = true;
         ask->done (ask->user, &ask->result);
@@ -369,32 +373,39 @@ bool etcd_store_is_future (const etcd_store_t *self, const dt_result_t *result, 
 
 // --- the gateway's own node ------------------------------------------------------------------------
 
-static void s_on_status (void *user, const dt_result_t *result)
-{
-    etcd_store_t *self = user;
-    self->asks_member = false;
-    if (dt_code_is_success (result->code)) {
-        self->member = result->node_id;
-    }
-}
-
 uint32_t etcd_store_member (const etcd_store_t *self)
 {
     return self->home->member;
 }
 
-static void s_ask_member (etcd_store_t *self)
+void etcd_store_set_member (etcd_store_t *self, uint32_t node)
 {
-    if (self->member == 0 && !self->asks_member) {
-        self->asks_member = true;
-        ETCD_STORE_ASK (self, s_on_status, self, dt_client_status_async, NULL);
-    }
+    self->home->member = node;
 }
 
 etcd_store_t *etcd_store_home (etcd_store_t *self)
 {
-    s_ask_member (self->home);
     return self->home;
+}
+
+etcd_monitor_t *etcd_store_monitor (const etcd_store_t *self)
+{
+    return self->home->monitor;
+}
+
+etcd_store_t *etcd_store_reporter (etcd_store_t *self)
+{
+    etcd_monitor_t *monitor = self->home->monitor;
+    if (!monitor) {
+        return self->home;
+    }
+    if (etcd_survey_findings (etcd_monitor_survey (monitor))->code == DT_DENIED) {
+        return self;
+    }
+    etcd_store_t *substitute = etcd_monitor_substitute (monitor);
+    return etcd_monitor_state (monitor)->own_node_serves ? self->home
+           : substitute                                  ? substitute
+                                                         : self;
 }
 
 // --- opening and closing ---------------------------------------------------------------------------
@@ -486,7 +497,6 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
         return DT_INVALID;
     }
     self->client_url = dt_strdup (options->client_url);
-    s_ask_member (self->home);
     s_ask_term (self);
     if (self->own_home) {
         self->own_home->track_ms = INT64_MAX; // It has no session, and may not reach the leader.
@@ -495,8 +505,9 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
         self->verifies_root = true;
         ETCD_STORE_ASK (self, s_on_root, self, dt_client_get_async, etcd_store_root (self), NULL);
     }
-    if (options->announce) {
-        etcd_members_announce (self);
+    if (options->is_monitored) {
+        self->monitor = self->home->monitor = etcd_monitor_new (self, options);
+        self->owns_monitor = true;
     }
     self->logins = etcd_logins_new (self, options);
     *self_p = self;
@@ -509,6 +520,8 @@ void etcd_store_close (etcd_store_t **self_p)
     if (!self) {
         return;
     }
+    etcd_monitor_t *monitor = self->owns_monitor ? self->monitor : NULL;
+    etcd_monitor_stop (monitor);
     // Whoever is answered and asks again is told DT_CLOSED.
     etcd_logins_destroy (&self->logins);
     etcd_store_close (&self->own_home);
@@ -519,6 +532,7 @@ void etcd_store_close (etcd_store_t **self_p)
     while (self->answered) {
         s_hand_out (self);
     }
+    etcd_monitor_destroy (&monitor);
     dt_buffer_deinit (&self->path);
     free (self->client_url);
     s_attend_soon (self); // to be freed

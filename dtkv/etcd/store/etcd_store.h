@@ -29,10 +29,9 @@ typedef struct {
     dt_bytes_t key;       // of a login: its key as text; key_file then only gives the cluster keys
     const char *root;     // path of the directory that has the keys: "etcd"
     const char *client_url; // where clients reach this gateway: "http://db1:2379"
-    // Have all gateways name it in their member lists, for its node. Only if clients everywhere can
-    // reach it: they go to what the list says.
-    bool announce;
-    etcd_store_t *home;          // of another store that has the same node; NULL: it gets its own
+    bool is_advertised;     // The operator has chosen client_url.
+    bool is_monitored;  // This is the gateway's main store, which has the monitor. It needs `env`.
+    etcd_store_t *home; // of another store that has the same node; NULL: it gets its own
     uint32_t connect_timeout_ms; // etcd_store_open waits this long for a node; 0: it does not
     const dt_env_t *env;         // for the log; borrowed. NULL: that of `home`, or there is no log
 } etcd_store_options_t;
@@ -97,11 +96,20 @@ void etcd_store_log_error (etcd_store_t *self, const char *message);
 // The store as the gateway's own node alone tells of it, for what is about that node.
 etcd_store_t *etcd_store_home (etcd_store_t *self);
 
+// The store to ask for a node's status. It is the home, unless the own node does not serve or the
+// gateway's own key may not ask. Use it at once, because it may be closed in a later turn.
+etcd_store_t *etcd_store_reporter (etcd_store_t *self);
+
+// The gateway's monitor (etcd_monitor.h); NULL if it has none.
+typedef struct etcd_monitor etcd_monitor_t;
+etcd_monitor_t *etcd_store_monitor (const etcd_store_t *self);
+
 // A number in a node's answer to dt_client_status; 0: it has none of this name.
 uint64_t etcd_store_status_number (const dt_result_t *result, const char *name);
 
-// That node's number; 0: it has not answered yet.
+// The node that the gateway stands for; 0 if it is not known yet. The monitor sets it.
 uint32_t etcd_store_member (const etcd_store_t *self);
+void etcd_store_set_member (etcd_store_t *self, uint32_t node);
 
 // Where clients reach this gateway.
 const char *etcd_store_client_url (const etcd_store_t *self);
