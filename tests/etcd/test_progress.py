@@ -138,6 +138,7 @@ def test_periodic_progress_is_not_ahead_of_the_store(workspace: Workspace) -> No
     create(served, stream, key=b"k", watch_id=2)
     until(lambda: len(stream.answers) == 2, "the watches are created")
     written = served.put(b"other")
+    served.gateway.call("/v3/lease/grant", {"TTL": 100})  # It takes an index, but no revision.
     reported = until(lambda: progress(stream, 1), "a notification comes", 60, 0.05)[0]
     present = served.wire.call("/etcdserverpb.KV/Range", served.rpc.RangeRequest(key=b"k"))
     check(written <= reported <= present.header.revision, f"progress {reported}: {present}")

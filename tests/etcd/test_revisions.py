@@ -172,18 +172,12 @@ def test_the_current_revision_outlives_the_history(workspace: Workspace) -> None
 
 def test_progress_reaches_the_revision_of_a_read_and_no_more(workspace: Workspace) -> None:
     node, client, other = start(workspace)
-    stream = client.watch(b"quiet", progress_notify=True)
+    stream = client.watch(b"quiet")
     revision = other.put(b"k")
     node.ctl("put", "outside", "1")
-
-    def told(watch_id: int) -> list[int]:
-        answers = list(stream.answers)[1:]
-        return [answer.header.revision for answer in answers if answer.watch_id == watch_id]
-
-    until(lambda: told(0) and told(0)[-1] >= revision, "a notification comes", period_s=0.05)
-    check_equal(told(0)[-1], revision, "revision of the notification")
     stream.send(client.rpc.WatchRequest(progress_request=client.rpc.WatchProgressRequest()))
-    check_equal(until(lambda: told(-1), "progress is told"), [revision], "requested progress")
+    told = until(lambda: stream.answers[1:], "progress is told")
+    check_equal([answer.header.revision for answer in told], [revision], "requested progress")
 
 
 def test_the_revision_of_a_delete_survives_elections_and_restarts(workspace: Workspace) -> None:
