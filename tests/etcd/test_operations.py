@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import base64
+import contextlib
+import http.client
 import json
 import os
 import re
@@ -308,7 +310,7 @@ def test_a_gateway_on_all_addresses_gives_one_that_works(workspace: Workspace) -
 
 
 def test_a_gateway_follows_a_cluster_that_was_created_again(workspace: Workspace) -> None:
-    node = workspace.node()
+    node = workspace.node(cluster_id=7)  # The same id makes the new cluster harder to recognize.
     gateway = Gateway(workspace, node.endpoint)
     gateway.flags = ("--advertise", gateway.url)
     gateway.start()
@@ -319,10 +321,20 @@ def test_a_gateway_follows_a_cluster_that_was_created_again(workspace: Workspace
     expect(gateway.url + "/health", HEALTHY)
     check("created again" not in gateway.log(), "a restart is not a new cluster")
 
+    lease = gateway.lines("lease", "grant", "100")[0].split()[1]
+    for command in (("lease", "keep-alive", lease), ("lock", "l"), ("lock", "l")):
+        gateway.ctl_start(*command)
+    until(lambda: gateway.calls("started", "Watch") > 0, "streams are open when the cluster goes")
+    request = json.dumps({"create_request": {"key": encode("a")}}).encode()
+    watch = DIRECT.open(f"{gateway.url}/v3/watch", request, timeout=30)
+    check(b'"created":true' in watch.readline(), "the watch is created")
+
     node.kill()
     shutil.rmtree(node.data_dir)
     node.start()
     until(lambda: gateway.log().count("serves at") == 2, "the gateway starts again")
+    with watch, contextlib.suppress(ConnectionError, http.client.IncompleteRead):
+        watch.read()  # It times out unless the gateway has ended the watch.
     expect(gateway.url + "/health", HEALTHY)
     header = gateway.call("/v3/lease/leases", {})["header"]
     check(int(header.get("revision", 0)) < int(old), f"no revision of the old cluster: {header}")
