@@ -14,6 +14,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/etcd/etcd_connection.h"
 #include "dtkv/etcd/etcd_health_check.h"
+#include "dtkv/etcd/store/etcd_store.h"
 
 static const char s_part[] = "gateway"; // in log lines
 
@@ -192,6 +193,7 @@ etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_st
     self->service =
         (etcd_service_t){.loop = loop, .store = store, .router = etcd_router_new (tables)};
     self->service.start_ms = env->wall_ms (env);
+    self->service.refusals = store ? etcd_store_refusals (store) : NULL;
     etcd_arena_init (&self->service.arena);
     self->buffers.in = dt_malloc (ETCD_GATEWAY_IN_BYTES);
     self->connections_max = s_connections_max ();

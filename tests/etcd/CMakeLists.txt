@@ -56,7 +56,7 @@ foreach (name same_as_etcd live edges locks watch_faults logins as_a_process his
     set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 endforeach ()
 # TLS, settings, HTTP's details and refusals; the connections of logins.
-foreach (name tls wire)
+foreach (name tls wire login_pool)
     add_test (NAME etcd_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
     set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 endforeach ()

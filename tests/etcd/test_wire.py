@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import base64
+import json
 import socket
+import urllib.error
+from typing import Any
 
 from etcd_lib import Gateway, need, program
 import lib
@@ -104,6 +107,40 @@ def test_requests_of_simple_and_old_clients_are_answered(workspace: Workspace) -
     check_equal(exchange(gateway, put.format("A: b\n"))[:12], "HTTP/1.1 400")
     answer = exchange(gateway, "GET /version HTTP/1.1\n\n" + put.format(""))
     check_equal(answer.count("HTTP/1.1"), 1, "answers")
+
+
+def refusal(gateway: Gateway, path: str, request: dict[str, Any]) -> str:
+    try:
+        answer = gateway.call(path, request)
+    except urllib.error.HTTPError as error:
+        return str(json.load(error)["message"])
+    raise lib.Failure(f"{path} succeeds: {answer}")
+
+
+def test_a_refusal_is_passed_on_and_logged_once(workspace: Workspace) -> None:
+    node = workspace.node()
+    gateway = Gateway(workspace, node.endpoint)
+    gateway.start()
+    node.ctl("mkdir", "-p", "etcd.k.below")
+    put = {"key": "aw=="}
+    for _ in range(5):
+        text = refusal(gateway, "/v3/kv/put", put)
+        check("a directory is there" in text, text)
+    text = refusal(gateway, "/v3/kv/txn", {"success": [{"request_put": put}]})
+    check("a directory is there" in text, text)
+
+    node.ctl("rm", "-r", "--yes", "etcd")
+    node.ctl("put", "etcd", "a value in the place of the directory")
+    for path, request in (("put", put), ("txn", {"success": [{"request_put": put}]})):
+        text = refusal(gateway, f"/v3/kv/{path}", request)
+        check("the parent is not a directory" in text, text)
+
+    # Clients compare etcd's texts, so only the log has the cause of an error that etcd has too.
+    node.ctl("rm", "etcd")
+    text = refusal(gateway, "/v3/kv/put", {"key": "aw==", "value": "eHh4" * 400000})
+    check_equal(text, "etcdserver: request is too large")
+    until(lambda: "KV/Put: value too long" in gateway.log(), "the log has the cause")
+    check_equal(gateway.log().count("a directory is there"), 1, "lines about the first refusal")
 
 
 if __name__ == "__main__":

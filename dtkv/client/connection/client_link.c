@@ -265,6 +265,7 @@ static void s_refuse (client_loop_t *self, uint32_t number, client_end_t end)
         refusal = self->refusal;
     }
     self->links[number].refusal = refusal;
+    self->links[number].refuses_key = end == CLIENT_END_REFUSED;
     if (end == CLIENT_END_MALFORMED) {
         s_fail (self, number, DT_MALFORMED, CLIENT_NO_NODE);
     } else {
@@ -360,6 +361,23 @@ static void s_follow (client_loop_t *self, uint32_t number)
 static bool s_is_late (const client_loop_t *self, const client_link_t *link)
 {
     return s_is_being_made (link) && self->now_ms - link->begun_ms >= CLIENT_PATIENCE_MS;
+}
+
+// A node that lags may not know a new key yet, so each configured node gets its chance.
+bool client_links_refuse_key (const client_loop_t *self)
+{
+    bool is_refused = false;
+    for (uint32_t i = 0; i < self->link_count; i++) {
+        const client_link_t *link = &self->links[i];
+        const bool is_silent =
+            s_is_being_made (link) && self->now_ms - link->begun_ms >= CLIENT_OTHERS_MS / 2;
+        const bool has_failed = link->failures > 0 || is_silent;
+        if (link->state == LINK_HELLO || link->state == LINK_READY || (i < self->given && !has_failed)) {
+            return false;
+        }
+        is_refused = is_refused || (link->refusal && link->refuses_key);
+    }
+    return is_refused;
 }
 
 // True if no link works, is being made in time, or is yet to be tried because nobody wants one.

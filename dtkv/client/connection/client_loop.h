@@ -137,6 +137,7 @@ typedef struct {
     uint32_t failures;     // since the link was last READY
     uint32_t cluster_key;  // index of the cluster key that the node is expected to have
     const char *refusal;   // why the node last refused the client; not owned; NULL: it did not
+    bool refuses_key;      // that refusal, if there is one, says that the client key is unknown
     resolver_name_t *name; // of its host; NULL: never needed
     client_wire_t *wire;   // owned; NULL: none
     int64_t asked_ns;      // when the request that measures the round trip was sent; 0: none
@@ -154,6 +155,7 @@ typedef struct {
     client_secret_t secret;     // the keys that the loop started with
     client_key_file_t key_file; // where it looks for newer keys
     bool polled;                // the program runs the loop: it has no thread, and one client
+    void *zmq_context;          // borrowed; NULL: the loop makes its own if it needs one
 } client_loop_config_t;
 
 struct client_loop {
@@ -292,6 +294,9 @@ const resolver_name_t *client_links_unknown (const client_loop_t *self);
 // A link whose node refuses the client, or NULL. Even a client that other nodes accept needs this
 // node when it is the leader.
 const client_link_t *client_links_refused (const client_loop_t *self);
+
+// Whether a node does not know the client key, and every other node that was tried fails or is late.
+bool client_links_refuse_key (const client_loop_t *self);
 
 // A link whose node has recently refused it because of a limit on connections, or NULL.
 const client_link_t *client_links_limited (const client_loop_t *self);

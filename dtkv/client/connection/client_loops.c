@@ -24,7 +24,7 @@ void client_loops_forget (void)
 static bool s_is_same (const client_loop_config_t *a, const client_loop_config_t *b)
 {
     bool same = !a->polled && !b->polled && strcmp (a->name, b->name) == 0 &&
-                a->endpoints.count == b->endpoints.count &&
+                a->zmq_context == b->zmq_context && a->endpoints.count == b->endpoints.count &&
                 memcmp (&a->secret, &b->secret, sizeof a->secret) == 0 &&
                 strcmp (a->key_file.path, b->key_file.path) == 0 &&
                 a->key_file.cluster_keys_only == b->key_file.cluster_keys_only;
@@ -50,7 +50,7 @@ static client_loop_t *s_find (const client_loop_config_t *config)
 static void s_free (client_loop_t *self)
 {
     client_links_deinit (self);
-    if (self->zmq_context) {
+    if (self->zmq_context && !self->config.zmq_context) {
         while (zmq_ctx_term (self->zmq_context) && errno == EINTR) {
         }
     }
@@ -85,7 +85,9 @@ static const char *s_start (client_loop_t *self)
         !client_files_left ((plain ? 0 : CLIENT_FILES_OF_THREADS) + CLIENT_FILES_OF_CONNECTION)) {
         return CLIENT_NO_FILES;
     }
-    self->zmq_context = plain ? NULL : zmq_ctx_new ();
+    self->zmq_context = plain                      ? NULL
+                        : self->config.zmq_context ? self->config.zmq_context
+                                                   : zmq_ctx_new ();
     if (!plain && !self->zmq_context) {
         return CLIENT_NO_FILES;
     }

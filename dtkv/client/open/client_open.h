@@ -8,11 +8,22 @@
 
 #include "dtkv/client/dt_client.h"
 
+// libzmq's threads, which encrypt. Clients that share them take fewer descriptors, and closing such a
+// client does not wait for the threads to end.
+typedef struct client_open_threads client_open_threads_t;
+
+// NULL: the process has no file descriptor left.
+client_open_threads_t *client_open_threads_new (void);
+
+// Every client that uses them must have been closed. Accepts NULL.
+void client_open_threads_destroy (client_open_threads_t **self_p);
+
 typedef struct {
     dt_bytes_t text;  // the content of a client's key file
     const char *file; // where newer keys are found; it may be a pipe, or missing at the moment
     bool cluster_keys_only; // take only the cluster keys from `file`, and keep the pair in `text`
     bool polled;            // as dt_client_open_polled
+    client_open_threads_t *threads; // borrowed; NULL: the client starts its own
 } client_open_key_t;
 
 // As dt_client_open_with_key, but the client follows key->file as if it had been opened with it.
@@ -22,6 +33,10 @@ int client_open_following (dt_client_t **client_p, const dt_client_options_t *op
 // Whether the access rules denied the client its session, and it has had none since. Only for a
 // polled client, on the thread that runs it.
 bool client_open_is_denied (const dt_client_t *self);
+
+// Whether a node has refused the client's key, and no other node is likely to accept it. Only for a
+// polled client, on the thread that runs it.
+bool client_open_is_refused (const dt_client_t *self);
 
 // A node's message about a limit on connections, if it has recently refused the client for that limit
 // and every other node has failed too; otherwise NULL. Only for a polled client, on the thread that

@@ -1,5 +1,6 @@
 #include "dtkv/client/dt_client.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +20,8 @@
 #include "dtkv/client/request/client_word.h"
 #include "transport/security/curve_zmq.h"
 #include "transport/security/key_file_posix.h"
+
+enum { SHARED_SOCKETS_MAX = 32768 }; // of all clients that share libzmq's threads
 
 #define SESSION_BITS_MIN       4096
 #define SESSION_WINDOW_DEFAULT 1000
@@ -214,6 +217,7 @@ static int s_refuse (const char *text, char *error, size_t error_bytes)
 typedef struct {
     client_secret_t secret;
     client_key_file_t file;
+    void *zmq_context; // borrowed; NULL: none is given
 } s_keys_t;
 
 // keys NULL: connections are plain.
@@ -237,6 +241,7 @@ static int s_open (dt_client_t **client_p, const dt_client_options_t *options, c
     if (keys) {
         config.secret = keys->secret;
         config.key_file = keys->file;
+        config.zmq_context = keys->zmq_context;
     }
     dt_client_t *self = s_new (options);
     self->options.nonblocking = options->nonblocking || polled; // who waits makes no room
@@ -304,7 +309,7 @@ static int s_open_with (dt_client_t **client_p, const dt_client_options_t *optio
                          error, error_bytes);
     } else {
         own.endpoints = !own.endpoints && *key.endpoints ? key.endpoints : own.endpoints;
-        s_keys_t keys = {0};
+        s_keys_t keys = {.zmq_context = follows ? follows->threads : NULL};
         s_take_keys (&keys, &key, given, follows);
         code = s_open (client_p, &own, &keys, polled, error, error_bytes);
         curve_wipe (&keys.secret, sizeof keys.secret);
@@ -442,6 +447,27 @@ void dt_client_read_at (dt_client_t *self, uint32_t node)
 bool client_open_is_denied (const dt_client_t *self)
 {
     return self->session.denials > 0;
+}
+
+bool client_open_is_refused (const dt_client_t *self)
+{
+    return client_links_refuse_key (self->loop);
+}
+
+client_open_threads_t *client_open_threads_new (void)
+{
+    void *context = zmq_ctx_new ();
+    if (context) { // Each connection takes three sockets, and the default is 1023.
+        (void) zmq_ctx_set (context, ZMQ_MAX_SOCKETS, SHARED_SOCKETS_MAX);
+    }
+    return context;
+}
+
+void client_open_threads_destroy (client_open_threads_t **self_p)
+{
+    while (*self_p && zmq_ctx_term (*self_p) != 0 && errno == EINTR) {
+    }
+    *self_p = NULL;
 }
 
 const char *client_open_connection_limit (const dt_client_t *self)

@@ -19,6 +19,12 @@ static void s_fail (etcd_call_t *call, const char *text)
     etcd_call_end (call, ETCD_UNKNOWN, text);
 }
 
+static void s_report (etcd_call_t *call, etcd_error_t error)
+{
+    char text[ETCD_ERROR_TEXT_BYTES];
+    s_fail (call, etcd_error_report (call, error, text));
+}
+
 static const char s_not_leader[] = "election: not leader";
 static const char s_no_leader[] = "election: no leader";
 static const char s_no_key[] = "\"leader\" field must be provided";
@@ -54,7 +60,7 @@ static void s_on_elected (void *user, const etcd_place_t *place, etcd_error_t er
         answer.leader = &leader;
         etcd_call_reply (self->call, &answer.base);
     } else {
-        s_fail (self->call, etcd_error_text (error));
+        s_report (self->call, error);
     }
     s_free_campaign (self);
 }
@@ -113,7 +119,7 @@ static void s_on_changed (void *user, const dt_result_t *result)
         return;
     }
     if (!dt_code_is_success (result->code) || !dt_result_txn (result, &succeeded, &results)) {
-        s_fail (self->unary.call, etcd_error_text (etcd_lease_error (result)));
+        s_report (self->unary.call, etcd_lease_error (result));
     } else if (succeeded || self->resigns) { // who leads no more has resigned
         s_answer_change (self, result->index);
     } else {
@@ -260,7 +266,11 @@ static void s_on_lost (etcd_reader_t *reader, int64_t compacted, int code, const
         s_look (self);
         return;
     }
-    s_fail (self->call, *limit ? limit : etcd_error_text (etcd_error_of (code)));
+    if (*limit) {
+        s_fail (self->call, limit);
+    } else {
+        s_report (self->call, etcd_error_of (code));
+    }
     s_free_listener (self);
 }
 
@@ -278,7 +288,7 @@ static void s_on_looked (void *user, bool done, etcd_error_t error)
     Mvccpb__KeyValue *leader = found.n_kvs ? found.kvs[0] : NULL;
     bool over = !self->call || !done || !self->observes;
     if (self->call && !done) {
-        s_fail (self->call, etcd_error_text (error));
+        s_report (self->call, error);
     } else if (self->call && !leader && !self->observes) {
         s_fail (self->call, s_no_leader);
     } else if (self->call) {

@@ -9,7 +9,8 @@
 // etcd's own service gives all errors this code.
 static void s_fail (etcd_call_t *call, etcd_error_t error)
 {
-    etcd_call_end (call, ETCD_UNKNOWN, etcd_error_text (error));
+    char text[ETCD_ERROR_TEXT_BYTES];
+    etcd_call_end (call, ETCD_UNKNOWN, etcd_error_report (call, error, text));
 }
 
 // --- Lock ----------------------------------------------------------------------------------------

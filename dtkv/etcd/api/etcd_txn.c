@@ -118,6 +118,16 @@ static bool s_may_have_changed (s_txn_t *self, int code)
     return self->attempts++ < S_ATTEMPTS_MAX;
 }
 
+static etcd_error_t s_error (const s_txn_t *self, const dt_result_t *result)
+{
+    uint64_t revisions;
+    // The plan makes a put with ignore_value fail with this code if its key has changed.
+    if (result->code == DT_PARENT_NOT_DIR && etcd_txn_plan_keeps (&self->plan, &revisions)) {
+        return ETCD_ERROR_KEY_NOT_FOUND;
+    }
+    return result->code == DT_INVALID ? ETCD_ERROR_TOO_DEEP : etcd_error_of_result (result);
+}
+
 static void s_on_done (void *user, const dt_result_t *result)
 {
     s_txn_t *self = user;
@@ -126,8 +136,7 @@ static void s_on_done (void *user, const dt_result_t *result)
             etcd_txn_plan_deinit (&self->plan);
             s_begin (self);
         } else {
-            s_fail (self, result->code == DT_INVALID ? ETCD_ERROR_TOO_DEEP
-                                                     : etcd_error_of_result (result));
+            s_fail (self, s_error (self, result));
         }
         return;
     }

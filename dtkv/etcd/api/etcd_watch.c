@@ -238,7 +238,11 @@ static void s_on_gone (etcd_call_t *call);
 static void s_on_lost (etcd_reader_t *reader, int64_t compacted, int code, const char *limit)
 {
     s_reader_t *self = (s_reader_t *) reader;
-    const char *reason = compacted ? NULL : *limit ? limit : etcd_error_text (etcd_error_of (code));
+    char text[ETCD_ERROR_TEXT_BYTES];
+    const char *reason = compacted ? NULL
+                         : *limit
+                             ? limit
+                             : etcd_error_report (self->stream->call, etcd_error_of (code), text);
     // etcd's Go client drops the reason for cancelling a watch, but shows the error of a stream.
     if (code == DT_TOO_MANY_WATCHES && self->stream->state.count == 1 && !self->stream->first) {
         etcd_call_t *call = self->stream->call;

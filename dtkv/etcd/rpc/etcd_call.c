@@ -113,12 +113,45 @@ static void s_need_no_leader (etcd_call_t *self)
     }
 }
 
+void etcd_call_join (etcd_call_t *self, etcd_call_group_t *group)
+{
+    if (!self->group_at) {
+        self->group_next = group->first;
+        self->group_at = &group->first;
+        if (self->group_next) {
+            self->group_next->group_at = &self->group_next;
+        }
+        group->first = self;
+    }
+}
+
+static void s_leave_group (etcd_call_t *self)
+{
+    if (self->group_at) {
+        *self->group_at = self->group_next;
+        if (self->group_next) {
+            self->group_next->group_at = self->group_at;
+        }
+        self->group_at = NULL;
+    }
+}
+
+void etcd_call_group_end (etcd_call_group_t *group, etcd_code_t code, const char *text)
+{
+    while (group->first) {
+        etcd_call_t *call = group->first;
+        s_leave_group (call);
+        etcd_call_refuse (call, code, "%s", text);
+    }
+}
+
 static void s_forget (etcd_call_t *self, etcd_code_t code)
 {
     if (self->known) {
         if (self->hold) {
             self->link->service->gate->on_gone (self);
         }
+        s_leave_group (self);
         self->known = false;
         self->link->known--;
         etcd_tally_end (self->route->tally, code,
@@ -151,6 +184,7 @@ void etcd_call_deinit (etcd_call_t *self)
     s_tell_gone (self, ETCD_CANCELLED);
     tcp_timer_stop (&self->limit);
     s_need_no_leader (self);
+    s_leave_group (self);
     s_keep_buffer (&self->in);
     s_keep_buffer (&self->out);
     self->taken = 0;

@@ -113,6 +113,17 @@ void etcd_call_charge (etcd_call_t *call, ptrdiff_t bytes);
 // The gateway's count of the bytes that feeds keep for full calls (etcd_feed.h).
 size_t *etcd_call_backlogs_bytes (const etcd_call_t *call);
 
+// Calls that depend on one thing, such as a login, and must end with it. All zero: it is empty.
+typedef struct {
+    etcd_call_t *first;
+} etcd_call_group_t;
+
+// The call belongs to the group until it ends. A call joins at most one group; later ones are ignored.
+void etcd_call_join (etcd_call_t *call, etcd_call_group_t *group);
+
+// End all calls of the group. Their methods are told by on_gone.
+void etcd_call_group_end (etcd_call_group_t *group, etcd_code_t code, const char *text);
+
 // What the method keeps for this call; NULL at first.
 void *etcd_call_context (const etcd_call_t *call);
 void etcd_call_set_context (etcd_call_t *call, void *context);

@@ -38,6 +38,7 @@ typedef struct {
     etcd_gate_t *gate; // NULL: all requests are delivered
     tcp_loop_t *loop;
     etcd_store_t *store;
+    struct etcd_refusals *refusals; // the store's (etcd_error.h); NULL: there is no store
     const etcd_router_t *router;
     etcd_version_t version;
     etcd_arena_t arena;    // of the message that a method looks at
@@ -101,14 +102,15 @@ struct etcd_call {
     size_t charged;            // by the method
     size_t held;               // bytes of these three that the link counts
     etcd_call_t *next, **at;   // among those that need a leader; at is NULL: it is none of them
-    char *text;                // owned; why it ended, NULL: no reason
-    etcd_code_t code;          // how it ended
-    uint16_t status;           // of HTTP
-    bool heard;                // the method has had a message
-    bool known;                // the method has the call: on_gone or etcd_call_end is to come
-    bool ended;                // nothing is added to `out`
-    bool head_only;            // HEAD: the carrier sends nothing of `out`
-    bool full;                 // on_room is to come
+    etcd_call_t *group_next, **group_at; // in its etcd_call_group_t; group_at is NULL: in none
+    char *text;                          // owned; why it ended, NULL: no reason
+    etcd_code_t code;                    // how it ended
+    uint16_t status;                     // of HTTP
+    bool heard;                          // the method has had a message
+    bool known;     // the method has the call: on_gone or etcd_call_end is to come
+    bool ended;     // nothing is added to `out`
+    bool head_only; // HEAD: the carrier sends nothing of `out`
+    bool full;      // on_room is to come
 };
 
 // --- for carriers --------------------------------------------------------------------------------

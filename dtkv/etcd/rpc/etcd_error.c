@@ -1,8 +1,14 @@
 #include "dtkv/etcd/rpc/etcd_error.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/etcd/rpc/etcd_call_internal.h"
+
+#define S_REFUSED "etcdserver: the store refused the request: "
+
+enum { S_CODES = 256, S_LOG_MS = 10000 };
 
 typedef struct {
     etcd_code_t code;
@@ -15,14 +21,82 @@ static const s_row_t s_rows[] = {
 #undef S_ROW
 };
 
+static const char *const s_refusals[S_CODES] = {
+#define S_REFUSAL(name, number, text) [number] = S_REFUSED text,
+    DT_CODE_TABLE (S_REFUSAL)
+#undef S_REFUSAL
+};
+
 const char *etcd_error_text (etcd_error_t error)
 {
-    return s_rows[error].text;
+    if (error < ETCD_ERROR_REFUSED) {
+        return s_rows[error].text;
+    }
+    const char *text = s_refusals[error - ETCD_ERROR_REFUSED];
+    return text ? text : S_REFUSED "its error code is newer than this gateway";
+}
+
+// Whether an operator may need to know the cause. The other errors are part of normal use, or the
+// gateway logs them where it learns more about them.
+static bool s_is_logged (etcd_error_t error, int code)
+{
+    switch (error) {
+    case ETCD_ERROR_REQUEST_TOO_LARGE:
+        return code != DT_BATCH_TOO_LARGE;
+    case ETCD_ERROR_TOO_MANY_LEASES:
+    case ETCD_ERROR_TOO_MANY_LEASED:
+    case ETCD_ERROR_TOO_MANY_REQUESTS:
+    case ETCD_ERROR_PERMISSION_DENIED:
+    case ETCD_ERROR_UNHEALTHY:
+    case ETCD_ERROR_CORRUPT:
+    case ETCD_ERROR_READ_ONLY:
+    case ETCD_ERROR_IS_TOPIC:
+    case ETCD_ERROR_OLD_NODES:
+        return true;
+    default:
+        return error >= ETCD_ERROR_REFUSED;
+    }
+}
+
+static void s_log (const etcd_call_t *call, int code, dt_bytes_t message)
+{
+    etcd_refusals_t *refusals = call->link->service->refusals;
+    const int64_t now_ms = tcp_loop_now_ms (call->link->service->loop);
+    if (refusals && refusals->env && now_ms >= refusals->log_ms[code % S_CODES]) {
+        refusals->log_ms[code % S_CODES] = now_ms + S_LOG_MS;
+        dt_log_warn (refusals->env, "dtetcd", "the cluster has refused %s: %s%s%.*s",
+                     call->route->method->path, dt_code_text (code), message.bytes ? ": " : "",
+                     (int) message.bytes, message.bytes ? (const char *) message.data : "");
+    }
+}
+
+const char *etcd_error_report (etcd_call_t *call, etcd_error_t error,
+                               char text[ETCD_ERROR_TEXT_BYTES])
+{
+    const etcd_refusals_t *refusals = call->link->service->refusals;
+    const dt_result_t *result = refusals ? refusals->result : NULL;
+    const bool is_cause = result && etcd_error_of_result (result) == error;
+    if (!is_cause && error < ETCD_ERROR_REFUSED) {
+        return etcd_error_text (error);
+    }
+    const int code = is_cause ? result->code : (int) error - ETCD_ERROR_REFUSED;
+    const dt_bytes_t message = is_cause ? result->message : dt_bytes (NULL, 0);
+    if (s_is_logged (error, code)) {
+        s_log (call, code, message);
+    }
+    if (error < ETCD_ERROR_REFUSED || message.bytes == 0) {
+        return etcd_error_text (error);
+    }
+    snprintf (text, ETCD_ERROR_TEXT_BYTES, "%s: %.*s", etcd_error_text (error), (int) message.bytes,
+              (const char *) message.data);
+    return text;
 }
 
 void etcd_error_end (etcd_call_t *call, etcd_error_t error)
 {
-    etcd_call_end (call, s_rows[error].code, s_rows[error].text);
+    char text[ETCD_ERROR_TEXT_BYTES];
+    etcd_call_end (call, error < ETCD_ERROR_REFUSED ? s_rows[error].code : ETCD_INTERNAL,
+                   etcd_error_report (call, error, text));
 }
 
 static bool s_mentions (const dt_result_t *result, const char *words)
@@ -40,6 +114,9 @@ bool etcd_error_is_connection_limit (const dt_result_t *result)
 
 etcd_error_t etcd_error_of_result (const dt_result_t *result)
 {
+    if (dt_code_is_success (result->code)) { // The caller could not read the reply's body.
+        return ETCD_ERROR_INTERNAL;
+    }
     if (result->code == DT_BATCH_TOO_LARGE && s_mentions (result, "transaction-work-max")) {
         return ETCD_ERROR_TOO_MUCH_WORK;
     }
@@ -52,8 +129,7 @@ etcd_error_t etcd_error_of (int dt_code)
 {
     dt_assert (!dt_code_is_success (dt_code));
     switch (dt_code) {
-    case DT_PARENT_NOT_DIR: // etcd_txn_plan.c has it so
-    case DT_PARENT_DIR_NOT_EXISTS:
+    case DT_PARENT_DIR_NOT_EXISTS: // etcd_txn_plan.c has it so
         return ETCD_ERROR_KEY_NOT_FOUND;
     case DT_KEY_TOO_LONG:
     case DT_VALUE_TOO_LONG:
@@ -102,6 +178,7 @@ etcd_error_t etcd_error_of (int dt_code)
     case DT_UNKNOWN_OPERATION:
         return ETCD_ERROR_OLD_NODES;
     default:
-        return ETCD_ERROR_INTERNAL;
+        return (etcd_error_t) (ETCD_ERROR_REFUSED +
+                               (dt_code > 0 && dt_code < S_CODES ? dt_code : S_CODES - 1));
     }
 }

@@ -3,6 +3,7 @@
 #ifndef ETCD_ERROR_H
 #define ETCD_ERROR_H
 
+#include "base/dt_env.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/etcd/rpc/etcd_call.h"
 
@@ -71,15 +72,33 @@
        "etcdserver: the cluster's nodes are too old for this request; upgrade them")               \
     X (USE_ACCESS, UNIMPLEMENTED,                                                                  \
        "etcdserver: this gateway does not manage users and roles; use `dtctl access`")             \
-    X (INTERNAL, INTERNAL, "etcdserver: the store refused the gateway's request")
+    X (INTERNAL, INTERNAL, "etcdserver: the gateway cannot understand a node's reply")
 
 typedef enum {
 #define ETCD_ERROR_ENUM(name, code, text) ETCD_ERROR_##name,
     ETCD_ERROR_TABLE (ETCD_ERROR_ENUM)
 #undef ETCD_ERROR_ENUM
+    // A refusal for which etcd has no error is this number plus the store's code.
+    ETCD_ERROR_REFUSED = 256,
+    ETCD_ERROR_REFUSED_LAST = 511,
 } etcd_error_t;
 
+enum { ETCD_ERROR_TEXT_BYTES = 512 };
+
+// Methods pass an error on as a number. The node's own message is taken from here when a call ends.
+typedef struct etcd_refusals {
+    const dt_env_t *env;       // For the log. NULL: nothing is logged.
+    const dt_result_t *result; // The failure that a method is being given just now, or NULL.
+    int64_t log_ms[256]; // For each code of the store, the time before which it is not logged.
+} etcd_refusals_t;
+
+// The fixed text of an error.
 const char *etcd_error_text (etcd_error_t error);
+
+// The text for a call's client, which may be written to `text`. Where etcd has no error for a refusal,
+// it includes the node's message. Refusals are also logged, each kind at most once in ten seconds.
+const char *etcd_error_report (etcd_call_t *call, etcd_error_t error,
+                               char text[ETCD_ERROR_TEXT_BYTES]);
 
 // What a code of the store that is no success means to a client of etcd.
 etcd_error_t etcd_error_of (int dt_code);
@@ -90,7 +109,7 @@ etcd_error_t etcd_error_of_result (const dt_result_t *result);
 // Whether a request was not carried out because a node refused the connection for a limit.
 bool etcd_error_is_connection_limit (const dt_result_t *result);
 
-// End a call with it.
+// End a call with it, and report it as etcd_error_report does.
 void etcd_error_end (etcd_call_t *call, etcd_error_t error);
 
 #endif // ETCD_ERROR_H

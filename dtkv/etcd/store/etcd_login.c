@@ -9,11 +9,15 @@
 #include "base/dt_base64.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/open/client_open.h"
+#include "dtkv/etcd/store/etcd_login_pool.h"
 #include "transport/security/curve_key_read.h"
 #include "transport/security/key_file_posix.h"
 
 enum {
-    S_UNKNOWN_MAX = 16, // at the same time, of whom nobody knows yet who they are
+    S_WAITING_MAX = 10000, // logins that wait for a connection
+    S_WAIT_MS = 30000,     // for so long at most
+    S_RETRY_MS = 10,
+    S_NAME_BYTES_MAX = 1024, // no principal has a longer name, and waiting logins keep theirs
     S_NONCE_BYTES = 12,
     S_TAG_BYTES = 16,
     S_FIRST_ASK_MS = 500, // etcdctl waits two seconds for a login, and must hear of a limit by then
@@ -31,27 +35,35 @@ typedef struct {
     uint8_t tag[S_TAG_BYTES];
 } s_token_t;
 
+// One attempt to log in.
 typedef struct s_login {
-    struct s_login *next;
+    struct s_login *next; // among those that wait
     etcd_logins_t *logins;
+    char *name; // owned; the principal that the client claims to be
     curve_key_t secret;
-    etcd_store_t *store;
-    bool known;    // he has shown who he is
-    uint32_t asks; // questions about that
+    etcd_login_done_t *done;
+    void *user;
+    int64_t deadline_ms;                 // for getting a connection
+    etcd_login_connection_t *connection; // NULL while it waits
+    bool is_repeated;                    // the first, short question has ended
 } s_login_t;
 
 struct etcd_logins {
-    etcd_store_t *store; // the gateway's own
     tcp_loop_t *loop;
-    char *endpoints; // owned; NULL: those in the key file
-    char *root;
-    char *client_url;
-    char *key_file;                // owned; the gateway's, where logins find new cluster keys
-    key_file_t keys;               // the gateway's, as they were at the start
-    uint8_t seal[EVP_MAX_MD_SIZE]; // of tokens
-    s_login_t *first;              // the one asked for last
-    uint32_t count, unknown;
+    etcd_login_pool_t *pool;
+    uint8_t seal[EVP_MAX_MD_SIZE];     // of tokens
+    s_login_t *waiting, **waiting_end; // in the order of their arrival
+    uint32_t waiting_count;
+    tcp_timer_t retry; // runs while logins wait
 };
+
+static void s_finish (s_login_t *self, const char *token, etcd_error_t error)
+{
+    self->done (self->user, token, error);
+    curve_wipe (&self->secret, sizeof self->secret);
+    free (self->name);
+    free (self);
+}
 
 etcd_logins_t *etcd_logins_new (etcd_store_t *store, const etcd_store_options_t *options)
 {
@@ -62,30 +74,19 @@ etcd_logins_t *etcd_logins_new (etcd_store_t *store, const etcd_store_options_t 
         return NULL;
     }
     etcd_logins_t *self = dt_zalloc (1, sizeof *self);
-    self->store = store;
     self->loop = etcd_store_loop (store);
-    self->endpoints = options->endpoints ? dt_strdup (options->endpoints) : NULL;
-    self->root = dt_strdup (options->root);
-    self->client_url = dt_strdup (options->client_url);
-    self->key_file = dt_strdup (options->key_file);
-    self->keys = keys;
-    key_file_wipe (&keys);
+    self->pool = etcd_login_pool_new (store, options, &keys);
+    self->waiting_end = &self->waiting;
     // Not the key itself: it is for something else.
     static const char purpose[] = "tokens of dtetcd";
     uint8_t both[sizeof purpose + CURVE_KEY_BYTES];
     memcpy (both, purpose, sizeof purpose);
-    memcpy (both + sizeof purpose, self->keys.own.pairs[0].secret_key.bytes, CURVE_KEY_BYTES);
+    memcpy (both + sizeof purpose, keys.own.pairs[0].secret_key.bytes, CURVE_KEY_BYTES);
+    key_file_wipe (&keys);
     int done = EVP_Digest (both, sizeof both, self->seal, NULL, EVP_sha256 (), NULL);
     dt_assert (done == 1);
     curve_wipe (both, sizeof both);
     return self;
-}
-
-static void s_destroy (s_login_t *self)
-{
-    etcd_store_close (&self->store);
-    curve_wipe (&self->secret, sizeof self->secret);
-    free (self);
 }
 
 void etcd_logins_destroy (etcd_logins_t **self_p)
@@ -94,84 +95,16 @@ void etcd_logins_destroy (etcd_logins_t **self_p)
     if (!self) {
         return;
     }
-    while (self->first) {
-        s_login_t *login = self->first;
-        self->first = login->next;
-        login->known = true; // questions that end now must not look for it here
-        s_destroy (login);
+    etcd_login_pool_destroy (&self->pool);
+    while (self->waiting) {
+        s_login_t *login = self->waiting;
+        self->waiting = login->next;
+        s_finish (login, NULL, ETCD_ERROR_STOPPED);
     }
-    key_file_wipe (&self->keys);
+    tcp_timer_stop (&self->retry);
     curve_wipe (self->seal, sizeof self->seal);
-    free (self->endpoints);
-    free (self->key_file);
-    free (self->root);
-    free (self->client_url);
     free (self);
     *self_p = NULL;
-}
-
-// --- principals ------------------------------------------------------------------------------------
-
-static s_login_t *s_find (etcd_logins_t *self, const curve_key_t *secret)
-{
-    for (s_login_t **at = &self->first; *at; at = &(*at)->next) {
-        s_login_t *login = *at;
-        if (memcmp (&login->secret, secret, sizeof *secret) == 0) {
-            *at = login->next;
-            login->next = self->first;
-            self->first = login;
-            return login;
-        }
-    }
-    return NULL;
-}
-
-static bool s_public_key (const curve_key_t *secret, curve_key_t *public_key)
-{
-    size_t bytes = sizeof public_key->bytes;
-    EVP_PKEY *pair =
-        EVP_PKEY_new_raw_private_key (EVP_PKEY_X25519, NULL, secret->bytes, sizeof secret->bytes);
-    bool done = pair && EVP_PKEY_get_raw_public_key (pair, public_key->bytes, &bytes) == 1;
-    EVP_PKEY_free (pair);
-    return done;
-}
-
-// Connect as the owner of a key, whoever that is. NULL: it cannot be.
-static s_login_t *s_open (etcd_logins_t *self, const curve_key_t *secret)
-{
-    key_file_t file = self->keys;
-    file.own.pairs[0].secret_key = *secret;
-    etcd_store_t *store = NULL;
-    if (self->count < ETCD_LOGINS_MAX && s_public_key (secret, &file.own.pairs[0].public_key)) {
-        dt_buffer_t text = {0};
-        char why[256];
-        dt_buffer_reserve (&text, KEY_FILE_BYTES_MAX);
-        key_file_format (&file, &text);
-        const etcd_store_options_t options = {
-            .endpoints = self->endpoints,
-            .key_file = self->key_file,
-            .key = dt_bytes (text.data, text.bytes),
-            .root = self->root,
-            .client_url = self->client_url,
-            .home = etcd_store_home (self->store),
-        };
-        (void) etcd_store_open (&store, self->loop, &options, why, sizeof why);
-        curve_wipe (text.data, text.bytes);
-        dt_buffer_deinit (&text);
-    }
-    key_file_wipe (&file);
-    if (!store) {
-        return NULL;
-    }
-    s_login_t *login = dt_zalloc (1, sizeof *login);
-    login->logins = self;
-    login->secret = *secret;
-    login->store = store;
-    login->next = self->first;
-    self->first = login;
-    self->count++;
-    self->unknown++;
-    return login;
 }
 
 // --- tokens ----------------------------------------------------------------------------------------
@@ -237,62 +170,20 @@ static bool s_unseal (const etcd_logins_t *self, const char *text, curve_key_t *
     return good;
 }
 
-etcd_store_t *etcd_login_store (etcd_logins_t *self, const char *token)
+etcd_store_t *etcd_login_store (etcd_logins_t *self, etcd_call_t *call)
 {
     curve_key_t secret = {0};
-    s_login_t *login = NULL;
-    if (s_unseal (self, token, &secret)) {
-        login = s_find (self, &secret);
-        login = login ? login : s_open (self, &secret);
+    etcd_store_t *store = NULL;
+    if (s_unseal (self, etcd_call_token (call), &secret)) {
+        store = etcd_login_pool_serve (self->pool, &secret, call);
+    } else {
+        etcd_error_end (call, ETCD_ERROR_INVALID_AUTH_TOKEN);
     }
     curve_wipe (&secret, sizeof secret);
-    if (!login) {
-        return NULL;
-    }
-    if (!login->known) { // he would have no token
-        login->known = true;
-        self->unknown--;
-    }
-    return login->store;
+    return store;
 }
 
 // --- logins ----------------------------------------------------------------------------------------
-
-typedef struct {
-    s_login_t *login;
-    char *name; // owned; who he says he is
-    etcd_login_done_t *done;
-    void *user;
-    bool is_repeated; // the first, short question has ended
-} s_ask_t;
-
-// Not within an answer of the store that is closed.
-static void s_close (void *login)
-{
-    s_destroy (login);
-}
-
-// Who has shown nothing keeps no connection.
-static void s_settle (s_login_t *login, bool known)
-{
-    etcd_logins_t *self = login->logins;
-    login->asks--;
-    if (known && !login->known) {
-        login->known = true;
-        self->unknown--;
-    }
-    if (login->known || login->asks > 0) {
-        return;
-    }
-    s_login_t **at = &self->first;
-    while (*at != login) {
-        at = &(*at)->next;
-    }
-    *at = login->next;
-    self->count--;
-    self->unknown--;
-    tcp_loop_defer (self->loop, s_close, login);
-}
 
 // Whether a question that failed might have succeeded with more time.
 static bool s_needs_time (etcd_store_t *store, int code)
@@ -305,55 +196,89 @@ static bool s_needs_time (etcd_store_t *store, int code)
 // The nodes say by which name they know the key.
 static void s_on_name (void *user, const dt_result_t *result)
 {
-    s_ask_t *self = user;
-    if (!self->is_repeated && s_needs_time (self->login->store, result->code)) {
+    s_login_t *self = user;
+    etcd_store_t *store = etcd_login_connection_store (self->connection);
+    if (!self->is_repeated && s_needs_time (store, result->code)) {
         self->is_repeated = true;
-        ETCD_STORE_ASK (self->login->store, s_on_name, self, dt_client_get_async,
-                        dt_text ("@access.self"), NULL);
+        ETCD_STORE_ASK (store, s_on_name, self, dt_client_get_async, dt_text (ETCD_LOGIN_OWN_NAME),
+                        NULL);
         return;
     }
+    etcd_login_connection_hear (self->connection, result);
     dt_node_t node;
-    char token[ETCD_LOGIN_TOKEN_BYTES];
-    bool known = dt_result_node (result, &node) && node.value.bytes == strlen (self->name) &&
-                 memcmp (node.value.data, self->name, node.value.bytes) == 0;
-    if (known) {
-        s_seal (self->login->logins, &self->login->secret, token);
-        self->done (self->user, token, 0);
+    if (dt_result_node (result, &node) && node.value.bytes == strlen (self->name) &&
+        memcmp (node.value.data, self->name, node.value.bytes) == 0) {
+        char token[ETCD_LOGIN_TOKEN_BYTES];
+        etcd_login_connection_accept (self->connection, self->name);
+        s_seal (self->logins, &self->secret, token);
+        s_finish (self, token, 0);
     } else if (result->code == DT_NOT_FOUND) { // no rules are in force
-        self->done (self->user, NULL, ETCD_ERROR_AUTH_NOT_ENABLED);
+        s_finish (self, NULL, ETCD_ERROR_AUTH_NOT_ENABLED);
     } else {
-        bool wrong = dt_code_is_success (result->code) || result->code == DT_DENIED;
-        self->done (self->user, NULL,
-                    wrong ? ETCD_ERROR_AUTH_FAILED : etcd_error_of_result (result));
+        const bool is_wrong = dt_code_is_success (result->code) || result->code == DT_DENIED ||
+                              etcd_login_connection_was_refused (self->connection);
+        s_finish (self, NULL, is_wrong ? ETCD_ERROR_AUTH_FAILED : etcd_error_of_result (result));
     }
-    s_settle (self->login, known);
-    free (self->name);
-    free (self);
+}
+
+// False: there is no connection for it yet, and *error says why.
+static bool s_try (s_login_t *self, etcd_error_t *error)
+{
+    self->connection = etcd_login_pool_try (self->logins->pool, &self->secret, error);
+    if (self->connection) {
+        etcd_store_t *store = etcd_login_connection_store (self->connection);
+        ETCD_STORE_ASK (store, s_on_name, self, dt_client_get_async, dt_text (ETCD_LOGIN_OWN_NAME),
+                        &(dt_call_options_t){.timeout_ms = S_FIRST_ASK_MS});
+    }
+    return self->connection != NULL;
+}
+
+static void s_on_retry (void *argument)
+{
+    etcd_logins_t *self = argument;
+    while (self->waiting) {
+        s_login_t *login = self->waiting;
+        etcd_error_t error = ETCD_ERROR_TIMEOUT;
+        const bool has_begun = s_try (login, &error);
+        if (!has_begun && tcp_loop_now_ms (self->loop) < login->deadline_ms) {
+            tcp_timer_start (self->loop, &self->retry, S_RETRY_MS, s_on_retry, self);
+            return;
+        }
+        self->waiting = login->next;
+        self->waiting_end = self->waiting ? self->waiting_end : &self->waiting;
+        self->waiting_count--;
+        if (!has_begun) {
+            s_finish (login, NULL, error);
+        }
+    }
 }
 
 void etcd_login (etcd_logins_t *self, const char *name, const char *password,
                  etcd_login_done_t *done, void *user)
 {
-    curve_key_t secret = {0};
-    if (curve_key_read (&secret, password) != NULL) {
-        done (user, NULL, ETCD_ERROR_AUTH_FAILED);
+    s_login_t *login = dt_zalloc (1, sizeof *login);
+    login->logins = self;
+    login->name = dt_strdup (name);
+    login->done = done;
+    login->user = user;
+    login->deadline_ms = tcp_loop_now_ms (self->loop) + S_WAIT_MS;
+    if (curve_key_read (&login->secret, password) != NULL || strlen (name) > S_NAME_BYTES_MAX) {
+        s_finish (login, NULL, ETCD_ERROR_AUTH_FAILED);
         return;
     }
-    s_login_t *login = s_find (self, &secret);
-    if (!login && self->unknown < S_UNKNOWN_MAX) {
-        login = s_open (self, &secret);
-    }
-    curve_wipe (&secret, sizeof secret);
-    if (!login) {
-        done (user, NULL, ETCD_ERROR_TOO_MANY_REQUESTS);
+    // A key that has a connection need not wait behind those that have none.
+    etcd_error_t error;
+    if ((!self->waiting || etcd_login_pool_has (self->pool, &login->secret)) &&
+        s_try (login, &error)) {
         return;
     }
-    s_ask_t *ask = dt_zalloc (1, sizeof *ask);
-    ask->login = login;
-    ask->name = dt_strdup (name);
-    ask->done = done;
-    ask->user = user;
-    login->asks++;
-    ETCD_STORE_ASK (login->store, s_on_name, ask, dt_client_get_async, dt_text ("@access.self"),
-                    &(dt_call_options_t){.timeout_ms = S_FIRST_ASK_MS});
+    if (self->waiting_count == S_WAITING_MAX) {
+        s_finish (login, NULL, ETCD_ERROR_TOO_MANY_REQUESTS);
+        return;
+    }
+    *self->waiting_end = login;
+    self->waiting_end = &login->next;
+    if (self->waiting_count++ == 0) {
+        tcp_timer_start (self->loop, &self->retry, S_RETRY_MS, s_on_retry, self);
+    }
 }

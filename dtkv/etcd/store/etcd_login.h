@@ -14,7 +14,6 @@
 enum {
     ETCD_LOGIN_TOKEN_BYTES = 128, // with the zero
     ETCD_LOGIN_HOURS = 24,        // that a token is good for
-    ETCD_LOGINS_MAX = 256,        // principals at a gateway at the same time: each has a connection
 };
 
 // For a store that was opened with these options. NULL: they name no key file, so there are no logins.
@@ -26,10 +25,11 @@ void etcd_logins_destroy (etcd_logins_t **self_p);
 // The token, or NULL and why there is none.
 typedef void (etcd_login_done_t) (void *user, const char *token, etcd_error_t error);
 
+// If many logins come at once, they wait for their turn. `done` may run within this call.
 void etcd_login (etcd_logins_t *self, const char *name, const char *password,
                  etcd_login_done_t *done, void *user);
 
-// The store as the owner of a token sees it. NULL: the token is not good, or there are too many already.
-etcd_store_t *etcd_login_store (etcd_logins_t *self, const char *token);
+// The store as the owner of a call's token sees it. NULL: the call has been ended with the reason.
+etcd_store_t *etcd_login_store (etcd_logins_t *self, etcd_call_t *call);
 
 #endif // ETCD_LOGIN_H

@@ -23,6 +23,8 @@ enum {
     S_INLINE_BYTES = 384, // a longer answer takes an allocation more
     S_IN_FLIGHT_MAX = 100000,
     S_TRACK_PAUSE_MS = 10000, // between attempts to have the root tracked
+    // The client library allocates for this number in advance, and hundreds of logins may be open.
+    S_LOGIN_IN_FLIGHT_MAX = 16384,
     S_IN_FLIGHT_BYTES_MAX = 256 * 1024 * 1024,
 };
 
@@ -50,6 +52,9 @@ struct etcd_store {
     etcd_store_ask_t *answered, **answered_end; // and not handed out yet
     bool has_asked;                             // since the client ran
     bool attends;                               // the loop will, at the end of its turn
+    bool is_closed;                             // it is freed at the end of the turn
+    size_t asks;                                // that are not freed yet
+    etcd_refusals_t *refusals;                  // in a home, which owns it; otherwise NULL
     size_t root_bytes;
     dt_buffer_t path; // the root, a dot and the name of the key asked for last
     uint64_t kept_bytes;
@@ -68,6 +73,7 @@ struct etcd_store {
     etcd_feeds_t *feeds;
     const dt_env_t *env;       // borrowed; NULL: nothing is logged
     int64_t log_ms;            // no refused watch is logged before
+    int64_t login_log_ms;      // No login without a connection is logged before this time.
     int64_t size_log_ms;       // No request that is too large is logged before this time.
     int64_t connection_log_ms; // in a home: no refused connection is logged before
 };
@@ -87,6 +93,7 @@ static void s_attend_soon (etcd_store_t *self)
 etcd_store_ask_t *etcd_store_ask (etcd_store_t *self, etcd_store_done_t *done, void *user)
 {
     self->has_asked = true;
+    self->asks++;
     s_attend_soon (self);
     etcd_store_ask_t *ask = dt_malloc (sizeof *ask);
     ask->next = NULL;
@@ -139,6 +146,9 @@ void etcd_store_asked (etcd_store_ask_t *ask, int rc)
 {
     if (rc) {
         ask->result = (dt_result_t){.code = rc, .outcome = DT_OUTCOME_NOT_DONE};
+        if (rc == DT_INVALID || rc == DT_TOO_BIG) {
+            ask->result.message = dt_text (dt_client_why ());
+        }
         s_send (ask);
     }
 }
@@ -148,6 +158,7 @@ static void s_hear_revision (etcd_store_t *self, const etcd_store_ask_t *ask);
 
 static void s_ask_destroy (etcd_store_ask_t *ask)
 {
+    ask->store->asks--;
     if (ask->bytes != ask->inline_bytes) {
         free (ask->bytes);
     }
@@ -203,6 +214,15 @@ static void s_log_too_large (etcd_store_t *self, dt_bytes_t message)
     }
 }
 
+// While a method handles a failure, etcd_error_end can find the node's message.
+static void s_hand_out_failure (etcd_store_t *self, etcd_store_ask_t *ask)
+{
+    etcd_refusals_t *refusals = self->home->refusals;
+    refusals->result = &ask->result;
+    ask->done (ask->user, &ask->result);
+    refusals->result = NULL;
+}
+
 static void s_hand_out (etcd_store_t *self)
 {
     etcd_store_ask_t *ask = self->answered;
@@ -221,7 +241,11 @@ static void s_hand_out (etcd_store_t *self)
             etcd_monitor_note_failure (self->home->monitor, &ask->result);
         }
         ask->handed_out = true;
-        ask->done (ask->user, &ask->result);
+        if (!dt_code_is_success (ask->result.code) && self->client) {
+            s_hand_out_failure (self, ask);
+        } else {
+            ask->done (ask->user, &ask->result);
+        }
         ask->handed_out = false;
         if (!ask->kept) {
             s_ask_destroy (ask);
@@ -248,11 +272,11 @@ static void s_attend (void *store)
 {
     etcd_store_t *self = store;
     self->attends = false;
-    if (!self->client) { // closed; this turn may have an event for it yet
+    if (self->is_closed) { // this turn may have an event for it yet
         tcp_loop_finish (self->loop, free, self);
         return;
     }
-    if (self->has_asked) {
+    if (self->has_asked && self->client) {
         s_run_client (self);
     }
     s_hand_out (self);
@@ -432,7 +456,8 @@ static int s_connect (dt_client_t **client_p, const dt_client_options_t *client_
         const client_open_key_t login = {.text = options->key,
                                          .file = options->key_file,
                                          .cluster_keys_only = true,
-                                         .polled = true};
+                                         .polled = true,
+                                         .threads = options->threads};
         return client_open_following (client_p, client_options, &login, error, error_bytes);
     }
     const dt_client_key_t key = {options->key_file, options->key};
@@ -470,7 +495,7 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
     client_options.connect_timeout_ms = options->connect_timeout_ms;
     client_options.session = true;
     client_options.nonblocking = true;
-    client_options.in_flight_max = S_IN_FLIGHT_MAX;
+    client_options.in_flight_max = options->home ? S_LOGIN_IN_FLIGHT_MAX : S_IN_FLIGHT_MAX;
     client_options.in_flight_bytes_max = S_IN_FLIGHT_BYTES_MAX;
     dt_client_t *client;
     dt_client_t *home;
@@ -490,6 +515,10 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
         self->own_home->env = self->env;
     }
     self->home = options->home ? options->home : self->own_home ? self->own_home : self;
+    if (!options->home) {
+        self->home->refusals = dt_zalloc (1, sizeof (etcd_refusals_t));
+        self->home->refusals->env = self->env;
+    }
     if (tcp_loop_watch (loop, &self->source, EPOLLIN) != 0 ||
         (home && tcp_loop_watch (loop, &self->own_home->source, EPOLLIN) != 0)) {
         snprintf (error, error_bytes, "%s", strerror (errno));
@@ -514,6 +543,22 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
     return 0;
 }
 
+void etcd_store_disconnect (etcd_store_t *self)
+{
+    dt_client_t *client = self->client;
+    self->client = NULL;
+    dt_client_close (&client);
+    self->source.fd = -1;
+    while (self->answered) {
+        s_hand_out (self);
+    }
+}
+
+bool etcd_store_is_idle (const etcd_store_t *self)
+{
+    return self->asks == 0 && !self->feeds;
+}
+
 void etcd_store_close (etcd_store_t **self_p)
 {
     etcd_store_t *self = *self_p;
@@ -525,14 +570,10 @@ void etcd_store_close (etcd_store_t **self_p)
     // Whoever is answered and asks again is told DT_CLOSED.
     etcd_logins_destroy (&self->logins);
     etcd_store_close (&self->own_home);
-    dt_client_t *client = self->client;
-    self->client = NULL;
-    dt_client_close (&client);
-    self->source.fd = -1;
-    while (self->answered) {
-        s_hand_out (self);
-    }
+    etcd_store_disconnect (self);
     etcd_monitor_destroy (&monitor);
+    self->is_closed = true;
+    free (self->refusals);
     dt_buffer_deinit (&self->path);
     free (self->client_url);
     s_attend_soon (self); // to be freed
@@ -551,6 +592,20 @@ void etcd_store_log_refused_watch (etcd_store_t *self, const char *message)
         self->log_ms = now_ms + 10000;
         dt_log_warn (self->env, "dtetcd", "the cluster has refused a watch: %s", message);
     }
+}
+
+void etcd_store_log_refused_login (etcd_store_t *self, const char *why)
+{
+    const int64_t now_ms = tcp_loop_now_ms (self->loop);
+    if (self->env && now_ms >= self->login_log_ms) {
+        self->login_log_ms = now_ms + 10000;
+        dt_log_warn (self->env, "dtetcd", "cannot open a connection for a login: %s", why);
+    }
+}
+
+etcd_refusals_t *etcd_store_refusals (etcd_store_t *self)
+{
+    return self->home->refusals;
 }
 
 void etcd_store_log_error (etcd_store_t *self, const char *message)
@@ -580,10 +635,9 @@ etcd_store_t *etcd_store_of (etcd_call_t *call)
     etcd_store_t *self = etcd_call_store (call);
     const char *token = etcd_call_token (call);
     if (token && self->logins) {
-        self = etcd_login_store (self->logins, token);
+        self = etcd_login_store (self->logins, call);
     }
     if (!self) {
-        etcd_error_end (call, ETCD_ERROR_INVALID_AUTH_TOKEN);
         return NULL;
     }
     // Most clients would give up before the request times out, and so never see the reason.

@@ -27,9 +27,10 @@ typedef struct {
     const char *endpoints;
     const char *key_file; // of the client library; NULL: none
     dt_bytes_t key;       // of a login: its key as text; key_file then only gives the cluster keys
-    const char *root;     // path of the directory that has the keys: "etcd"
-    const char *client_url; // where clients reach this gateway: "http://db1:2379"
-    bool is_advertised;     // The operator has chosen client_url.
+    struct client_open_threads *threads; // of a login: shared with others; borrowed; may be NULL
+    const char *root;                    // path of the directory that has the keys: "etcd"
+    const char *client_url;              // where clients reach this gateway: "http://db1:2379"
+    bool is_advertised;                  // The operator has chosen client_url.
     bool is_monitored;  // This is the gateway's main store, which has the monitor. It needs `env`.
     etcd_store_t *home; // of another store that has the same node; NULL: it gets its own
     uint32_t connect_timeout_ms; // etcd_store_open waits this long for a node; 0: it does not
@@ -43,6 +44,13 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
 // All that was asked and is not answered yet is answered within this call. Before the loop is destroyed.
 // Accepts a NULL store.
 void etcd_store_close (etcd_store_t **self_p);
+
+// Close the connections only. Open requests are answered within this call, and later ones with
+// DT_CLOSED. Not for a store that is the home of others, and not within one of its answers.
+void etcd_store_disconnect (etcd_store_t *self);
+
+// Whether no request, kept answer or watch refers to the store.
+bool etcd_store_is_idle (const etcd_store_t *self);
 
 // The store as the login of a call sees it: the gateway's own without one. NULL: the call has a token that
 // is not valid, or the nodes refuse its principal another connection. The call was ended then.
@@ -89,6 +97,12 @@ tcp_loop_t *etcd_store_loop (etcd_store_t *self);
 
 // Log a node's message about a limit for watches, at most once in ten seconds.
 void etcd_store_log_refused_watch (etcd_store_t *self, const char *message);
+
+// Log why no connection can be opened for a login, at most once in ten seconds.
+void etcd_store_log_refused_login (etcd_store_t *self, const char *why);
+
+// Where this store and those of its logins leave the nodes' refusals, for etcd_error.h.
+struct etcd_refusals *etcd_store_refusals (etcd_store_t *self);
 
 // Log an error. These lines are not rate-limited.
 void etcd_store_log_error (etcd_store_t *self, const char *message);
