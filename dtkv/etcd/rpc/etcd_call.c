@@ -371,7 +371,7 @@ void etcd_call_refuse (etcd_call_t *self, etcd_code_t code, const char *format, 
     va_start (arguments, format);
     vsnprintf (text, sizeof text, format, arguments);
     va_end (arguments);
-    if (self->route && !self->known) { // Alerts about failed calls must see this one too.
+    if (!self->known && self->route) { // Alerts about failed calls must see this one too.
         self->route->tally->begun++;
         etcd_tally_end (self->route->tally, code, 0);
     }
