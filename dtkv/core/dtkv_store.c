@@ -374,7 +374,9 @@ static void s_pace_history (dtkv_store_t *self, const dt_entry_t *entry)
 {
     uint64_t passed_ms = self->cluster_time_ms - self->pace_from_ms;
     if (entry->operation != PROTOCOL_PUBLISH && entry->operation != DTKV_JOB_COPY) {
-        self->pace_bytes += 2 * (uint64_t) entry->payload_bytes + EVENT_BYTES;
+        // A small value is in the history twice, and a large one once.
+        const uint64_t bytes = entry->payload_bytes;
+        self->pace_bytes += (bytes < DTKV_IMAGE_LARGE_BYTES ? 2 * bytes : bytes) + EVENT_BYTES;
     }
     if (passed_ms >= PACE_MS) {
         bool fast = self->pace_bytes / passed_ms > dtkv_history_bound (&self->history) / PACE_MS;

@@ -172,7 +172,8 @@ static void s_compare (void)
     for (uint64_t i = dtkv_history_find (lazy, after); i < lazy->next; i++) {
         const dtkv_event_t *one = dtkv_history_at (lazy, i), *other = dtkv_history_at (eager, at++);
         if (one->path_bytes != other->path_bytes || one->before_bytes != other->before_bytes ||
-            memcmp (one->path, other->path, one->path_bytes + one->before_bytes) != 0) {
+            memcmp (one->path, other->path, one->path_bytes) != 0 ||
+            memcmp (dtkv_event_before (one), dtkv_event_before (other), one->before_bytes) != 0) {
             ck_abort_msg ("the events at position %u differ", (unsigned) i);
         }
     }

@@ -113,8 +113,8 @@ static void s_take_one (watch_truth_t *self, const dtkv_event_t *event)
         .before_bytes = event->before_bytes,
         .after_bytes = event->after_bytes,
     };
-    dt_buffer_append (&self->bytes, dtkv_event_before (event),
-                      (size_t) event->before_bytes + event->after_bytes);
+    dt_buffer_append (&self->bytes, dtkv_event_before (event), event->before_bytes);
+    dt_buffer_append (&self->bytes, dtkv_event_after (event), event->after_bytes);
 }
 
 void watch_truth_take (watch_truth_t *self, const dtkv_store_t *store)

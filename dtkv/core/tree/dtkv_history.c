@@ -15,6 +15,10 @@
 enum {
     CHUNK_BYTES_MAX = 64 * 1024,
     CHUNKS_MIN = 16, // of a full history, which loses one at a time
+    // A chunk's large images go with it, so they are limited too, unless it has only one event.
+    CHUNK_LARGE_BYTES_MAX = 1024 * 1024,
+    // A chunk that may reach that limit before it is full has only this part of the limit.
+    SMALL_CHUNK_DIVISOR = 64,
     LINE_BYTES = DTKV_HISTORY_LINE_BYTES,
     EVENTS_START = 256,
 };
@@ -47,14 +51,73 @@ static void s_share (dtkv_history_t *self, bool shares)
     }
 }
 
+static size_t s_whole_lines (size_t bytes)
+{
+    return (bytes + LINE_BYTES - 1) / LINE_BYTES * LINE_BYTES;
+}
+
+// Goes through the large images of a chunk's events.
+typedef struct {
+    const dtkv_history_chunk_t *chunk;
+    size_t offset;  // Of the current event.
+    bool is_halfway; // The image before its change has been looked at.
+    size_t bytes;   // The sum of the images so far.
+} s_large_walk_t;
+
+// The next large image, or NULL.
+static const uint8_t *s_next_large (s_large_walk_t *self)
+{
+    while (self->bytes < self->chunk->large_bytes && self->offset < self->chunk->used) {
+        const dtkv_event_t *event = (const dtkv_event_t *) (self->chunk->data + self->offset);
+        const bool is_after = self->is_halfway;
+        const uint32_t bytes = is_after ? event->after_bytes : event->before_bytes;
+        self->is_halfway = !is_after;
+        if (is_after) {
+            self->offset += s_whole_lines (sizeof *event + event->path_bytes +
+                                           dtkv_image_place_bytes (event->before_bytes) +
+                                           dtkv_image_place_bytes (event->after_bytes));
+        }
+        if (bytes >= DTKV_IMAGE_LARGE_BYTES) {
+            self->bytes += bytes;
+            return is_after ? dtkv_event_after (event) : dtkv_event_before (event);
+        }
+    }
+    return NULL;
+}
+
+void dtkv_history_chunk_shorten (dtkv_history_chunk_t *self, size_t used)
+{
+    s_large_walk_t walk = {.chunk = self, .offset = used};
+    for (const uint8_t *image; (image = s_next_large (&walk));) {
+        dtkv_history_image_release (image);
+    }
+    self->large_bytes -= walk.bytes;
+    self->used = used;
+}
+
+// The events of a chunk from an offset on leave the history: their images no longer count.
+static void s_let_go (dtkv_history_t *self, const dtkv_history_chunk_t *chunk, size_t offset)
+{
+    if (chunk->large_bytes == 0) {
+        return;
+    }
+    dt_copy_fence (); // A mirror may be the one that frees the chunk, and reads its events for that.
+    s_large_walk_t walk = {.chunk = chunk, .offset = offset};
+    for (const uint8_t *image; (image = s_next_large (&walk));) {
+        dtkv_history_images_let_go (&self->images, image);
+    }
+}
+
 static void s_free_chunks (dtkv_history_t *self)
 {
     s_share (self, false);
     while (self->oldest) {
         dtkv_history_chunk_t *chunk = self->oldest;
         self->oldest = chunk->behind;
+        s_let_go (self, chunk, 0);
         dtkv_history_chunk_release (chunk);
     }
+    dtkv_history_images_deinit (&self->images);
     self->newest = NULL;
     self->chunk_bytes = 0;
 }
@@ -78,16 +141,25 @@ void dtkv_history_deinit (dtkv_history_t *self)
     *self = (dtkv_history_t){0};
 }
 
-static dtkv_history_chunk_t *s_chunk_with_room (dtkv_history_t *self, size_t bytes)
+// The share of the bound that may go with one chunk, up to a limit.
+static size_t s_chunk_share (const dtkv_history_t *self, size_t bytes_max)
 {
-    dtkv_history_chunk_t *chunk = self->newest;
-    if (chunk && chunk->bytes - chunk->used >= bytes) {
-        return chunk;
+    const uint64_t bytes = dtkv_history_bound (self) / CHUNKS_MIN;
+    return bytes < bytes_max ? bytes : bytes_max;
+}
+
+// Begin a chunk with an event of `bytes`, whose large images have `large_bytes`.
+static dtkv_history_chunk_t *s_add_chunk (dtkv_history_t *self, size_t bytes, size_t large_bytes)
+{
+    size_t room = s_chunk_share (self, CHUNK_BYTES_MAX);
+    const size_t large_bytes_max = s_chunk_share (self, CHUNK_LARGE_BYTES_MAX);
+    if (large_bytes > large_bytes_max / 2) {
+        room = 0; // Another such event would not fit.
+    } else if (large_bytes > 0 || (self->newest && self->newest->large_bytes > 0)) {
+        room = large_bytes_max / SMALL_CHUNK_DIVISOR;
     }
-    size_t room = dtkv_history_bound (self) / CHUNKS_MIN / LINE_BYTES * LINE_BYTES;
-    room = room < CHUNK_BYTES_MAX ? room : CHUNK_BYTES_MAX;
-    room = room > bytes ? room : bytes;
-    chunk = dt_malloc_aligned (LINE_BYTES, sizeof *chunk + room);
+    room = room > bytes ? room / LINE_BYTES * LINE_BYTES : bytes;
+    dtkv_history_chunk_t *chunk = dt_malloc_aligned (LINE_BYTES, sizeof *chunk + room);
     *chunk = (dtkv_history_chunk_t){
         .ahead = self->newest,
         .serial = self->chunks_made++,
@@ -102,6 +174,19 @@ static dtkv_history_chunk_t *s_chunk_with_room (dtkv_history_t *self, size_t byt
     }
     self->newest = chunk;
     self->chunk_bytes += room;
+    return chunk;
+}
+
+static dtkv_history_chunk_t *s_chunk_with_room (dtkv_history_t *self, size_t bytes,
+                                                size_t large_bytes)
+{
+    dtkv_history_chunk_t *chunk = self->newest;
+    if (!chunk || chunk->bytes - chunk->used < bytes ||
+        (large_bytes > 0 && chunk->used > 0 &&
+         chunk->large_bytes + large_bytes > s_chunk_share (self, CHUNK_LARGE_BYTES_MAX))) {
+        chunk = s_add_chunk (self, bytes, large_bytes);
+    }
+    chunk->large_bytes += large_bytes;
     return chunk;
 }
 
@@ -139,6 +224,29 @@ static void s_grow (dtkv_history_t *self)
     self->capacity = capacity;
 }
 
+// Replace the large images in the record by pointers. Returns the size of those images.
+static __attribute__ ((noinline)) size_t s_hold_large (dtkv_history_t *self, uint32_t after_bytes)
+{
+    const uint32_t sizes[] = {self->before_bytes, after_bytes};
+    uint8_t *path = self->record.data + sizeof (dtkv_event_t);
+    uint8_t *place = path + self->path_bytes;
+    const uint8_t *image = place;
+    size_t large_bytes = 0;
+    for (int i = 0; i < 2; image += sizes[i++]) {
+        if (sizes[i] >= DTKV_IMAGE_LARGE_BYTES) {
+            const uint8_t *held =
+                dtkv_history_images_hold (&self->images, path, self->path_bytes, image, sizes[i]);
+            memcpy (place, &held, sizeof held);
+            large_bytes += sizes[i];
+        } else {
+            memmove (place, image, sizes[i]);
+        }
+        place += dtkv_image_place_bytes (sizes[i]);
+    }
+    self->record.bytes = (size_t) (place - self->record.data);
+    return large_bytes;
+}
+
 size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *after)
 {
     dt_assert (self->recording);
@@ -149,9 +257,11 @@ size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t
     s_add_image (self, after);
     const uint32_t after_bytes = (uint32_t) (self->record.bytes - sizeof (dtkv_event_t)) -
                                  self->path_bytes - self->before_bytes;
-    size_t bytes = (self->record.bytes + LINE_BYTES - 1) / LINE_BYTES * LINE_BYTES;
+    const size_t large_bytes =
+        self->record.bytes > DTKV_IMAGE_LARGE_BYTES ? s_hold_large (self, after_bytes) : 0;
+    size_t bytes = s_whole_lines (self->record.bytes);
     dt_buffer_reserve (&self->record, LINE_BYTES); // whole lines are copied
-    dtkv_history_chunk_t *chunk = s_chunk_with_room (self, bytes);
+    dtkv_history_chunk_t *chunk = s_chunk_with_room (self, bytes, large_bytes);
     uint8_t *place = chunk->data + chunk->used;
     dtkv_event_t event = {
         .index = index,
@@ -168,7 +278,7 @@ size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t
     self->events[self->next & (self->capacity - 1)] = (const dtkv_event_t *) place;
     chunk->used += bytes;
     chunk->last = ++self->next;
-    return bytes + sizeof *self->events;
+    return bytes + large_bytes + sizeof *self->events;
 }
 
 void dtkv_history_add (dtkv_history_t *self, uint64_t index, msgpack_slice_t path,
@@ -203,10 +313,13 @@ void dtkv_history_drop_last (dtkv_history_t *self, uint64_t events)
         self->newest->behind = NULL;
         self->chunk_bytes -= chunk->bytes;
         self->chunks_made--;
+        s_let_go (self, chunk, 0);
         dtkv_history_chunk_release (chunk);
     }
     const uint8_t *place = (const uint8_t *) dtkv_history_at (self, self->next);
-    self->newest->used = (size_t) (place - self->newest->data);
+    const size_t used = (size_t) (place - self->newest->data);
+    s_let_go (self, self->newest, used);
+    dtkv_history_chunk_shorten (self->newest, used);
     self->newest->last = self->next;
     dt_assert (self->newest->used < self->newest->bytes);
 }
@@ -215,15 +328,16 @@ uint64_t dtkv_history_bytes (const dtkv_history_t *self)
 {
     // What is free in the newest chunk does not count: a small history would keep nothing.
     size_t unused = self->newest ? self->newest->bytes - self->newest->used : 0;
-    return self->chunk_bytes - unused + (self->next - self->first) * sizeof *self->events;
+    return self->chunk_bytes - unused + self->images.bytes + (self->next - self->first) * sizeof *self->events;
 }
 
 static void s_drop_oldest_chunk (dtkv_history_t *self)
 {
     dtkv_history_chunk_t *chunk = self->oldest;
+    s_let_go (self, chunk, 0);
     if (chunk == self->newest) {
         if (atomic_load_explicit (&chunk->references, memory_order_acquire) == 1) {
-            chunk->used = 0; // for what comes next
+            dtkv_history_chunk_shorten (chunk, 0); // for what comes next
             return;
         }
         self->newest = NULL; // A mirror may still be reading it.
@@ -244,7 +358,7 @@ void dtkv_history_trim (dtkv_history_t *self)
     uint64_t bound = dtkv_history_bound (self);
     // Even without events, there may be chunks whose events were dropped.
     while (dtkv_history_bytes (self) > bound &&
-           (self->first < self->next || self->oldest != self->newest)) {
+           (self->first < self->next || self->oldest != self->newest || self->images.count > 0)) {
         if (self->oldest->last > self->first) {
             self->floor = dtkv_history_at (self, self->oldest->last - 1)->index;
             self->first = self->oldest->last;
@@ -277,6 +391,7 @@ void dtkv_history_check (const dtkv_history_t *self)
 {
     size_t bytes = 0;
     uint64_t last = 0;
+    uint64_t holders = 0;
     dt_assert (!self->recording);
     dt_assert (self->first <= self->next);
     for (const dtkv_history_chunk_t *chunk = self->oldest; chunk; chunk = chunk->behind) {
@@ -285,7 +400,13 @@ void dtkv_history_check (const dtkv_history_t *self)
         dt_assert (chunk->last <= self->next);
         last = chunk->last;
         bytes += chunk->bytes;
+        s_large_walk_t walk = {.chunk = chunk};
+        while (s_next_large (&walk)) {
+            holders++;
+        }
+        dt_assert (walk.bytes == chunk->large_bytes);
     }
+    dtkv_history_images_check (&self->images, holders);
     dt_assert (bytes == self->chunk_bytes);
     uint64_t index = self->floor;
     for (uint64_t i = self->first; i < self->next; i++) {

@@ -6,6 +6,8 @@
 // event that goes to many watchers is packed once. Events have positions, counted up from 0; those
 // of entries that were pushed out of the bounds go many whole entries at a time. Local to a node:
 // not part of the replicated state, of snapshots or of the digest.
+//
+// A large image is stored once, though two events show it (dtkv_history_images.h).
 
 #ifndef DTKV_HISTORY_H
 #define DTKV_HISTORY_H
@@ -14,9 +16,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/tree/dtkv_gap.h"
+#include "dtkv/core/tree/dtkv_history_images.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 struct dtkv_node;
@@ -26,7 +30,10 @@ typedef enum {
     DTKV_EVENT_REMOVE = 2,
 } dtkv_event_kind_t;
 
-// One change of one node. Path and images follow it, one behind the other.
+// An event has a pointer in the place of an image of at least this size.
+enum { DTKV_IMAGE_LARGE_BYTES = 2048 };
+
+// One change of one node. Path and images follow it; use dtkv_event_before and dtkv_event_after.
 typedef struct {
     uint64_t index;        // entry
     uint64_t position;     // among all events
@@ -65,6 +72,7 @@ typedef struct {
     uint64_t gaps;                // How many entries have left one.
     dtkv_history_chunk_t *oldest; // owned list of chunks
     dtkv_history_chunk_t *newest;
+    dtkv_history_images_t images; // The large images of the events in those chunks.
     uint64_t chunks_made;  // The serial number of the next chunk.
     size_t chunk_bytes;    // of all chunks
     dt_buffer_t record;    // the event being recorded, with what follows it
@@ -78,7 +86,8 @@ void dtkv_history_init (dtkv_history_t *self, uint64_t bytes_max, dtkv_history_s
 void dtkv_history_deinit (dtkv_history_t *self);
 
 // Record a change in two steps. Begin, before it: the node as it is (NULL: none). End: the node as
-// it is now (NULL: it is removed). End returns what the event adds to dtkv_history_bytes.
+// it is now (NULL: it is removed). End returns how much of dtkv_history_bytes the event needs,
+// including an image that it shares with an earlier event.
 void dtkv_history_begin (dtkv_history_t *self, const uint8_t *path, size_t path_bytes,
                          const struct dtkv_node *before);
 size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const struct dtkv_node *after);
@@ -145,14 +154,39 @@ static inline const dtkv_event_t *dtkv_history_at (const dtkv_history_t *self, u
     return self->events[position & (self->capacity - 1)];
 }
 
+// How many bytes an event has in the place of an image.
+static inline size_t dtkv_image_place_bytes (uint32_t image_bytes)
+{
+    return image_bytes < DTKV_IMAGE_LARGE_BYTES ? image_bytes : sizeof (const uint8_t *);
+}
+
+// The image that such a place stands for.
+static inline const uint8_t *dtkv_image_at (const uint8_t *place, uint32_t image_bytes)
+{
+    const uint8_t *image = place;
+    if (image_bytes >= DTKV_IMAGE_LARGE_BYTES) {
+        memcpy (&image, place, sizeof image);
+    }
+    return image;
+}
+
+// The images of an event are valid as long as the event. They need not be next to each other.
 static inline const uint8_t *dtkv_event_before (const dtkv_event_t *self)
 {
-    return self->path + self->path_bytes;
+    return dtkv_image_at (self->path + self->path_bytes, self->before_bytes);
 }
 
 static inline const uint8_t *dtkv_event_after (const dtkv_event_t *self)
 {
-    return self->path + self->path_bytes + self->before_bytes;
+    return dtkv_image_at (self->path + self->path_bytes + dtkv_image_place_bytes (self->before_bytes),
+                          self->after_bytes);
+}
+
+// The size of those images of an event that are large.
+static inline size_t dtkv_event_large_bytes (const dtkv_event_t *self)
+{
+    return (size_t) (self->before_bytes >= DTKV_IMAGE_LARGE_BYTES ? self->before_bytes : 0) +
+           (self->after_bytes >= DTKV_IMAGE_LARGE_BYTES ? self->after_bytes : 0);
 }
 
 // Append an image as a reply or push shows it: without its value (nil instead), without its meta.

@@ -20,12 +20,17 @@ struct dtkv_history_chunk {
     uint64_t last;                // The position after its last event.
     size_t bytes;                 // The size of `data`.
     size_t used;                  // A multiple of DTKV_HISTORY_LINE_BYTES.
+    size_t large_bytes;           // The sum of dtkv_event_large_bytes over its events.
     uint8_t data[] __attribute__ ((aligned (DTKV_HISTORY_LINE_BYTES)));
 };
+
+// Remove the events from the offset `used` on, and release their large images.
+void dtkv_history_chunk_shorten (dtkv_history_chunk_t *self, size_t used);
 
 static inline void dtkv_history_chunk_release (dtkv_history_chunk_t *self)
 {
     if (atomic_fetch_sub_explicit (&self->references, 1, memory_order_acq_rel) == 1) {
+        dtkv_history_chunk_shorten (self, 0);
         free (self);
     }
 }

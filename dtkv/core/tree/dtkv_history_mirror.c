@@ -53,6 +53,9 @@ static void s_cut_events (const dtkv_history_t *self, size_t count, dtkv_history
     for (size_t i = 0; i < count; i++) {
         part->events[i] = dtkv_history_at (self, self->next - count + i);
     }
+    for (size_t i = 0; self->images.count > 0 && i < count; i++) {
+        part->bytes += dtkv_event_large_bytes (part->events[i]);
+    }
     dt_copy_fence ();
 }
 
