@@ -18,7 +18,8 @@
 //     9  keys attached to a session, sessions with a client-chosen id, forget; transactions in
 //        transactions, and conditions that compare or are about children
 //    10  usage of quotas in other groups (dtkv/core/tree/dtkv_remote.h), moves of subtrees, patch,
-//        put_temp and mkdir_temp with the flag TAKE_OVER,
+//        put_temp and mkdir_temp with the flag TAKE_OVER, get and range_list with the flag NO_VALUES
+//        in transactions that write,
 //        shares of the replies that sessions keep, removals of any size, limits for one principal,
 //        the setting transaction-work-max, kept versions, tracked paths, and topics
 //
@@ -40,6 +41,7 @@ enum {
     DT_LEVEL_REMOTE_USAGE = 10,
     DT_LEVEL_SUBTREES = 10,
     DT_LEVEL_TAKE_OVER = 10,
+    DT_LEVEL_NO_VALUES = 10,
     DT_LEVEL_REPLY_SHARES = 10,
     DT_LEVEL_PATCH = 10,
     DT_LEVEL_LARGE_REMOVALS = 10,

@@ -115,7 +115,6 @@ for ((i = 1; i <= nodes; i++)); do
 done
 note_rules "$endpoints" scripts.start
 if [ -n "$etcd_port" ]; then
-    suit_etcd "$endpoints" "$data/1/node"
     for ((i = 1; i <= nodes; i++)); do # each asks the node beside it first
         own=tcp://$host:$(service_port $i)
         gateway "$data/$i" $((etcd_port + 10 * (i - 1))) "$own,$(tr ',' '\n' <<< "$endpoints" | grep -vxF "$own" | paste -sd ,)"

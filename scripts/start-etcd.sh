@@ -37,18 +37,6 @@ TEXT
     say "etcd's API is served on http://$host:$at (process $pid)"
 }
 
-# suit_etcd ENDPOINTS FOLDER: give the store the limits that programs for etcd count on, unless somebody has chosen
-# others. The node in FOLDER is asked where rules are in force.
-suit_etcd () {
-    local settings setting
-    settings=$(as_owner "$1" "$2" group show 1 2> /dev/null) || return 0 # the gateway's log has the advice then
-    for setting in value-bytes-max=1536KiB history-bytes-max=128MiB; do
-        if grep -q "^${setting%=*} .*of the node$" <<< "$settings" && as_owner "$1" "$2" group set 1 "$setting" > /dev/null 2>&1; then
-            say "raised a limit for programs written for etcd: dtctl group set 1 $setting"
-        fi
-    done
-}
-
 # shown COMMAND...: print a command and run it.
 shown () {
     printf '  $ %s\n' "$*"

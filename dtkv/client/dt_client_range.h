@@ -33,8 +33,8 @@ typedef struct {
 // next page, or into range.to with `reverse`. To read all pages from the same state, put the first
 // result's index into range.index. DT_COMPACTED: the node no longer has the history for that index.
 //
-// Flags: DT_KEYS_ONLY, DT_META, DT_COUNT_ONLY (an empty page, with `count`), DT_ABSENT_OK (a
-// missing directory counts as empty, instead of DT_NOT_FOUND).
+// Flags: DT_KEYS_ONLY, DT_META, DT_NO_VALUES, DT_COUNT_ONLY (an empty page, with `count`),
+// DT_ABSENT_OK (a missing directory counts as empty, instead of DT_NOT_FOUND).
 DT_PUBLIC int dt_client_range_list_async (dt_client_t *self, dt_bytes_t path,
                                           const dt_range_t *range, const dt_call_options_t *options,
                                           dt_callback_t *callback, void *user);

@@ -19,8 +19,8 @@
 #include "dtkv/etcd/dtetcd_listen.h"
 #include "dtkv/etcd/dtetcd_options.h"
 #include "dtkv/etcd/etcd_gateway.h"
-#include "dtkv/etcd/rpc/etcd_call_internal.h"
 #include "dtkv/etcd/rpc/etcd_version.h"
+#include "dtkv/etcd/store/etcd_limits.h"
 #include "dtkv/etcd/store/etcd_monitor.h"
 #include "transport/tcp/tcp_loop_run.h"
 #include "transport/tcp/tcp_tls.h"
@@ -32,6 +32,7 @@ enum {
     EXIT_IN_USE = 10,
     STOP_MS = 5000, // for calls that are under way
     TURN_MS = 1000,
+    LIMITS_MS = 1000,     // The first clients wait at most this long for the group's limits.
     LAST_LINES_MS = 2000, // for those of the log to get out
 };
 
@@ -47,6 +48,7 @@ typedef struct {
     dtetcd_options_t options;
     tcp_loop_t *loop;
     etcd_store_t *store;
+    etcd_limits_t limits;
     etcd_gateway_t *gateway;
     int signal; // that asks it to stop; 0: none yet
 } dtetcd_t;
@@ -93,6 +95,16 @@ static int s_read_certificates (dtetcd_t *self)
     return rc;
 }
 
+// The first request may already need the limits. Clients that connect meanwhile wait in the backlog.
+static void s_raise_limits (dtetcd_t *self, const etcd_store_options_t *options)
+{
+    etcd_limits_start (&self->limits, self->store, options);
+    const int64_t end_ms = tcp_loop_now_ms (self->loop) + LIMITS_MS;
+    while (!self->limits.is_settled && !self->signal && tcp_loop_now_ms (self->loop) < end_ms) {
+        tcp_loop_turn (self->loop, 10);
+    }
+}
+
 // Create everything that knows of the cluster. After s_close, this can be done again.
 static int s_open (dtetcd_t *self)
 {
@@ -103,17 +115,16 @@ static int s_open (dtetcd_t *self)
         return rc;
     }
     char why[256] = "";
-    rc = etcd_store_open (&self->store, self->loop,
-                          &(etcd_store_options_t){
-                              .endpoints = self->options.endpoint,
-                              .key_file = *self->options.key ? self->options.key : NULL,
-                              .root = self->options.root,
-                              .client_url = listen.url,
-                              .is_advertised = *self->options.advertise,
-                              .is_monitored = true,
-                              .env = &self->env,
-                          },
-                          why, sizeof why);
+    const etcd_store_options_t store_options = {
+        .endpoints = self->options.endpoint,
+        .key_file = *self->options.key ? self->options.key : NULL,
+        .root = self->options.root,
+        .client_url = listen.url,
+        .is_advertised = *self->options.advertise,
+        .is_monitored = true,
+        .env = &self->env,
+    };
+    rc = etcd_store_open (&self->store, self->loop, &store_options, why, sizeof why);
     if (rc != 0) {
         dt_log_error (&self->env, s_part, "cannot connect to the cluster: %s", why);
         return DT_ERR_INVALID;
@@ -121,6 +132,9 @@ static int s_open (dtetcd_t *self)
     self->gateway = etcd_gateway_new (&self->env, self->loop, self->store, s_tables);
     etcd_gateway_set_version (self->gateway, &self->options.reported);
     rc = s_read_certificates (self);
+    if (rc == 0) {
+        s_raise_limits (self, &store_options);
+    }
     for (size_t i = 0; rc == 0 && i < listen.count; i++) {
         rc = etcd_gateway_listen (self->gateway, listen.sockets[i], listen.secure[i], false);
     }
@@ -139,6 +153,7 @@ static int s_open (dtetcd_t *self)
 static void s_close (dtetcd_t *self)
 {
     etcd_gateway_destroy (&self->gateway);
+    etcd_limits_stop (&self->limits);
     etcd_store_close (&self->store);
 }
 
@@ -166,23 +181,6 @@ static int s_follow_cluster (dtetcd_t *self)
     return s_open (self);
 }
 
-// Say so if the cluster refuses values that etcd takes. False: it has not answered yet.
-static bool s_look_at_limits (dtetcd_t *self)
-{
-    dt_limits_t limits;
-    if (dt_client_limits (etcd_store_client (self->store), &limits) != 0) {
-        return false;
-    }
-    if (limits.value_bytes_max < ETCD_REQUEST_BYTES_MAX) {
-        dt_log_warn (&self->env, s_part,
-                     "the cluster refuses values above %" PRIu64
-                     " bytes, which etcd accepts; to allow such values, run: dtctl group set 1 "
-                     "value-bytes-max=1536KiB",
-                     limits.value_bytes_max);
-    }
-    return true;
-}
-
 // Report keys that are in another group than the leases. False: none are known to be.
 static bool s_report_other_group (dtetcd_t *self)
 {
@@ -200,7 +198,7 @@ static bool s_report_other_group (dtetcd_t *self)
 static int s_serve (dtetcd_t *self)
 {
     bool reported = false;
-    for (bool looked = false; !self->signal; looked = looked || s_look_at_limits (self)) {
+    while (!self->signal) {
         tcp_loop_turn (self->loop, TURN_MS);
         const int rc = s_follow_cluster (self);
         if (rc != 0) {

@@ -161,6 +161,8 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "kept_reply_bytes", dtkv_store_session_table (store)->bytes);
     protocol_status_add_uint (map, "digest", dtkv_store_digest (store));
     protocol_status_add_uint (map, "memory_bytes", dtkv_store_memory (store));
+    const raft_memory_t *memory = s_of_const (self)->memory;
+    protocol_status_add_uint (map, "memory_max_bytes", memory ? memory->bytes_max : 0);
     protocol_status_add_uint (map, "quotas", dtkv_store_tree (store)->quotas.own_count);
     protocol_status_add_uint (map, "quotas_near", dtkv_store_quotas_near (store));
     const dtkv_tree_t *tree = dtkv_store_tree (store);
@@ -184,14 +186,14 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
         protocol_status_add_uint (map, "index_offset", tree->migration.index_offset);
     }
     if (!s_of_const (self)->watches) {
-        return 22 + has_offset;
+        return 23 + has_offset;
     }
     protocol_status_add_uint (map, "history_bytes",
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
     machine_history_t *history = s_of_const (self)->history;
-    return 24 + has_offset + (history ? machine_history_status (history, store, map) : 0);
+    return 25 + has_offset + (history ? machine_history_status (history, store, map) : 0);
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)

@@ -30,11 +30,13 @@ static bool s_flags (const kv_object_t *body, uint32_t i, uint64_t *flags)
 
 static uint32_t s_known (uint16_t operation)
 {
+    const uint32_t reads =
+        operation == PROTOCOL_GET || operation == PROTOCOL_RANGE_LIST ? PROTOCOL_FLAG_NO_VALUES : 0;
     if (operation == PROTOCOL_RANGE_LIST || operation == PROTOCOL_RANGE_REMOVE) {
-        return DTKV_FLAGS_ALL | PROTOCOL_FLAG_ABSENT_OK | PROTOCOL_FLAG_REVERSE;
+        return DTKV_FLAGS_ALL | PROTOCOL_FLAG_ABSENT_OK | PROTOCOL_FLAG_REVERSE | reads;
     }
     bool removes = operation == PROTOCOL_REMOVE || operation == PROTOCOL_BATCH_REMOVE;
-    return removes ? DTKV_FLAGS_ALL | PROTOCOL_FLAG_ABSENT_OK : DTKV_FLAGS_ALL;
+    return removes ? DTKV_FLAGS_ALL | PROTOCOL_FLAG_ABSENT_OK : DTKV_FLAGS_ALL | reads;
 }
 
 int kv_model_object_path (const kv_model_t *self, const kv_object_t *object, msgpack_slice_t *path)

@@ -17,7 +17,7 @@ void kv_model_write_node (const kv_model_node_t *node, uint64_t flags, dt_buffer
     msgpack_write_uint (body, (node->directory ? 1 : 0) + (node->lock ? 2 : 0) +
                                   (kv_model_temporary (node) ? 4 : 0) + (node->mount ? 8 : 0) +
                                   (node->attached ? 16 : 0));
-    if (node->directory) {
+    if (node->directory || (flags & PROTOCOL_FLAG_NO_VALUES)) {
         msgpack_write_nil (body);
     } else {
         msgpack_write_bin (body, node->value, (uint32_t) node->value_bytes);

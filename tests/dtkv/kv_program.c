@@ -490,7 +490,7 @@ uint16_t kv_program_read_one (kv_program_t *self)
         operation = PROTOCOL_GET;
         msgpack_write_array (&self->body, 2);
         kv_program_path (self);
-        kv_program_flags (self, 16);
+        kv_program_flags (self, 16 | PROTOCOL_FLAG_NO_VALUES);
         break;
     case 1:
         operation = PROTOCOL_BATCH_GET;

@@ -36,7 +36,8 @@ uint16_t kv_program_range (kv_program_t *self, bool reads)
         kv_program_flags (self, 2 | 16 | PROTOCOL_FLAG_ABSENT_OK);
         return PROTOCOL_RANGE_REMOVE;
     }
-    kv_program_flags (self, 8 | 16 | 64 | PROTOCOL_FLAG_ABSENT_OK | PROTOCOL_FLAG_REVERSE);
+    kv_program_flags (self, 8 | 16 | 64 | PROTOCOL_FLAG_ABSENT_OK | PROTOCOL_FLAG_REVERSE |
+                                PROTOCOL_FLAG_NO_VALUES);
     msgpack_write_uint (&self->body, s_below (self, 8));
     msgpack_write_uint (&self->body, s_below (self, 2) ? 0 : s_below (self, 400));
     return PROTOCOL_RANGE_LIST;

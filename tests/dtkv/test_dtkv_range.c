@@ -97,6 +97,25 @@ START_TEST (a_range_is_as_it_was)
 }
 END_TEST
 
+START_TEST (values_can_be_left_out_now_and_in_the_past)
+{
+    const unsigned then = (unsigned) dtkv_store_applied_index (s_kv.store);
+    char body[64];
+    kv_put (&s_kv, "d.a", "new", 0);
+    kv_remove (&s_kv, "d.b", 0);
+    LISTS ("['d' nil 'c' 131072]", 0,
+           "[[[\"a\" [0 nil]] [\"ba\" [0 nil]] [\"bb\" [1 nil]]] nil 3]");
+    snprintf (body, sizeof body, "['d' nil 'bb' 131072 0 0 %u]", then);
+    LISTS (body, 0, "[[[\"a\" [0 nil]] [\"b\" [0 nil]] [\"ba\" [0 nil]]] nil 3]");
+    for (const char *key = "abc"; *key; key++) {
+        snprintf (body, sizeof body, "['d.%c' %u 131072]", *key, then);
+        ck_assert_int_eq (kv_read_text (&s_kv, PROTOCOL_GET_AT, body), 0);
+        ck_assert_str_eq (kv_reply (&s_kv), "[0 nil]");
+    }
+    REMOVES ("['d' nil nil 131072]", DTKV_CLIENT_REQ_ERROR, "nil");
+}
+END_TEST
+
 START_TEST (values_of_a_range_go_and_directories_stay)
 {
     REMOVES ("['d' 'b' 'c']", 0, "[[] nil 2]");
@@ -185,6 +204,7 @@ int main (void)
     tcase_add_test (tcase, pages_follow_each_other_in_both_directions);
     tcase_add_test (tcase, what_is_no_directory_has_no_range);
     tcase_add_test (tcase, a_range_is_as_it_was);
+    tcase_add_test (tcase, values_can_be_left_out_now_and_in_the_past);
     tcase_add_test (tcase, values_of_a_range_go_and_directories_stay);
     tcase_add_test (tcase, a_range_may_have_more_than_a_batch);
     tcase_add_test (tcase, a_million_children_are_counted_and_found);

@@ -407,6 +407,9 @@ START_TEST (what_an_older_node_would_refuse_asks_for_a_level)
     ck_assert_uint_eq (s_level (PROTOCOL_PUT_TEMP, "['a' '' 65536 128]"), DT_LEVEL_FIRST);
     ck_assert_uint_eq (s_level (PROTOCOL_PUT_TEMP, "['a' '' 0 65536]"), DT_LEVEL_TAKE_OVER);
     ck_assert_uint_eq (s_level (PROTOCOL_MKDIR_TEMP, "['a' 65536]"), DT_LEVEL_FIRST);
+    ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[5 ['a' 131072]]]]"), DT_LEVEL_NO_VALUES);
+    ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[108 ['a' nil nil 131072]]]]"),
+                       DT_LEVEL_NO_VALUES);
     ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[81 ['a' 0 65536]]]]"),
                        DT_LEVEL_TAKE_OVER);
     ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[70 ['a']]]]"), DT_LEVEL_FIRST);

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import signal
 import socket
 import tempfile
@@ -163,7 +164,8 @@ def test_with_etcd_a_gateway_runs_beside_each_node(workspace):
         try:
             ran = start(workspace, port, nodes, f"--etcd={etcd}", *(["--secure"] if nodes == "1" else []))
             check("get greeting" in ran.text and "hello" in ran.text or "aGVsbG8=" in ran.text, ran.text)
-            check("dtctl group set 1 value-bytes-max=1536KiB" in ran.text, f"values as large as etcd's: {ran.text}")
+            logs = [pathlib.Path(place, folder, "dtetcd.log") for folder in folders]
+            until(lambda: any("for etcd: value-bytes-max=1536KiB" in log.read_text() for log in logs), "values as large as etcd's")
             urls = [f"http://127.0.0.1:{etcd + 10 * i}" for i in range(len(folders))]
             for url in urls:
                 until(lambda: client_urls(url) == urls, f"{url} names all gateways")
@@ -171,7 +173,6 @@ def test_with_etcd_a_gateway_runs_beside_each_node(workspace):
                 os.kill(int(file.read()), signal.SIGKILL)
             ran = start(workspace, port, nodes, f"--etcd={etcd}")
             check_equal(ran.text.count("API is already running"), len(folders) - 1, "gateways that were left alone")
-            check("group set" not in ran.text, f"settings that were chosen stay: {ran.text}")
             check_equal(stop(workspace).text.count("stopping the gateway"), len(folders), "gateways that were ended")
         finally:
             stop(workspace, code=None)

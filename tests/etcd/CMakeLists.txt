@@ -51,7 +51,7 @@ set_tests_properties (etcd_past PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOU
 
 # Random requests to the gateway and to etcd, of what is asked and of what is told; edges; locks; watches when things break;
 # names and passwords; the gateway as a process; histories under faults; clients that ask for much and take little.
-foreach (name same_as_etcd live edges locks watch_faults logins as_a_process history floods)
+foreach (name limits_and_ranges same_as_etcd live edges locks watch_faults logins as_a_process history floods)
     add_test (NAME etcd_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
     set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 endforeach ()

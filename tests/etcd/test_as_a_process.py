@@ -81,9 +81,8 @@ def test_the_log_tells_of_a_cluster_that_is_not_there_or_takes_less_than_etcd(
     until(
         lambda: "is reachable again" in gateway.log()
         and "value-bytes-max=1536KiB" in gateway.log(),
-        "the log has the advice",
+        "the gateway has raised the limit",
     )
-    node.ctl("group", "set", "1", "value-bytes-max=1536KiB")
     gateway.call("/v3/kv/put", {"key": "aw==", "value": "eHh4" * 500000})
 
 
@@ -156,6 +155,8 @@ def test_a_directory_that_has_left_the_group_of_the_leases_is_reported(
     put = {"key": "aw==", "value": "dg=="}
     lease = gateway.call("/v3/lease/grant", {"TTL": 1000})["ID"]
     gateway.call("/v3/kv/put", {**put, "lease": lease})
+    node.ctl("group", "set", "2", "value-bytes-max=1536KiB")
+    until(lambda: "value-bytes-max=1536KiB" in gateway.log(), "group 1 has the same limit")
     node.ctl("move-subtree", "etcd", "--to", "2")
     check_equal(gateway.call("/v3/kv/range", {"key": put["key"]})["kvs"][0]["value"], put["value"])
     until(lambda: "the directory etcd is in group 2" in gateway.log(), "the gateway reports it")

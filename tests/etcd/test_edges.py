@@ -129,7 +129,7 @@ def test_a_large_range_shows_the_writes_of_other_clients(workspace: Workspace) -
                 server.call(f"/v3/kv/{method}", {"key": "WTk="})  # Y9
 
     operations = [
-        {"request_range": {"key": "WQ==", "range_end": "Wg==", "keys_only": True}},  # Y to Z
+        {"request_range": {"key": "WQ==", "range_end": "Wg=="}},  # Y to Z
         {"request_range": {"key": "WTk="}},
         {"request_delete_range": {"key": "WTg="}},  # Y8
     ]

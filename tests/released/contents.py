@@ -228,6 +228,11 @@ class Contents:
             check(keys, f"group {group} holds something")
             told[f"keys of {group}"] = keys
             told[f"settings of {group}"] = self.ctl("group", "show", group, "-o", "json").records()
+        # Today's gateway, which is started below, raises these limits of the first group.
+        raised = ("value-bytes-max", "history-bytes-max")
+        told["settings of 1"] = [
+            row for row in told["settings of 1"] if row["setting"] not in raised
+        ]
         told["groups"] = sorted(
             {host["group"] for host in self.ctl("group", "ls", "-o", "json").records()}
         )

@@ -24,7 +24,8 @@
     X (MOUNTS_ONLY, 8192)                                                                          \
     X (ABSENT_OK, 16384)                                                                           \
     X (REVERSE, 32768)                                                                             \
-    X (TAKE_OVER, 65536)
+    X (TAKE_OVER, 65536)                                                                           \
+    X (NO_VALUES, 131072)
 
 enum {
 #define PROTOCOL_FLAG_ENUM(NAME, bit) PROTOCOL_FLAG_##NAME = (bit),

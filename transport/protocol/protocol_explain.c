@@ -206,6 +206,10 @@ static bool s_number (s_reader_t *self, const char *word, const s_term_t *term)
     if (limit && strcmp (term->name, "flags") == 0 &&
         (self->operation == PROTOCOL_PUT_TEMP || self->operation == PROTOCOL_MKDIR_TEMP)) {
         limit |= PROTOCOL_FLAG_TAKE_OVER;
+    } else if (limit && strcmp (term->name, "flags") == 0 &&
+               (self->operation == PROTOCOL_GET || self->operation == PROTOCOL_GET_AT ||
+                self->operation == PROTOCOL_RANGE_LIST)) {
+        limit |= number & PROTOCOL_FLAG_NO_VALUES;
     }
     if (limit && number > limit) {
         dt_buffer_printf (self->out, "`%.*s` is %llu, but must be at most %llu", s_word (word),

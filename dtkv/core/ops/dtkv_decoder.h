@@ -110,7 +110,12 @@ static inline uint64_t dtkv_decoder_optional (dtkv_decoder_t *self, uint64_t lim
 
 static inline uint32_t dtkv_decoder_flags (dtkv_decoder_t *self)
 {
-    return (uint32_t) dtkv_decoder_optional (self, self->flags_all); // all bits up to the highest
+    const uint32_t flags = (uint32_t) dtkv_decoder_optional (self, self->flags_all);
+    if (flags & ~self->flags_all) {
+        self->code =
+            DTKV_CLIENT_REQ_ERROR; // As for a number that is too high, whatever else is wrong.
+    }
+    return flags;
 }
 
 // How much a page may hold: an optional number, clamped to the limit.

@@ -20,7 +20,7 @@ int dtkv_decode_get_at (dtkv_request_t *request, dtkv_decoder_t *decoder)
     dtkv_decoder_open (decoder, 2);
     dtkv_decoder_path (decoder, &request->path);
     request->number = msgpack_cursor_uint (&decoder->cursor);
-    request->flags = (uint32_t) dtkv_decoder_optional (decoder, DTKV_FLAGS_ALL);
+    request->flags = dtkv_decoder_flags (decoder);
     return dtkv_decoder_close (decoder);
 }
 
@@ -38,7 +38,8 @@ int dtkv_get_at (const dtkv_view_t *view, const dtkv_request_t *request, dt_buff
         const dtkv_event_t *event = dtkv_history_at (history, position);
         raft_pacer_charge (view->tree->pacer, DTKV_COST_VISIT_NS);
         if (s_is_at (event, &request->path)) {
-            dtkv_image_write (reply, dtkv_event_before (event), event->before_bytes, true, meta);
+            dtkv_image_write (reply, dtkv_event_before (event), event->before_bytes,
+                              !(request->flags & PROTOCOL_FLAG_NO_VALUES), meta);
             return event->before_bytes ? DTKV_SUCCESS : DTKV_NOT_FOUND;
         }
     }

@@ -100,6 +100,13 @@ uint32_t dtkv_operation_level (uint16_t operation, const uint8_t *body, size_t b
         return s_flags (&cursor, operation == PROTOCOL_PUT_TEMP ? 3 : 2) & PROTOCOL_FLAG_TAKE_OVER
                    ? DT_LEVEL_TAKE_OVER
                    : DT_LEVEL_FIRST;
+    case PROTOCOL_GET:
+        msgpack_cursor_init (&cursor, body, bytes);
+        return s_flags (&cursor, 1) & PROTOCOL_FLAG_NO_VALUES ? DT_LEVEL_NO_VALUES : DT_LEVEL_FIRST;
+    case PROTOCOL_RANGE_LIST:
+        msgpack_cursor_init (&cursor, body, bytes);
+        return s_flags (&cursor, 3) & PROTOCOL_FLAG_NO_VALUES ? DT_LEVEL_NO_VALUES
+                                                              : DT_LEVEL_RANGES;
     case PROTOCOL_GUARDED:
         msgpack_cursor_init (&cursor, body, bytes);
         return s_level_of_guarded (&cursor);

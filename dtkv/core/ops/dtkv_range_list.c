@@ -138,7 +138,7 @@ static void s_write_child (const dtkv_view_t *view, const s_child_t *child, uint
         dtkv_show_node (view, child->node, flags, reply);
     } else {
         dtkv_image_write (reply, dtkv_event_before (child->before), child->before->before_bytes,
-                          true, flags & PROTOCOL_FLAG_META);
+                          !(flags & PROTOCOL_FLAG_NO_VALUES), flags & PROTOCOL_FLAG_META);
     }
 }
 
@@ -167,7 +167,7 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
     for (; left > 0 && dtkv_page_has_room (&page); left--) {
         const size_t before = reply->bytes;
         const s_child_t child = s_next (rest);
-        if (child.node && !(request->flags & PROTOCOL_FLAG_KEYS_ONLY) &&
+        if (child.node && !(request->flags & (PROTOCOL_FLAG_KEYS_ONLY | PROTOCOL_FLAG_NO_VALUES)) &&
             !dtkv_page_may_fit (&page, child.node->value_bytes)) {
             break;
         }

@@ -16,7 +16,11 @@ static uint32_t s_flags_all (uint16_t operation)
     case PROTOCOL_REMOVE:
     case PROTOCOL_BATCH_REMOVE:
         return DTKV_FLAGS_OF_REMOVE;
+    case PROTOCOL_GET:
+    case PROTOCOL_GET_AT:
+        return DTKV_FLAGS_OF_GET;
     case PROTOCOL_RANGE_LIST:
+        return DTKV_FLAGS_OF_RANGE_LIST;
     case PROTOCOL_RANGE_REMOVE:
         return DTKV_FLAGS_OF_RANGE;
     default:

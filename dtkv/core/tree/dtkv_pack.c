@@ -26,11 +26,13 @@ static uint8_t *s_put_meta (uint8_t *place, const dtkv_node_t *node, const uint6
 void dtkv_pack_node (dt_buffer_t *reply, const dtkv_node_t *node, uint32_t flags,
                      const uint64_t *left_ms)
 {
-    size_t room = (META_ELEMENTS + 5) * MSGPACK_HEADER_BYTES_MAX + node->value_bytes;
+    const bool has_value = !dtkv_node_is_directory (node) && !(flags & PROTOCOL_FLAG_NO_VALUES);
+    size_t room =
+        (META_ELEMENTS + 5) * MSGPACK_HEADER_BYTES_MAX + (has_value ? node->value_bytes : 0);
     uint8_t *start = dt_buffer_reserve (reply, room);
     uint8_t *place = msgpack_put_array (start, flags & PROTOCOL_FLAG_META ? 3 : 2);
     place = msgpack_put_uint (place, node->flags);
-    if (dtkv_node_is_directory (node)) {
+    if (!has_value) {
         place = msgpack_put_nil (place);
     } else {
         place = msgpack_put_bin (place, node->value_bytes);

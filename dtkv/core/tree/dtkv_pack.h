@@ -6,8 +6,9 @@
 #include "base/dt_buffer.h"
 #include "dtkv/core/tree/dtkv_node.h"
 
-// Append a node, with its metadata if `flags` has PROTOCOL_FLAG_META. The metadata end with the
-// time that a temporary node has left, unless left_ms is NULL.
+// Append a node, with its metadata if `flags` has PROTOCOL_FLAG_META, and with nil as its value if
+// it has PROTOCOL_FLAG_NO_VALUES. The metadata end with the time that a temporary node has
+// left, unless left_ms is NULL.
 void dtkv_pack_node (dt_buffer_t *reply, const dtkv_node_t *node, uint32_t flags,
                      const uint64_t *left_ms);
 

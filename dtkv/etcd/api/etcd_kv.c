@@ -15,6 +15,7 @@ typedef struct {
     etcd_store_t *store;
     Etcdserverpb__RangeRequest request; // but for its keys
     dt_buffer_t key;                    // of one key alone
+    bool omits_value;                   // of that key: the store is asked to leave it out
     etcd_range_t range;                 // of several
 } s_range_t;
 
@@ -38,6 +39,8 @@ static void s_answer_range (s_range_t *self, Etcdserverpb__RangeResponse *answer
     answer->header = NULL;
 }
 
+static void s_get (s_range_t *self);
+
 static void s_on_got (void *user, const dt_result_t *result)
 {
     s_range_t *self = user;
@@ -47,6 +50,11 @@ static void s_on_got (void *user, const dt_result_t *result)
     dt_node_t node;
     if (!self->unary.call) {
         goto out;
+    }
+    if (self->omits_value && etcd_range_is_flag_refused (result)) {
+        self->omits_value = false;
+        s_get (self);
+        return;
     }
     if (result->code == DT_CLIENT_REQ_ERROR && self->request.revision > 0) {
         etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
@@ -60,7 +68,7 @@ static void s_on_got (void *user, const dt_result_t *result)
         etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
         goto out;
     }
-    if (dt_result_node (result, &node) && node.has_value) {
+    if (dt_result_node (result, &node) && !(node.flags & DT_NODE_DIRECTORY)) {
         answer.count = 1;
         etcd_store_key_value (&row, dt_bytes (self->key.data, self->key.bytes), &node);
         if (!self->request.count_only && etcd_rows_passes (&self->request, &row)) {
@@ -87,14 +95,13 @@ static void s_on_ranged (void *user, bool done, etcd_error_t error)
     s_range_destroy (self);
 }
 
-static void s_get (s_range_t *self, const ProtobufCBinaryData *key)
+static void s_get (s_range_t *self)
 {
     dt_call_options_t options = {
-        .flags = DT_META,
+        .flags = DT_META | (self->omits_value ? DT_NO_VALUES : 0),
         .read_mode = self->request.serializable ? DT_READ_STALE : DT_READ_LINEARIZABLE,
     };
-    dt_buffer_append (&self->key, key->data, key->len);
-    dt_bytes_t path = etcd_store_path (self->store, key->data, key->len);
+    dt_bytes_t path = etcd_store_path (self->store, self->key.data, self->key.bytes);
     if (self->request.revision > 0) {
         ETCD_STORE_ASK (self->store, s_on_got, self, dt_client_get_at_async, path,
                         (uint64_t) self->request.revision, &options);
@@ -119,7 +126,9 @@ static void s_range (etcd_call_t *call, const ProtobufCMessage *message)
     self->store = store;
     self->request = *request;
     if (request->range_end.len == 0) {
-        s_get (self, &request->key);
+        dt_buffer_append (&self->key, request->key.data, request->key.len);
+        self->omits_value = request->keys_only || request->count_only;
+        s_get (self);
     } else {
         etcd_range_init (&self->range, store, request);
         etcd_range_fetch (&self->range, s_on_ranged, self);

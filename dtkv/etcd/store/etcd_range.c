@@ -38,6 +38,7 @@ void etcd_range_init (etcd_range_t *self, etcd_store_t *store,
     self->bounds = etcd_range_of (&request->key, &request->range_end, &self->names);
     self->bounds.reverse = etcd_rows_reverse (request);
     self->index = request->revision > 0 ? (uint64_t) request->revision : 0;
+    self->omits_values = !request->count_only && !etcd_rows_need_values (request);
 }
 
 static void s_drop_pages (etcd_range_t *self)
@@ -89,7 +90,15 @@ static dt_bytes_t s_short_end (const etcd_range_t *self)
 
 uint32_t etcd_range_flags (const etcd_range_t *self)
 {
-    return DT_ABSENT_OK | (self->rows.request.count_only ? DT_COUNT_ONLY : DT_META);
+    return DT_ABSENT_OK | (self->rows.request.count_only ? DT_COUNT_ONLY : DT_META) |
+           (self->omits_values ? DT_NO_VALUES : 0);
+}
+
+bool etcd_range_is_flag_refused (const dt_result_t *result)
+{
+    return result->code == DT_CLIENT_REQ_ERROR ||
+           (result->outcome == DT_OUTCOME_NOT_DONE &&
+            (result->code == DT_UNKNOWN_OPERATION || result->code == DT_NO_QUORUM));
 }
 
 bool etcd_range_take (etcd_range_t *self, const dt_result_t *page)
@@ -161,6 +170,11 @@ static void s_on_page (void *user, const dt_result_t *result)
     if (result->code == DT_COMPACTED && self->pages.bytes > 0 && self->rows.request.revision <= 0 &&
         !self->writes && self->attempts < S_ATTEMPTS_MAX) {
         s_restart (self);
+        return;
+    }
+    if (self->omits_values && etcd_range_is_flag_refused (result)) {
+        self->omits_values = false;
+        s_ask (self);
         return;
     }
     if (!dt_code_is_success (result->code)) {

@@ -35,6 +35,7 @@ typedef struct {
     dt_buffer_t pages; // dt_result_t *, kept: the rows point into them
     uint64_t bytes;    // in them
     uint32_t attempts; // to read all pages of one moment
+    bool omits_values; // the store is asked to leave the values out
     const etcd_writes_t *writes; // of its transaction; NULL: it is in none
     size_t earlier;              // of these, that came before it
     bool by_page;                // Each fetch ends after one page, and never begins again.
@@ -50,6 +51,10 @@ void etcd_range_deinit (etcd_range_t *self);
 // What to ask the store for: the next page, by dt_client_range_list or dt_txn_range_list.
 dt_range_t etcd_range_next (const etcd_range_t *self);
 uint32_t etcd_range_flags (const etcd_range_t *self);
+
+// Whether a request with DT_NO_VALUES may have been refused for that flag. Nodes of release 0.2.0 do not
+// know it, and a transaction that writes needs all members to know it. Ask again without the flag.
+bool etcd_range_is_flag_refused (const dt_result_t *result);
 
 // Take a page. It has to stay where it is. True: it was the last one that is needed.
 bool etcd_range_take (etcd_range_t *self, const dt_result_t *page);

@@ -35,6 +35,13 @@ bool etcd_rows_reverse (const Etcdserverpb__RangeRequest *request)
     return request->sort_target == S_KEY && request->sort_order == S_DESCEND;
 }
 
+bool etcd_rows_need_values (const Etcdserverpb__RangeRequest *request)
+{
+    return !request->count_only &&
+           (!request->keys_only ||
+            request->sort_target == ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VALUE);
+}
+
 uint32_t etcd_rows_wanted (const etcd_rows_t *self)
 {
     const Etcdserverpb__RangeRequest *request = &self->request;
@@ -79,7 +86,8 @@ bool etcd_rows_take (etcd_rows_t *self, const dt_result_t *page, dt_bytes_t *nex
     dt_list_item_t item;
     dt_bytes_t key;
     while (dt_list_item_next (&items, &item)) {
-        if (item.has_node && item.node.has_value && etcd_store_key_of_name (item.name, &key)) {
+        if (item.has_node && !(item.node.flags & DT_NODE_DIRECTORY) &&
+            etcd_store_key_of_name (item.name, &key)) {
             s_add (self, key, &item.node);
         }
     }

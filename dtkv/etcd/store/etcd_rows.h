@@ -25,6 +25,9 @@ void etcd_rows_deinit (etcd_rows_t *self);
 // Does the store give them from the last one back? Else in the order of keys.
 bool etcd_rows_reverse (const Etcdserverpb__RangeRequest *request);
 
+// Whether the answer depends on the values: it shows them, or is sorted by them.
+bool etcd_rows_need_values (const Etcdserverpb__RangeRequest *request);
+
 // How many more are needed at most; 0: none. UINT32_MAX: all, as they are to be sorted or filtered.
 uint32_t etcd_rows_wanted (const etcd_rows_t *self);
 

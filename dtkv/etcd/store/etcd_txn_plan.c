@@ -223,6 +223,17 @@ static bool s_keeps (const Etcdserverpb__RequestOp *operation)
     return S_IS (operation, PUT) && operation->request_put->ignore_value;
 }
 
+bool etcd_txn_plan_ask_for_values (etcd_txn_plan_t *self)
+{
+    bool has_omitted = false;
+    for (size_t i = 0; i < self->count; i++) {
+        etcd_txn_read_t *read = &self->reads[i];
+        has_omitted |= !read->first && read->range.omits_values;
+        read->range.omits_values = false;
+    }
+    return has_omitted;
+}
+
 bool etcd_txn_plan_keeps (const etcd_txn_plan_t *self, uint64_t *revisions)
 {
     bool keeps = false;
