@@ -16,7 +16,7 @@ from lib import Workspace, check, check_equal, until
 from test_access import Guarded
 
 MIB = 1 << 20
-LARGE = 1_000_000
+LARGE = 400_000  # Three of these need more than one page.
 
 
 def coded(text: str) -> str:
@@ -43,7 +43,10 @@ def test_the_gateway_raises_the_limits_that_nobody_has_chosen(workspace: Workspa
     cluster = lib.Cluster(workspace, 3, memory_max="8GiB")
     cluster.nodes[3].settings["memory_max"] = "600MiB"
     cluster.start().settle()
-    gateway = Gateway(workspace, cluster.endpoints).start()
+    leader = until(lambda: cluster.status(1).get("leader"), "there is a leader")
+    follower_first = sorted(cluster.nodes, key=lambda number: number == leader)
+    endpoints = ",".join(cluster.nodes[number].endpoint for number in follower_first)
+    gateway = Gateway(workspace, endpoints).start()
     logged(gateway, "history-bytes-max=150MiB")
     wanted = {"value-bytes-max": 1536 << 10, "history-bytes-max": 150 * MIB}
     check_equal(limits(cluster.ctl), wanted)
@@ -104,13 +107,13 @@ def test_a_key_that_may_not_raise_the_limits_logs_the_command(workspace: Workspa
 def test_the_history_stores_a_large_value_once(workspace: Workspace) -> None:
     etcd_lib.program(workspace)
     node = workspace.node()
-    node.ctl("group", "set", "1", "history-bytes-max=16MiB")
+    node.ctl("group", "set", "1", "history-bytes-max=1600KiB")
     gateway = Gateway(workspace, node.endpoint).start()
     letters = "abcdefghijklmn"
-    revisions = [put(gateway, "key", letter * LARGE) for letter in letters]
+    revisions = [put(gateway, "key", letter * 100_000) for letter in letters]
     for letter, revision in zip(letters, revisions):
         answer = gateway.call("/v3/kv/range", {"key": coded("key"), "revision": revision})
-        check(answer["kvs"][0]["value"] == coded(letter * LARGE), f"the value at {revision}")
+        check(answer["kvs"][0]["value"] == coded(letter * 100_000), f"the value at {revision}")
 
 
 def test_a_range_without_values_takes_none_from_the_node(workspace: Workspace) -> None:

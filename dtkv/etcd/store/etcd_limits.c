@@ -320,7 +320,7 @@ static void s_on_group (void *user, const dt_result_t *result)
     if (!self->store) {
         return;
     }
-    if (!dt_code_is_success (result->code) || result->node_id != self->node ||
+    if (!dt_code_is_success (result->code) || result->index < self->read_index ||
         !dt_result_group (result, &group)) {
         s_retry (self);
         return;
@@ -354,15 +354,14 @@ static void s_on_status (void *user, const dt_result_t *result)
     if (!self->store) {
         return;
     }
-    const uint64_t applied = etcd_store_status_number (result, "applied_index") +
-                             etcd_store_status_number (result, "index_offset");
-    if (!dt_code_is_success (result->code) || applied < self->read_index ||
-        etcd_store_status_number (result, "leader") == 0) {
+    self->group = (uint32_t) etcd_store_status_number (result, "group");
+    if (!dt_code_is_success (result->code) || self->group == 0) {
         s_retry (self);
         return;
     }
-    self->node = result->node_id;
-    self->group = (uint32_t) etcd_store_status_number (result, "group");
+    // The index of a read includes this offset. The index that comes with the settings does not.
+    const uint64_t offset = etcd_store_status_number (result, "index_offset");
+    self->read_index -= offset < self->read_index ? offset : self->read_index;
     self->history_bytes = s_history_bytes (etcd_store_status_number (result, "memory_max_bytes"));
     ETCD_STORE_ASK (self->store, s_on_group, self, dt_client_admin_async, DT_ADMIN_CONFIG_GET,
                     dt_bytes (NULL, 0), NULL);

@@ -34,9 +34,8 @@ typedef struct {
     tcp_timer_t timer;            // Runs whenever no request is under way.
     int64_t retry_ms;             // The delay after the next failure.
     uint64_t read_index;          // Of this round's linearizable read.
-    uint32_t node;                // The node that has applied that index.
     uint32_t group;               // The id of the first group.
-    uint64_t history_bytes;       // What that node would allow the history; 0 if it needs no more.
+    uint64_t history_bytes;       // What one node would allow the history; 0 if it needs no more.
     const char *name;             // The setting that this round raises,
     uint64_t value;               // and its new value.
     etcd_limits_survey_t survey;
