@@ -2,14 +2,21 @@
 
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "transport/protocol/msgpack_writer.h"
 
-enum { ARRAY_HEADER_BYTES_MAX = 5 };
+// The size of the array's header if the page gets full. Most large pages end with a header of this
+// size, so that closing them moves nothing.
+static size_t s_header_bytes (uint64_t items_max)
+{
+    return items_max < 16 ? 1 : items_max <= UINT16_MAX ? 3 : 5;
+}
 
 void dtkv_page_open (dtkv_page_t *self, dt_buffer_t *reply, uint64_t items_max, uint64_t bytes_max)
 {
-    dt_buffer_reserve (reply, ARRAY_HEADER_BYTES_MAX);
-    reply->bytes += ARRAY_HEADER_BYTES_MAX;
+    const size_t header_bytes = s_header_bytes (items_max);
+    dt_buffer_reserve (reply, header_bytes);
+    reply->bytes += header_bytes;
     *self = (dtkv_page_t){
         .reply = reply, .items_max = items_max, .bytes_max = bytes_max, .start = reply->bytes};
 }
@@ -29,9 +36,12 @@ void dtkv_page_close (dtkv_page_t *self)
 {
     uint8_t header[MSGPACK_HEADER_BYTES_MAX];
     size_t bytes = (size_t) (msgpack_put_array (header, (uint32_t) self->count) - header);
-    size_t items_bytes = self->reply->bytes - self->start;
-    uint8_t *place = self->reply->data + self->start - ARRAY_HEADER_BYTES_MAX;
+    const size_t reserved = s_header_bytes (self->items_max);
+    dt_assert (bytes <= reserved);
+    uint8_t *place = self->reply->data + self->start - reserved;
     memcpy (place, header, bytes);
-    memmove (place + bytes, place + ARRAY_HEADER_BYTES_MAX, items_bytes);
-    self->reply->bytes -= ARRAY_HEADER_BYTES_MAX - bytes;
+    if (bytes < reserved) {
+        memmove (place + bytes, place + reserved, self->reply->bytes - self->start);
+        self->reply->bytes -= reserved - bytes;
+    }
 }
