@@ -51,7 +51,8 @@ static void s_on_got (void *user, const dt_result_t *result)
     if (!self->unary.call) {
         goto out;
     }
-    if (self->omits_value && etcd_range_is_flag_refused (result)) {
+    // Nodes of release 0.2.0 do not know DT_NO_VALUES.
+    if (self->omits_value && result->code == DT_CLIENT_REQ_ERROR) {
         self->omits_value = false;
         s_get (self);
         return;

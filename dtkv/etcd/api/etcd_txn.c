@@ -104,7 +104,6 @@ static void s_complete (s_txn_t *self)
 }
 
 static void s_begin (s_txn_t *self);
-static void s_prepare (s_txn_t *self);
 
 // A key is missing, or has changed since its value was read: which one, that shows when it is read again.
 static bool s_may_have_changed (s_txn_t *self, int code)
@@ -133,9 +132,7 @@ static void s_on_done (void *user, const dt_result_t *result)
 {
     s_txn_t *self = user;
     if (!dt_code_is_success (result->code)) {
-        if (etcd_range_is_flag_refused (result) && etcd_txn_plan_ask_for_values (&self->plan)) {
-            s_prepare (self);
-        } else if (s_may_have_changed (self, result->code)) {
+        if (s_may_have_changed (self, result->code)) {
             etcd_txn_plan_deinit (&self->plan);
             s_begin (self);
         } else {
@@ -153,6 +150,8 @@ static void s_on_done (void *user, const dt_result_t *result)
 }
 
 // --- before it -------------------------------------------------------------------------------------
+
+static void s_prepare (s_txn_t *self);
 
 static void s_on_read (void *user, bool done, etcd_error_t error)
 {

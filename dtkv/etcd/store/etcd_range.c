@@ -94,13 +94,6 @@ uint32_t etcd_range_flags (const etcd_range_t *self)
            (self->omits_values ? DT_NO_VALUES : 0);
 }
 
-bool etcd_range_is_flag_refused (const dt_result_t *result)
-{
-    return result->code == DT_CLIENT_REQ_ERROR ||
-           (result->outcome == DT_OUTCOME_NOT_DONE &&
-            (result->code == DT_UNKNOWN_OPERATION || result->code == DT_NO_QUORUM));
-}
-
 bool etcd_range_take (etcd_range_t *self, const dt_result_t *page)
 {
     dt_bytes_t next;
@@ -172,7 +165,8 @@ static void s_on_page (void *user, const dt_result_t *result)
         s_restart (self);
         return;
     }
-    if (self->omits_values && etcd_range_is_flag_refused (result)) {
+    // Nodes of release 0.2.0 do not know DT_NO_VALUES.
+    if (self->omits_values && result->code == DT_CLIENT_REQ_ERROR) {
         self->omits_values = false;
         s_ask (self);
         return;

@@ -52,10 +52,6 @@ void etcd_range_deinit (etcd_range_t *self);
 dt_range_t etcd_range_next (const etcd_range_t *self);
 uint32_t etcd_range_flags (const etcd_range_t *self);
 
-// Whether a request with DT_NO_VALUES may have been refused for that flag. Nodes of release 0.2.0 do not
-// know it, and a transaction that writes needs all members to know it. Ask again without the flag.
-bool etcd_range_is_flag_refused (const dt_result_t *result);
-
 // Take a page. It has to stay where it is. True: it was the last one that is needed.
 bool etcd_range_take (etcd_range_t *self, const dt_result_t *page);
 

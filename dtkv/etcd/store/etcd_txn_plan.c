@@ -126,6 +126,8 @@ static void s_add_read (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *op
     if (S_IS (operation, RANGE)) {
         read->first = operation->request_range->revision > 0;
         etcd_range_init (&read->range, self->store, operation->request_range);
+        // Below feature level 10, the flag would raise the level or have the transaction refused.
+        read->range.omits_values &= etcd_store_head (self->store)->changed.is_told;
     } else if (S_IS (operation, PUT) && operation->request_put->ignore_value) {
         Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
         request.key = operation->request_put->key;
@@ -221,17 +223,6 @@ etcd_txn_read_t *etcd_txn_plan_next (etcd_txn_plan_t *self, bool first)
 static bool s_keeps (const Etcdserverpb__RequestOp *operation)
 {
     return S_IS (operation, PUT) && operation->request_put->ignore_value;
-}
-
-bool etcd_txn_plan_ask_for_values (etcd_txn_plan_t *self)
-{
-    bool has_omitted = false;
-    for (size_t i = 0; i < self->count; i++) {
-        etcd_txn_read_t *read = &self->reads[i];
-        has_omitted |= !read->first && read->range.omits_values;
-        read->range.omits_values = false;
-    }
-    return has_omitted;
 }
 
 bool etcd_txn_plan_keeps (const etcd_txn_plan_t *self, uint64_t *revisions)

@@ -63,7 +63,4 @@ bool etcd_txn_plan_take (etcd_txn_plan_t *self, const dt_result_t *result);
 // The answer but for its header, once all ranges are there. It lives as long as the plan.
 Etcdserverpb__TxnResponse *etcd_txn_plan_answer (etcd_txn_plan_t *self);
 
-// Build the transaction without DT_NO_VALUES from now on. False: it has never had that flag.
-bool etcd_txn_plan_ask_for_values (etcd_txn_plan_t *self);
-
 #endif // ETCD_TXN_PLAN_H
