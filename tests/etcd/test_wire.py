@@ -119,6 +119,7 @@ def refusal(gateway: Gateway, path: str, request: dict[str, Any]) -> str:
 
 def test_a_refusal_is_passed_on_and_logged_once(workspace: Workspace) -> None:
     node = workspace.node()
+    node.ctl("group", "set", "1", "value-bytes-max=1MiB")
     gateway = Gateway(workspace, node.endpoint)
     gateway.start()
     node.ctl("mkdir", "-p", "etcd.k.below")
