@@ -97,6 +97,16 @@ DT_PUBLIC int dt_client_forget_async (dt_client_t *self, uint64_t index,
 DT_PUBLIC int dt_client_forget (dt_client_t *self, uint64_t index, const dt_call_options_t *options,
                                 dt_result_t **result_p);
 
+// Raise the group's index to at least `index` (at most 2^52), and discard the history before the new
+// index. All later writes get higher indexes. dt_result_number gives the new index. DT_CHANGE_BUSY: a
+// subtree is being moved from or to the group. The call needs feature level 10 and, if there are
+// access rules, the permission `admin` on the root.
+DT_PUBLIC int dt_client_raise_index_async (dt_client_t *self, uint64_t index,
+                                           const dt_call_options_t *options,
+                                           dt_callback_t *callback, void *user);
+DT_PUBLIC int dt_client_raise_index (dt_client_t *self, uint64_t index,
+                                     const dt_call_options_t *options, dt_result_t **result_p);
+
 #ifdef __cplusplus
 }
 #endif

@@ -557,6 +557,8 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         dtkv_topics_settle (&self->topics, &self->tree, now);
     }
     if (__builtin_expect (self->tree.migration.is_used, 0)) {
+        // The entry may have raised the offset.
+        self->applied_index = sent->index + self->tree.migration.index_offset;
         dtkv_migrate_settle (self, entry);
     }
     if (__builtin_expect (self->tree.versions != NULL, 0)) {

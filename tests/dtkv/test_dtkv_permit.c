@@ -107,6 +107,7 @@ static const s_case_t s_cases[] = {
     {PROTOCOL_PATCH, "['secret' nil nil [[0 'x' 'v']]]"},
     {PROTOCOL_PUT_ATTACHED, "['secret.x' 'v' 0]"},
     {PROTOCOL_FORGET, "[1]"},
+    {PROTOCOL_RAISE_INDEX, "[1]"},
     {PROTOCOL_VERSIONS_SET, "['secret' 0 0]"},
     {PROTOCOL_TRACK, "['secret']"},
     {PROTOCOL_VERSIONS_LIST, "['secret']"},

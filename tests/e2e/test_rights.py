@@ -401,6 +401,7 @@ BODIES: dict[str, Any] = {  # of all operations that take more than a path
     "patch": [b"secret", None, None, [[0, b"x", b"2"]]],
     "put_attached": [PATH, b"2", 0],
     "forget": [1],
+    "raise_index": [1],
     "versions_set": [PATH, 1, 0],
     "versions_diff": [PATH, 1],
     "session_open_as": [2**63, 30000],

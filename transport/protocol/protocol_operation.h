@@ -241,6 +241,8 @@ typedef enum {
        "[ path, value, session-id, flags ? ]") \
     X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         ATTACHED, NONE,    GUARDED,     YES,    NONE,    \
        "[ index ]") \
+    X (RAISE_INDEX,       166, raise_index,       WRITE,  ADMIN,   NO,         SUBTREES, NONE,    NO,          YES,    NONE,    \
+       "[ index ]; the index is at most 2^52") \
     X (VERSIONS_SET,      161, versions_set,      WRITE,  ADMIN,   NO,         VERSIONS, ONE,     GUARDED,     YES,    NONE,    \
        "[ path, count, keep-ms ]; count at most 1000000, keep-ms 0 or from 1 s to 100 years") \
     X (VERSIONS_LIST,     162, versions_list,     READ,   LIST,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \

@@ -1,5 +1,6 @@
 // dtctl_data_commands - the part of the command table for keys, transactions and history.
 
+#include "dtkv/cli/data/dtctl_raise_index.h"
 #include "dtkv/cli/data/dtctl_versions.h"
 #include "dtkv/cli/shell/dtctl_commands.h"
 #include "dtkv/cli/shell/dtctl_flags.h"
@@ -24,6 +25,11 @@ static const dtctl_flag_t s_log_flags[] = {
 };
 static const dtctl_flag_t s_forget_flags[] = {
     {"versions", 0, NULL, "take a path instead of INDEX, and also erase its kept values", false},
+    {0},
+};
+
+static const dtctl_flag_t s_raise_index_flags[] = {
+    {"by", 0, NULL, "add NUMBER to the present index, instead of raising the index to NUMBER", false},
     {0},
 };
 
@@ -255,6 +261,16 @@ const dtctl_command_t dtctl_data_commands[] = {
      "  dtctl forget --versions app.db.password\n"
      "  dtctl forget 123456\n",
      s_forget_flags, 1, 1, dtctl_forget},
+    {"raise-index", s_history, "NUMBER", "raise the index, and discard the history (etcd: bump revision)",
+     "Raises the index of the group to at least NUMBER, and discards all history before the new index.\n"
+     "A client that resumes a watch from an older index is told to read everything again. Use this\n"
+     "when clients may remember higher indexes than the group has, for example after you have loaded\n"
+     "older data under a running Kubernetes. Keys and values are not affected. An index can never be\n"
+     "lowered again. The command needs the permission admin.\n"
+     "\n"
+     "  dtctl raise-index 5000000000\n"
+     "  dtctl raise-index --by 1000000000\n",
+     s_raise_index_flags, 1, 1, dtctl_raise_index},
     {0},
 };
 // clang-format on

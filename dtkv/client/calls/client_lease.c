@@ -71,10 +71,9 @@ int dt_client_put_attached_async (dt_client_t *self, dt_bytes_t path, dt_bytes_t
     return rc;
 }
 
-int dt_client_forget_async (dt_client_t *self, uint64_t index, const dt_call_options_t *options,
-                            dt_callback_t *callback, void *user)
+// Send a write whose only argument is an index.
+static int s_write_index (dt_client_t *self, client_call_t call, uint64_t index)
 {
-    client_call_t call = {DT_OPERATION_FORGET, SLOT_WRITE, options, callback, user, {0}};
     client_request_t request;
     uint8_t *place;
     int rc = client_request_begin (&request, self, &call, 1 + MSGPACK_HEADER_BYTES_MAX, &place);
@@ -84,6 +83,21 @@ int dt_client_forget_async (dt_client_t *self, uint64_t index, const dt_call_opt
         client_request_end (&request, &call, place);
     }
     return rc;
+}
+
+int dt_client_forget_async (dt_client_t *self, uint64_t index, const dt_call_options_t *options,
+                            dt_callback_t *callback, void *user)
+{
+    const client_call_t call = {DT_OPERATION_FORGET, SLOT_WRITE, options, callback, user, {0}};
+    return s_write_index (self, call, index);
+}
+
+int dt_client_raise_index_async (dt_client_t *self, uint64_t index,
+                                 const dt_call_options_t *options, dt_callback_t *callback,
+                                 void *user)
+{
+    const client_call_t call = {DT_OPERATION_RAISE_INDEX, SLOT_WRITE, options, callback, user, {0}};
+    return s_write_index (self, call, index);
 }
 
 // --- results -------------------------------------------------------------------------------------

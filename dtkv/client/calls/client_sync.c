@@ -304,3 +304,9 @@ int dt_client_forget (dt_client_t *self, uint64_t index, const dt_call_options_t
 {
     WAIT_FOR (self, result_p, dt_client_forget_async, index, options);
 }
+
+int dt_client_raise_index (dt_client_t *self, uint64_t index, const dt_call_options_t *options,
+                           dt_result_t **result_p)
+{
+    WAIT_FOR (self, result_p, dt_client_raise_index_async, index, options);
+}

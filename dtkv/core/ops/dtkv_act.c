@@ -46,6 +46,7 @@ static const char *const s_labels[PROTOCOL_ROWS][LABELS_MAX] = {
     [PROTOCOL_QUEUE_REMOVE] = {"path", "queue"},
     [PROTOCOL_DEAD_SETTLE] = {"path", "redrive", "from offset", "count"},
     [PROTOCOL_FORGET] = {"up to index"},
+    [PROTOCOL_RAISE_INDEX] = {"to index"},
     [PROTOCOL_TRACK] = {"path", "stop"},
     [PROTOCOL_VERSIONS_SET] = {"path", "count", "keep-ms"},
     [PROTOCOL_VERSIONS_FORGET] = {"path", "from index", "from path"},

@@ -1,0 +1,45 @@
+// raise_index: the group's index jumps ahead, and the history before the new index is discarded (ADR 0060).
+//
+// Only the offset between log positions and indexes changes here. The store derives its applied index
+// from the offset when the entry ends.
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "transport/protocol/msgpack_writer.h"
+
+// JavaScript counts exactly up to 2^53. The other half is left for writes and restores.
+#define INDEX_MAX (UINT64_C (1) << 52)
+
+int dtkv_decode_raise_index (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 1);
+    request->number = msgpack_cursor_uint_max (&decoder->cursor, INDEX_MAX);
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_raise_index (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_tree_t *tree = self->tree;
+    dtkv_migration_t *migration = &tree->migration;
+    // A move relies on the target's indexes being above those that the source has reported.
+    if (protocol_subtree_is_running (migration->departure.phase) ||
+        migration->arrival.attempt != 0) {
+        return dtkv_reply_nil (
+            self, dtkv_migration_refuse (self->why, DTKV_CHANGE_BUSY,
+                                         "a subtree is being moved from or to this group; try "
+                                         "again when the move has ended"));
+    }
+    uint64_t index = self->change.index;
+    if (request->number > index) {
+        migration->index_offset += request->number - index;
+        migration->is_used = true;
+        index = request->number;
+    }
+    tree->forgotten = index;
+    if (tree->history) {
+        dtkv_history_forget (tree->history, index);
+    }
+    msgpack_write_array (self->body, 1);
+    msgpack_write_uint (self->body, index);
+    return DTKV_SUCCESS;
+}
