@@ -234,6 +234,8 @@
        "a snapshot loses the versions that are trimmed after its start")                           \
     X (VERSION_LOSS_UNNOTICED, "version-loss-unnoticed",                                           \
        "the oldest kept version is taken for one that was trimmed")                                \
+    X (RAISE_KEEPS_PAST, "raise-keeps-past",                                                       \
+       "indexes from before raise_index do not count as compacted")                                \
     X (HISTORY_LOSS_UNNOTICED, "history-loss-unnoticed",                                           \
        "a saved history claims changes that were dropped while it was written")                    \
     X (TOPIC_SNAPSHOT_EARLY, "topic-snapshot-early",                                               \

@@ -178,7 +178,8 @@ void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uin
                           const dtkv_outcome_t *outcome)
 {
     dt_assert (entry->index > 0); // in an act, 0 means that no entry carried it
-    dt_assert (entry->index == self->applied_index || entry->operation >= PROTOCOL_ROWS);
+    dt_assert (entry->index == self->applied_index || entry->operation >= PROTOCOL_ROWS ||
+               entry->operation == PROTOCOL_RAISE_INDEX);
     if ((!self->tree.audit && !self->on_act) || entry->type != DT_ENTRY_COMMAND ||
         !protocol_is (entry->operation, PROTOCOL_KIND_WRITE) || outcome->repeated ||
         outcome->code < 0 || outcome->code == DTKV_MOVED) { // The mounted group records it.

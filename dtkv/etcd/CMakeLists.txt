@@ -28,7 +28,7 @@ if (missing)
 endif ()
 
 # The API's messages: proto/X.proto becomes proto/X.pb-c.h.
-foreach (name authpb etcdserverpb healthpb mvccpb v3electionpb v3lockpb)
+foreach (name authpb dongtingpb etcdserverpb healthpb leasepb mvccpb v3electionpb v3lockpb)
     set (proto dtkv/etcd/proto/${name})
     set (made ${PROJECT_BINARY_DIR}/${proto}.pb-c.c ${PROJECT_BINARY_DIR}/${proto}.pb-c.h)
     add_custom_command (OUTPUT ${made} DEPENDS ${PROJECT_SOURCE_DIR}/${proto}.proto VERBATIM

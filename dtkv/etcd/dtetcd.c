@@ -37,9 +37,19 @@ enum {
 };
 
 static const etcd_method_t *const s_tables[] = {
-    etcd_auth_methods,    etcd_cluster_methods, etcd_election_methods, etcd_health_methods,
-    etcd_kv_methods,      etcd_lease_methods,   etcd_lock_methods,     etcd_maintenance_methods,
-    etcd_metrics_methods, etcd_probe_methods,   etcd_watch_methods,    NULL,
+    etcd_auth_methods,
+    etcd_cluster_methods,
+    etcd_election_methods,
+    etcd_health_methods,
+    etcd_kv_methods,
+    etcd_lease_methods,
+    etcd_lock_methods,
+    etcd_maintenance_methods,
+    etcd_metrics_methods,
+    etcd_move_methods,
+    etcd_probe_methods,
+    etcd_watch_methods,
+    NULL,
 };
 
 typedef struct {

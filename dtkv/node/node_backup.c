@@ -10,6 +10,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/backup/backup_foreign.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_backup_messages.h"
 #include "dtkv/node/node_machine.h"
@@ -489,7 +490,10 @@ int node_backup_load (node_backup_t *self, const node_config_t *config, const ch
                  ? s_load_directory (self, config, group_id, salvage, env, vfs_posix_vfs (vfs))
                  : s_load_file (self, config, path, env, vfs_posix_vfs (vfs));
     }
-    if (rc != 0 && rc != DT_ERR_INVALID) {
+    const char *advice = rc == DT_ERR_CORRUPT ? backup_foreign_advice (path) : NULL;
+    if (advice) {
+        dt_log_error (env, s_part, "%s cannot be used: %s", path, advice);
+    } else if (rc != 0 && rc != DT_ERR_INVALID) {
         dt_log_error (env, s_part, "%s cannot be used: %s; %s", path, dt_error_text (rc),
                       s_remedy (rc, path, directory, salvage));
     }

@@ -37,7 +37,12 @@ dt_test (test_dtkv_quota SOURCES test_dtkv_quota.c LINK dt_kv_model)
 dt_test (test_dtkv_exchange SOURCES test_dtkv_exchange.c LINK dt_kv_model)
 dt_fuzz (fuzz_dtkv_remote SOURCES fuzz_dtkv_remote.c LINK dt_kv_model)
 dt_test (test_dtkv_migrate SOURCES test_dtkv_migrate.c LINK dt_kv_model)
-dt_test (test_dtkv_raise_index SOURCES test_dtkv_raise_index.c LINK dt_kv_model)
+dt_test (test_dtkv_raise_index
+    SOURCES test_dtkv_raise_index.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/ops/dtkv_raise_index.c
+    LINK dt_kv_model)
+target_compile_definitions (test_dtkv_raise_index PRIVATE DT_PLANTED_BUGS)
+add_test (NAME dtkv_planted_raise-keeps-past COMMAND test_dtkv_raise_index)
+set_tests_properties (dtkv_planted_raise-keeps-past PROPERTIES ENVIRONMENT DT_PLANTED=raise-keeps-past)
 dt_test (test_dtkv_topic_move SOURCES test_dtkv_topic_move.c LINK dt_kv_model)
 dt_test (test_dtkv_topic_move_model SOURCES test_dtkv_topic_move_model.c LINK dt_kv_model)
 dt_test (test_dtkv_migrate_model SOURCES test_dtkv_migrate_model.c LINK dt_kv_model)

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "base/dt_random.h"
-#include "tests/dtkv/kv_request.h"
+#include "tests/dtkv/kv_move.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
@@ -84,15 +84,21 @@ START_TEST (an_index_above_the_limit_is_refused)
 }
 END_TEST
 
-START_TEST (a_running_move_refuses_it)
+START_TEST (both_groups_of_a_running_move_refuse_it)
 {
-    ck_assert_int_eq (kv_put (&s_kv, "a.b", "v", PROTOCOL_FLAG_PARENTS), DTKV_SUCCESS);
-    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_SUBTREE_MOVE, "['a' 2 0 7]"), DTKV_SUCCESS);
-    ck_assert_int_eq (s_raise (&s_kv, 1000), DTKV_CHANGE_BUSY);
-    ck_assert_uint_eq (dtkv_store_applied_index (s_kv.store), 3);
-    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_SUBTREE_CANCEL, "[7]"), DTKV_SUCCESS);
-    ck_assert_int_eq (s_raise (&s_kv, 1000), DTKV_SUCCESS);
-    ck_assert_uint_eq (dtkv_store_applied_index (s_kv.store), 1000);
+    const dtkv_limits_t limits = DTKV_LIMITS_DEFAULT;
+    kv_move_t move = {0};
+    kv_move_init (&move, &limits);
+    ck_assert_int_eq (kv_put (&move.source, "a.b", "v", PROTOCOL_FLAG_PARENTS), DTKV_SUCCESS);
+    kv_move_begin (&move);
+    ck_assert_int_eq (s_raise (&move.source, 1000), DTKV_CHANGE_BUSY);
+    ck_assert_int_eq (s_raise (&move.target, 1000), DTKV_CHANGE_BUSY);
+    ck_assert_uint_lt (dtkv_store_applied_index (move.source.store), 1000);
+    ck_assert_int_eq (kv_apply_text (&move.source, PROTOCOL_SUBTREE_CANCEL, "[77]"), DTKV_SUCCESS);
+    ck_assert_int_eq (s_raise (&move.source, 1000), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_read_text (&move.source, PROTOCOL_GET_AT, "['a.b' 999]"), DTKV_COMPACTED);
+    ck_assert_int_eq (kv_read_text (&move.source, PROTOCOL_GET_AT, "['a.b' 1000]"), DTKV_SUCCESS);
+    kv_move_deinit (&move);
 }
 END_TEST
 
@@ -103,7 +109,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, indexes_follow_a_counter_across_raises_and_restarts, 0, SEEDS);
     tcase_add_test (tcase, an_index_above_the_limit_is_refused);
-    tcase_add_test (tcase, a_running_move_refuses_it);
+    tcase_add_test (tcase, both_groups_of_a_running_move_refuse_it);
     Suite *suite = suite_create ("dtkv_raise_index");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

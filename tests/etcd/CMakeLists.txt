@@ -17,6 +17,14 @@ add_test (NAME etcd_etcdctl_mirror COMMAND ${etcdctl} ${mirror})
 set_tests_properties (etcd_etcdctl etcd_etcdctl_mirror PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 dt_schedule ("^etcd_(clientv3|patroni|import_etcd|etcdctl_mirror|.*_of_etcd)$" LABEL extended)
 
+# Moving from etcd, also under a running control plane of Kubernetes (scripts/deps-kubernetes).
+foreach (name move kubernetes)
+    add_test (NAME etcd_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
+    set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+endforeach ()
+dt_schedule ("^etcd_(move|kubernetes)$" LABEL extended)
+dt_schedule ("^etcd_kubernetes$" COST 40)
+
 # Left out where the gateway is.
 if (NOT TARGET dt_etcd_key)
     return ()
@@ -43,6 +51,9 @@ dt_test (test_etcd_session SOURCES test_etcd_session.c LINK dt_etcd_fake)
 dt_test (test_etcd_connection SOURCES test_etcd_connection.c LINK dt_etcd_fake)
 dt_fuzz (fuzz_etcd_http SOURCES fuzz_etcd_http.c LINK dt_etcd_fake)
 dt_fuzz (fuzz_etcd_json SOURCES fuzz_etcd_json.c LINK dt_etcd_fake)
+if (TARGET dt_ctl_etcd_db)
+    dt_fuzz (fuzz_etcd_db SOURCES fuzz_etcd_db.c LINK dt_ctl_etcd_db)
+endif ()
 dt_test (test_etcd_txn_check SOURCES test_etcd_txn_check.c LINK dt_etcd_store dt_etcd_net)
 
 # Past revisions across restarts.

@@ -18,9 +18,10 @@ static int s_add_present (dtctl_t *self, uint64_t *index)
     }
     *index += result->index;
     dt_result_free (&result);
-    return *index <= INDEX_MAX ? 0
-                               : dtctl_usage (self, "the new index would be %" PRIu64
-                                              ", but the limit is %" PRIu64, *index, INDEX_MAX);
+    return *index <= INDEX_MAX
+               ? 0
+               : dtctl_usage (self, "the new index would be %" PRIu64 ", but the limit is %" PRIu64,
+                              *index, INDEX_MAX);
 }
 
 int dtctl_raise_index (dtctl_t *self)
@@ -49,8 +50,8 @@ int dtctl_raise_index (dtctl_t *self)
     if (!is_readable) {
         return dtctl_fail_written ("raise-index");
     }
-    dtctl_output_simple (self->out, "the index is %" PRId64 "; the history before it is discarded\n",
-                         raised);
+    dtctl_output_simple (self->out,
+                         "the index is %" PRId64 "; the history before it is discarded\n", raised);
     dtctl_output_begin (self->out);
     dtctl_output_text (self->out, "result", "raised");
     dtctl_output_number (self->out, "index", (uint64_t) raised);

@@ -20,9 +20,12 @@ typedef enum {
     DTCTL_ETCD_OK = 0,
     DTCTL_ETCD_INVALID = 3,
     DTCTL_ETCD_NOT_FOUND = 5,
+    DTCTL_ETCD_DENIED = 7,
+    DTCTL_ETCD_EXHAUSTED = 8,
     DTCTL_ETCD_PRECONDITION = 9,
     DTCTL_ETCD_OUT_OF_RANGE = 11, // a revision that was compacted
-    DTCTL_ETCD_UNAVAILABLE = 14,  // nobody answers, or nobody who can serve: it may be so later
+    DTCTL_ETCD_UNIMPLEMENTED = 12,
+    DTCTL_ETCD_UNAVAILABLE = 14, // nobody answers, or nobody who can serve: it may be so later
     DTCTL_ETCD_UNAUTHENTICATED = 16,
 } dtctl_etcd_code_t;
 

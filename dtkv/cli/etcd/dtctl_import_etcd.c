@@ -8,15 +8,21 @@
 #include <unistd.h>
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/etcd/dtctl_etcd_file.h"
 #include "dtkv/cli/etcd/dtctl_mirror.h"
+#include "dtkv/cli/etcd/dtctl_mirror_cursor.h"
+#include "dtkv/cli/etcd/dtctl_mirror_limits.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/etcd/proto/healthpb.pb-c.h"
 
 enum {
-    S_WAIT_MS = 200,  // for changes, before other things are looked after
-    S_EQUAL_MS = 500, // how often both sides are compared
-    S_AGAIN_MS = 500, // after a failure
+    S_WAIT_MS = 200,   // for changes, before other things are looked after
+    S_EQUAL_MS = 500,  // how often both sides are compared
+    S_AGAIN_MS = 500,  // after a failure
+    S_DRAIN_MS = 3000, // After an interruption, for the changes that are still on their way.
     S_PROBE_TTL_S = 5,
+    S_HEALTH_TRIES = 3,
 };
 
 typedef struct {
@@ -59,10 +65,10 @@ static int s_exit_of (int code)
     case 4: // time ran out
     case DTCTL_ETCD_UNAVAILABLE:
         return DTCTL_EXIT_UNAVAILABLE;
-    case 7:
+    case DTCTL_ETCD_DENIED:
     case DTCTL_ETCD_UNAUTHENTICATED:
         return DTCTL_EXIT_DENIED;
-    case 8:
+    case DTCTL_ETCD_EXHAUSTED:
         return DTCTL_EXIT_LIMIT;
     default:
         return DTCTL_EXIT_ERROR;
@@ -139,6 +145,34 @@ static int s_check_apart (s_import_t *self)
     return code ? code : revoked;
 }
 
+// Ask gRPC's health service whether the destination has the service Move. Calling a method of Move
+// would not do: etcd resets the stream of an unknown method so early that libcurl often loses the
+// answer. For the same reason, a server that serves keys but never answers this question has no Move.
+static int s_find_move (dtctl_etcd_t *to, bool *has_move)
+{
+    Grpc__Health__V1__HealthCheckRequest request = GRPC__HEALTH__V1__HEALTH_CHECK_REQUEST__INIT;
+    request.service = "dongtingpb.Move";
+    int code = 0;
+    for (int tries = 0; tries < S_HEALTH_TRIES && code == 0; tries++) {
+        ProtobufCMessage *answer = NULL;
+        code = dtctl_etcd_call (to, "grpc.health.v1.Health/Check", &request.base,
+                                &grpc__health__v1__health_check_response__descriptor, &answer);
+        protobuf_c_message_free_unpacked (answer, NULL);
+        *has_move = code == 0;
+        if (code == 0 || code == DTCTL_ETCD_NOT_FOUND || code == DTCTL_ETCD_UNIMPLEMENTED) {
+            return 0;
+        }
+        if (code == DTCTL_ETCD_UNAVAILABLE) {
+            Etcdserverpb__RangeRequest range = ETCDSERVERPB__RANGE_REQUEST__INIT;
+            Etcdserverpb__RangeResponse *page = NULL;
+            range.key = MIRROR_ZERO;
+            code = mirror_range (to, &range, &page);
+            mirror_range_free (&page);
+        }
+    }
+    return code;
+}
+
 // What is over there and not here would go.
 static int s_check_room (s_import_t *self)
 {
@@ -163,6 +197,31 @@ static int s_check_room (s_import_t *self)
         return DTCTL_ETCD_PRECONDITION;
     }
     return 0;
+}
+
+// The number of the source's users. A source that denies the question has at least one.
+static size_t s_count_users (dtctl_etcd_t *from)
+{
+    ProtobufCMessage *answer = NULL;
+    Etcdserverpb__AuthUserListRequest request = ETCDSERVERPB__AUTH_USER_LIST_REQUEST__INIT;
+    const int code = dtctl_etcd_call (from, "etcdserverpb.Auth/UserList", &request.base,
+                                      &etcdserverpb__auth_user_list_response__descriptor, &answer);
+    if (code != 0) {
+        return code == DTCTL_ETCD_DENIED;
+    }
+    const size_t count = ((const Etcdserverpb__AuthUserListResponse *) answer)->n_users;
+    protobuf_c_message_free_unpacked (answer, NULL);
+    return count;
+}
+
+// etcd's API does not reveal passwords, so users cannot be copied.
+static void s_mention_users (const mirror_t *mirror)
+{
+    if (mirror->db ? mirror->db->users + mirror->db->roles > 0 : s_count_users (mirror->from) > 0) {
+        dtctl_complain ("import-etcd: warning: the source's users and roles are not copied. Create "
+                        "them at the destination with etcdctl user and etcdctl role, and then run "
+                        "etcdctl auth enable there");
+    }
 }
 
 // Copying and following
@@ -211,6 +270,24 @@ static int s_compare (s_import_t *self)
     return code;
 }
 
+// Take the changes that the source made before the interruption. An operator stops the programs that
+// write, and then this command, so their last writes may not have arrived yet.
+static int s_drain (s_import_t *self, dtctl_etcd_watch_t *watch)
+{
+    mirror_t *mirror = &self->mirror;
+    const uint64_t deadline_ms = dtctl_now_ms () + S_DRAIN_MS;
+    int code = mirror_is_equal (mirror, true, &self->equal, &self->revision);
+    while (code == 0 && !self->equal && mirror->seen != 0 && mirror->seen < self->revision &&
+           dtctl_now_ms () < deadline_ms) {
+        const int64_t seen = mirror->seen;
+        code = mirror_follow (mirror, watch, 0);
+        if (mirror->seen == seen) {
+            usleep (1000);
+        }
+    }
+    return code;
+}
+
 // Follow until something fails, the user interrupts, or --once is fulfilled.
 static int s_follow (s_import_t *self)
 {
@@ -226,7 +303,20 @@ static int s_follow (s_import_t *self)
             next_ms = dtctl_now_ms () + S_EQUAL_MS;
         }
     }
+    if (code == 0 && dtctl_interrupted ()) {
+        code = s_drain (self, watch);
+    }
     dtctl_etcd_watch_destroy (&watch);
+    return code;
+}
+
+// A snapshot has no changes to follow. It is copied again if a lease has ended during the copy.
+static int s_end_snapshot (s_import_t *self)
+{
+    const int code = s_compare (self);
+    if (!self->equal) {
+        self->mirror.seen = 0;
+    }
     return code;
 }
 
@@ -243,18 +333,30 @@ static void s_finish (s_import_t *self)
 static int s_run (s_import_t *self)
 {
     mirror_t *mirror = &self->mirror;
-    int code = s_check_apart (self);
+    int code = mirror->db ? 0 : s_check_apart (self);
     if (code == 0) {
         code = s_check_room (self);
+    }
+    if (code == 0) {
+        code = s_find_move (mirror->to, &mirror->revisions.has_move);
+    }
+    if (code == 0 && mirror->revisions.has_move) {
+        dtctl_progress_init (&self->progress, "checked");
+        code = mirror_check_limits (mirror);
+        dtctl_progress_clear (&self->progress);
     }
     if (code != 0) {
         dtctl_complain ("import-etcd: %s", mirror_error (mirror));
         return code == DTCTL_ETCD_PRECONDITION ? DTCTL_EXIT_PRECONDITION : s_exit_of (code);
     }
+    s_mention_users (mirror);
+    dtctl_progress_init (&self->progress, "copied");
     int rc = 0;
     dtctl_catch_signals ();
     while (rc == 0 && !dtctl_interrupted () && !(self->once && self->equal)) {
-        code = mirror->seen == 0 ? mirror_copy (mirror) : s_follow (self);
+        code = mirror->seen == 0 ? mirror_copy (mirror)
+               : mirror->db      ? s_end_snapshot (self)
+                                 : s_follow (self);
         rc = code == 0 ? 0 : s_fail (self, code);
     }
     if (rc != 0) {
@@ -270,31 +372,58 @@ static int s_run (s_import_t *self)
     return DTCTL_EXIT_OK;
 }
 
-int dtctl_import_etcd (dtctl_t *dtctl)
+// The flags that give one side its own files for TLS.
+typedef struct {
+    const char *ca, *cert, *cert_key;
+} s_tls_flags_t;
+
+// Make the client for one side. Returns 0, or an exit code after complaining.
+static int s_connect (dtctl_t *dtctl, const char *endpoints, s_tls_flags_t flags,
+                      dtctl_etcd_t **client)
 {
-    const char *to = dtctl_args_value (&dtctl->args, "to");
-    dtctl_etcd_options_t options = {
-        .endpoints = dtctl->args.arguments[0],
-        .ca = dtctl_args_value (&dtctl->args, "ca"),
-        .cert = dtctl_args_value (&dtctl->args, "cert"),
-        .cert_key = dtctl_args_value (&dtctl->args, "cert-key"),
+    const dtctl_args_t *args = &dtctl->args;
+    // A certificate and its key belong together, so a side's own certificate never gets --cert-key.
+    const bool has_cert = dtctl_args_has (args, flags.cert);
+    if (!has_cert && dtctl_args_has (args, flags.cert_key)) {
+        return dtctl_usage (dtctl, "--%s needs --%s", flags.cert_key, flags.cert);
+    }
+    const dtctl_etcd_options_t options = {
+        .endpoints = endpoints,
+        .ca = dtctl_args_value (args, dtctl_args_has (args, flags.ca) ? flags.ca : "ca"),
+        .cert = dtctl_args_value (args, has_cert ? flags.cert : "cert"),
+        .cert_key = dtctl_args_value (args, has_cert ? flags.cert_key : "cert-key"),
         .timeout_ms = dtctl->timeout_ms,
     };
-    s_import_t self = {.dtctl = dtctl, .once = dtctl_args_has (&dtctl->args, "once")};
-    mirror_t *mirror = &self.mirror;
-    mirror->from = dtctl_etcd_new (&options);
-    options.endpoints = to ? to : "http://127.0.0.1:2379";
-    mirror->to = dtctl_etcd_new (&options);
-    if (!mirror->from || !mirror->to) {
+    *client = dtctl_etcd_new (&options);
+    if (!*client) {
         dtctl_complain ("import-etcd needs libcurl, which is not installed (Debian: libcurl4)");
         return DTCTL_EXIT_ERROR;
     }
-    mirror->leases.from = mirror->from;
-    mirror->leases.to = mirror->to;
+    return 0;
+}
+
+int dtctl_import_etcd (dtctl_t *dtctl)
+{
+    const char *from = dtctl->args.arguments[0];
+    const char *to = dtctl_args_value (&dtctl->args, "to");
+    s_import_t self = {.dtctl = dtctl, .once = dtctl_args_has (&dtctl->args, "once")};
+    mirror_t *mirror = &self.mirror;
+    etcd_file_t file = {0};
+    int rc = s_connect (dtctl, to ? to : "http://127.0.0.1:2379",
+                        (s_tls_flags_t){"to-ca", "to-cert", "to-cert-key"}, &mirror->to);
+    if (rc == 0 && etcd_file_is_meant (from)) {
+        rc = etcd_file_open (&file, from);
+        mirror->db = &file.db;
+        self.once = true;
+    } else if (rc == 0) {
+        rc = s_connect (dtctl, from, (s_tls_flags_t){"from-ca", "from-cert", "from-cert-key"},
+                        &mirror->from);
+    }
+    mirror->leases = (mirror_leases_t){.from = mirror->from, .to = mirror->to, .db = mirror->db};
     mirror->progress = &self.progress;
-    dtctl_progress_init (&self.progress, "copied");
-    int rc = s_run (&self);
+    rc = rc ? rc : s_run (&self);
     mirror_deinit (mirror);
+    etcd_file_close (&file);
     dtctl_etcd_destroy (&mirror->from);
     dtctl_etcd_destroy (&mirror->to);
     return rc;

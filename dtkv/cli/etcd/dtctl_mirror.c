@@ -1,94 +1,24 @@
 #include "dtkv/cli/etcd/dtctl_mirror.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/dt_buffer.h"
 #include "dtkv/cli/dtctl.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/cli/etcd/dtctl_mirror_cursor.h"
 
-enum {
-    S_PAGE_KEYS_MIN = 16,
-    S_PAGE_KEYS_MAX = 1000,
-    S_PAGE_BYTES = 1024 * 1024, // what a page should have, by what the keys before had
-};
-
-// The least key, and as an end: no end.
-static const ProtobufCBinaryData s_zero = {1, (uint8_t *) ""};
-
-// Reading all keys in order
-// ------------------------------------------------------------------------------------------
-
-typedef struct {
-    dtctl_etcd_t *etcd;
-    int64_t revision; // 0: as it is now
-    int64_t limit;
-    dt_buffer_t next; // the least key that is still to come
-    Etcdserverpb__RangeResponse *page;
-    size_t at; // in the page
-} s_cursor_t;
-
-static int s_range (dtctl_etcd_t *etcd, const Etcdserverpb__RangeRequest *request,
-                    Etcdserverpb__RangeResponse **answer)
+mirror_key_text_t mirror_key_text (ProtobufCBinaryData key)
 {
-    ProtobufCMessage *message = NULL;
-    int code = dtctl_etcd_call (etcd, "etcdserverpb.KV/Range", &request->base,
-                                &etcdserverpb__range_response__descriptor, &message);
-    *answer = (Etcdserverpb__RangeResponse *) message;
-    return code;
-}
-
-static void s_range_free (Etcdserverpb__RangeResponse **answer)
-{
-    if (*answer) {
-        protobuf_c_message_free_unpacked (&(*answer)->base, NULL);
-        *answer = NULL;
+    mirror_key_text_t out;
+    size_t used = 0, i = 0;
+    for (; i < key.len && used + sizeof "\\xff..." <= sizeof out.text; i++) {
+        const bool is_plain = key.data[i] >= ' ' && key.data[i] <= '~' && key.data[i] != '\\';
+        used += (size_t) snprintf (out.text + used, sizeof out.text - used,
+                                   is_plain ? "%c" : "\\x%02x", key.data[i]);
     }
-}
-
-static void s_cursor_deinit (s_cursor_t *self)
-{
-    s_range_free (&self->page);
-    dt_buffer_deinit (&self->next);
-}
-
-static int s_turn_page (s_cursor_t *self)
-{
-    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    s_range_free (&self->page);
-    self->at = 0;
-    request.key =
-        self->next.bytes ? (ProtobufCBinaryData){self->next.bytes, self->next.data} : s_zero;
-    request.range_end = s_zero;
-    request.revision = self->revision;
-    request.limit = self->limit ? self->limit : S_PAGE_KEYS_MIN;
-    int code = s_range (self->etcd, &request, &self->page);
-    size_t count = code == 0 ? self->page->n_kvs : 0, bytes = 1;
-    for (size_t i = 0; i < count; i++) {
-        bytes += self->page->kvs[i]->value.len;
-    }
-    if (count > 0) {
-        const Mvccpb__KeyValue *last = self->page->kvs[count - 1];
-        dt_buffer_clear (&self->next);
-        dt_buffer_append (&self->next, last->key.data, last->key.len);
-        dt_buffer_append (&self->next, "", 1);
-        uint64_t fitting = (uint64_t) S_PAGE_BYTES * count / bytes;
-        self->limit = fitting < S_PAGE_KEYS_MIN   ? S_PAGE_KEYS_MIN
-                      : fitting < S_PAGE_KEYS_MAX ? (int64_t) fitting
-                                                  : S_PAGE_KEYS_MAX;
-    }
-    return code;
-}
-
-// The key at which it stands; *kv NULL: there are no more.
-static int s_peek (s_cursor_t *self, const Mvccpb__KeyValue **kv)
-{
-    int code = 0;
-    if (!self->page || (self->at == self->page->n_kvs && self->page->more)) {
-        code = s_turn_page (self);
-    }
-    *kv = code == 0 && self->at < self->page->n_kvs ? self->page->kvs[self->at] : NULL;
-    return code;
+    snprintf (out.text + used, sizeof out.text - used, "%s", i < key.len ? "..." : "");
+    return out;
 }
 
 // Copying
@@ -100,24 +30,49 @@ static int s_order (ProtobufCBinaryData a, ProtobufCBinaryData b)
     return order ? order : (a.len > b.len) - (a.len < b.len);
 }
 
+// Send the batch. If the destination refuses its content, say which keys it had.
+static int s_send (mirror_t *self)
+{
+    mirror_batch_t *batch = &self->batch;
+    const int code = mirror_batch_send (batch, self->to);
+    if (code == DTCTL_ETCD_INVALID || code == DTCTL_ETCD_EXHAUSTED) {
+        const mirror_change_t *largest = &batch->items[0];
+        for (size_t i = 1; i < batch->count; i++) {
+            const mirror_change_t *item = &batch->items[i];
+            if (item->key_bytes + item->value_bytes > largest->key_bytes + largest->value_bytes) {
+                largest = item;
+            }
+        }
+        const ProtobufCBinaryData key = {largest->key_bytes, batch->bytes.data + largest->key};
+        snprintf (
+            self->refusal, sizeof self->refusal,
+            "%s; the largest of the %zu refused changes is to the key %s, with a value of %zu "
+            "bytes and lease %016" PRIx64,
+            dtctl_etcd_error (self->to), batch->count, mirror_key_text (key).text,
+            largest->value_bytes, (uint64_t) largest->lease);
+    }
+    mirror_batch_clear (batch);
+    return code;
+}
+
 // Have a key changed over there. value NULL: removed.
 static int s_change (mirror_t *self, const Mvccpb__KeyValue *kv, bool remove, int64_t lease)
 {
     int code = 0;
     if (!mirror_batch_takes (&self->batch, kv->key, remove ? 0 : kv->value.len)) {
-        code = mirror_batch_send (&self->batch, self->to);
+        code = s_send (self);
     }
     mirror_batch_add (&self->batch, kv->key, remove ? NULL : &kv->value, lease);
     return code;
 }
 
 // Take the next key of either side, or of both if it is the same. *more is false at the end.
-static int s_merge (mirror_t *self, s_cursor_t *here, s_cursor_t *there, bool *more)
+static int s_merge (mirror_t *self, mirror_cursor_t *here, mirror_cursor_t *there, bool *more)
 {
     const Mvccpb__KeyValue *ours, *theirs;
-    int code = s_peek (here, &ours);
+    int code = mirror_cursor_peek (here, &ours);
     if (code == 0) {
-        code = s_peek (there, &theirs);
+        code = mirror_cursor_peek (there, &theirs);
     }
     *more = code == 0 && (ours || theirs);
     if (!*more) {
@@ -125,18 +80,22 @@ static int s_merge (mirror_t *self, s_cursor_t *here, s_cursor_t *there, bool *m
     }
     int order = !ours ? 1 : !theirs ? -1 : s_order (ours->key, theirs->key);
     if (order > 0) {
-        there->at++;
+        mirror_cursor_advance (there);
         return s_change (self, theirs, true, 0);
     }
-    here->at++;
-    there->at += order == 0;
+    mirror_cursor_advance (here);
+    if (order == 0) {
+        mirror_cursor_advance (there);
+    }
     self->keys++;
     self->bytes += ours->value.len;
     int64_t lease = ours->lease;
     code = mirror_lease_need (&self->leases, &lease);
     if (code == 0 &&
         (order != 0 || lease != theirs->lease || ours->value.len != theirs->value.len ||
-         memcmp (ours->value.data, theirs->value.data, ours->value.len) != 0)) {
+         (ours->value.len > 0 &&
+          memcmp (ours->value.data, theirs->value.data, ours->value.len) != 0) ||
+         mirror_revisions_is_low (&self->revisions, here->revision, theirs->mod_revision))) {
         code = s_change (self, ours, false, lease);
     }
     return code;
@@ -144,14 +103,19 @@ static int s_merge (mirror_t *self, s_cursor_t *here, s_cursor_t *there, bool *m
 
 int mirror_copy (mirror_t *self)
 {
-    s_cursor_t here = {.etcd = self->from}, there = {.etcd = self->to};
+    mirror_cursor_t here = {.etcd = self->from, .db = self->db, .is_consistent = true};
+    mirror_cursor_t there = {.etcd = self->to};
     const Mvccpb__KeyValue *first;
     self->keys = self->bytes = 0;
     self->leases.lost = false;
     mirror_batch_clear (&self->batch); // of an attempt that failed
-    int code = s_peek (&here, &first);
-    // All further pages are of the revision that the first one was read at.
-    here.revision = code == 0 ? here.page->header->revision : 0;
+    int code = mirror_cursor_peek (&here, &first);
+    if (code == 0) {
+        code = mirror_revisions_secure (&self->revisions, self->to, here.revision);
+    }
+    if (code == 0 && self->db) {
+        code = mirror_leases_take_snapshot (&self->leases);
+    }
     for (bool more = true; code == 0 && more && !dtctl_interrupted ();) {
         code = s_merge (self, &here, &there, &more);
         dtctl_progress_show (self->progress, self->keys, self->bytes);
@@ -160,11 +124,11 @@ int mirror_copy (mirror_t *self)
         }
     }
     if (code == 0 && !dtctl_interrupted ()) {
-        code = mirror_batch_send (&self->batch, self->to);
+        code = s_send (self);
         self->seen = code == 0 ? here.revision : 0;
     }
-    s_cursor_deinit (&here);
-    s_cursor_deinit (&there);
+    mirror_cursor_deinit (&here);
+    mirror_cursor_deinit (&there);
     return code;
 }
 
@@ -176,7 +140,7 @@ dtctl_etcd_watch_t *mirror_watch (mirror_t *self)
     Etcdserverpb__WatchCreateRequest create = ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
     Etcdserverpb__WatchRequest request = ETCDSERVERPB__WATCH_REQUEST__INIT;
     mirror_batch_clear (&self->batch); // what a watch before this one left comes again
-    create.key = create.range_end = s_zero;
+    create.key = create.range_end = MIRROR_ZERO;
     create.start_revision = self->seen + 1;
     create.progress_notify = true;
     request.request_union_case = ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
@@ -197,7 +161,7 @@ static int s_take_revision (mirror_t *self, Mvccpb__Event *const *events, size_t
         together = mirror_batch_takes (&self->batch, events[i]->kv->key, bytes);
     }
     if (!together) {
-        code = mirror_batch_send (&self->batch, self->to);
+        code = s_send (self);
     }
     for (size_t i = 0; i < count && code == 0; i++) {
         bool remove = events[i]->type == MVCCPB__EVENT__EVENT_TYPE__DELETE;
@@ -220,7 +184,7 @@ static int s_take_events (mirror_t *self, Mvccpb__Event *const *events, size_t c
         }
         code = s_take_revision (self, events + begin, end - begin);
     }
-    return code ? code : mirror_batch_send (&self->batch, self->to);
+    return code ? code : s_send (self);
 }
 
 static int s_take (mirror_t *self, const Etcdserverpb__WatchResponse *answer)
@@ -258,6 +222,9 @@ int mirror_follow (mirror_t *self, dtctl_etcd_watch_t *watch, uint32_t wait_ms)
     if (self->leases.lost) {
         self->seen = 0; // keys went with it
     }
+    if (mirror_revisions_are_due (&self->revisions, self->seen)) {
+        self->seen = 0; // A new copy raises the revision, and that of every key.
+    }
     return code;
 }
 
@@ -267,21 +234,21 @@ static int s_is_unchanged (mirror_t *self, int64_t revision, bool *unchanged)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
     Etcdserverpb__RangeResponse *then = NULL, *now = NULL;
-    request.key = request.range_end = s_zero;
+    request.key = request.range_end = MIRROR_ZERO;
     request.revision = self->seen;
     request.count_only = true;
-    int code = s_range (self->from, &request, &then);
+    int code = mirror_range (self->from, &request, &then);
     if (code == 0) {
         request.revision = revision;
         request.count_only = false;
         request.keys_only = true;
         request.min_mod_revision = self->seen + 1;
         request.limit = 1;
-        code = s_range (self->from, &request, &now);
+        code = mirror_range (self->from, &request, &now);
     }
     *unchanged = code == 0 && now->n_kvs == 0 && now->count == then->count;
-    s_range_free (&then);
-    s_range_free (&now);
+    mirror_range_free (&then);
+    mirror_range_free (&now);
     return code == DTCTL_ETCD_OUT_OF_RANGE ? 0 : code; // compacted: nobody can tell
 }
 
@@ -289,22 +256,30 @@ int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revisi
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
     Etcdserverpb__RangeResponse *answer = NULL;
-    request.key = s_zero;
-    int code = s_range (self->from, &request, &answer);
+    if (self->db) {
+        *revision = self->db->revision;
+        *equal = self->seen != 0 && !self->leases.lost;
+        return 0;
+    }
+    request.key = MIRROR_ZERO;
+    int code = mirror_range (self->from, &request, &answer);
     if (code == 0) {
         *revision = answer->header->revision;
         *equal = self->seen >= *revision;
-        if (!*equal && thorough && self->seen != 0) {
+        if (mirror_revisions_are_due (&self->revisions, *revision)) {
+            *equal = false;
+            self->seen = 0;
+        } else if (!*equal && thorough && self->seen != 0) {
             code = s_is_unchanged (self, *revision, equal);
         }
     }
-    s_range_free (&answer);
+    mirror_range_free (&answer);
     return code;
 }
 
 const char *mirror_error (const mirror_t *self)
 {
-    const char *here = dtctl_etcd_error (self->from);
+    const char *here = self->from ? dtctl_etcd_error (self->from) : "";
     return *self->refusal ? self->refusal : *here ? here : dtctl_etcd_error (self->to);
 }
 

@@ -15,9 +15,12 @@
 #include "dtkv/cli/etcd/dtctl_etcd.h"
 #include "dtkv/cli/etcd/dtctl_mirror_batch.h"
 #include "dtkv/cli/etcd/dtctl_mirror_lease.h"
+#include "dtkv/cli/etcd/dtctl_mirror_revision.h"
 
 typedef struct {
     dtctl_etcd_t *from, *to; // borrowed
+    const etcd_db_t *db; // Borrowed. If the source is a snapshot, this is set and `from` is NULL.
+    mirror_revisions_t revisions;
     mirror_leases_t leases;
     mirror_batch_t batch;
     dtctl_progress_t *progress; // borrowed
@@ -25,7 +28,7 @@ typedef struct {
     uint64_t keys;              // of the last copy
     uint64_t bytes;             // of these keys' values
     uint64_t changes;           // that were followed
-    char refusal[300];          // why a watch was ended; empty: it was not
+    char refusal[1024];         // Why the mirror cannot continue; empty if it can.
 } mirror_t;
 
 // Make the other side as this one is. Returns 0, or gRPC's code, and mirror_error says why. Ends early, with 0 and
@@ -39,7 +42,14 @@ int mirror_follow (mirror_t *self, dtctl_etcd_watch_t *watch, uint32_t wait_ms);
 
 // Is everything over there that was here when this was called? *revision is that of this moment.
 // thorough: if the revision has risen, look at all keys to see whether one has changed.
+// It sets `seen` to 0 if the destination's revision is no longer far enough ahead.
 int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revision);
+
+// A key for a message: bytes that are not printable are escaped, and a long key is cut.
+typedef struct {
+    char text[200];
+} mirror_key_text_t;
+mirror_key_text_t mirror_key_text (ProtobufCBinaryData key);
 
 // Which side failed, and why.
 const char *mirror_error (const mirror_t *self);

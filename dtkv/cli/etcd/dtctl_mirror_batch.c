@@ -36,7 +36,7 @@ void mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key,
     }
 }
 
-int mirror_batch_send (mirror_batch_t *self, dtctl_etcd_t *to)
+int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to)
 {
     Etcdserverpb__PutRequest puts[MIRROR_BATCH_ITEMS];
     Etcdserverpb__DeleteRangeRequest removals[MIRROR_BATCH_ITEMS];
@@ -73,7 +73,6 @@ int mirror_batch_send (mirror_batch_t *self, dtctl_etcd_t *to)
     if (code == 0) {
         protobuf_c_message_free_unpacked (answer, NULL);
     }
-    mirror_batch_clear (self);
     return code;
 }
 

@@ -35,8 +35,8 @@ bool mirror_batch_takes (const mirror_batch_t *self, ProtobufCBinaryData key, si
 void mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key,
                        const ProtobufCBinaryData *value, int64_t lease);
 
-// Have them made, all or none, and forget them. Returns gRPC's code.
-int mirror_batch_send (mirror_batch_t *self, dtctl_etcd_t *to);
+// Have them made, all or none. Returns gRPC's code.
+int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to);
 
 void mirror_batch_clear (mirror_batch_t *self);
 void mirror_batch_deinit (mirror_batch_t *self);

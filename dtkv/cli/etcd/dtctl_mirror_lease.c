@@ -9,6 +9,12 @@
 
 enum { S_PERIOD_MS_MIN = 300, S_PERIOD_MS_MAX = 5000 };
 
+// How often a lease is renewed.
+static uint64_t s_period_ms (int64_t ttl_s)
+{
+    return (uint64_t) ttl_s * 1000 / 3;
+}
+
 // Where a lease stands, or would stand.
 static size_t s_place (const mirror_leases_t *self, int64_t id)
 {
@@ -43,38 +49,94 @@ static void s_add (mirror_leases_t *self, int64_t id, int64_t ttl_s)
     self->count++;
 }
 
-int mirror_lease_need (mirror_leases_t *self, int64_t *id)
+// *ttl_s is the time with which the source has granted the lease, or 0 if the lease has ended.
+static int s_ask_ttl (dtctl_etcd_t *from, int64_t id, int64_t *ttl_s)
 {
-    if (*id == 0 || s_has (self, *id)) {
-        return 0;
-    }
     ProtobufCMessage *answer = NULL;
     Etcdserverpb__LeaseTimeToLiveRequest question = ETCDSERVERPB__LEASE_TIME_TO_LIVE_REQUEST__INIT;
-    question.id = *id;
-    int code = dtctl_etcd_call (self->from, "etcdserverpb.Lease/LeaseTimeToLive", &question.base,
+    question.id = id;
+    int code = dtctl_etcd_call (from, "etcdserverpb.Lease/LeaseTimeToLive", &question.base,
                                 &etcdserverpb__lease_time_to_live_response__descriptor, &answer);
-    if (code != 0) {
-        return code;
+    if (code == 0) {
+        const Etcdserverpb__LeaseTimeToLiveResponse *left = (const void *) answer;
+        *ttl_s = left->ttl < 0 ? 0 : left->grantedttl;
+        protobuf_c_message_free_unpacked (answer, NULL);
     }
-    const Etcdserverpb__LeaseTimeToLiveResponse *left = (const void *) answer;
-    int64_t ttl_s = left->ttl < 0 ? 0 : left->grantedttl;
-    protobuf_c_message_free_unpacked (answer, NULL);
-    if (ttl_s == 0) {
-        *id = 0;
-        return 0;
-    }
+    return code;
+}
+
+static int s_grant (mirror_leases_t *self, mirror_lease_t lease)
+{
+    ProtobufCMessage *answer = NULL;
     Etcdserverpb__LeaseGrantRequest grant = ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
-    grant.id = *id;
-    grant.ttl = ttl_s;
-    code = dtctl_etcd_call (self->to, "etcdserverpb.Lease/LeaseGrant", &grant.base,
-                            &etcdserverpb__lease_grant_response__descriptor, &answer);
+    grant.id = lease.id;
+    grant.ttl = lease.ttl_s;
+    int code = dtctl_etcd_call (self->to, "etcdserverpb.Lease/LeaseGrant", &grant.base,
+                                &etcdserverpb__lease_grant_response__descriptor, &answer);
     if (code == 0) {
         protobuf_c_message_free_unpacked (answer, NULL);
     } else if (code != DTCTL_ETCD_PRECONDITION) { // it is there, from a mirror before this one
         return code;
     }
-    s_add (self, *id, ttl_s);
+    s_add (self, lease.id, lease.ttl_s);
+    return 0;
+}
+
+int mirror_lease_need (mirror_leases_t *self, int64_t *id)
+{
+    if (*id == 0 || s_has (self, *id)) {
+        return 0;
+    }
+    int64_t ttl_s = 0;
+    int code = self->db ? 0 : s_ask_ttl (self->from, *id, &ttl_s);
+    if (code != 0) {
+        return code;
+    }
+    if (ttl_s == 0) {
+        *id = 0;
+        return 0;
+    }
     self->next_ms = 0;
+    return s_grant (self, (mirror_lease_t){*id, ttl_s});
+}
+
+int mirror_leases_take_snapshot (mirror_leases_t *self)
+{
+    int code = 0;
+    for (size_t i = 0; i < self->db->lease_count && code == 0; i++) {
+        const mirror_lease_t lease = self->db->leases[i];
+        const uint64_t due_ms = dtctl_now_ms () + s_period_ms (lease.ttl_s);
+        self->next_ms = due_ms < self->next_ms ? due_ms : self->next_ms;
+        code = s_has (self, lease.id) ? 0 : s_grant (self, lease);
+        code = code ? code : mirror_leases_renew (self);
+    }
+    return code;
+}
+
+int mirror_leases_of_source (const mirror_leases_t *self, int64_t **ids, size_t *count)
+{
+    if (self->db) {
+        *count = self->db->lease_count;
+        *ids = dt_zalloc (*count + 1, sizeof **ids);
+        for (size_t i = 0; i < *count; i++) {
+            (*ids)[i] = self->db->leases[i].id;
+        }
+        return 0;
+    }
+    ProtobufCMessage *answer = NULL;
+    Etcdserverpb__LeaseLeasesRequest request = ETCDSERVERPB__LEASE_LEASES_REQUEST__INIT;
+    int code = dtctl_etcd_call (self->from, "etcdserverpb.Lease/LeaseLeases", &request.base,
+                                &etcdserverpb__lease_leases_response__descriptor, &answer);
+    if (code != 0) {
+        return code;
+    }
+    const Etcdserverpb__LeaseLeasesResponse *leases = (const void *) answer;
+    *count = leases->n_leases;
+    *ids = dt_zalloc (*count + 1, sizeof **ids);
+    for (size_t i = 0; i < *count; i++) {
+        (*ids)[i] = leases->leases[i]->id;
+    }
+    protobuf_c_message_free_unpacked (answer, NULL);
     return 0;
 }
 
@@ -107,21 +169,13 @@ static int s_compare_to (mirror_leases_t *self, int64_t *ids, size_t count)
 
 static int s_compare (mirror_leases_t *self)
 {
-    ProtobufCMessage *answer = NULL;
-    Etcdserverpb__LeaseLeasesRequest request = ETCDSERVERPB__LEASE_LEASES_REQUEST__INIT;
-    int code = dtctl_etcd_call (self->from, "etcdserverpb.Lease/LeaseLeases", &request.base,
-                                &etcdserverpb__lease_leases_response__descriptor, &answer);
-    if (code != 0) {
-        return code;
+    int64_t *ids;
+    size_t count;
+    int code = mirror_leases_of_source (self, &ids, &count);
+    if (code == 0) {
+        code = s_compare_to (self, ids, count);
+        free (ids);
     }
-    const Etcdserverpb__LeaseLeasesResponse *leases = (const void *) answer;
-    int64_t *ids = dt_zalloc (leases->n_leases + 1, sizeof *ids);
-    for (size_t i = 0; i < leases->n_leases; i++) {
-        ids[i] = leases->leases[i]->id;
-    }
-    code = s_compare_to (self, ids, leases->n_leases);
-    free (ids);
-    protobuf_c_message_free_unpacked (answer, NULL);
     return code;
 }
 
@@ -145,7 +199,7 @@ int mirror_leases_renew (mirror_leases_t *self)
         return 0;
     }
     // Those known stay alive while nobody can say which have ended.
-    int code = s_compare (self);
+    int code = self->db ? 0 : s_compare (self);
     uint64_t period_ms = S_PERIOD_MS_MAX;
     Etcdserverpb__LeaseKeepAliveRequest *requests = dt_zalloc (self->count + 1, sizeof *requests);
     const ProtobufCMessage **pointers = dt_zalloc (self->count + 1, sizeof *pointers);
@@ -153,7 +207,7 @@ int mirror_leases_renew (mirror_leases_t *self)
         etcdserverpb__lease_keep_alive_request__init (&requests[i]);
         requests[i].id = self->items[i].id;
         pointers[i] = &requests[i].base;
-        uint64_t third_ms = (uint64_t) self->items[i].ttl_s * 1000 / 3;
+        uint64_t third_ms = s_period_ms (self->items[i].ttl_s);
         period_ms = third_ms < period_ms ? third_ms : period_ms;
     }
     if (self->count > 0) {

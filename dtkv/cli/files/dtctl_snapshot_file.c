@@ -6,6 +6,7 @@
 
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
+#include "dtkv/backup/backup_foreign.h"
 #include "storage/vfs/vfs_posix.h"
 
 static int s_read_all (snapshot_reader_t *reader, dtctl_snapshot_fn *take, void *argument)
@@ -72,6 +73,7 @@ int dtctl_snapshot_read (const char *action, const char *file, dtctl_snapshot_fn
         snapshot_reader_close (&reader);
     }
     vfs_posix_destroy (&disk);
+    const char *advice = rc == DT_ERR_CORRUPT ? backup_foreign_advice (copy ? place : file) : NULL;
     if (copy) {
         (void) fclose (copy); // it was flushed, and goes
     }
@@ -79,7 +81,7 @@ int dtctl_snapshot_read (const char *action, const char *file, dtctl_snapshot_fn
         return DTCTL_EXIT_SIGNAL;
     }
     if (rc != 0) {
-        dtctl_complain ("%s: %s: %s", action, file, dt_error_text (rc));
+        dtctl_complain ("%s: %s: %s", action, file, advice ? advice : dt_error_text (rc));
         return rc == DT_ERR_CORRUPT ? DTCTL_EXIT_CORRUPT : DTCTL_EXIT_ERROR;
     }
     return 0;

@@ -211,8 +211,12 @@ static const dtctl_command_t s_other_commands[] = {
     {"import-etcd", s_backup, "FROM [--to ENDPOINT]",
      "copy a running etcd cluster, and mirror its changes until you switch over",
      "Copies the keys, values and leases of the etcd at FROM to the gateway dtetcd, or to any server\n"
-     "with etcd's v3 API. It then mirrors each change, and keeps transactions atomic. Versions and\n"
-     "revisions are not preserved. To migrate back to etcd, swap the two endpoints.\n"
+     "with etcd's v3 API. It then mirrors each change, and keeps transactions atomic. FROM may also be\n"
+     "a file from etcdctl snapshot save. Versions, users and roles are not copied.\n"
+     "\n"
+     "Before it copies to a gateway, dtctl checks the limits, and raises the revision far above the\n"
+     "source's. Programs that resume a watch there are then told to list again. To migrate back to\n"
+     "etcd, swap the two endpoints; dtctl cannot raise the revision of etcd, and says what to do.\n"
      "\n"
      "dtctl reports when both sides are in sync, and resumes after either side has been unreachable.\n"
      "Stop it with Ctrl-C. The exit code is 0 if both sides were in sync at that moment.\n"
@@ -220,6 +224,7 @@ static const dtctl_command_t s_other_commands[] = {
      "addresses with commas.\n"
      "\n"
      "  dtctl import-etcd old1:2379,old2:2379 --to http://127.0.0.1:2379\n"
+     "  dtctl import-etcd snapshot.db --to http://127.0.0.1:2379\n"
      "  dtctl import-etcd 127.0.0.1:2379 --to old1:2379 --replace       migrate back\n",
      dtctl_import_etcd_flags, 1, 1, dtctl_import_etcd},
     {"cluster", s_monitoring, "",

@@ -29,7 +29,8 @@ static const dtctl_flag_t s_forget_flags[] = {
 };
 
 static const dtctl_flag_t s_raise_index_flags[] = {
-    {"by", 0, NULL, "add NUMBER to the present index, instead of raising the index to NUMBER", false},
+    {"by", 0, NULL, "add NUMBER to the present index, instead of raising the index to NUMBER",
+     false},
     {0},
 };
 

@@ -481,6 +481,12 @@ const dtctl_flag_t dtctl_import_etcd_flags[] = {
     {"cert", 0, "FILE", "client certificate, for servers that require one", false},
     {"cert-key", 0, "FILE",
      "private key of the client certificate (default: read from the --cert file)", false},
+    {"from-ca", 0, "FILE", "like --ca, for the source only", false},
+    {"from-cert", 0, "FILE", "like --cert, for the source only", false},
+    {"from-cert-key", 0, "FILE", "private key of --from-cert", false},
+    {"to-ca", 0, "FILE", "like --ca, for the destination only", false},
+    {"to-cert", 0, "FILE", "like --cert, for the destination only", false},
+    {"to-cert-key", 0, "FILE", "private key of --to-cert", false},
     {0},
 };
 const dtctl_flag_t dtctl_export_flags[] = {

@@ -3,6 +3,7 @@
 // Only the offset between log positions and indexes changes here. The store derives its applied index
 // from the offset when the entry ends.
 
+#include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -35,9 +36,9 @@ int dtkv_raise_index (dtkv_context_t *self, const dtkv_request_t *request)
         migration->is_used = true;
         index = request->number;
     }
-    tree->forgotten = index;
+    tree->forgotten = dt_planted (DT_PLANTED_RAISE_KEEPS_PAST) ? self->change.index : index;
     if (tree->history) {
-        dtkv_history_forget (tree->history, index);
+        dtkv_history_forget (tree->history, tree->forgotten);
     }
     msgpack_write_array (self->body, 1);
     msgpack_write_uint (self->body, index);

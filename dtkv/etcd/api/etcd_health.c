@@ -2,14 +2,21 @@
 
 #include "dtkv/etcd/api/etcd_methods.h"
 
+#include <string.h>
+
 #include "dtkv/etcd/proto/healthpb.pb-c.h"
 
-// Only the gateway as a whole is known by name: by none.
+// The empty name stands for the whole gateway. `dtctl import-etcd` asks for the service Move.
+static bool s_is_known (const char *service)
+{
+    return !*service || strcmp (service, "dongtingpb.Move") == 0;
+}
+
 static void s_check (etcd_call_t *call, const ProtobufCMessage *message)
 {
     const Grpc__Health__V1__HealthCheckRequest *request =
         (const Grpc__Health__V1__HealthCheckRequest *) message;
-    if (*request->service) {
+    if (!s_is_known (request->service)) {
         etcd_call_end (call, ETCD_NOT_FOUND, "unknown service");
         return;
     }
@@ -24,7 +31,7 @@ static void s_watch (etcd_call_t *call, const ProtobufCMessage *message)
     const Grpc__Health__V1__HealthCheckRequest *request =
         (const Grpc__Health__V1__HealthCheckRequest *) message;
     Grpc__Health__V1__HealthCheckResponse answer = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__INIT;
-    answer.status = *request->service
+    answer.status = !s_is_known (request->service)
                         ? GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVICE_UNKNOWN
                         : GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING;
     etcd_call_answer (call, &answer.base);

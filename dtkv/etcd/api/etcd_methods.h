@@ -15,6 +15,7 @@ extern const etcd_method_t etcd_lease_methods[];
 extern const etcd_method_t etcd_lock_methods[];
 extern const etcd_method_t etcd_maintenance_methods[];
 extern const etcd_method_t etcd_metrics_methods[];
+extern const etcd_method_t etcd_move_methods[];
 extern const etcd_method_t etcd_probe_methods[];
 extern const etcd_method_t etcd_watch_methods[];
 

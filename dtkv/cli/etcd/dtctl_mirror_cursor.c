@@ -1,0 +1,84 @@
+#include "dtkv/cli/etcd/dtctl_mirror_cursor.h"
+
+enum {
+    S_PAGE_KEYS_MIN = 16,
+    S_PAGE_KEYS_MAX = 1000,
+    S_PAGE_BYTES = 1024 * 1024, // what a page should have, by what the keys before had
+};
+
+int mirror_range (dtctl_etcd_t *etcd, const Etcdserverpb__RangeRequest *request,
+                  Etcdserverpb__RangeResponse **answer)
+{
+    ProtobufCMessage *message = NULL;
+    int code = dtctl_etcd_call (etcd, "etcdserverpb.KV/Range", &request->base,
+                                &etcdserverpb__range_response__descriptor, &message);
+    *answer = (Etcdserverpb__RangeResponse *) message;
+    return code;
+}
+
+void mirror_range_free (Etcdserverpb__RangeResponse **answer)
+{
+    if (*answer) {
+        protobuf_c_message_free_unpacked (&(*answer)->base, NULL);
+        *answer = NULL;
+    }
+}
+
+void mirror_cursor_deinit (mirror_cursor_t *self)
+{
+    mirror_range_free (&self->page);
+    mvccpb__key_value__free_unpacked (self->unpacked, NULL);
+    dt_buffer_deinit (&self->next);
+}
+
+static int s_turn_page (mirror_cursor_t *self)
+{
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    mirror_range_free (&self->page);
+    self->at = 0;
+    request.key =
+        self->next.bytes ? (ProtobufCBinaryData){self->next.bytes, self->next.data} : MIRROR_ZERO;
+    request.range_end = MIRROR_ZERO;
+    request.revision = self->is_consistent ? self->revision : 0;
+    request.limit = self->limit ? self->limit : S_PAGE_KEYS_MIN;
+    int code = mirror_range (self->etcd, &request, &self->page);
+    if (code == 0 && self->revision == 0) {
+        self->revision = self->page->header->revision;
+    }
+    size_t count = code == 0 ? self->page->n_kvs : 0, bytes = 1;
+    for (size_t i = 0; i < count; i++) {
+        bytes += self->page->kvs[i]->value.len;
+    }
+    if (count > 0) {
+        const Mvccpb__KeyValue *last = self->page->kvs[count - 1];
+        dt_buffer_clear (&self->next);
+        dt_buffer_append (&self->next, last->key.data, last->key.len);
+        dt_buffer_append (&self->next, "", 1);
+        uint64_t fitting = (uint64_t) S_PAGE_BYTES * count / bytes;
+        self->limit = fitting < S_PAGE_KEYS_MIN   ? S_PAGE_KEYS_MIN
+                      : fitting < S_PAGE_KEYS_MAX ? (int64_t) fitting
+                                                  : S_PAGE_KEYS_MAX;
+    }
+    return code;
+}
+
+int mirror_cursor_peek (mirror_cursor_t *self, const Mvccpb__KeyValue **kv)
+{
+    if (self->db) {
+        mvccpb__key_value__free_unpacked (self->unpacked, NULL);
+        self->revision = self->db->revision;
+        *kv = self->unpacked = self->at < self->db->keys ? etcd_db_key (self->db, self->at) : NULL;
+        return 0;
+    }
+    int code = 0;
+    if (!self->page || (self->at == self->page->n_kvs && self->page->more)) {
+        code = s_turn_page (self);
+    }
+    *kv = code == 0 && self->at < self->page->n_kvs ? self->page->kvs[self->at] : NULL;
+    return code;
+}
+
+void mirror_cursor_advance (mirror_cursor_t *self)
+{
+    self->at++;
+}

@@ -1,0 +1,84 @@
+#include "dtkv/cli/etcd/dtctl_mirror_revision.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/etcd/dtctl_mirror_cursor.h"
+#include "dtkv/etcd/proto/dongtingpb.pb-c.h"
+
+// Ask through etcd's own API, so that an etcd whose revision was raised by hand counts too.
+static int s_is_compacted (dtctl_etcd_t *to, int64_t revision, bool *is_compacted)
+{
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    Etcdserverpb__RangeResponse *answer = NULL;
+    request.key = MIRROR_ZERO;
+    request.revision = revision;
+    const int code = mirror_range (to, &request, &answer);
+    mirror_range_free (&answer);
+    // A future revision has the same code. etcd's own clients also tell the two apart by the text.
+    *is_compacted = code == DTCTL_ETCD_OUT_OF_RANGE &&
+                    strstr (dtctl_etcd_error (to), "has been compacted") != NULL;
+    return code == DTCTL_ETCD_OUT_OF_RANGE ? 0 : code;
+}
+
+static int s_raise (dtctl_etcd_t *to, int64_t revision)
+{
+    ProtobufCMessage *answer = NULL;
+    Dongtingpb__RaiseRevisionRequest request = DONGTINGPB__RAISE_REVISION_REQUEST__INIT;
+    request.revision = revision;
+    const int code = dtctl_etcd_call (to, "dongtingpb.Move/RaiseRevision", &request.base,
+                                      &dongtingpb__raise_revision_response__descriptor, &answer);
+    protobuf_c_message_free_unpacked (answer, NULL);
+    if (code == DTCTL_ETCD_DENIED) {
+        dtctl_complain ("import-etcd: raising the destination's revision needs the permission "
+                        "admin. Ask an administrator to run dtctl raise-index %" PRId64
+                        ", and then repeat this command",
+                        revision);
+    }
+    return code;
+}
+
+static void s_warn (const mirror_revisions_t *self, int64_t source, int64_t wanted)
+{
+    dtctl_complain ("import-etcd: warning: the destination cannot raise its revision above the "
+                    "source's (%" PRId64 "), so programs that remember a revision would miss "
+                    "changes there. Restart them all when you switch over",
+                    source);
+    if (self->has_move) {
+        dtctl_complain ("import-etcd: to avoid that, upgrade all nodes, and keep the gateway's "
+                        "directory in the first group");
+    } else {
+        dtctl_complain ("import-etcd: to avoid that, upgrade a Dongting destination, or restore an "
+                        "etcd destination with etcdutl snapshot restore --bump-revision %" PRId64
+                        " --mark-compacted",
+                        wanted);
+    }
+}
+
+int mirror_revisions_secure (mirror_revisions_t *self, dtctl_etcd_t *to, int64_t source)
+{
+    if (!mirror_revisions_are_due (self, source)) {
+        return 0;
+    }
+    const int64_t wanted = source < INT64_MAX - MIRROR_MARGIN ? source + MIRROR_MARGIN : INT64_MAX;
+    int64_t floor = wanted - MIRROR_MARGIN / 2; // This much is enough if no raise is needed for it.
+    bool is_compacted;
+    int code = s_is_compacted (to, floor - 1, &is_compacted);
+    if (code == 0 && !is_compacted && self->has_move) {
+        floor = wanted;
+        code = s_raise (to, wanted);
+        // The gateway raises the first group, which need not be the one that has the keys.
+        code = code ? code : s_is_compacted (to, floor - 1, &is_compacted);
+    }
+    if (code != 0 && code != DTCTL_ETCD_UNIMPLEMENTED) {
+        return code;
+    }
+    if (is_compacted) {
+        self->floor = floor;
+    } else {
+        self->is_unable = true;
+        s_warn (self, source, wanted);
+    }
+    return 0;
+}

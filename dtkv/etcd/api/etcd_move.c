@@ -1,0 +1,179 @@
+// Move: the two calls that `dtctl import-etcd` needs at its destination, and that etcd does not have.
+
+#include <string.h>
+
+#include "dtkv/admin/admin_page.h"
+#include "dtkv/client/dt_client_lease.h"
+#include "dtkv/etcd/api/etcd_methods.h"
+#include "dtkv/etcd/api/etcd_unary.h"
+#include "dtkv/etcd/proto/dongtingpb.pb-c.h"
+#include "dtkv/etcd/rpc/etcd_call_internal.h"
+#include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/store/etcd_store.h"
+#include "transport/protocol/protocol_hello.h"
+
+// --- RaiseRevision -------------------------------------------------------------------------------
+
+static void s_on_raised (void *user, const dt_result_t *result)
+{
+    etcd_unary_t *self = user;
+    Dongtingpb__RaiseRevisionResponse answer = DONGTINGPB__RAISE_REVISION_RESPONSE__INIT;
+    if (!self->call) {
+        // The client has gone.
+    } else if (result->code == DT_CLIENT_REQ_ERROR) {
+        etcd_call_end (self->call, ETCD_INVALID_ARGUMENT,
+                       "etcdserver: the revision must be between 0 and 2^52");
+    } else if (result->code == DT_CHANGE_BUSY) {
+        etcd_call_end (self->call, ETCD_UNAVAILABLE,
+                       "etcdserver: the revision cannot be raised while a subtree is being moved");
+    } else if (!dt_code_is_success (result->code)) {
+        etcd_error_end (self->call, etcd_error_of_result (result));
+    } else if (!dt_result_number (result, &answer.revision)) {
+        etcd_error_end (self->call, ETCD_ERROR_INTERNAL);
+    } else {
+        etcd_call_reply (self->call, &answer.base);
+    }
+    free (self);
+}
+
+static void s_raise (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    const Dongtingpb__RaiseRevisionRequest *request = (const void *) message;
+    etcd_store_t *store = etcd_store_of (call);
+    if (store) {
+        ETCD_STORE_ASK (store, s_on_raised, etcd_unary_new (call, sizeof (etcd_unary_t)),
+                        dt_client_raise_index_async, (uint64_t) request->revision, NULL);
+    }
+}
+
+// --- Limits --------------------------------------------------------------------------------------
+
+typedef struct {
+    etcd_unary_t unary;
+    etcd_store_t *store;
+    Dongtingpb__LimitsResponse answer;
+} s_limits_t;
+
+static bool s_is (msgpack_slice_t name, const char *text)
+{
+    return name.bytes == strlen (text) && memcmp (name.data, text, name.bytes) == 0;
+}
+
+// The client library knows the limits as they were when it connected. The group's settings may have
+// changed since.
+static void s_take_settings (dt_limits_t *limits, msgpack_slice_t list)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, list.data, list.bytes);
+    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0; left--) {
+        const uint32_t elements = msgpack_cursor_array (&cursor);
+        const msgpack_slice_t name = msgpack_cursor_bytes (&cursor);
+        const uint64_t value = msgpack_cursor_uint (&cursor);
+        (void) msgpack_cursor_bool (&cursor);
+        if (elements != 3 || cursor.rc != 0) {
+            return;
+        }
+        if (value > 0 && s_is (name, "key-bytes-max")) {
+            limits->key_bytes_max = value;
+        } else if (value > 0 && s_is (name, "value-bytes-max")) {
+            limits->value_bytes_max = value;
+        }
+    }
+}
+
+static void s_take_config (dt_limits_t *limits, const dt_result_t *result)
+{
+    msgpack_cursor_t cursor;
+    protocol_status_item_t item;
+    const msgpack_slice_t body = {result->body.data, result->body.bytes};
+    for (int left = protocol_status_read_open (&cursor, body);
+         left > 0 && protocol_status_read_next (&cursor, &item) == 0; left--) {
+        if (s_is (item.name, "settings")) {
+            s_take_settings (limits, item.raw);
+        }
+    }
+}
+
+// A caller that may not list quotas is told of none. Its writes are still held to them.
+static void s_on_quotas (void *user, const dt_result_t *result)
+{
+    s_limits_t *self = user;
+    if (result->code == DT_SUCCESS) {
+        admin_page_t page;
+        admin_quota_t quota;
+        admin_page_open (&page, result);
+        if (admin_page_next_quota (&page, &quota) &&
+            quota.path.bytes == etcd_store_root (self->store).bytes) {
+            self->answer.quota_keys_max = quota.limits.keys_max;
+            self->answer.quota_bytes_max = quota.limits.bytes_max;
+        }
+    }
+    if (self->unary.call) {
+        etcd_call_reply (self->unary.call, &self->answer.base);
+    }
+    free (self);
+}
+
+static void s_on_config (void *user, const dt_result_t *result)
+{
+    s_limits_t *self = user;
+    dt_client_t *client = etcd_store_client (self->store);
+    dt_limits_t limits;
+    if (!self->unary.call || !dt_code_is_success (result->code) || !client ||
+        dt_client_limits (client, &limits) != 0) {
+        if (self->unary.call) {
+            etcd_error_end (self->unary.call, dt_code_is_success (result->code)
+                                                  ? ETCD_ERROR_NO_LEADER
+                                                  : etcd_error_of_result (result));
+        }
+        free (self);
+        return;
+    }
+    s_take_config (&limits, result);
+    const dt_bytes_t root = etcd_store_root (self->store);
+    const uint64_t prefix_bytes = root.bytes + 1; // With the dot after it.
+    Dongtingpb__LimitsResponse *answer = &self->answer;
+    dongtingpb__limits_response__init (answer);
+    answer->key_bytes_max =
+        limits.key_bytes_max > prefix_bytes ? limits.key_bytes_max - prefix_bytes : 0;
+    answer->value_bytes_max = limits.value_bytes_max;
+    answer->request_bytes_max = ETCD_REQUEST_BYTES_MAX;
+    answer->leases_max = limits.sessions_max;
+    answer->lease_keys_max = limits.session_nodes_max;
+    answer->quota_keys_max = answer->quota_bytes_max = PROTOCOL_QUOTA_NONE;
+    dt_buffer_t body = {0};
+    admin_page_ask_quotas (&body, root, 1, NULL);
+    ETCD_STORE_ASK (self->store, s_on_quotas, self, dt_client_admin_async, DT_ADMIN_QUOTA_LIST,
+                    dt_bytes (body.data, body.bytes), NULL);
+    dt_buffer_deinit (&body);
+}
+
+static void s_limits (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    (void) message;
+    etcd_store_t *store = etcd_store_of (call);
+    if (store) {
+        s_limits_t *self = etcd_unary_new (call, sizeof *self);
+        self->store = store;
+        ETCD_STORE_ASK (store, s_on_config, self, dt_client_admin_async, DT_ADMIN_CONFIG_GET,
+                        dt_bytes (NULL, 0), NULL);
+    }
+}
+
+const etcd_method_t etcd_move_methods[] = {
+    {
+        .path = "/dongtingpb.Move/RaiseRevision",
+        .request = &dongtingpb__raise_revision_request__descriptor,
+        .answer = &dongtingpb__raise_revision_response__descriptor,
+        .on_message = s_raise,
+        .on_gone = etcd_unary_gone,
+    },
+    {
+        .path = "/dongtingpb.Move/Limits",
+        .request = &dongtingpb__limits_request__descriptor,
+        .answer = &dongtingpb__limits_response__descriptor,
+        .on_message = s_limits,
+        .on_gone = etcd_unary_gone,
+    },
+    {0},
+};

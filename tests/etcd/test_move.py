@@ -1,0 +1,292 @@
+"""dtctl import-etcd and raise-index: revisions, limits, TLS, users, and snapshots of etcd."""
+
+from __future__ import annotations
+
+import base64
+import os
+import signal
+import struct
+
+from etcd_lib import Etcd, Gateway, Server, need, program, serve
+import lib
+from lib import Workspace, check, check_equal, until
+from test_access import Guarded
+from test_import_etcd import begin, content, ctl, same
+
+MARGIN_MIN = 250_000_000
+
+
+def encoded(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
+
+
+def put_all(server: Server, pairs: dict[str, str], lease: int = 0) -> None:
+    puts = [
+        {"request_put": {"key": encoded(key), "value": encoded(value), "lease": lease}}
+        for key, value in pairs.items()
+    ]
+    for first in range(0, len(puts), 128):
+        server.call("/v3/kv/txn", {"success": puts[first : first + 128]})
+
+
+def revision(server: Server) -> int:
+    return int(server.call("/v3/kv/range", {"key": "AA=="})["header"]["revision"])
+
+
+def check_is_ahead(copy: Server, of: int) -> None:
+    """Every key is far above a revision, and a client that resumes from there must list again."""
+    lowest = min(kv["mod_revision"] for kv in copy.json("get", "--prefix", "")["kvs"])
+    check(lowest >= of + MARGIN_MIN, f"a key has revision {lowest}, and the source has {of}")
+    for old in (of, of + MARGIN_MIN - 1):
+        for command in ("get", "watch"):
+            ran = copy.ctl(command, "k", "--rev", str(old), code=None)
+            check("compacted" in ran.err + ran.text, f"{command} at {old}: {ran}")
+
+
+def test_revisions_of_the_source_count_as_compacted(workspace: Workspace) -> None:
+    program(workspace)
+    node = workspace.node()
+    node.ctl("group", "set", "1", "history-bytes-max=128MiB")  # Snapshots then save the history.
+    source, copy = Etcd(workspace, "old").start(), Gateway(workspace, node.endpoint).start()
+    for server in (source, copy):  # An earlier import has left this key with a low revision.
+        put_all(server, {"same": "1"})
+    low = revision(copy)
+    node.ctl("snapshot", "take")
+    importer = begin(workspace, source, copy, "--replace")
+    for number in range(50):
+        put_all(source, {"k": str(number)})
+    importer.send_signal(signal.SIGINT)
+    check_equal(importer.wait(lib.WAIT_S), 0, "it takes the changes that were on their way")
+    check_equal(content(copy), content(source))
+    check_is_ahead(copy, revision(source))
+
+    before = copy.json("get", "--prefix", "")
+    ctl(workspace, source.address, "--to", copy.url, "--replace", "--once")
+    again = copy.json("get", "--prefix", "", "--rev", str(before["header"]["revision"]))
+    check_equal(again["kvs"], before["kvs"], "a second run keeps the history")
+    check_equal(copy.json("get", "--prefix", "")["kvs"], before["kvs"], "and writes no key")
+
+    node.ctl("snapshot", "take")
+    node.stop()
+    node.start(service=node.endpoint)
+    until(copy.answers, "the gateway has its node again")
+    check_is_ahead(copy, revision(source))
+    check("compacted" in copy.ctl("get", "same", "--rev", str(low), code=1).err, "its own past")
+    first = min(kv["mod_revision"] for kv in before["kvs"])
+    check_equal(copy.lines("get", "--prefix", "", "--rev", str(first)), ["same", "1"], "history")
+
+    saved = os.path.join(workspace.path, "saved")
+    copy.ctl("snapshot", "save", saved)
+    restored = workspace.node("restored", start=False, cluster_id=8)
+    dtd = workspace.program("dtd")
+    lib.run([dtd, "--restore", saved, "--data-dir", restored.data_dir, "--cluster-id", "8"])
+    later = Gateway(workspace, restored.start().endpoint, "later").start()
+    check_equal(later.json("get", "--prefix", "")["kvs"], before["kvs"], "a backup after the move")
+    check(revision(later) > revision(copy) + MARGIN_MIN, "a restore adds to the raised revision")
+
+    back = ctl(workspace, copy.address, "--to", source.url, "--replace", "--once")
+    check("cannot raise its revision" in back.err and "--bump-revision 2" in back.err, back.err)
+
+
+def test_the_margin_is_renewed_when_the_source_catches_up(workspace: Workspace) -> None:
+    program(workspace)
+    node = workspace.node("source")
+    source, copy = Gateway(workspace, node.endpoint, "source-gateway").start(), serve(workspace)
+    put_all(source, {"early": "1"})
+    importer = begin(workspace, source, copy)
+    raised = node.ctl("raise-index", "5000000000", "-o", "json").record()["index"]
+    check_equal(raised, 5_000_000_000, "the new index")
+    raised = node.ctl("raise-index", "--by", "1000", "-o", "json").record()["index"]
+    check(5_000_001_000 <= raised < 5_000_002_000, f"--by adds to the index: {raised}")
+    check(node.ctl("raise-index", "7", "-o", "json").record()["index"] > raised, "it never falls")
+    node.ctl("raise-index", "--by", str(2**52), code=2)
+    put_all(source, {"k": "2"})
+    same(source, copy)
+    until(
+        lambda: copy.json("get", "early")["kvs"][0]["mod_revision"] > raised,
+        "a key that did not change gets a higher revision too",
+    )
+    importer.kill()
+    check_is_ahead(copy, revision(source))
+
+
+def test_keys_in_another_group_are_copied_with_a_warning(workspace: Workspace) -> None:
+    program(workspace)
+    source, node = Etcd(workspace, "old").start(), workspace.node()
+    put_all(source, {"k": "1"})
+    node.ctl("group", "add", "2")
+    node.ctl("mount", "etcd", "2")
+    copy = Gateway(workspace, node.endpoint).start()
+    ran = ctl(workspace, source.address, "--to", copy.url, "--once")
+    check("cannot raise its revision" in ran.err and "first group" in ran.err, ran.err)
+    check_equal(content(copy), content(source))
+
+
+def test_raising_the_revision_needs_an_administrator(workspace: Workspace) -> None:
+    program(workspace)
+    source = Etcd(workspace, "old").start()
+    put_all(source, {"k": "1"})
+    guarded = Guarded(workspace)
+    guarded.admin("mkdir", "etcd")
+    key = guarded.add("gateway", "all etcd")
+    copy = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", key).start()
+    ran = ctl(workspace, source.address, "--to", copy.url, "--once", code=5)
+    check("dtctl raise-index 1000000002" in ran.err, ran.err)
+    check_equal(content(copy), [], "nothing was copied")
+    guarded.admin("raise-index", "1000000002")
+    ctl(workspace, source.address, "--to", copy.url, "--once")
+    check_is_ahead(copy, revision(source))
+
+
+def test_what_is_over_a_limit_is_named_before_anything_is_copied(workspace: Workspace) -> None:
+    program(workspace)
+    source, node = Etcd(workspace, "old").start(), workspace.node()
+    node.ctl("group", "set", "1", "value-bytes-max=4KiB")  # Or else the gateway would raise it.
+    copy = Gateway(workspace, node.endpoint).start()
+    node.ctl("group", "set", "1", "key-bytes-max=256B")
+    node.ctl("mkdir", "-p", "etcd")
+    node.ctl("quota", "set", "etcd", "--keys", "5000")
+    fitting = {"a-fits": "x" * 4096, "b" + "." * 125: ""}  # The root's name takes 5 bytes.
+    put_all(source, {**fitting, "large\n": "x" * 4097, "long" + "." * 124: ""})
+    for lease in (0xABC, -5):
+        source.call("/v3/lease/grant", {"ID": lease, "TTL": 600})
+    put_all(source, {f"leased/{number}": "" for number in range(10001)}, lease=0xABC)
+    ran = ctl(workspace, source.address, "--to", copy.url, "--once", code=8)
+    for finding in (
+        "the value of large\\x0a has 4097 bytes, but the limit is 4096",
+        "takes 252 bytes, but the limit is 251",
+        "lease 0000000000000abc has 10001 keys",
+        "lease -5 has a negative id",
+        "has 10005 keys, but the destination's quota is 5000",
+        "in 5 cases",
+    ):
+        check(finding in ran.err, f"{finding}: {ran.err}")
+    check_equal(content(copy), [], "nothing was copied")
+    check(revision(copy) < MARGIN_MIN, "and the revision was not raised")
+
+    for lease in (0xABC, -5):
+        source.call("/v3/lease/revoke", {"ID": lease})
+    source.ctl("del", "--prefix", "l")
+    importer = begin(workspace, source, copy)
+    check_equal(content(copy), content(source), "what is exactly at the limits fits")
+    put_all(source, {"later": "x" * 5000})
+    check(importer.wait(lib.WAIT_S) != 0, "a later change over a limit ends the mirror")
+    assert importer.stderr
+    check("the key later, with a value of 5000" in importer.stderr.read().decode(), "it is named")
+
+
+def test_each_side_has_its_own_certificates(workspace: Workspace) -> None:
+    program(workspace)
+    files, servers, urls = {}, {}, {}
+    for side in ("from", "to"):
+        cert, key = files[side] = [os.path.join(workspace.path, side + end) for end in ("c", "k")]
+        options = (
+            "-x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
+            f"-subj /CN={side} -addext subjectAltName=IP:127.0.0.1"
+        )
+        lib.run([need("openssl"), "req", *options.split(), "-keyout", key, "-out", cert])
+        gateway = servers[side] = Gateway(workspace, workspace.node(side).endpoint, f"{side}-gw")
+        urls[side] = f"https://127.0.0.1:{lib.free_ports(1)[0]}"
+        gateway.flags = ("--listen", f"{gateway.url},{urls[side]}", "--cert", cert)
+        gateway.flags += ("--cert-key", key, "--client-ca", cert)
+        gateway.start()
+    put_all(servers["from"], {"k": "1"})
+
+    def flags(prefix: str, side: str) -> list[str]:
+        cert, key = files[side]
+        return [f"--{prefix}ca", cert, f"--{prefix}cert", cert, f"--{prefix}cert-key", key]
+
+    command = (urls["from"], "--to", urls["to"], "--once", "--replace")
+    ctl(workspace, *command, *flags("", "from"), code=6)
+    ctl(workspace, *command, "--to-cert-key", files["to"][1], code=2)
+    ctl(workspace, *command, *flags("from-", "from"), *flags("to-", "to"))
+    ctl(workspace, *command, *flags("", "from"), *flags("to-", "to"))
+    check_equal(content(servers["to"]), content(servers["from"]))
+
+
+def test_a_snapshot_of_etcd_is_imported(workspace: Workspace) -> None:
+    source, copy = Etcd(workspace, "old").start(), serve(workspace)
+    put_all(source, {f"k/{number}": str(number) * 50 for number in range(1500)})  # Many pages.
+    source.ctl("del", "--prefix", "k/1")
+    source.ctl("compact", "--physical", str(revision(source)))
+    put_all(source, {"k/10": "again", "k/2": "changed", "big": "x" * 300_000, "\0.": ""})
+    source.ctl("del", "k/3")
+    for lease in (7, 8):
+        source.call("/v3/lease/grant", {"ID": lease, "TTL": 600})
+    put_all(source, {"leased": "1"}, lease=7)
+    source.ctl("role", "add", "reader")
+    source.ctl("user", "add", "alice:secret")
+    path = os.path.join(workspace.path, "snapshot.db")
+    source.ctl("snapshot", "save", path)
+
+    ran = ctl(workspace, path, "--to", copy.url, "-o", "json")
+    check_equal(ran.records()[-1]["revision"], revision(source), "the snapshot's revision")
+    check("users and roles are not copied" in ran.err, ran.err)
+    check_equal(content(copy), content(source))
+    check_is_ahead(copy, revision(source))
+    check_equal(copy.call("/v3/lease/timetolive", {"ID": 8})["grantedTTL"], "600")
+    ran = ctl(workspace, source.address, "--to", copy.url, "--once", "--replace")
+    check("users and roles are not copied" in ran.err, ran.err)
+
+    expected = content(source)
+    assert source.process
+    source.process.terminate()
+    source.process.wait()
+    copy.ctl("del", "--prefix", "k/")
+    database = os.path.join(workspace.path, "old/member/snap/db")
+    ctl(workspace, database, "--to", copy.url, "--replace")
+    check_equal(content(copy), expected, "the keys from the data directory")
+
+    with open(path, "rb") as file:
+        whole = file.read()
+    for damaged, code, text in (
+        (whole[:-5000] + bytes([whole[-5000] ^ 1]) + whole[-4999:], 9, "checksum is wrong"),
+        (whole[:16384], 9, "end is missing"),
+        (whole[:-1], 9, "end is missing"),
+        (b"x" * 8192, 2, "is not a snapshot of etcd"),
+    ):
+        ran = ctl(workspace, workspace.file("bad", damaged), "--to", copy.url, code=code)
+        check(text in ran.err, ran.err)
+    check("No such file" in ctl(workspace, "./no.db", "--to", copy.url, code=1).err, "a typo")
+
+    restored = os.path.join(workspace.path, "restored")
+    for command in (
+        ["dtctl", "snapshot", "status", path],
+        ["dtd", "--restore", path, "--data-dir", restored, "--cluster-id", "8"],
+    ):
+        ran = lib.run([workspace.program(command[0]), *command[1:]], code=9)
+        check("dtctl import-etcd FILE" in ran.err and "corrupt" not in ran.err, ran.err)
+
+
+def database_of(changes: dict[int, bytes]) -> bytes:
+    """The smallest database of etcd that has these records under these revisions."""
+
+    def leaf(page: int, pairs: dict[bytes, bytes]) -> bytes:
+        elements, data = b"", b""
+        for number, (key, value) in enumerate(pairs.items()):
+            distance = 16 * (len(pairs) - number) + len(data)
+            elements += struct.pack("<4I", 0, distance, len(key), len(value))
+            data += key + value
+        return struct.pack("<QHHI", page, 2, len(pairs), 0) + elements + data
+
+    meta = struct.pack("<4I5Q", 0xED0CDAED, 2, 512, 0, 2, 0, 0, 4, 1)
+    checksum = 0xCBF29CE484222325
+    for byte in meta:
+        checksum = (checksum ^ byte) * 0x100000001B3 % 2**64
+    first = bytes(16) + meta + struct.pack("<Q", checksum)
+    buckets = leaf(2, {b"key": struct.pack("<2Q", 3, 0)})
+    keys = leaf(3, {struct.pack(">QcQ", at, b"_", 0): record for at, record in changes.items()})
+    return b"".join(page.ljust(512, b"\0") for page in (first, first, buckets, keys))
+
+
+def test_a_snapshot_whose_revision_was_bumped_is_imported(workspace: Workspace) -> None:
+    """etcdutl's --bump-revision leaves an empty record. etcd 3.4 has no such tool."""
+    copy, bumped = serve(workspace), 7_000_000_000
+    path = workspace.file("bumped.db", database_of({2: b"\x0a\x01k\x2a\x01v", bumped: b""}))
+    ctl(workspace, path, "--to", copy.url)
+    check_equal(copy.lines("get", "--prefix", ""), ["k", "v"])
+    check_is_ahead(copy, bumped)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
