@@ -252,11 +252,9 @@ void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t 
         s_show (call, 403, &s_pages[ETCD_PAGE_TEXT],
                 "requests from browsers (with an Origin header) are refused, because any website "
                 "could otherwise read and write keys\n");
-    } else if (!page && call->link->pages_only) {
-        etcd_web_fail (call, 404);
-    } else if (!route && get && s_show_page (call, path)) {
+    } else if (!route && get && !call->link->pages_only && s_show_page (call, path)) {
         return;
-    } else if (!route) {
+    } else if (!route || (!page && call->link->pages_only)) {
         etcd_web_fail (call, 404);
     } else if (page ? !get : !s_is (verb, "POST")) {
         etcd_web_fail (call, 405);
