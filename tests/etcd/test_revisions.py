@@ -218,5 +218,32 @@ def test_a_restored_cluster_is_ahead_of_the_one_that_was_saved(workspace: Worksp
     check(revision > lost, f"the revision went from {lost} to {revision}")
 
 
+def test_a_raised_revision_lasts_and_hides_all_older_ones(workspace: Workspace) -> None:
+    node, client, _ = start(workspace)
+    old = client.put(b"k")
+    raised = 10**9
+    node.ctl("raise-index", str(raised))
+    node.ctl("put", "outside", "1")
+
+    def check_raised(when: str) -> None:
+        check_equal(client.revision(), raised, f"revision {when}")
+        found = client.call("KV", "Range", key=b"k", revision=raised)
+        check_equal([kv.mod_revision for kv in found.kvs], [old], f"keys {when}")
+        for revision in (old, raised - 1):
+            check_equal(client.error("KV", "Range", key=b"k", revision=revision), COMPACTED, when)
+
+    check_raised("at first")
+    node.kill()
+    node.start()
+    check_raised("after a replay of the log")
+    node.ctl("snapshot", "take")
+    node.kill()
+    node.start()
+    check_raised("after a start from a snapshot")
+    stream = client.watch(b"k", start_revision=raised + 1)
+    later = client.put(b"k")
+    check_equal(changes(stream, 1), [later], "events")
+
+
 if __name__ == "__main__":
     lib.main(globals())
