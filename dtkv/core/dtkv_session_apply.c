@@ -2,17 +2,19 @@
 //
 // This stands before whatever carries the writes out, a tree or an application's machine: it sees a
 // write only if its session lives and has not done it before. Each use of a session finds it by
-// s_find, so who may use one is decided there.
+// s_find, so who may use one is decided there. Only renewing and closing also find shared sessions.
 
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/ops/dtkv_reply_size.h"
+#include "dtkv/core/tree/dtkv_session_shared.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
-enum { SHARE = 10 }; // of all sessions a principal may have a tenth
+enum { SHARE = 10 };                          // of all sessions a principal may have a tenth
+enum { S_MSGPACK_TRUE = 0xc3, S_SHARED = 1 }; // S_SHARED: in the request's flags
 
 // The session that an entry names. NULL: there is none for whoever asks; DTKV_SESSION_UNKNOWN.
 static dtkv_session_t *s_find (const dtkv_store_t *self, uint64_t id)
@@ -82,6 +84,13 @@ int dtkv_decode_session_open_as (dtkv_request_t *request, dtkv_decoder_t *decode
     dtkv_decoder_open (decoder, 2);
     request->number = msgpack_cursor_uint (&decoder->cursor);
     request->lease_ms = msgpack_cursor_uint (&decoder->cursor);
+    // Older versions skip a third element of a log entry, whatever it is. So any other value stays an
+    // unknown element, and is not an error.
+    msgpack_cursor_t *cursor = &decoder->cursor;
+    if (decoder->left > 0 && cursor->place < cursor->end && *cursor->place == S_MSGPACK_TRUE) {
+        decoder->left--;
+        request->flags = msgpack_cursor_bool (cursor) ? S_SHARED : 0;
+    }
     if (request->number < DTKV_SESSION_CLIENT_CHOSEN) {
         msgpack_cursor_fail (&decoder->cursor);
     }
@@ -127,6 +136,11 @@ static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_re
         const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
         dtkv_end_session (&self->tree, &self->sessions, there, &change, self->cluster_time_ms);
     }
+    // Shared sessions came with the same feature level as the shares of replies.
+    if ((request->flags & S_SHARED) && self->access.in_force && self->agreed.reply_shares) {
+        return dtkv_sessions_open_shared (&self->sessions, request->number, entry->index,
+                                          request->lease_ms, self->cluster_time_ms);
+    }
     return s_open (self, request->number, entry->index, request->lease_ms);
 }
 
@@ -139,8 +153,37 @@ static void s_note_closing (dtkv_store_t *self, const dt_entry_t *entry, uint64_
     }
 }
 
+// Closing a shared session removes its keys, so it needs the permission to write each of them.
+static int s_permit_closing (const dtkv_store_t *self, const dtkv_session_t *session)
+{
+    if (session->principal != DTKV_SESSION_SHARED || !self->access.in_force) {
+        return 0;
+    }
+    const dtkv_temporaries_t *all = &self->tree.temporaries;
+    dt_buffer_t path = {0};
+    bool may = true;
+    for (const dtkv_temporary_t *owned = dtkv_temporaries_of (all, session->id); may && owned;
+         owned = dtkv_temporaries_next (all, owned)) {
+        dt_buffer_clear (&path);
+        dtkv_node_path (owned->node, &path);
+        may =
+            dtkv_access_may (&self->access, self->who, PROTOCOL_RIGHT_WRITE, path.data, path.bytes);
+    }
+    dt_buffer_deinit (&path);
+    if (!may) { // the caller may not be allowed to know the key's name
+        dtkv_store_set_why (self,
+                            "closing a shared session needs the permission `write` on all keys "
+                            "that are attached to it");
+    }
+    return may ? 0 : DTKV_DENIED;
+}
+
 static int s_close (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session)
 {
+    int refusal = s_permit_closing (self, session);
+    if (refusal) {
+        return refusal;
+    }
     if (dtkv_guest_is_needed (self, session)) {
         return dtkv_migration_refuse (self->why, DTKV_BUSY,
                                       "the session owns keys that are being moved; try again");
@@ -173,7 +216,9 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
     if (!code && entry->operation == PROTOCOL_SESSION_CLOSE) {
         s_note_closing (self, entry, request.number);
     }
-    dtkv_session_t *session = code ? NULL : s_find (self, request.number);
+    dtkv_session_t *session = code ? NULL
+                                   : dtkv_session_or_shared_for (&self->sessions, request.number,
+                                                                 self->cluster_time_ms, self->who);
     if (!session) {
         return s_answer_nil (body, code ? code : DTKV_SESSION_UNKNOWN);
     }

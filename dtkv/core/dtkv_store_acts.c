@@ -12,6 +12,7 @@
 #include "dtkv/core/ops/dtkv_access_changes.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_visit.h"
+#include "dtkv/core/tree/dtkv_session_shared.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_quota.h"
 
@@ -134,7 +135,7 @@ static void s_find_closed_session (s_finding_t *self)
         return;
     }
     dt_assert (store->who); // while rules are in force, every entry is applied for a principal
-    if (closing->principal == store->who->number) {
+    if (closing->principal == store->who->number || closing->principal == DTKV_SESSION_SHARED) {
         return;
     }
     const dtkv_principal_t *owner = dtkv_access_numbered (&store->access, closing->principal);

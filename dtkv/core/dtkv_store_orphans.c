@@ -5,6 +5,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/tree/dtkv_session_shared.h"
 
 // The rules that the node heard of count only if they continue the group's own copy. Older ones
 // would lack a principal that was added since, and its sessions must not end.
@@ -32,11 +33,12 @@ typedef struct {
 
 static s_known_t s_known_by (const dtkv_access_t *rules)
 {
-    s_known_t known = {dt_zalloc ((size_t) rules->principals_count + 2, sizeof (uint64_t)), 0};
+    s_known_t known = {dt_zalloc ((size_t) rules->principals_count + 3, sizeof (uint64_t)), 0};
     for (uint32_t i = 0; i < rules->principals_count; i++) {
         known.numbers[known.count++] = rules->principals[i].number;
     }
     known.numbers[known.count++] = DTKV_ACCESS_LOCAL;
+    known.numbers[known.count++] = DTKV_SESSION_SHARED;
     if (rules->has_anyone) {
         known.numbers[known.count++] = DTKV_ACCESS_NOBODY;
     }

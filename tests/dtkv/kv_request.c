@@ -280,6 +280,10 @@ static const char *s_pack (dt_buffer_t *out, const char *text)
         msgpack_write_nil (out);
         return text + 3;
     }
+    if (*text == 't') {
+        msgpack_write_bool (out, true);
+        return text + 4;
+    }
     if (*text == '-') {
         msgpack_write_int (out, strtoll (text, &end, 10));
     } else {

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_operation.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/ops/dtkv_rules.h"
@@ -299,6 +300,47 @@ START_TEST (nobody_uses_or_sees_the_session_of_somebody_else)
     s_rules ("@access.who.bob", KEY ("bb") "\noperate");
     s_ask_as (BOB);
     ck_assert_int_eq (s_do (PROTOCOL_SESSION_GET, get), DTKV_SUCCESS);
+}
+END_TEST
+
+#define LEASE "9223372036854775808"
+
+START_TEST (a_shared_session_is_everybodys_but_its_keys_are_protected)
+{
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
+    s_ask_as (ALICE);
+    ck_assert_int_eq (s_do (PROTOCOL_SESSION_OPEN_AS, "[" LEASE " 5000 true]"), DTKV_SUCCESS);
+    ck_assert_int_eq (s_do (PROTOCOL_PUT_ATTACHED, "['app.hidden' 'v' " LEASE "]"), DTKV_SUCCESS);
+    s_ask_as (LOST);
+    ck_assert_int_eq (s_do (PROTOCOL_SESSION_KEEPALIVE, "[" LEASE "]"), DTKV_SESSION_UNKNOWN);
+    s_rules ("@access.who.bob", KEY ("bb") "\nall app.b");
+    s_ask_as (BOB);
+    ck_assert_int_eq (s_do (PROTOCOL_SESSION_KEEPALIVE, "[" LEASE "]"), DTKV_SUCCESS);
+    ck_assert_int_eq (s_do (PROTOCOL_PUT_ATTACHED, "['app.b.s' 'v' " LEASE "]"), DTKV_SUCCESS);
+    ck_assert_int_eq (s_do (PROTOCOL_SESSION_GET, "[" LEASE "]"), DTKV_SUCCESS);
+    ck_assert_ptr_nonnull (memmem (s_kv.reply.data, s_kv.reply.bytes, "app.b.s", 7));
+    ck_assert_ptr_null (memmem (s_kv.reply.data, s_kv.reply.bytes, "hidden", 6));
+    ck_assert_int_eq (s_do (PROTOCOL_SESSION_CLOSE, "[" LEASE "]"), DTKV_DENIED);
+    s_kv.context.session_id = UINT64_C (1) << 63;
+    ck_assert_int_eq (kv_put (&s_kv, "app.b.t", "v", 0), DTKV_SESSION_UNKNOWN);
+    s_ask_as (ALICE);
+    ck_assert_int_eq (kv_remove (&s_kv, "app.hidden", 0), DTKV_SUCCESS);
+    s_rules ("@access.who.alice", NULL);
+    uint64_t orphan;
+    ck_assert_uint_eq (dtkv_store_orphans (s_kv.store, &orphan, 1), 0);
+    s_ask_as (BOB);
+    ck_assert_int_eq (s_do (PROTOCOL_SESSION_CLOSE, "[" LEASE "]"), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_get (&s_kv, "app.b.s", 0), DTKV_NOT_FOUND);
+}
+END_TEST
+
+START_TEST (below_the_feature_level_no_session_is_shared)
+{
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_ATTACHED);
+    s_ask_as (ALICE);
+    ck_assert_int_eq (s_do (PROTOCOL_SESSION_OPEN_AS, "[" LEASE " 5000 true]"), DTKV_SUCCESS);
+    s_ask_as (BOB);
+    ck_assert_int_eq (s_do (PROTOCOL_SESSION_KEEPALIVE, "[" LEASE "]"), DTKV_SESSION_UNKNOWN);
 }
 END_TEST
 
@@ -682,6 +724,8 @@ int main (void)
     tcase_add_test (tcase, every_operation_of_the_tree_is_among_the_cases);
     tcase_add_test (tcase, what_is_granted_is_done_at_once);
     tcase_add_test (tcase, nobody_uses_or_sees_the_session_of_somebody_else);
+    tcase_add_test (tcase, a_shared_session_is_everybodys_but_its_keys_are_protected);
+    tcase_add_test (tcase, below_the_feature_level_no_session_is_shared);
     tcase_add_test (tcase, who_may_do_nothing_learns_no_id_of_a_session);
     tcase_add_test (tcase, a_refusal_names_verb_path_and_remedy);
     tcase_add_test (tcase, a_refusal_is_the_same_whether_the_path_exists_or_not);

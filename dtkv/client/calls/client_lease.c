@@ -1,27 +1,43 @@
 // Sessions with a client-chosen id, keys attached to them, and compaction of the history.
 
-#include "dtkv/client/dt_client_lease.h"
+#include "dtkv/client/calls/client_lease.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_body.h"
 
-int dt_client_session_open_as_async (dt_client_t *self, uint64_t id, uint64_t ttl_ms,
-                                     const dt_call_options_t *options, dt_callback_t *callback,
-                                     void *user)
+static int s_open_as (dt_client_t *self, uint64_t id, uint64_t ttl_ms, bool shared,
+                      const dt_call_options_t *options, dt_callback_t *callback, void *user)
 {
     self->names_sessions = true;
     client_call_t call = {DT_OPERATION_SESSION_OPEN_AS, SLOT_WRITE, options, callback, user, {0}};
     client_request_t request;
     uint8_t *place;
-    int rc = client_request_begin (&request, self, &call, 1 + 2 * MSGPACK_HEADER_BYTES_MAX, &place);
+    int rc = client_request_begin (&request, self, &call, 2 + 2 * MSGPACK_HEADER_BYTES_MAX, &place);
     if (rc == 0) {
-        place = msgpack_put_array (place, 2);
+        place = msgpack_put_array (place, shared ? 3 : 2);
         place = msgpack_put_uint (place, DT_SESSION_WISHED | id);
         place = msgpack_put_uint (place, ttl_ms);
+        if (shared) {
+            *place++ = 0xc3; // MessagePack's true
+        }
         client_request_end (&request, &call, place);
     }
     return rc;
+}
+
+int dt_client_session_open_as_async (dt_client_t *self, uint64_t id, uint64_t ttl_ms,
+                                     const dt_call_options_t *options, dt_callback_t *callback,
+                                     void *user)
+{
+    return s_open_as (self, id, ttl_ms, false, options, callback, user);
+}
+
+int client_session_open_shared_async (dt_client_t *self, uint64_t id, uint64_t ttl_ms,
+                                      const dt_call_options_t *options, dt_callback_t *callback,
+                                      void *user)
+{
+    return s_open_as (self, id, ttl_ms, true, options, callback, user);
 }
 
 // [ session-id, after ?, items-max ? ]

@@ -4,6 +4,7 @@
 
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_session_shared.h"
 #include "transport/protocol/protocol.h"
 
 int dtkv_decode_put_attached (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -43,7 +44,7 @@ int dtkv_put_attached (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const uint64_t session = request->number;
     if (session) {
-        if (!dtkv_session_for (self->sessions, session, self->now_ms, self->who)) {
+        if (!dtkv_session_or_shared_for (self->sessions, session, self->now_ms, self->who)) {
             s_blame_session (self, session);
             // Not SESSION_UNKNOWN: that is about the session under which the write is done.
             return dtkv_reply_nil (self, DTKV_NOT_FOUND);

@@ -6,6 +6,7 @@
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_session_shared.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // [ session-id, ttl-ms, left-ms, owned ], with space for `more` elements.
@@ -84,6 +85,7 @@ typedef struct {
     dt_buffer_t path;   // The one that is being added.
     uint32_t items_max;
     size_t bytes_max;
+    const dtkv_permit_t *permit; // Paths that it may not list are left out. NULL: none are.
 } s_page_t;
 
 static int s_compare (const void *a, const void *b)
@@ -120,7 +122,9 @@ static void s_add (s_page_t *self, const dtkv_node_t *node, msgpack_slice_t afte
     dt_buffer_clear (path);
     dtkv_node_path (node, path);
     if (dtkv_bytes_compare (path->data, path->bytes, after.data, after.bytes) <= 0 ||
-        (self->beyond.bytes > 0 && s_compare (path, &self->beyond) > 0)) {
+        (self->beyond.bytes > 0 && s_compare (path, &self->beyond) > 0) ||
+        (self->permit && !dtkv_access_may (self->permit->access, self->permit->who,
+                                           PROTOCOL_RIGHT_LIST, path->data, path->bytes))) {
         return;
     }
     self->paths[self->count] = (dt_buffer_t){0};
@@ -144,9 +148,11 @@ int dtkv_decode_session_nodes (dtkv_request_t *request, dtkv_decoder_t *decoder)
 
 // Append [ path ... ] and next.
 static void s_write_nodes (const dtkv_view_t *view, const dtkv_request_t *request,
-                           dt_buffer_t *reply)
+                           const dtkv_permit_t *permit, dt_buffer_t *reply)
 {
-    s_page_t page = {.items_max = (uint32_t) request->items_max, .bytes_max = request->bytes_max};
+    s_page_t page = {.permit = permit,
+                     .items_max = (uint32_t) request->items_max,
+                     .bytes_max = request->bytes_max};
     page.paths = dt_zalloc (2 * (size_t) page.items_max, sizeof *page.paths);
     const dtkv_temporary_t *owned = dtkv_temporaries_of (&view->tree->temporaries, request->number);
     for (; owned; owned = dtkv_temporaries_next (&view->tree->temporaries, owned)) {
@@ -179,7 +185,7 @@ int dtkv_session_nodes (const dtkv_view_t *view, const dtkv_request_t *request, 
         return DTKV_SESSION_UNKNOWN;
     }
     msgpack_write_array (reply, 2);
-    s_write_nodes (view, request, reply);
+    s_write_nodes (view, request, NULL, reply);
     return DTKV_SUCCESS;
 }
 
@@ -194,14 +200,15 @@ int dtkv_session_get (const dtkv_view_t *view, const dtkv_request_t *request, dt
     const dtkv_permit_t *permit = view->permit;
     bool all =
         !permit || dtkv_access_may (permit->access, permit->who, PROTOCOL_RIGHT_OPERATE, NULL, 0);
-    const dtkv_session_t *session =
-        dtkv_session_for (view->sessions, request->number, view->now_ms, all ? NULL : permit->who);
+    const dtkv_session_t *session = dtkv_session_or_shared_for (
+        view->sessions, request->number, view->now_ms, all ? NULL : permit->who);
     if (!session) {
         msgpack_write_nil (reply);
         return DTKV_SESSION_UNKNOWN;
     }
     msgpack_write_array (reply, 3);
     s_write_session (view, session, 0, reply);
-    s_write_nodes (view, request, reply);
+    s_write_nodes (view, request, !all && session->principal == DTKV_SESSION_SHARED ? permit : NULL,
+                   reply);
     return DTKV_SUCCESS;
 }

@@ -17,6 +17,7 @@
 #include "dtkv/core/tree/dtkv_digest.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_result.h"
+#include "dtkv/core/tree/dtkv_session_shared.h"
 
 enum {
     SLOTS_MIN = 16,
@@ -384,6 +385,17 @@ dtkv_session_t *dtkv_session_for (const dtkv_sessions_t *self, uint64_t id, uint
     return session && (his || session->principal == who->number) ? session : NULL;
 }
 
+dtkv_session_t *dtkv_session_or_shared_for (const dtkv_sessions_t *self, uint64_t id, uint64_t now_ms,
+                                            const dtkv_principal_t *who)
+{
+    dtkv_session_t *session = dtkv_session_for (self, id, now_ms, who);
+    if (session || !who) {
+        return session;
+    }
+    session = dtkv_sessions_find (self, id, now_ms);
+    return session && session->principal == DTKV_SESSION_SHARED && dtkv_access_may_anything (who) ? session : NULL;
+}
+
 dtkv_session_t *dtkv_sessions_add (dtkv_sessions_t *self, uint64_t id, uint64_t opened,
                                    uint64_t ttl_ms, uint64_t deadline_ms, uint64_t ack)
 {
@@ -465,14 +477,29 @@ const dtkv_session_t *dtkv_sessions_next (const dtkv_session_t *session)
     return session;
 }
 
+static uint64_t s_first_deadline_ms (uint64_t ttl_ms, uint64_t now_ms)
+{
+    return now_ms > UINT64_MAX - ttl_ms ? UINT64_MAX : now_ms + ttl_ms;
+}
+
 int dtkv_sessions_open (dtkv_sessions_t *self, uint64_t id, uint64_t index, uint64_t ttl_ms,
                         uint64_t now_ms)
 {
-    if (self->count >= self->limits->sessions_max) {
+    if (self->count - dtkv_session_owners_count (&self->owners, DTKV_SESSION_SHARED) >= self->limits->sessions_max) {
         return DTKV_TOO_MANY_SESSIONS;
     }
-    uint64_t deadline_ms = now_ms > UINT64_MAX - ttl_ms ? UINT64_MAX : now_ms + ttl_ms;
-    dtkv_sessions_add (self, id, index, ttl_ms, deadline_ms, 1);
+    dtkv_sessions_add (self, id, index, ttl_ms, s_first_deadline_ms (ttl_ms, now_ms), 1);
+    return DTKV_SUCCESS;
+}
+
+int dtkv_sessions_open_shared (dtkv_sessions_t *self, uint64_t id, uint64_t index, uint64_t ttl_ms,
+                               uint64_t now_ms)
+{
+    if (dtkv_session_owners_count (&self->owners, DTKV_SESSION_SHARED) >= self->limits->sessions_max) {
+        return DTKV_TOO_MANY_SESSIONS;
+    }
+    dtkv_session_t *session = dtkv_sessions_add (self, id, index, ttl_ms, s_first_deadline_ms (ttl_ms, now_ms), 1);
+    dtkv_sessions_give (self, session, DTKV_SESSION_SHARED);
     return DTKV_SUCCESS;
 }
 

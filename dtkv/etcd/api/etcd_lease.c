@@ -5,6 +5,7 @@
 #include <sys/random.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/client/calls/client_lease.h"
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
@@ -40,6 +41,7 @@ typedef struct {
     int64_t id;
     uint64_t ttl_ms;
     bool drawn; // the id is ours
+    bool is_owned; // The node is too old for sessions that belong to no principal.
     etcd_lease_opened_t *done;
     void *user;
 } s_opening_t;
@@ -65,6 +67,11 @@ static void s_on_opened (void *user, const dt_result_t *result)
         s_ask_open (self);
         return;
     }
+    if (result->code == DT_CLIENT_REQ_ERROR && !self->is_owned) {
+        self->is_owned = true;
+        s_ask_open (self);
+        return;
+    }
     self->done (self->user, result, self->id);
     free (self);
 }
@@ -72,7 +79,7 @@ static void s_on_opened (void *user, const dt_result_t *result)
 static void s_ask_open (s_opening_t *self)
 {
     self->id = self->drawn ? s_draw () : self->id;
-    ETCD_STORE_ASK (self->store, s_on_opened, self, dt_client_session_open_as_async,
+    ETCD_STORE_ASK (self->store, s_on_opened, self, (self->is_owned ? dt_client_session_open_as_async : client_session_open_shared_async),
                     (uint64_t) self->id, self->ttl_ms, NULL);
 }
 
