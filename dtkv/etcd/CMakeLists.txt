@@ -1,5 +1,5 @@
 # The gateway for programs written for etcd. It needs libraries that nothing else here does, and is left out without them.
-foreach (package NGHTTP2:libnghttp2 PROTOBUFC:libprotobuf-c OPENSSL:openssl)
+foreach (package NGHTTP2:libnghttp2 PROTOBUFC:libprotobuf-c OPENSSL:openssl CRYPT:libcrypt)
     string (REPLACE ":" ";" package ${package})
     list (GET package 0 name)
     list (GET package 1 module)
@@ -28,7 +28,7 @@ if (missing)
 endif ()
 
 # The API's messages: proto/X.proto becomes proto/X.pb-c.h.
-foreach (name authpb dongtingpb etcdserverpb healthpb leasepb mvccpb v3electionpb v3lockpb)
+foreach (name authpb dongtingpb etcdserverpb healthpb leasepb mvccpb userspb v3electionpb v3lockpb)
     set (proto dtkv/etcd/proto/${name})
     set (made ${PROJECT_BINARY_DIR}/${proto}.pb-c.c ${PROJECT_BINARY_DIR}/${proto}.pb-c.h)
     add_custom_command (OUTPUT ${made} DEPENDS ${PROJECT_SOURCE_DIR}/${proto}.proto VERBATIM
@@ -39,7 +39,7 @@ set_source_files_properties (${messages} PROPERTIES COMPILE_OPTIONS -w)
 dt_library (dt_etcd_messages SOURCES ${messages} LINK PkgConfig::PROTOBUFC)
 target_include_directories (dt_etcd_messages PUBLIC ${PROJECT_BINARY_DIR})
 
-foreach (folder rpc store api)
+foreach (folder rpc store auth api)
     add_subdirectory (${folder})
 endforeach ()
 

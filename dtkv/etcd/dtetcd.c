@@ -16,6 +16,7 @@
 #include "base/dt_streams_posix.h"
 #include "base/dt_version.h"
 #include "dtkv/etcd/api/etcd_methods.h"
+#include "dtkv/etcd/auth/etcd_guard.h"
 #include "dtkv/etcd/dtetcd_listen.h"
 #include "dtkv/etcd/dtetcd_options.h"
 #include "dtkv/etcd/etcd_gateway.h"
@@ -60,6 +61,7 @@ typedef struct {
     etcd_store_t *store;
     etcd_limits_t limits;
     etcd_gateway_t *gateway;
+    etcd_guard_t *guard;
     int signal; // that asks it to stop; 0: none yet
 } dtetcd_t;
 
@@ -141,6 +143,9 @@ static int s_open (dtetcd_t *self)
     }
     self->gateway = etcd_gateway_new (&self->env, self->loop, self->store, s_tables);
     etcd_gateway_set_version (self->gateway, &self->options.reported);
+    self->guard =
+        etcd_guard_new (&self->env, self->store, strcmp (self->options.auth, "required") == 0);
+    etcd_gateway_set_gate (self->gateway, etcd_guard_gate (self->guard));
     rc = s_read_certificates (self);
     if (rc == 0) {
         s_raise_limits (self, &store_options);
@@ -164,6 +169,7 @@ static void s_close (dtetcd_t *self)
 {
     etcd_gateway_destroy (&self->gateway);
     etcd_limits_stop (&self->limits);
+    etcd_guard_destroy (&self->guard);
     etcd_store_close (&self->store);
 }
 

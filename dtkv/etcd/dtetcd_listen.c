@@ -121,7 +121,7 @@ static int s_check_exposed (const dtetcd_listen_t *self, const dtetcd_options_t 
         bool guarded = self->secure[i] && *options->client_ca;
         exposed = exposed || (!guarded && !s_is_near (self->sockets[i]));
     }
-    if (!exposed) {
+    if (!exposed || strcmp (options->auth, "required") == 0) {
         return 0;
     }
     if (strcmp (options->insecure, "no") == 0) {

@@ -156,6 +156,9 @@ static int s_check (dtetcd_options_t *self)
                            ", at least 3.4.0 and below 4.0.0, not '%.60s'",
                            self->etcd_version);
     }
+    if (strcmp (self->auth, "optional") != 0 && strcmp (self->auth, "required") != 0) {
+        return s_complain ("auth must be optional or required, not '%.60s'", self->auth);
+    }
     dt_log_level_t level;
     if (!dt_log_level_parse (self->log_level, &level)) {
         return s_complain ("log-level must be debug, info, warn or error, not '%.60s'",

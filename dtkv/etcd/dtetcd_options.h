@@ -33,6 +33,9 @@
     X (client_ca, "client-ca", "",                                                                 \
        "File with CA certificates. If set, clients must present a certificate signed by one of "   \
        "them.")                                                                                    \
+    X (auth, "auth", "optional",                                                                   \
+       "optional: serve all clients until `etcdctl auth enable` is run; required: refuse clients " \
+       "unless etcd's authentication is enabled.")                                                 \
     X (insecure, "insecure", "warn",                                                               \
        "What to do if other machines can use the gateway without authentication. warn: log a "     \
        "warning; no: refuse to start; yes: start without a warning.")                              \

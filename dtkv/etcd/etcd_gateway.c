@@ -232,6 +232,11 @@ void etcd_gateway_set_tls (etcd_gateway_t *self, tcp_tls_t **tls_p)
     *tls_p = NULL;
 }
 
+void etcd_gateway_set_gate (etcd_gateway_t *self, struct etcd_gate *gate)
+{
+    self->service.gate = gate;
+}
+
 static void s_close_listeners (etcd_gateway_t *self)
 {
     while (self->listeners_count > 0) {

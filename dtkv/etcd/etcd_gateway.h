@@ -25,6 +25,10 @@ int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure, bool pag
 // The certificates for TLS from now on; *tls_p is the gateway's then.
 void etcd_gateway_set_tls (etcd_gateway_t *self, tcp_tls_t **tls_p);
 
+// Pass all requests through a gate, which must outlive the gateway.
+struct etcd_gate;
+void etcd_gateway_set_gate (etcd_gateway_t *self, struct etcd_gate *gate);
+
 // Take no more clients and no more calls. Calls that could last for ever end; others may finish.
 void etcd_gateway_stop (etcd_gateway_t *self);
 

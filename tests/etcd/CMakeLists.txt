@@ -41,8 +41,16 @@ add_test (NAME etcd_operations COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURC
 set_tests_properties (etcd_operations PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
 dt_test (test_etcd_key SOURCES test_etcd_key.c LINK dt_etcd_key)
+dt_test (test_etcd_permit SOURCES test_etcd_permit.c LINK dt_etcd_rules)
 dt_test (test_etcd_writes SOURCES test_etcd_writes.c LINK dt_etcd_store)
 dt_test (test_etcd_watch_state SOURCES test_etcd_watch_state.c LINK dt_etcd_live dt_base)
+
+# etcd's users and roles. One function needs a real etcd beside the gateway.
+set (users /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_users.py ${CMAKE_BINARY_DIR})
+add_test (NAME etcd_users COMMAND ${users} --except test_etcdctl_prints_the_same_as_with_etcd)
+add_test (NAME etcd_users_as_etcd COMMAND ${users} test_etcdctl_prints_the_same_as_with_etcd)
+set_tests_properties (etcd_users etcd_users_as_etcd PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+dt_schedule ("^etcd_users_as_etcd$" LABEL extended)
 
 # Below the methods, with methods that answer by themselves.
 dt_library (dt_etcd_fake SOURCES fake_methods.c fake_service.c LINK dt_etcd_net dt_base_posix)

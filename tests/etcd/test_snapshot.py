@@ -100,7 +100,7 @@ def test_a_snapshot_is_fetched_as_the_client_reads_it(workspace: Workspace) -> N
             check(part.remaining_bytes > 0, "the download does not finish")
     except grpc.RpcError as error:
         check("replaced the snapshot" in error.details(), error.details())
-    check("no snapshot was saved" in served.gateway.log(), "the failure is logged")
+    until(lambda: "no snapshot was saved" in served.gateway.log(), "the failure is logged")
 
 
 def test_a_snapshot_needs_the_permission_of_a_backup(workspace: Workspace) -> None:

@@ -40,7 +40,7 @@ typedef struct {
     etcd_store_t *store;
     int64_t id;
     uint64_t ttl_ms;
-    bool drawn; // the id is ours
+    bool drawn;    // the id is ours
     bool is_owned; // The node is too old for sessions that belong to no principal.
     etcd_lease_opened_t *done;
     void *user;
@@ -79,8 +79,10 @@ static void s_on_opened (void *user, const dt_result_t *result)
 static void s_ask_open (s_opening_t *self)
 {
     self->id = self->drawn ? s_draw () : self->id;
-    ETCD_STORE_ASK (self->store, s_on_opened, self, (self->is_owned ? dt_client_session_open_as_async : client_session_open_shared_async),
-                    (uint64_t) self->id, self->ttl_ms, NULL);
+    ETCD_STORE_ASK (
+        self->store, s_on_opened, self,
+        (self->is_owned ? dt_client_session_open_as_async : client_session_open_shared_async),
+        (uint64_t) self->id, self->ttl_ms, NULL);
 }
 
 void etcd_lease_open (etcd_store_t *store, int64_t id, int64_t ttl, etcd_lease_opened_t *done,

@@ -34,6 +34,7 @@ typedef struct s_request {
     struct s_request *next;
     Etcdserverpb__WatchRequest *message; // owned
     size_t bytes;                        // that are charged for it
+    char *denial;                        // owned; why the watch may not be created, or NULL
 } s_request_t;
 
 typedef struct s_progress {
@@ -373,6 +374,7 @@ static void s_free_request (s_stream_t *self)
     self->waiting--;
     s_charge (self, -1, request->bytes);
     etcdserverpb__watch_request__free_unpacked (request->message, NULL);
+    free (request->denial);
     free (request);
 }
 
@@ -416,7 +418,11 @@ static void s_on_revision (void *user, const dt_result_t *result)
         return;
     }
     for (; asked; asked--) {
-        s_carry_out (self, revision, self->first->message);
+        if (self->first->denial) {
+            etcd_watch_state_refuse (&self->state, revision, self->first->denial);
+        } else {
+            s_carry_out (self, revision, self->first->message);
+        }
         s_free_request (self);
     }
     if (self->waiting) {
@@ -481,6 +487,7 @@ static void s_on_message (etcd_call_t *call, const ProtobufCMessage *message)
     }
     s_request_t *request = dt_zalloc (1, sizeof *request);
     request->message = s_copy (message);
+    request->denial = etcd_call_denial (call) ? dt_strdup (etcd_call_denial (call)) : NULL;
     request->bytes = S_REQUEST_BYTES + protobuf_c_message_get_packed_size (message);
     s_charge (self, 1, request->bytes);
     *self->end = request;

@@ -106,6 +106,16 @@ static int64_t s_choose_id (etcd_watch_state_t *self, int64_t requested)
     return self->next_id++;
 }
 
+void etcd_watch_state_refuse (etcd_watch_state_t *self, int64_t revision, const char *reason)
+{
+    Etcdserverpb__WatchResponse answer = ETCDSERVERPB__WATCH_RESPONSE__INIT;
+    answer.watch_id = ETCD_WATCH_NONE;
+    answer.created = true;
+    answer.canceled = true;
+    answer.cancel_reason = (char *) reason;
+    self->answer (self->context, revision, &answer);
+}
+
 etcd_watch_t *etcd_watch_state_create (etcd_watch_state_t *self, int64_t revision,
                                        const Etcdserverpb__WatchCreateRequest *request)
 {
@@ -113,10 +123,7 @@ etcd_watch_t *etcd_watch_state_create (etcd_watch_state_t *self, int64_t revisio
     const char *refusal = s_refusal (self, request);
     answer.created = true;
     if (refusal) {
-        answer.watch_id = ETCD_WATCH_NONE;
-        answer.canceled = true;
-        answer.cancel_reason = (char *) refusal;
-        self->answer (self->context, revision, &answer);
+        etcd_watch_state_refuse (self, revision, refusal);
         return NULL;
     }
     etcd_watch_t *watch = dt_zalloc (1, sizeof *watch);

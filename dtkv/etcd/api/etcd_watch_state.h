@@ -54,6 +54,9 @@ void etcd_watch_state_deinit (etcd_watch_state_t *self);
 etcd_watch_t *etcd_watch_state_create (etcd_watch_state_t *self, int64_t revision,
                                        const Etcdserverpb__WatchCreateRequest *request);
 
+// Answer a request to create a watch with a refusal.
+void etcd_watch_state_refuse (etcd_watch_state_t *self, int64_t revision, const char *reason);
+
 // The watch of this id, or NULL.
 etcd_watch_t *etcd_watch_state_find (const etcd_watch_state_t *self, int64_t id);
 

@@ -340,12 +340,23 @@ void etcd_call_hear_end (etcd_call_t *self)
     if (self->ended) {
         return;
     }
-    if (self->route->method->on_end) {
+    if (self->hold) {
+        self->holds_end = true;
+    } else if (self->route->method->on_end) {
         s_make_known (self);
         self->delivered = true;
         self->route->method->on_end (self);
     } else if (!self->heard) {
         etcd_call_refuse (self, ETCD_INTERNAL, "the request has no message");
+    }
+}
+
+void etcd_call_end_hold (etcd_call_t *self)
+{
+    self->hold = NULL;
+    if (self->holds_end) {
+        self->holds_end = false;
+        etcd_call_hear_end (self);
     }
 }
 

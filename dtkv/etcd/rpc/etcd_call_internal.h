@@ -91,6 +91,7 @@ struct etcd_call {
     const etcd_route_t *route; // NULL: it has no method
     void *context;             // the method's
     void *hold;                // the gate's, while it keeps requests back; else NULL
+    bool holds_end;            // the end of the client's stream waits behind those requests
     const char *denial;        // see etcd_call_denial
     bool delivered;            // the method knows of the call
     char *token;               // owned; NULL: none
@@ -148,6 +149,9 @@ void etcd_call_hear_message (etcd_call_t *self, const ProtobufCMessage *message)
 
 // Give the method a request that has passed the gate. `denial`: see etcd_call_denial.
 void etcd_call_deliver (etcd_call_t *self, const ProtobufCMessage *message, const char *denial);
+
+// The gate has delivered all requests that it held. The call may end within this function.
+void etcd_call_end_hold (etcd_call_t *self);
 
 // Give a request for a page to its method.
 void etcd_call_hear_page (etcd_call_t *self, const char *query);

@@ -70,8 +70,16 @@
        "etcdserver: the request would change a topic or a consumer; see `dtctl topic`")            \
     X (OLD_NODES, UNIMPLEMENTED,                                                                   \
        "etcdserver: the cluster's nodes are too old for this request; upgrade them")               \
-    X (USE_ACCESS, UNIMPLEMENTED,                                                                  \
-       "etcdserver: this gateway does not manage users and roles; use `dtctl access`")             \
+    X (USE_ACCESS, FAILED_PRECONDITION,                                                            \
+       "etcdserver: the gateway's client key lacks permission on the key ROOT-auth, which holds "  \
+       "the users and roles; see `dtctl access`")                                                  \
+    X (USERS_DAMAGED, FAILED_PRECONDITION,                                                         \
+       "etcdserver: the stored users and roles are damaged or too new; see the gateway's log")     \
+    X (AUTH_REQUIRED, FAILED_PRECONDITION,                                                         \
+       "etcdserver: this gateway runs with --auth required, but authentication is disabled")       \
+    X (NO_SNAPSHOT, UNAVAILABLE,                                                                   \
+       "etcdserver: no snapshot was saved: the gateway cannot check permissions; if the cluster "  \
+       "has no quorum, use `dtctl snapshot save --consistency stale`")                             \
     X (INTERNAL, INTERNAL, "etcdserver: the gateway cannot understand a node's reply")
 
 typedef enum {

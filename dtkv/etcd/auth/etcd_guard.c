@@ -1,0 +1,432 @@
+#include "dtkv/etcd/auth/etcd_guard.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/client/open/client_open.h"
+#include "dtkv/etcd/auth/etcd_lease_permit.h"
+#include "dtkv/etcd/auth/etcd_token.h"
+#include "dtkv/etcd/store/etcd_txn_check.h"
+
+enum {
+    S_HELD_BYTES = 256, // of memory for a held request, besides its contents
+    S_RETRY_MS = 200,
+};
+
+struct etcd_guard {
+    etcd_gate_t gate; // first
+    etcd_store_t *store;
+    etcd_users_cache_t *cache;
+    etcd_passwords_t *passwords;
+    bool requires_auth;
+};
+
+// --- verdicts ------------------------------------------------------------------------------------
+
+typedef struct {
+    enum { S_PERMITTED, S_REFUSED, S_PRINCIPAL } kind; // the nodes check what a principal may do
+    etcd_error_t error;                                // of a refusal
+    const char *name;                                  // of the user; borrowed
+    etcd_lease_needs_t leases;                         // remain to be checked
+} s_verdict_t;
+
+static s_verdict_t s_refusal (etcd_error_t error)
+{
+    return (s_verdict_t){.kind = S_REFUSED, .error = error};
+}
+
+static bool s_is_of (const etcd_call_t *call, const char *prefix)
+{
+    return strncmp (call->route->method->path, prefix, strlen (prefix)) == 0;
+}
+
+// Whether the client claims to have logged in as a principal. etcd_store_of checks that.
+static bool s_is_principal (const etcd_guard_t *self, const etcd_call_t *call)
+{
+    return etcd_call_token (call) && etcd_store_logins (self->store);
+}
+
+static bool s_is_watch (const etcd_call_t *call)
+{
+    return call->route->method->request == &etcdserverpb__watch_request__descriptor;
+}
+
+// Only the first request of a keep-alive stream is checked. Otherwise a lease would end with its
+// holder's token. The method sets its context when it gets that request.
+static bool s_is_open (const etcd_call_t *call, const ProtobufCMessage *request)
+{
+    return request->descriptor == &etcdserverpb__lease_keep_alive_request__descriptor
+               ? etcd_call_context (call) != NULL
+               : etcd_permit_is_open (request);
+}
+
+// Whether all clients are served alike, as far as the cache knows.
+static bool s_is_off (const etcd_guard_t *self)
+{
+    const etcd_users_t *users = etcd_users_cache_table (self->cache);
+    return !self->requires_auth &&
+           (users ? !etcd_users_are_enabled (users)
+                  : etcd_users_cache_state (self->cache) == ETCD_USERS_HIDDEN);
+}
+
+static etcd_error_t s_why_no_table (const etcd_guard_t *self)
+{
+    return etcd_users_cache_state (self->cache) == ETCD_USERS_DAMAGED ? ETCD_ERROR_USERS_DAMAGED
+                                                                      : ETCD_ERROR_USE_ACCESS;
+}
+
+// As in etcd, a token takes precedence over a certificate.
+static s_verdict_t s_judge_user (const etcd_users_t *users, const etcd_call_t *call,
+                                 const ProtobufCMessage *request)
+{
+    s_verdict_t verdict = {.kind = S_PERMITTED, .name = etcd_call_common_name (call)};
+    const char *token = etcd_call_user_token (call);
+    if (token || etcd_call_token (call)) {
+        const etcd_user_t *user = token ? etcd_token_user (users, token, time (NULL)) : NULL;
+        if (!user) {
+            return s_refusal (ETCD_ERROR_INVALID_AUTH_TOKEN);
+        }
+        verdict.name = user->name;
+    }
+    // The size of a transaction limits the work of checking it.
+    if (request->descriptor == &etcdserverpb__txn_request__descriptor &&
+        !etcd_txn_check ((const Etcdserverpb__TxnRequest *) request, &verdict.error)) {
+        return s_refusal (verdict.error);
+    }
+    return etcd_permit (users, verdict.name, request, &verdict.leases, &verdict.error)
+               ? verdict
+               : s_refusal (verdict.error);
+}
+
+static s_verdict_t s_judge (const etcd_guard_t *self, const etcd_call_t *call,
+                            const ProtobufCMessage *request)
+{
+    const etcd_users_t *users = etcd_users_cache_table (self->cache);
+    if (s_is_principal (self, call)) {
+        return (s_verdict_t){.kind = S_PRINCIPAL};
+    }
+    if (s_is_off (self) || s_is_open (call, request)) {
+        return (s_verdict_t){.kind = S_PERMITTED};
+    }
+    if (!users) {
+        return s_refusal (s_why_no_table (self));
+    }
+    return etcd_users_are_enabled (users) ? s_judge_user (users, call, request)
+                                          : s_refusal (ETCD_ERROR_AUTH_REQUIRED);
+}
+
+static void s_refuse (etcd_call_t *call, const ProtobufCMessage *request, etcd_error_t error)
+{
+    if (s_is_watch (call)) { // the stream's other watches continue
+        // Clients compare the reason with the text of Go's gRPC error.
+        dt_buffer_t reason = {0};
+        dt_buffer_printf (&reason, "rpc error: code = %s desc = %s",
+                          error == ETCD_ERROR_PERMISSION_DENIED    ? "PermissionDenied"
+                          : error == ETCD_ERROR_INVALID_AUTH_TOKEN ? "Unauthenticated"
+                          : error == ETCD_ERROR_USER_EMPTY         ? "InvalidArgument"
+                                                                   : "FailedPrecondition",
+                          etcd_error_text (error));
+        dt_buffer_append (&reason, "", 1);
+        etcd_call_deliver (call, request, (const char *) reason.data);
+        dt_buffer_deinit (&reason);
+    } else if (s_is_of (call, "/v3")) { // etcd's locks and elections give all errors this code
+        etcd_call_end (call, ETCD_UNKNOWN, etcd_error_text (error));
+    } else {
+        etcd_error_end (call, error);
+    }
+}
+
+// The verdict has no leases.
+static void s_carry_out (etcd_call_t *call, const ProtobufCMessage *request,
+                         const s_verdict_t *verdict)
+{
+    if (verdict->kind == S_REFUSED) {
+        s_refuse (call, request, verdict->error);
+        return;
+    }
+    // Not every method looks at the token. A stream's first request has shown that it is valid.
+    if (verdict->kind == S_PERMITTED || etcd_call_context (call) || etcd_store_of (call)) {
+        etcd_call_deliver (call, request, NULL);
+    }
+}
+
+// --- requests that wait --------------------------------------------------------------------------
+
+typedef struct s_held {
+    struct s_held *next;
+    ProtobufCMessage *request; // owned
+    size_t bytes;              // that are charged to the call
+} s_held_t;
+
+// The requests of one call that wait, oldest first.
+typedef struct {
+    etcd_users_waiter_t waiter; // first
+    etcd_guard_t *guard;
+    etcd_call_t *call; // NULL: it has ended while s_release runs
+    s_held_t *first, **end;
+    size_t count;
+    size_t covered;              // so many arrived before the waiter began to wait
+    bool is_releasing;           // s_release runs, and frees the hold if need be
+    etcd_lease_permit_t *leases; // checks the first request; or NULL
+    tcp_timer_t retry;
+} s_hold_t;
+
+static s_held_t *s_pop (s_hold_t *self)
+{
+    s_held_t *held = self->first;
+    self->first = held->next;
+    self->end = self->first ? self->end : &self->first;
+    self->count--;
+    if (self->call) {
+        etcd_call_charge (self->call, -(ptrdiff_t) held->bytes);
+    }
+    return held;
+}
+
+static void s_free_held (s_held_t *held)
+{
+    protobuf_c_message_free_unpacked (held->request, NULL);
+    free (held);
+}
+
+static void s_free_hold (s_hold_t *self)
+{
+    while (self->first) {
+        s_free_held (s_pop (self));
+    }
+    etcd_call_t *call = self->call;
+    free (self);
+    if (call) {
+        etcd_call_end_hold (call);
+    }
+}
+
+static void s_on_gone (etcd_call_t *call)
+{
+    s_hold_t *self = call->hold;
+    call->hold = NULL;
+    self->call = NULL;
+    etcd_users_waiter_cancel (&self->waiter);
+    tcp_timer_stop (&self->retry);
+    if (self->leases) {
+        etcd_lease_permit_cancel (self->leases);
+    }
+    if (!self->is_releasing) {
+        s_free_hold (self);
+    }
+}
+
+static void s_wait (void *hold)
+{
+    s_hold_t *self = hold;
+    self->covered = self->count;
+    etcd_users_cache_wait (self->guard->cache, &self->waiter);
+}
+
+// Carry out the verdict on the first request. Its call may end meanwhile.
+static void s_release (s_hold_t *self, const s_verdict_t *verdict)
+{
+    s_held_t *held = s_pop (self);
+    self->is_releasing = true;
+    s_carry_out (self->call, held->request, verdict);
+    self->is_releasing = false;
+    s_free_held (held);
+}
+
+// Only calls with a single request name leases.
+static void s_on_leases (void *user, bool passed, etcd_error_t error)
+{
+    s_hold_t *self = user;
+    const s_verdict_t verdict = passed ? (s_verdict_t){.kind = S_PERMITTED} : s_refusal (error);
+    self->leases = NULL;
+    if (!passed && error == ETCD_ERROR_PERMISSION_DENIED && self->covered == 0) {
+        s_wait (self); // the table is older than the request
+        return;
+    }
+    s_release (self, &verdict);
+    s_free_hold (self);
+}
+
+static void s_check_leases (s_hold_t *self, const s_verdict_t *verdict)
+{
+    self->leases = etcd_lease_permit_start (self->guard->store, self->guard->cache, verdict->name,
+                                            &verdict->leases, s_on_leases, self);
+}
+
+// A backup job may drop the error, so the failure of a snapshot is logged too.
+static s_verdict_t s_without_table (const s_hold_t *self, const dt_result_t *failure)
+{
+    if (self->first->request->descriptor != &etcdserverpb__snapshot_request__descriptor) {
+        return s_refusal (etcd_error_of_result (failure));
+    }
+    etcd_store_log_error (self->guard->store, etcd_error_text (ETCD_ERROR_NO_SNAPSHOT));
+    return s_refusal (ETCD_ERROR_NO_SNAPSHOT);
+}
+
+static void s_on_table (etcd_users_waiter_t *waiter, const dt_result_t *failure)
+{
+    s_hold_t *self = (s_hold_t *) waiter;
+    if (failure && s_is_watch (self->call)) { // a watch stream outlasts an outage
+        tcp_timer_start (etcd_call_loop (self->call), &self->retry, S_RETRY_MS, s_wait, self);
+        return;
+    }
+    for (; self->call && self->covered > 0; self->covered--) {
+        const s_verdict_t verdict = failure
+                                        ? s_without_table (self, failure)
+                                        : s_judge (self->guard, self->call, self->first->request);
+        if (verdict.leases.count > 0) {
+            s_check_leases (self, &verdict);
+            return;
+        }
+        s_release (self, &verdict);
+    }
+    if (self->call && self->first) {
+        s_wait (self);
+    } else {
+        s_free_hold (self);
+    }
+}
+
+static s_hold_t *s_hold (etcd_guard_t *guard, etcd_call_t *call, const ProtobufCMessage *request)
+{
+    s_hold_t *self = call->hold;
+    if (!self) {
+        self = dt_zalloc (1, sizeof *self);
+        *self = (s_hold_t){
+            .waiter.done = s_on_table, .guard = guard, .call = call, .end = &self->first};
+        call->hold = self;
+    }
+    s_held_t *held = dt_zalloc (1, sizeof *held);
+    held->request = etcd_guard_copy (request);
+    held->bytes = S_HELD_BYTES + protobuf_c_message_get_packed_size (request);
+    etcd_call_charge (call, (ptrdiff_t) held->bytes);
+    *self->end = held;
+    self->end = &held->next;
+    self->count++;
+    return self;
+}
+
+// --- the gate ------------------------------------------------------------------------------------
+
+// Whether the cache may permit a request without reading the table again.
+static bool s_may_use_cache (const etcd_guard_t *self, const ProtobufCMessage *request)
+{
+    return etcd_users_cache_is_fresh (self->cache) ||
+           (etcd_users_cache_table (self->cache) && etcd_permit_is_local (request));
+}
+
+static void s_on_message (etcd_gate_t *gate, etcd_call_t *call, const ProtobufCMessage *request)
+{
+    etcd_guard_t *self = (etcd_guard_t *) gate;
+    if (call->hold) {
+        (void) s_hold (self, call, request);
+        return;
+    }
+    const bool uses_cache = s_may_use_cache (self, request);
+    if ((uses_cache && s_is_off (self)) || s_is_open (call, request) ||
+        s_is_of (call, "/etcdserverpb.Auth/")) {
+        etcd_call_deliver (call, request, NULL);
+        return;
+    }
+    const s_verdict_t verdict = uses_cache || s_is_principal (self, call)
+                                    ? s_judge (self, call, request)
+                                    : s_refusal (ETCD_ERROR_TIMEOUT);
+    const dt_client_t *client = etcd_store_client (self->store);
+    if (verdict.leases.count > 0) {
+        s_check_leases (s_hold (self, call, request), &verdict);
+    } else if (verdict.kind != S_REFUSED) {
+        s_carry_out (call, request, &verdict);
+    } else if (client && client_open_connection_limit (client) && !etcd_call_context (call)) {
+        // The table cannot be read, and most clients would give up before the read times out.
+        etcd_error_end (call, ETCD_ERROR_TOO_MANY_CONNECTIONS);
+    } else {
+        s_wait (s_hold (self, call, request));
+    }
+}
+
+etcd_guard_t *etcd_guard_new (const dt_env_t *env, etcd_store_t *store, bool requires_auth)
+{
+    int rc = sodium_init ();
+    dt_assert (rc >= 0);
+    etcd_guard_t *self = dt_zalloc (1, sizeof *self);
+    self->gate = (etcd_gate_t){s_on_message, s_on_gone};
+    self->store = store;
+    self->cache = etcd_users_cache_new (env, store);
+    self->passwords = etcd_passwords_new (etcd_store_loop (store));
+    self->requires_auth = requires_auth;
+    return self;
+}
+
+void etcd_guard_destroy (etcd_guard_t **self_p)
+{
+    etcd_guard_t *self = *self_p;
+    if (self) {
+        etcd_passwords_destroy (&self->passwords);
+        etcd_users_cache_destroy (&self->cache);
+        free (self);
+        *self_p = NULL;
+    }
+}
+
+etcd_gate_t *etcd_guard_gate (etcd_guard_t *self)
+{
+    return &self->gate;
+}
+
+// --- for the Auth service ------------------------------------------------------------------------
+
+etcd_guard_t *etcd_guard_of (const etcd_call_t *call)
+{
+    return (etcd_guard_t *) call->link->service->gate;
+}
+
+etcd_users_cache_t *etcd_guard_cache (etcd_guard_t *self)
+{
+    return self->cache;
+}
+
+etcd_passwords_t *etcd_guard_passwords (etcd_guard_t *self)
+{
+    return self->passwords;
+}
+
+bool etcd_guard_is_off (const etcd_guard_t *self)
+{
+    return s_is_off (self);
+}
+
+const etcd_users_t *etcd_guard_admit (etcd_guard_t *self, etcd_call_t *call,
+                                      const ProtobufCMessage *request)
+{
+    const etcd_users_t *users = etcd_users_cache_table (self->cache);
+    s_verdict_t verdict = {.kind = S_PERMITTED};
+    if (!users) {
+        verdict = s_refusal (s_why_no_table (self));
+    } else if (!etcd_users_are_enabled (users)) {
+        verdict = self->requires_auth ? s_refusal (ETCD_ERROR_AUTH_REQUIRED) : verdict;
+    } else if (s_is_principal (self, call)) {
+        verdict = s_refusal (ETCD_ERROR_PERMISSION_DENIED); // a principal has no role
+    } else {
+        verdict = s_judge_user (users, call, request);
+    }
+    if (verdict.kind == S_REFUSED) {
+        etcd_error_end (call, verdict.error);
+        return NULL;
+    }
+    return users;
+}
+
+ProtobufCMessage *etcd_guard_copy (const ProtobufCMessage *request)
+{
+    size_t bytes = protobuf_c_message_get_packed_size (request);
+    uint8_t *packed = dt_malloc (bytes + 1);
+    protobuf_c_message_pack (request, packed);
+    ProtobufCMessage *copy = protobuf_c_message_unpack (request->descriptor, NULL, bytes, packed);
+    dt_assert (copy);
+    free (packed);
+    return copy;
+}

@@ -1,0 +1,316 @@
+#include "dtkv/etcd/auth/etcd_users_cache.h"
+
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+
+static const char s_part[] = "auth"; // in log lines
+
+enum {
+    S_PERIOD_MS = ETCD_USERS_LEASE_MS / 4,
+    S_HIDDEN_PERIOD_MS = 5000, // nodes count every denied read
+};
+
+typedef struct {
+    etcd_users_cache_t *cache;
+    uint64_t number;
+    int64_t sent_ms;
+    etcd_users_waiter_t *waiters;
+} s_read_t;
+
+struct etcd_users_cache {
+    const dt_env_t *env;
+    etcd_store_t *store; // NULL: the cache is freed when its last read has ended
+    tcp_loop_t *loop;
+    dt_buffer_t path; // with a zero byte
+    etcd_users_state_t state;
+    etcd_users_t *table;  // owned; the last one that was read, or NULL
+    uint64_t index;       // at which the key was modified; 0: it does not exist
+    int64_t fresh_ms;     // the state is fresh before this time
+    int64_t sent_ms;      // of the last read
+    uint64_t sent, taken; // the numbers of the last read that was sent, and whose result was used
+    uint32_t reads;       // linearizable ones under way
+    bool reads_locally;   // a stale read is under way
+    etcd_users_waiter_t *waiters; // for the next read
+    tcp_timer_t timer;
+};
+
+// The start of the loop's turn may be long past, and a lease must not be measured by it.
+static int64_t s_now_ms (const etcd_users_cache_t *self)
+{
+    return (int64_t) (self->env->now_ns (self->env) / 1000000);
+}
+
+static dt_bytes_t s_path (const etcd_users_cache_t *self)
+{
+    return dt_bytes (self->path.data, self->path.bytes - 1);
+}
+
+static void s_free_if_unused (etcd_users_cache_t *self)
+{
+    if (!self->store && self->reads == 0 && !self->reads_locally) {
+        etcd_users_destroy (&self->table);
+        dt_buffer_deinit (&self->path);
+        free (self);
+    }
+}
+
+// --- results -------------------------------------------------------------------------------------
+
+static bool s_was_enabled (const etcd_users_cache_t *self)
+{
+    return self->table && etcd_users_are_enabled (self->table);
+}
+
+static void s_set_state (etcd_users_cache_t *self, etcd_users_state_t state)
+{
+    const char *path = etcd_users_cache_path (self);
+    if (state == self->state) {
+        return;
+    }
+    self->state = state;
+    if (state == ETCD_USERS_DAMAGED) {
+        dt_log_error (
+            self->env, s_part,
+            "requests are refused, because the key %s is damaged or was written by a newer "
+            "gateway; upgrade this gateway, or restore the key",
+            path);
+    } else if (state == ETCD_USERS_LOST) {
+        dt_log_error (self->env, s_part,
+                      "requests are refused, because authentication was enabled and the gateway's "
+                      "client key may no longer read %s; see dtctl access show",
+                      path);
+    } else if (state == ETCD_USERS_HIDDEN) {
+        dt_log_warn (self->env, s_part,
+                     "etcd's users and roles do not apply at this gateway, because its client key "
+                     "may not read %s; to use them, run: dtctl access grant PRINCIPAL all %s",
+                     path, path);
+    }
+}
+
+// `node` is NULL if there is no such key.
+static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node)
+{
+    etcd_users_t *table =
+        node ? etcd_users_read (node->value.data, node->value.bytes) : etcd_users_new ();
+    if (table && etcd_users_are_enabled (table) != s_was_enabled (self)) {
+        dt_log_info (self->env, s_part, "authentication is %s",
+                     etcd_users_are_enabled (table) ? "enabled" : "disabled");
+    }
+    if (table) {
+        etcd_users_destroy (&self->table);
+        self->table = table;
+        self->index = node ? node->meta.modify_index : 0;
+    }
+    s_set_state (self, table ? ETCD_USERS_KNOWN : ETCD_USERS_DAMAGED);
+}
+
+// Use the result of a get. False: it says nothing about the key.
+static bool s_take_get (etcd_users_cache_t *self, const dt_result_t *result)
+{
+    dt_node_t node;
+    if (result->code == DT_DENIED) {
+        s_set_state (self, s_was_enabled (self) ? ETCD_USERS_LOST : ETCD_USERS_HIDDEN);
+    } else if (result->code == DT_NOT_FOUND) {
+        s_take_table (self, NULL);
+    } else if (dt_code_is_success (result->code) && dt_result_node (result, &node)) {
+        s_take_table (self, node.has_value ? &node : NULL);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+// Use the result of a get, or of the transaction that gets the key only if it has changed.
+static bool s_take (etcd_users_cache_t *self, const dt_result_t *result)
+{
+    bool is_same;
+    dt_iterator_t results;
+    dt_result_t got;
+    if (result->operation != DT_OPERATION_TRANSACTION || !dt_code_is_success (result->code)) {
+        return s_take_get (self, result);
+    }
+    return dt_result_txn (result, &is_same, &results) &&
+           (is_same || (dt_txn_result_next (&results, &got) && s_take_get (self, &got)));
+}
+
+// --- reads ---------------------------------------------------------------------------------------
+
+static void s_on_time (void *argument);
+
+static void s_push (etcd_users_waiter_t **list, etcd_users_waiter_t *waiter)
+{
+    dt_assert (!waiter->at);
+    waiter->next = *list;
+    waiter->at = list;
+    if (waiter->next) {
+        waiter->next->at = &waiter->next;
+    }
+    *list = waiter;
+}
+
+static void s_on_read (void *user, const dt_result_t *result)
+{
+    s_read_t *read = user;
+    etcd_users_cache_t *self = read->cache;
+    // A read that was sent later and has already ended serves this one's waiters as well.
+    bool is_known = read->number < self->taken;
+    if (self->store && !is_known && s_take (self, result)) {
+        is_known = true;
+        self->taken = read->number;
+        self->fresh_ms = read->sent_ms + ETCD_USERS_LEASE_MS;
+    }
+    while (read->waiters) {
+        etcd_users_waiter_t *waiter = read->waiters;
+        etcd_users_waiter_cancel (waiter);
+        waiter->done (waiter, is_known ? NULL : result);
+    }
+    free (read);
+    self->reads--;
+    if (self->store && self->waiters && is_known) {
+        s_on_time (self);
+    }
+    s_free_if_unused (self);
+}
+
+static void s_read (etcd_users_cache_t *self)
+{
+    s_read_t *read = dt_malloc (sizeof *read);
+    self->sent_ms = s_now_ms (self);
+    *read = (s_read_t){self, ++self->sent, self->sent_ms, NULL};
+    while (self->waiters) { // this reverses the list, so that the oldest is served first
+        etcd_users_waiter_t *waiter = self->waiters;
+        etcd_users_waiter_cancel (waiter);
+        s_push (&read->waiters, waiter);
+    }
+    self->reads++;
+    if (self->state != ETCD_USERS_KNOWN || self->index == 0) {
+        ETCD_STORE_ASK (self->store, s_on_read, read, dt_client_get_async, s_path (self),
+                        &(dt_call_options_t){.flags = DT_META});
+        return;
+    }
+    dt_txn_t *txn = dt_txn_new ();
+    dt_txn_if_modify_index (txn, s_path (self), self->index);
+    dt_txn_else (txn);
+    dt_txn_get (txn, s_path (self), DT_META);
+    ETCD_STORE_ASK (self->store, s_on_read, read, dt_client_transaction_async, txn, NULL);
+    dt_txn_destroy (&txn);
+}
+
+static void s_on_read_locally (void *user, const dt_result_t *result)
+{
+    etcd_users_cache_t *self = user;
+    self->reads_locally = false;
+    if (self->store && self->state == ETCD_USERS_UNKNOWN && result->code != DT_DENIED) {
+        (void) s_take_get (self, result);
+    }
+    s_free_if_unused (self);
+}
+
+// A gateway that starts without a quorum needs one node's copy for serializable reads. It is never fresh.
+static void s_read_locally (etcd_users_cache_t *self)
+{
+    self->reads_locally = true;
+    ETCD_STORE_ASK (self->store, s_on_read_locally, self, dt_client_get_async, s_path (self),
+                    (&(dt_call_options_t){.flags = DT_META, .read_mode = DT_READ_STALE}));
+}
+
+static void s_on_time (void *argument)
+{
+    etcd_users_cache_t *self = argument;
+    bool is_due =
+        self->state != ETCD_USERS_HIDDEN || s_now_ms (self) - self->sent_ms >= S_HIDDEN_PERIOD_MS;
+    if (self->state == ETCD_USERS_UNKNOWN && !self->reads_locally) {
+        s_read_locally (self);
+    }
+    if (self->waiters || (self->reads == 0 && is_due)) {
+        s_read (self);
+    }
+    tcp_timer_start (self->loop, &self->timer, S_PERIOD_MS, s_on_time, self);
+}
+
+// While a read is under way, waiters gather until it ends or the timer fires.
+void etcd_users_cache_wait (etcd_users_cache_t *self, etcd_users_waiter_t *waiter)
+{
+    s_push (&self->waiters, waiter);
+    if (self->reads == 0) {
+        s_read (self);
+    }
+}
+
+void etcd_users_waiter_cancel (etcd_users_waiter_t *waiter)
+{
+    if (waiter->at) {
+        *waiter->at = waiter->next;
+        if (waiter->next) {
+            waiter->next->at = waiter->at;
+        }
+        waiter->at = NULL;
+    }
+}
+
+// --- the cache -----------------------------------------------------------------------------------
+
+etcd_users_cache_t *etcd_users_cache_new (const dt_env_t *env, etcd_store_t *store)
+{
+    static const char suffix[] = "-auth";
+    etcd_users_cache_t *self = dt_zalloc (1, sizeof *self);
+    self->env = env;
+    self->store = store;
+    self->loop = etcd_store_loop (store);
+    dt_buffer_append (&self->path, etcd_store_root (store).data, etcd_store_root (store).bytes);
+    dt_buffer_append (&self->path, suffix, sizeof suffix);
+    s_on_time (self);
+    return self;
+}
+
+void etcd_users_cache_destroy (etcd_users_cache_t **self_p)
+{
+    etcd_users_cache_t *self = *self_p;
+    if (self) {
+        dt_assert (!self->waiters);
+        tcp_timer_stop (&self->timer);
+        self->store = NULL;
+        s_free_if_unused (self);
+        *self_p = NULL;
+    }
+}
+
+etcd_users_state_t etcd_users_cache_state (const etcd_users_cache_t *self)
+{
+    return self->state;
+}
+
+bool etcd_users_cache_is_fresh (const etcd_users_cache_t *self)
+{
+    return self->state == ETCD_USERS_HIDDEN || s_now_ms (self) < self->fresh_ms;
+}
+
+const etcd_users_t *etcd_users_cache_table (const etcd_users_cache_t *self)
+{
+    return self->state == ETCD_USERS_KNOWN ? self->table : NULL;
+}
+
+const char *etcd_users_cache_path (const etcd_users_cache_t *self)
+{
+    return (const char *) self->path.data;
+}
+
+void etcd_users_cache_replace (etcd_users_cache_t *self, const etcd_users_t *table,
+                               etcd_store_done_t *done, void *user)
+{
+    dt_assert (self->state == ETCD_USERS_KNOWN);
+    dt_buffer_t stored = {0};
+    etcd_users_write (table, &stored);
+    dt_txn_t *txn = dt_txn_new ();
+    if (self->index == 0) {
+        dt_txn_if_absent (txn, s_path (self));
+    } else {
+        dt_txn_if_modify_index (txn, s_path (self), self->index);
+    }
+    dt_txn_put (txn, s_path (self), dt_bytes (stored.data, stored.bytes), DT_PARENTS);
+    ETCD_STORE_ASK (self->store, done, user, dt_client_transaction_async, txn, NULL);
+    dt_txn_destroy (&txn);
+    dt_buffer_deinit (&stored);
+}

@@ -1,0 +1,439 @@
+"""etcd's users and roles at the gateway, and leases that belong to no login."""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import re
+import shlex
+import urllib.error
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import etcd_lib
+import grpc
+import lib
+from etcd_lib import Etcd, Gateway, Server, need
+from etcd_wire import Messages, Metadata, Wire
+from lib import Workspace, check, check_equal
+from test_access import Guarded
+from test_logins import password
+
+DENIED = "etcdserver: permission denied"
+NO_USER = "etcdserver: user name is empty"
+BAD_TOKEN = "etcdserver: invalid auth token"
+# The bcrypt hash of "U*U" with cost 5, from the test vectors of Openwall's crypt_blowfish.
+HASH = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW"
+
+
+def b64(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
+
+
+class Client:
+    """JSON calls with one token."""
+
+    def __init__(self, server: Server, token: str = "") -> None:
+        self.server = server
+        self.token = token
+
+    def at(self, server: Server) -> Client:
+        return Client(server, self.token)
+
+    def send(self, path: str, **body: Any) -> Any:
+        request = urllib.request.Request(
+            f"{self.server.url}/v3/{path}",
+            json.dumps(body).encode(),
+            {"authorization": self.token} if self.token else {},
+        )
+        try:
+            with urllib.request.urlopen(request, timeout=30) as response:
+                return json.loads(response.readline())
+        except urllib.error.HTTPError as error:
+            return json.load(error)
+
+    def error(self, path: str, **body: Any) -> str:
+        """The error's text; empty if the call succeeds."""
+        response = self.send(path, **body)
+        error = response.get("error", "")
+        return str(error["message"] if isinstance(error, dict) else error)
+
+    def do(self, path: str, **body: Any) -> Any:
+        response = self.send(path, **body)
+        check("error" not in response, f"{path}: {response}")
+        return response
+
+    def put(self, key: str, **more: Any) -> str:
+        return self.error("kv/put", key=b64(key), **more)
+
+    def log_in(self, name: str, secret: str = "U*U") -> Client:
+        token = self.do("auth/authenticate", name=name, password=secret)["token"]
+        return Client(self.server, token)
+
+    def add(self, name: str, prefix: str = "") -> None:
+        """Add a user with a role of the same name that may read and write below `prefix/`."""
+        self.do("auth/user/add", name=name, hashedPassword=b64(HASH))
+        self.do("auth/role/add", name=name)
+        self.do("auth/user/grant", user=name, role=name)
+        if prefix:
+            permission = {"key": b64(prefix + "/"), "range_end": b64(prefix + "0")}
+            self.do("auth/role/grant", name=name, perm={"permType": "READWRITE", **permission})
+
+    def enable(self) -> Client:
+        """Enable authentication, and return root's client."""
+        self.add("root")
+        self.do("auth/enable")
+        return self.log_in("root")
+
+
+def gateways(workspace: Workspace, endpoints: str, count: int, *flags: str) -> list[Server]:
+    return [Gateway(workspace, endpoints, f"dtetcd{i}", *flags).start() for i in range(count)]
+
+
+# Each line is a user, or - for none, and the arguments of etcdctl. LEASE is the last lease granted.
+SCRIPT = """
+- auth enable
+- user add root:r
+- auth enable
+- user grant-role root root
+- user add root:again
+- user add ann:a
+- user add cert --no-password
+- user add gone:g
+- user delete gone
+- user delete gone
+- role add app
+- role add app
+- role add other
+- role grant-permission app --prefix readwrite app/
+- role grant-permission app read r1 r5
+- role grant-permission other read r5 r9
+- role grant-permission app write w
+- role grant-permission app --from-key read x
+- role grant-permission nothing read a
+- role revoke-permission app never
+- role get app
+- role list
+- user grant-role ann app
+- user grant-role ann other
+- user grant-role ann nothing
+- user grant-role nobody app
+- user revoke-role cert app
+- user get ann --detail
+- user list
+ann:a put before 1
+- auth enable
+- put a 1
+- get a
+- user list
+ann:wrong get app/a
+nobody:a get app/a
+cert:a get app/a
+ann:a put app/a 1
+ann:a get --prefix app/
+ann:a get --prefix app
+ann:a put r1 1
+ann:a get r1 r9
+ann:a get r1 r91
+ann:a put w 1
+ann:a put w 2 --prev-kv
+ann:a del w --prev-kv
+ann:a del w
+ann:a get --from-key y
+ann:a get --from-key w
+ann:a watch secret
+ann:a lock app/lock true
+ann:a lock secret true
+ann:a user get ann
+ann:a user get root
+ann:a role get app
+ann:a role list
+ann:a user add eve:e
+ann:a auth disable
+ann:a defrag
+root:r lease grant 600
+ann:a put app/b 1 --lease LEASE
+root:r put secret 1 --lease LEASE
+ann:a put app/c 1 --lease LEASE
+ann:a lease revoke LEASE
+ann:a lease keep-alive --once LEASE
+root:r del secret
+ann:a lease revoke LEASE
+root:r user delete root
+root:r user revoke-role root root
+root:r role delete root
+root:r role delete other
+root:r user get ann
+ann:a get r1 r9
+root:r auth disable
+- get --prefix ""
+"""
+
+
+def transcript(server: Server) -> list[tuple[str, int, str, list[str]]]:
+    lines = []
+    lease = "LEASE"
+    for line in SCRIPT.strip().splitlines():
+        user, *arguments = shlex.split(line.replace("LEASE", lease))
+        login = ["--user", user] if user != "-" else []
+        ran = server.ctl("--dial-timeout", "20s", *login, *arguments, code=None)
+        if arguments[:2] == ["lease", "grant"]:
+            lease = ran.text.split()[1]
+        said = [text for text in ran.err.splitlines() if not text.startswith("{")]  # not the log
+        errors = [text.replace(server.address, "") for text in said]
+        lines.append((line, ran.code, ran.text.replace(lease, "LEASE"), errors))
+    return lines
+
+
+def test_etcdctl_prints_the_same_as_with_etcd(workspace: Workspace) -> None:
+    servers = [*gateways(workspace, workspace.node().endpoint, 1), Etcd(workspace).start()]
+    with ThreadPoolExecutor() as threads:
+        ours, theirs = threads.map(transcript, servers)
+    check_equal([pair for pair in zip(ours, theirs) if pair[0] != pair[1]], [], "differences")
+    check(sum(code != 0 for _, code, _, _ in ours) > 30, "many commands are refused")
+
+
+def test_a_change_holds_at_all_gateways_when_its_call_returns(workspace: Workspace) -> None:
+    first, second = gateways(workspace, workspace.node().endpoint, 2)
+    check_equal(Client(second).put("a"), "")
+    root = Client(first).enable()
+    check_equal(Client(second).put("a"), NO_USER)
+    check(root.at(second).do("auth/status")["enabled"], "the status")
+
+    root.add("ann", "app")
+    ann = Client(first).log_in("ann").at(second)
+    check_equal([ann.put("app/a"), ann.put("a")], ["", DENIED])
+    refused = ann.send("watch", create_request={"key": b64("a")})["result"]
+    check(refused["canceled"] and DENIED in refused["cancel_reason"], refused)
+    check(
+        "canceled" not in ann.send("watch", create_request={"key": b64("app/a")})["result"], "own"
+    )
+    root.do("auth/role/grant", name="ann", perm={"permType": "WRITE", "key": b64("a")})
+    check_equal(ann.put("a"), "")
+    root.do("auth/role/revoke", role="ann", key=b64("a"))
+    check_equal(ann.put("a"), DENIED)
+    root.do("auth/user/changepw", name="ann", password="new")
+    check_equal(ann.put("app/a"), BAD_TOKEN)
+    check(
+        "authentication failed" in ann.error("auth/authenticate", name="ann", password="U*U"), "old"
+    )
+    check_equal(ann.log_in("ann", "new").put("app/a"), "")
+    check_equal(Client(second, "nonsense").put("app/a"), BAD_TOKEN)
+    check("72 bytes" in root.error("auth/user/add", name="x", password="p" * 73), "too long")
+    check("bcrypt" in root.error("auth/user/add", name="x", hashedPassword=b64("p")), "no hash")
+
+    names = [f"role{i:02}" for i in range(20)]
+    with ThreadPoolExecutor(10) as threads:
+        clients = [root, root.at(second)] * 10
+        list(threads.map(lambda c, name: c.do("auth/role/add", name=name), clients, names))
+    check_equal(root.do("auth/role/list")["roles"], ["ann", *names, "root"], "concurrent changes")
+    root.do("auth/disable")
+    check_equal([Client(second).put("a"), ann.put("a")], ["", ""])
+    for gateway in (first, second):
+        assert gateway.process
+        gateway.process.terminate()
+        check_equal(gateway.process.wait(30), 0, "the exit code")
+
+
+def test_every_call_needs_a_user_and_its_permission(workspace: Workspace) -> None:
+    (gateway,) = gateways(workspace, workspace.node().endpoint, 1)
+    anybody = Client(gateway)
+    anybody.add("ann", "app")
+    root = anybody.enable()
+    ann = anybody.log_in("ann")
+    key = {"key": b64("secret")}
+    name = {"name": b64("secret")}
+    nested = {"failure": [{"request_txn": {"success": [{"request_range": key}]}}]}
+    closed: dict[str, dict[str, Any]] = {
+        **dict.fromkeys(("kv/range", "kv/put", "kv/deleterange", "lock/unlock"), key),
+        **dict.fromkeys(("lock/lock", "election/campaign", "election/leader"), name),
+        **dict.fromkeys(("election/proclaim", "election/resign"), {"leader": key}),
+        "election/observe": name,
+        "kv/txn": nested,
+        "maintenance/alarm": {"action": "DEACTIVATE"},
+    }
+    for service, calls in (
+        ("maintenance", "snapshot hash hashkv downgrade defragment transfer-leadership"),
+        ("cluster/member", "add remove update promote"),
+        ("auth", "enable disable status"),
+        ("auth/user", "add get list delete changepw grant revoke"),
+        ("auth/role", "add get list delete grant revoke"),
+    ):
+        closed.update({f"{service}/{call}": {} for call in calls.split()})
+    for path, body in closed.items():
+        check_equal([anybody.error(path, **body), ann.error(path, **body)], [NO_USER, DENIED], path)
+    for call in ("grant", "revoke", "keepalive", "timetolive", "leases"):
+        check_equal(anybody.error(f"lease/{call}"), NO_USER, call)
+    check_equal(anybody.error("kv/compaction"), NO_USER)
+    for path in ("maintenance/status", "maintenance/alarm", "cluster/member/list"):
+        anybody.do(path)
+    check(gateway.answers(), "the health probe needs no user")
+    root.do("maintenance/snapshot")
+
+    messages = Messages(workspace)
+    rpc, wire = messages.etcdserverpb, Wire(gateway, messages)
+    stream = wire.channel.unary_stream(
+        "/etcdserverpb.KV/RangeStream", rpc.RangeRequest.SerializeToString
+    )
+
+    def read(end: bytes, metadata: Metadata) -> str:
+        try:
+            list(stream(rpc.RangeRequest(key=b"app/", range_end=end), 30, metadata))
+        except grpc.RpcError as error:
+            return str(error.details())
+        return ""
+
+    as_ann = (("token", ann.token),)
+    errors = [read(b"app0", as_ann), read(b"app1", as_ann), read(b"app0", ())]
+    check_equal(errors, ["", DENIED, NO_USER], "RangeStream")
+
+    # A keep-alive stream that has begun outlives its token.
+    ann.do("lease/grant", ID=7, TTL=600)
+    renewals = wire.stream("/etcdserverpb.Lease/LeaseKeepAlive", as_ann)
+    renewals.send(rpc.LeaseKeepAliveRequest(ID=7))
+    lib.until(lambda: renewals.answers, "the first renewal")
+    root.do("auth/user/delete", name="ann")
+    renewals.send(rpc.LeaseKeepAliveRequest(ID=7))
+    lib.until(lambda: len(renewals.answers) == 2, "the second renewal")
+    renewals.close()
+    check_equal(ann.error("lease/keepalive", ID=7), BAD_TOKEN)
+
+
+def test_a_lease_needs_permission_on_its_keys(workspace: Workspace) -> None:
+    (gateway,) = gateways(workspace, workspace.node().endpoint, 1, "--root", "apps.etcd")
+    anybody = Client(gateway)
+    anybody.add("ann", "a")
+    anybody.add("bob", "b")
+    root = anybody.enable()
+    ann, bob = anybody.log_in("ann"), anybody.log_in("bob")
+    bob.do("lease/grant", ID=7, TTL=600)
+    check_equal([ann.put("a/1", lease=7), bob.put("b/1", lease=7)], ["", DENIED])
+    nested = [{"request_put": {"key": b64("b/1"), "lease": 7}}]
+    check_equal(bob.error("kv/txn", success=nested), DENIED)
+    check_equal(bob.error("lease/revoke", ID=7), DENIED)
+    check_equal(bob.error("lease/timetolive", ID=7, keys=True), DENIED)
+    check_equal(bob.do("lease/timetolive", ID=7)["grantedTTL"], "600")
+    check_equal(bob.do("lease/keepalive", ID=7)["result"]["TTL"], "600")
+    check_equal(ann.do("lease/timetolive", ID=7, keys=True)["keys"], [b64("a/1")])
+    root.do("auth/user/grant", user="bob", role="ann")
+    bob.do("lease/revoke", ID=7)
+    check("kvs" not in root.do("kv/range", key=b64("a/1")), "the key is gone")
+    check("lease not found" in ann.put("a/1", lease=7), "the lease is gone")
+
+
+def test_the_common_name_of_a_certificate_is_the_user(workspace: Workspace) -> None:
+    def certificate(name: str, *more: str) -> list[str]:
+        files = [os.path.join(workspace.path, name + end) for end in (".pem", ".key")]
+        options = f"-x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={name}"
+        lib.run(
+            [need("openssl"), "req", *options.split(), *more, "-out", files[0], "-keyout", files[1]]
+        )
+        return files
+
+    ca, ca_key = certificate("ca")
+    issued = ("-CA", ca, "-CAkey", ca_key, "-addext", "subjectAltName=IP:127.0.0.1")
+    files = {name: certificate(name, *issued) for name in ("server", "ann")}
+    (port,) = lib.free_ports(1)
+    gateway = Gateway(workspace, workspace.node().endpoint)
+    gateway.flags = (
+        *("--listen", f"{gateway.url},https://127.0.0.1:{port}", "--client-ca", ca),
+        *("--cert", files["server"][0], "--cert-key", files["server"][1]),
+    )
+    root = Client(gateway.start()).enable()
+    root.add("ann", "app")
+
+    def put(name: str, key: str, *more: str) -> str:
+        tls = ["--cacert", ca, "--cert", files[name][0], "--key", files[name][1]]
+        options = ["--endpoints", f"https://127.0.0.1:{port}", "--dial-timeout", "20s", *tls, *more]
+        ran = lib.run([need("etcdctl"), *options, "put", key, "1"], code=None)
+        return "".join(re.findall(r"^Error: (.*)", ran.err, re.M)) + ran.text
+
+    check_equal([put("ann", "app/a"), put("ann", "b")], ["OK\n", DENIED])
+    check_equal(put("server", "app/a"), DENIED, "a name that is no user's")
+    check_equal(put("ann", "b", "--user", "root:U*U"), "OK\n", "a login takes precedence")
+
+
+def test_a_gateway_that_does_not_know_the_users_permits_nothing(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    guarded.admin("mkdir", "etcd")
+    endpoints = guarded.cluster.endpoints
+    wide, narrow = guarded.add("wide", "all etcd", "all etcd-auth"), guarded.add(
+        "narrow", "all etcd"
+    )
+    gateway = Gateway(workspace, endpoints, "wide", "--key", wide).start()
+    hidden = Gateway(workspace, endpoints, "hidden", "--key", narrow).start()
+    required = ("--auth", "required")
+    strict = Gateway(workspace, endpoints, "strict", "--key", wide, *required).start()
+    blind = Gateway(workspace, endpoints, "blind", "--key", narrow, *required).start()
+    check("--auth required" in Client(strict).put("a"), "authentication is still disabled")
+    check("--auth required" in Client(strict).error("auth/role/add", name="r"), "nobody takes over")
+    root = Client(gateway).enable()
+    check_equal(root.at(strict).put("a"), "")
+    check_equal(Client(strict).put("a"), NO_USER)
+    check("dtctl access" in Client(blind).put("a"), "it cannot read the users")
+    check_equal(Client(hidden).put("a"), "", "a gateway with few permissions works as before")
+    check("do not apply at this gateway" in hidden.log(), "its log says so")
+
+    principal = Client(gateway).log_in("narrow", password(narrow))
+    check_equal([principal.put("a"), principal.error("auth/disable")], ["", DENIED])
+    check_equal(Client(gateway, "AAAA").error("maintenance/defragment"), BAD_TOKEN)
+
+    guarded.admin("access", "revoke", "wide", "all", "etcd-auth")
+    lib.until(lambda: "dtctl access" in root.put("a"), "the gateway refuses root")
+    check("dtctl access" in Client(gateway).put("a"), "it also refuses all others")
+    guarded.admin("access", "grant", "wide", "all", "etcd-auth")
+    guarded.admin("put", "etcd-auth", "not a table")
+    check("damaged" in Client(gateway).put("a"), "the table is damaged")
+    guarded.admin("rm", "etcd-auth")
+    check_equal(Client(gateway).put("a"), "", "removing the key disables authentication")
+
+
+def test_users_survive_a_restart_and_hold_without_a_quorum(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    cluster = lib.Cluster(workspace, 2).start()
+    (gateway,) = gateways(workspace, cluster.service[1], 1)
+    root = Client(gateway).enable()
+    gateway.kill()
+    cluster.nodes[2].pause()
+    gateway.answers = lambda: gateway.log().count("serves at") == 2  # type: ignore[method-assign]
+    gateway.start()
+    read = {"key": b64("a"), "serializable": True}
+    lib.until(lambda: gateway.log().count("authentication is enabled") == 2, "it reads the users")
+    check_equal(root.error("kv/range", **read), "")
+    with ThreadPoolExecutor() as threads:
+        anonymous = threads.submit(Client(gateway).error, "kv/range", **read)
+        lib.until(lambda: gateway.calls("started", "Range") == 2, "the request has arrived")
+        cluster.nodes[2].resume()
+        check(anonymous.result() != "", "a client that has not logged in is refused")
+
+
+def test_leases_belong_to_no_principal(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, sessions_max=100)
+    guarded.admin("mkdir", "etcd")
+    own = guarded.add("gateway", "all etcd")
+    (gateway,) = gateways(workspace, guarded.cluster.endpoints, 1, "--key", own)
+    anybody = Client(gateway)
+    ann, bob, reader = (
+        anybody.log_in(name, password(guarded.add(name, grant)))
+        for name, grant in (("ann", "all etcd"), ("bob", "all etcd"), ("reader", "read etcd"))
+    )
+    for lease in range(1, 101):
+        ann.do("lease/grant", ID=lease, TTL=600)
+    check("too many leases" in bob.error("lease/grant", TTL=600), "the limit is sessions-max")
+    check_equal([bob.put("a", lease=1), anybody.put("b", lease=1)], ["", ""])
+    guarded.admin("access", "rm", "ann")
+    guarded.admin("snapshot", "take")
+    for node in guarded.cluster.nodes.values():
+        node.kill()
+        node.start()
+    check_equal(reader.do("lease/keepalive", ID=1)["result"]["TTL"], "600")
+    check_equal(reader.do("lease/timetolive", ID=1, keys=True)["keys"], [b64("a"), b64("b")])
+    check_equal(reader.error("lease/revoke", ID=1), DENIED)
+    bob.do("lease/revoke", ID=1)
+    check("kvs" not in anybody.do("kv/range", key=b64("a")), "the key is gone")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
