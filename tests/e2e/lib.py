@@ -358,6 +358,7 @@ class Workspace:
         self.nodes = []
         self.node_prefix = []  # a command that replaces itself with each dtd, such as prlimit
         self.processes = []
+        self.last_checks = []  # functions that are called when the test has passed
 
     def program(self, name, build=None):
         """The path of a program of the build, or of another one."""
@@ -427,6 +428,8 @@ def main(names):
         outcome = "FAILED"
         try:
             test(workspace)
+            for last_check in workspace.last_checks:
+                last_check()
             outcome = "ok"
         except Skipped as reason:
             leave_out(name, reason)

@@ -10,6 +10,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import urllib.request
@@ -18,6 +19,7 @@ from typing import Any
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
 
 import lib  # noqa: E402 (it stands in the folder just named)
+from cluster import sanitized  # noqa: E402
 from lib import Failure, Ran, Workspace, until  # noqa: E402
 
 GO_SOURCES = "/usr/share/gocode"  # golang-etcd-server-dev
@@ -193,6 +195,21 @@ class Gateway(Server):
         super().__init__(workspace, name, lib.free_ports(1)[0])
         self.endpoints = endpoints
         self.flags = flags
+        if sanitized(workspace.build):
+            workspace.last_checks.append(self._check_sanitizers)
+
+    def _check_sanitizers(self) -> None:
+        """Stop the gateway in order, because leaks are reported only then, and look for reports."""
+        if not self.process:
+            return
+        self.process.terminate()
+        self.process.send_signal(signal.SIGCONT)
+        self.process.wait(120)
+        nodes = [node for node in self.workspace.nodes if os.path.exists(node.log_path)]
+        for each in (self, *nodes):
+            report = re.search(r"(ERROR: \w+Sanitizer|runtime error: ).{0,6000}", each.log(), re.S)
+            if report:
+                raise Failure(f"{each.name}: {report[0]}")
 
     def arguments(self) -> list[str]:
         return [
