@@ -1,0 +1,30 @@
+# Gives each Pod its name. The nodes must find each other before they can become ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-nodes
+  labels: {{- include "dongting.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "dongting.labels" . | nindent 4 }}
+  ports:
+    - {name: peer, port: 9331}
+    - {name: metrics, port: 9333}
+    {{- if .Values.gateway.enabled }}
+    - {name: etcd-metrics, port: 2381}
+    {{- end }}
+---
+# Leads clients to the Pods that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "dongting.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "dongting.labels" . | nindent 4 }}
+  ports:
+    - {name: client, port: 9332}
+    {{- if .Values.gateway.enabled }}
+    - {name: etcd, port: 2379}
+    {{- end }}
