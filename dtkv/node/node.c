@@ -243,10 +243,10 @@ static const char *s_known_endpoint (const node_t *self)
     if (me && me->service[0]) {
         return me->service;
     }
-    size_t bytes = strlen (self->ports.service);
+    size_t bytes = strlen (self->ports.named);
     bool known = bytes <= RAFT_ENDPOINT_BYTES_MAX &&
-                 protocol_endpoint_is_address (self->ports.service, bytes);
-    return known ? self->ports.service : NULL;
+                 protocol_endpoint_is_address (self->ports.named, bytes);
+    return known ? self->ports.named : NULL;
 }
 
 // An empty variable in a script is easily taken for no members.

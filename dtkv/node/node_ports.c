@@ -8,6 +8,7 @@
 #include <zmq.h>
 
 #include "base/dt_error.h"
+#include "dtkv/node/node_address.h"
 #include "dtkv/node/node_keys.h"
 #include "transport/peer/peer_port_zmq.h"
 #include "transport/security/curve_zmq.h"
@@ -215,12 +216,10 @@ static int s_open_clients (node_ports_t *self, const node_config_t *config,
     return rc;
 }
 
-int node_ports_open (node_ports_t *self, const node_config_t *config, const node_pairs_t *pairs,
-                     const node_threads_t *threads, const dt_env_t *env,
-                     client_accounts_t *accounts)
+static int s_open (node_ports_t *self, const node_config_t *config, const node_pairs_t *pairs,
+                   const node_threads_t *threads, const dt_env_t *env, client_accounts_t *accounts)
 {
     const curve_keyring_t *keys = &pairs->cluster;
-    *self = (node_ports_t){.shared = {.fd = -1}};
     if (keys->count > 0 && !curve_zmq_exists ()) {
         dt_log_error (env, s_part,
                       "cluster-key: the installed ZeroMQ library cannot encrypt; install one that "
@@ -260,6 +259,27 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
                 .meter = zmq_census_meter (self->census),
                 .io_threads = node_threads_of_nodes (threads),
             });
+    }
+    return rc;
+}
+
+int node_ports_open (node_ports_t *self, const node_config_t *config, const node_pairs_t *pairs,
+                     const node_threads_t *threads, const dt_env_t *env,
+                     client_accounts_t *accounts)
+{
+    *self = (node_ports_t){.shared = {.fd = -1}};
+    node_config_t resolved = *config;
+    resolved.service = self->listens[0];
+    resolved.replicate = self->listens[1];
+    bool is_named = node_address_resolve (config->service, env, resolved.service);
+    (void) node_address_resolve (config->replicate, env, resolved.replicate);
+    int rc = s_open (self, &resolved, pairs, threads, env, accounts);
+    if (rc == 0 && is_named) {
+        int host_end = (int) (strrchr (config->service, ':') - config->service);
+        snprintf (self->named, sizeof self->named, "%.*s%s", host_end, config->service,
+                  strrchr (self->service, ':'));
+    } else {
+        memcpy (self->named, self->service, sizeof self->named);
     }
     return rc;
 }

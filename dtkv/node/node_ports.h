@@ -28,6 +28,8 @@ typedef struct {
     transport_port_t *clients[NETS_MAX];    // until somebody takes them
     peer_port_t *peers;                     // the same; NULL: no other nodes
     char service[NODE_ENDPOINT_BYTES];      // where clients reach it, wildcards resolved
+    char named[NODE_ENDPOINT_BYTES];        // The same, but with the setting's host name, if any.
+    char listens[2][NODE_ENDPOINT_BYTES];   // `service` and `replicate` without host names.
     char admin_socket[NODE_ENDPOINT_BYTES]; // empty: it has none
     curve_keyring_t known;                  // keys of the cluster, without the secrets
     plain_access_t plain;                   // What allow-plain allows now, and who uses that.
