@@ -22,6 +22,8 @@ enum {
     S_KEPT_MS = 60 * 1000,
 };
 
+enum { S_LARGE_CONNECTIONS_MAX = 16 };
+
 typedef enum { S_UNCONFIRMED, S_CONFIRMED, S_REVOKED, S_CLOSED } s_state_t;
 
 struct etcd_login_connection {
@@ -295,6 +297,7 @@ static etcd_store_t *s_connect (etcd_login_pool_t *self, const curve_key_t *secr
             .threads = self->threads,
             .root = self->root,
             .client_url = self->client_url,
+            .is_small = self->count >= S_LARGE_CONNECTIONS_MAX,
             .home = etcd_store_home (self->store),
         };
         (void) etcd_store_open (&store, self->loop, &options, why, why_bytes);

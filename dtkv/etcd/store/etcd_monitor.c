@@ -165,6 +165,7 @@ static void s_update_substitute (etcd_monitor_t *self)
             .key_file = self->key_file,
             .root = self->root,
             .client_url = etcd_store_client_url (self->store),
+            .is_small = true,
             .home = etcd_store_home (self->store),
         };
         char why[256] = "";

@@ -24,7 +24,7 @@ enum {
     S_IN_FLIGHT_MAX = 100000,
     S_TRACK_PAUSE_MS = 10000, // between attempts to have the root tracked
     // The client library allocates for this number in advance, and hundreds of logins may be open.
-    S_LOGIN_IN_FLIGHT_MAX = 16384,
+    S_SMALL_IN_FLIGHT_MAX = 16384,
     S_IN_FLIGHT_BYTES_MAX = 256 * 1024 * 1024,
 };
 
@@ -495,7 +495,7 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
     client_options.connect_timeout_ms = options->connect_timeout_ms;
     client_options.session = true;
     client_options.nonblocking = true;
-    client_options.in_flight_max = options->home ? S_LOGIN_IN_FLIGHT_MAX : S_IN_FLIGHT_MAX;
+    client_options.in_flight_max = options->is_small ? S_SMALL_IN_FLIGHT_MAX : S_IN_FLIGHT_MAX;
     client_options.in_flight_bytes_max = S_IN_FLIGHT_BYTES_MAX;
     dt_client_t *client;
     dt_client_t *home;

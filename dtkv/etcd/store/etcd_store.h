@@ -32,6 +32,7 @@ typedef struct {
     const char *client_url;              // where clients reach this gateway: "http://db1:2379"
     bool is_advertised;                  // The operator has chosen client_url.
     bool is_monitored;  // This is the gateway's main store, which has the monitor. It needs `env`.
+    bool is_small;      // Allocate for fewer requests, because many stores are open.
     etcd_store_t *home; // of another store that has the same node; NULL: it gets its own
     uint32_t connect_timeout_ms; // etcd_store_open waits this long for a node; 0: it does not
     const dt_env_t *env;         // for the log; borrowed. NULL: that of `home`, or there is no log
