@@ -33,20 +33,20 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 {{- end }}
 
-{{/* The probes of a container, given the name of their port. A node may need minutes to load its data. */}}
+{{/* The probes of a container, given their port and the path for liveness. A node may need minutes to load its data. */}}
 {{- define "dongting.probes" -}}
 startupProbe:
-  httpGet: {path: /livez, port: {{ . }}}
+  httpGet: {path: {{ .live | quote }}, port: {{ .port }}}
   periodSeconds: 2
   timeoutSeconds: 5
   failureThreshold: 900
 livenessProbe:
-  httpGet: {path: /livez, port: {{ . }}}
+  httpGet: {path: {{ .live | quote }}, port: {{ .port }}}
   periodSeconds: 10
   timeoutSeconds: 10
   failureThreshold: 8
 readinessProbe:
-  httpGet: {path: /readyz, port: {{ . }}}
+  httpGet: {path: /readyz, port: {{ .port }}}
   periodSeconds: 2
   timeoutSeconds: 5
   failureThreshold: 3
