@@ -223,6 +223,35 @@ START_TEST (a_stream_has_each_value_once_and_brings_its_limit_along)
 }
 END_TEST
 
+START_TEST (a_loaded_history_shares_the_values_that_two_streams_have)
+{
+    for (int i = 0; i < 80; i++) { // The limit holds these values once, but not twice.
+        s_put_many (1, 10000);
+        s_save ();
+    }
+    s_restart ();
+    ck_assert_uint_eq (s_oldest (&s_loaded), 0);
+    s_compare_after (0);
+}
+END_TEST
+
+START_TEST (a_raised_index_discards_the_saved_history)
+{
+    s_put_many (5, 1);
+    s_save ();
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_RAISE_INDEX, "[1000]"), 0);
+    s_put_many (2, 1);
+    ck_assert_uint_eq (dtkv_history_stream_floor (s_kv.store), 999);
+    s_save ();
+    s_restart ();
+    ck_assert_str_eq (s_get_at (5), "39");
+    ck_assert_str_eq (s_get_at (999), "39");
+    ck_assert_str_eq (s_get_at (1000), "[0 \"e\"]");
+    ck_assert_str_eq (s_get_at (1001), "[0 \"a\"]");
+    ck_assert (!dtkv_store_history_is_full (s_loaded.store));
+}
+END_TEST
+
 START_TEST (changes_that_are_dropped_while_a_stream_is_written_are_not_claimed)
 {
     s_put_many (400, 1000);
@@ -316,6 +345,8 @@ int main (void)
     tcase_add_test (tcase, the_history_begins_after_the_last_move_of_a_subtree);
     tcase_add_test (tcase, streams_that_are_cut_short_or_end_elsewhere_change_nothing);
     tcase_add_test (tcase, a_stream_has_each_value_once_and_brings_its_limit_along);
+    tcase_add_test (tcase, a_loaded_history_shares_the_values_that_two_streams_have);
+    tcase_add_test (tcase, a_raised_index_discards_the_saved_history);
     tcase_add_loop_test (tcase, changes_that_are_dropped_while_a_stream_is_written_are_not_claimed,
                          0, 2);
     tcase_add_test (tcase, a_history_is_full_only_while_its_limit_decides_where_it_begins);

@@ -16,11 +16,13 @@ from lib import Workspace, check, check_equal, until
 MIB = 1024 * 1024
 
 
-def serve(workspace: Workspace, limit: str = "128MiB") -> tuple[lib.Node, Server]:
+def serve(workspace: Workspace) -> tuple[lib.Node, Server]:
+    """A node with default limits for its history, which the gateway raises."""
     program(workspace)
     node = workspace.node(metrics="tcp://127.0.0.1:*")
-    node.ctl("group", "set", "1", "value-bytes-max=1536KiB", f"history-bytes-max={limit}")
-    return node, Gateway(workspace, node.endpoint).start()
+    gateway = Gateway(workspace, node.endpoint).start()
+    until(lambda: history(node).get("saved") == 1, "the gateway has raised the limits")
+    return node, gateway
 
 
 def put(gateway: Server, key: str, value: bytes) -> int:
