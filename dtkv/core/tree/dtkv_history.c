@@ -357,7 +357,7 @@ void dtkv_history_trim (dtkv_history_t *self)
     s_share (self, self->rests || dtkv_history_bytes (self) > DTKV_HISTORY_PART_MIN / 2);
     uint64_t bound = dtkv_history_bound (self);
     // Even without events, there may be chunks whose events were dropped.
-    while (dtkv_history_bytes (self) > bound &&
+    while (dtkv_history_bytes (self) > bound && self->oldest &&
            (self->first < self->next || self->oldest != self->newest || self->images.count > 0)) {
         if (self->oldest->last > self->first) {
             self->floor = dtkv_history_at (self, self->oldest->last - 1)->index;
