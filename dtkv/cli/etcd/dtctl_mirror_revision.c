@@ -30,22 +30,21 @@ static int s_raise (dtctl_etcd_t *to, int64_t revision)
     const int code = dtctl_etcd_call (to, "dongtingpb.Move/RaiseRevision", &request.base,
                                       &dongtingpb__raise_revision_response__descriptor, &answer);
     protobuf_c_message_free_unpacked (answer, NULL);
-    if (code == DTCTL_ETCD_DENIED) {
-        dtctl_complain ("import-etcd: raising the destination's revision needs the permission "
-                        "admin. Ask an administrator to run dtctl raise-index %" PRId64
-                        ", and then repeat this command",
-                        revision);
-    }
     return code;
 }
 
-static void s_warn (const mirror_revisions_t *self, int64_t source, int64_t wanted)
+static void s_warn (const mirror_revisions_t *self, int64_t source, int64_t wanted, bool is_denied)
 {
     dtctl_complain ("import-etcd: warning: the destination cannot raise its revision above the "
                     "source's (%" PRId64 "), so programs that remember a revision would miss "
                     "changes there. Restart them all when you switch over",
                     source);
-    if (self->has_move) {
+    if (is_denied) {
+        dtctl_complain ("import-etcd: to avoid that, ask an administrator to run dtctl raise-index "
+                        "%" PRId64 ", and then repeat this command. This key lacks the permission "
+                        "admin",
+                        wanted);
+    } else if (self->has_move) {
         dtctl_complain ("import-etcd: to avoid that, upgrade all nodes, and keep the gateway's "
                         "directory in the first group");
     } else {
@@ -64,21 +63,23 @@ int mirror_revisions_secure (mirror_revisions_t *self, dtctl_etcd_t *to, int64_t
     const int64_t wanted = source < INT64_MAX - MIRROR_MARGIN ? source + MIRROR_MARGIN : INT64_MAX;
     int64_t floor = wanted - MIRROR_MARGIN / 2; // This much is enough if no raise is needed for it.
     bool is_compacted;
+    bool is_denied = false;
     int code = s_is_compacted (to, floor - 1, &is_compacted);
     if (code == 0 && !is_compacted && self->has_move) {
         floor = wanted;
         code = s_raise (to, wanted);
+        is_denied = code == DTCTL_ETCD_DENIED;
         // The gateway raises the first group, which need not be the one that has the keys.
         code = code ? code : s_is_compacted (to, floor - 1, &is_compacted);
     }
-    if (code != 0 && code != DTCTL_ETCD_UNIMPLEMENTED) {
+    if (code != 0 && code != DTCTL_ETCD_UNIMPLEMENTED && !is_denied) {
         return code;
     }
     if (is_compacted) {
         self->floor = floor;
     } else {
         self->is_unable = true;
-        s_warn (self, source, wanted);
+        s_warn (self, source, wanted, is_denied);
     }
     return 0;
 }
