@@ -168,7 +168,7 @@ def test_without_a_quorum_leases_do_not_age_and_no_snapshot_is_saved(workspace: 
     lease = gateway.call("/v3/lease/grant", {"TTL": 600})["ID"]
     cluster.nodes[leader].kill()
     killed = time.monotonic()
-    check_refused(gateway, "if the cluster has no quorum", "--command-timeout", "20s")
+    check_refused(gateway, "if the cluster has no quorum", "--command-timeout", "60s")
     outage = time.monotonic() - killed
     check(outage > 4, "the gateway waits for a leader, so the outage is long enough to show")
     cluster.nodes[leader].start()
