@@ -123,6 +123,8 @@ def test_a_snapshot_that_could_not_restore_the_keys_is_refused(workspace: Worksp
     served = Served(workspace)
     served.put(b"k")
     served.node.ctl("group", "add", "2")
+    served.node.ctl("group", "set", "2", "value-bytes-max=1536KiB")
+    until(lambda: "value-bytes-max=1536KiB" in served.gateway.log(), "group 1 has the same limit")
     served.node.ctl("move-subtree", "etcd", "--to", "2")
     check_refused(served.gateway, "the keys are not in the first group")
     served.node.ctl("topic", "add", "jobs")
