@@ -24,6 +24,10 @@ from lib import Failure, Ran, Workspace, until  # noqa: E402
 
 GO_SOURCES = "/usr/share/gocode"  # golang-etcd-server-dev
 
+# Before a fork, gRPC waits for its threads, and may hang if a channel is just connecting. The tests fork only to start
+# other programs, so they do not need that. gRPC reads the variable when it opens its first channel.
+os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
+
 
 def peer_is_etcd() -> bool:
     """Is it etcd itself that is asked?"""
