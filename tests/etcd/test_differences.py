@@ -169,8 +169,9 @@ def test_without_a_quorum_leases_do_not_age_and_no_snapshot_is_saved(workspace: 
     cluster.nodes[leader].kill()
     killed = time.monotonic()
     check_refused(gateway, "if the cluster has no quorum", "--command-timeout", "60s")
+    check_equal(gateway.calls("started", "Snapshot"), 1, "attempts of etcdctl")
+    until(lambda: time.monotonic() > killed + 4, "the outage is long enough to show", period_s=0.1)
     outage = time.monotonic() - killed
-    check(outage > 4, "the gateway waits for a leader, so the outage is long enough to show")
     cluster.nodes[leader].start()
     until(gateway.answers, "the cluster has a leader again", period_s=0.1)
     aged = 600 - seconds_left(gateway, lease)

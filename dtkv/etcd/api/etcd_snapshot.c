@@ -78,7 +78,9 @@ static void s_fail_with (s_snapshot_t *self, const dt_result_t *result)
               self->step == S_PROBE ? "; if the cluster has no quorum, use `dtctl snapshot save "
                                       "--consistency stale`"
                                     : "");
-    s_fail (self, ETCD_UNAVAILABLE, dt_code_text (result->code), message);
+    // After UNAVAILABLE, etcdctl would wait for a quorum a hundred more times.
+    const etcd_code_t code = self->step == S_PROBE ? ETCD_FAILED_PRECONDITION : ETCD_UNAVAILABLE;
+    s_fail (self, code, dt_code_text (result->code), message);
 }
 
 static void s_go_to (s_snapshot_t *self, s_step_t step)
