@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import base64
 import os
+import shutil
 import signal
 import struct
+import subprocess
 
 from etcd_lib import Etcd, Gateway, Server, need, program, serve
 import lib
@@ -133,9 +135,91 @@ def test_raising_the_revision_needs_an_administrator(workspace: Workspace) -> No
     ran = ctl(workspace, source.address, "--to", copy.url, "--once")
     check("warning" in ran.err and "dtctl raise-index 1000000002" in ran.err, ran.err)
     check_equal(content(copy), content(source), "the keys are copied, as by version 0.2.0")
+    check("repeat this command with --replace" in ran.err, ran.err)
     guarded.admin("raise-index", "1000000002")
-    ctl(workspace, source.address, "--to", copy.url, "--once")
+    ran = ctl(workspace, source.address, "--to", copy.url, "--once", "--replace")
+    check("warning" not in ran.err, ran.err)
     check_is_ahead(copy, revision(source))
+
+
+def check_fails(importer: subprocess.Popen[bytes], cause: str) -> None:
+    errors = importer.communicate(timeout=lib.WAIT_S)[1].decode()
+    check(importer.returncode == 1 and cause in errors, f"{importer.returncode}: {errors}")
+
+
+def value_of(server: Server, key: str) -> list[str]:
+    return server.lines("get", key)[1:]
+
+
+def test_a_new_copy_keeps_what_programs_wrote_to_the_destination(workspace: Workspace) -> None:
+    source, copy = Etcd(workspace, "old").start(), serve(workspace)
+    put_all(source, {key: "old" for key in ("changed", "deleted", "dropped", "updated")})
+    source.call("/v3/lease/grant", {"ID": 7, "TTL": 600})
+    put_all(source, {"leased": "old"}, lease=7)
+    importer = begin(workspace, source, copy)
+
+    def force_a_copy(key: str) -> None:
+        """Change a key in a revision that is compacted before the mirror can watch it."""
+        importer.send_signal(signal.SIGSTOP)
+        source.kill()
+        source.start()
+        source.ctl("del", "dropped")
+        for value in "123":
+            put_all(source, {key: value})
+        source.ctl("compact", str(revision(source)))
+        importer.send_signal(signal.SIGCONT)
+
+    put_all(copy, {"added": "new", "changed": "new"})
+    copy.ctl("del", "deleted")
+    copy.call("/v3/lease/revoke", {"ID": 7})  # As if it had expired during an outage.
+    force_a_copy("updated")
+    expected = ["added", "new", "changed", "new", "leased", "old", "updated", "3"]
+    until(lambda: value_of(copy, "updated") == ["3"], "the source is copied again")
+    check_equal(copy.lines("get", "--prefix", ""), expected)
+
+    force_a_copy("changed")
+    check_fails(importer, "the key changed has been changed both there and at the destination")
+    check_equal(copy.lines("get", "--prefix", ""), expected, "after a conflict")
+
+
+def test_a_lease_follows_its_holder_to_the_destination(workspace: Workspace) -> None:
+    source, copy = Etcd(workspace, "old").start(), serve(workspace)
+    importer = begin(workspace, source, copy)
+    holders = {}
+    for lease, key, ttl in ((1, "moved", 4), (2, "died", 4), (3, "revoked", 600)):
+        source.call("/v3/lease/grant", {"ID": lease, "TTL": ttl})
+        holders[key] = source.ctl_start("lease", "keep-alive", str(lease))
+        put_all(source, {key: "1"}, lease=lease)
+    same(source, copy)
+    copy.ctl_start("lease", "keep-alive", "1")
+    for holder in holders.values():
+        holder.kill()
+    source.call("/v3/lease/revoke", {"ID": 3})
+    until(lambda: not content(source), "the leases expire at the source", period_s=0.2)
+    put_all(source, {"later": "1"})
+    until(lambda: value_of(copy, "later"), "the mirror has seen that", period_s=0.2)
+    until(lambda: not value_of(copy, "died"), "a lease without a holder expires", period_s=0.2)
+    importer.send_signal(signal.SIGINT)
+    check_equal(importer.wait(lib.WAIT_S), 0, "exit code")
+    check_equal(copy.lines("get", "--prefix", ""), ["later", "1", "moved", "1"])
+    check_equal(copy.call("/v3/lease/timetolive", {"ID": 3})["TTL"], "-1", "the revoked lease")
+
+
+def test_a_source_that_was_restored_ends_the_mirror(workspace: Workspace) -> None:
+    source, copy = Etcd(workspace, "old").start(), serve(workspace)
+    for writes in (1, 9):  # The new revision is below the mirrored one, and then above it.
+        for value in "123":
+            put_all(source, {"k": value})
+        importer, before = begin(workspace, source, copy, "--replace"), content(copy)
+        importer.send_signal(signal.SIGSTOP)
+        source.kill()
+        shutil.rmtree(os.path.join(workspace.path, "old"))  # Back to its very first state.
+        source.start()
+        for number in range(writes):
+            put_all(source, {"other": str(number)})
+        importer.send_signal(signal.SIGCONT)
+        check_fails(importer, "the source has lost changes")
+        check_equal(content(copy), before, "the destination is left alone")
 
 
 def test_what_is_over_a_limit_is_named_before_anything_is_copied(workspace: Workspace) -> None:

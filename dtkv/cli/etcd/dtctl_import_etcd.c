@@ -92,19 +92,6 @@ static int s_grant (dtctl_etcd_t *to, int64_t id)
     return code;
 }
 
-static int s_revoke (dtctl_etcd_t *to, int64_t id)
-{
-    ProtobufCMessage *answer = NULL;
-    Etcdserverpb__LeaseRevokeRequest request = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
-    request.id = id;
-    int code = dtctl_etcd_call (to, "etcdserverpb.Lease/LeaseRevoke", &request.base,
-                                &etcdserverpb__lease_revoke_response__descriptor, &answer);
-    if (code == 0) {
-        protobuf_c_message_free_unpacked (answer, NULL);
-    }
-    return code;
-}
-
 static int s_has_lease (dtctl_etcd_t *from, int64_t id, bool *has)
 {
     ProtobufCMessage *answer = NULL;
@@ -136,7 +123,7 @@ static int s_check_apart (s_import_t *self)
         return code;
     }
     code = s_has_lease (mirror->from, id, &same);
-    int revoked = s_revoke (mirror->to, id);
+    int revoked = mirror_lease_revoke (mirror->to, id);
     if (same) {
         snprintf (mirror->refusal, sizeof mirror->refusal,
                   "the source (FROM) and the destination (--to) are the same etcd cluster");
@@ -188,7 +175,7 @@ static int s_check_room (s_import_t *self)
     }
     int64_t count = ((const Etcdserverpb__RangeResponse *) answer)->count;
     protobuf_c_message_free_unpacked (answer, NULL);
-    if (count > 0 && !dtctl_args_has (&self->dtctl->args, "replace")) {
+    if (count > 0 && !mirror->replaces) {
         snprintf (mirror->refusal, sizeof mirror->refusal,
                   "the destination has %" PRId64
                   " keys already; give --replace to overwrite them with the source's keys and to "
@@ -292,9 +279,12 @@ static int s_drain (s_import_t *self, dtctl_etcd_watch_t *watch)
 static int s_follow (s_import_t *self)
 {
     mirror_t *mirror = &self->mirror;
+    int code = mirror_check_source (mirror);
+    if (code != 0) {
+        return code;
+    }
     dtctl_etcd_watch_t *watch = mirror_watch (mirror);
     uint64_t next_ms = 0;
-    int code = 0;
     while (code == 0 && mirror->seen != 0 && !dtctl_interrupted () &&
            !(self->once && self->equal)) {
         code = mirror_follow (mirror, watch, next_ms == 0 ? 0 : S_WAIT_MS);
@@ -307,6 +297,18 @@ static int s_follow (s_import_t *self)
         code = s_drain (self, watch);
     }
     dtctl_etcd_watch_destroy (&watch);
+    return code;
+}
+
+static int s_copy (s_import_t *self)
+{
+    const int code = mirror_copy (&self->mirror);
+    if (code == 0 && self->mirror.kept > 0) {
+        dtctl_progress_clear (&self->progress);
+        dtctl_complain ("import-etcd: copied the source, but left %" PRIu64
+                        " keys as other programs have written or deleted them at the destination",
+                        self->mirror.kept);
+    }
     return code;
 }
 
@@ -324,7 +326,8 @@ static int s_end_snapshot (s_import_t *self)
 static void s_finish (s_import_t *self)
 {
     self->mirror.leases.next_ms = 0;
-    if (mirror_leases_renew (&self->mirror.leases) != 0 ||
+    if (mirror_check_source (&self->mirror) != 0 ||
+        mirror_leases_renew (&self->mirror.leases) != 0 ||
         mirror_is_equal (&self->mirror, true, &self->equal, &self->revision) != 0) {
         self->equal = false;
     }
@@ -354,7 +357,7 @@ static int s_run (s_import_t *self)
     int rc = 0;
     dtctl_catch_signals ();
     while (rc == 0 && !dtctl_interrupted () && !(self->once && self->equal)) {
-        code = mirror->seen == 0 ? mirror_copy (mirror)
+        code = mirror->seen == 0 ? s_copy (self)
                : mirror->db      ? s_end_snapshot (self)
                                  : s_follow (self);
         rc = code == 0 ? 0 : s_fail (self, code);
@@ -363,9 +366,13 @@ static int s_run (s_import_t *self)
         return rc;
     }
     s_finish (self);
+    if (*mirror->refusal) {
+        return s_fail (self, DTCTL_ETCD_PRECONDITION);
+    }
     if (!self->equal) {
-        dtctl_complain ("import-etcd: stopped before both sides were in sync; to continue, run the "
-                        "same command with --replace");
+        dtctl_complain (
+            "import-etcd: stopped before both sides were in sync; to continue, run the "
+            "same command with --replace, unless programs already write to the destination");
         return DTCTL_EXIT_ERROR;
     }
     s_report (self, "ended, equal");
@@ -421,6 +428,7 @@ int dtctl_import_etcd (dtctl_t *dtctl)
     }
     mirror->leases = (mirror_leases_t){.from = mirror->from, .to = mirror->to, .db = mirror->db};
     mirror->progress = &self.progress;
+    mirror->replaces = dtctl_args_has (&dtctl->args, "replace");
     rc = rc ? rc : s_run (&self);
     mirror_deinit (mirror);
     etcd_file_close (&file);

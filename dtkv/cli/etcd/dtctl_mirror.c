@@ -21,6 +21,73 @@ mirror_key_text_t mirror_key_text (ProtobufCBinaryData key)
     return out;
 }
 
+// The source's history
+// ------------------------------------------------------------------------------------------
+
+static void s_witness (mirror_t *self, mirror_witness_t *witness, const Mvccpb__KeyValue *kv,
+                       bool is_deleted)
+{
+    dt_buffer_clear (&witness->key);
+    dt_buffer_append (&witness->key, kv->key.data, kv->key.len);
+    witness->mod_revision = is_deleted ? 0 : kv->mod_revision;
+    witness->value = mirror_record_hash (&self->record, kv->value);
+}
+
+static int s_refuse_source (mirror_t *self, int64_t revision)
+{
+    snprintf (
+        self->refusal, sizeof self->refusal,
+        "the source has lost changes that were already copied: it had reached revision %" PRId64
+        ", and is now at revision %" PRId64 " without them. It was probably restored from a "
+        "snapshot, or replaced. To discard what the destination has and copy the source as it "
+        "is now, run the command again with --replace",
+        self->witness.revision, revision);
+    return DTCTL_ETCD_PRECONDITION;
+}
+
+// Get the source's revision, which may never fall.
+static int s_source_revision (mirror_t *self, int64_t *revision)
+{
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    Etcdserverpb__RangeResponse *answer = NULL;
+    request.key = MIRROR_ZERO;
+    int code = mirror_range (self->from, &request, &answer);
+    if (code == 0) {
+        *revision = answer->header->revision;
+        code = *revision < self->witness.revision ? s_refuse_source (self, *revision) : 0;
+    }
+    mirror_range_free (&answer);
+    return code;
+}
+
+int mirror_check_source (mirror_t *self)
+{
+    const mirror_witness_t *witness = &self->witness;
+    if (self->db || witness->revision == 0) {
+        return 0;
+    }
+    // New writes may have taken a restored source past the old revision, so that alone proves nothing.
+    bool differs = false;
+    if (witness->key.bytes > 0) {
+        Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+        Etcdserverpb__RangeResponse *answer = NULL;
+        request.key = (ProtobufCBinaryData){witness->key.bytes, witness->key.data};
+        request.revision = witness->revision;
+        const int code = mirror_range (self->from, &request, &answer);
+        if (code == 0) {
+            const Mvccpb__KeyValue *kv = answer->n_kvs > 0 ? answer->kvs[0] : NULL;
+            differs = (kv ? kv->mod_revision : 0) != witness->mod_revision ||
+                      (kv && mirror_record_hash (&self->record, kv->value) != witness->value);
+        } else if (code != DTCTL_ETCD_OUT_OF_RANGE) {
+            return code;
+        }
+        mirror_range_free (&answer);
+    }
+    int64_t revision = 0;
+    const int code = s_source_revision (self, &revision);
+    return code == 0 && differs ? s_refuse_source (self, revision) : code;
+}
+
 // Copying
 // ------------------------------------------------------------------------------------------
 
@@ -30,11 +97,38 @@ static int s_order (ProtobufCBinaryData a, ProtobufCBinaryData b)
     return order ? order : (a.len > b.len) - (a.len < b.len);
 }
 
+// Record what the destination has for a key. value NULL: nothing, or it is not known.
+static void s_record (mirror_t *self, ProtobufCBinaryData key, mirror_entry_state_t state,
+                      const ProtobufCBinaryData *value, int64_t lease)
+{
+    mirror_entry_t *entry = mirror_record_entry (&self->record, key);
+    entry->state = state;
+    entry->value = value ? mirror_record_hash (&self->record, *value) : 0;
+    entry->lease = value ? lease : 0;
+    entry->grants = self->leases.grants;
+}
+
+static void s_record_batch (mirror_t *self, bool is_confirmed)
+{
+    const mirror_batch_t *batch = &self->batch;
+    for (size_t i = 0; i < batch->count; i++) {
+        const mirror_change_t *item = &batch->items[i];
+        const ProtobufCBinaryData key = {item->key_bytes, batch->bytes.data + item->key};
+        const ProtobufCBinaryData value = {item->value_bytes, batch->bytes.data + item->value};
+        if (is_confirmed && !item->remove) {
+            s_record (self, key, MIRROR_ENTRY_PRESENT, &value, item->lease);
+        } else {
+            s_record (self, key, is_confirmed ? MIRROR_ENTRY_ABSENT : MIRROR_ENTRY_UNSURE, NULL, 0);
+        }
+    }
+}
+
 // Send the batch. If the destination refuses its content, say which keys it had.
 static int s_send (mirror_t *self)
 {
     mirror_batch_t *batch = &self->batch;
     const int code = mirror_batch_send (batch, self->to);
+    s_record_batch (self, code == 0);
     if (code == DTCTL_ETCD_INVALID || code == DTCTL_ETCD_EXHAUSTED) {
         const mirror_change_t *largest = &batch->items[0];
         for (size_t i = 1; i < batch->count; i++) {
@@ -66,8 +160,84 @@ static int s_change (mirror_t *self, const Mvccpb__KeyValue *kv, bool remove, in
     return code;
 }
 
+// Whether a key that is gone from the source is left to its lease, which has expired there.
+static int s_is_left_to_lease (mirror_t *self, ProtobufCBinaryData key, bool *is_left)
+{
+    const int64_t lease = mirror_record_entry (&self->record, key)->lease;
+    *is_left = false;
+    return lease == 0 ? 0 : mirror_lease_has_expired (&self->leases, lease, is_left);
+}
+
+// Whether a side has a key as the mirror last wrote it. kv is NULL if the side lacks the key.
+static bool s_is_as_recorded (mirror_t *self, const mirror_entry_t *entry,
+                              const Mvccpb__KeyValue *kv)
+{
+    return !kv ? entry->state == MIRROR_ENTRY_ABSENT
+               : entry->state == MIRROR_ENTRY_PRESENT && entry->lease == kv->lease &&
+                     entry->value == mirror_record_hash (&self->record, kv->value);
+}
+
+// Decide whether the source's state of a key replaces a different one at the destination.
+static int s_may_overwrite (mirror_t *self, ProtobufCBinaryData key, const Mvccpb__KeyValue *ours,
+                            const Mvccpb__KeyValue *theirs, bool *may)
+{
+    const mirror_entry_t *entry = mirror_record_entry (&self->record, key);
+    const bool went_with_lease =
+        !theirs && entry->lease != 0 &&
+        !mirror_lease_is_kept_since (&self->leases, entry->lease, entry->grants);
+    *may = self->replaces || entry->state == MIRROR_ENTRY_UNSURE || went_with_lease ||
+           s_is_as_recorded (self, entry, theirs);
+    if (*may) {
+        return 0;
+    }
+    if (s_is_as_recorded (self, entry, ours)) {
+        self->kept++;
+        return 0;
+    }
+    snprintf (self->refusal, sizeof self->refusal,
+              "the source must be copied again, but the key %s has been changed both there and at "
+              "the destination. Nothing that programs wrote to the destination was overwritten by "
+              "this copy, and the source's latest changes may be missing there",
+              mirror_key_text (key).text);
+    return DTCTL_ETCD_PRECONDITION;
+}
+
+// Copy a key that the source has at `revision`. theirs is NULL if the destination lacks it.
+static int s_copy_key (mirror_t *self, const Mvccpb__KeyValue *ours, const Mvccpb__KeyValue *theirs,
+                       int64_t revision)
+{
+    int64_t lease = ours->lease;
+    bool writes = false;
+    int code = mirror_lease_need (&self->leases, &lease);
+    if (code != 0) {
+        return code;
+    }
+    if (theirs && (theirs->lease == lease || theirs->lease == ours->lease) &&
+        ours->value.len == theirs->value.len &&
+        (ours->value.len == 0 ||
+         memcmp (ours->value.data, theirs->value.data, ours->value.len) == 0)) {
+        s_record (self, ours->key, MIRROR_ENTRY_PRESENT, &ours->value, theirs->lease);
+        writes = mirror_revisions_is_low (&self->revisions, revision, theirs->mod_revision);
+    } else {
+        code = s_may_overwrite (self, ours->key, ours, theirs, &writes);
+    }
+    return code == 0 && writes ? s_change (self, ours, false, lease) : code;
+}
+
+// Deal with a key that only the destination has.
+static int s_copy_absence (mirror_t *self, const Mvccpb__KeyValue *theirs)
+{
+    bool is_left, removes = false;
+    int code = s_is_left_to_lease (self, theirs->key, &is_left);
+    if (code == 0 && !is_left) {
+        code = s_may_overwrite (self, theirs->key, NULL, theirs, &removes);
+    }
+    return code == 0 && removes ? s_change (self, theirs, true, 0) : code;
+}
+
 // Take the next key of either side, or of both if it is the same. *more is false at the end.
-static int s_merge (mirror_t *self, mirror_cursor_t *here, mirror_cursor_t *there, bool *more)
+static int s_merge (mirror_t *self, mirror_cursor_t *here, mirror_cursor_t *there,
+                    mirror_witness_t *latest, bool *more)
 {
     const Mvccpb__KeyValue *ours, *theirs;
     int code = mirror_cursor_peek (here, &ours);
@@ -81,7 +251,7 @@ static int s_merge (mirror_t *self, mirror_cursor_t *here, mirror_cursor_t *ther
     int order = !ours ? 1 : !theirs ? -1 : s_order (ours->key, theirs->key);
     if (order > 0) {
         mirror_cursor_advance (there);
-        return s_change (self, theirs, true, 0);
+        return s_copy_absence (self, theirs);
     }
     mirror_cursor_advance (here);
     if (order == 0) {
@@ -89,16 +259,10 @@ static int s_merge (mirror_t *self, mirror_cursor_t *here, mirror_cursor_t *ther
     }
     self->keys++;
     self->bytes += ours->value.len;
-    int64_t lease = ours->lease;
-    code = mirror_lease_need (&self->leases, &lease);
-    if (code == 0 &&
-        (order != 0 || lease != theirs->lease || ours->value.len != theirs->value.len ||
-         (ours->value.len > 0 &&
-          memcmp (ours->value.data, theirs->value.data, ours->value.len) != 0) ||
-         mirror_revisions_is_low (&self->revisions, here->revision, theirs->mod_revision))) {
-        code = s_change (self, ours, false, lease);
+    if (ours->mod_revision > latest->mod_revision) {
+        s_witness (self, latest, ours, false);
     }
-    return code;
+    return s_copy_key (self, ours, order == 0 ? theirs : NULL, here->revision);
 }
 
 int mirror_copy (mirror_t *self)
@@ -106,10 +270,19 @@ int mirror_copy (mirror_t *self)
     mirror_cursor_t here = {.etcd = self->from, .db = self->db, .is_consistent = true};
     mirror_cursor_t there = {.etcd = self->to};
     const Mvccpb__KeyValue *first;
-    self->keys = self->bytes = 0;
-    self->leases.lost = false;
+    mirror_witness_t latest = {0};
+    self->keys = self->bytes = self->kept = 0;
     mirror_batch_clear (&self->batch); // of an attempt that failed
-    int code = mirror_cursor_peek (&here, &first);
+    mirror_record_begin_sweep (&self->record);
+    int code = mirror_check_source (self);
+    if (code == 0 && self->leases.count > 0) {
+        self->leases.next_ms = 0; // Find the leases that have ended at the destination.
+        code = mirror_leases_renew (&self->leases);
+    }
+    self->leases.lost = false;
+    if (code == 0) {
+        code = mirror_cursor_peek (&here, &first);
+    }
     if (code == 0) {
         code = mirror_revisions_secure (&self->revisions, self->to, here.revision);
     }
@@ -117,7 +290,7 @@ int mirror_copy (mirror_t *self)
         code = mirror_leases_take_snapshot (&self->leases);
     }
     for (bool more = true; code == 0 && more && !dtctl_interrupted ();) {
-        code = s_merge (self, &here, &there, &more);
+        code = s_merge (self, &here, &there, &latest, &more);
         dtctl_progress_show (self->progress, self->keys, self->bytes);
         if (code == 0) {
             code = mirror_leases_renew (&self->leases);
@@ -126,6 +299,15 @@ int mirror_copy (mirror_t *self)
     if (code == 0 && !dtctl_interrupted ()) {
         code = s_send (self);
         self->seen = code == 0 ? here.revision : 0;
+    }
+    if (self->seen != 0) {
+        mirror_record_end_sweep (&self->record);
+        self->replaces = false;
+        dt_buffer_deinit (&self->witness.key);
+        self->witness = latest;
+        self->witness.revision = self->seen;
+    } else {
+        dt_buffer_deinit (&latest.key);
     }
     mirror_cursor_deinit (&here);
     mirror_cursor_deinit (&there);
@@ -166,8 +348,10 @@ static int s_take_revision (mirror_t *self, Mvccpb__Event *const *events, size_t
     for (size_t i = 0; i < count && code == 0; i++) {
         bool remove = events[i]->type == MVCCPB__EVENT__EVENT_TYPE__DELETE;
         int64_t lease = remove ? 0 : events[i]->kv->lease;
-        code = mirror_lease_need (&self->leases, &lease);
-        if (code == 0) {
+        bool is_left = false;
+        code = remove ? s_is_left_to_lease (self, events[i]->kv->key, &is_left)
+                      : mirror_lease_need (&self->leases, &lease);
+        if (code == 0 && !is_left) {
             code = s_change (self, events[i]->kv, remove, lease);
         }
     }
@@ -200,7 +384,9 @@ static int s_take (mirror_t *self, const Etcdserverpb__WatchResponse *answer)
     }
     int code = s_take_events (self, answer->events, answer->n_events);
     if (code == 0 && answer->n_events > 0) {
-        self->seen = answer->events[answer->n_events - 1]->kv->mod_revision;
+        const Mvccpb__Event *last = answer->events[answer->n_events - 1];
+        self->seen = self->witness.revision = last->kv->mod_revision;
+        s_witness (self, &self->witness, last->kv, last->type == MVCCPB__EVENT__EVENT_TYPE__DELETE);
     } else if (code == 0 && !answer->created && answer->header->revision > self->seen) {
         self->seen = answer->header->revision; // a progress answer: nothing happened up to there
     }
@@ -254,17 +440,13 @@ static int s_is_unchanged (mirror_t *self, int64_t revision, bool *unchanged)
 
 int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revision)
 {
-    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    Etcdserverpb__RangeResponse *answer = NULL;
     if (self->db) {
         *revision = self->db->revision;
         *equal = self->seen != 0 && !self->leases.lost;
         return 0;
     }
-    request.key = MIRROR_ZERO;
-    int code = mirror_range (self->from, &request, &answer);
+    int code = s_source_revision (self, revision);
     if (code == 0) {
-        *revision = answer->header->revision;
         *equal = self->seen >= *revision;
         if (mirror_revisions_are_due (&self->revisions, *revision)) {
             *equal = false;
@@ -273,8 +455,8 @@ int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revisi
             code = s_is_unchanged (self, *revision, equal);
         }
     }
-    mirror_range_free (&answer);
-    return code;
+    return code ? code
+                : mirror_leases_revoke (&self->leases, *revision, *equal ? *revision : self->seen);
 }
 
 const char *mirror_error (const mirror_t *self)
@@ -286,5 +468,7 @@ const char *mirror_error (const mirror_t *self)
 void mirror_deinit (mirror_t *self)
 {
     mirror_batch_deinit (&self->batch);
+    mirror_record_deinit (&self->record);
+    dt_buffer_deinit (&self->witness.key);
     mirror_leases_deinit (&self->leases);
 }

@@ -3,7 +3,8 @@
 // It copies what is there, as it was at one revision, and follows the changes from then on. Both sides are
 // asked by etcd's API, so either may be a gateway of ours. What a revision changed is one transaction over
 // there, too, as far as MIRROR_BATCH_ITEMS allow. Everything may be done again: after a failure it begins at
-// `seen`, or with a new copy, which changes only what differs.
+// `seen`, or with a new copy, which changes only what differs. Programs may already write to the
+// destination by then, so a new copy applies only what the source has changed.
 
 #ifndef DTCTL_MIRROR_H
 #define DTCTL_MIRROR_H
@@ -15,7 +16,16 @@
 #include "dtkv/cli/etcd/dtctl_etcd.h"
 #include "dtkv/cli/etcd/dtctl_mirror_batch.h"
 #include "dtkv/cli/etcd/dtctl_mirror_lease.h"
+#include "dtkv/cli/etcd/dtctl_mirror_record.h"
 #include "dtkv/cli/etcd/dtctl_mirror_revision.h"
+
+// The latest known change of the source. A source that does not have it has lost a part of its history.
+typedef struct {
+    int64_t revision;     // The source had reached this revision; 0 before the first copy.
+    dt_buffer_t key;      // Empty if the source had no key.
+    int64_t mod_revision; // Of the key at that revision; 0 if it was deleted.
+    uint64_t value;       // A hash.
+} mirror_witness_t;
 
 typedef struct {
     dtctl_etcd_t *from, *to; // borrowed
@@ -23,6 +33,11 @@ typedef struct {
     mirror_revisions_t revisions;
     mirror_leases_t leases;
     mirror_batch_t batch;
+    mirror_record_t record;
+    mirror_witness_t witness;
+    bool
+        replaces; // The next copy overwrites what others have written. It clears this when complete.
+    uint64_t kept;              // The keys that the last copy left as others had written them.
     dtctl_progress_t *progress; // borrowed
     int64_t seen;               // all up to this revision is over there; 0: it has to be copied
     uint64_t keys;              // of the last copy
@@ -35,6 +50,9 @@ typedef struct {
 // `seen` 0, when the user interrupts it.
 int mirror_copy (mirror_t *self);
 
+// Fail if the source has lost changes that were mirrored, as after a restore. As mirror_copy.
+int mirror_check_source (mirror_t *self);
+
 // The changes since then, one watch of them. mirror_follow returns after each answer or after wait_ms; as
 // mirror_copy. Whatever it fails with, open a new watch; a new copy is needed if `seen` is 0.
 dtctl_etcd_watch_t *mirror_watch (mirror_t *self);
@@ -43,6 +61,7 @@ int mirror_follow (mirror_t *self, dtctl_etcd_watch_t *watch, uint32_t wait_ms);
 // Is everything over there that was here when this was called? *revision is that of this moment.
 // thorough: if the revision has risen, look at all keys to see whether one has changed.
 // It sets `seen` to 0 if the destination's revision is no longer far enough ahead.
+// It also passes on the revocations of leases.
 int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revision);
 
 // A key for a message: bytes that are not printable are escaped, and a long key is cut.

@@ -7,7 +7,11 @@
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 
-enum { S_PERIOD_MS_MIN = 300, S_PERIOD_MS_MAX = 5000 };
+enum {
+    S_PERIOD_MS_MIN = 300,
+    S_PERIOD_MS_MAX = 5000,
+    S_LOOK_MS = 100, // The time in each round for asking the source how long its leases have left.
+};
 
 // How often a lease is renewed.
 static uint64_t s_period_ms (int64_t ttl_s)
@@ -36,22 +40,31 @@ static bool s_has (const mirror_leases_t *self, int64_t id)
     return place < self->count && self->items[place].id == id;
 }
 
-static void s_add (mirror_leases_t *self, int64_t id, int64_t ttl_s)
+static void s_add (mirror_leases_t *self, mirror_lease_t lease)
 {
-    size_t place = s_place (self, id);
+    size_t place = s_place (self, lease.id);
+    lease.grant = ++self->grants;
     if (self->count == self->capacity) {
         self->capacity = self->capacity ? 2 * self->capacity : 64;
         self->items = dt_realloc (self->items, self->capacity * sizeof *self->items);
     }
     memmove (&self->items[place + 1], &self->items[place],
              (self->count - place) * sizeof *self->items);
-    self->items[place] = (mirror_lease_t){id, ttl_s};
+    self->items[place] = lease;
     self->count++;
 }
 
-// *ttl_s is the time with which the source has granted the lease, or 0 if the lease has ended.
-static int s_ask_ttl (dtctl_etcd_t *from, int64_t id, int64_t *ttl_s)
+static void s_remove (mirror_leases_t *self, size_t place)
 {
+    self->count--;
+    memmove (&self->items[place], &self->items[place + 1],
+             (self->count - place) * sizeof *self->items);
+}
+
+// Ask the source for a lease. Its ttl_s is 0 if it has ended.
+static int s_ask (dtctl_etcd_t *from, int64_t id, mirror_lease_t *lease)
+{
+    const uint64_t now_ms = dtctl_now_ms ();
     ProtobufCMessage *answer = NULL;
     Etcdserverpb__LeaseTimeToLiveRequest question = ETCDSERVERPB__LEASE_TIME_TO_LIVE_REQUEST__INIT;
     question.id = id;
@@ -59,10 +72,35 @@ static int s_ask_ttl (dtctl_etcd_t *from, int64_t id, int64_t *ttl_s)
                                 &etcdserverpb__lease_time_to_live_response__descriptor, &answer);
     if (code == 0) {
         const Etcdserverpb__LeaseTimeToLiveResponse *left = (const void *) answer;
-        *ttl_s = left->ttl < 0 ? 0 : left->grantedttl;
+        // The time that is left has been rounded to seconds.
+        *lease = (mirror_lease_t){
+            .id = id,
+            .ttl_s = left->ttl < 0 ? 0 : left->grantedttl,
+            .safe_until_ms = now_ms + (left->ttl > 1 ? (uint64_t) (left->ttl - 1) * 1000 : 0),
+        };
         protobuf_c_message_free_unpacked (answer, NULL);
     }
     return code;
+}
+
+// Ask the source what has become of a lease. One that has expired is removed.
+static int s_look (mirror_leases_t *self, size_t place)
+{
+    mirror_lease_t *lease = &self->items[place], now;
+    const int code = s_ask (self->from, lease->id, &now);
+    if (code != 0) {
+        return code;
+    }
+    if (now.ttl_s > 0) {
+        now.grant = lease->grant;
+        *lease = now;
+    } else if (lease->is_revoked || dtctl_now_ms () < lease->safe_until_ms) {
+        lease->is_revoked = true;
+    } else {
+        s_remove (self, place);
+        self->has_expired = true;
+    }
+    return 0;
 }
 
 static int s_grant (mirror_leases_t *self, mirror_lease_t lease)
@@ -77,8 +115,10 @@ static int s_grant (mirror_leases_t *self, mirror_lease_t lease)
         protobuf_c_message_free_unpacked (answer, NULL);
     } else if (code != DTCTL_ETCD_PRECONDITION) { // it is there, from a mirror before this one
         return code;
+    } else if (self->has_expired) {
+        self->lost = true; // The source uses the id again, and the old lease's keys must go.
     }
-    s_add (self, lease.id, lease.ttl_s);
+    s_add (self, lease);
     return 0;
 }
 
@@ -87,24 +127,25 @@ int mirror_lease_need (mirror_leases_t *self, int64_t *id)
     if (*id == 0 || s_has (self, *id)) {
         return 0;
     }
-    int64_t ttl_s = 0;
-    int code = self->db ? 0 : s_ask_ttl (self->from, *id, &ttl_s);
+    mirror_lease_t lease = {0};
+    int code = self->db ? 0 : s_ask (self->from, *id, &lease);
     if (code != 0) {
         return code;
     }
-    if (ttl_s == 0) {
+    if (lease.ttl_s == 0) {
         *id = 0;
         return 0;
     }
     self->next_ms = 0;
-    return s_grant (self, (mirror_lease_t){*id, ttl_s});
+    return s_grant (self, lease);
 }
 
 int mirror_leases_take_snapshot (mirror_leases_t *self)
 {
     int code = 0;
     for (size_t i = 0; i < self->db->lease_count && code == 0; i++) {
-        const mirror_lease_t lease = self->db->leases[i];
+        const mirror_lease_t lease = {.id = self->db->leases[i].id,
+                                      .ttl_s = self->db->leases[i].ttl_s};
         const uint64_t due_ms = dtctl_now_ms () + s_period_ms (lease.ttl_s);
         self->next_ms = due_ms < self->next_ms ? due_ms : self->next_ms;
         code = s_has (self, lease.id) ? 0 : s_grant (self, lease);
@@ -146,7 +187,7 @@ static int s_by_id (const void *one, const void *other)
     return (a > b) - (a < b);
 }
 
-// Take over what is new of these, and forget what is none of them: it has ended where it comes from.
+// Take over what is new of these, and look at the leases that have ended or may expire soon.
 static int s_compare_to (mirror_leases_t *self, int64_t *ids, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -156,15 +197,18 @@ static int s_compare_to (mirror_leases_t *self, int64_t *ids, size_t count)
             return code;
         }
     }
-    size_t kept = 0;
     qsort (ids, count, sizeof *ids, s_by_id);
-    for (size_t i = 0; i < self->count; i++) {
-        if (bsearch (&self->items[i].id, ids, count, sizeof *ids, s_by_id)) {
-            self->items[kept++] = self->items[i];
+    const uint64_t now_ms = dtctl_now_ms ();
+    int code = 0;
+    for (size_t i = self->count; i > 0 && code == 0; i--) {
+        const mirror_lease_t *lease = &self->items[i - 1];
+        const bool is_listed = bsearch (&lease->id, ids, count, sizeof *ids, s_by_id) != NULL;
+        const bool is_due = lease->safe_until_ms < now_ms + s_period_ms (lease->ttl_s);
+        if (is_listed ? is_due && dtctl_now_ms () < now_ms + S_LOOK_MS : !lease->is_revoked) {
+            code = s_look (self, i - 1);
         }
     }
-    self->count = kept;
-    return 0;
+    return code;
 }
 
 static int s_compare (mirror_leases_t *self)
@@ -186,9 +230,7 @@ static void s_on_renewed (void *context, const ProtobufCMessage *message)
     size_t place = s_place (self, answer->id);
     if (answer->ttl <= 0 && place < self->count && self->items[place].id == answer->id) {
         self->lost = true;
-        self->count--;
-        memmove (&self->items[place], &self->items[place + 1],
-                 (self->count - place) * sizeof *self->items);
+        s_remove (self, place);
     }
 }
 
@@ -219,6 +261,60 @@ int mirror_leases_renew (mirror_leases_t *self)
     free (requests);
     free (pointers);
     self->next_ms = now_ms + (period_ms > S_PERIOD_MS_MIN ? period_ms : S_PERIOD_MS_MIN);
+    return code;
+}
+
+bool mirror_lease_is_kept_since (const mirror_leases_t *self, int64_t id, uint64_t grants)
+{
+    return s_has (self, id) && self->items[s_place (self, id)].grant <= grants;
+}
+
+int mirror_lease_has_expired (mirror_leases_t *self, int64_t id, bool *has_expired)
+{
+    int code = 0;
+    if (!self->db && s_has (self, id)) {
+        const size_t place = s_place (self, id);
+        if (dtctl_now_ms () >= self->items[place].safe_until_ms) {
+            code = s_look (self, place);
+        }
+    }
+    *has_expired = !s_has (self, id);
+    return code;
+}
+
+int mirror_lease_revoke (dtctl_etcd_t *etcd, int64_t id)
+{
+    ProtobufCMessage *answer = NULL;
+    Etcdserverpb__LeaseRevokeRequest request = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
+    request.id = id;
+    int code = dtctl_etcd_call (etcd, "etcdserverpb.Lease/LeaseRevoke", &request.base,
+                                &etcdserverpb__lease_revoke_response__descriptor, &answer);
+    if (code == 0) {
+        protobuf_c_message_free_unpacked (answer, NULL);
+    }
+    return code;
+}
+
+int mirror_leases_revoke (mirror_leases_t *self, int64_t revision, int64_t applied)
+{
+    int code = 0;
+    for (size_t i = self->count; i > 0 && code == 0; i--) {
+        mirror_lease_t *lease = &self->items[i - 1];
+        if (lease->is_revoked && lease->revoked_by == 0) {
+            lease->revoked_by = revision;
+        }
+        if (!lease->is_revoked || lease->revoked_by > applied) {
+            continue;
+        }
+        code = s_look (self, i - 1); // The source may have granted the same id again.
+        if (code == 0 && lease->is_revoked) {
+            code = mirror_lease_revoke (self->to, lease->id);
+            if (code == 0 || code == DTCTL_ETCD_NOT_FOUND) {
+                s_remove (self, i - 1);
+                code = 0;
+            }
+        }
+    }
     return code;
 }
 

@@ -1,7 +1,10 @@
 // dtctl_mirror_lease - leases of one etcd, alive under their ids at another one.
 //
-// A lease lives there as long as it does where it comes from, and its whole time longer: whoever renews it
-// has that time to come over.
+// The mirror renews a lease at the destination for as long as the source has it. A lease that is revoked at
+// the source is revoked at the destination too. A lease that expires at the source is only no longer renewed:
+// its holder may have switched over, so it keeps its keys until it expires at the destination.
+//
+// etcd does not say why a lease has ended. It was revoked if it ended before it could have expired.
 
 #ifndef DTCTL_MIRROR_LEASE_H
 #define DTCTL_MIRROR_LEASE_H
@@ -13,15 +16,23 @@
 #include "dtkv/cli/etcd/dtctl_etcd.h"
 #include "dtkv/cli/etcd/dtctl_etcd_db.h"
 
-typedef etcd_db_lease_t mirror_lease_t;
+typedef struct {
+    int64_t id, ttl_s;
+    uint64_t grant;         // The value of `grants` after this lease was granted.
+    uint64_t safe_until_ms; // It cannot expire at the source before this time.
+    bool is_revoked;        // At the source.
+    int64_t revoked_by; // A revision of the source after the revocation; 0 if none is known yet.
+} mirror_lease_t;
 
 typedef struct {
     dtctl_etcd_t *from, *to; // borrowed
     const etcd_db_t *db;   // Borrowed. If the source is a snapshot, this is set and `from` is NULL.
     mirror_lease_t *items; // by id
     size_t count, capacity;
+    uint64_t grants;  // How many leases the mirror has granted.
+    bool has_expired; // A lease has been left to expire at the destination.
     uint64_t next_ms; // when they are to be renewed
-    bool lost;        // one has ended over there before it did here, and took its keys along
+    bool lost;        // A lease has the wrong keys at the destination, so a new copy is needed.
 } mirror_leases_t;
 
 // Have a lease over there. *id becomes 0 if it is gone where it comes from: its keys go next. Returns gRPC's
@@ -36,6 +47,19 @@ int mirror_leases_take_snapshot (mirror_leases_t *self);
 
 // Renew all if it is time to, and take over what leases are new.
 int mirror_leases_renew (mirror_leases_t *self);
+
+// Whether the mirror has kept a lease alive ever since `grants` had this value.
+bool mirror_lease_is_kept_since (const mirror_leases_t *self, int64_t id, uint64_t grants);
+
+// Find out whether a lease that the mirror has granted has expired at the source. Returns gRPC's code.
+int mirror_lease_has_expired (mirror_leases_t *self, int64_t id, bool *has_expired);
+
+// Revoke the leases that were revoked at the source, once all earlier changes have been applied. The source
+// is at `revision`, and its changes up to `applied` are at the destination. Returns gRPC's code.
+int mirror_leases_revoke (mirror_leases_t *self, int64_t revision, int64_t applied);
+
+// Call LeaseRevoke. Returns gRPC's code.
+int mirror_lease_revoke (dtctl_etcd_t *etcd, int64_t id);
 
 void mirror_leases_deinit (mirror_leases_t *self);
 

@@ -1,0 +1,49 @@
+// dtctl_mirror_record - remembers what the mirror has last written to each key of the destination.
+//
+// When the two sides differ in a key, this tells which of them has changed it. The record holds hashes
+// instead of keys and values, so every key takes the same small amount of memory.
+
+#ifndef DTCTL_MIRROR_RECORD_H
+#define DTCTL_MIRROR_RECORD_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <protobuf-c/protobuf-c.h>
+
+typedef enum {
+    MIRROR_ENTRY_FREE,    // An unused place in the table.
+    MIRROR_ENTRY_ABSENT,  // The mirror has deleted the key, or has never written it.
+    MIRROR_ENTRY_PRESENT, // The mirror has written `value` and `lease`.
+    MIRROR_ENTRY_UNSURE,  // A write was sent, but was not confirmed.
+} mirror_entry_state_t;
+
+typedef struct {
+    uint64_t key[2], value; // Hashes.
+    int64_t lease;          // 0 unless the key is present.
+    uint64_t grants;        // How many leases the mirror had granted when it wrote the key.
+    uint32_t sweeps;        // The record's count when the entry was last asked for.
+    mirror_entry_state_t state;
+} mirror_entry_t;
+
+// A zeroed one is empty.
+typedef struct {
+    mirror_entry_t *entries;
+    size_t used, capacity;
+    uint32_t sweeps;
+    uint8_t seed[16];
+} mirror_record_t;
+
+// The entry of a key, which is valid until the next call. An unknown key is absent.
+mirror_entry_t *mirror_record_entry (mirror_record_t *self, ProtobufCBinaryData key);
+
+uint64_t mirror_record_hash (mirror_record_t *self, ProtobufCBinaryData value);
+
+// The end of a sweep forgets all keys that were not asked for since its beginning.
+void mirror_record_begin_sweep (mirror_record_t *self);
+void mirror_record_end_sweep (mirror_record_t *self);
+
+void mirror_record_deinit (mirror_record_t *self);
+
+#endif // DTCTL_MIRROR_RECORD_H
