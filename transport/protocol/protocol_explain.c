@@ -114,6 +114,7 @@ static const s_term_t s_terms[] = {
     {.name = "remove-flags", .limit = 1, .added = true},
     {.name = "config-index", .added = true},
     {.name = "list-flags", .limit = 7, .added = true},
+    {.name = "latencies", .limit = 1, .added = true},
     {.name = "wanted", .kind = TERM_ANY},
     {.name = "goal", .kind = TERM_ANY},
     {.name = "message", .kind = TERM_ANY},
