@@ -117,7 +117,7 @@ def history_bytes(node: lib.Node, groups: int) -> list[int]:
     client = dongting.Client(node.endpoint)
     for client.group in range(1, groups + 1):
         client.call(dongting.WATCH_OPEN, None)  # while nobody watches a history may be left out
-        for _ in range(12):
+        for _ in range(24):
             client.put("k", b"v" * 100_000)
     return [
         status(node, "--group", str(group)).get("history_bytes", 0)
