@@ -81,7 +81,7 @@ def alarms(gateway) -> list[str]:
 
 def test_probes_answer_as_those_of_etcd(workspace: Workspace) -> None:
     url = Gateway(workspace, workspace.node().endpoint).start().url
-    checks = ["data_corruption", "serializable_read", "linearizable_read", "non_learner"]
+    checks = ["data_corruption", "serializable_read", "linearizable_read", "non_learner", "auth"]
     lines = [f"[+]{name} ok\n" for name in checks]
     for path, body in {
         "/livez": "ok\n",
@@ -89,7 +89,7 @@ def test_probes_answer_as_those_of_etcd(workspace: Workspace) -> None:
         "/livez?verbose": lines[1] + "ok\n",
         "/readyz?verbose=1": "".join(lines) + "ok\n",
         "/readyz?exclude=data%5Fcorruption&verbose&exclude=non_learner&exclude=%": (
-            lines[1] + lines[2] + "ok\n"
+            lines[1] + lines[2] + lines[4] + "ok\n"
         ),
         "/livez/serializable_read": "ok\n",
         "/livez?exclude=serializable_read": "ok\n",

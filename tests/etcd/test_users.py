@@ -20,6 +20,7 @@ from etcd_wire import Messages, Metadata, Wire
 from lib import Workspace, check, check_equal
 from test_access import Guarded
 from test_logins import password
+from test_operations import HEALTHY, expect, fetch
 
 DENIED = "etcdserver: permission denied"
 NO_USER = "etcdserver: user name is empty"
@@ -355,6 +356,16 @@ def test_the_common_name_of_a_certificate_is_the_user(workspace: Workspace) -> N
     check_equal(put("ann", "b", "--user", "root:U*U"), "OK\n", "a login takes precedence")
 
 
+def expect_unready(gateway: Server, why: str, logged: str) -> None:
+    expect(gateway.url + "/readyz/auth", (503, f"[-]auth failed: {why}\n\n"))
+    check_equal(fetch(gateway.url + "/readyz")[0], 503)
+    expect(gateway.url + "/health", (503, f'{{"health":"false","reason":"AUTH ERROR:{why}"}}'))
+    expect(gateway.url + "/health?exclude=AUTH", HEALTHY)
+    expect(gateway.url + "/livez", (200, "ok\n"))
+    line = f"requests are refused, because .*{logged}"
+    lib.until(lambda: re.search(line, gateway.log()), f"the log says: {line}")
+
+
 def test_a_gateway_that_does_not_know_the_users_permits_nothing(workspace: Workspace) -> None:
     guarded = Guarded(workspace)
     guarded.admin("mkdir", "etcd")
@@ -365,14 +376,22 @@ def test_a_gateway_that_does_not_know_the_users_permits_nothing(workspace: Works
     gateway = Gateway(workspace, endpoints, "wide", "--key", wide).start()
     hidden = Gateway(workspace, endpoints, "hidden", "--key", narrow).start()
     required = ("--auth", "required")
-    strict = Gateway(workspace, endpoints, "strict", "--key", wide, *required).start()
-    blind = Gateway(workspace, endpoints, "blind", "--key", narrow, *required).start()
+    strict = Gateway(workspace, endpoints, "strict", "--key", wide, *required)
+    blind = Gateway(workspace, endpoints, "blind", "--key", narrow, *required)
+    for unready in (strict, blind):
+        unready.answers = lambda url=unready.url: fetch(url + "/livez")[0] == 200  # type: ignore
+        unready.start()
+    expect_unready(strict, "authentication is required but disabled", "authentication is disabled")
+    expect_unready(blind, "the gateway may not read the users", "may not read etcd-auth")
+    check("do not apply" not in blind.log(), "its log does not say that it serves everybody")
     check("--auth required" in Client(strict).put("a"), "authentication is still disabled")
     check("--auth required" in Client(strict).error("auth/role/add", name="r"), "nobody takes over")
     root = Client(gateway).enable()
     check_equal(root.at(strict).put("a"), "")
     check_equal(Client(strict).put("a"), NO_USER)
-    check("dtctl access" in Client(blind).put("a"), "it cannot read the users")
+    expect(strict.url + "/readyz", (200, "ok\n"))
+    lib.until(lambda: "requests are served again" in strict.log(), "the log says so")
+    check("etcd-auth" in Client(blind).put("a"), "it cannot read the users")
     check_equal(Client(hidden).put("a"), "", "a gateway with few permissions works as before")
     check("do not apply at this gateway" in hidden.log(), "its log says so")
 
@@ -383,9 +402,11 @@ def test_a_gateway_that_does_not_know_the_users_permits_nothing(workspace: Works
     guarded.admin("access", "revoke", "wide", "all", "etcd-auth")
     lib.until(lambda: "dtctl access" in root.put("a"), "the gateway refuses root")
     check("dtctl access" in Client(gateway).put("a"), "it also refuses all others")
+    expect_unready(gateway, "the gateway may no longer read the users", "may no longer read")
     guarded.admin("access", "grant", "wide", "all", "etcd-auth")
     guarded.admin("put", "etcd-auth", "not a table")
     check("damaged" in Client(gateway).put("a"), "the table is damaged")
+    expect_unready(gateway, "the stored users are damaged or too new", "is damaged")
     guarded.admin("rm", "etcd-auth")
     check_equal(Client(gateway).put("a"), "", "removing the key disables authentication")
 

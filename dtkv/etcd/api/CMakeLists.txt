@@ -4,7 +4,7 @@ dt_library (dt_etcd_kv SOURCES etcd_auth.c etcd_cluster.c etcd_hash.c etcd_kv.c 
     LINK dt_etcd_auth dt_etcd_store dt_admin dt_backup)
 
 # The pages for probes and monitoring.
-dt_library (dt_etcd_pages SOURCES etcd_metrics_page.c etcd_probes.c LINK dt_etcd_store)
+dt_library (dt_etcd_pages SOURCES etcd_metrics_page.c etcd_probes.c LINK dt_etcd_auth dt_etcd_store)
 
 # Watch, Lease, Lock and Election.
 dt_library (dt_etcd_live

@@ -1,11 +1,12 @@
 // The pages /health, /livez and /readyz. They describe what a client of this gateway would get, so they
-// pass as long as any node can serve the gateway. They need no permission.
+// pass as long as any node can serve the gateway and its guard can admit users. They need no permission.
 
 #include "dtkv/etcd/api/etcd_methods.h"
 
 #include <string.h>
 
 #include "dtkv/etcd/api/etcd_unary.h"
+#include "dtkv/etcd/auth/etcd_guard.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_metrics.h"
 #include "dtkv/etcd/rpc/etcd_query.h"
@@ -38,13 +39,16 @@ static void s_show_health (const s_probe_t *self, etcd_call_t *call)
                          : self->failures[ETCD_CHECK_DATA_CORRUPTION]             ? "ALARM CORRUPT"
                          : linearizable == etcd_error_text (ETCD_ERROR_NO_LEADER) ? "RAFT NO LEADER"
                                                                                   : NULL;
-    const bool passes = !reason && !range;
+    const char *auth = self->failures[ETCD_CHECK_AUTH];
+    const char *detail = "";
+    if (!reason && (range || auth)) {
+        reason = range ? "RANGE ERROR:" : "AUTH ERROR:";
+        detail = range ? range : auth;
+    }
+    const bool passes = !reason;
     dt_buffer_t body = {0};
     dt_buffer_printf (&body, "{\"health\":\"%s\",\"reason\":\"%s%s\"}", passes ? "true" : "false",
-                      reason  ? reason
-                      : range ? "RANGE ERROR:"
-                              : "",
-                      !reason && range ? range : "");
+                      reason ? reason : "", detail);
     etcd_metrics_count_health (call, passes);
     etcd_call_show (call, passes ? 200 : 503, ETCD_PAGE_JSON, &body);
     dt_buffer_deinit (&body);
@@ -75,6 +79,10 @@ static void s_finish_step (s_probe_t *self)
 {
     if (--self->pending > 0) {
         return;
+    }
+    if (self->unary.call && self->wanted[ETCD_CHECK_AUTH]) {
+        self->failures[ETCD_CHECK_AUTH] =
+            etcd_users_cache_obstacle (etcd_guard_cache (etcd_guard_of (self->unary.call)));
     }
     if (self->unary.call) {
         (self->is_health ? s_show_health : s_show_checks) (self, self->unary.call);
@@ -146,6 +154,7 @@ static void s_health (etcd_call_t *call, const char *query)
     self->is_health = true;
     self->minds_space = !etcd_query_has (query, "exclude", "NOSPACE");
     self->wanted[ETCD_CHECK_DATA_CORRUPTION] = !etcd_query_has (query, "exclude", "CORRUPT");
+    self->wanted[ETCD_CHECK_AUTH] = !etcd_query_has (query, "exclude", "AUTH");
     self->wanted[ETCD_CHECK_SERIALIZABLE_READ] = serializable;
     self->wanted[ETCD_CHECK_LINEARIZABLE_READ] = !serializable;
     s_run (self);
@@ -181,5 +190,6 @@ const etcd_method_t etcd_probe_methods[] = {
     S_PAGE ("/readyz/serializable_read", s_checks),
     S_PAGE ("/readyz/linearizable_read", s_checks),
     S_PAGE ("/readyz/non_learner", s_checks),
+    S_PAGE ("/readyz/auth", s_checks),
     {0},
 };

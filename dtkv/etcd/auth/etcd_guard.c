@@ -355,7 +355,7 @@ etcd_guard_t *etcd_guard_new (const dt_env_t *env, etcd_store_t *store, bool req
     etcd_guard_t *self = dt_zalloc (1, sizeof *self);
     self->gate = (etcd_gate_t){s_on_message, s_on_gone};
     self->store = store;
-    self->cache = etcd_users_cache_new (env, store);
+    self->cache = etcd_users_cache_new (env, store, requires_auth);
     self->passwords = etcd_passwords_new (etcd_store_loop (store));
     self->requires_auth = requires_auth;
     return self;

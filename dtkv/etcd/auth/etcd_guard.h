@@ -25,7 +25,7 @@ void etcd_guard_destroy (etcd_guard_t **self_p);
 
 etcd_gate_t *etcd_guard_gate (etcd_guard_t *self);
 
-// --- for the Auth service, whose requests the guard delivers unchecked ------------------------------
+// --- for methods. The guard delivers the requests of the Auth service unchecked. -------------------
 
 etcd_guard_t *etcd_guard_of (const etcd_call_t *call);
 etcd_users_cache_t *etcd_guard_cache (etcd_guard_t *self);

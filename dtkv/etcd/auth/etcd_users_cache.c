@@ -24,6 +24,8 @@ struct etcd_users_cache {
     etcd_store_t *store; // NULL: the cache is freed when its last read has ended
     tcp_loop_t *loop;
     dt_buffer_t path; // with a zero byte
+    bool requires_auth;
+    bool is_refusing; // The log has said that requests are refused.
     etcd_users_state_t state;
     etcd_users_t *table;  // owned; the last one that was read, or NULL
     uint64_t index;       // at which the key was modified; 0: it does not exist
@@ -63,13 +65,37 @@ static bool s_was_enabled (const etcd_users_cache_t *self)
     return self->table && etcd_users_are_enabled (self->table);
 }
 
+const char *etcd_users_cache_obstacle (const etcd_users_cache_t *self)
+{
+    switch (self->state) {
+    case ETCD_USERS_KNOWN:
+        return self->requires_auth && !s_was_enabled (self)
+                   ? "authentication is required but disabled"
+                   : NULL;
+    case ETCD_USERS_DAMAGED:
+        return "the stored users are damaged or too new";
+    case ETCD_USERS_HIDDEN:
+        return self->requires_auth ? "the gateway may not read the users" : NULL;
+    case ETCD_USERS_LOST:
+        return "the gateway may no longer read the users";
+    default:
+        return "the gateway has not read the users yet";
+    }
+}
+
 static void s_set_state (etcd_users_cache_t *self, etcd_users_state_t state)
 {
     const char *path = etcd_users_cache_path (self);
-    if (state == self->state) {
+    const etcd_users_state_t before = self->state;
+    self->state = state;
+    const char *obstacle = etcd_users_cache_obstacle (self);
+    if (state == before && (obstacle != NULL) == self->is_refusing) {
         return;
     }
-    self->state = state;
+    if (self->is_refusing && !obstacle) {
+        dt_log_info (self->env, s_part, "requests are served again");
+    }
+    self->is_refusing = obstacle != NULL;
     if (state == ETCD_USERS_DAMAGED) {
         dt_log_error (
             self->env, s_part,
@@ -81,6 +107,17 @@ static void s_set_state (etcd_users_cache_t *self, etcd_users_state_t state)
                       "requests are refused, because authentication was enabled and the gateway's "
                       "client key may no longer read %s; see dtctl access show",
                       path);
+    } else if (state == ETCD_USERS_KNOWN && obstacle) {
+        dt_log_error (self->env, s_part,
+                      "requests are refused, because this gateway runs with --auth required and "
+                      "authentication is disabled; run etcdctl auth enable at a gateway without "
+                      "that setting");
+    } else if (state == ETCD_USERS_HIDDEN && obstacle) {
+        dt_log_error (
+            self->env, s_part,
+            "requests are refused, because this gateway runs with --auth required and its "
+            "client key may not read %s; run: dtctl access grant PRINCIPAL all %s",
+            path, path);
     } else if (state == ETCD_USERS_HIDDEN) {
         dt_log_warn (self->env, s_part,
                      "etcd's users and roles do not apply at this gateway, because its client key "
@@ -252,12 +289,14 @@ void etcd_users_waiter_cancel (etcd_users_waiter_t *waiter)
 
 // --- the cache -----------------------------------------------------------------------------------
 
-etcd_users_cache_t *etcd_users_cache_new (const dt_env_t *env, etcd_store_t *store)
+etcd_users_cache_t *etcd_users_cache_new (const dt_env_t *env, etcd_store_t *store,
+                                          bool requires_auth)
 {
     static const char suffix[] = "-auth";
     etcd_users_cache_t *self = dt_zalloc (1, sizeof *self);
     self->env = env;
     self->store = store;
+    self->requires_auth = requires_auth;
     self->loop = etcd_store_loop (store);
     dt_buffer_append (&self->path, etcd_store_root (store).data, etcd_store_root (store).bytes);
     dt_buffer_append (&self->path, suffix, sizeof suffix);

@@ -24,13 +24,17 @@ typedef enum {
 
 typedef struct etcd_users_cache etcd_users_cache_t;
 
-// Both arguments are borrowed.
-etcd_users_cache_t *etcd_users_cache_new (const dt_env_t *env, etcd_store_t *store);
+// `env` and `store` are borrowed. `requires_auth` is as for etcd_guard_new.
+etcd_users_cache_t *etcd_users_cache_new (const dt_env_t *env, etcd_store_t *store,
+                                          bool requires_auth);
 
 // Call this before the store is closed, and when nobody waits. Accepts NULL.
 void etcd_users_cache_destroy (etcd_users_cache_t **self_p);
 
 etcd_users_state_t etcd_users_cache_state (const etcd_users_cache_t *self);
+
+// Why no user's request can be served in this state, as a static text without quotes. NULL: they can.
+const char *etcd_users_cache_obstacle (const etcd_users_cache_t *self);
 
 // Whether the state may be acted on without another read. ETCD_USERS_HIDDEN always may.
 bool etcd_users_cache_is_fresh (const etcd_users_cache_t *self);

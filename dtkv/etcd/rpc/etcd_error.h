@@ -71,8 +71,8 @@
     X (OLD_NODES, UNIMPLEMENTED,                                                                   \
        "etcdserver: the cluster's nodes are too old for this request; upgrade them")               \
     X (USE_ACCESS, FAILED_PRECONDITION,                                                            \
-       "etcdserver: the gateway's client key lacks permission on the key ROOT-auth, which holds "  \
-       "the users and roles; see `dtctl access`")                                                  \
+       "etcdserver: the gateway's client key lacks permission on the key that holds the users "    \
+       "and roles (etcd-auth by default); see `dtctl access`")                                     \
     X (USERS_DAMAGED, FAILED_PRECONDITION,                                                         \
        "etcdserver: the stored users and roles are damaged or too new; see the gateway's log")     \
     X (AUTH_REQUIRED, FAILED_PRECONDITION,                                                         \

@@ -7,7 +7,7 @@
 #include "dtkv/etcd/rpc/etcd_version.h"
 
 const char *const etcd_check_names[ETCD_CHECKS] = {"data_corruption", "serializable_read",
-                                                   "linearizable_read", "non_learner"};
+                                                   "linearizable_read", "non_learner", "auth"};
 
 static const char *const s_codes[ETCD_CODES] = {
     "OK",       "Canceled",        "Unknown",          "InvalidArgument",   "DeadlineExceeded",

@@ -15,6 +15,7 @@ typedef enum {
     ETCD_CHECK_SERIALIZABLE_READ,
     ETCD_CHECK_LINEARIZABLE_READ,
     ETCD_CHECK_NON_LEARNER,
+    ETCD_CHECK_AUTH, // etcd does not have this one.
     ETCD_CHECKS,
 } etcd_check_t;
 
