@@ -43,6 +43,7 @@ static bool s_is_logged (etcd_error_t error, int code)
     switch (error) {
     case ETCD_ERROR_REQUEST_TOO_LARGE:
         return code != DT_BATCH_TOO_LARGE;
+    case ETCD_ERROR_NO_SPACE:
     case ETCD_ERROR_TOO_MANY_LEASES:
     case ETCD_ERROR_TOO_MANY_LEASED:
     case ETCD_ERROR_TOO_MANY_REQUESTS:

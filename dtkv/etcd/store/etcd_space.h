@@ -1,7 +1,8 @@
 // etcd_space - decides when the alarm NOSPACE is raised for a quota or a refused write. Pure.
 //
 // The alarm is raised while a quota over etcd's keys is used up. A refused write also raises it, as in
-// etcd, even if smaller writes would fit. Unlike in etcd, it ends by itself once there is more space.
+// etcd, even if smaller writes would fit, but only if the quota is nearly full. Otherwise one oversized
+// write would fail /health. Unlike in etcd, the alarm ends by itself once there is more space.
 
 #ifndef ETCD_SPACE_H
 #define ETCD_SPACE_H
@@ -15,6 +16,8 @@
 typedef struct {
     bool has_quota;       // At least one quota could be read.
     bool is_used_up;      // One of them has no space left, or almost none.
+    bool is_nearly_full;  // One of them is so full that a refused write raises the alarm.
+    bool is_partial;      // The gateway may not read all of them.
     uint64_t free_keys;   // The least of all quotas; UINT64_MAX without a limit.
     uint64_t free_bytes;  // Likewise.
     uint64_t bytes;       // The usage of the quota that has free_bytes.
@@ -28,7 +31,7 @@ void etcd_usage_add (etcd_usage_t *self, const admin_quota_t *quota);
 // All zero: nothing is known, and there is no alarm.
 typedef struct {
     etcd_usage_t usage;      // The latest.
-    int refusal;             // The code of the refused write that holds the alarm; 0 if none does.
+    int refusal;             // The code of the refused write that may hold the alarm; or 0.
     int64_t refused_ms;      // When that write was refused.
     bool needs_baseline;     // The usage has not been measured since.
     etcd_usage_t at_refusal; // The first measurement after it.

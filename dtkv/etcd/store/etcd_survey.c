@@ -62,9 +62,10 @@ static void s_update_alarms (etcd_survey_t *self, const dt_result_t *refusal)
         dt_log_warn (self->env, s_part, "alarm NOSPACE: the disk of node %" PRIu32 " is full",
                      findings->node_id);
     } else if (no_space && !findings->no_space) {
-        dt_log_warn (self->env, s_part,
-                     "alarm NOSPACE: a quota is used up; delete keys, or raise the quota (see "
-                     "dtctl quota show)");
+        dt_log_warn (
+            self->env, s_part,
+            "alarm NOSPACE: a quota is full or nearly full; delete keys, or raise the quota (see "
+            "dtctl quota show)");
     } else if (!no_space && findings->no_space) {
         dt_log_info (self->env, s_part, "the alarm NOSPACE has ended");
     }
@@ -103,6 +104,7 @@ static void s_on_quota (void *user, const dt_result_t *result)
     etcd_survey_t *self = level->survey;
     if (result->code == DT_DENIED) {
         level->next_ms = s_now_ms (self) + DENIED_MS;
+        self->usage.is_partial = true;
     } else if (dt_code_is_success (result->code)) {
         admin_page_t page;
         admin_quota_t quota;
@@ -132,6 +134,8 @@ static void s_ask_quotas (etcd_survey_t *self)
             ETCD_STORE_ASK (self->store, s_on_quota, level, dt_client_admin_async,
                             DT_ADMIN_QUOTA_LIST, dt_bytes (body.data, body.bytes), &options);
             dt_buffer_deinit (&body);
+        } else {
+            self->usage.is_partial = true;
         }
     }
 }
