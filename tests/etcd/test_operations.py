@@ -118,7 +118,19 @@ def test_a_gateway_outlives_its_node_and_reports_a_lost_quorum(workspace: Worksp
     expect_metric(orphan, trips, lambda count: count > 0)
     expect_metric(orphan, "etcd_server_is_leader", lambda value: value == 1)
     changes = samples(orphan)["etcd_server_leader_changes_seen_total"]
+
+    def term(gateway) -> int:
+        request = {"key": encode("a"), "serializable": True}
+        status, body = fetch(gateway.url + "/v3/kv/range", request)
+        return int(json.loads(body)["header"].get("raft_term", 0)) if status == 200 else 0
+
+    old_term = int(orphan.call("/v3/maintenance/status", {})["raftTerm"])
     cluster.nodes[first].kill()
+    until(
+        lambda: min(map(term, gateways.values())) > old_term,
+        "all gateways show the new term, without a write or a call of Status",
+        period_s=0.1,
+    )
     expect_metric(orphan, "dtetcd_node_up", lambda value: value == 0)
     expect_metric(orphan, "etcd_server_leader_changes_seen_total", lambda count: count > changes)
     expect(orphan.url + "/readyz", (200, "ok\n"))

@@ -62,6 +62,9 @@ static void s_on_status (void *user, const dt_result_t *result)
         Etcdserverpb__DowngradeInfo downgrade = ETCDSERVERPB__DOWNGRADE_INFO__INIT;
         Etcdserverpb__ResponseHeader header;
         etcd_status_errors_t errors;
+        if (node.leader != 0) { // Other gateways may never see the term of a candidate.
+            etcd_store_note_term (self->store, node.term);
+        }
         etcd_store_header (self->store, &header, s_revision (&node, result));
         answer.header = &header;
         answer.version = (char *) etcd_call_version (call)->server;

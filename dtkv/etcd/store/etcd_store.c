@@ -60,7 +60,7 @@ struct etcd_store {
     uint64_t kept_bytes;
     uint64_t cluster; // its id; 0: not known yet
     etcd_head_t head; // Only that of a home is used, for all stores that share the home.
-    uint64_t term;    // of the last leader heard of
+    uint64_t term;    // The highest one heard of. Only that of a home is used.
     uint32_t writer;  // the node that answered the last write: it leads
     uint32_t member;  // without a home: that node; 0: not known yet
     uint32_t group;   // without a home: the last other group than the first that answered; 0: none
@@ -284,14 +284,21 @@ static void s_attend (void *store)
 
 // --- who leads -----------------------------------------------------------------------------------
 
+void etcd_store_note_term (etcd_store_t *self, uint64_t term)
+{
+    // The home of a store that is being closed may be gone.
+    if (self->client && term > self->home->term) {
+        self->home->term = term;
+    }
+}
+
 static void s_on_group (void *user, const dt_result_t *result)
 {
     etcd_store_t *self = user;
     dt_group_t group;
     self->asks_term = false;
-    if (dt_code_is_success (result->code) && dt_result_group (result, &group) &&
-        group.term > self->term) {
-        self->term = group.term;
+    if (dt_code_is_success (result->code) && dt_result_group (result, &group)) {
+        etcd_store_note_term (self, group.term);
     }
 }
 
@@ -744,5 +751,5 @@ void etcd_store_header (const etcd_store_t *self, Etcdserverpb__ResponseHeader *
     header->cluster_id = self->cluster;
     header->member_id = etcd_store_member (self);
     header->revision = (int64_t) etcd_head_revision (&self->home->head, index);
-    header->raft_term = self->term;
+    header->raft_term = self->home->term;
 }

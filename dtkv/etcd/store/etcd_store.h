@@ -165,6 +165,9 @@ etcd_head_t *etcd_store_head (const etcd_store_t *self);
 // Whether a client that asks for this revision is ahead of the reply that `done` was given.
 bool etcd_store_is_future (const etcd_store_t *self, const dt_result_t *result, int64_t revision);
 
+// Note a Raft term of the first group. Headers have the highest one that any store of the gateway has noted.
+void etcd_store_note_term (etcd_store_t *self, uint64_t term);
+
 // Fill an answer's header, with the revision that belongs to `index`. That is dt_result_t.index of what
 // is answered, or a revision, or 0 for the last one heard of.
 void etcd_store_header (const etcd_store_t *self, Etcdserverpb__ResponseHeader *header,
