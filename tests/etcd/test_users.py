@@ -230,12 +230,36 @@ def test_a_change_holds_at_all_gateways_when_its_call_returns(workspace: Workspa
         clients = [root, root.at(second)] * 10
         list(threads.map(lambda c, name: c.do("auth/role/add", name=name), clients, names))
     check_equal(root.do("auth/role/list")["roles"], ["ann", *names, "root"], "concurrent changes")
+    root.do("auth/role/add", name='x" \n\x1b[2J' + "y" * 2000)
+    root.do("maintenance/snapshot")
+    for _ in range(30):
+        check("failed" in ann.error("auth/authenticate", name="hunter2", password="hunter3"), "no")
     root.do("auth/disable")
     check_equal([Client(second).put("a"), ann.put("a")], ["", ""])
     for gateway in (first, second):
         assert gateway.process
         gateway.process.terminate()
         check_equal(gateway.process.wait(30), 0, "the exit code")
+
+    log = first.log() + second.log()
+    lines = re.findall(r"audit: (.*)", log)
+    for line in (
+        'a client without an etcd user has added user "root"',
+        "a client without an etcd user has enabled authentication",
+        'user "root" has granted role "ann" to user "ann"',
+        'user "root" has granted role "ann" READWRITE on "app/" up to "app0"',
+        'user "root" has revoked the permission of role "ann" on "a"',
+        'user "root" has changed the password of user "ann"',
+        *(f'user "root" has added role "{name}"' for name in names),
+        r'user "root" has added role "x\" \n\x1b[2J' + "y" * 92 + '"...',
+        'user "root" has begun to download a snapshot',
+        'user "root" has disabled authentication',
+        'a login has failed for user "ann"',
+    ):
+        check_equal(lines.count(line), 1, line)
+    check(1 < log.count("a login has failed") < 30, "failed logins are logged at a limited rate")
+    for secret in ("hunter", "U*U", HASH, b64(HASH), '"new"', 'user "x"', "\x1b"):
+        check(secret not in log, f"the log does not have {secret!r}")
 
 
 def test_every_call_needs_a_user_and_its_permission(workspace: Workspace) -> None:

@@ -41,12 +41,15 @@ struct s_auth {
     bool asks_store;           // the result frees self if the client has gone
     bool restricts;            // the change forbids something
     uint32_t attempts;         // to write the change
+    dt_buffer_t who;           // makes the change, for the log
+    const dt_env_t *env;       // for the log; a write's result may come after the guard has gone
     tcp_timer_t timer;
 };
 
 static void s_free (s_auth_t *self)
 {
     protobuf_c_message_free_unpacked (self->request, NULL);
+    dt_buffer_deinit (&self->who);
     free (self->hash);
     free (self);
 }
@@ -158,6 +161,18 @@ static const etcd_users_t *s_enabled_table (const s_auth_t *self)
     return users && etcd_users_are_enabled (users) ? users : NULL;
 }
 
+static void s_fail_login (s_auth_t *self, etcd_error_t error)
+{
+    if (error == ETCD_ERROR_AUTH_FAILED || error == ETCD_ERROR_NO_PASSWORD_USER) {
+        const Etcdserverpb__AuthenticateRequest *request = (const void *) self->request;
+        const etcd_users_t *users = s_enabled_table (self);
+        const etcd_user_t *user = users ? etcd_users_user (users, request->name) : NULL;
+        etcd_audit_log_failed_login (etcd_guard_audit (self->guard), user ? user->name : NULL,
+                                     tcp_loop_now_ms (etcd_call_loop (self->call)));
+    }
+    s_fail (self, error);
+}
+
 static void s_on_principal (void *user, const char *token, etcd_error_t error)
 {
     s_auth_t *self = user;
@@ -168,7 +183,8 @@ static void s_on_principal (void *user, const char *token, etcd_error_t error)
         s_reply_token (self, token);
     } else {
         bool has_no_rules = error == ETCD_ERROR_AUTH_NOT_ENABLED;
-        s_fail (self, has_no_rules && s_enabled_table (self) ? ETCD_ERROR_AUTH_FAILED : error);
+        s_fail_login (self,
+                      has_no_rules && s_enabled_table (self) ? ETCD_ERROR_AUTH_FAILED : error);
     }
 }
 
@@ -179,7 +195,7 @@ static void s_log_in_principal (s_auth_t *self, etcd_error_t otherwise)
     etcd_logins_t *logins = etcd_store_logins (self->store);
     // The nodes know every unknown key as `anyone`, so that name proves nothing.
     if (!logins || (!etcd_guard_is_off (self->guard) && strcmp (request->name, "anyone") == 0)) {
-        s_fail (self, otherwise);
+        s_fail_login (self, otherwise);
         return;
     }
     self->asks_store = true;
@@ -248,7 +264,12 @@ static void s_on_written (void *user, const dt_result_t *result)
 {
     s_auth_t *self = user;
     bool succeeded = false;
+    const bool is_answered = dt_code_is_success (result->code) &&
+                             dt_result_txn (result, &succeeded, &(dt_iterator_t){0});
     self->asks_store = false;
+    if (succeeded || result->outcome == DT_OUTCOME_UNCERTAIN) { // also if the client has gone
+        etcd_audit_log_change (self->env, &self->who, self->request, succeeded);
+    }
     if (!self->call) {
         s_free (self);
     } else if (result->code == DT_DENIED) {
@@ -256,8 +277,7 @@ static void s_on_written (void *user, const dt_result_t *result)
     } else if (result->code == DT_VALUE_TOO_LONG) {
         s_fail_with (self, ETCD_RESOURCE_EXHAUSTED,
                      "etcdserver: the users and roles would exceed the group's value-bytes-max");
-    } else if (!dt_code_is_success (result->code) ||
-               !dt_result_txn (result, &succeeded, &(dt_iterator_t){0})) {
+    } else if (!is_answered) {
         s_fail (self, etcd_error_of_result (result));
     } else if (!succeeded && ++self->attempts == S_ATTEMPTS_MAX) {
         s_fail (self, ETCD_ERROR_TOO_MANY_REQUESTS);
@@ -346,6 +366,8 @@ static void s_change (s_auth_t *self)
                etcd_users_are_enabled (after) == etcd_users_are_enabled (before)) {
         s_reply_empty (self);
     } else {
+        etcd_guard_describe_caller (self->guard, self->call, &self->who);
+        self->env = etcd_guard_audit (self->guard)->env;
         self->restricts = etcd_users_restrict (before, after);
         self->asks_store = true;
         etcd_users_cache_replace (etcd_guard_cache (self->guard), after, s_on_written, self);

@@ -21,6 +21,7 @@
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/etcd/api/etcd_download.h"
+#include "dtkv/etcd/auth/etcd_guard.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/store/etcd_store.h"
 #include "transport/protocol/protocol_admin.h"
@@ -45,6 +46,7 @@ typedef struct {
     uint64_t offset;      // So much of the file was sent.
     backup_scan_t *scan;  // Owned; checks what is sent.
     EVP_MD_CTX *checksum; // Owned; of what was sent.
+    dt_buffer_t who;      // The caller, for the log.
 } s_snapshot_t;
 
 static void s_destroy (etcd_download_t *download)
@@ -52,6 +54,7 @@ static void s_destroy (etcd_download_t *download)
     s_snapshot_t *self = (s_snapshot_t *) download;
     backup_scan_destroy (&self->scan);
     EVP_MD_CTX_free (self->checksum);
+    dt_buffer_deinit (&self->who);
     free (self);
 }
 
@@ -81,6 +84,11 @@ static void s_fail_with (s_snapshot_t *self, const dt_result_t *result)
     // After UNAVAILABLE, etcdctl would wait for a quorum a hundred more times.
     const etcd_code_t code = self->step == S_PROBE ? ETCD_FAILED_PRECONDITION : ETCD_UNAVAILABLE;
     s_fail (self, code, dt_code_text (result->code), message);
+}
+
+static void s_log (const s_snapshot_t *self, const char *deed)
+{
+    etcd_audit_log (etcd_guard_audit (etcd_guard_of (self->download.call))->env, &self->who, deed);
 }
 
 static void s_go_to (s_snapshot_t *self, s_step_t step)
@@ -158,6 +166,7 @@ static void s_finish (s_snapshot_t *self)
     const int finished = EVP_DigestFinal_ex (self->checksum, checksum, NULL);
     dt_assert (finished == 1);
     if (s_send (self, checksum, sizeof checksum, 0)) {
+        s_log (self, "has been sent a whole snapshot");
         etcd_download_end (&self->download, ETCD_OK, NULL);
     }
 }
@@ -200,6 +209,7 @@ static void s_begin_reading (s_snapshot_t *self, uint32_t node)
         s_fail (self, ETCD_INTERNAL, "OpenSSL does not provide SHA-256", "");
         return;
     }
+    s_log (self, "has begun to download a snapshot"); // Even a part of it may hold secrets.
     s_go_to (self, S_READ);
 }
 
@@ -316,6 +326,7 @@ void etcd_snapshot (etcd_call_t *call, const ProtobufCMessage *message)
     (void) message;
     s_snapshot_t *self = dt_zalloc (1, sizeof *self);
     self->download = (etcd_download_t){.fetch = s_fetch, .destroy = s_destroy};
+    etcd_guard_describe_caller (etcd_guard_of (call), call, &self->who);
     self->asks_home = true;
     self->deadline_ms = tcp_loop_now_ms (etcd_call_loop (call)) + S_TAKE_MS;
     etcd_download_begin (&self->download, call);

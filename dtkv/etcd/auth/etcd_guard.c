@@ -22,6 +22,7 @@ struct etcd_guard {
     etcd_store_t *store;
     etcd_users_cache_t *cache;
     etcd_passwords_t *passwords;
+    etcd_audit_t audit;
     bool requires_auth;
 };
 
@@ -357,6 +358,7 @@ etcd_guard_t *etcd_guard_new (const dt_env_t *env, etcd_store_t *store, bool req
     self->store = store;
     self->cache = etcd_users_cache_new (env, store, requires_auth);
     self->passwords = etcd_passwords_new (etcd_store_loop (store));
+    self->audit.env = env;
     self->requires_auth = requires_auth;
     return self;
 }
@@ -377,7 +379,7 @@ etcd_gate_t *etcd_guard_gate (etcd_guard_t *self)
     return &self->gate;
 }
 
-// --- for the Auth service ------------------------------------------------------------------------
+// --- for methods ---------------------------------------------------------------------------------
 
 etcd_guard_t *etcd_guard_of (const etcd_call_t *call)
 {
@@ -392,6 +394,29 @@ etcd_users_cache_t *etcd_guard_cache (etcd_guard_t *self)
 etcd_passwords_t *etcd_guard_passwords (etcd_guard_t *self)
 {
     return self->passwords;
+}
+
+etcd_audit_t *etcd_guard_audit (etcd_guard_t *self)
+{
+    return &self->audit;
+}
+
+void etcd_guard_describe_caller (const etcd_guard_t *self, const etcd_call_t *call,
+                                 dt_buffer_t *who)
+{
+    const etcd_users_t *users = etcd_users_cache_table (self->cache);
+    const char *token = etcd_call_user_token (call);
+    const char *name = NULL;
+    if (users && etcd_users_are_enabled (users) && !s_is_principal (self, call)) {
+        const etcd_user_t *user = token ? etcd_token_user (users, token, time (NULL)) : NULL;
+        name = user ? user->name : token ? NULL : etcd_call_common_name (call);
+    }
+    dt_buffer_clear (who);
+    if (name) {
+        etcd_audit_add_user (who, name);
+    } else {
+        dt_buffer_printf (who, "a client without an etcd user");
+    }
 }
 
 bool etcd_guard_is_off (const etcd_guard_t *self)

@@ -10,6 +10,7 @@
 #ifndef ETCD_GUARD_H
 #define ETCD_GUARD_H
 
+#include "dtkv/etcd/auth/etcd_audit.h"
 #include "dtkv/etcd/auth/etcd_password.h"
 #include "dtkv/etcd/auth/etcd_users_cache.h"
 #include "dtkv/etcd/rpc/etcd_call_internal.h"
@@ -30,6 +31,11 @@ etcd_gate_t *etcd_guard_gate (etcd_guard_t *self);
 etcd_guard_t *etcd_guard_of (const etcd_call_t *call);
 etcd_users_cache_t *etcd_guard_cache (etcd_guard_t *self);
 etcd_passwords_t *etcd_guard_passwords (etcd_guard_t *self);
+etcd_audit_t *etcd_guard_audit (etcd_guard_t *self);
+
+// Replace `who` by the words for the caller in the log. Call it when the request has just been permitted.
+void etcd_guard_describe_caller (const etcd_guard_t *self, const etcd_call_t *call,
+                                 dt_buffer_t *who);
 
 // Whether clients are served without a login, as far as the gateway knows.
 bool etcd_guard_is_off (const etcd_guard_t *self);
