@@ -244,7 +244,9 @@ static void s_on_group (void *user, const dt_result_t *result)
         self->state.is_replaced =
             self->state.is_replaced || s_has_other_directories (&self->group, &group);
         self->group = group;
-        etcd_store_note_term (self->store, group.term);
+        if (group.leader != 0) { // Other gateways may never see the term of a candidate.
+            etcd_store_note_term (self->store, group.term);
+        }
     } else if (result->code == DT_DENIED) {
         self->group_next_ms = tcp_loop_now_ms (etcd_store_loop (self->store)) + DENIED_MS;
     }
