@@ -46,7 +46,7 @@ livenessProbe:
   timeoutSeconds: 10
   failureThreshold: 8
 readinessProbe:
-  httpGet: {path: /readyz, port: {{ .port }}}
+  httpGet: {path: {{ .ready | quote }}, port: {{ .port }}}
   periodSeconds: 2
   timeoutSeconds: 5
   failureThreshold: 3

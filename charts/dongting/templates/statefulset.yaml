@@ -99,7 +99,7 @@ spec:
             - {name: peer, containerPort: 9331}
             - {name: client, containerPort: 9332}
             - {name: metrics, containerPort: 9333}
-          {{- include "dongting.probes" (dict "port" "metrics" "live" "/livez") | nindent 10 }}
+          {{- include "dongting.probes" (dict "port" "metrics" "live" "/livez" "ready" "/readyz") | nindent 10 }}
           securityContext: {{- include "dongting.restrictions" . | nindent 12 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
@@ -129,7 +129,8 @@ spec:
             - {name: etcd, containerPort: 2379}
             - {name: etcd-metrics, containerPort: 2381}
           # Restarting the gateway does not help while no node answers.
-          {{- include "dongting.probes" (dict "port" "etcd-metrics" "live" "/livez?exclude=serializable_read") | nindent 10 }}
+          # A fault in etcd's users affects every gateway, and must not take all nodes out of the Service.
+          {{- include "dongting.probes" (dict "port" "etcd-metrics" "live" "/livez?exclude=serializable_read" "ready" "/readyz?exclude=auth") | nindent 10 }}
           securityContext: {{- include "dongting.restrictions" . | nindent 12 }}
           resources: {{- toYaml $gateway.resources | nindent 12 }}
           volumeMounts:
