@@ -7,8 +7,12 @@ import re
 import release  # noqa: F401  where lib is
 from lib import ROOT, Workspace, check_equal, main
 
-CONSTANT = r"^\s+(\w+_VERSION|CLUSTER_CATALOG_FORMAT|CONFIG_FORMAT\w*|DTKV_SNAPSHOT_\w+) = (\d+),"
-CONDITIONS = r"DTKV_\w*(IF|CONDITION|WHAT)_"  # what a transaction compares
+CONSTANT = (
+    r"^(?:\s+|enum \{ )"
+    r"(\w+_VERSION|CLUSTER_CATALOG_FORMAT|ETCD_USERS_FORMAT|CONFIG_FORMAT\w*|DTKV_SNAPSHOT_\w+)"
+    r" = (\d+)(?:,| \})"
+)
+NOT_FORMATS = r"DTKV_\w*(IF|CONDITION|WHAT|GRANT)_"  # versions of keys
 
 
 def _read(path: str) -> str:
@@ -35,10 +39,11 @@ def test_each_stored_format_is_listed_with_its_version_and_commit(_workspace: Wo
             "dtkv/backup",
             "dtkv/admin",
             "dtkv/cli/program",
+            "dtkv/etcd/auth",
         )
         for path in glob.glob(os.path.join(ROOT, folder, "**/*.[ch]"), recursive=True)
         for constant, version in re.findall(CONSTANT, _read(path), re.M)
-        if not re.match(CONDITIONS, constant)
+        if not re.match(NOT_FORMATS, constant)
     }
     check_equal(listed, found, "versions of stored formats")
 
