@@ -209,8 +209,9 @@ class Gateway(Server):
         self.process.terminate()
         self.process.send_signal(signal.SIGCONT)
         self.process.wait(120)
-        nodes = [node for node in self.workspace.nodes if os.path.exists(node.log_path)]
-        for each in (self, *nodes):
+        for each in (self, *self.workspace.nodes):
+            if not os.path.exists(each.log_path):
+                continue
             report = re.search(r"(ERROR: \w+Sanitizer|runtime error: ).{0,6000}", each.log(), re.S)
             if report:
                 raise Failure(f"{each.name}: {report[0]}")
