@@ -206,9 +206,14 @@ class Gateway(Server):
         """Stop the gateway in order, because leaks are reported only then, and look for reports."""
         if not self.process:
             return
-        self.process.terminate()
+        # SIGCONT must come first. LeakSanitizer stops the process at its exit, and a SIGCONT at that
+        # moment cancels the stop, so that LeakSanitizer waits for it for ever.
         self.process.send_signal(signal.SIGCONT)
-        self.process.wait(120)
+        self.process.terminate()
+        try:
+            self.process.wait(120)
+        except subprocess.TimeoutExpired:
+            raise Failure(f"{self.name} did not exit; its log ends: {self.log()[-500:]}") from None
         for each in (self, *self.workspace.nodes):
             if not os.path.exists(each.log_path):
                 continue
