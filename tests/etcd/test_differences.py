@@ -171,6 +171,8 @@ def test_without_a_quorum_leases_do_not_age_and_no_snapshot_is_saved(workspace: 
     check_refused(gateway, "if the cluster has no quorum", "--command-timeout", "60s")
     check_equal(gateway.calls("started", "Snapshot"), 1, "attempts of etcdctl")
     until(lambda: time.monotonic() > killed + 4, "the outage is long enough to show", period_s=0.1)
+    check_refused(gateway, "cannot check permissions", "--command-timeout", "60s")
+    check_equal(gateway.calls("started", "Snapshot"), 2, "attempts, once the users are stale")
     outage = time.monotonic() - killed
     cluster.nodes[leader].start()
     until(gateway.answers, "the cluster has a leader again", period_s=0.1)

@@ -258,7 +258,8 @@ static void s_check_leases (s_hold_t *self, const s_verdict_t *verdict)
                                             &verdict->leases, s_on_leases, self);
 }
 
-// A backup job may drop the error, so the failure of a snapshot is logged too.
+// A backup job may drop the error, so the failure of a snapshot is logged too. The error is not
+// UNAVAILABLE, after which etcdctl would try a hundred more times.
 static s_verdict_t s_without_table (const s_hold_t *self, const dt_result_t *failure)
 {
     if (self->first->request->descriptor != &etcdserverpb__snapshot_request__descriptor) {

@@ -77,7 +77,7 @@
        "etcdserver: the stored users and roles are damaged or too new; see the gateway's log")     \
     X (AUTH_REQUIRED, FAILED_PRECONDITION,                                                         \
        "etcdserver: this gateway runs with --auth required, but authentication is disabled")       \
-    X (NO_SNAPSHOT, UNAVAILABLE,                                                                   \
+    X (NO_SNAPSHOT, FAILED_PRECONDITION,                                                           \
        "etcdserver: no snapshot was saved: the gateway cannot check permissions; if the cluster "  \
        "has no quorum, use `dtctl snapshot save --consistency stale`")                             \
     X (INTERNAL, INTERNAL, "etcdserver: the gateway cannot understand a node's reply")
