@@ -60,7 +60,7 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
     }
     etcd_arena_t arena;
     etcd_arena_init (&arena);
-    if (etcd_shape_is_good (type, wire, wire_bytes)) {
+    if (etcd_shape_of (type, wire, wire_bytes) == ETCD_SHAPE_GOOD) {
         ProtobufCMessage *message =
             protobuf_c_message_unpack (type, &arena.allocator, wire_bytes, wire);
         dt_assert (message || !(data[0] & 1));

@@ -274,8 +274,9 @@ START_TEST (transactions_nest_so_deep_and_no_deeper)
         }
         const ProtobufCMessageDescriptor *type = levels % 2 ? &etcdserverpb__txn_request__descriptor
                                                             : &etcdserverpb__request_op__descriptor;
-        ck_assert_int_eq (etcd_shape_is_good (type, wire.data, wire.bytes),
-                          levels <= ETCD_SHAPE_LEVELS_MAX);
+        ck_assert_int_eq (etcd_shape_of (type, wire.data, wire.bytes),
+                          levels <= ETCD_SHAPE_LEVELS_MAX ? ETCD_SHAPE_GOOD : ETCD_SHAPE_TOO_DEEP);
+        ck_assert (etcd_shape_needs_check (type));
         dt_buffer_deinit (&wire);
         dt_buffer_deinit (&outer);
     }
@@ -368,8 +369,8 @@ START_TEST (paths_lead_to_methods)
     etcd_router_t *router = etcd_router_new (fake_tables);
     const etcd_route_t *range = etcd_router_find (router, "/etcdserverpb.KV/Range", 22);
     const etcd_route_t *txn = etcd_router_find (router, "/etcdserverpb.KV/Txn", 20);
-    ck_assert (range && !range->nests);
-    ck_assert (txn && txn->nests);
+    ck_assert (range && !range->needs_check);
+    ck_assert (txn && txn->needs_check);
     ck_assert_ptr_null (etcd_router_find (router, "/v3/kv/range", 12));
     ck_assert_str_eq (s_find_json (router, "/v3/kv/range"), "/etcdserverpb.KV/Range");
     ck_assert_str_eq (s_find_json (router, "/v3beta/kv/range"), "/etcdserverpb.KV/Range");

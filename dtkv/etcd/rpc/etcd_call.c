@@ -321,9 +321,16 @@ void etcd_call_hear (etcd_call_t *self, const void *data, size_t bytes)
         return;
     }
     const ProtobufCMessageDescriptor *type = self->route->method->request;
+    const etcd_shape_t shape =
+        self->route->needs_check ? etcd_shape_of (type, data, bytes) : ETCD_SHAPE_GOOD;
+    if (shape == ETCD_SHAPE_ZERO_BYTE) {
+        etcd_call_refuse (self, ETCD_INVALID_ARGUMENT, "%s",
+                          "etcdserver: a name or a password cannot contain a zero byte");
+        return;
+    }
     etcd_arena_t *arena = &self->link->service->arena;
     ProtobufCMessage *message = NULL;
-    if (!self->route->nests || etcd_shape_is_good (type, data, bytes)) {
+    if (shape == ETCD_SHAPE_GOOD) {
         message = protobuf_c_message_unpack (type, &arena->allocator, bytes, data);
     }
     if (message) {

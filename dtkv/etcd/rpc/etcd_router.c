@@ -6,10 +6,10 @@
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "dtkv/etcd/rpc/etcd_shape.h"
 
 enum {
     SLOTS = 512, // several times as many as there are paths
-    NESTED_MAX = 8,
     JSON_PATH_BYTES_MAX = 128,
 };
 
@@ -43,25 +43,13 @@ static void s_add (etcd_router_t *self, const char *path, etcd_route_t route)
     self->used++;
 }
 
-// Messages of the API are a few levels deep, unless one can contain itself.
-static bool s_nests (const ProtobufCMessageDescriptor *type, int level)
-{
-    for (unsigned i = 0; level < NESTED_MAX && i < type->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &type->fields[i];
-        if (field->type == PROTOBUF_C_TYPE_MESSAGE && s_nests (field->descriptor, level + 1)) {
-            return true;
-        }
-    }
-    return level == NESTED_MAX;
-}
-
 etcd_router_t *etcd_router_new (const etcd_method_t *const *tables)
 {
     etcd_router_t *self = dt_zalloc (1, sizeof *self);
     for (; *tables; tables++) {
         for (const etcd_method_t *method = *tables; method->path; method++) {
             etcd_route_t route = {method, dt_zalloc (1, sizeof *route.tally),
-                                  !method->on_page && s_nests (method->request, 0)};
+                                  !method->on_page && etcd_shape_needs_check (method->request)};
             s_add (self, method->path, route);
             if (method->json_path) {
                 s_add (self, method->json_path, route);

@@ -9,7 +9,7 @@
 typedef struct {
     const etcd_method_t *method;
     etcd_tally_t *tally; // the router's
-    bool nests;          // its requests can stand within themselves, as transactions do
+    bool needs_check;    // Its requests are checked before they are unpacked (etcd_shape.h).
 } etcd_route_t;
 
 typedef struct etcd_router etcd_router_t;

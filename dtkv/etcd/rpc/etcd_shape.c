@@ -1,6 +1,7 @@
 #include "dtkv/etcd/rpc/etcd_shape.h"
 
 #include <stdint.h>
+#include <string.h>
 
 typedef struct {
     const ProtobufCMessageDescriptor *type;
@@ -49,17 +50,35 @@ static bool s_read_field (const uint8_t **at, const uint8_t *end, uint64_t *tag,
     return *bytes <= (size_t) (end - *at);
 }
 
-static const ProtobufCMessageDescriptor *s_type_within (const ProtobufCMessageDescriptor *type,
-                                                        uint64_t tag)
+// NULL unless the tag names a known field whose value has a length.
+static const ProtobufCFieldDescriptor *s_field_of (const ProtobufCMessageDescriptor *type,
+                                                   uint64_t tag)
 {
-    const ProtobufCFieldDescriptor *field =
-        (tag & 7) == 2 && tag >> 3 <= UINT32_MAX
-            ? protobuf_c_message_descriptor_get_field (type, (unsigned) (tag >> 3))
-            : NULL;
-    return field && field->type == PROTOBUF_C_TYPE_MESSAGE ? field->descriptor : NULL;
+    return (tag & 7) == 2 && tag >> 3 <= UINT32_MAX
+               ? protobuf_c_message_descriptor_get_field (type, (unsigned) (tag >> 3))
+               : NULL;
 }
 
-bool etcd_shape_is_good (const ProtobufCMessageDescriptor *type, const void *data, size_t bytes)
+// Only a type that contains itself reaches the last level.
+static bool s_needs_check (const ProtobufCMessageDescriptor *type, int level)
+{
+    for (unsigned i = 0; level < ETCD_SHAPE_LEVELS_MAX && i < type->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &type->fields[i];
+        if (field->type == PROTOBUF_C_TYPE_STRING ||
+            (field->type == PROTOBUF_C_TYPE_MESSAGE &&
+             s_needs_check (field->descriptor, level + 1))) {
+            return true;
+        }
+    }
+    return level == ETCD_SHAPE_LEVELS_MAX;
+}
+
+bool etcd_shape_needs_check (const ProtobufCMessageDescriptor *type)
+{
+    return s_needs_check (type, 0);
+}
+
+etcd_shape_t etcd_shape_of (const ProtobufCMessageDescriptor *type, const void *data, size_t bytes)
 {
     s_level_t levels[ETCD_SHAPE_LEVELS_MAX];
     const uint8_t *at = data;
@@ -73,16 +92,19 @@ bool etcd_shape_is_good (const ProtobufCMessageDescriptor *type, const void *dat
         uint64_t tag = 0;
         size_t length = 0;
         if (!s_read_field (&at, levels[level].end, &tag, &length)) {
-            return true;
+            return ETCD_SHAPE_GOOD;
         }
-        const ProtobufCMessageDescriptor *within = s_type_within (levels[level].type, tag);
-        if (!within) {
+        const ProtobufCFieldDescriptor *field = s_field_of (levels[level].type, tag);
+        if (field && field->type == PROTOBUF_C_TYPE_STRING && memchr (at, 0, length)) {
+            return ETCD_SHAPE_ZERO_BYTE;
+        }
+        if (!field || field->type != PROTOBUF_C_TYPE_MESSAGE) {
             at += length;
         } else if (++level == ETCD_SHAPE_LEVELS_MAX) {
-            return false;
+            return ETCD_SHAPE_TOO_DEEP;
         } else {
-            levels[level] = (s_level_t){within, at + length};
+            levels[level] = (s_level_t){field->descriptor, at + length};
         }
     }
-    return true;
+    return ETCD_SHAPE_GOOD;
 }
