@@ -331,9 +331,11 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
     const dtkv_kept_reply_t *kept = NULL;
     dtkv_session_t *session = s_find (self, entry->session_id);
     if (session && dtkv_session_is_client_chosen (session) &&
-        (entry->session_seq || dtkv_session_is_guest (session))) {
-        session =
-            NULL; // another one may have had the id, and done this already; a guest has no client
+        (entry->session_seq || dtkv_session_is_guest (session) ||
+         session->principal == DTKV_SESSION_SHARED)) {
+        // Another session may have had the id, and done this already. A guest has no client. No write
+        // runs under a shared session, not even one of the local administrator.
+        session = NULL;
     }
     int code = session ? s_admit (self, entry, session, &kept) : DTKV_SESSION_UNKNOWN;
     if (dt_planted (DT_PLANTED_SUBTREE_RETRY_REDIRECTED) && kept &&

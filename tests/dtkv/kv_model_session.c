@@ -13,6 +13,9 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
+// The principal of a shared session, which belongs to nobody.
+#define S_SHARED UINT64_MAX
+
 void kv_model_session_free (kv_model_session_t *session)
 {
     for (size_t i = 0; i < session->count; i++) {
@@ -63,9 +66,58 @@ static kv_model_session_t *s_session (const kv_model_t *self, uint64_t id)
     return session && judged && session->principal != self->guard->number ? NULL : session;
 }
 
+// A session of the caller, or a shared one if the caller has some permission.
+static kv_model_session_t *s_own_or_shared (const kv_model_t *self, uint64_t id)
+{
+    kv_model_session_t *session = s_any_session (self, id);
+    if (session && session->principal == S_SHARED && self->guard && self->guard->who) {
+        return access_model_may_anything (self->guard->rules, self->guard->who) ? session : NULL;
+    }
+    return s_session (self, id);
+}
+
 bool kv_model_session_lives (const kv_model_t *self, uint64_t id)
 {
-    return s_session (self, id);
+    return s_own_or_shared (self, id);
+}
+
+// Whether a node of a session is open to the caller. Only a shared session has nodes of others.
+static bool s_may_use (const kv_model_t *self, const kv_model_session_t *session,
+                       const kv_model_node_t *node, const char *verb)
+{
+    if (session->principal != S_SHARED || !self->guard || !self->guard->who) {
+        return true;
+    }
+    char *path = dt_zalloc (node->path_bytes + 1, 1);
+    memcpy (path, node->path, node->path_bytes);
+    const bool may = access_model_may (self->guard->rules, self->guard->who, verb, path);
+    free (path);
+    return may;
+}
+
+static bool s_may_close (const kv_model_t *self, const kv_model_session_t *session)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        const kv_model_node_t *node = &self->nodes[i];
+        if (node->owner == session->id && !s_may_use (self, session, node, "write")) {
+            return false;
+        }
+    }
+    return true;
+}
+
+// Whether the entry, which opens a session, opens a shared one.
+static bool s_opens_shared (const kv_model_t *self)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, self->entry->payload, self->entry->payload_bytes);
+    if (self->entry->operation != PROTOCOL_SESSION_OPEN_AS || !self->guard ||
+        !self->agreed.reply_shares || msgpack_cursor_array (&cursor) < 3) {
+        return false;
+    }
+    msgpack_cursor_skip (&cursor, 0);
+    msgpack_cursor_skip (&cursor, 0);
+    return msgpack_cursor_kind (&cursor) == MSGPACK_KIND_BOOL && msgpack_cursor_bool (&cursor);
 }
 
 static uint64_t s_session_bytes (const kv_model_session_t *session)
@@ -95,7 +147,8 @@ static int s_session_open (kv_model_t *self, uint64_t id, uint64_t ttl_ms, uint6
             kv_model_session_end (self, i);
         }
     }
-    if (judged) {
+    const bool is_shared = s_opens_shared (self);
+    if (judged && !is_shared) {
         size_t own = 0;
         for (size_t i = 0; i < self->session_count; i++) {
             own += self->sessions[i].principal == self->entry->principal;
@@ -104,7 +157,11 @@ static int s_session_open (kv_model_t *self, uint64_t id, uint64_t ttl_ms, uint6
             return kv_model_nil (body, DTKV_TOO_MANY_SESSIONS);
         }
     }
-    if (self->session_count >= self->limits.sessions_max) {
+    size_t alike = 0;
+    for (size_t i = 0; i < self->session_count; i++) {
+        alike += (self->sessions[i].principal == S_SHARED) == is_shared;
+    }
+    if (alike >= self->limits.sessions_max) {
         return kv_model_nil (body, DTKV_TOO_MANY_SESSIONS);
     }
     self->sessions =
@@ -115,7 +172,9 @@ static int s_session_open (kv_model_t *self, uint64_t id, uint64_t ttl_ms, uint6
         .ttl_ms = ttl_ms,
         .deadline_ms = self->time_ms + ttl_ms,
         .ack = 1,
-        .principal = self->guard ? self->entry->principal : 0,
+        .principal = is_shared     ? S_SHARED
+                     : self->guard ? self->entry->principal
+                                   : 0,
     };
     msgpack_write_array (body, 2);
     msgpack_write_uint (body, id);
@@ -142,11 +201,14 @@ int kv_model_session_operation (kv_model_t *self, const dt_entry_t *entry, dt_bu
     if (entry->operation == PROTOCOL_SESSION_OPEN_AS) {
         return s_session_open (self, request.number, request.lease_ms, DTKV_TTL_MS_MAX, body);
     }
-    kv_model_session_t *session = s_session (self, request.number);
+    kv_model_session_t *session = s_own_or_shared (self, request.number);
     if (!session) {
         return kv_model_nil (body, DTKV_SESSION_UNKNOWN);
     }
     if (entry->operation == PROTOCOL_SESSION_CLOSE) {
+        if (!s_may_close (self, session)) {
+            return kv_model_nil (body, DTKV_DENIED);
+        }
         kv_model_session_end (self, (size_t) (session - self->sessions));
         return kv_model_nil (body, DTKV_SUCCESS);
     }
@@ -195,7 +257,8 @@ static size_t s_value_bytes (const void *model, const uint8_t *path, size_t byte
 
 static bool s_has_share (const kv_model_t *self, const kv_model_session_t *session, uint64_t seq)
 {
-    const uint64_t shared = self->limits.session_all_bytes_max - self->limits.session_all_bytes_max / 4;
+    const uint64_t shared =
+        self->limits.session_all_bytes_max - self->limits.session_all_bytes_max / 4;
     uint64_t all = 0;
     uint64_t own = 0;
     for (size_t i = 0; i < self->session_count; i++) {
@@ -216,7 +279,7 @@ int kv_model_session_write (kv_model_t *self, const dt_entry_t *entry, dt_buffer
     uint64_t seq = entry->session_seq;
     kv_model_session_t *session = s_session (self, entry->session_id);
     *index = 0;
-    if (!session || (seq && session->id != session->opened)) {
+    if (!session || session->principal == S_SHARED || (seq && session->id != session->opened)) {
         return kv_model_nil (body, DTKV_SESSION_UNKNOWN);
     }
     session->deadline_ms = self->time_ms + session->ttl_ms;
@@ -249,9 +312,9 @@ int kv_model_session_write (kv_model_t *self, const dt_entry_t *entry, dt_buffer
     }
     // The store's estimate is used here too, and is then compared with the real reply.
     const uint64_t small_bytes = dtkv_limits_small_reply_bytes (&self->limits);
-    const bool is_small =
-        dtkv_reply_is_small (entry->operation, (msgpack_slice_t){entry->payload, entry->payload_bytes},
-                             &self->limits, self->guard ? NULL : s_value_bytes, self);
+    const bool is_small = dtkv_reply_is_small (
+        entry->operation, (msgpack_slice_t){entry->payload, entry->payload_bytes}, &self->limits,
+        self->guard ? NULL : s_value_bytes, self);
     if (!s_has_share (self, session, seq) &&
         !(is_small && (seq == session->ack || s_session_bytes (session) < small_bytes))) {
         return kv_model_nil (body, DTKV_SESSION_WINDOW_FULL);
@@ -329,14 +392,22 @@ static void s_read_list (const kv_model_t *self, const kv_model_request_t *reque
     }
 }
 
-// What the session owns that comes next in byte order; NULL: nothing does.
+static bool s_operates (const kv_model_t *self)
+{
+    return !self->guard || !self->guard->who ||
+           access_model_may (self->guard->rules, self->guard->who, "operate", "");
+}
+
+// The next node in byte order that the session owns and the caller may see; NULL: there is none.
 static const kv_model_node_t *s_owned_behind (const kv_model_t *self, uint64_t owner,
                                               msgpack_slice_t after)
 {
+    const kv_model_session_t *session = s_any_session (self, owner);
     const kv_model_node_t *found = NULL;
     for (size_t i = 0; i < self->count; i++) {
         const kv_model_node_t *node = &self->nodes[i];
         if (node->owner == owner &&
+            (s_operates (self) || s_may_use (self, session, node, "list")) &&
             dtkv_bytes_compare (node->path, node->path_bytes, after.data, after.bytes) > 0 &&
             (!found || dtkv_bytes_compare (node->path, node->path_bytes, found->path,
                                            found->path_bytes) < 0)) {
@@ -380,10 +451,8 @@ int kv_model_read_sessions (const kv_model_t *self, uint16_t operation,
         return DTKV_SUCCESS;
     }
     // Who operates may ask for all; the other two do not come here else.
-    const bool all = !self->guard || !self->guard->who ||
-                     access_model_may (self->guard->rules, self->guard->who, "operate", "");
-    const kv_model_session_t *session =
-        all ? s_any_session (self, request->number) : s_session (self, request->number);
+    const kv_model_session_t *session = s_operates (self) ? s_any_session (self, request->number)
+                                                          : s_own_or_shared (self, request->number);
     if (!session) {
         return kv_model_nil (reply, DTKV_SESSION_UNKNOWN);
     }
