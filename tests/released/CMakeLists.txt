@@ -21,7 +21,7 @@ foreach (version IN LISTS versions)
     if (version VERSION_LESS 0.2.0)
         list (APPEND names level) # what 0.1.0 does not know
     else ()
-        list (APPEND names clients group_ids guarded_upgrade older_nodes subtree)
+        list (APPEND names clients gateway group_ids guarded_upgrade older_nodes subtree)
     endif ()
     foreach (name IN LISTS names)
         released_test (${name} ${version} FIXTURES_REQUIRED released_${version} TIMEOUT 600)
