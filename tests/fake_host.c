@@ -1,4 +1,5 @@
-// Faults of a machine, for the tests of backups. The library is loaded before the C library.
+// Faults of a machine, for the tests of backups and of the etcd gateway. The library is loaded before
+// the C library.
 //
 // FAKE_CLOCK names a symbolic link whose text is the number of seconds to add to the wall clock.
 // FAKE_HANG names a directory. An attempt to create it never returns, as on a dead file server.
@@ -24,6 +25,16 @@ int clock_gettime (clockid_t clock_id, struct timespec *tp)
         tp->tv_sec += strtol (text, NULL, 10);
     }
     return rc;
+}
+
+time_t time (time_t *timer)
+{
+    struct timespec now = {0};
+    (void) clock_gettime (CLOCK_REALTIME, &now);
+    if (timer) {
+        *timer = now.tv_sec;
+    }
+    return now.tv_sec;
 }
 
 int mkdir (const char *path, mode_t mode)

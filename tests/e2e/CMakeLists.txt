@@ -71,7 +71,7 @@ add_library (fake_plain MODULE ${PROJECT_SOURCE_DIR}/tests/fake_plain.c)
 target_link_libraries (fake_plain PRIVATE ${CMAKE_DL_LIBS})
 add_dependencies (e2e_programs fake_names fake_plain)
 
-# A clock that jumps and a file system that hangs, for test_backup_schedule.py.
+# A clock that jumps and a file system that hangs, for test_backup_schedule.py and tests/etcd.
 add_library (fake_host MODULE ${PROJECT_SOURCE_DIR}/tests/fake_host.c)
 add_dependencies (e2e_programs fake_host)
 

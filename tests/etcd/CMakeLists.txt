@@ -45,17 +45,20 @@ dt_fuzz (fuzz_etcd_http SOURCES fuzz_etcd_http.c LINK dt_etcd_fake)
 dt_fuzz (fuzz_etcd_json SOURCES fuzz_etcd_json.c LINK dt_etcd_fake)
 
 # The gateway as a process. The first line of each file says what it tests.
-foreach (name api as_a_process differences edges floods history limits_and_ranges live locks login_pool logins operations
-              past progress revisions same_as_etcd snapshot tls watch_faults wire)
+foreach (name alarms api as_a_process differences edges floods history limits_and_ranges live locks login_pool
+              operations past progress revisions same_as_etcd snapshot tls watch_faults wire)
     etcd_test (${name} ${name})
 endforeach ()
+set (token_test test_the_token_of_a_principal_is_valid_for_24_hours)
+etcd_test (logins logins --except ${token_test})
+etcd_test (logins_clock logins ${token_test})
 etcd_test (users users --except test_etcdctl_prints_the_same_as_with_etcd)
 etcd_test (users_as_etcd users test_etcdctl_prints_the_same_as_with_etcd)
 dt_schedule ("^etcd_(same_as_etcd|users_as_etcd|live|edges|locks|history)$" LABEL extended) # these need etcd or Go
 dt_schedule ("^etcd_(edges|history|watch_faults)$" COST 30)
 dt_schedule ("^etcd_floods$" COST 200 ALONE) # it moves gigabytes against a deadline
 
-# Not the tests that load the machine, or that mostly run other programs.
+# Not the tests that load the machine, that mostly run other programs, or that preload a library.
 dt_schedule ("^etcd_(api|as_a_process|differences|edges|etcdctl|limits_and_ranges|live|locks|logins)$" LABEL sanitized)
 dt_schedule ("^etcd_(login_pool|move|operations|past|progress|revisions|same_as_etcd|snapshot|tls|users|watch_faults|wire)$"
              LABEL sanitized)

@@ -9,6 +9,7 @@ from etcd_lib import Etcd, Gateway, Server, gateways_of, program
 from etcd_wire import Messages, Wire
 import lib
 from lib import Workspace, check, check_equal, until
+from test_operations import encode, fetch
 from test_topics_http import Api
 
 
@@ -163,6 +164,28 @@ def test_too_many_previous_values_are_refused_with_the_cause(workspace: Workspac
         check(ran.err.endswith("Error: etcdserver: request is too large\n"), ran.err)
     until(lambda: "the reply would exceed" in server.log(), "the cause is logged")
     check_equal(server.json("get", "Y", "--prefix", "--keys-only")["count"], 6)
+
+
+def test_a_transaction_compares_at_most_a_million_keys(workspace: Workspace) -> None:
+    program(workspace)
+    node = workspace.node()
+    node.ctl("batch", "-p", "-", stdin=b"".join(b"put etcd.k%d v\n" % n for n in range(10_000)))
+    server = Gateway(workspace, node.endpoint).start()
+    keys = {"key": encode("k"), "range_end": encode("l")}
+    all_exist = [{**keys, "target": "VERSION", "result": "GREATER", "version": 0}] * 100
+
+    def compare_and_put(key: str) -> tuple[int, str]:
+        write = [{"request_put": {"key": encode(key)}}]
+        request = {"compare": all_exist, "success": write, "failure": write}
+        return fetch(server.url + "/v3/kv/txn", request)
+
+    status, body = compare_and_put("k-one-more")
+    check(status == 200 and '"succeeded":true' in body, f"exactly a million: {body}")
+    status, body = compare_and_put("refused")
+    check(status == 400 and "etcdserver: request is too large" in body, body)
+    check(
+        "kvs" not in server.call("/v3/kv/range", {"key": encode("refused")}), "nothing is written"
+    )
 
 
 def test_a_refusal_names_transaction_work_max(workspace: Workspace) -> None:

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import time
 import urllib.error
+from typing import Any
+from unittest import mock
 
 import etcd_lib
 import lib
@@ -13,6 +16,7 @@ from etcd_lib import Gateway
 from lib import Workspace, check, check_equal
 from test_access import Guarded
 from test_key_changes import reload, replace_client_key, rotate, trust
+from test_operations import fetch
 from test_rights import connect
 from test_usage import row
 
@@ -23,6 +27,38 @@ def password(key_file: str) -> str:
         found = re.search(r'secret-key = "(.*)"', file.read())
     assert found
     return found.group(1)
+
+
+def fake_host(workspace: Workspace, **variables: str) -> Any:
+    """Programs that start in this context have the faults that tests/fake_host.c describes."""
+    variables["LD_PRELOAD"] = workspace.program("tests/e2e/libfake_host.so")
+    variables["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+    return mock.patch.dict(os.environ, variables)
+
+
+def test_the_token_of_a_principal_is_valid_for_24_hours(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    guarded = Guarded(workspace)
+    guarded.admin("mkdir", "etcd")
+    own, ann = (guarded.add(name, "all etcd") for name in ("gateway", "ann"))
+    clock = os.path.join(workspace.path, "clock")
+    with fake_host(workspace, FAKE_CLOCK=clock):
+        gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", own).start()
+
+    def log_in() -> str:
+        request = {"name": "ann", "password": password(ann)}
+        return gateway.call("/v3/auth/authenticate", request)["token"]
+
+    def read(token: str, ahead_s: int) -> tuple[int, str]:
+        os.symlink(str(ahead_s), clock + ".new")
+        os.replace(clock + ".new", clock)
+        return fetch(gateway.url + "/v3/kv/range", {"key": "aw=="}, Authorization=token)
+
+    day_s, first = 24 * 3600, log_in()
+    check_equal(read(first, day_s - 600)[0], 200, "ten minutes before its end")
+    status, body = read(first, day_s)
+    check(status == 401 and "invalid auth token" in body, body)
+    check_equal(read(log_in(), day_s)[0], 200, "a new login")
 
 
 def test_who_logs_in_may_what_his_key_may(workspace: Workspace) -> None:

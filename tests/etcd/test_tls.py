@@ -6,10 +6,13 @@ import os
 import shutil
 import socket
 import ssl
+import warnings
+from unittest import mock
 
 from etcd_lib import Gateway, need
 import lib
 from lib import Workspace, check, check_equal, until
+from test_operations import fetch
 
 EC = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256")
 PAST = ("20200101000000Z", "20200102000000Z")
@@ -31,6 +34,17 @@ commonName = supplied
 basicConstraints = critical,CA:TRUE
 [leaf]
 basicConstraints = CA:FALSE
+"""
+# OpenSSL's settings on a system that allows every version of TLS.
+LENIENT = """
+openssl_conf = start
+[start]
+ssl_conf = ssl
+[ssl]
+system_default = lenient
+[lenient]
+MinProtocol = TLSv1
+CipherString = DEFAULT:@SECLEVEL=0
 """
 
 
@@ -83,30 +97,41 @@ class SecureGateway(Gateway):
             *("--cert", files.path("tls.crt"), "--cert-key", files.path("tls.key"), *flags),
         )
 
-    def connect(self, client: str = "", newest: ssl.TLSVersion | None = None) -> ssl.SSLSocket:
+    def connect(
+        self, client: str = "", version: ssl.TLSVersion | None = None, port: int = 0
+    ) -> ssl.SSLSocket:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
-        if newest:
-            context.maximum_version = newest
+        if version:
+            context.set_ciphers("DEFAULT:@SECLEVEL=0")
+            with warnings.catch_warnings():
+                warnings.simplefilter("ignore", DeprecationWarning)
+                context.minimum_version = context.maximum_version = version
         if client:
             context.load_cert_chain(*(self.files.path(client + end) for end in (".pem", ".key")))
-        with socket.create_connection(("127.0.0.1", self.secure_port), lib.WAIT_S) as plain:
+        with socket.create_connection(("127.0.0.1", port or self.secure_port), lib.WAIT_S) as plain:
             return context.wrap_socket(plain)
 
-    def serves(self, client: str = "", newest: ssl.TLSVersion | None = None) -> bool:
+    def serves(self, client: str = "", version: ssl.TLSVersion | None = None) -> bool:
         try:
-            with self.connect(client, newest) as connection:
+            with self.connect(client, version) as connection:
                 return has_version(connection)
         except (ssl.SSLError, ConnectionError):
             return False
 
     def presents(self, name: str) -> bool:
-        with self.connect() as connection, open(self.files.path(f"{name}.pem"), "rb") as file:
-            return connection.getpeercert(True) == ssl.PEM_cert_to_DER_cert(file.read().decode())
+        with self.connect() as connection:
+            return has_certificate(connection, self.files.path(f"{name}.pem"))
 
     def logs(self, text: str) -> None:
         until(lambda: text in self.log(), f"the log says '{text}'")
+
+
+def has_certificate(connection: ssl.SSLSocket, path: str) -> bool:
+    """Has the server presented the certificate in this file?"""
+    with open(path, encoding="ascii") as file:
+        return connection.getpeercert(True) == ssl.PEM_cert_to_DER_cert(file.read())
 
 
 def has_version(connection: ssl.SSLSocket) -> bool:
@@ -206,6 +231,54 @@ def test_a_bad_pair_is_reported_and_never_replaces_a_good_one(workspace: Workspa
     files.install("expired")
     gateway.start()
     gateway.logs("it is in use, so clients will refuse to connect")
+
+
+def test_versions_before_tls_1_2_are_refused(workspace: Workspace) -> None:
+    files = Certificates(workspace)
+    files.make("server")
+    files.install("server")
+    gateway = SecureGateway(workspace, files)
+    with mock.patch.dict(os.environ, OPENSSL_CONF=workspace.file("openssl.cnf", LENIENT)):
+        gateway.start()
+    check(gateway.serves(version=ssl.TLSVersion.TLSv1_2), "TLS 1.2 is served")
+    for version in (ssl.TLSVersion.TLSv1, ssl.TLSVersion.TLSv1_1):
+        try:
+            gateway.connect(version=version).close()
+        except ssl.SSLError as error:
+            # Only the server sends this alert, so the client did offer the version.
+            check_equal(error.reason, "TLSV1_ALERT_PROTOCOL_VERSION", version.name)
+        else:
+            raise lib.Failure(f"{version.name} is accepted")
+
+
+def test_an_https_url_for_metrics_uses_the_same_certificates(workspace: Workspace) -> None:
+    files = Certificates(workspace)
+    files.make("root", kind="authority")
+    files.make("server")
+    files.make("scraper", "root")
+    files.install("server")
+    secure, plain = lib.free_ports(2)
+    urls = f"https://127.0.0.1:{secure},http://127.0.0.1:{plain}"
+    flags = ("--client-ca", files.path("root.pem"), "--listen-metrics", urls)
+    gateway = SecureGateway(workspace, files, *flags)
+    gateway.start()
+
+    def status(client: str, request: str) -> str:
+        """The status code, or nothing if the client is not let in."""
+        try:
+            with gateway.connect(client, port=secure) as connection:
+                check(has_certificate(connection, files.path("server.pem")), "the certificate")
+                connection.sendall(f"{request} HTTP/1.1\r\nContent-Length: 0\r\n\r\n".encode())
+                return connection.recv(12)[9:].decode()
+        except (ssl.SSLError, ConnectionError):
+            return ""
+
+    for path in ("/health", "/livez", "/readyz", "/metrics"):
+        until(lambda path=path: status("scraper", f"GET {path}") == "200", f"{path} is served")
+    check_equal(status("scraper", "POST /v3/kv/range"), "404")
+    for client in ("", "server"):
+        check_equal(status(client, "GET /metrics"), "", f"the answer to client '{client}'")
+    check_equal(fetch(f"http://127.0.0.1:{plain}/metrics")[0], 200, "http needs no certificate")
 
 
 def refusing(gateway: SecureGateway) -> list[str]:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import base64
 import json
+import os
 import socket
+import sys
 import urllib.error
 from typing import Any
 
@@ -67,6 +69,37 @@ def test_a_name_with_both_kinds_of_address_is_served_at_ipv4(workspace: Workspac
 
     gateway = AtLocalhost(workspace, workspace.node().endpoint).start()
     until(lambda: f"serves at {gateway.url}" in gateway.log(), "the log has the address")
+
+
+def test_only_the_ipv6_wildcard_listens_on_both_kinds_of_address(workspace: Workspace) -> None:
+    program(workspace)
+    if "TEST_IS_ISOLATED" not in os.environ:
+        # The test runs again in a network namespace, so that other machines cannot reach the gateway.
+        # There, a socket of IPv6 takes no IPv4 by default, if the kernel lets us say so.
+        script = f'{need("ip")} link set lo up || exit; echo 1 > "$0"; exec "$@"'
+        isolated = [need("unshare"), "-rn", "sh", "-c", script, "/proc/sys/net/ipv6/bindv6only"]
+        if "::1" not in lib.run([*isolated, need("ip"), "address"], code=None).text:
+            raise lib.Skipped("this user cannot make a network namespace with IPv6")
+        name = test_only_the_ipv6_wildcard_listens_on_both_kinds_of_address.__name__
+        again = [sys.executable, "-B", __file__, workspace.build, name]
+        lib.run([*isolated, *again], env={"TEST_IS_ISOLATED": "1"})
+        return
+
+    def serves(host: str, port: int) -> bool:
+        try:
+            with socket.create_connection((host, port), lib.WAIT_S) as connection:
+                connection.sendall(b"GET /version HTTP/1.1\r\n\r\n")
+                return b'"etcdserver"' in connection.recv(1000)
+        except ConnectionRefusedError:
+            return False
+
+    endpoint = workspace.node().endpoint
+    for name, wildcard, has_ipv6 in (("four", "0.0.0.0", False), ("six", "[::]", True)):
+        gateway = Gateway(workspace, endpoint, name)
+        gateway.flags = ("--listen", f"http://{wildcard}:{gateway.port}")
+        gateway.start()
+        served = [serves(host, gateway.port) for host in ("127.0.0.1", "::1")]
+        check_equal(served, [True, has_ipv6], f"IPv4 and IPv6 at {wildcard}")
 
 
 def test_base64_is_taken_in_every_form_that_etcd_takes(workspace: Workspace) -> None:
