@@ -430,6 +430,17 @@ static int s_send (s_exchange_t *self, const char *method)
     return code;
 }
 
+int dtctl_etcd_do (dtctl_etcd_t *self, const char *method, const ProtobufCMessage *request,
+                   const ProtobufCMessageDescriptor *type)
+{
+    ProtobufCMessage *answer = NULL;
+    const int code = dtctl_etcd_call (self, method, request, type, &answer);
+    if (code == 0) {
+        protobuf_c_message_free_unpacked (answer, NULL);
+    }
+    return code;
+}
+
 int dtctl_etcd_call_many (dtctl_etcd_t *self, const char *method,
                           const ProtobufCMessage *const *requests, size_t count,
                           const ProtobufCMessageDescriptor *type, dtctl_etcd_answer_fn *each,

@@ -44,6 +44,10 @@ void dtctl_etcd_destroy (dtctl_etcd_t **self_p);
 int dtctl_etcd_call (dtctl_etcd_t *self, const char *method, const ProtobufCMessage *request,
                      const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer);
 
+// Like dtctl_etcd_call, for a caller that does not need the answer.
+int dtctl_etcd_do (dtctl_etcd_t *self, const char *method, const ProtobufCMessage *request,
+                   const ProtobufCMessageDescriptor *type);
+
 // Send many requests in one stream and give each answer, which is borrowed, to a function.
 typedef void (dtctl_etcd_answer_fn) (void *context, const ProtobufCMessage *answer);
 int dtctl_etcd_call_many (dtctl_etcd_t *self, const char *method,

@@ -78,34 +78,6 @@ static int s_exit_of (int code)
 // Before anything is written
 // ------------------------------------------------------------------------------------------
 
-static int s_grant (dtctl_etcd_t *to, int64_t id)
-{
-    ProtobufCMessage *answer = NULL;
-    Etcdserverpb__LeaseGrantRequest request = ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
-    request.id = id;
-    request.ttl = S_PROBE_TTL_S;
-    int code = dtctl_etcd_call (to, "etcdserverpb.Lease/LeaseGrant", &request.base,
-                                &etcdserverpb__lease_grant_response__descriptor, &answer);
-    if (code == 0) {
-        protobuf_c_message_free_unpacked (answer, NULL);
-    }
-    return code;
-}
-
-static int s_has_lease (dtctl_etcd_t *from, int64_t id, bool *has)
-{
-    ProtobufCMessage *answer = NULL;
-    Etcdserverpb__LeaseTimeToLiveRequest request = ETCDSERVERPB__LEASE_TIME_TO_LIVE_REQUEST__INIT;
-    request.id = id;
-    int code = dtctl_etcd_call (from, "etcdserverpb.Lease/LeaseTimeToLive", &request.base,
-                                &etcdserverpb__lease_time_to_live_response__descriptor, &answer);
-    if (code == 0) {
-        *has = ((const Etcdserverpb__LeaseTimeToLiveResponse *) answer)->ttl >= 0;
-        protobuf_c_message_free_unpacked (answer, NULL);
-    }
-    return code;
-}
-
 // Is the other side the same etcd, by whatever address? Then it would follow its own changes for ever. It is
 // if it has a lease that the other one is given. Ids of clusters tell nothing: all that were started with the
 // same names have the same.
@@ -113,18 +85,18 @@ static int s_check_apart (s_import_t *self)
 {
     mirror_t *mirror = &self->mirror;
     struct timespec now;
-    bool same = false;
+    mirror_lease_t lease = {0};
     clock_gettime (CLOCK_REALTIME, &now);
     uint64_t chance =
         (uint64_t) now.tv_nsec << 33 ^ (uint64_t) now.tv_sec << 8 ^ (uint64_t) getpid ();
     int64_t id = (int64_t) (chance & INT64_MAX) | 1;
-    int code = s_grant (mirror->to, id);
+    int code = mirror_lease_grant (mirror->to, id, S_PROBE_TTL_S);
     if (code != 0) {
         return code;
     }
-    code = s_has_lease (mirror->from, id, &same);
+    code = mirror_lease_ask (mirror->from, id, &lease);
     int revoked = mirror_lease_revoke (mirror->to, id);
-    if (same) {
+    if (lease.ttl_s > 0) {
         snprintf (mirror->refusal, sizeof mirror->refusal,
                   "the source (FROM) and the destination (--to) are the same etcd cluster");
         return DTCTL_ETCD_INVALID;

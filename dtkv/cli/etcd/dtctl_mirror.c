@@ -163,17 +163,41 @@ static int s_change (mirror_t *self, const Mvccpb__KeyValue *kv, bool remove, in
 // Whether a key that is gone from the source is left to its lease, which has expired there.
 static int s_is_left_to_lease (mirror_t *self, ProtobufCBinaryData key, bool *is_left)
 {
-    const int64_t lease = mirror_record_entry (&self->record, key)->lease;
+    mirror_entry_t *entry = mirror_record_entry (&self->record, key);
     *is_left = false;
-    return lease == 0 ? 0 : mirror_lease_has_expired (&self->leases, lease, is_left);
+    const int code =
+        entry->lease == 0 ? 0 : mirror_lease_has_expired (&self->leases, entry->lease, is_left);
+    if (code == 0 && *is_left) {
+        entry->state = MIRROR_ENTRY_LEFT;
+    }
+    return code;
+}
+
+static bool s_may_live (const void *leases, int64_t id)
+{
+    return mirror_lease_may_live (leases, id);
+}
+
+// Forget the keys whose leases have now ended on both sides. Until then the destination has such a key,
+// and a new copy must know that the mirror wrote it, in case the source has created it again.
+static int s_forget_expired (mirror_t *self)
+{
+    bool has_ended;
+    const int code = mirror_leases_check_left (&self->leases, &has_ended);
+    if (has_ended) {
+        mirror_record_forget_left (&self->record, s_may_live, &self->leases);
+    }
+    return code;
 }
 
 // Whether a side has a key as the mirror last wrote it. kv is NULL if the side lacks the key.
 static bool s_is_as_recorded (mirror_t *self, const mirror_entry_t *entry,
                               const Mvccpb__KeyValue *kv)
 {
+    const bool is_written =
+        entry->state == MIRROR_ENTRY_PRESENT || entry->state == MIRROR_ENTRY_LEFT;
     return !kv ? entry->state == MIRROR_ENTRY_ABSENT
-               : entry->state == MIRROR_ENTRY_PRESENT && entry->lease == kv->lease &&
+               : is_written && entry->lease == kv->lease &&
                      entry->value == mirror_record_hash (&self->record, kv->value);
 }
 
@@ -275,7 +299,7 @@ int mirror_copy (mirror_t *self)
     mirror_batch_clear (&self->batch); // of an attempt that failed
     mirror_record_begin_sweep (&self->record);
     int code = mirror_check_source (self);
-    if (code == 0 && self->leases.count > 0) {
+    if (code == 0 && self->leases.kept.count > 0) {
         self->leases.next_ms = 0; // Find the leases that have ended at the destination.
         code = mirror_leases_renew (&self->leases);
     }
@@ -404,6 +428,9 @@ int mirror_follow (mirror_t *self, dtctl_etcd_watch_t *watch, uint32_t wait_ms)
     }
     if (code == 0) {
         code = mirror_leases_renew (&self->leases);
+    }
+    if (code == 0) {
+        code = s_forget_expired (self);
     }
     if (self->leases.lost) {
         self->seen = 0; // keys went with it

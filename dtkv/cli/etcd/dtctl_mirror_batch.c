@@ -67,13 +67,8 @@ int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to)
     }
     request.n_success = self->count;
     request.success = pointers;
-    ProtobufCMessage *answer = NULL;
-    int code = dtctl_etcd_call (to, "etcdserverpb.KV/Txn", &request.base,
-                                &etcdserverpb__txn_response__descriptor, &answer);
-    if (code == 0) {
-        protobuf_c_message_free_unpacked (answer, NULL);
-    }
-    return code;
+    return dtctl_etcd_do (to, "etcdserverpb.KV/Txn", &request.base,
+                          &etcdserverpb__txn_response__descriptor);
 }
 
 void mirror_batch_clear (mirror_batch_t *self)

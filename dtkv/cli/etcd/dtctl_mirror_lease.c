@@ -10,7 +10,8 @@
 enum {
     S_PERIOD_MS_MIN = 300,
     S_PERIOD_MS_MAX = 5000,
-    S_LOOK_MS = 100, // The time in each round for asking the source how long its leases have left.
+    S_ROUNDING_MS = 2000, // A lease that nobody renews has ended this long after `safe_until_ms`.
+    S_LOOK_MS = 100,      // The time in each round for asking a side how long its leases have left.
 };
 
 // How often a lease is renewed.
@@ -20,7 +21,7 @@ static uint64_t s_period_ms (int64_t ttl_s)
 }
 
 // Where a lease stands, or would stand.
-static size_t s_place (const mirror_leases_t *self, int64_t id)
+static size_t s_place (const mirror_lease_set_t *self, int64_t id)
 {
     size_t low = 0, high = self->count;
     while (low < high) {
@@ -34,16 +35,15 @@ static size_t s_place (const mirror_leases_t *self, int64_t id)
     return low;
 }
 
-static bool s_has (const mirror_leases_t *self, int64_t id)
+static bool s_has (const mirror_lease_set_t *self, int64_t id)
 {
     size_t place = s_place (self, id);
     return place < self->count && self->items[place].id == id;
 }
 
-static void s_add (mirror_leases_t *self, mirror_lease_t lease)
+static void s_add (mirror_lease_set_t *self, mirror_lease_t lease)
 {
     size_t place = s_place (self, lease.id);
-    lease.grant = ++self->grants;
     if (self->count == self->capacity) {
         self->capacity = self->capacity ? 2 * self->capacity : 64;
         self->items = dt_realloc (self->items, self->capacity * sizeof *self->items);
@@ -54,21 +54,20 @@ static void s_add (mirror_leases_t *self, mirror_lease_t lease)
     self->count++;
 }
 
-static void s_remove (mirror_leases_t *self, size_t place)
+static void s_remove (mirror_lease_set_t *self, size_t place)
 {
     self->count--;
     memmove (&self->items[place], &self->items[place + 1],
              (self->count - place) * sizeof *self->items);
 }
 
-// Ask the source for a lease. Its ttl_s is 0 if it has ended.
-static int s_ask (dtctl_etcd_t *from, int64_t id, mirror_lease_t *lease)
+int mirror_lease_ask (dtctl_etcd_t *etcd, int64_t id, mirror_lease_t *lease)
 {
     const uint64_t now_ms = dtctl_now_ms ();
     ProtobufCMessage *answer = NULL;
     Etcdserverpb__LeaseTimeToLiveRequest question = ETCDSERVERPB__LEASE_TIME_TO_LIVE_REQUEST__INIT;
     question.id = id;
-    int code = dtctl_etcd_call (from, "etcdserverpb.Lease/LeaseTimeToLive", &question.base,
+    int code = dtctl_etcd_call (etcd, "etcdserverpb.Lease/LeaseTimeToLive", &question.base,
                                 &etcdserverpb__lease_time_to_live_response__descriptor, &answer);
     if (code == 0) {
         const Etcdserverpb__LeaseTimeToLiveResponse *left = (const void *) answer;
@@ -83,11 +82,11 @@ static int s_ask (dtctl_etcd_t *from, int64_t id, mirror_lease_t *lease)
     return code;
 }
 
-// Ask the source what has become of a lease. One that has expired is removed.
+// Ask the source what has become of a lease. One that has expired is left to the destination.
 static int s_look (mirror_leases_t *self, size_t place)
 {
-    mirror_lease_t *lease = &self->items[place], now;
-    const int code = s_ask (self->from, lease->id, &now);
+    mirror_lease_t *lease = &self->kept.items[place], now;
+    const int code = mirror_lease_ask (self->from, lease->id, &now);
     if (code != 0) {
         return code;
     }
@@ -97,38 +96,47 @@ static int s_look (mirror_leases_t *self, size_t place)
     } else if (lease->is_revoked || dtctl_now_ms () < lease->safe_until_ms) {
         lease->is_revoked = true;
     } else {
-        s_remove (self, place);
+        if (!s_has (&self->left, lease->id)) {
+            const uint64_t end_ms = dtctl_now_ms () + (uint64_t) lease->ttl_s * 1000;
+            s_add (&self->left, (mirror_lease_t){.id = lease->id, .safe_until_ms = end_ms});
+        }
+        s_remove (&self->kept, place);
         self->has_expired = true;
     }
     return 0;
 }
 
+int mirror_lease_grant (dtctl_etcd_t *etcd, int64_t id, int64_t ttl_s)
+{
+    Etcdserverpb__LeaseGrantRequest grant = ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
+    grant.id = id;
+    grant.ttl = ttl_s;
+    return dtctl_etcd_do (etcd, "etcdserverpb.Lease/LeaseGrant", &grant.base,
+                          &etcdserverpb__lease_grant_response__descriptor);
+}
+
 static int s_grant (mirror_leases_t *self, mirror_lease_t lease)
 {
-    ProtobufCMessage *answer = NULL;
-    Etcdserverpb__LeaseGrantRequest grant = ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
-    grant.id = lease.id;
-    grant.ttl = lease.ttl_s;
-    int code = dtctl_etcd_call (self->to, "etcdserverpb.Lease/LeaseGrant", &grant.base,
-                                &etcdserverpb__lease_grant_response__descriptor, &answer);
-    if (code == 0) {
-        protobuf_c_message_free_unpacked (answer, NULL);
-    } else if (code != DTCTL_ETCD_PRECONDITION) { // it is there, from a mirror before this one
+    const int code = mirror_lease_grant (self->to, lease.id, lease.ttl_s);
+    const bool is_there = code == DTCTL_ETCD_PRECONDITION; // from a mirror before this one
+    if (code != 0 && !is_there) {
         return code;
-    } else if (self->has_expired) {
+    }
+    if (is_there && self->has_expired) {
         self->lost = true; // The source uses the id again, and the old lease's keys must go.
     }
-    s_add (self, lease);
+    lease.grant = ++self->grants;
+    s_add (&self->kept, lease);
     return 0;
 }
 
 int mirror_lease_need (mirror_leases_t *self, int64_t *id)
 {
-    if (*id == 0 || s_has (self, *id)) {
+    if (*id == 0 || s_has (&self->kept, *id)) {
         return 0;
     }
     mirror_lease_t lease = {0};
-    int code = self->db ? 0 : s_ask (self->from, *id, &lease);
+    int code = self->db ? 0 : mirror_lease_ask (self->from, *id, &lease);
     if (code != 0) {
         return code;
     }
@@ -148,7 +156,7 @@ int mirror_leases_take_snapshot (mirror_leases_t *self)
                                       .ttl_s = self->db->leases[i].ttl_s};
         const uint64_t due_ms = dtctl_now_ms () + s_period_ms (lease.ttl_s);
         self->next_ms = due_ms < self->next_ms ? due_ms : self->next_ms;
-        code = s_has (self, lease.id) ? 0 : s_grant (self, lease);
+        code = s_has (&self->kept, lease.id) ? 0 : s_grant (self, lease);
         code = code ? code : mirror_leases_renew (self);
     }
     return code;
@@ -200,8 +208,8 @@ static int s_compare_to (mirror_leases_t *self, int64_t *ids, size_t count)
     qsort (ids, count, sizeof *ids, s_by_id);
     const uint64_t now_ms = dtctl_now_ms ();
     int code = 0;
-    for (size_t i = self->count; i > 0 && code == 0; i--) {
-        const mirror_lease_t *lease = &self->items[i - 1];
+    for (size_t i = self->kept.count; i > 0 && code == 0; i--) {
+        const mirror_lease_t *lease = &self->kept.items[i - 1];
         const bool is_listed = bsearch (&lease->id, ids, count, sizeof *ids, s_by_id) != NULL;
         const bool is_due = lease->safe_until_ms < now_ms + s_period_ms (lease->ttl_s);
         if (is_listed ? is_due && dtctl_now_ms () < now_ms + S_LOOK_MS : !lease->is_revoked) {
@@ -227,10 +235,10 @@ static void s_on_renewed (void *context, const ProtobufCMessage *message)
 {
     mirror_leases_t *self = context;
     const Etcdserverpb__LeaseKeepAliveResponse *answer = (const void *) message;
-    size_t place = s_place (self, answer->id);
-    if (answer->ttl <= 0 && place < self->count && self->items[place].id == answer->id) {
+    size_t place = s_place (&self->kept, answer->id);
+    if (answer->ttl <= 0 && place < self->kept.count && self->kept.items[place].id == answer->id) {
         self->lost = true;
-        s_remove (self, place);
+        s_remove (&self->kept, place);
     }
 }
 
@@ -243,18 +251,19 @@ int mirror_leases_renew (mirror_leases_t *self)
     // Those known stay alive while nobody can say which have ended.
     int code = self->db ? 0 : s_compare (self);
     uint64_t period_ms = S_PERIOD_MS_MAX;
-    Etcdserverpb__LeaseKeepAliveRequest *requests = dt_zalloc (self->count + 1, sizeof *requests);
-    const ProtobufCMessage **pointers = dt_zalloc (self->count + 1, sizeof *pointers);
-    for (size_t i = 0; i < self->count; i++) {
+    Etcdserverpb__LeaseKeepAliveRequest *requests =
+        dt_zalloc (self->kept.count + 1, sizeof *requests);
+    const ProtobufCMessage **pointers = dt_zalloc (self->kept.count + 1, sizeof *pointers);
+    for (size_t i = 0; i < self->kept.count; i++) {
         etcdserverpb__lease_keep_alive_request__init (&requests[i]);
-        requests[i].id = self->items[i].id;
+        requests[i].id = self->kept.items[i].id;
         pointers[i] = &requests[i].base;
-        uint64_t third_ms = s_period_ms (self->items[i].ttl_s);
+        uint64_t third_ms = s_period_ms (self->kept.items[i].ttl_s);
         period_ms = third_ms < period_ms ? third_ms : period_ms;
     }
-    if (self->count > 0) {
+    if (self->kept.count > 0) {
         int renewed = dtctl_etcd_call_many (
-            self->to, "etcdserverpb.Lease/LeaseKeepAlive", pointers, self->count,
+            self->to, "etcdserverpb.Lease/LeaseKeepAlive", pointers, self->kept.count,
             &etcdserverpb__lease_keep_alive_response__descriptor, s_on_renewed, self);
         code = code ? code : renewed;
     }
@@ -266,40 +275,70 @@ int mirror_leases_renew (mirror_leases_t *self)
 
 bool mirror_lease_is_kept_since (const mirror_leases_t *self, int64_t id, uint64_t grants)
 {
-    return s_has (self, id) && self->items[s_place (self, id)].grant <= grants;
+    return s_has (&self->kept, id) && self->kept.items[s_place (&self->kept, id)].grant <= grants;
 }
 
 int mirror_lease_has_expired (mirror_leases_t *self, int64_t id, bool *has_expired)
 {
     int code = 0;
-    if (!self->db && s_has (self, id)) {
-        const size_t place = s_place (self, id);
-        if (dtctl_now_ms () >= self->items[place].safe_until_ms) {
+    if (!self->db && s_has (&self->kept, id)) {
+        const size_t place = s_place (&self->kept, id);
+        if (dtctl_now_ms () >= self->kept.items[place].safe_until_ms) {
             code = s_look (self, place);
         }
     }
-    *has_expired = !s_has (self, id);
+    *has_expired = !s_has (&self->kept, id);
     return code;
+}
+
+int mirror_leases_check_left (mirror_leases_t *self, bool *has_ended)
+{
+    const uint64_t now_ms = dtctl_now_ms ();
+    *has_ended = false;
+    if (now_ms < self->next_left_ms) {
+        return 0;
+    }
+    int code = 0;
+    size_t i = self->left.count;
+    for (; i > 0 && code == 0; i--) {
+        mirror_lease_t *lease = &self->left.items[i - 1], there;
+        if (now_ms < lease->safe_until_ms) {
+            continue;
+        }
+        if (dtctl_now_ms () >= now_ms + S_LOOK_MS) {
+            break;
+        }
+        code = mirror_lease_ask (self->to, lease->id, &there);
+        if (code == 0 && there.ttl_s > 0) {
+            lease->safe_until_ms = there.safe_until_ms + S_ROUNDING_MS;
+        } else if (code == 0) {
+            s_remove (&self->left, i - 1);
+            *has_ended = true;
+        }
+    }
+    // With a backlog, it takes up to half of the time.
+    self->next_left_ms = dtctl_now_ms () + (i > 0 ? S_LOOK_MS : S_PERIOD_MS_MAX);
+    return code;
+}
+
+bool mirror_lease_may_live (const mirror_leases_t *self, int64_t id)
+{
+    return s_has (&self->kept, id) || s_has (&self->left, id);
 }
 
 int mirror_lease_revoke (dtctl_etcd_t *etcd, int64_t id)
 {
-    ProtobufCMessage *answer = NULL;
     Etcdserverpb__LeaseRevokeRequest request = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
     request.id = id;
-    int code = dtctl_etcd_call (etcd, "etcdserverpb.Lease/LeaseRevoke", &request.base,
-                                &etcdserverpb__lease_revoke_response__descriptor, &answer);
-    if (code == 0) {
-        protobuf_c_message_free_unpacked (answer, NULL);
-    }
-    return code;
+    return dtctl_etcd_do (etcd, "etcdserverpb.Lease/LeaseRevoke", &request.base,
+                          &etcdserverpb__lease_revoke_response__descriptor);
 }
 
 int mirror_leases_revoke (mirror_leases_t *self, int64_t revision, int64_t applied)
 {
     int code = 0;
-    for (size_t i = self->count; i > 0 && code == 0; i--) {
-        mirror_lease_t *lease = &self->items[i - 1];
+    for (size_t i = self->kept.count; i > 0 && code == 0; i--) {
+        mirror_lease_t *lease = &self->kept.items[i - 1];
         if (lease->is_revoked && lease->revoked_by == 0) {
             lease->revoked_by = revision;
         }
@@ -310,7 +349,7 @@ int mirror_leases_revoke (mirror_leases_t *self, int64_t revision, int64_t appli
         if (code == 0 && lease->is_revoked) {
             code = mirror_lease_revoke (self->to, lease->id);
             if (code == 0 || code == DTCTL_ETCD_NOT_FOUND) {
-                s_remove (self, i - 1);
+                s_remove (&self->kept, i - 1);
                 code = 0;
             }
         }
@@ -320,6 +359,7 @@ int mirror_leases_revoke (mirror_leases_t *self, int64_t revision, int64_t appli
 
 void mirror_leases_deinit (mirror_leases_t *self)
 {
-    free (self->items);
-    self->items = NULL;
+    free (self->kept.items);
+    free (self->left.items);
+    self->kept = self->left = (mirror_lease_set_t){0};
 }

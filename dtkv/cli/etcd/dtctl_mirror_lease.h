@@ -19,20 +19,26 @@
 typedef struct {
     int64_t id, ttl_s;
     uint64_t grant;         // The value of `grants` after this lease was granted.
-    uint64_t safe_until_ms; // It cannot expire at the source before this time.
+    uint64_t safe_until_ms; // It cannot expire before this time at the side that was last asked.
     bool is_revoked;        // At the source.
     int64_t revoked_by; // A revision of the source after the revocation; 0 if none is known yet.
 } mirror_lease_t;
 
 typedef struct {
-    dtctl_etcd_t *from, *to; // borrowed
-    const etcd_db_t *db;   // Borrowed. If the source is a snapshot, this is set and `from` is NULL.
     mirror_lease_t *items; // by id
     size_t count, capacity;
-    uint64_t grants;  // How many leases the mirror has granted.
-    bool has_expired; // A lease has been left to expire at the destination.
-    uint64_t next_ms; // when they are to be renewed
-    bool lost;        // A lease has the wrong keys at the destination, so a new copy is needed.
+} mirror_lease_set_t;
+
+typedef struct {
+    dtctl_etcd_t *from, *to; // borrowed
+    const etcd_db_t *db; // Borrowed. If the source is a snapshot, this is set and `from` is NULL.
+    mirror_lease_set_t kept; // The mirror renews these.
+    mirror_lease_set_t left; // These have expired at the source, but maybe not at the destination.
+    uint64_t next_left_ms;   // When the destination is next asked about those that are left.
+    uint64_t grants;         // How many leases the mirror has granted.
+    bool has_expired;        // A lease has been left to expire at the destination.
+    uint64_t next_ms;        // when they are to be renewed
+    bool lost; // A lease has the wrong keys at the destination, so a new copy is needed.
 } mirror_leases_t;
 
 // Have a lease over there. *id becomes 0 if it is gone where it comes from: its keys go next. Returns gRPC's
@@ -57,6 +63,19 @@ int mirror_lease_has_expired (mirror_leases_t *self, int64_t id, bool *has_expir
 // Revoke the leases that were revoked at the source, once all earlier changes have been applied. The source
 // is at `revision`, and its changes up to `applied` are at the destination. Returns gRPC's code.
 int mirror_leases_revoke (mirror_leases_t *self, int64_t revision, int64_t applied);
+
+// Ask the destination about the leases that were left to it, if it is time to. *has_ended says whether one
+// has ended there. Returns gRPC's code.
+int mirror_leases_check_left (mirror_leases_t *self, bool *has_ended);
+
+// Whether the destination may still have a lease that the mirror has granted.
+bool mirror_lease_may_live (const mirror_leases_t *self, int64_t id);
+
+// Call LeaseTimeToLive. lease->ttl_s is 0 if the lease has ended. Returns gRPC's code.
+int mirror_lease_ask (dtctl_etcd_t *etcd, int64_t id, mirror_lease_t *lease);
+
+// Call LeaseGrant. Returns gRPC's code.
+int mirror_lease_grant (dtctl_etcd_t *etcd, int64_t id, int64_t ttl_s);
 
 // Call LeaseRevoke. Returns gRPC's code.
 int mirror_lease_revoke (dtctl_etcd_t *etcd, int64_t id);

@@ -86,6 +86,18 @@ void mirror_record_end_sweep (mirror_record_t *self)
     }
 }
 
+void mirror_record_forget_left (mirror_record_t *self, mirror_record_lease_fn *may_live,
+                                const void *context)
+{
+    for (size_t i = 0; i < self->capacity; i++) {
+        mirror_entry_t *entry = &self->entries[i];
+        if (entry->state == MIRROR_ENTRY_LEFT && !may_live (context, entry->lease)) {
+            entry->state = MIRROR_ENTRY_ABSENT;
+            entry->lease = 0;
+        }
+    }
+}
+
 void mirror_record_deinit (mirror_record_t *self)
 {
     free (self->entries);

@@ -16,12 +16,13 @@ typedef enum {
     MIRROR_ENTRY_FREE,    // An unused place in the table.
     MIRROR_ENTRY_ABSENT,  // The mirror has deleted the key, or has never written it.
     MIRROR_ENTRY_PRESENT, // The mirror has written `value` and `lease`.
-    MIRROR_ENTRY_UNSURE,  // A write was sent, but was not confirmed.
+    MIRROR_ENTRY_LEFT, // Like PRESENT, but the key has expired at the source and was left to its lease.
+    MIRROR_ENTRY_UNSURE, // A write was sent, but was not confirmed.
 } mirror_entry_state_t;
 
 typedef struct {
     uint64_t key[2], value; // Hashes.
-    int64_t lease;          // 0 unless the key is present.
+    int64_t lease;          // 0 unless the key is present or left.
     uint64_t grants;        // How many leases the mirror had granted when it wrote the key.
     uint32_t sweeps;        // The record's count when the entry was last asked for.
     mirror_entry_state_t state;
@@ -43,6 +44,11 @@ uint64_t mirror_record_hash (mirror_record_t *self, ProtobufCBinaryData value);
 // The end of a sweep forgets all keys that were not asked for since its beginning.
 void mirror_record_begin_sweep (mirror_record_t *self);
 void mirror_record_end_sweep (mirror_record_t *self);
+
+// Forget the keys that were left to a lease, unless `may_live` is true of that lease.
+typedef bool (mirror_record_lease_fn) (const void *context, int64_t lease);
+void mirror_record_forget_left (mirror_record_t *self, mirror_record_lease_fn *may_live,
+                                const void *context);
 
 void mirror_record_deinit (mirror_record_t *self);
 

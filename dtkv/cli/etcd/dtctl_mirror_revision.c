@@ -24,13 +24,10 @@ static int s_is_compacted (dtctl_etcd_t *to, int64_t revision, bool *is_compacte
 
 static int s_raise (dtctl_etcd_t *to, int64_t revision)
 {
-    ProtobufCMessage *answer = NULL;
     Dongtingpb__RaiseRevisionRequest request = DONGTINGPB__RAISE_REVISION_REQUEST__INIT;
     request.revision = revision;
-    const int code = dtctl_etcd_call (to, "dongtingpb.Move/RaiseRevision", &request.base,
-                                      &dongtingpb__raise_revision_response__descriptor, &answer);
-    protobuf_c_message_free_unpacked (answer, NULL);
-    return code;
+    return dtctl_etcd_do (to, "dongtingpb.Move/RaiseRevision", &request.base,
+                          &dongtingpb__raise_revision_response__descriptor);
 }
 
 static void s_warn (const mirror_revisions_t *self, int64_t source, int64_t wanted, bool is_denied)
