@@ -16,9 +16,8 @@
 #define S_VALUE_BYTES (1536 * S_KIB) // The largest request that etcd accepts.
 
 // The history gets this part of memory-max, up to a ceiling (docs/adr/0055).
-#define S_HISTORY_DIVISOR       4
-#define S_HISTORY_BYTES_MAX     (1024 * S_MIB)
-#define S_HISTORY_BYTES_UNKNOWN (128 * S_MIB) // If no node tells its memory-max.
+#define S_HISTORY_DIVISOR   4
+#define S_HISTORY_BYTES_MAX (1024 * S_MIB)
 
 enum {
     S_RETRY_MS_MIN = 20,
@@ -84,10 +83,11 @@ static void s_settle (etcd_limits_t *self)
     s_await_new_connection (self);
 }
 
+// Nodes before 0.3.0 do not report memory-max. The result is then 0, which leaves the history alone.
+// A guess would count as the group's own setting, and would outlast the upgrade of the nodes.
 static uint64_t s_history_bytes (uint64_t memory_max)
 {
-    const uint64_t bytes =
-        memory_max ? memory_max / S_HISTORY_DIVISOR / S_MIB * S_MIB : S_HISTORY_BYTES_UNKNOWN;
+    const uint64_t bytes = memory_max / S_HISTORY_DIVISOR / S_MIB * S_MIB;
     return bytes < S_HISTORY_BYTES_MAX ? bytes : S_HISTORY_BYTES_MAX;
 }
 
