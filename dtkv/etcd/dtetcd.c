@@ -131,6 +131,7 @@ static int s_open (dtetcd_t *self)
         .endpoints = self->options.endpoint,
         .key_file = *self->options.key ? self->options.key : NULL,
         .root = self->options.root,
+        .group = self->options.group_id,
         .client_url = listen.url,
         .is_advertised = *self->options.advertise,
         .is_monitored = true,
@@ -204,9 +205,10 @@ static bool s_report_other_group (dtetcd_t *self)
     if (group != 0) {
         dt_log_error (&self->env, s_part,
                       "the directory %s is in group %" PRIu32
-                      ", but leases are kept in the first group, so keys cannot be attached to "
+                      ", but leases are kept in %s%s, so keys cannot be attached to "
                       "leases; move the directory back with dtctl move-subtree",
-                      self->options.root, group);
+                      self->options.root, group,
+                      self->options.group_id ? "group " : "the first group", self->options.group);
     }
     return group != 0;
 }

@@ -130,11 +130,23 @@ static const char *s_refuse_url (const char *url)
                : "its port is not a number from 1 to 65535";
 }
 
+static bool s_parse_group (uint32_t *id, const char *text)
+{
+    const bool is_number = text[strspn (text, "0123456789")] == 0;
+    const unsigned long long number = is_number ? strtoull (text, NULL, 10) : 0;
+    *id = (uint32_t) number;
+    return !*text || (number > 0 && number <= UINT32_MAX);
+}
+
 static int s_check (dtetcd_options_t *self)
 {
     const char *why = s_refuse_root (self->root);
     if (why) {
         return s_complain ("root: '%.60s' cannot hold etcd's keys: %s", self->root, why);
+    }
+    if (!s_parse_group (&self->group_id, self->group)) {
+        return s_complain ("group must be an id that `dtctl group ls` shows, not '%.60s'",
+                           self->group);
     }
     why = *self->advertise ? s_refuse_url (self->advertise) : NULL;
     if (why) {

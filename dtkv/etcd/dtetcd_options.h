@@ -7,6 +7,7 @@
 #define DTETCD_OPTIONS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "dtkv/etcd/rpc/etcd_version.h"
 
@@ -27,6 +28,8 @@
        "File with the gateway's client key, if the cluster requires one. Create it with `dtctl "   \
        "key new`.")                                                                                \
     X (root, "root", "etcd", "Directory in the store that holds the etcd keys.")                   \
+    X (group, "group", "",                                                                         \
+       "Raft group that holds the keys, leases and users. Empty: the first group.")                \
     X (cert, "cert", "",                                                                           \
        "File with the TLS certificate for https, followed by its intermediate certificates.")      \
     X (cert_key, "cert-key", "", "File with the private key of the TLS certificate.")              \
@@ -49,6 +52,7 @@ typedef struct {
     DTETCD_SETTINGS (DTETCD_MEMBER)
 #undef DTETCD_MEMBER
     etcd_version_t reported; // The setting `etcd-version`, parsed.
+    uint32_t group_id;       // The setting `group`, parsed; 0 if it is empty.
     bool help, version;      // print and exit
 } dtetcd_options_t;
 

@@ -126,10 +126,10 @@ def test_a_snapshot_that_could_not_restore_the_keys_is_refused(workspace: Worksp
     served.node.ctl("group", "set", "2", "value-bytes-max=1536KiB")
     until(lambda: "value-bytes-max=1536KiB" in served.gateway.log(), "group 1 has the same limit")
     served.node.ctl("move-subtree", "etcd", "--to", "2")
-    check_refused(served.gateway, "the keys are not in the first group")
+    check_refused(served.gateway, "the keys are not in the gateway's group")
     served.node.ctl("topic", "add", "jobs")
     served.node.ctl("publish", "jobs", "x" * 20 * KIB)
-    check_refused(served.gateway, "the first group has topics")
+    check_refused(served.gateway, "the group has topics")
 
 
 if __name__ == "__main__":

@@ -154,7 +154,7 @@ static void s_finish (s_snapshot_t *self)
         s_lacks_keys (&group, etcd_store_root (etcd_call_store (self->download.call)));
     backup_group_deinit (&group);
     if (lacks_keys) {
-        s_fail (self, ETCD_FAILED_PRECONDITION, "the keys are not in the first group",
+        s_fail (self, ETCD_FAILED_PRECONDITION, "the keys are not in the gateway's group",
                 "; use `dtctl backup save`");
         return;
     }
@@ -187,7 +187,7 @@ static void s_on_piece (s_snapshot_t *self, const dt_result_t *result)
         s_fail_as_damaged (self);
     } else if (backup_scan_names_files (self->scan)) {
         s_fail (self, ETCD_FAILED_PRECONDITION,
-                "the first group has topics, and a snapshot cannot hold their messages",
+                "the group has topics, and a snapshot cannot hold their messages",
                 "; use `dtctl backup save`");
     } else if (!s_send_content (self, piece.data, piece.bytes)) {
         return;

@@ -1,4 +1,4 @@
-// etcd_snapshot - Maintenance Snapshot: a backup of the first group that etcd's clients accept.
+// etcd_snapshot - Maintenance Snapshot: a backup of the gateway's group that etcd's clients accept.
 //
 // The stream is a snapshot file of Dongting, followed by the padding and the SHA-256 that
 // storage/snapshot/snapshot_file.h describes. The nodes check the caller's permission, and that the

@@ -15,7 +15,7 @@ typedef struct {
     uint64_t index;             // Of the last reply that showed the state of a group.
     protocol_changed_t changed; // What that reply said about the root.
     uint64_t revision;          // The highest that has been heard of.
-    bool is_tracked;            // The first group has reported on the root, and has not stopped.
+    bool is_tracked; // The gateway's group has reported on the root, and has not stopped.
 } etcd_head_t;
 
 // Take note of a reply. Returns true if it shows the state of a group.

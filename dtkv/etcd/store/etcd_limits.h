@@ -1,4 +1,4 @@
-// etcd_limits - gives the first group the limits that programs written for etcd rely on.
+// etcd_limits - gives the gateway's group the limits that programs written for etcd rely on.
 //
 // These are `value-bytes-max` and `history-bytes-max`. A limit is raised only if nobody has chosen one, for
 // the group or for one of the gateway's nodes. The log says what was raised, and what could not be.
@@ -34,7 +34,7 @@ typedef struct {
     tcp_timer_t timer;            // Runs whenever no request is under way.
     int64_t retry_ms;             // The delay after the next failure.
     uint64_t read_index;          // Of this round's linearizable read.
-    uint32_t group;               // The id of the first group.
+    uint32_t group;               // The id of the gateway's group.
     uint64_t history_bytes;       // What one node would allow the history; 0 if it needs no more.
     const char *name;             // The setting that this round raises,
     uint64_t value;               // and its new value.

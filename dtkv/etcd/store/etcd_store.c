@@ -58,16 +58,17 @@ struct etcd_store {
     size_t root_bytes;
     dt_buffer_t path; // the root, a dot and the name of the key asked for last
     uint64_t kept_bytes;
-    uint64_t cluster; // its id; 0: not known yet
-    etcd_head_t head; // Only that of a home is used, for all stores that share the home.
-    uint64_t term;    // The highest one heard of. Only that of a home is used.
-    uint32_t writer;  // the node that answered the last write: it leads
-    uint32_t member;  // without a home: that node; 0: not known yet
-    uint32_t group;   // without a home: the last other group than the first that answered; 0: none
-    bool asks_term;   // the answer is under way
-    int64_t track_ms; // The store does not ask to have the root tracked before this time.
-    int track_code;   // The last reason why that failed which was logged.
-    bool verifies_root; // It asks once even if the root seems tracked, to rule out a shared id.
+    uint64_t cluster;     // its id; 0: not known yet
+    etcd_head_t head;     // Only that of a home is used, for all stores that share the home.
+    uint64_t term;        // The highest one heard of. Only that of a home is used.
+    uint32_t writer;      // the node that answered the last write: it leads
+    uint32_t member;      // without a home: that node; 0: not known yet
+    uint32_t group;       // The gateway's group, as in the options.
+    uint32_t other_group; // In a home: the last other group that answered; 0: none has.
+    bool asks_term;       // the answer is under way
+    int64_t track_ms;     // The store does not ask to have the root tracked before this time.
+    int track_code;       // The last reason why that failed which was logged.
+    bool verifies_root;   // It asks once even if the root seems tracked, to rule out a shared id.
     etcd_monitor_t *monitor; // In the main store, which owns it, and in its home. Otherwise NULL.
     bool owns_monitor;
     etcd_feeds_t *feeds;
@@ -134,6 +135,8 @@ void etcd_store_answered (void *user, const dt_result_t *result)
     }
     uint8_t *to = ask->bytes;
     ask->result = *result;
+    // Within the gateway, 0 stands for the gateway's own group.
+    ask->result.group = result->group == ask->store->group ? 0 : result->group;
     ask->changed = client_track_result (result);
     ask->result.tail_bytes = 0;
     ask->result.body = s_copy (&to, result->body);
@@ -323,7 +326,7 @@ static void s_hear (etcd_store_t *self, const dt_result_t *result)
 {
     dt_limits_t limits;
     if (result->group != 0 && result->index > 0) {
-        self->home->group = result->group;
+        self->home->other_group = result->group;
     }
     if (self->cluster == 0 && self->client && dt_client_limits (self->client, &limits) == 0) {
         self->cluster = limits.cluster_id;
@@ -337,7 +340,7 @@ static void s_hear (etcd_store_t *self, const dt_result_t *result)
 
 uint32_t etcd_store_other_group (const etcd_store_t *self)
 {
-    return self->home->group;
+    return self->home->other_group;
 }
 
 // --- revisions -----------------------------------------------------------------------------------
@@ -499,6 +502,7 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
     dt_client_options_init (&client_options);
     client_options.endpoints = options->endpoints;
     client_options.name = "dtetcd";
+    client_options.group = options->home ? options->home->group : options->group;
     client_options.connect_timeout_ms = options->connect_timeout_ms;
     client_options.session = true;
     client_options.nonblocking = true;
@@ -516,10 +520,12 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
         return rc;
     }
     etcd_store_t *self = s_new (loop, client, options->root);
+    self->group = client_options.group;
     self->own_home = home ? s_new (loop, home, options->root) : NULL;
     self->env = options->home ? options->home->env : options->env;
     if (self->own_home) {
         self->own_home->env = self->env;
+        self->own_home->group = self->group;
     }
     self->home = options->home ? options->home : self->own_home ? self->own_home : self;
     if (!options->home) {

@@ -29,8 +29,10 @@ typedef struct {
     dt_bytes_t key;       // of a login: its key as text; key_file then only gives the cluster keys
     struct client_open_threads *threads; // of a login: shared with others; borrowed; may be NULL
     const char *root;                    // path of the directory that has the keys: "etcd"
-    const char *client_url;              // where clients reach this gateway: "http://db1:2379"
-    bool is_advertised;                  // The operator has chosen client_url.
+    uint32_t
+        group; // It has the keys and leases; 0: the first. A store with a `home` uses that one's.
+    const char *client_url; // where clients reach this gateway: "http://db1:2379"
+    bool is_advertised;     // The operator has chosen client_url.
     bool is_monitored;  // This is the gateway's main store, which has the monitor. It needs `env`.
     bool is_small;      // Allocate for fewer requests, because many stores are open.
     etcd_store_t *home; // of another store that has the same node; NULL: it gets its own
@@ -61,7 +63,7 @@ etcd_store_t *etcd_store_of (etcd_call_t *call);
 typedef struct etcd_logins etcd_logins_t;
 etcd_logins_t *etcd_store_logins (etcd_store_t *self);
 
-// The group that has served keys although it is not the first, which has the leases; 0: none has.
+// A group that has served keys although it is not the gateway's group, which has the leases; 0: none has.
 uint32_t etcd_store_other_group (const etcd_store_t *self);
 
 // --- asking --------------------------------------------------------------------------------------
@@ -165,7 +167,7 @@ etcd_head_t *etcd_store_head (const etcd_store_t *self);
 // Whether a client that asks for this revision is ahead of the reply that `done` was given.
 bool etcd_store_is_future (const etcd_store_t *self, const dt_result_t *result, int64_t revision);
 
-// Note a Raft term of the first group. Headers have the highest one that any store of the gateway has noted.
+// Note a Raft term of the gateway's group. Headers have the highest one that any store of the gateway has noted.
 void etcd_store_note_term (etcd_store_t *self, uint64_t term);
 
 // Fill an answer's header, with the revision that belongs to `index`. That is dt_result_t.index of what
