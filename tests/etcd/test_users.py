@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import base64
+import http.client
 import json
 import os
 import re
 import shlex
+import signal
 import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
@@ -458,6 +460,27 @@ def test_users_survive_a_restart_and_hold_without_a_quorum(workspace: Workspace)
         lib.until(lambda: gateway.calls("started", "Range") == 2, "the request has arrived")
         cluster.nodes[2].resume()
         check(anonymous.result() != "", "a client that has not logged in is refused")
+
+
+def test_a_gateway_that_was_paused_shows_no_new_keys_by_old_permissions(
+    workspace: Workspace,
+) -> None:
+    first, second = gateways(workspace, workspace.node().endpoint, 2)
+    root = Client(first).enable()
+    root.add("ann", "app")
+    token = Client(second).log_in("ann").token
+    read = json.dumps({"key": b64("app/a"), "serializable": True})
+    connection = http.client.HTTPConnection(second.address, timeout=30)
+    connection.request("POST", "/v3/kv/range", read, {"authorization": token})
+    check("error" not in json.load(connection.getresponse()), "the read is permitted at first")
+
+    assert second.process
+    second.process.send_signal(signal.SIGSTOP)
+    root.do("auth/user/revoke", name="ann", role="ann")
+    root.do("kv/put", key=b64("app/a"), value=b64("secret"))
+    connection.request("POST", "/v3/kv/range", read, {"authorization": token})
+    second.process.send_signal(signal.SIGCONT)
+    check_equal(json.load(connection.getresponse()).get("error"), DENIED)
 
 
 def test_leases_belong_to_no_principal(workspace: Workspace) -> None:

@@ -225,7 +225,14 @@ static void s_wait (void *hold)
 {
     s_hold_t *self = hold;
     self->covered = self->count;
-    etcd_users_cache_wait (self->guard->cache, &self->waiter);
+    etcd_users_cache_t *cache = self->guard->cache;
+    // A request that needs no quorum must not wait for one. Such calls have a single request.
+    if (!etcd_users_cache_is_fresh (cache) && etcd_users_cache_table (cache) &&
+        etcd_permit_is_local (self->first->request)) {
+        etcd_users_cache_wait_locally (cache, &self->waiter);
+    } else {
+        etcd_users_cache_wait (cache, &self->waiter);
+    }
 }
 
 // Carry out the verdict on the first request. Its call may end meanwhile.
@@ -314,13 +321,6 @@ static s_hold_t *s_hold (etcd_guard_t *guard, etcd_call_t *call, const ProtobufC
 
 // --- the gate ------------------------------------------------------------------------------------
 
-// Whether the cache may permit a request without reading the table again.
-static bool s_may_use_cache (const etcd_guard_t *self, const ProtobufCMessage *request)
-{
-    return etcd_users_cache_is_fresh (self->cache) ||
-           (etcd_users_cache_table (self->cache) && etcd_permit_is_local (request));
-}
-
 static void s_on_message (etcd_gate_t *gate, etcd_call_t *call, const ProtobufCMessage *request)
 {
     etcd_guard_t *self = (etcd_guard_t *) gate;
@@ -328,7 +328,7 @@ static void s_on_message (etcd_gate_t *gate, etcd_call_t *call, const ProtobufCM
         (void) s_hold (self, call, request);
         return;
     }
-    const bool uses_cache = s_may_use_cache (self, request);
+    const bool uses_cache = etcd_users_cache_is_fresh (self->cache);
     if ((uses_cache && s_is_off (self)) || s_is_open (call, request) ||
         s_is_of (call, "/etcdserverpb.Auth/")) {
         etcd_call_deliver (call, request, NULL);

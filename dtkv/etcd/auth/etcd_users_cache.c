@@ -34,7 +34,8 @@ struct etcd_users_cache {
     uint64_t sent, taken; // the numbers of the last read that was sent, and whose result was used
     uint32_t reads;       // linearizable ones under way
     bool reads_locally;   // a stale read is under way
-    etcd_users_waiter_t *waiters; // for the next read
+    etcd_users_waiter_t *waiters;                       // for the next read
+    etcd_users_waiter_t *local_waiters, *local_readers; // for the next stale read, and for this one
     tcp_timer_t timer;
 };
 
@@ -187,6 +188,25 @@ static void s_push (etcd_users_waiter_t **list, etcd_users_waiter_t *waiter)
     *list = waiter;
 }
 
+// This reverses the list, so that the oldest waiter is served first.
+static void s_move (etcd_users_waiter_t **to, etcd_users_waiter_t **from)
+{
+    while (*from) {
+        etcd_users_waiter_t *waiter = *from;
+        etcd_users_waiter_cancel (waiter);
+        s_push (to, waiter);
+    }
+}
+
+static void s_wake (etcd_users_waiter_t **list, const dt_result_t *failure)
+{
+    while (*list) {
+        etcd_users_waiter_t *waiter = *list;
+        etcd_users_waiter_cancel (waiter);
+        waiter->done (waiter, failure);
+    }
+}
+
 static void s_on_read (void *user, const dt_result_t *result)
 {
     s_read_t *read = user;
@@ -198,11 +218,7 @@ static void s_on_read (void *user, const dt_result_t *result)
         self->taken = read->number;
         self->fresh_ms = read->sent_ms + ETCD_USERS_LEASE_MS;
     }
-    while (read->waiters) {
-        etcd_users_waiter_t *waiter = read->waiters;
-        etcd_users_waiter_cancel (waiter);
-        waiter->done (waiter, is_known ? NULL : result);
-    }
+    s_wake (&read->waiters, is_known ? NULL : result);
     free (read);
     self->reads--;
     if (self->store && self->waiters && is_known) {
@@ -216,11 +232,7 @@ static void s_read (etcd_users_cache_t *self)
     s_read_t *read = dt_malloc (sizeof *read);
     self->sent_ms = s_now_ms (self);
     *read = (s_read_t){self, ++self->sent, self->sent_ms, NULL};
-    while (self->waiters) { // this reverses the list, so that the oldest is served first
-        etcd_users_waiter_t *waiter = self->waiters;
-        etcd_users_waiter_cancel (waiter);
-        s_push (&read->waiters, waiter);
-    }
+    s_move (&read->waiters, &self->waiters);
     self->reads++;
     if (self->state != ETCD_USERS_KNOWN || self->index == 0) {
         ETCD_STORE_ASK (self->store, s_on_read, read, dt_client_get_async, s_path (self),
@@ -235,20 +247,37 @@ static void s_read (etcd_users_cache_t *self)
     dt_txn_destroy (&txn);
 }
 
+static void s_read_locally (etcd_users_cache_t *self);
+
+// The node may be behind, so its copy must not replace a newer one.
+static bool s_is_newer (const etcd_users_cache_t *self, const dt_result_t *result)
+{
+    dt_node_t node;
+    return self->state == ETCD_USERS_UNKNOWN ||
+           (self->state == ETCD_USERS_KNOWN && dt_code_is_success (result->code) &&
+            dt_result_node (result, &node) && node.meta.modify_index > self->index);
+}
+
 static void s_on_read_locally (void *user, const dt_result_t *result)
 {
     etcd_users_cache_t *self = user;
-    self->reads_locally = false;
-    if (self->store && self->state == ETCD_USERS_UNKNOWN && result->code != DT_DENIED) {
+    const bool is_known = dt_code_is_success (result->code) || result->code == DT_NOT_FOUND;
+    if (self->store && is_known && s_is_newer (self, result)) {
         (void) s_take_get (self, result);
+    }
+    s_wake (&self->local_readers, is_known ? NULL : result);
+    self->reads_locally = false;
+    if (self->store && self->local_waiters) {
+        s_read_locally (self);
     }
     s_free_if_unused (self);
 }
 
-// A gateway that starts without a quorum needs one node's copy for serializable reads. It is never fresh.
+// Without a quorum, serializable reads are checked against one node's copy. That copy is never fresh.
 static void s_read_locally (etcd_users_cache_t *self)
 {
     self->reads_locally = true;
+    s_move (&self->local_readers, &self->local_waiters);
     ETCD_STORE_ASK (self->store, s_on_read_locally, self, dt_client_get_async, s_path (self),
                     (&(dt_call_options_t){.flags = DT_META, .read_mode = DT_READ_STALE}));
 }
@@ -273,6 +302,14 @@ void etcd_users_cache_wait (etcd_users_cache_t *self, etcd_users_waiter_t *waite
     s_push (&self->waiters, waiter);
     if (self->reads == 0) {
         s_read (self);
+    }
+}
+
+void etcd_users_cache_wait_locally (etcd_users_cache_t *self, etcd_users_waiter_t *waiter)
+{
+    s_push (&self->local_waiters, waiter);
+    if (!self->reads_locally) {
+        s_read_locally (self);
     }
 }
 
@@ -308,7 +345,7 @@ void etcd_users_cache_destroy (etcd_users_cache_t **self_p)
 {
     etcd_users_cache_t *self = *self_p;
     if (self) {
-        dt_assert (!self->waiters);
+        dt_assert (!self->waiters && !self->local_waiters);
         tcp_timer_stop (&self->timer);
         self->store = NULL;
         s_free_if_unused (self);

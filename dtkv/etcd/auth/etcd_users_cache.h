@@ -55,6 +55,10 @@ typedef struct etcd_users_waiter {
 // Call waiter->done once, after a read that is sent later than this call. Waiters share reads.
 void etcd_users_cache_wait (etcd_users_cache_t *self, etcd_users_waiter_t *waiter);
 
+// The same, but the read needs no quorum: the state is then at least as new as that of the node that
+// serves serializable reads.
+void etcd_users_cache_wait_locally (etcd_users_cache_t *self, etcd_users_waiter_t *waiter);
+
 // Does nothing if the waiter does not wait.
 void etcd_users_waiter_cancel (etcd_users_waiter_t *waiter);
 
