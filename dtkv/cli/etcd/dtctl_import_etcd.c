@@ -218,6 +218,9 @@ static int s_compare (s_import_t *self)
     bool thorough = !self->told && self->changes == self->mirror.changes;
     self->changes = self->mirror.changes;
     int code = mirror_is_equal (&self->mirror, thorough, &self->equal, &self->revision);
+    if (code == 0 && self->waiting) { // The comparison may have asked only the source.
+        code = mirror_check_destination (&self->mirror);
+    }
     if (code == 0 && self->waiting) {
         dtctl_complain ("import-etcd: the server is reachable again");
         self->waiting = false;

@@ -60,6 +60,16 @@ static int s_source_revision (mirror_t *self, int64_t *revision)
     return code;
 }
 
+int mirror_check_destination (mirror_t *self)
+{
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    Etcdserverpb__RangeResponse *answer = NULL;
+    request.key = MIRROR_ZERO;
+    const int code = mirror_range (self->to, &request, &answer);
+    mirror_range_free (&answer);
+    return code;
+}
+
 int mirror_check_source (mirror_t *self)
 {
     const mirror_witness_t *witness = &self->witness;

@@ -50,6 +50,9 @@ typedef struct {
 // `seen` 0, when the user interrupts it.
 int mirror_copy (mirror_t *self);
 
+// Fail if the destination does not answer. As mirror_copy.
+int mirror_check_destination (mirror_t *self);
+
 // Fail if the source has lost changes that were mirrored, as after a restore. As mirror_copy.
 int mirror_check_source (mirror_t *self);
 

@@ -44,7 +44,7 @@ static void s_warn (const mirror_revisions_t *self, int64_t source, int64_t want
                         wanted);
     } else if (self->has_move) {
         dtctl_complain ("import-etcd: to avoid that, upgrade all nodes, and keep the gateway's "
-                        "directory in the first group");
+                        "directory in the gateway's group");
     } else {
         dtctl_complain ("import-etcd: to avoid that, upgrade a Dongting destination, or restore an "
                         "etcd destination with etcdutl snapshot restore --bump-revision %" PRId64
@@ -67,7 +67,7 @@ int mirror_revisions_secure (mirror_revisions_t *self, dtctl_etcd_t *to, int64_t
         floor = wanted;
         code = s_raise (to, wanted);
         is_denied = code == DTCTL_ETCD_DENIED;
-        // The gateway raises the first group, which need not be the one that has the keys.
+        // The gateway raises its own group, which need not be the one that has the keys.
         code = code ? code : s_is_compacted (to, floor - 1, &is_compacted);
     }
     if (code != 0 && code != DTCTL_ETCD_UNIMPLEMENTED && !is_denied) {
