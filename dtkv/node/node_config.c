@@ -198,7 +198,8 @@ static const node_setting_t s_settings[SETTINGS] = {
                            "Maximum number of unanswered requests on this node. Further requests "
                            "are answered with BUSY."},
     [SET_SESSIONS_MAX] = {"sessions-max", KIND_NUMBER, "100000", 1, 1000000, NULL,
-                          "Maximum number of sessions per group."},
+                          "Maximum number of sessions per group. It must be the same on every node, or "
+                          "replicas diverge when the lower limit is reached."},
     [SET_MEMORY_MAX] =
         {"memory-max", KIND_SIZE, "0", 0, 1024 * 1024 * MIB, NULL,
          "Memory limit for the data and watches of all groups. Above this limit, only "
