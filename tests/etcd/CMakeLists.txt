@@ -48,8 +48,8 @@ dt_fuzz (fuzz_etcd_http SOURCES fuzz_etcd_http.c LINK dt_etcd_fake)
 dt_fuzz (fuzz_etcd_json SOURCES fuzz_etcd_json.c LINK dt_etcd_fake)
 
 # The gateway as a process. The first line of each file says what it tests.
-foreach (name alarms api as_a_process differences edges floods history limits_and_ranges live locks login_pool
-              operations past progress revisions same_as_etcd snapshot tls watch_faults wire)
+foreach (name alarms api as_a_process differences edges floods group history limits_and_ranges live locks
+              login_pool operations past progress revisions same_as_etcd snapshot tls watch_faults wire)
     etcd_test (${name} ${name})
 endforeach ()
 set (token_test test_the_token_of_a_principal_is_valid_for_24_hours)
@@ -62,6 +62,6 @@ dt_schedule ("^etcd_(edges|history|watch_faults)$" COST 30)
 dt_schedule ("^etcd_floods$" COST 200 ALONE) # it moves gigabytes against a deadline
 
 # Not the tests that load the machine, that mostly run other programs, or that preload a library.
-dt_schedule ("^etcd_(api|as_a_process|differences|edges|etcdctl|limits_and_ranges|live|locks|logins)$" LABEL sanitized)
+dt_schedule ("^etcd_(api|as_a_process|differences|edges|etcdctl|group|limits_and_ranges|live|locks|logins)$" LABEL sanitized)
 dt_schedule ("^etcd_(login_pool|move|operations|past|progress|revisions|same_as_etcd|snapshot|tls|users|watch_faults|wire)$"
              LABEL sanitized)

@@ -74,5 +74,29 @@ def test_a_running_scheduler_places_pods_after_a_move(workspace: Workspace) -> N
     place(plane, "after", "second")
 
 
+def test_events_and_leases_can_have_groups_of_their_own(workspace: Workspace) -> None:
+    kube_lib.program("kube-scheduler")
+    program(workspace)
+    node = workspace.node(groups="1-3")
+    objects, events, leases = (
+        Gateway(workspace, node.endpoint, f"dtetcd{group}", "--group", group).start()
+        for group in "123"
+    )
+    overrides = f"/events#{events.url},coordination.k8s.io/leases#{leases.url}"
+    plane = ControlPlane(workspace)
+    plane.start_apiserver(objects.url, f"--etcd-servers-overrides={overrides}")
+    plane.start_scheduler()
+    add_node(plane, "first")
+    place(plane, "pod", "first")
+
+    def kinds(gateway: Gateway) -> set[str]:
+        keys = gateway.ctl("get", "/registry/", "--prefix", "--keys-only").text.split()
+        return {key.split("/")[2] for key in keys}
+
+    plane.wait(lambda: kinds(events) == {"events"}, "the scheduler reports an event")
+    check_equal(kinds(leases), {"leases"})
+    check_equal(kinds(objects) & {"pods", "events", "leases"}, {"pods"})
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -78,5 +78,19 @@ def test_no_snapshot_is_saved_from_a_released_node(workspace: Workspace) -> None
     until(lambda: cause in server.log(), "the gateway logs the cause")
 
 
+def test_the_history_is_sized_only_once_the_node_is_upgraded(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    node = release.node(workspace)
+    server = etcd_lib.Gateway(workspace, node.endpoint).start()
+    until(lambda: "value-bytes-max=1536KiB" in server.log(), "the gateway raises what it can")
+    for _ in range(20):  # These give the gateway the time to set a limit that it should not.
+        server.ctl("put", "k", "v")
+    node.stop()
+    node.build = workspace.build
+    node.start(memory_max="1200MiB")
+    until(lambda: "history-bytes-max=" in server.log(), "the gateway raises the history")
+    check("history-bytes-max=300MiB" in server.log(), server.log())
+
+
 if __name__ == "__main__":
     release.main(globals(), first="0.2.0")

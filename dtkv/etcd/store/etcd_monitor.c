@@ -198,7 +198,7 @@ static void s_finish_check (etcd_monitor_t *self)
         dt_log_warn (
             self->env, s_part,
             "the node at the first endpoint %s; the gateway uses the other nodes, if there are any",
-            self->own_node_answers ? "is not a member of the cluster" : "does not answer");
+            self->own_node_answers ? "has no replica of the gateway's group" : "does not answer");
     } else if (serves && !self->state.own_node_serves) {
         dt_log_info (self->env, s_part, "the node at the first endpoint serves again");
     }
