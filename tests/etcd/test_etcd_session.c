@@ -213,7 +213,8 @@ typedef struct {
     s_answer_t answers[CALLS_MAX * 2]; // by stream
     const uint8_t *body;               // of the request that is being sent
     size_t body_bytes;
-    bool ends; // the request ends with it
+    bool ends;      // the request ends with it
+    char pongs[16]; // The first byte of each ping that was acknowledged.
 } s_client_t;
 
 static int s_on_header (nghttp2_session *frames, const nghttp2_frame *frame, const uint8_t *name,
@@ -238,6 +239,16 @@ static int s_on_data (nghttp2_session *frames, uint8_t flags, int32_t id, const 
     (void) frames;
     (void) flags;
     dt_buffer_append (&((s_client_t *) user)->answers[id].body, data, bytes);
+    return 0;
+}
+
+static int s_on_frame (nghttp2_session *frames, const nghttp2_frame *frame, void *user)
+{
+    (void) frames;
+    char *pongs = ((s_client_t *) user)->pongs;
+    if (frame->hd.type == NGHTTP2_PING && frame->hd.flags & NGHTTP2_FLAG_ACK) {
+        pongs[strlen (pongs)] = (char) frame->ping.opaque_data[0];
+    }
     return 0;
 }
 
@@ -278,6 +289,7 @@ static void s_connect (s_client_t *self, bool consumes)
     nghttp2_session_callbacks_set_on_header_callback (callbacks, s_on_header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback (callbacks, s_on_data);
     nghttp2_session_callbacks_set_on_stream_close_callback (callbacks, s_on_close);
+    nghttp2_session_callbacks_set_on_frame_recv_callback (callbacks, s_on_frame);
     nghttp2_option_new (&option);
     nghttp2_option_set_no_auto_window_update (option, !consumes);
     nghttp2_session_client_new2 (&self->frames, callbacks, self, option);
@@ -465,6 +477,40 @@ START_TEST (who_cancels_is_forgotten)
 }
 END_TEST
 
+// The loop does not turn, so no time passes. False: the gateway ends the connection.
+static bool s_ping (s_client_t *self, char name)
+{
+    const uint8_t frame[17] = {0, 0, 8, NGHTTP2_PING, [9] = (uint8_t) name};
+    return self->service.session->type->take (self->service.session, frame, sizeof frame);
+}
+
+START_TEST (a_ping_that_closely_follows_another_waits_for_time_or_data)
+{
+    s_client_t client;
+    s_connect (&client, true);
+    s_talk (&client);
+    ck_assert (s_ping (&client, 'a') && s_ping (&client, 'b') && s_ping (&client, 'c'));
+    s_talk (&client);
+    ck_assert_str_eq (client.pongs, "ab");
+    for (int i = 0; i < 1000 && strlen (client.pongs) < 3; i++) {
+        tcp_loop_turn (client.service.service.loop, 10);
+        s_talk (&client);
+    }
+    ck_assert_str_eq (client.pongs, "abc");
+
+    ck_assert (s_ping (&client, 'd'));
+    (void) s_ask_range (&client, 40000);
+    ck_assert_str_eq (client.pongs, "abcd");
+
+    int pings = 0;
+    while (pings < 100000 && s_ping (&client, 'e')) {
+        pings++;
+    }
+    ck_assert_msg (pings < 100000, "a client that reads no acknowledgements is not cut off");
+    s_disconnect (&client);
+}
+END_TEST
+
 START_TEST (a_slow_reader_costs_a_bounded_buffer_and_holds_up_nobody)
 {
     enum { BLOB = 50 * 1024 * 1024 };
@@ -532,6 +578,7 @@ int main (void)
     tcase_add_test (tcase, a_request_over_the_limit_is_refused_in_etcds_words);
     tcase_add_test (tcase, a_call_that_lasts_too_long_is_ended);
     tcase_add_test (tcase, who_cancels_is_forgotten);
+    tcase_add_test (tcase, a_ping_that_closely_follows_another_waits_for_time_or_data);
     tcase_add_test (tcase, a_slow_reader_costs_a_bounded_buffer_and_holds_up_nobody);
     tcase_add_test (tcase, a_stop_ends_what_could_last_for_ever);
     suite_add_tcase (suite, tcase);

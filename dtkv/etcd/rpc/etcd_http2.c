@@ -10,6 +10,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/etcd/rpc/etcd_grpc.h"
 #include "dtkv/etcd/rpc/etcd_grpc_form.h"
+#include "dtkv/etcd/rpc/etcd_ping.h"
 #include "dtkv/etcd/rpc/etcd_session.h"
 #include "dtkv/etcd/rpc/etcd_web.h"
 
@@ -55,6 +56,9 @@ typedef struct etcd_http2 {
     int spare_count;
     dt_buffer_t *out; // where frames go, during give
     size_t most;      // that it is to have
+    etcd_ping_t pings;
+    tcp_timer_t ping_timer; // It runs while a ping waits.
+    uint8_t ping[8];        // The data of that ping.
     bool stops;
     bool ends; // the client knows that no call is taken any more
 } etcd_http2_t;
@@ -62,6 +66,39 @@ typedef struct etcd_http2 {
 static etcd_http2_t *s_cast (etcd_session_t *session)
 {
     return (etcd_http2_t *) session;
+}
+
+// --- pings ---------------------------------------------------------------------------------------
+
+// False: the client has sent too many pings without reading the acknowledgements.
+static bool s_acknowledge_ping (etcd_http2_t *self)
+{
+    tcp_timer_stop (&self->ping_timer);
+    etcd_ping_note_acknowledged (&self->pings, tcp_loop_now_ms (self->session.link.service->loop));
+    return nghttp2_submit_ping (self->frames, NGHTTP2_FLAG_ACK, self->ping) == 0;
+}
+
+static void s_on_ping_due (void *session)
+{
+    etcd_http2_t *self = session;
+    (void) s_acknowledge_ping (self); // A flood ends the connection at its next ping.
+    self->session.on_more (self->session.owner);
+}
+
+// Only one ping waits at a time. False as for s_acknowledge_ping.
+static bool s_take_ping (etcd_http2_t *self, const nghttp2_ping *ping)
+{
+    if (tcp_timer_runs (&self->ping_timer) && !s_acknowledge_ping (self)) {
+        return false;
+    }
+    memcpy (self->ping, ping->opaque_data, sizeof self->ping);
+    tcp_loop_t *loop = self->session.link.service->loop;
+    const int64_t delay_ms = etcd_ping_delay_ms (&self->pings, tcp_loop_now_ms (loop));
+    if (delay_ms == 0) {
+        return s_acknowledge_ping (self);
+    }
+    tcp_timer_start (loop, &self->ping_timer, delay_ms, s_on_ping_due, self);
+    return true;
 }
 
 // --- answers -------------------------------------------------------------------------------------
@@ -141,6 +178,10 @@ static int s_on_send_data (nghttp2_session *frames, nghttp2_frame *frame, const 
     if (length > 0) {
         dt_buffer_append (self->out, call->out.data + call->taken, length);
         etcd_call_take (call, length);
+    }
+    self->pings.sent_bytes += length;
+    if (self->pings.sent_bytes >= ETCD_PING_BYTES && tcp_timer_runs (&self->ping_timer)) {
+        (void) s_acknowledge_ping (self);
     }
     return 0;
 }
@@ -350,6 +391,9 @@ static int s_on_data (nghttp2_session *frames, uint8_t flags, int32_t id, const 
 
 static int s_on_frame (nghttp2_session *frames, const nghttp2_frame *frame, void *user)
 {
+    if (frame->hd.type == NGHTTP2_PING && !(frame->hd.flags & NGHTTP2_FLAG_ACK)) {
+        return s_take_ping (user, &frame->ping) ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
+    }
     if (frame->hd.type > NGHTTP2_HEADERS) {
         return 0;
     }
@@ -459,6 +503,7 @@ static void s_destroy (etcd_session_t *session)
     for (s_stream_t *stream = self->open; stream; stream = stream->next) {
         etcd_call_deinit (&stream->call);
     }
+    tcp_timer_stop (&self->ping_timer);
     nghttp2_session_del (self->frames);
     s_free_all (self->open);
     s_free_all (self->spare);
@@ -484,6 +529,7 @@ static nghttp2_session *s_new_frames (etcd_http2_t *self)
     rc = nghttp2_option_new (&option);
     dt_assert (rc == 0);
     nghttp2_option_set_no_closed_streams (option, 1);
+    nghttp2_option_set_no_auto_ping_ack (option, 1);
     // etcdctl sends a whole URL as :authority, which the library would refuse. What is read of headers
     // is checked here.
     nghttp2_option_set_no_http_messaging (option, 1);
