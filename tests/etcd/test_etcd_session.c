@@ -481,6 +481,7 @@ END_TEST
 static bool s_ping (s_client_t *self, char name)
 {
     const uint8_t frame[17] = {0, 0, 8, NGHTTP2_PING, [9] = (uint8_t) name};
+    self->service.more = true;
     return self->service.session->type->take (self->service.session, frame, sizeof frame);
 }
 
