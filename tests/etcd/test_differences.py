@@ -181,5 +181,39 @@ def test_without_a_quorum_leases_do_not_age_and_no_snapshot_is_saved(workspace: 
     check(aged <= with_leader + 2, f"{aged} s have passed, {with_leader:.1f} s with a leader")
 
 
+def test_serializable_reads_do_not_wait_for_silent_nodes(workspace: Workspace) -> None:
+    program(workspace)
+    cluster = lib.Cluster(workspace).start()
+    own = cluster.leader() % 3 + 1
+    others = [number for number in cluster.nodes if number != own]
+    endpoints = ",".join(cluster.service[number] for number in (own, *others))
+    gateway = Gateway(workspace, endpoints).start()
+    gateway.ctl("put", "k", "v")
+    until(
+        lambda: cluster.nodes[own].ctl("get", "etcd.k", "--consistency", "stale", code=None).code
+        == 0,
+        "the own node has the key",
+    )
+    for number in others:
+        cluster.nodes[number].pause()
+
+    # A client that tries a silent node waits two seconds for it. A busy machine only restarts the count.
+    reads = (
+        ("get", "k", "--consistency=s"),
+        ("get", "k", "--prefix", "--consistency=s"),
+        ("member", "list"),
+    )
+    since = time.monotonic()
+
+    def has_answered_for_long() -> bool:
+        nonlocal since
+        if any(gateway.ctl("--command-timeout=1s", *read, code=None).code for read in reads):
+            since = time.monotonic()
+        return time.monotonic() > since + 5
+
+    until(has_answered_for_long, "all reads are answered for five seconds", wait_s=60, period_s=0.2)
+    check_equal(gateway.lines("get", "k", "--consistency=s"), ["k", "v"])
+
+
 if __name__ == "__main__":
     lib.main(globals())

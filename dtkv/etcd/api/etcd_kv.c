@@ -103,11 +103,13 @@ static void s_get (s_range_t *self)
         .read_mode = self->request.serializable ? DT_READ_STALE : DT_READ_LINEARIZABLE,
     };
     dt_bytes_t path = etcd_store_path (self->store, self->key.data, self->key.bytes);
+    etcd_store_t *source =
+        self->request.serializable ? etcd_store_nearest (self->store) : self->store;
     if (self->request.revision > 0) {
-        ETCD_STORE_ASK (self->store, s_on_got, self, dt_client_get_at_async, path,
+        ETCD_STORE_ASK (source, s_on_got, self, dt_client_get_at_async, path,
                         (uint64_t) self->request.revision, &options);
     } else {
-        ETCD_STORE_ASK (self->store, s_on_got, self, dt_client_get_async, path, &options);
+        ETCD_STORE_ASK (source, s_on_got, self, dt_client_get_async, path, &options);
     }
 }
 

@@ -278,7 +278,8 @@ static void s_read_locally (etcd_users_cache_t *self)
 {
     self->reads_locally = true;
     s_move (&self->local_readers, &self->local_waiters);
-    ETCD_STORE_ASK (self->store, s_on_read_locally, self, dt_client_get_async, s_path (self),
+    etcd_store_t *source = etcd_store_nearest (self->store);
+    ETCD_STORE_ASK (source, s_on_read_locally, self, dt_client_get_async, s_path (self),
                     (&(dt_call_options_t){.flags = DT_META, .read_mode = DT_READ_STALE}));
 }
 

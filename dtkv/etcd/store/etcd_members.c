@@ -126,11 +126,11 @@ void etcd_members_ask (etcd_store_t *store, bool linearizable, etcd_members_done
                        void *user)
 {
     s_ask_t *self = dt_zalloc (1, sizeof *self);
-    self->store = store;
+    self->store = linearizable ? store : etcd_store_nearest (store);
     self->done = done;
     self->user = user;
     self->monitor = etcd_store_monitor (store);
     self->linearizable = linearizable;
-    etcd_registry_refresh (etcd_monitor_registry (self->monitor), store, linearizable, s_begin,
-                           self);
+    etcd_registry_refresh (etcd_monitor_registry (self->monitor), self->store, linearizable,
+                           s_begin, self);
 }

@@ -96,8 +96,10 @@ void etcd_monitor_read (etcd_monitor_t *self, const dt_call_options_t *options,
 {
     s_read_t *read = dt_malloc (sizeof *read);
     *read = (s_read_t){self, options->read_mode != DT_READ_STALE, self->index, done, user};
-    ETCD_STORE_ASK (self->store, s_on_read, read, dt_client_get_async,
-                    dt_text (ETCD_MONITOR_READABLE), options);
+    etcd_store_t *source =
+        options->read_mode == DT_READ_STALE ? etcd_store_nearest (self->store) : self->store;
+    ETCD_STORE_ASK (source, s_on_read, read, dt_client_get_async, dt_text (ETCD_MONITOR_READABLE),
+                    options);
 }
 
 void etcd_monitor_note_failure (etcd_monitor_t *self, const dt_result_t *result)

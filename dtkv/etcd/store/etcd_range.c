@@ -132,7 +132,8 @@ static void s_ask (etcd_range_t *self)
         // Another node may answer the next page.
         .min_index = self->next.bytes > 0 ? self->index : 0,
     };
-    ETCD_STORE_ASK (self->store, s_on_page, self, dt_client_range_list_async,
+    etcd_store_t *source = request->serializable ? etcd_store_nearest (self->store) : self->store;
+    ETCD_STORE_ASK (source, s_on_page, self, dt_client_range_list_async,
                     etcd_store_root (self->store), &range, &options);
 }
 

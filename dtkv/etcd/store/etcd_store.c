@@ -182,7 +182,7 @@ void etcd_store_keep (const dt_result_t *result)
 
 uint64_t etcd_store_kept_bytes (const etcd_store_t *self)
 {
-    return self->kept_bytes;
+    return self->kept_bytes + (self->own_home ? self->own_home->kept_bytes : 0);
 }
 
 void etcd_store_let_go (const dt_result_t *result)
@@ -425,6 +425,18 @@ etcd_store_t *etcd_store_home (etcd_store_t *self)
 etcd_monitor_t *etcd_store_monitor (const etcd_store_t *self)
 {
     return self->home->monitor;
+}
+
+etcd_store_t *etcd_store_nearest (etcd_store_t *self)
+{
+    if (!self->owns_monitor || !self->monitor || !self->own_home) {
+        return self;
+    }
+    const etcd_monitor_state_t *state = etcd_monitor_state (self->monitor);
+    const etcd_findings_t *found = etcd_survey_findings (etcd_monitor_survey (self->monitor));
+    const bool has_leader =
+        state->has_leader && (found->code != DT_SUCCESS || found->node.leader != 0);
+    return state->own_node_serves && !has_leader ? self->own_home : self;
 }
 
 etcd_store_t *etcd_store_reporter (etcd_store_t *self)

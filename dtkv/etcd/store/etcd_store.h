@@ -113,6 +113,11 @@ void etcd_store_log_error (etcd_store_t *self, const char *message);
 // The store as the gateway's own node alone tells of it, for what is about that node.
 etcd_store_t *etcd_store_home (etcd_store_t *self);
 
+// The store to ask for a read that needs no quorum. While there is no leader, the main store's client
+// tries the nodes in turn and waits for silent ones, so the home is better if the own node serves.
+// A login's store is never replaced, because the home has the gateway's permissions.
+etcd_store_t *etcd_store_nearest (etcd_store_t *self);
+
 // The store to ask for a node's status. It is the home, unless the own node does not serve or the
 // gateway's own key may not ask. Use it at once, because it may be closed in a later turn.
 etcd_store_t *etcd_store_reporter (etcd_store_t *self);
