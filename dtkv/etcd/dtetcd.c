@@ -206,7 +206,8 @@ static bool s_report_other_group (dtetcd_t *self)
         dt_log_error (&self->env, s_part,
                       "the directory %s is in group %" PRIu32
                       ", but leases are kept in %s%s, so keys cannot be attached to "
-                      "leases; move the directory back with dtctl move-subtree",
+                      "leases, and the etcd users of that group do not apply; move the directory "
+                      "back with dtctl move-subtree",
                       self->options.root, group,
                       self->options.group_id ? "group " : "the first group", self->options.group);
     }

@@ -38,8 +38,8 @@ static void s_warn (const mirror_revisions_t *self, int64_t source, int64_t want
                     source);
     if (is_denied) {
         dtctl_complain ("import-etcd: to avoid that, ask an administrator to run dtctl raise-index "
-                        "%" PRId64
-                        ", and then repeat this command with --replace, before any program "
+                        "%" PRId64 " (with the gateway's --group, if it has one), and then repeat "
+                                   "this command with --replace, before any program "
                         "writes to the destination. The gateway's key lacks the permission admin",
                         wanted);
     } else if (self->has_move) {

@@ -78,9 +78,10 @@ static void s_fail_with (s_snapshot_t *self, const dt_result_t *result)
     snprintf (message, sizeof message, "%s%.*s%s", result->message.bytes ? ": " : "",
               (int) result->message.bytes,
               result->message.bytes ? (const char *) result->message.data : "",
-              self->step == S_PROBE ? "; if the cluster has no quorum, use `dtctl snapshot save "
-                                      "--consistency stale`"
-                                    : "");
+              self->step == S_PROBE
+                  ? "; if the cluster has no quorum, use `dtctl snapshot save "
+                    "--consistency stale`, with the gateway's --group if it has one"
+                  : "");
     // After UNAVAILABLE, etcdctl would wait for a quorum a hundred more times.
     const etcd_code_t code = self->step == S_PROBE ? ETCD_FAILED_PRECONDITION : ETCD_UNAVAILABLE;
     s_fail (self, code, dt_code_text (result->code), message);
@@ -306,7 +307,7 @@ static void s_fetch (etcd_download_t *download, etcd_store_t *store)
                         dt_bytes (NULL, 0), 1, NULL);
     } else if (s_is_old (store)) {
         s_fail (self, ETCD_UNIMPLEMENTED, "the node is older than 0.3.0",
-                "; use `dtctl snapshot save`");
+                "; use `dtctl snapshot save`, with the gateway's --group if it has one");
     } else if (self->step == S_TAKE) {
         const dt_call_options_t options = {.timeout_ms = S_TAKE_MS};
         ETCD_STORE_ASK (store, s_on_answer, self, dt_client_snapshot_take_async, &options);

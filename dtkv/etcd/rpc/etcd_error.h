@@ -79,7 +79,8 @@
        "etcdserver: this gateway runs with --auth required, but authentication is disabled")       \
     X (NO_SNAPSHOT, FAILED_PRECONDITION,                                                           \
        "etcdserver: no snapshot was saved: the gateway cannot check permissions; if the cluster "  \
-       "has no quorum, use `dtctl snapshot save --consistency stale`")                             \
+       "has no quorum, use `dtctl snapshot save --consistency stale`, with the gateway's --group " \
+       "if it has one")                                                                            \
     X (INTERNAL, INTERNAL, "etcdserver: the gateway cannot understand a node's reply")
 
 typedef enum {
