@@ -380,6 +380,7 @@ static void s_pace_history (dtkv_store_t *self, const dt_entry_t *entry)
     }
     if (passed_ms >= PACE_MS) {
         bool fast = self->pace_bytes / passed_ms > dtkv_history_bound (&self->history) / PACE_MS;
+        self->history.is_compact = dtkv_store_saves_history (self);
         s_set_history_rests (self, fast && self->history_may_rest && !dtkv_store_saves_history (self) &&
                                        self->cluster_time_ms >= self->history_awake_ms);
         self->pace_from_ms = self->cluster_time_ms;
@@ -404,6 +405,7 @@ void dtkv_store_keep_history (dtkv_store_t *self, uint64_t bytes_max)
     dt_assert (self->history.bytes_max > 0);
     dt_assert (bytes_max > 0);
     self->history.bytes_max = bytes_max;
+    self->history.is_compact = dtkv_store_saves_history (self);
     dtkv_history_trim (&self->history);
 }
 

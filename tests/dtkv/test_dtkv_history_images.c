@@ -2,9 +2,11 @@
 
 #include <check.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/dt_random.h"
+#include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/tree/dtkv_history_mirror.h"
 #include "dtkv/core/tree/dtkv_node.h"
 #include "dtkv/core/tree/dtkv_pack.h"
@@ -45,6 +47,30 @@ START_TEST (an_update_adds_only_its_new_value)
 }
 END_TEST
 
+// The table of images grows several times here, and must find each image meanwhile.
+START_TEST (a_saved_history_also_stores_smaller_values_once)
+{
+    enum { BYTES = 500, NAMES = 50, UPDATES = 1100 };
+    static char value[BYTES + 1];
+    kv_fixture_t kv;
+    kv_fixture_init (&kv, &DTKV_LIMITS_DEFAULT);
+    kv.store->history_saved_above = _i ? 1024 * 1024 : 0;
+    dtkv_store_keep_history (kv.store, 4 * 1024 * 1024);
+    const dtkv_history_t *history = dtkv_store_history (kv.store);
+    for (int i = 0; i < UPDATES; i++) {
+        char key[16];
+        snprintf (key, sizeof key, "k%d", i % NAMES);
+        memset (value, 'a' + i % 26, BYTES);
+        kv_put (&kv, key, value, 0);
+        dtkv_history_check (history);
+    }
+    ck_assert_uint_eq (history->next - history->first, UPDATES);
+    ck_assert_uint_eq (history->images.count, _i ? UPDATES : 0);
+    ck_assert_int_eq (dtkv_history_bytes (history) < UPDATES * (BYTES + 200), _i);
+    kv_fixture_deinit (&kv);
+}
+END_TEST
+
 // A history beside plain copies of all images, by position.
 typedef struct {
     dtkv_history_t history;
@@ -70,7 +96,7 @@ static void s_change (s_twin_t *self, uint64_t index)
     const uint64_t kind = dt_random_below (&self->random, 5);
     dtkv_node_t *node = NULL;
     if (kind > 0 || !self->nodes[key]) {
-        const size_t bytes = kind == 1 ? 20
+        const size_t bytes = kind == 1 ? dt_random_below (&self->random, 400)
                              : kind == 2
                                  ? DTKV_IMAGE_LARGE_BYTES - dt_random_below (&self->random, 40)
                                  : dt_random_below (&self->random, sizeof value);
@@ -118,6 +144,7 @@ START_TEST (events_keep_their_images_while_others_are_dropped)
     dtkv_history_init (&self->history, (uint64_t) 65536 << (2 * _i), NULL);
     for (uint64_t index = 1; self->history.next < EVENTS - 8; index++) {
         const uint64_t events = 1 + dt_random_below (&self->random, 8);
+        self->history.is_compact = dt_random_below (&self->random, 2);
         for (uint64_t i = 0; i < events; i++) {
             s_change (self, index);
         }
@@ -157,6 +184,7 @@ int main (void)
     TCase *facts = tcase_create ("facts");
     tcase_set_timeout (facts, 100);
     tcase_add_loop_test (facts, an_update_adds_only_its_new_value, 0, 2);
+    tcase_add_loop_test (facts, a_saved_history_also_stores_smaller_values_once, 0, 2);
     tcase_add_loop_test (facts, events_keep_their_images_while_others_are_dropped, 0, 3);
     suite_add_tcase (suite, facts);
     return run_suite (suite);

@@ -59,9 +59,9 @@ static size_t s_whole_lines (size_t bytes)
 // Goes through the large images of a chunk's events.
 typedef struct {
     const dtkv_history_chunk_t *chunk;
-    size_t offset;  // Of the current event.
+    size_t offset;   // Of the current event.
     bool is_halfway; // The image before its change has been looked at.
-    size_t bytes;   // The sum of the images so far.
+    size_t bytes;    // The sum of the images so far.
 } s_large_walk_t;
 
 // The next large image, or NULL.
@@ -73,11 +73,12 @@ static const uint8_t *s_next_large (s_large_walk_t *self)
         const uint32_t bytes = is_after ? event->after_bytes : event->before_bytes;
         self->is_halfway = !is_after;
         if (is_after) {
-            self->offset += s_whole_lines (sizeof *event + event->path_bytes +
-                                           dtkv_image_place_bytes (event->before_bytes) +
-                                           dtkv_image_place_bytes (event->after_bytes));
+            self->offset +=
+                s_whole_lines (sizeof *event + event->path_bytes +
+                               dtkv_image_place_bytes (event->before_bytes, event->is_compact) +
+                               dtkv_image_place_bytes (event->after_bytes, event->is_compact));
         }
-        if (bytes >= DTKV_IMAGE_LARGE_BYTES) {
+        if (dtkv_image_is_large (bytes, event->is_compact)) {
             self->bytes += bytes;
             return is_after ? dtkv_event_after (event) : dtkv_event_before (event);
         }
@@ -233,7 +234,7 @@ static __attribute__ ((noinline)) size_t s_hold_large (dtkv_history_t *self, uin
     const uint8_t *image = place;
     size_t large_bytes = 0;
     for (int i = 0; i < 2; image += sizes[i++]) {
-        if (sizes[i] >= DTKV_IMAGE_LARGE_BYTES) {
+        if (dtkv_image_is_large (sizes[i], self->is_compact)) {
             const uint8_t *held =
                 dtkv_history_images_hold (&self->images, path, self->path_bytes, image, sizes[i]);
             memcpy (place, &held, sizeof held);
@@ -241,7 +242,7 @@ static __attribute__ ((noinline)) size_t s_hold_large (dtkv_history_t *self, uin
         } else {
             memmove (place, image, sizes[i]);
         }
-        place += dtkv_image_place_bytes (sizes[i]);
+        place += dtkv_image_place_bytes (sizes[i], self->is_compact);
     }
     self->record.bytes = (size_t) (place - self->record.data);
     return large_bytes;
@@ -257,8 +258,9 @@ size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t
     s_add_image (self, after);
     const uint32_t after_bytes = (uint32_t) (self->record.bytes - sizeof (dtkv_event_t)) -
                                  self->path_bytes - self->before_bytes;
-    const size_t large_bytes =
-        self->record.bytes > DTKV_IMAGE_LARGE_BYTES ? s_hold_large (self, after_bytes) : 0;
+    const size_t large_bytes = dtkv_image_is_large (self->record.bytes, self->is_compact)
+                                   ? s_hold_large (self, after_bytes)
+                                   : 0;
     size_t bytes = s_whole_lines (self->record.bytes);
     dt_buffer_reserve (&self->record, LINE_BYTES); // whole lines are copied
     dtkv_history_chunk_t *chunk = s_chunk_with_room (self, bytes, large_bytes);
@@ -271,6 +273,7 @@ size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t
         .before_bytes = self->before_bytes,
         .after_bytes = after_bytes,
         .kind = after_bytes > 0 ? DTKV_EVENT_PUT : DTKV_EVENT_REMOVE,
+        .is_compact = self->is_compact,
     };
     memcpy (self->record.data, &event, sizeof event);
     // Most of it is never read: it must not push the tree out of the cache.
@@ -328,7 +331,8 @@ uint64_t dtkv_history_bytes (const dtkv_history_t *self)
 {
     // What is free in the newest chunk does not count: a small history would keep nothing.
     size_t unused = self->newest ? self->newest->bytes - self->newest->used : 0;
-    return self->chunk_bytes - unused + self->images.bytes + (self->next - self->first) * sizeof *self->events;
+    return self->chunk_bytes - unused + self->images.bytes +
+           (self->next - self->first) * sizeof *self->events;
 }
 
 static void s_drop_oldest_chunk (dtkv_history_t *self)

@@ -30,8 +30,9 @@ typedef enum {
     DTKV_EVENT_REMOVE = 2,
 } dtkv_event_kind_t;
 
-// An event has a pointer in the place of an image of at least this size.
-enum { DTKV_IMAGE_LARGE_BYTES = 2048 };
+// An event has a pointer in the place of an image of at least this size. Sharing an image takes time,
+// so only a compact history uses the lower limit. Below that one, sharing would save little memory.
+enum { DTKV_IMAGE_LARGE_BYTES = 2048, DTKV_IMAGE_LARGE_BYTES_COMPACT = 256 };
 
 // One change of one node. Path and images follow it; use dtkv_event_before and dtkv_event_after.
 typedef struct {
@@ -41,7 +42,8 @@ typedef struct {
     uint32_t path_bytes;   //
     uint32_t before_bytes; // image before; 0: there was no such node
     uint32_t after_bytes;  // image now; 0: it was removed
-    uint32_t kind;         // dtkv_event_kind_t
+    uint16_t kind;         // dtkv_event_kind_t
+    bool is_compact;       // The history was compact when it recorded this event.
 } dtkv_event_t;
 
 typedef struct dtkv_history_chunk dtkv_history_chunk_t;
@@ -61,6 +63,7 @@ typedef struct {
     dtkv_history_share_t *share;  // borrowed, a second bound; NULL: there is none
     bool shares;                  // it is counted there
     bool rests;                   // nothing is recorded
+    bool is_compact;              // It shares smaller images too. This may change between events.
     const dtkv_event_t **events;  // owned ring of pointers into chunks, by position modulo capacity
     uint64_t capacity;            // power of 2, or 0
     uint64_t first;               // position of the oldest event kept
@@ -73,12 +76,12 @@ typedef struct {
     dtkv_history_chunk_t *oldest; // owned list of chunks
     dtkv_history_chunk_t *newest;
     dtkv_history_images_t images; // The large images of the events in those chunks.
-    uint64_t chunks_made;  // The serial number of the next chunk.
-    size_t chunk_bytes;    // of all chunks
-    dt_buffer_t record;    // the event being recorded, with what follows it
-    uint32_t path_bytes;   // of it
-    uint32_t before_bytes; //
-    bool recording;        //
+    uint64_t chunks_made;         // The serial number of the next chunk.
+    size_t chunk_bytes;           // of all chunks
+    dt_buffer_t record;           // the event being recorded, with what follows it
+    uint32_t path_bytes;          // of it
+    uint32_t before_bytes;        //
+    bool recording;               //
 } dtkv_history_t;
 
 // An empty history of all that comes. A share must outlive it.
@@ -154,17 +157,24 @@ static inline const dtkv_event_t *dtkv_history_at (const dtkv_history_t *self, u
     return self->events[position & (self->capacity - 1)];
 }
 
-// How many bytes an event has in the place of an image.
-static inline size_t dtkv_image_place_bytes (uint32_t image_bytes)
+// Whether an image of this size is stored outside its event.
+static inline bool dtkv_image_is_large (size_t image_bytes, bool is_compact)
 {
-    return image_bytes < DTKV_IMAGE_LARGE_BYTES ? image_bytes : sizeof (const uint8_t *);
+    return image_bytes >= (is_compact ? DTKV_IMAGE_LARGE_BYTES_COMPACT : DTKV_IMAGE_LARGE_BYTES);
+}
+
+// How many bytes an event has in the place of an image.
+static inline size_t dtkv_image_place_bytes (uint32_t image_bytes, bool is_compact)
+{
+    return dtkv_image_is_large (image_bytes, is_compact) ? sizeof (const uint8_t *) : image_bytes;
 }
 
 // The image that such a place stands for.
-static inline const uint8_t *dtkv_image_at (const uint8_t *place, uint32_t image_bytes)
+static inline const uint8_t *dtkv_image_at (const uint8_t *place, uint32_t image_bytes,
+                                            bool is_compact)
 {
     const uint8_t *image = place;
-    if (image_bytes >= DTKV_IMAGE_LARGE_BYTES) {
+    if (dtkv_image_is_large (image_bytes, is_compact)) {
         memcpy (&image, place, sizeof image);
     }
     return image;
@@ -173,20 +183,22 @@ static inline const uint8_t *dtkv_image_at (const uint8_t *place, uint32_t image
 // The images of an event are valid as long as the event. They need not be next to each other.
 static inline const uint8_t *dtkv_event_before (const dtkv_event_t *self)
 {
-    return dtkv_image_at (self->path + self->path_bytes, self->before_bytes);
+    return dtkv_image_at (self->path + self->path_bytes, self->before_bytes, self->is_compact);
 }
 
 static inline const uint8_t *dtkv_event_after (const dtkv_event_t *self)
 {
-    return dtkv_image_at (self->path + self->path_bytes + dtkv_image_place_bytes (self->before_bytes),
-                          self->after_bytes);
+    const size_t before_bytes = dtkv_image_place_bytes (self->before_bytes, self->is_compact);
+    return dtkv_image_at (self->path + self->path_bytes + before_bytes, self->after_bytes,
+                          self->is_compact);
 }
 
 // The size of those images of an event that are large.
 static inline size_t dtkv_event_large_bytes (const dtkv_event_t *self)
 {
-    return (size_t) (self->before_bytes >= DTKV_IMAGE_LARGE_BYTES ? self->before_bytes : 0) +
-           (self->after_bytes >= DTKV_IMAGE_LARGE_BYTES ? self->after_bytes : 0);
+    const uint32_t before = self->before_bytes, after = self->after_bytes;
+    return (size_t) (dtkv_image_is_large (before, self->is_compact) ? before : 0) +
+           (dtkv_image_is_large (after, self->is_compact) ? after : 0);
 }
 
 // Append an image as a reply or push shows it: without its value (nil instead), without its meta.

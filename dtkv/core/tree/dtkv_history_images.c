@@ -36,12 +36,20 @@ void dtkv_history_images_deinit (dtkv_history_images_t *self)
 {
     dt_assert (self->count == 0);
     free (self->buckets);
+    free (self->former);
     *self = (dtkv_history_images_t){0};
+}
+
+static dtkv_large_image_t **s_bucket (const dtkv_history_images_t *self, uint64_t hash)
+{
+    const size_t former = hash & (self->capacity / 2 - 1);
+    return self->former && former >= self->moved ? &self->former[former]
+                                                 : &self->buckets[hash & (self->capacity - 1)];
 }
 
 static void s_link (dtkv_history_images_t *self, dtkv_large_image_t *image)
 {
-    image->link = &self->buckets[image->hash & (self->capacity - 1)];
+    image->link = s_bucket (self, image->hash);
     image->next = *image->link;
     if (image->next) {
         image->next->link = &image->next;
@@ -49,24 +57,33 @@ static void s_link (dtkv_history_images_t *self, dtkv_large_image_t *image)
     *image->link = image;
 }
 
+// Make room for one more image. Moving millions of images at once would hold up the group, so each
+// call moves one bucket. All are moved by the time the larger table is full.
 static void s_grow (dtkv_history_images_t *self)
 {
-    const dtkv_history_images_t old = *self;
-    self->capacity = old.capacity ? 2 * old.capacity : BUCKETS_MIN;
-    self->buckets = dt_zalloc (self->capacity, sizeof (dtkv_large_image_t *));
-    for (size_t i = 0; i < old.capacity; i++) {
-        for (dtkv_large_image_t *image = old.buckets[i], *next; image; image = next) {
-            next = image->next;
-            s_link (self, image);
-        }
+    if (!self->former && self->count == self->capacity) {
+        self->former = self->buckets;
+        self->moved = 0;
+        self->capacity = self->capacity ? 2 * self->capacity : BUCKETS_MIN;
+        self->buckets = dt_zalloc (self->capacity, sizeof (dtkv_large_image_t *));
     }
-    free (old.buckets);
+    if (!self->former) {
+        return;
+    }
+    for (dtkv_large_image_t *image = self->former[self->moved++], *next; image; image = next) {
+        next = image->next;
+        s_link (self, image);
+    }
+    if (self->moved == self->capacity / 2) {
+        free (self->former);
+        self->former = NULL;
+    }
 }
 
 static dtkv_large_image_t *s_find (const dtkv_history_images_t *self, uint64_t hash,
                                    const uint8_t *data, size_t bytes)
 {
-    dtkv_large_image_t *image = self->buckets[hash & (self->capacity - 1)];
+    dtkv_large_image_t *image = *s_bucket (self, hash);
     for (int probes = 0; image && probes < PROBES_MAX; image = image->next, probes++) {
         if (image->hash == hash && image->bytes == bytes &&
             memcmp (image->data, data, bytes) == 0) {
@@ -80,9 +97,7 @@ const uint8_t *dtkv_history_images_hold (dtkv_history_images_t *self, const uint
                                          size_t path_bytes, const uint8_t *image, size_t bytes)
 {
     dt_assert (bytes >= HASHED_BYTES);
-    if (self->count == self->capacity) {
-        s_grow (self);
-    }
+    s_grow (self);
     const uint64_t hash =
         dt_hash64 (image + bytes - HASHED_BYTES, HASHED_BYTES, dt_hash64 (path, path_bytes, 0));
     dtkv_large_image_t *held = s_find (self, hash, image, bytes);
@@ -128,8 +143,14 @@ void dtkv_history_images_check (const dtkv_history_images_t *self, uint64_t hold
 {
     size_t count = 0;
     uint64_t bytes = 0;
-    for (size_t i = 0; i < self->capacity; i++) {
-        for (const dtkv_large_image_t *image = self->buckets[i]; image; image = image->next) {
+    const size_t unmoved = self->former ? self->capacity / 2 - self->moved : 0;
+    dt_assert (self->count <= self->capacity);
+    for (size_t i = 0; i < self->capacity + unmoved; i++) {
+        dtkv_large_image_t **bucket = i < self->capacity
+                                          ? &self->buckets[i]
+                                          : &self->former[self->moved + i - self->capacity];
+        for (const dtkv_large_image_t *image = *bucket; image; image = image->next) {
+            dt_assert (s_bucket (self, image->hash) == bucket);
             dt_assert (*image->link == image);
             dt_assert (image->holders > 0);
             holders -= image->holders;

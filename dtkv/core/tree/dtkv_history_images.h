@@ -18,15 +18,18 @@ typedef struct dtkv_large_image dtkv_large_image_t;
 typedef struct {
     dtkv_large_image_t **buckets; // Owned array of chains.
     size_t capacity;              // The number of buckets: a power of 2, or 0.
-    size_t count;                 // The number of images.
-    uint64_t bytes;               // The memory that the images take.
+    // While the table grows, the chains of its former buckets are moved a few at a time.
+    dtkv_large_image_t **former; // Owned; half of `capacity`. NULL: all have been moved.
+    size_t moved;                // So many of the former buckets are empty.
+    size_t count;                // The number of images.
+    uint64_t bytes;              // The memory that the images take.
 } dtkv_history_images_t;
 
 // No image may have a holder any more (asserted).
 void dtkv_history_images_deinit (dtkv_history_images_t *self);
 
 // Return bytes that equal `image`, with one more holder and one more reference. They are copied unless the
-// table has them for this path. The image has at least DTKV_IMAGE_LARGE_BYTES.
+// table has them for this path. The image has at least DTKV_IMAGE_LARGE_BYTES_COMPACT.
 const uint8_t *dtkv_history_images_hold (dtkv_history_images_t *self, const uint8_t *path,
                                          size_t path_bytes, const uint8_t *image, size_t bytes);
 
