@@ -225,12 +225,12 @@ def test_a_change_holds_at_all_gateways_when_its_call_returns(workspace: Workspa
     check_equal(ann.log_in("ann", "new").put("app/a"), "")
     check_equal(Client(second, "nonsense").put("app/a"), BAD_TOKEN)
     check("72 bytes" in root.error("auth/user/add", name="x", password="p" * 73), "too long")
-    for path, name, password in (
+    for path, name, secret in (
         ("auth/user/add", "x", "\0secret"),
         ("auth/user/changepw", "ann\0other", "new"),
         ("auth/authenticate", "ann", "new\0more"),
     ):
-        check("zero byte" in root.error(path, name=name, password=password), path)
+        check("zero byte" in root.error(path, name=name, password=secret), path)
     check("bcrypt" in root.error("auth/user/add", name="x", hashedPassword=b64("p")), "no hash")
 
     names = [f"role{i:02}" for i in range(20)]

@@ -39,7 +39,7 @@ static void s_warn (const mirror_revisions_t *self, int64_t source, int64_t want
     if (is_denied) {
         dtctl_complain ("import-etcd: to avoid that, ask an administrator to run dtctl raise-index "
                         "%" PRId64 " (with the gateway's --group, if it has one), and then repeat "
-                                   "this command with --replace, before any program "
+                        "this command with --replace, before any program "
                         "writes to the destination. The gateway's key lacks the permission admin",
                         wanted);
     } else if (self->has_move) {
