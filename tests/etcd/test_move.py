@@ -120,7 +120,7 @@ def test_keys_in_another_group_are_copied_with_a_warning(workspace: Workspace) -
     node.ctl("mount", "etcd", "2")
     copy = Gateway(workspace, node.endpoint).start()
     ran = ctl(workspace, source.address, "--to", copy.url, "--once")
-    check("cannot raise its revision" in ran.err and "first group" in ran.err, ran.err)
+    check("cannot raise its revision" in ran.err and "gateway's group" in ran.err, ran.err)
     check_equal(content(copy), content(source))
 
 
