@@ -144,6 +144,27 @@ START_TEST (busy_until_the_time_limit_is_certainly_not_done)
 }
 END_TEST
 
+static void s_assert_read_times_out (const char *message)
+{
+    dt_call_options_t options = {.timeout_ms = 1000};
+    dt_result_t *result;
+    ck_assert_int_eq (dt_client_get (client, dt_text ("k"), &options, &result), DT_TIMEOUT);
+    ck_assert_uint_eq (result->message.bytes, strlen (message));
+    ck_assert_mem_eq (result->message.data, message, strlen (message));
+    dt_result_free (&result);
+}
+
+START_TEST (timeout_of_a_retry_names_the_refusal_before_it)
+{
+    s_begin (false);
+    s_answer (server, DT_NOT_READY, 1);
+    fake_server_rule (server, (fake_rule_t){.action = FAKE_IGNORE, .times = 2});
+    s_assert_read_times_out ("no answer within the time limit; the last reply was: told to");
+    s_assert_read_times_out ("no answer within the time limit"); // this one was never refused
+    s_end ();
+}
+END_TEST
+
 // A process that hangs still gets connections, from the kernel.
 static int s_hang (char *endpoint, size_t room)
 {
@@ -624,6 +645,7 @@ int main (void)
                             late_reply_goes_to_nobody,
                             busy_and_not_ready_are_tried_again,
                             busy_until_the_time_limit_is_certainly_not_done,
+                            timeout_of_a_retry_names_the_refusal_before_it,
                             node_that_says_nothing_holds_nobody_up,
                             node_that_is_not_ready_is_left_for_another,
                             group_that_one_node_does_not_know_is_asked_for_at_the_other,

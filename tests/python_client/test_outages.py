@@ -48,6 +48,12 @@ class Outages(unittest.TestCase):
         self.assertEqual(write.result(), 7)
         world.result(watch.begun(1))
 
+    def test_the_timeout_of_a_retry_names_the_refusal_before_it(self) -> None:
+        answers = [[69, 0, None, {3: "the rules are unknown"}]]
+        world = World("a", answer=lambda asked: answers.pop() if answers else None)
+        with self.assertRaisesRegex(TimeoutError, "the last reply was: the rules are unknown"):
+            world.result(world.engine.do(do.get("x"), Options(timeout=1)))
+
     def test_a_first_write_waits_as_long_as_its_timeout_says(self) -> None:
         world = World("a")
         world.up.clear()

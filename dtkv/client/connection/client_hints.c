@@ -74,3 +74,20 @@ bool client_hints_explain (const client_hints_t *self, const client_loop_t *loop
               hint->leads ? ", or transfer the leadership to a node that you can reach" : "");
     return true;
 }
+
+void client_hints_note_refusal (client_hints_t *self, uint32_t group, dt_bytes_t message,
+                                int64_t now_ms)
+{
+    client_refusal_t *refusal = &self->refusal;
+    refusal->group = group;
+    refusal->heard_ms = now_ms;
+    snprintf (refusal->message, sizeof refusal->message, "%.*s", (int) message.bytes,
+              message.bytes > 0 ? (const char *) message.data : "");
+}
+
+const char *client_hints_refusal (const client_hints_t *self, uint32_t group, int64_t now_ms)
+{
+    const client_refusal_t *refusal = &self->refusal;
+    bool applies = refusal->group == group && now_ms - refusal->heard_ms <= FRESH_MS;
+    return applies && refusal->message[0] != '\0' ? refusal->message : NULL;
+}

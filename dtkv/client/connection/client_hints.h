@@ -1,4 +1,5 @@
-// client_hints - where nodes last sent the client for each group, kept to explain a failed request.
+// client_hints - where nodes last sent the client for each group, and why a node last made it retry.
+// Both are kept to explain a failed request.
 //
 // Through an SSH tunnel or a forwarded port a client often reaches only a follower. Its reads work,
 // but every write is sent on to an address that the client cannot reach, and times out. The write
@@ -15,7 +16,10 @@
     "the cluster refers this client to host '%s', which is unknown here (the name cannot be "      \
     "resolved): %s"
 
-enum { CLIENT_HINTS_MAX = 8 }; // groups; the oldest hint makes way for another group's
+enum {
+    CLIENT_HINTS_MAX = 8,       // groups; the oldest hint makes way for another group's
+    CLIENT_REFUSAL_BYTES = 512, // a longer message is cut
+};
 
 typedef struct {
     uint32_t group;   // as it was asked for
@@ -25,9 +29,16 @@ typedef struct {
     int64_t heard_ms; // when it was named
 } client_hint_t;
 
+typedef struct {
+    uint32_t group;
+    int64_t heard_ms;
+    char message[CLIENT_REFUSAL_BYTES]; // empty: there is no refusal
+} client_refusal_t;
+
 // All zero: there are none.
 typedef struct {
     client_hint_t hints[CLIENT_HINTS_MAX];
+    client_refusal_t refusal;
 } client_hints_t;
 
 // Remember a NOT_LEADER or UNKNOWN_GROUP reply. `link` leads to the node that the reply names; -1 if
@@ -42,5 +53,12 @@ bool client_hints_is_unreachable (const client_hints_t *self, const client_loop_
 // If it cannot, write which node it is, its address and what to do, and return true.
 bool client_hints_explain (const client_hints_t *self, const client_loop_t *loop, uint32_t group,
                            char *text, size_t text_bytes);
+
+// Remember the message of a reply after which a request is sent again.
+void client_hints_note_refusal (client_hints_t *self, uint32_t group, dt_bytes_t message,
+                                int64_t now_ms);
+
+// The last such message, if it is recent and about this group. Otherwise NULL.
+const char *client_hints_refusal (const client_hints_t *self, uint32_t group, int64_t now_ms);
 
 #endif // CLIENT_HINTS_H

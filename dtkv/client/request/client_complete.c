@@ -19,6 +19,8 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
+#define NO_ANSWER "no answer within the time limit"
+
 enum { EXPLANATION_BYTES = 1024, ANSWER_MS = 100 };
 
 static void s_set_due (dt_client_t *self, uint32_t number, int64_t due_ms)
@@ -402,6 +404,8 @@ void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, u
         break;
     }
     if (delay_ms && client_retry (self, number, delay_ms)) {
+        client_hints_note_refusal (&self->hints, s_frame (slot)->key.group, result->message,
+                                   self->loop->now_ms);
         return;
     }
     if (result->code >= 64 || delay_ms) {
@@ -439,6 +443,19 @@ void client_lost_link (dt_client_t *self, uint32_t link, uint32_t epoch)
     }
 }
 
+// The deadline may cut off a retry just after it was sent. The cause is then the refusal before it.
+static const char *s_why_late (const dt_client_t *self, const client_slot_t *slot,
+                               char text[EXPLANATION_BYTES])
+{
+    const char *refusal =
+        client_hints_refusal (&self->hints, s_frame (slot)->key.group, self->loop->now_ms);
+    if (slot->attempts == 0 || !refusal) {
+        return NO_ANSWER;
+    }
+    snprintf (text, EXPLANATION_BYTES, NO_ANSWER "; the last reply was: %s", refusal);
+    return text;
+}
+
 static void s_expire (dt_client_t *self, uint32_t number)
 {
     const client_slot_t *slot = &self->slots[number];
@@ -447,7 +464,8 @@ static void s_expire (dt_client_t *self, uint32_t number)
     bool changes = (slot->flags & SLOT_WRITE) || !(slot->flags & SLOT_SAFE);
     bool unknown = (slot->flags & SLOT_MAYBE) || (changes && under_way);
     const client_limit_t *limit = under_way ? NULL : client_pacer_limit (self, number);
-    const char *why = limit ? limit->message : "no answer within the time limit";
+    char late[EXPLANATION_BYTES];
+    const char *why = limit ? limit->message : s_why_late (self, slot, late);
     char text[EXPLANATION_BYTES];
     dt_result_t result = {
         .code = unknown ? DT_OUTCOME_UNKNOWN : DT_TIMEOUT,

@@ -80,6 +80,7 @@ class Call:
         self.fields: Optional[
             Dict[int, Any]
         ] = None  # protocol options, in place of those of a read
+        self.refusal = ""  # the message of the last reply that led to a retry
         self.failures = 0
         self.strangers = 0  # nodes that do not know the group
         self.hops = 0
@@ -261,6 +262,7 @@ class Call:
             self.perhaps = not self.request.reads
         elif code not in (NOT_READY, STOPPING, TOO_STALE, BUSY):
             return None
+        self.refusal = to_text(reply.extras.get(3) or "")
         if code in (NOT_READY, STOPPING, TOO_STALE, DISK_FAILED) and self.link:
             links.leave(self.group, self.link)
         return None if self.perhaps and not self.request.numbered else self._pause()
@@ -312,12 +314,10 @@ class Call:
 
     def _outcome(self, reply: Optional[Reply]) -> Reply:
         if reply is None:
-            reply = Reply(
-                CLOSED if self.engine.closed else TIMEOUT,
-                0,
-                None,
-                {3: "no answer within the time limit"},
-            )
+            late = "no answer within the time limit"
+            if self.refusal:  # the deadline may have cut off a retry just after it was sent
+                late += f"; the last reply was: {self.refusal}"
+            reply = Reply(CLOSED if self.engine.closed else TIMEOUT, 0, None, {3: late})
         cause = (
             self.engine.links.unreachable_leader(self.group)
             if reply.code in (NOT_LEADER, TIMEOUT) or is_referral(reply)
