@@ -71,6 +71,8 @@ static const case_t s_bodies[] = {
     {PROTOCOL_WATCH_OPEN, HEX ("\x92\x00\x01"), NULL}, // flags of a later version, in their place
     {PROTOCOL_SESSION_LIST, HEX ("\x91\xa1p"),
      "`after` is text or bytes, but must be a whole number"},
+    {PROTOCOL_SESSION_OPEN_AS, HEX ("\x93\x01\x01\xc3"), NULL},
+    {PROTOCOL_SESSION_OPEN_AS, HEX ("\x93\x01\x01\x07"), "`shared` is a number"},
     {PROTOCOL_GROUP_REMOVE, HEX ("\xc0"), NULL},
     {PROTOCOL_GROUP_REMOVE, HEX ("\x90"), NULL},
     {PROTOCOL_GROUP_REMOVE, HEX ("\x92\x01\x07"), NULL},

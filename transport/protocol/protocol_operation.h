@@ -168,7 +168,7 @@ typedef enum {
     X (SESSION_NODES,     104, session_nodes,     READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        "[ session-id, after ?, items-max ? ]") \
     X (SESSION_OPEN_AS,   114, session_open_as,   WRITE,  NONE,    NO,         ATTACHED, NONE,    NO,          YES,    SMALL,   \
-       "[ session-id, ttl-ms ]; the id must be at least 2^63") \
+       "[ session-id, ttl-ms, shared ? ]; the id must be at least 2^63") \
     X (SESSION_GET,       115, session_get,       READ,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
        "[ session-id, after ?, items-max ? ]")
 
