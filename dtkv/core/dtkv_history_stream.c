@@ -202,8 +202,8 @@ dtkv_history_loader_t *dtkv_history_loader_new (dtkv_store_t *store)
     dtkv_history_loader_t *self = dt_zalloc (1, sizeof *self);
     self->store = store;
     dtkv_history_init (&self->history, store->history.bytes_max, store->history.share);
-    self->history.is_compact =
-        true; // Otherwise it would not fit its limit as it did when it was saved.
+    // Otherwise it would not fit its limit as it did when it was saved.
+    self->history.is_compact = true;
     return self;
 }
 

@@ -29,8 +29,8 @@ typedef struct {
     dt_bytes_t key;       // of a login: its key as text; key_file then only gives the cluster keys
     struct client_open_threads *threads; // of a login: shared with others; borrowed; may be NULL
     const char *root;                    // path of the directory that has the keys: "etcd"
-    uint32_t
-        group; // It has the keys and leases; 0: the first. A store with a `home` uses that one's.
+    // The group that has the keys and leases; 0: the first. A store with a `home` uses that one's.
+    uint32_t group;
     const char *client_url; // where clients reach this gateway: "http://db1:2379"
     bool is_advertised;     // The operator has chosen client_url.
     bool is_monitored;  // This is the gateway's main store, which has the monitor. It needs `env`.
