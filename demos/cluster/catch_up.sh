@@ -22,11 +22,11 @@ say "Node $away comes back, while somebody writes"
 write_on "$others"
 write_more 5
 node $away --members "$(members 1 2 3)" "${settings[@]}"
+until_true 30 grep -q 'snapshot installed' "$place/$away.log" || fail "node $away got no snapshot"
 until_true 30 ask $away get big.k1 || fail "node $away does not catch up"
 write_more 5
 write_end 1,2,3
 cmp "$place/value" <(ask $away get big.k1) || fail "node $away has another value"
 echo "   node $away has the same bytes"
-grep -q 'snapshot installed' "$place/$away.log" || fail "node $away got no snapshot"
 grep -h -o 'snapshot installed.*' "$place/$away.log" | tail -1 | sed 's/^/   its log: /'
 done_well
