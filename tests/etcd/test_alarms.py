@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import subprocess
+import time
 
 import etcd_lib
 import lib
@@ -117,7 +118,12 @@ def test_a_full_disk_raises_nospace_until_there_is_space(workspace: Workspace) -
 
         def refusal() -> tuple[int, str] | None:
             answer = put(writer, f"k{next(numbers)}", "x" * 100_000)
-            return None if answer[0] == 200 else answer
+            if answer[0] == 200:
+                return None
+            time.sleep(1)  # A snapshot that does not fit fills the disk only until it is removed.
+            log = node.log()
+            is_full = log.rfind("no space left on the disk") > log.rfind("has free space again")
+            return answer if is_full else None
 
         status, body = until(refusal, "the disk is full")
         check(status == 429 and "mvcc: database space exceeded" in body, body)
