@@ -210,8 +210,10 @@ def test_a_node_saves_groups_of_other_nodes_without_a_client_key(workspace: Work
     voters = [cluster.nodes[number] for number in (1, 2, 3)]
     until(lambda: any(metrics(n).get("cluster_groups") == 2 for n in voters), "two groups")
     taker, other = [node for node in voters if not metrics(node)["cluster_health_known"]]
-    taker.restart(backup_dir=folder, backup_every="1s", backup_keep=99, backup_encrypt_to=public)
+    # One after the other: a backup that ends closes its links, and the other one can lose a reply.
     apart.restart(backup_dir=folder)
+    _await(apart, "scheduled_backups_total")
+    taker.restart(backup_dir=folder, backup_every="1s", backup_keep=99, backup_encrypt_to=public)
     for node in (taker, apart):
         _await(node, "scheduled_backups_total")
         (backup,) = folder.glob(f"*-node{node.settings['node_id']}-*-1")
