@@ -172,8 +172,14 @@ class Arena(lib.Cluster):
     def _change_leader(self) -> None:
         before = self.leader()
         other = next(number for number in self.nodes if number != before)
-        self.nodes[before].ctl("transfer-leader", str(other), code=None)
-        lib.until(lambda: self.leader() == other, f"node {other} leads")
+
+        def has_changed() -> bool:
+            leader = self.leader()
+            if leader != other:  # a leader abandons a transfer that a slow disk delays
+                self.nodes[leader].ctl("transfer-leader", str(other), code=None)
+            return bool(leader == other)
+
+        lib.until(has_changed, f"node {other} leads")
 
     def mend(self) -> None:
         """Let everything run and reach each other; wait until somebody leads."""
