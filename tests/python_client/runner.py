@@ -24,6 +24,7 @@ from dongting import If, Range, aio, do  # noqa: E402
 
 Json = Dict[str, Any]
 NOT_ARGUMENTS = ("id", "do", "client", "timeout_ms", "guard", "action", "partitioned")
+OUTPUT = threading.Lock()  # sys.stdout is not safe for threads
 
 
 async def got(value: Any) -> Any:
@@ -627,8 +628,9 @@ class Runner:
             answer = {"fails": error.name, "says": str(error)}
         except (TypeError, ValueError) as error:
             answer = {"fails": "INVALID", "says": str(error)}
-        sys.stdout.write(json.dumps({"id": call["id"], **answer}) + "\n")
-        sys.stdout.flush()
+        with OUTPUT:
+            sys.stdout.write(json.dumps({"id": call["id"], **answer}) + "\n")
+            sys.stdout.flush()
 
 
 def run_threads() -> None:
@@ -645,6 +647,7 @@ def run_threads() -> None:
     for line in sys.stdin:
         threads.append(threading.Thread(target=work, args=(line,), daemon=True))
         threads[-1].start()
+    OUTPUT.acquire()  # Python aborts at exit if a daemon thread is still inside a write
 
 
 async def run_tasks() -> None:
