@@ -7,13 +7,18 @@ from typing import Any, List
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path[:0] = [os.path.join(ROOT, "tests/e2e"), os.path.join(ROOT, "dtkv/client/python")]
 
-from dongting import do  # noqa: E402
+from dongting import do, engine as core  # noqa: E402
 from dongting.engine import UNDER_WAY, Engine  # noqa: E402
 
 WATCH_LIST, SESSION_LIST = 98, 103
 # Nothing that a test leaks may go away by itself while the test waits for it to go.
 LONG_S = 3600.0
 PATIENT: Any = {"timeout": LONG_S, "connect_timeout": LONG_S, "session_ttl": LONG_S}
+
+
+def close_patiently() -> None:
+    """Let `close` wait for a slow disk. Normally it gives up within a second, and leaves the session to expire."""
+    core.OPENING_S, core.GOODBYE_S = 10.0, 20.0
 
 
 def streams() -> "do.Request[int]":

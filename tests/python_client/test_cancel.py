@@ -17,6 +17,8 @@ import lib
 from dongting import aio
 from dongting.kernel import Task
 
+leaks.close_patiently()
+
 
 class Cancellation:
     """Cancels a call after so many steps of the engine, and then so many turns of the event loop."""

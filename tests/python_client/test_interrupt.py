@@ -23,6 +23,7 @@ PACKAGE = os.path.dirname(dongting.__file__)
 setattr(
     dongting.sync, "HURRY_S", lib.WAIT_S
 )  # a busy machine may take longer than a second to clean up
+leaks.close_patiently()
 warnings.filterwarnings(
     "ignore", "coroutine .* was never awaited"
 )  # an interruption can come just after one was made

@@ -265,13 +265,14 @@ def test_a_named_session_is_one_groups(workspace: lib.Workspace) -> None:
 
 def test_reading_from_any_node_and_after_a_write(workspace: lib.Workspace) -> None:
     cluster = lib.Cluster(workspace).start()
-    follower = next(node for number, node in cluster.nodes.items() if number != cluster.leader())
     with connect(cluster.endpoints) as store:
         index = store.put("x", "1")
         store.put("x", "2")
         lib.check_equal(
             (store.get("x", at=index), store.using(min_index=index).get("x")), (b"1", b"2")
         )
+        cluster.caught_up()
+        follower = cluster.nodes[cluster.leader() % 3 + 1]
         for node in cluster.nodes.values():
             if node is not follower:
                 node.kill()
@@ -304,13 +305,13 @@ def test_what_a_watch_may_be_asked_for(workspace: lib.Workspace) -> None:
 
 
 def test_a_failure_inside_leaves_nobody_waiting(workspace: lib.Workspace) -> None:
-    def fail() -> None:
+    def fail(*_: Any) -> None:
         raise RuntimeError("planted")
 
     logging.disable()
     with connect(workspace.node().endpoint) as store:
         store.put("x", "1")
-        setattr(store._runner.engine.links, "flush", fail)
+        setattr(store._runner.engine.links.network, "send", fail)
         raises(dongting.OutcomeUnknown, lambda: store.put("x", "2"), "planted")
         raises(dongting.Closed, lambda: store.put("x", "2"), "planted")
     logging.disable(logging.NOTSET)
@@ -322,6 +323,7 @@ def test_what_a_program_owns_goes_when_it_ends(workspace: lib.Workspace) -> None
 import sys, os
 sys.path.insert(0, {os.path.join(ROOT, 'dtkv/client/python')!r})
 import dongting
+dongting.engine.GOODBYE_S = 8  # for a slow disk, but less than the lock's lease
 store = dongting.connect({node.endpoint!r})
 store.put("here", "1", owned=True)
 lock = store.lock("lock")
@@ -378,6 +380,7 @@ def test_ctrl_c_ends_a_wait(workspace: lib.Workspace) -> None:
 import sys
 sys.path.insert(0, {os.path.join(ROOT, 'dtkv/client/python')!r})
 import dongting
+dongting.engine.GOODBYE_S = 8  # for a slow disk, but less than the lock's lease
 with dongting.connect({node.endpoint!r}) as store:
     print("waits", flush=True)
     store.lock("lock").acquire()
