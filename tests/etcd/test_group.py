@@ -39,6 +39,7 @@ def test_each_group_has_its_own_keys_revisions_leases_and_users(workspace: Works
     check_equal(other.lines("get", "k"), [], "the key of the revoked lease")
     Client(other).enable()
     check_equal([Client(other).put("a"), Client(first).put("a")], [NO_USER, ""])
+    until(lambda: "authentication is enabled" in other.log(), "the log is up to date")
     check("leases are kept in" not in other.log(), "the directory is not reported as misplaced")
 
     restored = workspace.node("restored", start=False, cluster_id=8, groups=7)

@@ -211,7 +211,7 @@ def test_a_gateway_whose_principal_was_removed_says_so_once_and_asks_less_often(
         "the log names the cause",
     )
     # Each attempt is an entry. They pause for 1, 2 and 4 seconds; a slow machine only adds to that.
-    first, began = index(), time.monotonic()
+    began, first = time.monotonic(), index()
     lib.until(lambda: index() >= first + 3, "three more attempts", period_s=0.2)
     check(time.monotonic() - began > 5, "the pauses grow")
     guarded.admin("access", "add", "gateway")
@@ -228,6 +228,7 @@ def test_a_refused_watch_names_the_limit(workspace: Workspace) -> None:
     guarded.admin("mkdir", "etcd")
     own, carol = guarded.add("gateway", "all etcd"), guarded.add("carol", "all etcd")
     guarded.admin("limit", "set", "carol", "watch-bytes", "1KiB")
+    lib.until(lambda: row(guarded, "carol", "watch-bytes").get("limit") == 1024, "it is in force")
     gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", own).start()
     ran = gateway.ctl("--user", f"carol:{password(carol)}", "watch", "a", code=None)
     check(ran.code != 0 and "`watch-bytes`" in ran.err, ran)
@@ -248,8 +249,10 @@ def test_a_refused_connection_names_the_limit(workspace: Workspace) -> None:
     guarded.admin("limit", "set", "carol", "connections", "1")
     held = connect(guarded, carol)
     held.ping()
-    lib.until(lambda: row(guarded, "carol", "connections")["limit"] == 1, "the limit is in force")
-    lib.until(lambda: row(guarded, "carol", "connections")["used"] == 1, "it is reached")
+    lib.until(
+        lambda: row(guarded, "carol", "connections").get("limit") == 1, "the limit is in force"
+    )
+    lib.until(lambda: row(guarded, "carol", "connections").get("used") == 1, "it is reached")
     gateway = UnhealthyGateway(
         workspace, guarded.cluster.endpoints, "dtetcd", "--key", carol
     ).start()
@@ -264,7 +267,7 @@ def test_a_refused_connection_names_the_limit(workspace: Workspace) -> None:
         except urllib.error.HTTPError as error:
             answer = json.load(error)
         check(answer["code"] == 14 and "`connections`" in answer["message"], answer)
-    check("its limit `connections`" in gateway.log(), "the log names the limit")
+    lib.until(lambda: "its limit `connections`" in gateway.log(), "the log names the limit")
     guarded.admin("limit", "rm", "carol")
     lib.until(lambda: gateway.ctl("put", "a", "1", code=None).code == 0, "the gateway recovers")
 

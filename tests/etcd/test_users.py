@@ -425,7 +425,7 @@ def test_a_gateway_that_does_not_know_the_users_permits_nothing(workspace: Works
     lib.until(lambda: "requests are served again" in strict.log(), "the log says so")
     check("etcd-auth" in Client(blind).put("a"), "it cannot read the users")
     check_equal(Client(hidden).put("a"), "", "a gateway with few permissions works as before")
-    check("do not apply at this gateway" in hidden.log(), "its log says so")
+    lib.until(lambda: "do not apply at this gateway" in hidden.log(), "its log says so")
 
     principal = Client(gateway).log_in("narrow", password(narrow))
     check_equal([principal.put("a"), principal.error("auth/disable")], ["", DENIED])
@@ -448,6 +448,7 @@ def test_users_survive_a_restart_and_hold_without_a_quorum(workspace: Workspace)
     cluster = lib.Cluster(workspace, 2).start()
     (gateway,) = gateways(workspace, cluster.service[1], 1)
     root = Client(gateway).enable()
+    lib.until(lambda: "authentication is enabled" in gateway.log(), "the first gateway logs it")
     gateway.kill()
     cluster.nodes[2].pause()
     gateway.answers = lambda: gateway.log().count("serves at") == 2  # type: ignore[method-assign]
