@@ -129,6 +129,8 @@ def test_a_side_may_go_away_meanwhile(workspace: Workspace) -> None:
             source.ctl("put", "k", "2")
         until(lambda: b"trying again" in errors.readline(), "it says who is missing")
         server.start()
+        # Until then it would not report the next outage.
+        until(lambda: b"reachable again" in errors.readline(), "it says that the server is back")
         source.ctl("put", "l", server.name)
         same(source, copy)
 

@@ -254,10 +254,12 @@ class Pair:
         )
 
     def do_cancel(self) -> None:
-        self.settle()
         watch = self.chance.randrange(9)
         cancel = self.rpc.WatchRequest(cancel_request=self.rpc.WatchCancelRequest(watch_id=watch))
         stream = self.chance.randrange(STREAMS)
+        # Two sides that are both late look settled. The gateway reports progress only after all events.
+        self.await_progress(stream)
+        self.settle()
         for side in self.sides:
             told = side.told(stream).get(watch, [END])
             side.streams[stream].send(cancel)
@@ -267,7 +269,9 @@ class Pair:
             )
 
     def do_progress(self) -> None:
-        stream = self.chance.randrange(STREAMS)
+        self.await_progress(self.chance.randrange(STREAMS))
+
+    def await_progress(self, stream: int) -> None:
         for side in self.sides:
             told = side.told(stream).get(-1, []).count("progress")
             side.streams[stream].send(

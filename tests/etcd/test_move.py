@@ -227,6 +227,7 @@ def test_what_is_over_a_limit_is_named_before_anything_is_copied(workspace: Work
     source, node = Etcd(workspace, "old").start(), workspace.node()
     node.ctl("group", "set", "1", "value-bytes-max=4KiB")  # Or else the gateway would raise it.
     copy = Gateway(workspace, node.endpoint).start()
+    until(lambda: "history-bytes-max=" in copy.log(), "the gateway has made its own change")
     node.ctl("group", "set", "1", "key-bytes-max=256B")
     node.ctl("mkdir", "-p", "etcd")
     node.ctl("quota", "set", "etcd", "--keys", "5000")

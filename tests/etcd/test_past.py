@@ -150,10 +150,10 @@ def test_metrics_tell_the_limit_from_a_compaction(workspace: Workspace) -> None:
     began = time.time()
     for number in range(24):
         node.ctl("put", "large", "--file", workspace.file("value", bytes([number]) * 1000000))
-    seen = until(lambda: (now := history(node))["full"] == 1 and now, "the history is full")
+    seen = until(lambda: (now := history(node)).get("full") == 1 and now, "the history is full")
     check(seen["age_seconds"] <= time.time() - began + 0.01, f"old changes are gone: {seen}")
     node.ctl("forget", str(int(seen["from"]) + 1))
-    until(lambda: history(node)["full"] == 0, "a compaction decides where the history begins")
+    until(lambda: history(node).get("full") == 0, "a compaction decides where the history begins")
 
 
 if __name__ == "__main__":

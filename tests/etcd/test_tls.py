@@ -220,9 +220,11 @@ def test_a_bad_pair_is_reported_and_never_replaces_a_good_one(workspace: Workspa
     keeps_it("expired at 2020-01-02")
     files.install("early")
     keeps_it("is not valid before 2089-01-01")
-    files.install("curve")
-    with open(files.path("tls.crt"), "a", encoding="ascii") as file:
+    # The gateway also reads the files periodically, so they must never be a good pair on the way.
+    with open(files.path("curve.pem"), "a", encoding="ascii") as file:
         file.write("-----BEGIN CERTIFICATE-----\nMIIB\n")
+    files.copy("curve.key", "tls.key")
+    files.copy("curve.pem", "tls.crt")
     keeps_it("damaged or incomplete")
     os.remove(files.path("tls.crt"))
     keeps_it("No such file or directory")
