@@ -130,6 +130,8 @@ class Server:
             need("etcdctl"),
             "--endpoints",
             self.address,
+            "--dial-timeout",  # It also limits a login, and is 2 seconds by default.
+            "10s",
             "--command-timeout",
             "10s",
             *arguments,

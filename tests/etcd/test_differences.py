@@ -12,6 +12,7 @@ from etcd_wire import Stream
 import lib
 from lib import Workspace, check, check_equal, until
 from test_api import KIB, Served, error_of
+from test_limits_and_ranges import Relay
 from test_progress import create
 from test_snapshot import check_refused
 
@@ -166,9 +167,20 @@ def test_without_a_quorum_leases_do_not_age_and_no_snapshot_is_saved(workspace: 
     gateway = Gateway(workspace, cluster.service[3 - leader]).start()
     began = time.monotonic()
     lease = gateway.call("/v3/lease/grant", {"TTL": 600})["ID"]
+    killed = 0.0
+
+    def end_quorum() -> None:
+        nonlocal killed
+        if not killed:
+            cluster.nodes[leader].process.kill()
+            killed = time.monotonic()
+
+    # The gateway's copy of the users is stale within a second, and etcdctl may need that long to start.
+    # So the quorum ends only when etcdctl connects.
+    relay = Relay(gateway.address, end_quorum)
+    relayed = Server(workspace, "relay", relay.listener.getsockname()[1])
+    check_refused(relayed, "if the cluster has no quorum", "--command-timeout", "60s")
     cluster.nodes[leader].kill()
-    killed = time.monotonic()
-    check_refused(gateway, "if the cluster has no quorum", "--command-timeout", "60s")
     check_equal(gateway.calls("started", "Snapshot"), 1, "attempts of etcdctl")
     until(lambda: time.monotonic() > killed + 4, "the outage is long enough to show", period_s=0.1)
     check_refused(gateway, "cannot check permissions", "--command-timeout", "60s")

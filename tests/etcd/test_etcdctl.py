@@ -175,8 +175,9 @@ def test_keys_live_as_long_as_their_lease(workspace: Workspace) -> None:
     for arguments in (("lease", "revoke", lease), ("put", "k", "v", "--lease", lease)):
         ran = server.ctl(*arguments, code=1)
         check("requested lease not found" in ran.err, ran.err)
-    short = grant(1)
-    server.ctl("put", "k", "v", "--lease", short)
+    # On a busy machine, the lease could end before one etcdctl has exited and the next has started.
+    short = server.call("/v3/lease/grant", {"TTL": 1})["ID"]
+    server.call("/v3/kv/put", {"key": "aw==", "value": "dg==", "lease": short})  # k, v
     until(lambda: not server.lines("get", "k"), "a lease that nobody renews ends", period_s=0.2)
 
 

@@ -7,6 +7,7 @@ import contextlib
 import re
 import socket
 import threading
+from collections.abc import Callable
 from typing import Any
 
 import etcd_lib
@@ -153,9 +154,12 @@ def test_a_range_without_values_takes_none_from_the_node(workspace: Workspace) -
 
 
 class Relay:
-    """Stands between a gateway and a node, and counts the bytes that come from the node."""
+    """Stands between a gateway and a node, and counts the bytes that come from the node.
 
-    def __init__(self, endpoint: str) -> None:
+    `on_connect` is called for each new connection, before anything is passed on."""
+
+    def __init__(self, endpoint: str, on_connect: Callable[[], None] = lambda: None) -> None:
+        self.on_connect = on_connect
         self.target = ("127.0.0.1", int(endpoint.rsplit(":", 1)[1]))
         self.received = 0
         self.listener = socket.create_server(("127.0.0.1", 0))
@@ -166,6 +170,7 @@ class Relay:
         with contextlib.suppress(OSError):
             while True:
                 client, _ = self.listener.accept()
+                self.on_connect()
                 node = socket.create_connection(self.target)
                 for ends in ((client, node, False), (node, client, True)):
                     threading.Thread(target=self._copy, args=ends, daemon=True).start()

@@ -14,6 +14,8 @@ from etcd_wire import Messages, Wire
 import lib
 from lib import Workspace, check, check_equal, until
 
+EXPIRED = "the deadline has passed"
+
 
 class Asker:
     """Calls of the services, and what they answer without what differs from server to server."""
@@ -49,15 +51,18 @@ class Asker:
         try:
             return self.wire.call("/v3lockpb.Lock/Lock", request, timeout_s).key
         except grpc.RpcError as error:
+            # The client and the server both watch the deadline, and either may report it first.
+            if error.details() in ("Deadline Exceeded", "context deadline exceeded"):
+                return EXPIRED
             return error.code(), error.details()
 
     def lock_later(
         self, name: str, lease: int, timeout_s: float = 20
     ) -> concurrent.futures.Future[Any]:
-        """Wait in the queue; returns once the key stands there."""
-        before = len(self.keys(name))
+        """Wait in the queue; returns once the key is there, or the call has already ended."""
+        key = f"{name}/{lease:x}".encode()
         future = self.threads.submit(self.lock, name, lease, timeout_s)
-        until(lambda: len(self.keys(name)) > before, "it stands in the queue")
+        until(lambda: key in self.keys(name) or future.done(), "it stands in the queue")
         return future
 
     def unlock(self, key: bytes) -> None:
@@ -77,7 +82,9 @@ def same(workspace: Workspace, scenario: Callable[[Asker], list[Any]]) -> None:
     program(workspace)
     messages = Messages(workspace)
     gateway = Gateway(workspace, workspace.node().endpoint).start()
-    expected = scenario(Asker(Etcd(workspace).start(), messages))
+    # etcd leaves a key in the queue if the call's deadline passes during a slow write.
+    etcd = Etcd(workspace, "etcd", "--unsafe-no-fsync").start()
+    expected = scenario(Asker(etcd, messages))
     for number, (found, wanted) in enumerate(
         zip(scenario(Asker(gateway, messages)), expected, strict=True)
     ):
@@ -93,7 +100,7 @@ def locks(asker: Asker) -> list[Any]:
     waiting = {lease: asker.lock_later("l", lease) for lease in (2, 3)}
     gives_up = asker.lock_later("l", 4, timeout_s=1)
     waiting[5] = asker.lock_later("l", 5)
-    told.append(gives_up.result())
+    check_equal(gives_up.result(), EXPIRED, f"the call with a deadline at {asker.server.name}")
     until(lambda: len(asker.keys("l")) == 4, "who gives up leaves the queue")
     told.append(asker.keys("l"))
     check(not any(future.done() for future in waiting.values()), "two have the lock")
