@@ -154,6 +154,7 @@ def test_what_encrypted_nodes_say_no_network_sees(workspace: lib.Workspace) -> N
                 == SECRET,
                 "a node has it",
             )
+        for node in cluster.nodes.values():
             node.stop()
             shutil.rmtree(node.data_dir)
         check(all(tap.seen for tap in taps[::2]), "nodes reach each other by the taps")
@@ -340,10 +341,10 @@ def test_the_clusters_key_is_changed_while_it_serves(workspace: lib.Workspace) -
     write_key(path, old)
     cluster = lib.Cluster(workspace, cluster_key=path).start()
 
-    def all_ready() -> bool:
+    def all_ready(timeout: str = "1s") -> bool:
         """Every node knows a leader and has what it has."""
         ran = [
-            ask(workspace, node, "--timeout", "1s", "get", "k0", code=None)
+            ask(workspace, node, "--timeout", timeout, "get", "k0", code=None)
             for node in cluster.nodes.values()
         ]
         return all(each.out == b"0" for each in ran)
@@ -377,7 +378,7 @@ def test_the_clusters_key_is_changed_while_it_serves(workspace: lib.Workspace) -
     node = cluster.nodes[1]
     node.process.send_signal(signal.SIGHUP)
     node.wait_log("chmod 600.*keeps its current cluster key")
-    check(all_ready(), "all go on")
+    check(all_ready("10s"), "all go on")
 
 
 def test_who_belongs_to_an_encrypted_cluster(workspace: lib.Workspace) -> None:
@@ -483,8 +484,7 @@ def ask_for_key(node: lib.Node) -> int:
 
 def is_renewed(node: lib.Node, keys: list[str]) -> bool:
     """Whether a node that is asked takes another key."""
-    ask_for_key(node)
-    time.sleep(0.3)
+    node.wait_log("this node has a new key|has not reached all nodes yet", ask_for_key(node))
     return own_keys(node) != keys
 
 
@@ -545,7 +545,7 @@ def test_a_nodes_own_key_is_changed_while_it_serves(workspace: lib.Workspace) ->
     # A second change waits until the first one is everywhere, and takes the oldest key out.
     node = nodes[follower]
     keys = own_keys(node)
-    lib.until(lambda: is_renewed(node, keys), "another change")
+    lib.until(lambda: is_renewed(node, keys), "another change", period_s=0.1)
     check_equal(own_keys(node)[1], keys[0])
     written = writer.written
     lib.until(lambda: writer.written > written + 100, "writes go on")
@@ -606,7 +606,9 @@ def test_a_node_that_dies_while_its_key_is_changed_is_heard_again(workspace: lib
         "it hears the others",
     )
     lib.until(
-        lambda: is_renewed(node, keys), "it shows the new key to all, so that it may change again"
+        lambda: is_renewed(node, keys),
+        "it shows the new key to all, so that it may change again",
+        period_s=0.1,
     )
     nodes[first].stop()
     lib.until(lambda: writes(node, last), "both hear each other")

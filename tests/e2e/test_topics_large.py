@@ -7,6 +7,7 @@ import contextlib
 import os
 import re
 import shutil
+import signal
 import subprocess
 import threading
 from collections.abc import Iterator
@@ -85,6 +86,8 @@ def _return_after_an_absence(cluster: Cluster) -> None:
     start = len(node.log())
     node.start(wait=False)
     cluster.caught_up(WAIT_S)
+    node.process.send_signal(signal.SIGUSR1)
+    node.wait_log(r"fiber: \S+ \S+/main ", start)  # The lines about the transfer come before it.
     rounds = re.findall(r": (\d+) of \1 bytes are here, of which (\d+)", node.log(start))
     fetched = sum(int(each) for _, each in rounds)
     print(f"missed {BYTES // 4} bytes, fetched {fetched}", flush=True)
