@@ -8,6 +8,7 @@ import signal
 import socket
 import subprocess
 import time
+from pathlib import Path
 from typing import Any
 
 import lib
@@ -56,6 +57,12 @@ class Bare:
         until(
             lambda: self.ctl("put", "key", "value", code=None).code == 0, "the node takes a write"
         )
+        return self
+
+    def has_started(self, pid_file: str) -> Bare:
+        """A node serves clients before it opens its metrics port. It writes the pid file last."""
+        path = Path(pid_file)
+        until(lambda: path.exists() and path.read_bytes().endswith(b"\n"), "a pid file")
         return self
 
     def stop(self, code: int = 0) -> None:
@@ -115,9 +122,10 @@ def test_a_node_ends_though_nobody_reads_its_log(workspace: lib.Workspace) -> No
 def test_lines_that_nobody_took_are_counted(workspace: lib.Workspace) -> None:
     reader, writer, _ = full_pipe()
     metrics = lib.free_ports(1)[0]
-    node = Bare(
-        workspace, "--log-level", "debug", "--metrics", f"tcp://127.0.0.1:{metrics}", stderr=writer
-    ).serves()
+    pid_file = os.path.join(workspace.path, "pid")
+    flags = ("--metrics", f"tcp://127.0.0.1:{metrics}", "--pid-file", pid_file)
+    node = Bare(workspace, "--log-level", "debug", *flags, stderr=writer).serves()
+    node.has_started(pid_file)
 
     def lost() -> int:
         for _ in range(200):
@@ -156,11 +164,11 @@ def test_a_log_file_that_nobody_opens_for_reading_holds_up_nothing(
 
 def test_a_pid_file_is_removed_if_it_is_the_nodes_own(workspace: lib.Workspace) -> None:
     path = os.path.join(workspace.path, "pid")
-    node = Bare(workspace, "--pid-file", path).serves()
+    node = Bare(workspace, "--pid-file", path).serves().has_started(path)
     check_equal(int(open(path, encoding="ascii").read()), node.process.pid, "pid file")
     node.stop()
     check(not os.path.exists(path), "pid file")
-    node = Bare(workspace, "--pid-file", path).serves()
+    node = Bare(workspace, "--pid-file", path).serves().has_started(path)
     workspace.file("pid", "1\n")  # somebody else's by now
     node.stop()
     check(os.path.exists(path), "another process's pid file")

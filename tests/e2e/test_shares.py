@@ -71,7 +71,8 @@ def test_a_connection_with_all_streams_leaves_some_for_others(workspace: lib.Wor
     refusal = greedy.wait(numbers[-1])
     check_equal(refusal.code, TOO_MANY_WATCHES)
     check("limit of watch streams" in refusal.extras[MESSAGE], refusal)
-    check(can_watch(connect_plainly(node), "a"), "another connection watches")
+    other = connect_plainly(node)  # Its stream is counted only while it stays connected.
+    check(can_watch(other, "a"), "another connection watches")
     check_equal(node.ctl("status", "-o", "json").record()["watch_streams"], 10001)
 
 

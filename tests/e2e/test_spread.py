@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import signal
@@ -38,7 +39,10 @@ def test_six_actors_run_on_six_threads(workspace: lib.Workspace) -> None:
     node = workspace.node(placement="spread")
     check_equal(placed(node), THREADS)
     tasks = Path(f"/proc/{node.process.pid}/task")
-    names = [(tasks / task / "comm").read_text().strip() for task in os.listdir(tasks)]
+    names = []
+    for task in os.listdir(tasks):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # A helper thread ended.
+            names.append((tasks / task / "comm").read_text().strip())
     for thread in THREADS.values():
         check(thread in names, f"no thread is called {thread}: {names}")
 

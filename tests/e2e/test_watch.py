@@ -17,6 +17,14 @@ def events_of(watch, count, wait_s=20.0):
     return found
 
 
+def begin(watch):
+    """Wait until a node has the watch, which reports only later changes."""
+    def has_begun():
+        check_equal(watch.poll(0.3), [], "events before any")
+        return watch.index is not None
+    until(has_begun, "the watch begins")
+
+
 def short(events):
     return [("+" if event.operation == dongting.PUT_EVENT else "-") + event.path.decode()
             for event in events if event.kind in (dongting.CHANGES, dongting.CHANGES_MORE)]
@@ -26,7 +34,7 @@ def test_changes_come_in_order_with_nodes_and_previous(workspace):
     node = workspace.node()
     client = dongting.Client(node.endpoint)
     watch = dongting.Watch([node.endpoint], "d", filters=8)
-    check_equal(watch.poll(0.3), [], "events before any")
+    begin(watch)
     client.put("d.a", "1", dongting.PARENTS)
     client.put("other", "x")
     client.put("d.a", "2")
@@ -101,7 +109,7 @@ def test_a_watch_survives_its_node(work):
     others = [number for number in cluster.nodes if number != follower]
     order = [cluster.nodes[number].endpoint for number in [follower] + others]
     watch = dongting.Watch(order)
-    watch.poll(0.5)
+    begin(watch)
     client = dongting.Client(cluster.nodes[leader].endpoint)
     wanted = []
 
