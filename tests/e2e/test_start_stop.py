@@ -1,9 +1,12 @@
 """scripts/start and scripts/stop: one command to a node that serves, one to end it."""
 
 import contextlib
+import errno
 import json
 import os
 import pathlib
+import secrets
+import select
 import signal
 import socket
 import tempfile
@@ -13,8 +16,41 @@ import lib
 from lib import check, check_equal, until
 
 
+_claims = []
+
+
+def free_row(count):
+    """A port P for a cluster of so many nodes, reserved in the same way as those of lib.free_ports.
+
+    The first node takes P - 1 for peers, P for clients, P + 2 for its console and P + 4 for a gateway. Each further
+    node takes ports that are 10 higher."""
+    while True:
+        first = 10001 + secrets.randbelow(9800)
+        with contextlib.ExitStack() as claims:
+            try:
+                for port in (first + 10 * i + j for i in range(count) for j in (-1, 0, 2, 4)):
+                    claims.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0dongting-test-port-{port}")
+                    with socket.socket() as probe:
+                        probe.bind(("127.0.0.1", port))
+            except OSError as error:
+                if error.errno != errno.EADDRINUSE:
+                    raise
+            else:
+                _claims.append(claims.pop_all())
+                return first
+
+
 def free_port():
-    return lib.free_ports(1)[0]
+    return free_row(1)
+
+
+def kill(pid_file):
+    """kill -9, and wait until the process has released its ports and files."""
+    with open(pid_file, encoding="ascii") as file:
+        process = os.pidfd_open(int(file.read()))
+    signal.pidfd_send_signal(process, signal.SIGKILL)
+    check(select.select([process], [], [], lib.WAIT_S)[0], f"the process of {pid_file} still runs")
+    os.close(process)
 
 
 def start(workspace, port, *arguments, code=0, data="data"):
@@ -115,17 +151,6 @@ members = 1=127.0.0.1:{here},127.0.0.1:{port}, 2=127.0.0.1:{there},127.0.0.1:{th
         check("stopped" in stop(workspace).text, "stop")
 
 
-def free_row(count):
-    """A port P for which P - 1, P, P + 9, P + 10, ... are free: what a cluster of so many nodes takes."""
-    def taken(port):
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", port)) == 0
-    for port in range(20000 + os.getpid() % 500 * 20, 32000, 10 * count):
-        if not any(taken(port + 10 * i + j) for i in range(count) for j in (-1, 0)):
-            return port
-    raise lib.Failure("no free ports")
-
-
 def test_a_cluster_is_started_mended_and_stopped(workspace):
     port = free_row(3)
     dtctl = [workspace.program("dtctl"), "-e", f"tcp://127.0.0.1:{port + 10}"]
@@ -134,8 +159,7 @@ def test_a_cluster_is_started_mended_and_stopped(workspace):
         ran = start(workspace, port, "3")
         check("3 nodes serve" in ran.text and ran.text.count(" ok ") == 3, ran.text)
         lib.run([*dtctl, "put", "k", "v"])
-        with open(os.path.join(place, "1/dtd.pid"), encoding="ascii") as file:
-            os.kill(int(file.read()), signal.SIGKILL)
+        kill(os.path.join(place, "1/dtd.pid"))
         ran = start(workspace, None)  # what is there, where it is
         check("starting node 1" in ran.text and ran.text.count("runs already") == 2, ran.text)
         check_equal(lib.run([*dtctl, "get", "k"]).out, b"v")
@@ -169,8 +193,7 @@ def test_with_etcd_a_gateway_runs_beside_each_node(workspace):
             urls = [f"http://127.0.0.1:{etcd + 10 * i}" for i in range(len(folders))]
             for url in urls:
                 until(lambda: client_urls(url) == urls, f"{url} names all gateways")
-            with open(os.path.join(place, folders[0], "dtetcd.pid"), encoding="ascii") as file:
-                os.kill(int(file.read()), signal.SIGKILL)
+            kill(os.path.join(place, folders[0], "dtetcd.pid"))
             ran = start(workspace, port, nodes, f"--etcd={etcd}")
             check_equal(ran.text.count("API is already running"), len(folders) - 1, "gateways that were left alone")
             check_equal(stop(workspace).text.count("stopping the gateway"), len(folders), "gateways that were ended")
@@ -224,7 +247,7 @@ def test_rules_that_shut_its_key_out_do_not_keep_nodes_from_being_started(worksp
 
 
 def test_a_cluster_does_not_take_a_single_node_for_its_own(workspace):
-    port = free_row(3)
+    port = free_row(4) + 10
     try:
         start(workspace, port)
         ran = start(workspace, port, "3", code=1)
@@ -256,9 +279,9 @@ def test_a_port_in_use_is_named_with_a_remedy(workspace):
 
 
 def test_an_ipv6_address_may_stand_without_brackets(workspace):
+    port = free_port()
     try:
-        with socket.create_server(("::1", 0), family=socket.AF_INET6) as other:
-            port = other.getsockname()[1]
+        with socket.create_server(("::1", port), family=socket.AF_INET6):
             ran = start(workspace, port, "--host", "::1", code=1)
             check(f"port {port}" in ran.err and "is in use" in ran.err, ran.err)
     except OSError as error:
