@@ -1,6 +1,7 @@
 """dtctl shell and the completion of command lines, on a terminal and without one."""
 
 import os
+import time
 
 import lib
 from lib import check, check_equal
@@ -70,13 +71,23 @@ def test_words_are_completed_for_scripts(workspace):
         node.ctl("put", "-p", key, "v")
     dtctl = workspace.program("dtctl")
     env = {"DTCTL_ENDPOINT": node.endpoint}
+
+    def offered(*arguments):
+        """Completion gives up on a node after 500 ms, so an empty answer that took so long says nothing."""
+        def attempt():
+            began = time.monotonic()
+            ran = lib.run([dtctl, "complete", *arguments], env=env)
+            return (ran.text or time.monotonic() - began < 0.5) and ran
+        return lib.until(attempt, f"an answer in time to {arguments}")
+
     for words, found in (("im", "import |import-etcd |"), ("get ", "app|apple |with|"), ("get app.", "app.db|"),
                          ("get app.db", "app.db.host |app.db.port |"), ("get with.", ""), ("ls -o j", "json |"),
                          ("ls --output=j", "--output=json |"), ("import d --to=appl", "--to=apple |"), ("export apple x", ""),
                          ("-e 127.0.0.1:1 -t 10ms get ", ""), ("-g 1 get appl", "apple |"), ("-g 99 get appl", "")):
-        ran = lib.run([dtctl, "complete", "--", *words.split(" ")], env=env)
+        arguments = ["--", *words.split(" ")]
+        ran = offered(*arguments) if found else lib.run([dtctl, "complete", *arguments], env=env)
         check_equal(ran.text.replace("\n", "|"), found, words)
-    check_equal(lib.run([dtctl, "complete", "--raw", "--", "get", "with."], env=env).text, "with.'a blank' \n")
+    check_equal(offered("--raw", "--", "get", "with.").text, "with.'a blank' \n")
 
 
 if __name__ == "__main__":

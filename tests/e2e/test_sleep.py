@@ -1,5 +1,7 @@
 """Groups that nobody uses: they sleep, wake up for a request, and lose neither leader nor promises by it."""
 
+import time
+
 import lib
 from lib import check, check_equal, until
 
@@ -29,9 +31,17 @@ def all_sleep(cluster):
 def test_a_request_wakes_its_group_only(workspace):
     cluster = sleepers(workspace)
     until(lambda: all_sleep(cluster), "all groups sleep")
-    leader_of(cluster, 5).ctl("--group", "5", "put", "k", "v")
-    check(not status(leader_of(cluster, 5), 5)["asleep"], "group 5 sleeps after a write")
-    check(status(leader_of(cluster, 6), 6)["asleep"], "group 6 woke up too")
+    leader, bystander = leader_of(cluster, 5), leader_of(cluster, 6)
+
+    def is_seen_awake():
+        """A status that comes more than sleep-after behind the write may find the group asleep again."""
+        began = time.monotonic()
+        leader.ctl("--group", "5", "put", "k", "v")
+        asleep = status(leader, 5)["asleep"]
+        check(not asleep or time.monotonic() - began > 0.3, "group 5 sleeps after a write")
+        check(status(bystander, 6)["asleep"], "group 6 woke up too")
+        return not asleep
+    until(is_seen_awake, "group 5 is awake after a write")
     until(lambda: all_sleep(cluster), "all groups sleep again")
     for node in cluster.nodes.values():
         check_equal(node.ctl("--group", "5", "get", "k").out, b"v")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import threading
 import time
 import urllib.request
 
@@ -48,15 +47,28 @@ def test_a_write_that_waited_for_others_says_for_whom(workspace: Workspace) -> N
     cluster = Cluster(
         workspace, metrics="tcp://127.0.0.1:*", election_time="5s", heartbeat="100ms"
     ).start()
+    began = time.monotonic()
     cluster.ctl("put", "-p", "app.secretname", "1")
+    first_put_s = time.monotonic() - began
     leader = cluster.nodes[cluster.leader()]
     others = [node for node in cluster.nodes.values() if node is not leader]
     for node in others:
         node.pause()
-    timer = threading.Timer(0.5, others[0].resume)
-    timer.start()
-    err = leader.ctl("put", "app.secretname", "a value", "--trace").err
-    timer.join()
+    began = time.monotonic()
+    client = leader.ctl_start("put", "app.secretname", "a value", "--trace", "--timeout", "30s")
+
+    def awaits_quorum() -> bool:
+        status = leader.ctl("status", "-o", "json").record()
+        return bool(status["durable_index"] > status["commit_index"])
+
+    until(awaits_quorum, "the write is on the leader's disk")
+    # The wait must be longer than every earlier stage and request, and than the second in which a
+    # node logs only one slow request.
+    time.sleep(max(1.1, first_put_s + 0.1, time.monotonic() - began))
+    start = len(leader.log())
+    others[0].resume()
+    err = client.communicate(timeout=40)[1].decode()
+    check_equal(client.returncode, 0, err)
     others[1].resume()
     number = int(others[0].name.removeprefix("node"))
     stages = traced(err)
@@ -73,14 +85,14 @@ def test_a_write_that_waited_for_others_says_for_whom(workspace: Workspace) -> N
         "slowest",
     )
     check(
-        slowest["took_us"] >= slowest["agreed_us"] > 100000 > slowest["taken_us"],
+        slowest["took_us"] >= slowest["agreed_us"] > 1000000 > slowest["taken_us"],
         f"stages: {slowest}",
     )
     line = leader.ctl("slow", "-c", "1").text
     check(
         re.search(r"put app.secretname\t(queue|disk) ", line) and f"(node {number})" in line, line
     )
-    told = leader.wait_log(r"slow request: (put in group 1 took .*)").group(1)
+    told = leader.wait_log(r"slow request: (put in group 1 took .*)", start).group(1)
     check(f"(node {number})" in told, told)
     check("secretname" not in leader.log() and "a value" not in leader.log(), "logs name no keys")
 
@@ -138,7 +150,7 @@ def test_an_election_counts_as_waiting_for_a_leader(workspace: Workspace) -> Non
     commands = (["get", "k"], ["put", "k", "2"])
     clients = [follower.ctl_start(*command, "--trace", "--timeout", "60s") for command in commands]
     own = int(follower.name.removeprefix("node"))
-    until(lambda: cluster.status(own).get("leader") != number, "the leader is missed")
+    until(lambda: cluster.status(own).get("leader", number) != number, "the leader is missed")
     time.sleep(0.5)
     cluster.nodes[number].kill()
     other.resume()
@@ -193,18 +205,19 @@ def test_who_waits_on_purpose_is_not_slow(workspace: Workspace) -> None:
     node = workspace.node(slow_request="50ms")
     holder = node.ctl_start("lock", "door", "--", "sleep", "60")
     until(lambda: node.ctl("lock", "--list", "door", code=None).lines, "the lock is held")
-    node.ctl("lock", "--wait", "300ms", "door", "--", "true", code=4)
+    node.ctl("lock", "--wait", "2s", "door", "--", "true", code=4)
     time.sleep(0.1)
     holder.kill()
     rows = node.ctl("slow", "-o", "json").records()
     check(rows, "some requests are told, however quick they were")
-    check(all(row["took_us"] < 290000 for row in rows), f"nobody who waited for a lock: {rows[0]}")
+    check(all(row["took_us"] < 1900000 for row in rows), f"nobody who waited for a lock: {rows[0]}")
 
 
 def test_without_a_threshold_nothing_is_logged(workspace: Workspace) -> None:
     node = workspace.node(slow_request="0s")
     node.ctl("put", "k", "v")
     check(node.ctl("get", "k", "--trace").err.startswith("get took "), "a read has stages, too")
+    node.stop()  # The log is complete only now.
     check("slow request" not in node.log(), "the log")
 
 

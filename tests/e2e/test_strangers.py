@@ -24,7 +24,7 @@ def ctl_of_another(workspace: lib.Workspace, endpoint: str, *arguments: str) -> 
         raise lib.Skipped("only root can be somebody else")
     user = ["setpriv", f"--reuid={ANOTHER}", f"--regid={ANOTHER}", "--clear-groups"]
     return lib.run(
-        [*user, workspace.program("dtctl"), "--endpoint", endpoint, "--timeout", "1s", *arguments],
+        [*user, workspace.program("dtctl"), "--endpoint", endpoint, *arguments],
         code=None,
         env={"HOME": "/nonexistent"},
     )
@@ -51,7 +51,7 @@ def test_other_users_of_the_machine_are_anyone(workspace: lib.Workspace) -> None
     os.chmod(service[len("ipc://") :], 0o777)
     check_equal(ctl_of_another(workspace, service, "get", "public").text, "2")
     check_equal(ctl_of_another(workspace, service, "get", "secret").code, DENIED)
-    ran = ctl_of_another(workspace, admin_socket, "get", "public")
+    ran = ctl_of_another(workspace, admin_socket, "--timeout", "1s", "get", "public")
     check(
         ran.code not in (0, DENIED) and not ran.text,
         f"the admin socket lets another user in: {ran}",
@@ -175,7 +175,7 @@ def test_a_nodes_own_key_speaks_for_no_other(workspace: lib.Workspace) -> None:
     )
     nodes[third].kill()
     os.rename(own + ".away", own)
-    nodes[third].start(wait=False)
+    nodes[third].start()
     guarded.leader()
     guarded.admin("put", "b", "2")
 
@@ -190,17 +190,24 @@ def test_clients_whose_key_was_taken_away_disturb_nobody(workspace: lib.Workspac
     guarded.admin("access", "rm", "alice")
     end = time.monotonic() + 4
     longest = 0.0
-    while time.monotonic() < end:
+
+    def refusals() -> list[float]:
+        return [
+            samples(where(node))['dongting_connections_refused_total{at="clients"}']
+            for node in guarded.cluster.nodes.values()
+        ]
+
+    # A busy machine needs longer for enough attempts.
+    while time.monotonic() < end or (
+        sum(refusals()) <= 100 and time.monotonic() < end + lib.WAIT_S
+    ):
         crowd = [connect(guarded, key, node) for node in guarded.cluster.nodes for _ in range(20)]
         start = time.monotonic()
         client.put(b"a", b"1")
         longest = max(longest, time.monotonic() - start)
         for each in crowd:
             each.close()
-    refused = [
-        samples(where(node))['dongting_connections_refused_total{at="clients"}']
-        for node in guarded.cluster.nodes.values()
-    ]
+    refused = refusals()
     print(f"    refused {refused}, the longest write {longest * 1000:.0f} ms")
     check(sum(refused) > 100, f"too few came: {refused}")
     check_equal(

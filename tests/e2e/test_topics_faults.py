@@ -34,7 +34,7 @@ def _compact(node: Node) -> None:
 
 def test_a_node_whose_snapshots_are_all_damaged_deletes_no_topic(workspace: Workspace) -> None:
     cluster = lib.Cluster(
-        workspace, snapshot_after="64KiB", segment_size="1MiB", election_time="1s"
+        workspace, snapshot_after="64KiB", segment_size="1MiB", election_time="2s"
     ).start()
     number = cluster.leader()
     node = cluster.nodes[number]

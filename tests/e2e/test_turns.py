@@ -37,17 +37,25 @@ def check_that_a_put_overtakes(
     Returns the ids of the requests that have not been waited for."""
     bystander = dongting.Client(heavy.endpoint, timeout=240)
     bystander.ping()
-    # The node reads a connection in order, so the answer to the ping shows that it has them all.
-    sent = [heavy.send(operation, body) for _ in range(count)]
-    heavy.ping()
-    put = bystander.wait(bystander.send(dongting.PUT, ["bystander", b"v"]))
-    dongting.checked(put, (dongting.SUCCESS, dongting.OVERWRITTEN))
-    bystander.close()
-    for before, number in enumerate(sent):
-        check(before < count // 2, "half of the requests ran before the bystander's put")
-        if dongting.checked(heavy.wait(number), (dongting.SUCCESS,)).index >= put.index:
-            break
-    return sent[before + 1 :]
+    deadline = time.monotonic() + lib.WAIT_S
+    while True:
+        # The node reads a connection in order, so the answer to the ping shows that it has them all.
+        sent = [heavy.send(operation, body) for _ in range(count)]
+        heavy.ping()
+        number = bystander.send(dongting.PUT, ["bystander", b"v"])
+        bystander.flush()
+        heavy.ping()
+        is_late = sum(each in heavy._replies for each in sent) >= count // 4
+        put = dongting.checked(bystander.wait(number), (dongting.SUCCESS, dongting.OVERWRITTEN))
+        for before, number in enumerate(sent[: count // 2]):
+            if dongting.checked(heavy.wait(number), (dongting.SUCCESS,)).index >= put.index:
+                bystander.close()
+                return sent[before + 1 :]
+        # A put cannot overtake requests that had been answered by the time it was sent.
+        check(is_late, "half of the requests ran before the bystander's put")
+        check(time.monotonic() < deadline, "the put was never sent while most requests waited")
+        for number in sent[count // 2 :]:
+            dongting.checked(heavy.wait(number), (dongting.SUCCESS,))
 
 
 def finish(heavy: dongting.Client, sent: list[int]) -> None:
@@ -76,7 +84,7 @@ def test_long_reads_and_writes_cause_no_election(workspace: lib.Workspace) -> No
     cluster = lib.Cluster(workspace, election_time="2s", placement="compact").start()
     leader = cluster.leader()
     heavy = fill(cluster.service[leader])
-    term = cluster.status(leader)["term"]
+    term = cluster.nodes[leader].ctl("status", "-o", "json").record()["term"]
     finish(heavy, check_that_a_put_overtakes(heavy, TRANSACTION, WRITE))
     check_that_a_put_overtakes(heavy, TRANSACTION, [CONDITIONS, []], 20_000)
     # The remaining reads keep the leader busy for more than two election timeouts.
