@@ -17,6 +17,7 @@ One thread with an event loop serves all; set() returns when the fault is in for
 """
 
 import asyncio
+import contextlib
 import os
 import random
 import socket
@@ -38,24 +39,31 @@ class Fault:
         self.chance = chance
 
 
-def connection_owner(local_port, remote_port, processes):
-    """The name of the process that opened a loopback connection; {name: pid} are asked."""
+def _socket_inode(local_port, remote_port):
+    """The inode of a loopback connection, or None if the connection is gone."""
     local = f"0100007F:{local_port:04X}"
     remote = f"0100007F:{remote_port:04X}"
-    inode = None
-    with open("/proc/net/tcp", encoding="ascii") as table:
-        for line in table:
-            words = line.split()
-            if words[1] == local and words[2] == remote:
-                inode = words[9]
-    wanted = f"socket:[{inode}]"
+    for _ in range(3):  # The kernel can skip a line if other sockets close while the table is read.
+        with open("/proc/net/tcp", encoding="ascii") as table:
+            for line in table:
+                words = line.split()
+                if words[1] == local and words[2] == remote:
+                    return words[9]
+    return None
+
+
+def connection_owner(local_port, remote_port, processes):
+    """The name of the process that opened a loopback connection; {name: pid} are asked."""
+    wanted = f"socket:[{_socket_inode(local_port, remote_port)}]"
     for name, pid in processes.items():
         try:
-            for number in os.listdir(f"/proc/{pid}/fd"):
+            numbers = os.listdir(f"/proc/{pid}/fd")
+        except OSError:  # The process has ended.
+            continue
+        for number in numbers:
+            with contextlib.suppress(OSError):  # The process has closed this file meanwhile.
                 if os.readlink(f"/proc/{pid}/fd/{number}") == wanted:
                     return name
-        except OSError:  # it ended, or closed the file, meanwhile
-            continue
     return None
 
 

@@ -70,6 +70,15 @@ def ended(end):
         return True
 
 
+def is_turned_away(port):
+    """A new connection ends. The reset can arrive before connect returns."""
+    try:
+        with socket.create_connection(("127.0.0.1", port), timeout=10) as end:
+            return ended(end)
+    except ConnectionResetError:
+        return True
+
+
 def test_pass_carries_both_directions(_work):
     with wires("a") as made:
         near, far = made.connect("a")
@@ -96,9 +105,7 @@ def test_cut_resets_old_and_new_connections(_work):
         near, far = made.connect("a")
         made.proxy.set("me", "a", "cut")
         check(ended(near) and ended(far), "both ends see it")
-        again = socket.create_connection(("127.0.0.1", made.ports["a"]))
-        again.settimeout(10)
-        check(ended(again), "a new connection too")
+        check(is_turned_away(made.ports["a"]), "a new connection too")
         made.proxy.heal()
         near, far = made.connect("a")
         near.sendall(b"x")
@@ -160,9 +167,7 @@ def test_a_fault_concerns_its_link_alone(_work):
 def test_strangers_are_refused(_work):
     with Wires(known=False) as made:
         made.destination("a")
-        near = socket.create_connection(("127.0.0.1", made.ports["a"]))
-        near.settimeout(10)
-        check(ended(near), "nobody knows the process")
+        check(is_turned_away(made.ports["a"]), "nobody knows the process")
 
 
 def test_a_plan_comes_from_its_seed(_work):
