@@ -100,8 +100,13 @@ async function theScrollPositionIsKept() {
   await tree.evaluate((box) => box.scrollTo(0, 45000));
   await row('many/k1505').click();
   await awaitValue(page, '1505');
+  // Until all of its rows are loaded, the tree restores its position and would undo a scroll.
+  const height = await tree.evaluate((box) => box.scrollHeight);
   const isThere = () =>
-    page.waitForFunction(() => document.querySelector('.long')?.scrollTop === 45000);
+    page.waitForFunction((whole) => {
+      const box = document.querySelector('.long');
+      return box?.scrollTop === 45000 && box.scrollHeight === whole;
+    }, height);
   await isThere();
   await page.reload();
   await isThere();

@@ -120,7 +120,7 @@ def test_a_cluster_grows_and_drains_its_reconciler_under_load(workspace):
     world.check_tidy()
     check(re.search(r"read-only +yes", world.do("group", "show", 5).text), "settings are kept")
     load.finish(writes_min=20)
-    check("asked by admin" in world.nodes[reconciler].log(), "the log names the principal")
+    world.nodes[reconciler].wait_log("asked by admin")
 
 
 def test_a_dead_node_is_replaced_in_all_groups_ahead_of_a_plan_that_waits(workspace):

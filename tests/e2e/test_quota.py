@@ -134,7 +134,9 @@ def test_show_follows_nested_mount_points_and_names_a_missing_group(workspace: W
         node.ctl("quota", "set", path, "--keys", "100")
 
     def shown(*path: str, code: int = 0) -> list[tuple[str, int]]:
-        ran = node.ctl("-t", "1s", "quota", "show", *path, "-o", "json", code=code)
+        ran = node.ctl(
+            "-t", "1s" if code else "30s", "quota", "show", *path, "-o", "json", code=code
+        )
         check_equal("cannot ask group 3 about b.m.n" in ran.err, code != 0, ran.err)
         return [(quota["path"]["text"], quota["group"]) for quota in ran.records()]
 
@@ -161,6 +163,19 @@ def test_limits_are_settings_of_a_group(workspace: Workspace) -> None:
         [limits[name.replace("-", "_")] for name in names],
         "presets",
     )
+
+    def await_limits(expected: list[int]) -> None:
+        """A follower announces and enforces its old limits until it has applied the change."""
+
+        def announced(node: lib.Node) -> list[int]:
+            hello = node.ctl("info", "-o", "json").record()
+            return [hello[name.replace("-", "_")] for name in names]
+
+        lib.until(
+            lambda: all(announced(node) == expected for node in cluster.nodes.values()),
+            f"every node's hello has the limits {expected}",
+        )
+
     value = os.urandom(3 * MIB)
     file = workspace.file("value", value)
     cluster.ctl("put", "big", "--file", file, code=8)
@@ -173,10 +188,7 @@ def test_limits_are_settings_of_a_group(workspace: Workspace) -> None:
         "key-bytes-max=256B",
         "batch-items-max=100",
     )
-    limits = cluster.ctl("info", "-o", "json").record()
-    check_equal(
-        [limits[name.replace("-", "_")] for name in names], [4 * MIB, 200, 256, 100], "hello"
-    )
+    await_limits([4 * MIB, 200, 256, 100])
     cluster.ctl("put", "big", "--file", file)
     cluster.ctl("put", "k" * 257, "v", code=8)
     cluster.ctl("put", "-p", ".".join("d" * 100), "v", code=0)
@@ -188,6 +200,7 @@ def test_limits_are_settings_of_a_group(workspace: Workspace) -> None:
         node.restart()
     cluster.ctl("put", "big2", "--file", file)
     cluster.ctl("group", "set", "1", "value-bytes-max=default", "key-bytes-max=default")
+    await_limits([shown["value-bytes-max"], 200, shown["key-bytes-max"], 100])
     cluster.ctl("put", "big3", "--file", file, code=8)
     cluster.ctl("put", "k" * 257, "v")
     check_equal(cluster.ctl("get", "big").out, value, "what was there stays")

@@ -249,8 +249,15 @@ def test_nested_groups_on_different_nodes(workspace: Workspace) -> None:
     # Without nodes 1 to 3, the catalog has no quorum. Groups 6 and 7 still hear of each other.
     world.cluster.nodes[5].start()
     until(lambda: world.do("put", "app.y.b", "2", code=None).code == 0, "the quota is filled again")
-    _wait(world.do, OVER_QUOTA, "app.x.n.new")  # So a write succeeds only under the next limit.
+    _wait(world.do, OVER_QUOTA, "app.x.n.new")
     world.do("quota", "set", "app", "--keys", "100")
+    # Under the old limit, outdated figures can leave space for one key, but never for two.
+    until(
+        lambda: world.do("put", "-p", "app.x.n.two.keys", "", code=None).code == 0,
+        "the new limit has reached group 7 through group 6",
+        period_s=0.05,
+    )
+    world.do("rm", "-r", "--yes", "app.x.n.two")
     world.do("quota", "set", "app.x", "--keys", "3")
 
     def on(node: int, group: str) -> Ctl:

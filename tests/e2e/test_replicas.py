@@ -124,7 +124,7 @@ def test_replicas_read_by_themselves_while_they_are_asked_a_lot(workspace: lib.W
         )
         cluster.ctl("group", "set", "1", "read-lease=leader")
         until(lambda: not readers(cluster), "the leader alone does")
-        check(cluster.status(leader)["lease_ms"] > 0, "the leader still does")
+        until(lambda: cluster.status(leader).get("lease_ms", 0) > 0, "the leader still does")
         cluster.ctl("group", "set", "1", "read-lease=default")
         until(lambda: readers(cluster), "replicas do again")
     until(lambda: not readers(cluster), "leases end with the reads")

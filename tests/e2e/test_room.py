@@ -12,10 +12,16 @@ LIMIT = 8  # exit code of dtctl: over a limit
 def fill(cluster: lib.Cluster, value: bytes, most: int) -> tuple[int, str]:
     """Put values until one is refused: how many went in, and what was said."""
     for number in range(most):
-        ran = cluster.ctl("put", f"k{number}", "--file", "/dev/stdin", stdin=value, code=None)
+        words = ("put", f"k{number}", "--file", "/dev/stdin", "-o", "json")
+        ran = cluster.ctl(*words, stdin=value, code=None)
         if ran.code != 0:
             check_equal(ran.code, LIMIT, f"exit code of k{number}: {ran.err!r}")
             return number, ran.err
+        # The other nodes commit without node 3, whose memory fills only as it applies the values.
+        until(
+            lambda index=ran.record()["index"]: cluster.status(3).get("applied_index", 0) >= index,
+            "node 3 has applied the value",
+        )
     raise lib.Failure(f"{most} values went in")
 
 
