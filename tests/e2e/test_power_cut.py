@@ -54,23 +54,29 @@ def test_nothing_is_lost_whenever_the_power_goes(workspace: lib.Workspace) -> No
     with disk_of(workspace) as disk:
         node = _node(workspace, disk.place)
         written: list[str] = []
+        is_cut = threading.Event()
 
         def write(round_number: int, writer: int) -> None:
             for i in range(10**6):
                 key = f"k-{round_number}-{writer}-{i}"
-                if node.ctl("put", "--timeout", "1s", key, VALUE, code=None).code != 0:
+                if node.ctl("put", "--timeout", "1s", key, VALUE, code=None).code == 0:
+                    written.append(key)
+                elif is_cut.is_set():  # Before the cut, a timeout means only that the disk is slow.
                     return
-                written.append(key)
 
         for round_number in range(3):
             writers = [threading.Thread(target=write, args=(round_number, i)) for i in range(3)]
+            is_cut.clear()
             for writer in writers:
                 writer.start()
-            reach = len(written) + chance.randrange(20, 60)
-            lib.until(lambda: len(written) >= reach, "some writes")
-            node.ctl("snapshot", "take")
-            node.ctl("group", "add", str(round_number + 5))
-            disk.cut()
+            try:
+                reach = len(written) + chance.randrange(20, 60)
+                lib.until(lambda: len(written) >= reach, "some writes")
+                node.ctl("snapshot", "take")
+                node.ctl("group", "add", str(round_number + 5))
+                disk.cut()
+            finally:
+                is_cut.set()
             node.kill()
             for writer in writers:
                 writer.join()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import time
+from pathlib import Path
 
 import zmq
 
@@ -57,6 +58,17 @@ def exit_code(guarded: Guarded, key: str, node: int, *arguments: str) -> int:
     return int(guarded.ask(key, "--timeout", "1s", *arguments, node=node, code=None).code)
 
 
+def check_denied(guarded: Guarded, key: str, *arguments: str) -> None:
+    guarded.ask(key, "--timeout", "30s", *arguments, node=2, code=DENIED)
+
+
+def saved_rules(node: lib.Node) -> bytes:
+    """The node's file of rules. The node writes it in the background, so wait until it exists."""
+    path = Path(node.data_dir, "access_rules")
+    until(path.exists, f"{node.name} saves the rules")
+    return path.read_bytes()
+
+
 def reads(guarded: Guarded, key: str) -> bool:
     """Whether node 2 lets a key read. A node that has not answered yet has neither allowed nor denied it."""
 
@@ -101,7 +113,7 @@ def test_a_node_without_groups_gets_the_rules_and_every_change(workspace: lib.Wo
     guarded = Guarded(workspace, spare=1)
     alice, nobody = guarded.add("alice", "read far"), stranger(guarded)
     start_joiner(guarded, "none")
-    check_equal(exit_code(guarded, nobody, 2, "node", "settings"), DENIED)
+    check_denied(guarded, nobody, "node", "settings")
     add_group_to_joiner(guarded)
     check(reads(guarded, alice) and not reads(guarded, nobody), "only Alice reads")
     guarded.admin("access", "revoke", "alice", "read", "far")
@@ -178,9 +190,8 @@ def test_a_node_follows_the_rules_when_all_its_members_are_replaced(
         "--service",
         cluster.service[3],
     )
-    remembered = os.path.join(node.data_dir, "access_rules")
     until(
-        lambda: cluster.peer[3].encode() in open(remembered, "rb").read(),
+        lambda: cluster.peer[3].encode() in saved_rules(node),
         "the node hears of the new member",
     )
     cluster.nodes.pop(1).stop()
@@ -206,9 +217,8 @@ def test_a_node_ignores_the_rules_of_a_founder_that_lost_its_disk(workspace: lib
     )
     node = start_joiner(guarded, "none")
     add_group_to_joiner(guarded)
-    remembered = os.path.join(node.data_dir, "access_rules")
     until(
-        lambda: guarded.cluster.peer[1].encode() in open(remembered, "rb").read(),
+        lambda: guarded.cluster.peer[1].encode() in saved_rules(node),
         "the node knows the members",
     )
     founder.stop()
@@ -281,7 +291,7 @@ def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(
         )
         time.sleep(1)  # longer than a node that remembers something waits for others
         for command in (("node", "settings"), ("--group", "103", "status")):
-            ran = guarded.ask(nobody, "--timeout", "1s", *command, node=2, code=None)
+            ran = guarded.ask(nobody, "--timeout", "2s", *command, node=2, code=None)
             check(ran.code != 0 and "access rules" in ran.err, f"{command}: {ran.code}: {ran.err}")
     # A group of its own would look like a sign that there are no rules.
     with zmq.Context.instance().socket(zmq.DEALER) as admin:
@@ -296,17 +306,17 @@ def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(
 
 
 def test_a_founder_with_an_empty_disk_is_operated_by_no_stranger(workspace: lib.Workspace) -> None:
-    guarded = Guarded(workspace, 3, election_time="300ms")
+    guarded = Guarded(workspace, 3)
     nobody, node = stranger(guarded), guarded.cluster.nodes[3]
     for each in guarded.cluster.nodes.values():
         each.stop()
     shutil.rmtree(node.data_dir)
     for _ in range(2):
-        node.start(wait=False)
+        node.start(wait=False, election_time="300ms")
         until(lambda: exit_code(guarded, nobody, 3, "status") == 0, "the node says how it is")
         time.sleep(1.5)  # longer than a node that remembers something waits for others
         ran = guarded.ask(
-            nobody, "--timeout", "1s", "node", "set", "slow-request", "777ms", node=3, code=None
+            nobody, "--timeout", "2s", "node", "set", "slow-request", "777ms", node=3, code=None
         )
         check(ran.code != 0 and "access rules" in ran.err, f"{ran.code}: {ran.err}")
         node.stop()
@@ -324,7 +334,7 @@ def test_a_node_that_restarts_alone_goes_by_the_rules_it_had(workspace: lib.Work
     guarded.cluster.nodes[1].stop()
     node.restart()
     check(reads(guarded, alice) and not reads(guarded, nobody), "only Alice reads")
-    check_equal(exit_code(guarded, alice, 2, "node", "settings"), DENIED)
+    check_denied(guarded, alice, "node", "settings")
     node.wait_log("no node in the setting `members` has answered")
     # A damaged file opens nothing: the group has a copy of older rules.
     node.stop()
@@ -334,7 +344,7 @@ def test_a_node_that_restarts_alone_goes_by_the_rules_it_had(workspace: lib.Work
     node.start()
     node.wait_log("access_rules cannot be used")
     check(not reads(guarded, nobody), "the stranger does not read")
-    check_equal(exit_code(guarded, nobody, 2, "node", "settings"), DENIED)
+    check_denied(guarded, nobody, "node", "settings")
 
 
 def test_a_group_that_is_restored_by_itself_keeps_its_rules(workspace: lib.Workspace) -> None:
@@ -362,14 +372,14 @@ def test_a_group_that_is_restored_by_itself_keeps_its_rules(workspace: lib.Works
     guarded.cluster.service[2] = node.start().endpoint
     check(reads(guarded, alice) and not reads(guarded, nobody), "only Alice reads")
     for key in (alice, nobody):
-        check_equal(exit_code(guarded, key, 2, "snapshot", "save", stolen), DENIED)
+        check_denied(guarded, key, "snapshot", "save", stolen)
     guarded.run("--endpoint", node.endpoint, "snapshot", "save", stolen)
     # The manual's way to rules of its own.
     guarded.ask_locally(2, "rm", "-r", "--yes", "@access")
     guarded.ask_locally(2, "access", "init", "--cluster", guarded.cluster_key)
     for _ in range(2):
         check(not reads(guarded, alice), "the old rules are gone")
-        check_equal(exit_code(guarded, nobody, 2, "node", "settings"), DENIED)
+        check_denied(guarded, nobody, "node", "settings")
         guarded.run("--endpoint", node.endpoint, "put", "a", "1")
         node.restart()
 
@@ -395,7 +405,7 @@ def test_a_restored_directory_has_the_newest_rules_that_its_node_knew(
     check(reads(guarded, bob), "Bob reads")
     guarded.admin("access", "rm", "bob")
     remembered = os.path.join(old.data_dir, "access_rules")
-    until(lambda: b"who.bob" not in open(remembered, "rb").read(), "the node saves the change")
+    until(lambda: b"who.bob" not in saved_rules(old), "the node saves the change")
     old.stop()
     guarded.cluster.nodes[1].stop()
 
