@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import threading
 from collections.abc import Callable
 
 import msgpack  # type: ignore[import]
 import zmq
+
+import lib
 
 HELLO, GET, PUT, REMOVE, LIST, BATCH_PUT, BATCH_REMOVE, TRANSACTION = 2, 5, 6, 70, 72, 74, 75, 89
 LIMITS = {
@@ -39,23 +42,22 @@ class StandIn:
         self._context = zmq.Context()
         self._socket = self._context.socket(zmq.ROUTER)
         self._socket.setsockopt(zmq.LINGER, 0)
-        self.endpoint = f"tcp://127.0.0.1:{self._socket.bind_to_random_port('tcp://127.0.0.1')}"
-        self._ended = threading.Event()
+        # The port stays reserved, because a client keeps calling it after the stand-in has died.
+        self.endpoint = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
+        self._socket.bind(self.endpoint)
         self.requests: list[list[object]] = []  # as they came, without hello
         self._thread = threading.Thread(target=self._serve, daemon=True)
         self._thread.start()
 
     def _serve(self) -> None:
-        while not self._ended.is_set():
-            if self._socket.poll(20):
+        with self._socket, contextlib.suppress(zmq.ContextTerminated):
+            while True:
                 *route, frame = self._socket.recv_multipart()
                 unpacker = msgpack.Unpacker(raw=True, strict_map_key=False)
                 unpacker.feed(frame)
                 for request in unpacker:
                     if isinstance(request, list) and not self._reply(route, request):
-                        self._ended.set()
-                        break
-        self._socket.close()
+                        return
 
     def _reply(self, route: list[bytes], request: list[object]) -> bool:
         number, operation, body = request[0], request[1], request[4]
@@ -80,6 +82,5 @@ class StandIn:
         return True
 
     def close(self) -> None:
-        self._ended.set()
+        self._context.term()  # This interrupts the thread, which closes the socket.
         self._thread.join()
-        self._context.term()

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import threading
+from collections.abc import Sequence
 
 import lib
 from lib import Ran, Workspace, check, check_equal
@@ -18,20 +19,34 @@ OTHER, USAGE, NOT_FOUND, IN_THE_WAY, DENIED, UNAVAILABLE, UNKNOWN, LIMIT, CORRUP
 INTERRUPTED = 130
 
 
-def run(workspace: Workspace, answer: Answer, *arguments: str, stdin: bytes = b"") -> Ran:
-    node = StandIn(answer)
+def check_codes(
+    workspace: Workspace, cases: Sequence[tuple[Answer, Sequence[str], int]], stdin: bytes = b""
+) -> list[Ran]:
+    """Check the exit codes of commands. They run side by side, since many wait out the timeout."""
+    nodes = [StandIn(answer) for answer, _, _ in cases]
+    path = workspace.file("input", stdin)
     try:
-        return lib.run(
-            [workspace.program("dtctl"), "-e", node.endpoint, "-t", "400ms", *arguments],
-            code=None,
-            stdin=stdin,
-        )
+        processes = []
+        for node, (_, arguments, _) in zip(nodes, cases):
+            with open(path, "rb") as file:
+                process = subprocess.Popen(
+                    [workspace.program("dtctl"), "-e", node.endpoint, "-t", "3s", *arguments],
+                    stdin=file,
+                    stdout=subprocess.PIPE,
+                    stderr=subprocess.PIPE,
+                )
+            workspace.processes.append(process)
+            processes.append(process)
+        runs = []
+        for process, (_, arguments, code) in zip(processes, cases):
+            out, err = process.communicate(timeout=lib.WAIT_S)
+            ran = Ran(process.returncode, out, err.decode(), arguments)
+            check_equal(ran.code, code, f"exit code of {' '.join(arguments)}: {ran.err}")
+            runs.append(ran)
+        return runs
     finally:
-        node.close()
-
-
-def check_code(ran: Ran, code: int) -> None:
-    check_equal(ran.code, code, f"exit code of {' '.join(ran.arguments[5:])}: {ran.err}")
+        for node in nodes:
+            node.close()
 
 
 def always(code: int) -> Answer:
@@ -67,11 +82,14 @@ def test_each_refusal_has_its_exit_code(workspace: Workspace) -> None:
         CORRUPT: (78,),
         OTHER: (1, 31, 66),
     }
-    for exit_code, answers in codes.items():
-        for code in answers:
-            check_code(run(workspace, always(code), "put", "k", "v"), exit_code)
+    cases = [
+        (always(code), ["put", "k", "v"], exit_code)
+        for exit_code, answers in codes.items()
+        for code in answers
+    ]
     for exit_code, code in ((DENIED, 76), (LIMIT, 75), (CORRUPT, 78), (UNAVAILABLE, 74)):
-        check_code(run(workspace, always(code), "get", "k"), exit_code)
+        cases.append((always(code), ["get", "k"], exit_code))
+    check_codes(workspace, cases)
 
 
 def listed(operation: int, body: object) -> tuple[int, object] | None:
@@ -88,26 +106,24 @@ def test_a_write_without_an_answer_may_have_happened(workspace: Workspace) -> No
             sys.exit()
         return answer
 
-    for arguments in WRITES:
-        for answer in (listed, dies, lambda operation, body: listed(operation, body) or (77, None)):
-            check_code(run(workspace, answer, *arguments, stdin=b"put k v\n"), UNKNOWN)
+    answers = (listed, dies, lambda operation, body: listed(operation, body) or (77, None))
+    cases = [(answer, arguments, UNKNOWN) for arguments in WRITES for answer in answers]
+    check_codes(workspace, cases, b"put k v\n")
 
 
 def test_a_write_whose_answer_makes_no_sense_has_happened(workspace: Workspace) -> None:
-    for arguments in (
+    commands = (
         ["put", "-s", "k", "v"],
         ["incr", "k"],
         ["txn", "put k v"],
         ["batch", "-"],
         ["session", "open"],
-    ):
-        ran = run(
-            workspace,
-            lambda operation, body: listed(operation, body) or (0, 7),
-            *arguments,
-            stdin=b"put k v\n",
-        )
-        check_code(ran, UNKNOWN)
+    )
+    cases = [
+        (lambda operation, body: listed(operation, body) or (0, 7), arguments, UNKNOWN)
+        for arguments in commands
+    ]
+    check_codes(workspace, cases, b"put k v\n")
 
 
 def only(writes: int) -> Answer:
@@ -138,11 +154,14 @@ def test_what_stops_half_way_has_changed_something(workspace: Workspace) -> None
     for name in range(30):
         workspace.file(f"files/{name}", b"x")
     lines = b"".join(b"put k%d v\n" % key for key in range(250))  # more than one request takes
-    for arguments in (["rm", "-ry", "d"], ["batch", "-"], ["import", files, "--to", "d"]):
-        ran = run(workspace, only(1), *arguments, stdin=lines)
-        check_code(ran, UNKNOWN)
-        check("stays done" in ran.err or "may or may not" in ran.err, ran.err)
-        check_code(run(workspace, only(0), *arguments, stdin=lines), UNAVAILABLE)
+    cases = [
+        (only(writes), arguments, code)
+        for arguments in (["rm", "-ry", "d"], ["batch", "-"], ["import", files, "--to", "d"])
+        for writes, code in ((1, UNKNOWN), (0, UNAVAILABLE))
+    ]
+    for ran in check_codes(workspace, cases, lines):
+        if ran.code == UNKNOWN:
+            check("stays done" in ran.err or "may or may not" in ran.err, ran.err)
 
 
 def test_a_removal_that_is_interrupted_is_not_done(workspace: Workspace) -> None:
