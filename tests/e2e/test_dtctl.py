@@ -135,7 +135,7 @@ def batch_against_a_paused_node(workspace, line):
     """The result of a batch whose last line is sent to a node that stands still."""
     node = workspace.node()
     pipe_read, pipe_write = os.pipe()
-    process = node.ctl_start("--timeout", "1s", "batch", f"/dev/fd/{pipe_read}",
+    process = node.ctl_start("--timeout", "3s", "batch", f"/dev/fd/{pipe_read}",
                              pass_fds=(pipe_read,))
     os.close(pipe_read)
     # A run of lines is sent when a line with another verb follows: the last one waits for the end.

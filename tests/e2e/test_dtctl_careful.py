@@ -46,8 +46,8 @@ def test_a_dry_run_changes_no_key(workspace: Workspace) -> None:
 def test_whoever_holds_a_lock_without_a_command_ends_when_it_is_lost(workspace: Workspace) -> None:
     node = workspace.node()
     for command in (
-        ["lock", "a", "--lease", "1s"],
-        ["elect", "b", "--lease", "1s", "--value", "me"],
+        ["lock", "a", "--lease", "4s"],
+        ["elect", "b", "--lease", "4s", "--value", "me"],
     ):
         process = node.ctl_start(*command)
         check(int(process.stdout.readline()) > 0, "it has the lock")

@@ -10,22 +10,24 @@ from terminal import Terminal
 import dongting_client as dongting
 
 
-def about(found: int, most: int, what: str) -> None:
-    """A time left in ms that was `most` a moment ago; machines of a test may be slow."""
-    check(most - 5000 < found <= most, f"{what}: {found} ms are left of {most}")
+def about(found: int, most: int, since: float, what: str) -> None:
+    """Check the time left in ms of a life of `most` ms that began after the moment `since`."""
+    least = most - 1000 * (time.monotonic() - since) - 1000
+    check(least < found <= most, f"{what}: {found} ms are left of {most}")
 
 
 def test_how_long_keys_still_live_is_shown(workspace: Workspace) -> None:
     node = workspace.node()
+    began = time.monotonic()
     node.ctl("put", "--ttl", "60s", "key", "v")
     node.ctl("put", "for-ever", "v")
     first = node.ctl("get", "-o", "json", "key").record()["left_ms"]
-    about(first, 60000, "get")
+    about(first, 60000, began, "get")
     time.sleep(0.2)  # nothing is written meanwhile
     later = node.ctl("get", "-o", "json", "key").record()["left_ms"]
     check(later <= first - 200, f"{later} after {first}")
     for_ever, key = node.ctl("ls", "-o", "json").records()
-    about(key["left_ms"], 60000, "ls")
+    about(key["left_ms"], 60000, began, "ls")
     check_equal(for_ever["left_ms"], None, "a permanent key")
     for arguments in (["get", "-l", "key"], ["ls", "-l"]):
         line = node.ctl(*arguments).lines[-1]
@@ -40,15 +42,18 @@ def test_how_long_keys_still_live_is_shown(workspace: Workspace) -> None:
             {**os.environ, "NO_COLOR": "1"},
         )
         check("s left)" in people.wait("the end"), "people see how long it lives")
+    began = time.monotonic()
     node.ctl("ttl", "key", "1h")
     check(node.ctl("ttl", "key").text.startswith("59m5"), "ttl prints it")
-    about(node.ctl("ttl", "-o", "json", "key").record()["left_ms"], 3600000, "after a renewal")
+    renewed = node.ctl("ttl", "-o", "json", "key").record()["left_ms"]
+    about(renewed, 3600000, began, "after a renewal")
     check("permanent" in node.ctl("ttl", "for-ever", code=4).err, "ttl of a permanent key")
     node.ctl("ttl", "nothing", code=3)
 
 
 def test_how_long_a_lock_still_lives_is_shown(workspace: Workspace) -> None:
     node = workspace.node()
+    began = time.monotonic()
     shown = node.ctl(
         "lock",
         "jobs",
@@ -64,7 +69,7 @@ def test_how_long_a_lock_still_lives_is_shown(workspace: Workspace) -> None:
         "--list",
         "jobs",
     ).record()
-    about(shown["left_ms"], 20000, "lock --list")
+    about(shown["left_ms"], 20000, began, "lock --list")
     line = node.ctl(
         "lock",
         "jobs",
@@ -89,8 +94,9 @@ def test_how_long_a_lock_still_lives_is_shown(workspace: Workspace) -> None:
 def test_every_node_tells_the_same(workspace: Workspace) -> None:
     cluster = Cluster(workspace).start()
     cluster.leader()
+    began = time.monotonic()
     cluster.ctl("put", "--ttl", "60s", "key", "v")
-    time.sleep(1)  # followers hear the time by heartbeats only
+    time.sleep(1.5)  # followers hear the time by heartbeats only, which may be late
     left = [
         node.ctl("get", "-o", "json", "key").record()["left_ms"] for node in cluster.nodes.values()
     ]
@@ -99,12 +105,13 @@ def test_every_node_tells_the_same(workspace: Workspace) -> None:
         for node in cluster.nodes.values()
     ]
     for found in left + stale:
-        about(found, 59000, f"{left}, {stale}")
+        about(found, 59000, began + 1, f"{left}, {stale}")
 
 
 def test_sessions_are_listed_with_what_they_own(workspace: Workspace) -> None:
     node = workspace.node()
     check_equal(node.ctl("session", "ls").text, "")
+    began = time.monotonic()
     session = node.ctl("session", "open", "--ttl", "90s").text.strip()
     other = node.ctl("session", "open").text.strip()
     node.ctl("mkdir", "up")
@@ -113,7 +120,7 @@ def test_sessions_are_listed_with_what_they_own(workspace: Workspace) -> None:
     listed = node.ctl("session", "ls", "-o", "json").records()
     check_equal([str(record["session"]) for record in listed], [session, other])
     check_equal([record["owned"] for record in listed], [3, 0])
-    about(listed[0]["left_ms"], 90000, "session ls")
+    about(listed[0]["left_ms"], 90000, began, "session ls")
     keys = node.ctl("session", "ls", "-o", "json", session).record()["keys"]
     check_equal([key["text"] for key in keys], ["new\nline", "up.a", "up.b"])
     check_equal(node.ctl("session", "ls", "-l").lines[1:4], ["\tnew\\nline", "\tup.a", "\tup.b"])

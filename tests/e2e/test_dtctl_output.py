@@ -157,7 +157,7 @@ def test_control_characters_reach_no_terminal(workspace: Workspace) -> None:
         ["get", "-o", "json", evil],
         ["ls", "-o", "table"],
         ["tree"],
-        ["watch", "-i", "-w", "500ms", "."],
+        ["watch", "-i", "-n", "0", "."],
         ["get", evil + "x"],
         ["put", "a..b" + evil, "v"],
         [evil],

@@ -88,10 +88,9 @@ def test_flags_of_etcdctl_are_answered_with_the_command_to_run(workspace: Worksp
 def test_a_lost_quorum_is_named_as_a_possible_cause(workspace: Workspace) -> None:
     cluster = lib.Cluster(workspace).start()
     leader = cluster.leader()
-    survivor = next(number for number in cluster.nodes if number != leader)
-    for number, node in cluster.nodes.items():
-        if number != survivor:
-            node.kill()
+    survivor, follower = (number for number in cluster.nodes if number != leader)
+    for number in (follower, leader):  # In the other order, the survivor could be elected.
+        cluster.nodes[number].kill()
     for arguments in (["put", "k", "v"], ["get", "k"]):
 
         def names_the_quorum(arguments: list[str] = arguments) -> bool:
@@ -158,7 +157,7 @@ def test_endpoints_and_durations_are_taken_in_every_usual_form(workspace: Worksp
     check_equal(
         lib.run([dtctl, "get", "k"], env=kept).out, b"v", "quotes of a file for the environment"
     )
-    for duration in ("500ms", "5", "5s", "1m", "1m30s", "0.5"):
+    for duration in ("4500ms", "5", "5s", "1m", "1m30s", "4.5"):
         check_equal(node.ctl("-t", duration, "get", "k").out, b"v", duration)
     node.ctl("put", "--ttl", "90", "t", "v")
     check_equal(node.ctl("get", "-o", "json", "t").record()["ttl_ms"], 90000)

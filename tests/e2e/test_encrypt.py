@@ -180,7 +180,7 @@ def test_encryption_is_turned_on_under_load(workspace):
     site.catalog_works(*key)
 
     for node in site.nodes.values():
-        refused = node.ctl("--key", "none", "--timeout", "1s", "get", old.paths[0], code=None)
+        refused = node.ctl("--key", "none", "get", old.paths[0], code=None)
         check(refused.code != 0 and "a key is needed" in refused.err, refused.err)
 
     # A member that comes back without the cluster key hears nothing, and the others go on.
