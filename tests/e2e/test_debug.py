@@ -20,17 +20,19 @@ def sections(text: str) -> dict[str, str]:
 def test_every_node_is_told_of_and_no_key(workspace: Workspace) -> None:
     cluster = Cluster(workspace).start()
     cluster.ctl("put", "-p", "app.nameofakey", "valueofakey")
-    cluster.nodes[3].kill()
+    leader = cluster.leader()  # It must stay, because only it remembers the write.
+    follower, dead = (number for number in cluster.nodes if number != leader)
+    cluster.nodes[dead].kill()
     file = os.path.join(workspace.path, "bundle.txt")
-    said = cluster.nodes[1].ctl("debug", "bundle", file).text
+    said = cluster.nodes[follower].ctl("debug", "bundle", file).text
     check("about 2 of 3 nodes" in said, said)
     check_equal(stat.S_IMODE(os.stat(file).st_mode), 0o600, "who may read it")
     with open(file, encoding="utf-8") as bundle:
         text = bundle.read()
     check("nameofakey" not in text and "valueofakey" not in text, "neither keys nor values")
     told = sections(text)
-    check("does not answer" in told["node 3: identity"], told["node 3: identity"])
-    for node in ("node 1", "node 2"):
+    check("does not answer" in told[f"node {dead}: identity"], told[f"node {dead}: identity"])
+    for node in (f"node {leader}", f"node {follower}"):
         check("version 0." in told[f"{node}: identity"], f"version of {node}")
         check(
             "commit_index" in told[f"{node}: group 1"]
@@ -47,7 +49,7 @@ def test_every_node_is_told_of_and_no_key(workspace: Workspace) -> None:
             f"measurements of {node}",
         )
         check("dtd: ready" in told[f"{node}: log"], f"log of {node}")
-    check("put" in told[f"node {cluster.leader()}: slow requests"], "the write is among them")
+    check("put" in told[f"node {leader}: slow requests"], "the write is among them")
 
 
 def test_a_node_outside_the_first_group_is_asked_too(workspace: Workspace) -> None:

@@ -63,6 +63,10 @@ class World(Guarded):
     def catalog(self, node=1):
         return self.do("catalog", "show", "-o", "json", node=node).record()
 
+    def wait_for_catalog_voters(self):
+        """The catalog is founded on the nodes that answer first, and the others join it later."""
+        until(lambda: self.catalog()["voters"] == [1, 2, 3], "the catalog survives a failure")
+
     def wait_healthy(self):
         until(lambda: self.do("cluster", code=None).code == 0, "all is well", period_s=0.1)
 
@@ -124,7 +128,7 @@ def test_a_single_node_is_listed_with_all_of_its_many_groups_and_has_no_plans(wo
 
 def test_the_dry_run_of_a_plan_that_has_to_wait_predicts_no_result(workspace):
     world = World(workspace)
-    until(lambda: world.catalog()["voters"] == [1, 2, 3], "the catalog survives a failure")
+    world.wait_for_catalog_voters()
     world.cluster.nodes[3].kill()
 
     def waiting():
@@ -181,6 +185,7 @@ def test_a_node_is_admitted_drained_and_removed(workspace):
 
 def test_a_plan_outlives_dtctl_and_dtctl_outlives_the_reconciler(workspace):
     world = World(workspace)
+    world.wait_for_catalog_voters()
     world.join(4)
     world.do("node", "add", "4", "--empty")
     world.cluster.nodes[4].stop()  # Plans that need this node now wait.
@@ -259,6 +264,7 @@ def test_groups_on_other_nodes_are_found_judged_and_named(workspace):
 
 def test_settings_are_changed_and_a_lost_catalog_is_rebuilt(workspace):
     world = World(workspace)
+    world.wait_for_catalog_voters()
     world.do("catalog", "set", "moves-max", "5", "--dry-run")
     check_equal(world.catalog()["moves_max"], 2)
     ran = world.do("catalog", "set", "leader-zone", "a\x1b[2J\nb", "--dry-run")

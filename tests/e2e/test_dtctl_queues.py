@@ -331,6 +331,7 @@ def test_workers_and_followers_outlast_the_hosts_of_a_group(workspace: Workspace
     hears(worker, "started")
     check_equal(follower.stdout.readline(), b"v\n")
     cluster.nodes[3].kill()
+    cluster.leader(but=3)  # An election in the first group could outlast the next worker's timeout.
     late = start(cluster, "echo incr a.sum", *flags)  # It has no session in the group yet.
     hears(late, "still trying")
     hears(follower, "still trying")
