@@ -40,6 +40,7 @@ serve () {
     local start node
     start=$(sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/dongting.service)
     install -d -o dongting -g dongting /var/lib/dongting /var/log/dongting /run/dongting
+    : > /tmp/log  # The redirection below may come after grep has seen the previous node's line.
     (cd / && exec setpriv --reuid dongting --regid dongting --clear-groups $start) > /tmp/log 2>&1 &
     node=$!
     for _ in {1..600}; do

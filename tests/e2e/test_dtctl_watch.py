@@ -139,9 +139,16 @@ def test_the_first_process_of_a_container_leaves_no_dead_ones(workspace):
     start = str(index_of(node))
     for value in range(5):
         node.ctl("put", "k", str(value))
-    script = "sleep 0.3; grep -l '^State:.Z' /proc/[0-9]*/status | wc -l; (sleep 0.05 &)"
+    # Each command leaves an orphan behind, which the next command ends before it counts.
+    script = """
+        if [ -e orphan ]; then
+            kill -9 $(cat orphan)
+            while grep -q '^State:.[^Z]' /proc/$(cat orphan)/status; do sleep 0.01; done
+        fi
+        grep -l '^State:.Z' /proc/[0-9]*/status | wc -l
+        (sleep 60 & echo $! > orphan)"""
     ran = lib.run(["unshare", "--pid", "--fork", "--mount-proc", workspace.program("dtctl"), "-e", node.endpoint,
-                   "watch", "k", "--from", start, "-n", "5", "--", "sh", "-c", script])
+                   "watch", "k", "--from", start, "-n", "5", "--", "sh", "-c", script], cwd=workspace.path)
     check_equal(ran.lines, ["0", "1", "1", "1", "1"], "dead processes that the commands before have left")
 
 
@@ -172,12 +179,12 @@ def test_an_operator_sees_who_watches_and_who_is_behind(workspace):
     node = workspace.node()
     check_equal(node.ctl("watch", "--list").lines, [], "nobody watches")
     node.ctl_start("watch", "a", "--", "sleep", "60")
-    until(lambda: node.ctl("watch", "--list").lines, "somebody watches")
+    until(lambda: "watches=1" in node.ctl("watch", "--list").text, "somebody watches")
     for _ in range(4):
         node.ctl("put", "a", "v" * 60000)
     row = until(lambda: [row for row in node.ctl("watch", "--list", "-o", "json").records()
-                         if row["lag"] > 0], "it is behind")[0]
-    check(row["watches"] == 1 and row["unacknowledged_bytes"] >= 60000, row)
+                         if row["lag"] > 0 and row["unacknowledged_bytes"] >= 60000], "it is behind")[0]
+    check(row["watches"] == 1, row)
 
 
 def test_time_limits_and_wrong_command_lines(workspace):

@@ -26,11 +26,15 @@ class Load:
         self.acked = set()
         self.refused = set()
 
-    def pump(self):
-        """Fill the window and take what has come."""
+    def fill(self):
+        """Queue puts until the window is full."""
         while len(self.flying) < self.window:
             self.flying[self.client.send(PUT, [b"k%d" % self.next, b"v%d" % self.next])] = self.next
             self.next += 1
+
+    def pump(self):
+        """Fill the window and take what has come."""
+        self.fill()
         self.client.flush()
         self.take(100)
 
@@ -69,9 +73,9 @@ def test_kill_9_under_load_loses_nothing_acknowledged(workspace):
         end = time.monotonic() + 0.3 + 0.17 * turn
         while time.monotonic() < end:
             load.pump()
+        until(lambda: load.pump() or load.acked, "some puts are acknowledged")
         node.kill()
         node.start()
-        check(load.acked, "some puts were acknowledged")
         check_acked(node, load)
         node.ctl("rm", "-r", "--yes", "nothing", code=None)
 
@@ -100,12 +104,15 @@ def test_sigterm_under_load_answers_everything_accepted(workspace):
     end = time.monotonic() + 0.5
     while time.monotonic() < end:
         load.pump()
+    load.fill()
+    ping = load.client.send(PING, None)  # When it is answered, the node has read every put.
+    load.flying[ping] = None
+    load.client.flush()
+    until(lambda: (load.take(50), ping not in load.flying)[1], "the ping is answered")
     node.process.terminate()
-    until(lambda: (load.take(50), not load.flying)[1] or not node.alive(), "all answers or the end")
-    load.take(300)
+    until(lambda: (load.take(50), not load.flying)[1], "every put is answered")
     check_equal(node.process.wait(30), 0, "exit code")
     node.process = None
-    check_equal(len(load.flying), 0, "puts without an answer")
     node.start()
     check_acked(node, load)
 
@@ -126,10 +133,10 @@ def stop_while_writes_wait_for_space(node, client, filler):
     """More than fits is sent at once to a full disk; then the node is told to stop, and nobody makes room.
 
     Whether some of it still waits for space then is a matter of time; each put is answered truly."""
+    full_before = node.log().count("writes are refused")
     free = os.statvfs(os.path.dirname(filler))
     with open(filler, "wb") as file:
         file.write(b"x" * max(0, free.f_bavail * free.f_frsize - (256 << 10)))
-    full_before = node.log().count("writes are refused")
     numbers = []
     for number in range(200):
         numbers.append(client.send(PUT, [b"w%d" % number, b"v" * 65536]))
@@ -350,7 +357,7 @@ def test_group_that_cannot_start_fails_alone(workspace):
     for place in range(0, len(sound), 64):
         damage(hard_state, place)
     node.start()
-    check("group 2 has failed" in node.log(), "the log says so")
+    node.wait_log("group 2 has failed")
     node.ctl("put", "k", "more")
     client = dongting.Client(node.endpoint, group=2)
     for operation, body, code in ((PUT, [b"k", b"v"], STOPPING), (GET, [b"k"], STOPPING), (STATUS, None, 78)):

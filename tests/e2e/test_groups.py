@@ -1,7 +1,6 @@
 """Raft groups that come to running nodes, are used while nodes fail, and leave again."""
 
 import os
-import resource
 import time
 
 import lib
@@ -13,6 +12,14 @@ def _hosts(cluster, group):
     """{node: state} of a group."""
     ran = cluster.ctl("group", "status", str(group), "-o", "json", code=None)
     return {record["node"]: record["state"] for record in ran.records()}
+
+
+def _await_entries(cluster, group, count):
+    """Wait until a load has added so many entries to a group. A few of them are not writes."""
+    def committed():
+        return cluster.ctl("--group", str(group), "status", "-o", "json").record()["commit_index"]
+    goal = committed() + count
+    until(lambda: committed() >= goal, f"the load has written to group {group}", 60, 0.1)
 
 
 def test_a_group_on_some_of_the_nodes_comes_by_one_command(workspace):
@@ -112,6 +119,8 @@ def test_a_group_that_lost_its_quorum_can_be_removed(workspace):
     writer.kill()
     for number in (2, 3):
         cluster.nodes[number].start(wait=False)
+    for number in (2, 3):  # group rm gives each node only two seconds to answer
+        cluster.nodes[number].ctl("--timeout", "30s", "status")
     cluster.ctl("group", "rm", "5", timeout="30s")
     check(time.monotonic() - began < 60, "it does not wait for ever")
 
@@ -133,26 +142,29 @@ def test_an_add_that_a_dead_node_cut_short_is_completed_by_the_same_command(work
 
 def test_a_group_that_comes_under_faults_stays_linearizable(workspace):
     cluster = Cluster(workspace).start()
-    first = Load(workspace, cluster.endpoints, 9)
+    first = Load(workspace, cluster.endpoints, 200)
     cluster.ctl("group", "add", "5")
-    second = Load(workspace, cluster.endpoints, 7, group=5, directory="guest")
+    second = Load(workspace, cluster.endpoints, 200, group=5, directory="guest")
     for number in (1, 2, 3):
         time.sleep(0.7)  # the load is what passes the time
         cluster.nodes[number].kill()
         cluster.nodes[number].start()
-    first.end(writes_min=200)
-    second.end(writes_min=100)
+    _await_entries(cluster, 1, 300)
+    _await_entries(cluster, 5, 150)
+    first.finish(writes_min=200)
+    second.finish(writes_min=100)
 
 
 def test_a_group_removed_under_load_keeps_its_promises_to_the_end(workspace):
     cluster = Cluster(workspace).start()
     cluster.ctl("group", "add", "5")
-    other = Load(workspace, cluster.endpoints, 5)
-    load = Load(workspace, cluster.endpoints, 3, group=5, directory="guest", final_ms=0)
-    time.sleep(1.5)
+    other = Load(workspace, cluster.endpoints, 200)
+    load = Load(workspace, cluster.endpoints, 200, group=5, directory="guest", final_ms=0)
+    _await_entries(cluster, 5, 150)
     cluster.ctl("group", "rm", "5", "--snapshot", timeout="30s")
-    load.end(writes_min=50)
-    other.end(writes_min=200)
+    _await_entries(cluster, 1, 300)
+    load.finish(writes_min=50)
+    other.finish(writes_min=200)
     check_equal(_hosts(cluster, 5), {}, "nodes of group 5")
     for number, node in cluster.nodes.items():
         kept = os.path.join(node.data_dir, "groups", "removed-5", "hard_state")
@@ -191,7 +203,7 @@ def _settings(ctl, group):
 def test_settings_of_a_group_change_while_it_serves_and_reach_who_was_down(workspace):
     cluster = Cluster(workspace).start()
     cluster.ctl("group", "add", "5")
-    load = Load(workspace, cluster.endpoints, 4, group=5, directory="guest")
+    load = Load(workspace, cluster.endpoints, 200, group=5, directory="guest")
     cluster.nodes[3].kill()
     cluster.ctl("group", "set", "5", "sleep-after=0s", "history-bytes-max=1MiB", timeout="20s")
     cluster.ctl("group", "set", "5", "sleep-after=0s", "read-lease=no")
@@ -200,7 +212,8 @@ def test_settings_of_a_group_change_while_it_serves_and_reach_who_was_down(works
     found = _settings(cluster.ctl, 5)
     check_equal({name: found[name] for name in wanted}, wanted, "settings of group 5")
     check_equal({whose for _, whose in _settings(cluster.ctl, 1).values()}, {"node"}, "of group 1")
-    load.end(writes_min=50)
+    _await_entries(cluster, 5, 150)
+    load.finish(writes_min=50)
     cluster.nodes[3].start()
     last = cluster.ctl("--group", "5", "put", "a", "x", "-o", "json").record()["index"]
     until(lambda: cluster.nodes[3].ctl("--group", "5", "status", "-o", "json").record()["applied_index"] >= last, "node 3 has all")
@@ -257,7 +270,7 @@ def test_a_group_is_taken_from_one_node_only_when_that_has_no_part_in_it(workspa
     check("not removed from any node" in ran.err, ran.err)
     for number in (1, 2):
         cluster.nodes[number].start(wait=False)
-    until(lambda: set(_hosts(cluster, 5)) == {1, 2, 3}, "all have the group")
+    until(lambda: sorted(_hosts(cluster, 5).values()) == ["follows", "follows", "leads"], "all have the group")
     cluster.ctl("--group", "5", "put", "a", "x", timeout="20s")
     cluster.ctl("--group", "5", "member", "remove", "3")
     cluster.ctl("group", "rm", "5", "--on", "3", "--dry-run")
@@ -267,7 +280,8 @@ def test_a_group_is_taken_from_one_node_only_when_that_has_no_part_in_it(workspa
     check_equal(set(_hosts(cluster, 5)), {1, 2})
     cluster.ctl("--group", "5", "member", "add", "3", timeout="30s")  # the node takes the group back
     check_equal(set(_hosts(cluster, 5)), {1, 2, 3})
-    check_equal(cluster.nodes[3].ctl("--group", "5", "--consistency", "stale", "get", "a").text.strip(), "x")
+    until(lambda: cluster.nodes[3].ctl("--group", "5", "--consistency", "stale", "get", "a", code=None).text.strip() == "x",
+          "node 3 has applied the write")
 
 
 def test_a_group_is_removed_from_the_node_that_answered_and_from_no_other_endpoint(workspace):
@@ -328,12 +342,12 @@ def _break_and_mend(node, group):
 
 
 def test_many_groups_start_and_stop_with_few_open_files(workspace):
+    workspace.node_prefix = ["prlimit", "--nofile=1900"]
     node = workspace.node(start=False, groups="1-1000")
 
     def start():
         log_start = os.path.getsize(node.log_path) if os.path.exists(node.log_path) else 0
         node.start(wait=False)
-        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (1900, 1900))
         return log_start
     start()
     node.wait_log(r"raft-300: .* become leader")
@@ -344,8 +358,8 @@ def test_many_groups_start_and_stop_with_few_open_files(workspace):
     run([workspace.program("dtkv/bench/dtbench"), "--endpoint", node.endpoint, "--plain", "--group", "1", "--groups", "1000",
          "--max-pending", "4000", "--warmup", "0", "--duration", "2"])  # all of them write at the same time
     node.ctl("--group", "1000", "put", "a", "x")
-    check("Too many open files" not in node.log(), "every group could open its files")
     node.stop()
+    check("Too many open files" not in node.log(), "every group could open its files")
 
 
 def test_level_follows_a_mount_point_to_a_node_without_the_first_group(workspace):
