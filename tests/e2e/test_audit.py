@@ -45,6 +45,7 @@ class Load:
     def __init__(self, cluster: lib.Cluster, clients: int) -> None:
         self.cluster = cluster
         self.ends = False
+        self.paused = False  # The clients finish their batches, and begin no new ones.
         self.threads = [
             threading.Thread(target=self._write, args=(number,)) for number in range(clients)
         ]
@@ -53,10 +54,13 @@ class Load:
 
     def _write(self, client: int) -> None:
         lines = "".join(
-            f"put c{client}.{i % 50} {'x' * 100}\nrm c{client}.{i * 7 % 50}\n" for i in range(500)
+            f"put c{client}.{i % 50} {'x' * 100}\nrm c{client}.{i * 7 % 50}\n" for i in range(40)
         )
         while not self.ends:
-            self.cluster.ctl("batch", "-", "--parents", stdin=lines.encode(), code=None)
+            if self.paused:
+                time.sleep(0.01)
+            else:
+                self.cluster.ctl("batch", "-", "--parents", stdin=lines.encode(), code=None)
 
     def end(self) -> None:
         self.ends = True
@@ -72,6 +76,7 @@ def whole_trail(path: str) -> str:
 
 def rotate(path: str) -> None:
     """Take the file away, as logrotate does."""
+    until(lambda: os.path.exists(path), "the node has created its file again")
     number = next(i for i in range(1000) if not os.path.exists(f"{path}.{i}"))
     os.rename(path, f"{path}.{number}")
 
@@ -93,9 +98,15 @@ def test_three_nodes_have_the_same_lines_after_many_kills(workspace: lib.Workspa
             if chance.random() < 0.5:
                 victim.process.send_signal(signal.SIGHUP)
                 time.sleep(chance.uniform(0, 0.05))
+            # The others keep only about 250 entries for a node that is down, which is enough for
+            # the batches under way. A node that lacks more is sent a snapshot.
+            load.paused = True
             victim.kill()
             victim.start(wait=False)
             cluster.leader()
+            cluster.caught_up()
+            load.paused = False
+        until(lambda: cluster.status(1).get("applied_index", 0) > 1500, "enough entries to tell")
     finally:
         load.end()
     cluster.settle()
@@ -223,7 +234,8 @@ def test_logrotate_may_take_the_file_at_any_time(workspace: lib.Workspace) -> No
     os.rename(path, path + ".1")
     node.ctl("put", "b", "1")
     node.process.send_signal(signal.SIGHUP)
-    until(lambda: os.path.exists(path), "a new file")
+    # The new file stays empty until the old one is synced.
+    until(lambda: os.path.exists(path) and content(path).endswith("\n"), "a new file")
     node.ctl("put", "c", "1")
     node.kill()
     with open(path, "rb") as file, gzip.open(
@@ -331,8 +343,8 @@ def test_a_file_that_is_none_is_refused(workspace: lib.Workspace) -> None:
     path = workspace.file("passwd", "root:x:0:0\n")
     node = workspace.node(start=False, audit_file=path)
     node.start(wait=False)
-    node.wait_log(r"cannot append to audit-file .*/passwd: its content is not an audit log")
     until(lambda: not node.alive(), "it ends")
+    node.wait_log(r"cannot append to audit-file .*/passwd: its content is not an audit log")
     check_equal(content(path), "root:x:0:0\n", "content")
     check_equal(node.process.returncode, 1, "exit code")
     check("cannot start: the audit file cannot be used" in node.log(), node.log())

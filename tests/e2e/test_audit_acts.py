@@ -245,6 +245,7 @@ def test_all_nodes_have_the_same_lines_of_grants_and_the_console_is_audited(
     for number, node in guarded.cluster.nodes.items():
         node.stop()
         node.start(wait=False, audit_file=paths[number])
+    guarded.leader()
     keys = {"alice": guarded.add("alice", "read app"), "bob": guarded.add("bob", "operate")}
     node = guarded.cluster.nodes[1]
     console = Http(node)
