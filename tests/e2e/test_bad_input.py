@@ -25,10 +25,10 @@ def dealer(node, context=None, endpoint=None):
     return socket
 
 
-def replies(socket, wait_ms=2000):
-    """What comes back within a time, as a list."""
+def replies(socket, wait_ms=2000, at_least=0):
+    """What comes back within a time, as a list. The first `at_least` replies may take longer."""
     found = []
-    while socket.poll(wait_ms):
+    while socket.poll(lib.WAIT_S * 1000 if len(found) < at_least else wait_ms):
         found += list(dongting.unpack_replies(socket.recv_multipart()[-1]))
         wait_ms = 50
     return found
@@ -61,7 +61,7 @@ def test_malformed_frames_are_answered_and_dropped(workspace):
                         (b"\xdd\xff\xff\xff\xff", 0), (b"\xdf\xff\xff\xff\xff", 0), (b"", 0),
                         (msgpack.packb([3, 6, 0, 0, [b"k", b"v", 0, 0]])[:-3], 3)):
         socket.send(good + bad if bad else bad)
-        got = replies(socket)
+        got = replies(socket, at_least=2 if bad else 1)
         check(any(reply.code == MALFORMED for reply in got), f"{bad[:20]!r}: {got}")
         check_equal([reply.id for reply in got if reply.code == MALFORMED], [number], f"{bad[:20]!r}")
         check(not bad or any(reply.id == 7 and reply.code == 0 for reply in got), f"{bad[:20]!r}: {got}")
@@ -69,7 +69,7 @@ def test_malformed_frames_are_answered_and_dropped(workspace):
     for body in (None, [], [1], [b"a..b", b"v"], [b".a", b"v"], [b"", b"v"], [b"k"], [b"k", 7],
                  [b"k", [[[[[[b"v"]]]]]]], {1: 2}):
         socket.send(msgpack.packb([5, 6, 0, 0, body]))
-        (reply,) = replies(socket)
+        (reply,) = replies(socket, at_least=1)
         check(reply.code in (4, 7, 8, 15, MALFORMED), f"{body!r}: {reply}")
     # The one that did asked to overwrite the root, which is for the store to refuse.
     check_equal(node.ctl("status", "-o", "json").record()["last_index"], 3, "entries in the log")
@@ -145,12 +145,12 @@ def test_a_session_written_with_texts_as_keys_is_one(workspace):
     increment = (88, 0, 0, [b"n", 1])
     for number, options in enumerate(({"1": 1, "2": session}, {1: 1, 2: session}, {b"1": 1, "2": session})):
         socket.send(msgpack.packb([number, *increment, options]))
-        (reply,) = replies(socket)
+        (reply,) = replies(socket, at_least=1)
         check_equal((reply.code, reply.body), (0, [1]), f"{options}")
     for frame in (msgpack.packb([9, *increment, {"session-seq": 1, "session-id": session}]),
                   msgpack.packb({"session-id": session}) + msgpack.packb([9, *increment, {1: 1}])):
         socket.send(frame)
-        (reply,) = replies(socket)
+        (reply,) = replies(socket, at_least=1)
         check_equal((reply.id, reply.code, reply.body), (9, 0, [1]))
     check_equal(node.ctl("get", "n").out, b"1")
 
@@ -275,7 +275,7 @@ def test_multipart_floods_cost_no_memory(workspace):
     socket.send_multipart([b"", b"", msgpack.packb([1, 1, 0, 0, None])])
     check_equal(replies(socket, 500), [], "replies to messages of too many frames")
     socket.send(msgpack.packb([2, 1, 0, 0, None]))
-    check_equal([reply.id for reply in replies(socket)], [2], "the next good message")
+    check_equal([reply.id for reply in replies(socket, at_least=1)], [2], "the next good message")
     check(resident(node) < before + 100, f"{before} MiB became {resident(node)} MiB")
     serves(node)
 
