@@ -403,9 +403,10 @@ def test_other_groups_judge_by_the_same_rules(workspace: lib.Workspace) -> None:
     for node in guarded.cluster.nodes.values():
         node.stop()
     guarded.cluster.start()
-    check_equal(guarded.ask(alice, "--group", "6", "get", "x", code=None).code, DENIED)
-    check_equal(guarded.ask(alice, "--group", "6", "put", "x", "1", code=None).code, DENIED)
-    check_equal(guarded.admin("--group", "6", "get", "x", code=None).code, 3)
+    unused = ("--group", "6", "--timeout", "30s")  # The nodes may still be starting.
+    check_equal(guarded.ask(alice, *unused, "get", "x", code=None).code, DENIED)
+    check_equal(guarded.ask(alice, *unused, "put", "x", "1", code=None).code, DENIED)
+    check_equal(guarded.admin(*unused, "get", "x", code=None).code, 3)
 
 
 def test_who_administers_a_subtree_mounts_there_in_a_new_group(workspace: lib.Workspace) -> None:

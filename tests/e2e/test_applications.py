@@ -57,6 +57,7 @@ def test_applications_under_faults(workspace):
         check(not temporary.early and temporary.seen > 0, f"temporary nodes went early: {temporary.early}")
         reply = client.wait(client.send(dongting.GET, ["the-end"], {6: True}))
         client.close()
+        cluster.caught_up()  # the log of node 1 must reach that reply's index
         for node in cluster.nodes.values():
             node.stop()
         told = check_watchers(workspace, cluster, watchers, reply.index, reply.extras[1])

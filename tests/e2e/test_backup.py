@@ -478,7 +478,9 @@ def test_a_group_without_a_quorum_does_not_keep_the_others_from_being_saved(work
     cluster.ctl("group", "add", "2", "--voters", "1")
     cluster.ctl("group", "add", "3")
     cluster.ctl("--group", "2", "put", "k", "two")
+    cluster.nodes[1].ctl("--group", "2", "snapshot", "take")  # a slow disk may need more than the 2 s below
     cluster.nodes[2].kill()
+    lib.until(lambda: cluster.status(1).get("role", "leader") != "leader", "node 1 has no lease for group 1")
     lib.until(lambda: cluster.nodes[1].ctl("-t", "200ms", "get", "k", code=None).code == 6, "group 1 has no quorum")
     folder = os.path.join(workspace.path, "all")
     said = cluster.nodes[1].ctl("--timeout", "2s", "snapshot", "save", "--all", folder, code=6).err

@@ -26,8 +26,8 @@ def _names(folder: Path) -> list[str]:
 
 
 def _wait_for_directories(cluster: Cluster) -> None:
-    leader = cluster.nodes[cluster.leader()]
-    until(lambda: leader.log().count(" config index=") > 1, "directories are recorded")
+    leader = cluster.leader()
+    until(lambda: cluster.status(leader).get("config_index", 0) > 2, "directories are recorded")
     cluster.settle()
 
 
@@ -63,6 +63,7 @@ def test_a_cluster_that_is_made_again_keeps_the_old_backup(workspace: Workspace)
     folder = Path(workspace.directory("backups"))
     file = folder / "backup"
     _fill(cluster)
+    _wait_for_directories(cluster)
     cluster.ctl("snapshot", "save", str(file))
     for number, writes in ((1, 8), (2, 30)):  # first a lower index, then a higher one
         old = file.read_bytes()

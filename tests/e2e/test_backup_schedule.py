@@ -208,8 +208,11 @@ def test_a_node_saves_groups_of_other_nodes_without_a_client_key(workspace: Work
     # Node 4 shares no group with the others, and only the reconciler has a link to it at rest.
     folder = Path(workspace.path, "backups")
     voters = [cluster.nodes[number] for number in (1, 2, 3)]
-    until(lambda: any(metrics(n).get("cluster_groups") == 2 for n in voters), "two groups")
-    taker, other = [node for node in voters if not metrics(node)["cluster_health_known"]]
+    reconciler = until(
+        lambda: next((n for n in voters if metrics(n).get("cluster_groups") == 2), None),
+        "two groups",
+    )
+    taker, other = [node for node in voters if node is not reconciler]
     # One after the other: a backup that ends closes its links, and the other one can lose a reply.
     apart.restart(backup_dir=folder)
     _await(apart, "scheduled_backups_total")

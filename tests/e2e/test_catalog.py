@@ -177,10 +177,11 @@ def test_the_catalog_follows_rules_that_are_made_again_in_another_group(workspac
         return shown["rules_group"], shown["rules_in_force"]
 
     until(lambda: listed() == (1, True), "the catalog has the rules of group 1")
+    copy = Path(other.data_dir, "cluster_catalog")
+    until(lambda: copy.exists() and b"who.alice" in copy.read_bytes(), "node 2 saves the old rules")
     guarded.ask_locally(1, "rm", "-r", "--yes", "@access")
     guarded.init("--group", "2")
     until(lambda: listed() == (2, True), "the catalog has the rules of group 2")
-    copy = Path(other.data_dir, "cluster_catalog")
     until(lambda: b"who.alice" not in copy.read_bytes(), "node 2 saves them")
     for node in (first, other):
         node.restart()
@@ -320,8 +321,9 @@ def test_a_node_that_was_down_finds_the_catalog_after_its_founder_has_gone(works
 
     # Node 3 knows only nodes 1 and 2, and its settings name only node 1.
     sleeper.start(wait=False)
-    seen = await_catalog(sleeper, lambda c: 4 in c.nodes, "node 3 has caught up", LOCAL)
-    check_equal(seen.groups, {1: [4]}, "what node 3 knows")
+    await_catalog(
+        sleeper, lambda c: 4 in c.nodes and c.groups == {1: [4]}, "node 3 has caught up", LOCAL
+    )
     await_catalog(bridge, lambda c: c.healthy == c.voters, "all replicas of the catalog work")
 
 

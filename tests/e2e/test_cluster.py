@@ -159,7 +159,7 @@ def test_rotten_log_of_a_follower_is_repaired_from_the_others(work):
     cluster.nodes[others[1]].start(wait=False)
     node.wait_log(r"REPAIR done", start)
     cluster.settle()
-    check_equal(cluster.status(victim).get("repairing"), False, "repairing")
+    check_equal(node.ctl("status", "-o", "json").record()["repairing"], False, "repairing")
     for number in range(0, 200, 20):
         check_equal(node.ctl("get", f"k{number}", "--consistency", "stale").text.strip(), f"v{number}" * 20, f"k{number}")
     # Whole again: it counts, and starts like any other.
@@ -181,6 +181,7 @@ def test_rotten_log_of_a_running_group_is_repaired_under_its_leader(work):
     leader = cluster.leader()
     victim = next(number for number in cluster.nodes if number != leader)
     node = cluster.nodes[victim]
+    cluster.caught_up()  # the victim has enough entries to damage
     for part in (2, 3, 50):
         node.stop()
         flip(last_entries(node), part)
@@ -215,7 +216,7 @@ def test_rotten_snapshots_are_replaced_by_the_leaders(work):
     cluster.ctl("put", "after", "1")
     cluster.settle()
     check_equal(node.ctl("get", "after", "--consistency", "stale").text.strip(), "1", "after")
-    check_equal(cluster.status(victim).get("repairing"), False, "repairing")
+    check_equal(node.ctl("status", "-o", "json").record()["repairing"], False, "repairing")
 
 
 def test_a_snapshot_that_turns_out_rotten_while_it_is_loaded_is_abandoned(work):
@@ -253,6 +254,7 @@ def test_a_follower_that_needs_a_rotten_covered_segment_gets_the_snapshot(work):
     value = work.file("value", b"x" * 100000)
     for i in range(30):
         cluster.ctl("put", f"big{i}", "--file", value)
+    cluster.caught_up()  # both snapshots must cover these writes
     for number in (leader, other):
         cluster.nodes[number].ctl("snapshot", "take")
     cluster.ctl("put", "after", "1")
@@ -264,9 +266,9 @@ def test_a_follower_that_needs_a_rotten_covered_segment_gets_the_snapshot(work):
         flip(next(path for path in indexed if b"x" * 100000 in content(path)))
     for node in cluster.nodes.values():
         node.start(wait=False)
+    until(lambda: any("because a snapshot covers it" in node.log() for node in survivors), "the damage is logged")
+    cluster.nodes[late].wait_log("loaded")
     cluster.settle()
-    check(any("because a snapshot covers it" in node.log() for node in survivors), "the damage is logged")
-    check("loaded" in cluster.nodes[late].log(), "the follower has loaded a snapshot")
     check(all("REPAIR" not in node.log() and "stopping the group" not in node.log() for node in survivors), "both serve")
     check_equal(cluster.nodes[late].ctl("get", "big0", "--consistency", "stale").text.strip(), "x" * 100000, "big0")
     cluster.ctl("put", "after", "2")
@@ -323,7 +325,7 @@ def test_a_full_disk_of_the_leader_stops_no_writes(work):
         codes = [cluster.ctl("put", f"big{number}", "--file", value, code=None, timeout="5s").code for number in range(40)]
         # What the old leader had taken when it found its disk full has no certain outcome.
         check(codes.count(0) >= 39 and set(codes) <= {0, 7}, f"exit codes of puts: {codes}")
-        check("the disk is full here" in cluster.nodes[1].log(), "node 1 says why another leads")
+        cluster.nodes[1].wait_log("the disk is full here")  # it says why another leads
         os.remove(filler)
         cluster.settle()
     finally:
@@ -385,7 +387,7 @@ def test_members_come_and_go(work):
     add = ("member", "add", "4", "--peer", cluster.peer[4].removeprefix("tcp://"), "--service", cluster.service[4])
     dry = cluster.ctl(*add, "--dry-run")
     check("then   voters 1,2,3,4" in dry.err, f"a dry run shows where it ends: {dry.err}")
-    ran = cluster.ctl(*add, timeout="1s", code=1)  # nobody is there yet
+    ran = cluster.ctl(*add, timeout="2s", code=1)  # nobody is there yet
     check("did not catch up" in ran.err and "\r" not in ran.err, f"an absent node is waited for: {ran.err!r}")
     cluster.join(4)
     cluster.ctl(*add, timeout="30s")
@@ -426,8 +428,12 @@ def test_members_come_and_go(work):
 def test_changes_that_cannot_be_meant_change_nothing(work):
     cluster = Cluster(work, spare=1).start()
     cluster.ctl("put", "x", "1")
-    until(lambda: int(cluster.status(cluster.leader())["config_index"]) > 2, "directories are noted")
-    before = cluster.ctl("members").text
+    until(lambda: cluster.status(cluster.leader()).get("config_index", 0) > 2, "directories are noted")
+    def configured():
+        """The members, without their lag and state, which change by themselves."""
+        return [[m[name] for name in ("id", "role", "succeeds", "peer", "service")]
+                for m in cluster.ctl("members", "-o", "json").records()]
+    before = configured()
     there = ("--peer", cluster.peer[4], "--service", cluster.service[4])
     for arguments, text in ((("add", "4", "--peer", "foo", "--service", "bar"), "looks like tcp://HOST:PORT"),
                             (("add", "4", "--peer", cluster.peer[1], "--service", cluster.service[1]), "is node 1 of cluster"),
@@ -436,7 +442,7 @@ def test_changes_that_cannot_be_meant_change_nothing(work):
                             (("replace", "8", "4", *there), "node 8 does not belong")):
         ran = cluster.ctl("member", *arguments, code=4)
         check(text in ran.err, f"member {arguments}: {ran.err}")
-    check_equal(cluster.ctl("members").text, before, "members")
+    check_equal(configured(), before, "members")
     cluster.ctl("member", "demote", "3", "--prepare")
     for verb, left in (("commit", "1,2  observers 3"), ("abort", "1,2,3  observers none")):
         check(f"after  voters {left}" in cluster.ctl("config", verb, "--dry-run").err, f"config {verb} --dry-run")
@@ -452,7 +458,7 @@ def test_a_change_goes_on_without_who_asked_for_it(work):
     cluster = Cluster(work, spare=1).start()
     old = next(number for number in cluster.nodes if number != cluster.leader())
     there = ("--peer", cluster.peer[4], "--service", cluster.service[4])
-    ran = cluster.ctl("member", "replace", str(old), "4", *there, timeout="1s", code=1)  # nobody is there yet
+    ran = cluster.ctl("member", "replace", str(old), "4", *there, timeout="2s", code=1)  # nobody is there yet
     check("the group makes it a voter once it has" in ran.err, f"it says who goes on: {ran.err}")
     check_equal((member(cluster, 4)["role"], member(cluster, 4)["succeeds"]), ("observer", old), "node 4 waits")
     check(f"takes the place of node {old} once" in cluster.ctl("members").text, "members shows the step")
@@ -460,7 +466,7 @@ def test_a_change_goes_on_without_who_asked_for_it(work):
     check("config abort" in ran.err, f"it says how to end that: {ran.err}")
     cluster.ctl("config", "abort")
     check_equal(member(cluster, 4)["succeeds"], 0, "node 4 stays an observer")
-    cluster.ctl("member", "replace", str(old), "4", *there, timeout="1s", code=1)
+    cluster.ctl("member", "replace", str(old), "4", *there, timeout="2s", code=1)
     first = cluster.leader()
     cluster.nodes[first].kill()  # whoever leads next goes on with it
     cluster.leader(but=first)
@@ -476,7 +482,7 @@ def test_an_observer_is_replaced_without_who_asked_for_it(work):
     there = {number: ("--peer", cluster.peer[number], "--service", cluster.service[number]) for number in (4, 5)}
     cluster.join(4)
     cluster.ctl("member", "add", "4", "--observer", *there[4])
-    ran = cluster.ctl("member", "replace", "4", "5", *there[5], timeout="1s", code=1)  # nobody is there yet
+    ran = cluster.ctl("member", "replace", "4", "5", *there[5], timeout="2s", code=1)  # nobody is there yet
     check("the group will complete the replacement once the node has caught up" in ran.err, f"it says who goes on: {ran.err}")
     check_equal([member(cluster, number).get("role") for number in (4, 5)], ["observer"] * 2, "node 4 stays until then")
     check("takes the place of node 4 once" in cluster.ctl("members").text, "members shows the step")
@@ -544,7 +550,7 @@ def test_lost_directory_is_refused(work):
     cluster = Cluster(work).start()
     leader = cluster.leader()
     cluster.ctl("put", "x", "1")
-    until(lambda: int(cluster.status(leader)["config_index"]) > 2, "directories are noted")
+    until(lambda: cluster.status(leader).get("config_index", 0) > 2, "directories are noted")
     away = next(number for number in cluster.nodes if number != leader)
     cluster.nodes[away].kill()
     shutil.rmtree(cluster.nodes[away].data_dir)
