@@ -11,6 +11,7 @@ import time
 import lib
 from cluster import Load
 from lib import Cluster, check, check_equal, until
+from test_lin import await_entries
 
 NOT_THERE, LIMIT = 3, 8  # exit codes of dtctl
 
@@ -24,7 +25,7 @@ def test_groups_on_three_lanes_stay_linearizable_while_nodes_die(workspace: lib.
         Load(
             workspace,
             cluster.endpoints,
-            60,
+            600,
             timeout_ms=2000,
             rate=100,
             seed=group,
@@ -44,7 +45,8 @@ def test_groups_on_three_lanes_stay_linearizable_while_nodes_die(workspace: lib.
         time.sleep(0.5)  # the load is what passes the time
         node.start(wait=False)
         until(lambda: cluster.ctl("group", "rm", group, code=None).code == 0, f"group {group} goes")
-    for load in loads:
+    for group, load in enumerate(loads, 1):
+        await_entries(cluster, 150, group)
         load.finish(writes_min=100)
     cluster.settle()
     for node in cluster.nodes.values():
@@ -104,10 +106,7 @@ def test_all_lanes_together_say_how_they_reach_the_disk(workspace: lib.Workspace
 
 
 def test_a_node_has_the_threads_it_is_told_to_have(workspace: lib.Workspace) -> None:
-    def threads(**settings: str) -> list[str]:
-        node = workspace.node(groups="1-6", start=False)
-        node.start(**settings)
-        node.ctl("put", "a", "b")
+    def threads(node: lib.Node) -> list[str]:
         tasks = f"/proc/{node.process.pid}/task"
         names = []
         for task in os.listdir(tasks):
@@ -115,13 +114,21 @@ def test_a_node_has_the_threads_it_is_told_to_have(workspace: lib.Workspace) -> 
                 f"{tasks}/{task}/comm", encoding="ascii"
             ) as file:
                 names.append(file.read().strip())
-        node.stop()
         return sorted(name for name in names if re.match(r"lane-|net|node|ZMQbg/IO/[1-9]", name))
 
-    check_equal(threads(placement="compact", io_threads="1"), ["ZMQbg/IO/1", "node"])
-    check_equal(
-        threads(placement="3", io_threads="2"),
+    def check_threads(expected: list[str], **settings: str) -> None:
+        node = workspace.node(groups="1-6", **settings)
+        node.ctl("put", "a", "b")
+        # A thread has its name only once it has run.
+        until(lambda: set(threads(node)) >= set(expected), f"the node has the threads {expected}")
+        check_equal(threads(node), expected)
+        node.stop()
+
+    check_threads(["ZMQbg/IO/1", "node"], placement="compact", io_threads="1")
+    check_threads(
         ["ZMQbg/IO/1", "ZMQbg/IO/2", "lane-1", "lane-2", "lane-3", "net-1", "net-2", "nodes"],
+        placement="3",
+        io_threads="2",
     )
 
 

@@ -11,26 +11,46 @@ from lib import Cluster, check, until
 from nemesis import LATE_S, Nemesis, plan
 
 
+def applied(target, group=1):
+    """The applied index of a group at a node, or at some node of a cluster. 0 if there is no answer."""
+    ran = target.ctl("--group", str(group), "status", "-o", "json", code=None)
+    return ran.record().get("applied_index", 0) if ran.code == 0 else 0
+
+
+def await_entries(target, index, group=1):
+    """Wait until a load has brought the log of a group to an index."""
+    until(lambda: applied(target, group) >= index, f"group {group} has applied {index} entries", 60, 0.05)
+
+
+def let_write(target, seconds, entries, group=1):
+    """Let a load run for some seconds, or longer if a slow machine needs that for so many entries."""
+    start = applied(target, group)
+    time.sleep(seconds)
+    await_entries(target, start + entries, group)
+
+
 def test_one_node_killed_again_and_again_stays_linearizable(workspace):
     node = workspace.node(snapshot_after="1MiB", segment_size="256KiB")
-    load = Load(workspace, node.endpoint, 6)
+    load = Load(workspace, node.endpoint, 600)
     for _ in range(4):
-        time.sleep(0.7)  # the load is what passes the time
+        let_write(node, 0.7, 60)
         node.kill()
         node.start()
-    load.end(writes_min=200)
+    let_write(node, 1.5, 60)
+    load.finish(writes_min=200)
     node.stop()
 
 
 def test_one_node_paused_longer_than_clients_wait_stays_linearizable(workspace):
     node = workspace.node()
-    load = Load(workspace, node.endpoint, 6, timeout_ms=300)
+    load = Load(workspace, node.endpoint, 600, timeout_ms=300)
     for _ in range(3):
-        time.sleep(0.5)
+        let_write(node, 0.5, 80)
         node.pause()
         time.sleep(0.6)
         node.resume()
-    counts = load.end(writes_min=200)
+    let_write(node, 1.5, 80)
+    counts = load.finish(writes_min=200)
     check(counts["unknown"] > 0, "some writes have no answer")
     node.stop()
 
@@ -38,31 +58,35 @@ def test_one_node_paused_longer_than_clients_wait_stays_linearizable(workspace):
 def test_a_node_that_forgets_is_found(workspace):
     """Planted: an older copy of the disk takes the place of the node's, and acknowledged writes are gone."""
     node = workspace.node()
-    load = Load(workspace, node.endpoint, 6)
-    time.sleep(1)
+    load = Load(workspace, node.endpoint, 600)
+    let_write(node, 1, 60)
     node.kill()
     copy = os.path.join(workspace.path, "copy")
     shutil.copytree(node.data_dir, copy, ignore=shutil.ignore_patterns("*.sock"))
     node.start()
-    time.sleep(1.5)
+    let_write(node, 1.5, 60)
     node.kill()
     shutil.rmtree(node.data_dir)
     shutil.copytree(copy, node.data_dir)
     node.start()
+    let_write(node, 1.5, 60)
+    load.process.terminate()
     load.end(writes_min=100, verdict=1)
 
 
 def test_paused_leaders_serve_nothing_old(workspace):
-    cluster = Cluster(workspace).start()
+    cluster = Cluster(workspace, election_time="500ms").start()
     cluster.leader()
-    load = Load(workspace, cluster.endpoints, 8, timeout_ms=1500)
+    load = Load(workspace, cluster.endpoints, 600, timeout_ms=1500)
     for _ in range(2):
-        time.sleep(0.5)
+        let_write(cluster, 0.5, 60)
         leader = cluster.leader()
         cluster.nodes[leader].pause()
         time.sleep(1.7)  # longer than the election: another leads when it wakes
         cluster.nodes[leader].resume()
-    load.end(writes_min=200)
+    let_write(cluster, 2, 60)
+    await_entries(cluster, 300)
+    load.finish(writes_min=200)
     cluster.settle()
 
 
@@ -117,13 +141,13 @@ def come_and_go(workspace, cluster, group):
         until(lambda: cluster.ctl("group", *arguments, code=None, timeout="8s").code == 0, " ".join(arguments), 60, 0.1)
 
     patiently("add", str(group))
-    load = Load(workspace, cluster.endpoints, 6, timeout_ms=2000, rate=100, seed=group, group=group,
+    load = Load(workspace, cluster.endpoints, 600, timeout_ms=2000, rate=100, seed=group, group=group,
                 directory=f"guest{group}", final_ms=0)
-    time.sleep(2)
+    let_write(cluster, 2, 50, group)
     patiently("set", str(group), "sleep-after=1s", "history-bytes-max=1MiB")
     time.sleep(1)
     patiently("rm", str(group), *(["--snapshot"] if group % 2 else []))
-    load.end(writes_min=20)
+    load.finish(writes_min=20)
     hosts = [record for record in cluster.ctl("group", "ls", "-o", "json", code=None).records() if record["group"] == group]
     check(not hosts, f"group {group} is gone: {hosts}")
 
@@ -133,7 +157,7 @@ def test_groups_that_come_and_go_under_faults_stay_linearizable(workspace):
     faults = ("kill", "pause", "stop", "isolate", "one_way_in", "one_way_out", "flap", "lossy", "transfer")
     try:
         cluster.start()
-        load = Load(workspace, cluster.endpoints, 18 + 2 * LATE_S, timeout_ms=2000, rate=100, seed=SEED)
+        load = Load(workspace, cluster.endpoints, 600, timeout_ms=2000, rate=100, seed=SEED)
         nemesis = Nemesis(cluster, plan(SEED, 18, faults), SEED)
         with concurrent.futures.ThreadPoolExecutor(1) as beside:  # nodes that it starts end with its thread
             ended = beside.submit(nemesis.run)

@@ -8,6 +8,7 @@ import dongting_client as dongting
 import lib
 from cluster import Load
 from lib import Cluster, check, check_equal
+from test_lin import await_entries, let_write
 
 MOUNT = 101
 
@@ -109,13 +110,15 @@ def test_a_mounted_subtree_stays_linearizable_while_nodes_are_killed(workspace):
     cluster = _cluster(workspace, 3, (5, 6))
     cluster.ctl("mount", "m", "5")
     cluster.ctl("mount", "n", "6")
-    loads = [Load(workspace, cluster.endpoints, 8, directory=directory) for directory in ("lin", "m", "n")]
+    loads = [Load(workspace, cluster.endpoints, 600, directory=directory) for directory in ("lin", "m", "n")]
     for number in (1, 2, 3):
         time.sleep(0.7)  # the load is what passes the time
         cluster.nodes[number].kill()
         cluster.nodes[number].start()
-    for load in loads:
-        load.end(writes_min=80)
+    let_write(cluster, 2, 20, 5)
+    for group, load in zip((1, 5, 6), loads):
+        await_entries(cluster, 130, group)
+        load.finish(writes_min=80)
     entries = cluster.ctl("--group", "5", "status", "-o", "json").record()["last_index"]
     check(entries > 80, f"the load was in group 5, which has {entries} entries")
 
