@@ -25,6 +25,10 @@ def holder(node, *flags, command=("sleep", "60")):
     return process, int(until(lambda: held(node), "somebody holds the lock")[0]["token"])
 
 
+def await_waiter(node, path="jobs.lock"):
+    until(lambda: "waits" in node.ctl("lock", "--list", path).text, "the other one waits")
+
+
 def test_two_processes_count_under_a_lock(workspace):
     node = workspace.node()
     node.ctl("put", "counter", "0")
@@ -126,7 +130,7 @@ def test_the_next_candidate_leads_when_the_leader_ends(workspace):
     token, name = watcher.stdout.readline().split()
     check_equal(name, b"first")
     second = node.ctl_start("elect", "lead", "--value", "second")
-    time.sleep(0.5)
+    await_waiter(node, "lead")
     first.terminate()
     newer = second.stdout.readline().strip()
     name = b"first"
@@ -157,14 +161,15 @@ def test_sessions_by_hand(workspace):
 def test_the_command_ends_before_the_lease_when_the_node_is_silent(workspace):
     node = workspace.node()
     when = os.path.join(workspace.path, "when")
-    command = f"trap 'date +%s.%N > {when}; exit 0' TERM; while :; do sleep 0.02; done"
-    process, _ = holder(node, "--lease", "3s", command=("sh", "-c", command))
+    command = f"trap 'date +%s.%N > {when}; exit 0' TERM; echo ready; while :; do sleep 0.02; done"
+    process, _ = holder(node, "--lease", "5s", command=("sh", "-c", command))
+    check_equal(process.stdout.readline(), b"ready\n")
     before = time.time()
     node.pause()
     until(lambda: os.path.exists(when) and os.path.getsize(when), "the command is asked to end", 10)
     with open(when, encoding="ascii") as file:
         took_s = float(file.read()) - before
-    check(0.5 < took_s < 3, f"it was asked after {took_s:.2f} s, of a lease of 3 s")
+    check(0.8 < took_s < 5, f"it was asked after {took_s:.2f} s, of a lease of 5 s")
     check_equal(process.wait(30), LOST, "dtctl ends with")
     node.resume()
 
@@ -177,12 +182,22 @@ def started(path, count):
     return until(look, f"{count} processes have started")
 
 
-def works(pid):
+def state(pid):
+    """The letter that ps shows for a process; X if it is gone."""
     try:
         with open(f"/proc/{pid}/stat", encoding="ascii") as file:
-            return file.read().rsplit(")", 1)[1].split()[0] not in "ZX"
-    except FileNotFoundError:
-        return False
+            return file.read().rsplit(")", 1)[1].split()[0]
+    except (FileNotFoundError, ProcessLookupError):
+        return "X"
+
+
+def works(pid):
+    return state(pid) not in "ZX"
+
+
+def wait_for(workspace, name):
+    """A shell command that waits until the workspace has a file, or is gone."""
+    return f"while [ -d {workspace.path} ] && [ ! -e {workspace.path}/{name} ]; do sleep 0.05; done"
 
 
 def script_with_workers(workspace, name):
@@ -208,7 +223,7 @@ def test_nothing_works_on_for_the_next_holder_when_dtctl_is_killed(workspace):
     node = workspace.node()
     for whole_group in (False, True):  # as `timeout -s KILL` does
         script, pids = script_with_workers(workspace, f"script-{whole_group}")
-        process = node.ctl_start("lock", "jobs.lock", "-p", "--lease", "2s", "--", script, start_new_session=True)
+        process = node.ctl_start("lock", "jobs.lock", "-p", "--lease", "3s", "--", script, start_new_session=True)
         workers = started(pids, 3)
         (os.killpg if whole_group else os.kill)(process.pid, signal.SIGKILL)
         seen = node.ctl("lock", "jobs.lock", "--", "sh", "-c", 'ps -o stat=,pid= -p "$1" | grep -v "^Z"',
@@ -219,9 +234,13 @@ def test_nothing_works_on_for_the_next_holder_when_dtctl_is_killed(workspace):
 def test_a_lock_is_held_while_the_command_has_others_work_for_it(workspace):
     node = workspace.node()
     done = os.path.join(workspace.path, "done")
-    ran = node.ctl("lock", "jobs.lock", "-p", "--", "sh", "-c", f"(sleep 1.5; echo > {done}) & exit 3", code=3)
-    check(os.path.exists(done), "it was released before the work was done")
-    check("the lock is held until that ends" in ran.err, ran.err)
+    process, _ = holder(node, command=("sh", "-c", f"({wait_for(workspace, 'go')}; echo > {done}) & exit 3"))
+    said = process.stderr.readline().decode()
+    check("the lock is held until that ends" in said, said)
+    check(held(node), "it was released before the work was done")
+    workspace.file("go")
+    check_equal(process.wait(20), 3, "its exit code")
+    check(os.path.exists(done), "dtctl ended before the work was done")
 
 
 def test_a_server_started_with_nohup_stays_and_does_not_hold_the_lock(workspace):
@@ -248,7 +267,7 @@ def test_a_lost_lock_ends_a_server_while_a_job_still_holds_it(workspace):
 
 def test_ctrl_c_and_the_terminal_are_the_commands(workspace):
     node = workspace.node()
-    script = "trap 'echo interrupted' INT; echo ready; read line; echo \"got $line\"; exit 5"
+    script = "trap 'echo interrupted' INT; echo $$ ready; read line; echo \"got $line\"; exit 5"
     here, there = os.openpty()
     process = lib.subprocess.Popen(
         ["setsid", "-cw", workspace.program("dtctl"), "-e", node.endpoint, "lock", "jobs.lock", "-p", "--", "bash", "-c", script],
@@ -261,7 +280,8 @@ def test_ctrl_c_and_the_terminal_are_the_commands(workspace):
         while what not in seen:
             seen += os.read(here, 1000)
     expect(b"ready")
-    time.sleep(0.5)  # bash may defer a trap whose signal arrives just before `read` blocks
+    bash = int(seen.split(b" ready")[0].split()[-1])
+    until(lambda: state(bash) == "S", "bash reads")  # it may defer a trap whose signal arrives just before `read` blocks
     os.write(here, b"\x03")
     expect(b"interrupted")
     os.write(here, b"\x03word\n")
@@ -318,10 +338,15 @@ def test_a_killed_holders_lock_goes_on_after_its_lease(workspace):
     node = workspace.node()
     process, token = holder(node, "--lease", "3s")
     waiter = node.ctl_start("lock", "jobs.lock", "--", "sleep", "60")
-    time.sleep(1.5)
+    await_waiter(node)
+    left = []
+    def is_renewed():
+        left.append(held(node)[0]["left_ms"])
+        return left[-1] > min(left)
+    until(is_renewed, "the holder has just renewed its lease", period_s=0.05)
     killed = time.monotonic()
     process.kill()
-    until(lambda: held(node) and int(held(node)[0]["token"]) > token, "the waiter has it", 10)
+    until(lambda: any(int(each["token"]) > token for each in held(node)), "the waiter has it", 10)
     took_s = time.monotonic() - killed
     check(1.9 < took_s < 6, f"it was given on after {took_s:.2f} s, of a lease of 3 s")
     waiter.terminate()
@@ -331,7 +356,8 @@ def test_a_killed_holders_lock_goes_on_after_its_lease(workspace):
 
 def test_a_paused_holder_is_fenced_and_knows_it(workspace):
     node = workspace.node()
-    process, token = holder(node, "--lease", "1s")
+    process, token = holder(node, "--lease", "3s", command=("sh", "-c", "echo ready; exec sleep 60"))
+    check_equal(process.stdout.readline(), b"ready\n")  # dtctl knows of its grant
     process.send_signal(signal.SIGSTOP)
     waiter = node.ctl_start("lock", "jobs.lock", "--lease", "10s", "--", "sleep", "60")
     newer = int(until(lambda: [each for each in held(node) if int(each["token"]) > token],
@@ -350,12 +376,14 @@ def test_a_paused_holder_is_fenced_and_knows_it(workspace):
 
 def test_holder_and_waiter_survive_a_restart_of_the_node(workspace):
     node = workspace.node()
-    process, token = holder(node, "--lease", "6s", command=("sleep", "5"))
+    # The command outlasts two thirds of the lease, after which dtctl would end it without a renewal.
+    process, token = holder(node, "--lease", "9s", command=("sh", "-c", f"sleep 7; {wait_for(workspace, 'go')}"))
     waiter = node.ctl_start("lock", "jobs.lock", "--", "sh", "-c", "echo $DONGTING_LOCK_TOKEN")
-    until(lambda: "waits" in node.ctl("lock", "--list", "jobs.lock").text, "the other one waits")
+    await_waiter(node)
     node.kill()
     node.start()
     check_equal(int(held(node)[0]["token"]), token, "the token after the restart")
+    workspace.file("go")
     check_equal(process.wait(30), 0, "the command under the lock ends by itself with")
     check(int(waiter.communicate(timeout=30)[0]) > token, "the waiter had it next")
 
@@ -372,7 +400,7 @@ def test_holder_and_waiter_survive_a_change_of_the_leader(workspace):
     process = start("--", "sleep", "8")
     token = int(until(lambda: held(other), "it is held")[0]["token"])
     waiter = start("--", "true")
-    time.sleep(0.5)
+    await_waiter(other)
     cluster.nodes[leader].kill()
     check_equal(process.wait(30), 0, "the command under the lock ends by itself with")
     check_equal(waiter.wait(30), 0, "the waiter's command ends with")
