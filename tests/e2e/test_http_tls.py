@@ -31,6 +31,7 @@ def test_any_address_is_served_with_tls_and_a_token(workspace: lib.Workspace) ->
         check(False, "plain HTTP was answered")
     except (OSError, http.client.HTTPException):
         pass
+    guarded.cluster.nodes[1].stop()  # This completes its log.
     check(token not in guarded.cluster.nodes[1].log(), "the token is not logged")
 
 

@@ -31,6 +31,7 @@ def test_a_token_works_in_every_group_until_it_is_revoked(workspace: lib.Workspa
     key = guarded.add("alice", "all app")
     guarded.admin("access", "grant", "anyone", "all", "app")  # It must not keep a token alive.
     first, second = new_token(guarded, "alice", "--name", "ci"), new_token(guarded, "alice")
+    guarded.await_rule("alice")  # A console may pass a request to any node.
     urls = [console_url(node) for node in guarded.cluster.nodes.values()]
     clients = [Client(url, first["token"]) for url in urls]
     for client in clients:
@@ -49,6 +50,7 @@ def test_a_token_works_in_every_group_until_it_is_revoked(workspace: lib.Workspa
     watch = clients[0].open("GET", "/v1/watch/app/far/")
     check_equal(next_event(watch)[0], "ready")
     guarded.admin("token", "revoke", "alice", "ci")
+    guarded.await_rule("alice")
     for client in clients:
         await_status(client, "/v1/keys/app/far/k", 401)
         check("revoked" in client.ask("PUT", "/v1/keys/app/x", b"1").detail, "the cause")

@@ -233,7 +233,10 @@ def test_a_watch_waits_for_its_key_file_and_misses_no_change(workspace: lib.Work
     os.rename(alice, alice + ".away")
     rotate(guarded)
     rotate(guarded, "--switch")
-    reload(node)
+    probe = shutil.copy(alice + ".away", alice + ".probe")
+    guarded.run("key", "trust", probe, reload(node))
+    # The node logs the new key before its port presents it.
+    lib.until(lambda: guarded.ask(probe, "get", "a", code=None).code == 0, "the new key is in use")
     trust(guarded, alice + ".away")
     for value in ("second", "third"):
         guarded.admin("put", "a", value)
@@ -372,8 +375,9 @@ def test_a_node_outside_the_first_group_follows_the_rules_while_its_key_changes(
         node.wait_log("all groups know this node by its new key", start)
         time.sleep(1.5)  # links move to a new node key after a second
         guarded.admin("access", "rm", name)
-        wait_for_write(key, DENIED, 3)
+        wait_for_write(key, DENIED, 5)
         node.restart()
+    cluster.nodes[1].stop()  # This completes its log.
     log = cluster.nodes[1].log()
     check("is not a cluster key or node key" not in log, log)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import signal
 import shutil
@@ -64,6 +65,8 @@ def test_settings_change_while_the_node_runs(workspace: lib.Workspace) -> None:
         before = len(node.log())
         node.process.send_signal(signal.SIGHUP)
         node.wait_log(line, before)
+        # The node logs a change before it applies it. This command waits for the end of the reload.
+        node.ctl("node", "settings", "log-level")
         return before
 
     node.start()
@@ -101,11 +104,11 @@ def test_logs_are_cut_and_snapshots_taken_as_often_as_told(workspace: lib.Worksp
     check_equal(status(seldom)["snapshot_index"], 0, "snapshots while there is little log")
     for node, most in ((often, MIB), (seldom, 16 * MIB)):
         place = os.path.join(node.data_dir, "groups/1/log")
-        sizes = [
-            os.path.getsize(os.path.join(place, name))
-            for name in os.listdir(place)
-            if name.endswith(".log")
-        ]
+        sizes = []
+        for name in os.listdir(place):
+            if name.endswith(".log"):
+                with contextlib.suppress(FileNotFoundError):  # A snapshot has just replaced it.
+                    sizes.append(os.path.getsize(os.path.join(place, name)))
         check(max(sizes) <= most, f"{node.name}: {sizes}")
     value = workspace.file("value", b"v" * MIB)
     often.ctl("put", "k", "-f", value, code=8)  # no log file has room for it
@@ -140,14 +143,18 @@ def test_the_history_takes_no_more_memory_than_told(workspace: lib.Workspace) ->
 def test_a_leader_without_leases_has_none(workspace: lib.Workspace) -> None:
     for lease in ("yes", "no"):
         cluster = lib.Cluster(workspace, 3, read_lease=lease, sleep_after="0s").start()
-        check_equal(
-            status(cluster.nodes[cluster.leader()])["lease_ms"] > 0,
-            lease == "yes",
-            f"a lease with read-lease {lease}",
-        )
+
+        def has_lease(cluster: lib.Cluster = cluster) -> bool:
+            return status(cluster.nodes[cluster.leader()])["lease_ms"] > 0
+
+        if lease == "yes":  # A lease lapses while the followers are late.
+            until(has_lease, "a lease with read-lease yes")
+        else:
+            check(not has_lease(), "a lease with read-lease no")
         for node in cluster.nodes.values():
             node.stop()
             shutil.rmtree(node.data_dir)
+            os.remove(node.log_path)  # Its lines would make the next cluster seem ready.
 
 
 if __name__ == "__main__":

@@ -188,9 +188,13 @@ def reasons(dealer: Any) -> Iterator[str]:
 def many_connections(capped: Capped) -> None:
     limit = "all the connections that memory-max allows"
     connections: list[socket.socket] = []
-    while not (any(map(is_closed, connections)) and limit in capped.node.log()):
-        check(len(connections) < 8000, "the node closes a connection and logs why")
+
+    def is_refused() -> bool:
+        return any(map(is_closed, connections)) and limit in capped.node.log()
+
+    while len(connections) < 8000 and not is_refused():
         connections += [capped.connect() if dongting._keys else capped.greet() for _ in range(200)]
+    until(is_refused, "the node closes a connection and logs why")
     capped.serves()
     capped.opened.close()
     until(lambda: capped.usage("connections")[0] < 100, "they are forgotten", period_s=0.1)
@@ -459,7 +463,7 @@ def test_short_transactions_on_large_values_survive_a_memory_cap(workspace: lib.
     capped = Capped(workspace, 560)
     capped.fill()
     watch = dongting.Watch([capped.endpoint], "alive")  # The history is kept only for a watcher.
-    watch.poll(0.1)
+    until(lambda: watch.poll(0.2) or watch.index is not None, "the watch has begun")
     for load in (
         renewals_of_one_value,
         moves_of_one_value,

@@ -102,14 +102,14 @@ def test_prometheus_has_nothing_to_say_against_the_names(workspace):
 
 
 def test_events_of_a_group_are_counted(workspace):
-    cluster = lib.Cluster(workspace, metrics="tcp://127.0.0.1:*").start()
+    cluster = lib.Cluster(workspace, metrics="tcp://127.0.0.1:*", election_time="3s").start()  # it counts elections
     cluster.ctl("put", "k", "v")
     leader = cluster.leader()
     addresses = {i: where(node) for i, node in cluster.nodes.items()}
     one = '{group="1"}'
+    members = [f'dongting_group_member_active{{group="1",member="{i}"}}' for i in cluster.nodes if i != leader]
+    until(lambda: list(map(samples(addresses[leader]).get, members)) == [1, 1], "the leader has heard from both members")
     before = samples(addresses[leader])
-    check_equal([before[f'dongting_group_member_active{{group="1",member="{i}"}}'] for i in cluster.nodes if i != leader],
-                [1, 1], "members")
     check("dongting_group_backup_timestamp_seconds" + one not in before, "there is no backup yet")
     cluster.nodes[leader].ctl("snapshot", "save", os.path.join(workspace.path, "backup"))
     cluster.nodes[leader].ctl("quota", "set", ".", "--keys", "10")
