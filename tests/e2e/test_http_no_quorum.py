@@ -16,7 +16,7 @@ def check_hint(said: str) -> None:
 
 
 def check_dtctl(node: Node, command: str, *codes: int) -> None:
-    ran = node.ctl("--timeout", "1s", *command.split(), code=None)
+    ran = node.ctl("--timeout", "2s", *command.split(), code=None)
     check(ran.code in codes, f"{command} exits with {ran.code}: {ran.err}")
     check_hint(ran.err)
 

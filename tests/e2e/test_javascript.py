@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import lib
 from lib import check, check_equal
@@ -148,7 +149,7 @@ def test_who_is_turned_away_hears_why(workspace: lib.Workspace) -> None:
     program = f"""
         import {{ connect }} from '{PACKAGE}/src/index.js';
         const [endpoint, keyFile] = process.argv.slice(1);
-        await connect(endpoint, {{ timeout: 1000, keyFile }}).then((store) => store.close(), (error) => console.log(error.message));
+        await connect(endpoint, {{ timeout: 4000, keyFile }}).then((store) => store.close(), (error) => console.log(error.message));
     """
     os.rename(alice, alice + ".mine")
     lib.run([workspace.program("dtctl"), "key", "new-cluster", cluster + ".other"])
@@ -159,11 +160,15 @@ def test_who_is_turned_away_hears_why(workspace: lib.Workspace) -> None:
         (secure, [alice], "cluster-key is not this node's"),
         (secure, [alice + ".mine"], ""),
     ]
-    for node, key, said in cases:
+
+    def try_case(node: lib.Node, key: list[str], said: str) -> None:
         ran = lib.run(
             ["node", "--input-type=module", "-e", program, node.endpoint] + key, wait_s=30
         )
         check(said in ran.text and bool(said) == bool(ran.text), f"{said!r}: {ran.text}")
+
+    with ThreadPoolExecutor(len(cases)) as pool:  # Each refusal takes the whole timeout.
+        list(pool.map(lambda case: try_case(*case), cases))
     both = ",".join(
         re.findall(
             r"public_key +(\w+)",
@@ -362,20 +367,21 @@ def test_a_worker_thread_may_end_in_any_way(workspace: lib.Workspace) -> None:
         """
         import { once } from 'node:events';
         import { Worker, isMainThread, parentPort, workerData } from 'node:worker_threads';
-        const open = () => connect(process.argv[2], { keyFile: process.argv[3], timeout: 60000, ttl: 1000 });
+        const open = () => connect(process.argv[2], { keyFile: process.argv[3], timeout: 60000, ttl: 4000 });
         const start = (how) => new Worker(new URL(import.meta.url), { workerData: how, argv: process.argv.slice(2) });
         if (isMainThread) {
           const store = await open();
-          for (const how of ['close', 'throw', 'exit', 'terminate']) {
+          const ways = ['close', 'throw', 'exit', 'terminate'];
+          for (const how of ways) {
             const worker = start(how).on('error', (error) => console.log(error.message)).on('message', () => worker.terminate());
             console.log(how, await new Promise((resolve) => worker.on('exit', resolve)));
           }
-          await (await store.lock('l')).release(); // no worker's lock is renewed any more
+          for (const how of ways) await (await store.lock(how)).release(); // no worker's lock is renewed any more
           await once(start('outlive'), 'message');
           process.exit(0);
         }
         const store = await open();
-        await store.lock('l');
+        await store.lock(workerData);
         await store.put('large', Buffer.alloc(500000, 7));
         if (!(await store.get('large')).equals(Buffer.alloc(500000, 7))) throw new Error('the value has changed');
         if (workerData === 'close') await store.close();

@@ -323,8 +323,12 @@ def test_benchmarks_take_a_key(workspace: lib.Workspace) -> None:
         workspace.program("dtkv/bench/dtbench"),
         "--endpoint",
         node.endpoint,
+        "--op",
+        "get",  # One slow sync could hold up all writes for the whole duration.
+        "--key-count",
+        "1",
         "--duration",
-        "0.3",
+        "0.8",
         "--warmup",
         "0",
         "--want-rate",

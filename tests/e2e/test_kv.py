@@ -44,11 +44,11 @@ def test_sequential_keys_rise(workspace):
 def test_temporary_keys_go_by_themselves(workspace):
     node = workspace.node()
     node.ctl("put", "--ttl", "300ms", "short", "1")
-    # Long enough for what has to be done with them on a busy machine.
-    node.ctl("put", "--ttl", "3s", "renewed", "1")
-    node.ctl("mkdir", "--ttl", "3s", "dir")
-    node.ctl("put", "dir.below", "1")
+    # Long enough for one more command on a busy machine.
+    node.ctl("put", "--ttl", "4s", "renewed", "1")
     check(b"renewed" in node.ctl("ttl", "renewed", "10m").out, "ttl says what it did")
+    node.ctl("mkdir", "--ttl", "4s", "dir")
+    node.ctl("put", "dir.below", "1")
     until(lambda: node.ctl("get", "short", code=None).code == 3, "the key goes")
     until(lambda: node.ctl("get", "dir.below", code=None).code == 3, "what is below the directory goes")
     node.ctl("get", "renewed")

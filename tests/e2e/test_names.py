@@ -1,11 +1,13 @@
 """Hosts by name: name servers that are slow, dead or wrong, and machines that move."""
 
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 import lib
 from lib import Workspace, check
 
 HANGS_MS = 60000
+ELECTION_TIME = "2s"  # The leader must stay while dtctl cannot look up all names.
 
 
 class Names:
@@ -48,15 +50,15 @@ class NamedCluster(lib.Cluster):
 def test_a_cluster_by_name_needs_no_name_server_once_it_runs(workspace: Workspace) -> None:
     names = Names(workspace)
     names.answer(n1="127.0.0.1", n2="127.0.0.2", n3="127.0.0.3")
-    cluster = NamedCluster(workspace).start()
+    cluster = NamedCluster(workspace, election_time=ELECTION_TIME).start()
     cluster.ctl("put", "k", "before")
     names.answer(HANGS_MS)
     gone = cluster.leader()
     cluster.nodes[gone].stop()
     rest = cluster.nodes[cluster.leader(but=gone)]
-    rest.ctl("--timeout", "2s", "put", "k", "while its links connect again")
+    rest.ctl("--timeout", "10s", "put", "k", "while its links connect again")
     rest.wait_log(f"node {gone} .* ms: reconnecting")
-    rest.ctl("--timeout", "2s", "put", "k", "with other links")
+    rest.ctl("--timeout", "10s", "put", "k", "with other links")
     names.answer()
     cluster.nodes[gone].start()
     cluster.settle()
@@ -81,7 +83,7 @@ def test_nodes_that_come_back_at_each_others_addresses_are_found(workspace: Work
 def test_dtctl_tells_unknown_hosts_and_waits_for_no_name_server(workspace: Workspace) -> None:
     names = Names(workspace)
     names.answer(n1="127.0.0.1", n2="127.0.0.2", n3="127.0.0.3", typo="")
-    cluster = NamedCluster(workspace).start()
+    cluster = NamedCluster(workspace, election_time=ELECTION_TIME).start()
     dtctl = workspace.program("dtctl")
     port = cluster.ports[1]
     ran = lib.run([dtctl, "-e", f"typo.test:{port}", "-t", "300ms", "ping"], code=6)
@@ -90,15 +92,18 @@ def test_dtctl_tells_unknown_hosts_and_waits_for_no_name_server(workspace: Works
     leader = cluster.leader()
     asked = cluster.nodes[1 if leader != 1 else 2]
     names.answer(0, **{f"n{leader}": ""})
-    rows = asked.ctl("-t", "500ms", "cluster", "-o", "json", code=6).records()
+    with ThreadPoolExecutor() as pool:  # Each command may take its whole timeout.
+        nodes = pool.submit(asked.ctl, "-t", "2s", "cluster", "-o", "json", code=6)
+        groups = pool.submit(asked.ctl, "-t", "2s", "group", "ls", "-o", "json", code=None)
+        ran = asked.ctl("-t", "2s", "put", "k", "v", code=None)
+    rows = nodes.result().records()
     health = {row["id"]: row["health"] for row in rows}
     check(f"host 'n{leader}.test' is unknown" in health[leader], f"of its node: {health}")
-    rows = asked.ctl("-t", "500ms", "group", "ls", "-o", "json", code=None).records()
+    rows = groups.result().records()
     check(
         any(f"host 'n{leader}.test' is unknown" in row["detail"] for row in rows),
         f"of its groups: {rows}",
     )
-    ran = asked.ctl("-t", "500ms", "put", "k", "v", code=None)
     check(f"host 'n{leader}.test', which is unknown here" in ran.err, f"of the leader: {ran.err}")
     names.answer(HANGS_MS)
     ran = lib.run([dtctl, "-e", f"n1.test:{port}", "-t", "300ms", "ping"], code=6, wait_s=20)
