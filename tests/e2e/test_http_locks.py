@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import http.client
 import json
+import select
 from typing import Any
 
 import lib
@@ -55,7 +56,8 @@ def granted(connection: http.client.HTTPConnection) -> Any:
 
 
 def test_any_console_renews_and_releases(workspace: Workspace) -> None:
-    cluster = lib.Cluster(workspace, console=PORT).start()
+    # The last request must reach the leader before it steps down, or the status is 503.
+    cluster = lib.Cluster(workspace, console=PORT, election_time="3s").start()
     leader = cluster.leader()
     first = Lock(Api(cluster.nodes[leader % 3 + 1]))
     other = Lock(Api(cluster.nodes[leader]))
@@ -108,7 +110,14 @@ def test_waiters_are_bounded_ordered_and_may_leave(workspace: Workspace) -> None
     for count in range(2, 34):
         waiters.append(lock.wait())
         lock.await_contenders(count)
-    lock.acquire(503, wait_ms=1)
+    # A contender is listed before the console counts it, so either of the last two may be refused.
+    waiters.append(lock.wait())
+    answered = select.select([waiter.sock for waiter in waiters], [], [], lib.WAIT_S)[0]
+    refused = [waiter for waiter in waiters if waiter.sock in answered]
+    check_equal([waiter.getresponse().status for waiter in refused], [503])
+    waiters.remove(refused[0])
+    refused[0].close()
+    check_equal(len(lock.contenders()), 33)
     Lock(lock.api, "free").acquire(wait_ms=60000)
     for waiter in waiters[:29]:
         waiter.close()

@@ -1,5 +1,6 @@
 """import and export against a real node: what comes back is what went in, kill -9 included."""
 
+import fcntl
 import os
 import random
 import re
@@ -268,7 +269,7 @@ def test_a_config_map_gives_its_keys_once(workspace):
     check_equal(tree_of(node, "copy"), tree_of(node, "keep"))
 
 
-def many_files(workspace, count=8000):
+def many_files(workspace, count):
     source = workspace.directory("many")
     for i in range(count):
         if i % 200 == 0:
@@ -278,22 +279,25 @@ def many_files(workspace, count=8000):
     return source
 
 
-def lines_of(path):
-    return open(path, "rb").read().count(b"\n") if os.path.exists(path) else 0
-
-
 def test_kill_9_during_an_import_loses_no_acknowledged_key(workspace):
     node = workspace.node()
-    source = many_files(workspace)
-    acked = os.path.join(workspace.path, "acked")
-    process = node.ctl_start("import", source, "--to", "t", "--timeout", "2s", "--acked-log", acked)
-    lib.until(lambda: lines_of(acked) >= 1000, "a thousand keys are acknowledged", period_s=0.001)
-    node.kill()
+    # The import stops while the pipe is full, with at most 10,000 writes in flight. So it cannot finish before the kill.
+    count = 12000
+    source = many_files(workspace, count)
+    reading, writing = os.pipe()
+    fcntl.fcntl(writing, fcntl.F_SETPIPE_SZ, 4096)
+    process = node.ctl_start("import", source, "--to", "t", "--timeout", "3s", "--acked-log", f"/dev/fd/{writing}",
+                             pass_fds=[writing])
+    os.close(writing)
+    with open(reading, "rb", buffering=0) as acked:
+        first = [acked.readline() for _ in range(1000)]
+        check(all(first), "a thousand keys are acknowledged")
+        node.kill()
+        keys = b"".join([*first, acked.read()]).decode().splitlines()
     err = process.communicate(timeout=60)[1].decode()
     check(process.returncode in (6, 7), f"exit code {process.returncode}: {err}")
     check("run the same command again" in err, err)
-    keys = open(acked, "rb").read().decode().splitlines()
-    check(len(keys) < 8000, "the import was over before the node was killed")
+    check(len(keys) < count, "the import was over before the node was killed")
     check(f"after {len(keys)} acknowledged keys" in err, err)
 
     node.start()
@@ -313,7 +317,7 @@ def test_an_interrupted_import_says_how_far_it_came(workspace):
     node = workspace.node()
     source = many_files(workspace, 5000)
     # The node stands still, so the import cannot be over.
-    process = node.ctl_start("import", source, "--to", "t", "--timeout", "1s")
+    process = node.ctl_start("import", source, "--to", "t")
     lib.until(lambda: int(node.ctl("ls", "-R", "--count-only", code=None).text or 0) > 10, "keys")
     node.pause()
     process.send_signal(signal.SIGINT)
