@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import time
+
 import lib
 from lib import check, check_equal
 
@@ -20,6 +22,23 @@ def test_txn_says_that_a_list_is_truncated(workspace: lib.Workspace) -> None:
         check_equal("truncated" in node.ctl("txn", f"then ls {path}").err, truncated, path)
         records = node.ctl("txn", "-o", "json", f"then ls {path}").records()
         check_equal(records[1]["truncated"], truncated, path)
+
+
+def test_group_set_waits_for_a_change_in_progress(workspace: lib.Workspace) -> None:
+    cluster = lib.Cluster(workspace, 2, election_time="3s").start()
+    number = cluster.leader()
+    leader, follower = cluster.nodes[number], cluster.nodes[3 - number]
+    cluster.ctl("group", "set", "1", "depth-max=100")
+    follower.pause()
+    settings = ("depth-max=101", "batch-items-max=102")
+    changes = [leader.ctl_start("group", "set", "1", each, "-t", "30s") for each in settings]
+    time.sleep(1)  # Neither can be committed, so the later one meets the earlier one.
+    follower.resume()
+    for change in changes:
+        error = change.communicate(timeout=40)[1]
+        check_equal(change.returncode, 0, error)
+    shown = ["=".join(line.split()[:2]) for line in leader.ctl("group", "show", "1").lines]
+    check(set(settings) <= set(shown), shown)
 
 
 def test_the_reply_limit_does_not_refer_to_info(workspace: lib.Workspace) -> None:

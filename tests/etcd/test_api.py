@@ -27,7 +27,7 @@ class Served:
         self.rpc = messages.etcdserverpb
         self.node = workspace.node(history_bytes_max="128MiB")
         self.gateway = Gateway(workspace, self.node.endpoint, "dtetcd", *flags).start()
-        # A slow gateway serves before it has raised the limits, and `group set` fails while it does so.
+        # A slow gateway serves before it has raised the limits.
         until(lambda: "has its own limit" in self.gateway.log(), "the limits are settled")
         self.wire = Wire(self.gateway, messages)
         # With a fixed window, gRPC buffers little for a stream that is not being read.

@@ -11,6 +11,8 @@
 #include "dtkv/cli/text/dtctl_text.h"
 #include "transport/protocol/protocol_settings.h"
 
+enum { RETRY_MS = 50 };
+
 // Warn if a valid NAME=VALUE, which turned `before` into `after`, is rounded or overrides another.
 static void s_warn (const char *text, const group_settings_t *before, const group_settings_t *after)
 {
@@ -63,7 +65,15 @@ int dtctl_group_set (dtctl_t *self)
     }
     dt_result_t *result = NULL;
     dt_call_options_t options = dtctl_call_options (self, 0);
-    int code = dt_client_group_set (self->client, wanted, count, &options, &result);
+    const uint64_t deadline_ms = dtctl_now_ms () + options.timeout_ms;
+    int code;
+    // A group makes one change at a time, and nodes and etcd gateways make changes of their own.
+    while ((code = dt_client_group_set (self->client, wanted, count, &options, &result)) ==
+               DT_CHANGE_BUSY &&
+           dtctl_now_ms () < deadline_ms && !dtctl_interrupted ()) {
+        dt_result_free (&result);
+        dtctl_nap (RETRY_MS);
+    }
     if (!dt_code_is_success (code)) {
         return dtctl_fail_free ("group set", dt_bytes (NULL, 0), code, &result);
     }
