@@ -71,6 +71,9 @@ done
 # the nodes are asked by their own doors, and the one that leads takes the write. Sets `state`.
 serves () {
     local code=0 i status written=no
+    for ((i = 1; i <= nodes; i++)); do
+        [ -s "$data/$i/dtd.pid" ] || return 1 # A node answers before it writes this file.
+    done
     "$dtctl" --endpoint "$endpoints" --timeout 2s put -p scripts.start "$(date +%s)" > /dev/null 2>&1 || code=$?
     if [ $code = 0 ]; then
         state=$("$dtctl" --endpoint "$endpoints" cluster 2> /dev/null) || code=$?
