@@ -1,7 +1,7 @@
 """proxy - a TCP proxy in user space with faults per directed link.
 
 Each destination has one address, whoever connects; a connection belongs to the link from the
-process that opened it, found in /proc by the connection's port. So nodes need no address of their
+process that opened it, found by the connection's port. So nodes need no address of their
 own for each peer. Faults of a link (source, destination):
 
     pass      all goes through
@@ -26,6 +26,7 @@ import threading
 
 PIECE = 65536
 KINDS = ("pass", "delay", "hold", "cut", "lossy", "half_open", "deaf")
+NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST, ALL, INODE_OFFSET = 4, 20, 1, 0xFFFFFFFF, 84
 
 
 class Fault:
@@ -41,15 +42,16 @@ class Fault:
 
 def _socket_inode(local_port, remote_port):
     """The inode of a loopback connection, or None if the connection is gone."""
-    local = f"0100007F:{local_port:04X}"
-    remote = f"0100007F:{remote_port:04X}"
-    for _ in range(3):  # The kernel can skip a line if other sockets close while the table is read.
-        with open("/proc/net/tcp", encoding="ascii") as table:
-            for line in table:
-                words = line.split()
-                if words[1] == local and words[2] == remote:
-                    return words[9]
-    return None
+    # /proc/net/tcp would take long with thousands of sockets, and can skip lines. See sock_diag(7).
+    host = socket.inet_aton("127.0.0.1").ljust(16, b"\0")
+    request = (struct.pack("=BBxxI", socket.AF_INET, socket.IPPROTO_TCP, ALL)
+               + struct.pack("!HH16s16s", local_port, remote_port, host, host)
+               + struct.pack("=III", 0, ALL, ALL))
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_SOCK_DIAG) as kernel:
+        kernel.send(struct.pack("=IHHII", 16 + len(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST, 0, 0) + request)
+        reply = kernel.recv(4096)
+    is_found = struct.unpack_from("=H", reply, 4)[0] == SOCK_DIAG_BY_FAMILY
+    return struct.unpack_from("=I", reply, INODE_OFFSET)[0] if is_found else None
 
 
 def connection_owner(local_port, remote_port, processes):
