@@ -147,6 +147,7 @@ class Node:
         self.settings = settings
         self.data_dir = os.path.join(workspace.path, name)
         self.log_path = os.path.join(workspace.path, name + ".log")
+        self.log_start = 0  # where the log of its latest start begins
         self.endpoint = ""
         self.process = None
         self.build = workspace.build  # whose dtd it runs; another one from the next start on
@@ -159,14 +160,14 @@ class Node:
                      "--service", self.endpoint or "tcp://127.0.0.1:*"]
         for key, value in {**self.settings, **settings}.items():
             arguments += ["--" + key.replace("_", "-"), str(value)]
-        log_start = os.path.getsize(self.log_path) if os.path.exists(self.log_path) else 0
+        self.log_start = os.path.getsize(self.log_path) if os.path.exists(self.log_path) else 0
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(arguments, stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log, preexec_fn=_die_with_parent)
         if wait:
-            found = self.wait_log(r"clients at (tcp://\S+)", log_start)
+            found = self.wait_log(r"clients at (tcp://\S+)", self.log_start)
             self.endpoint = found.group(1)
-            self.wait_log(r"dtd.* ready", log_start)
+            self.wait_log(r"dtd.* ready", self.log_start)
         return self
 
     def log(self, start=0):
@@ -178,8 +179,9 @@ class Node:
     def wait_log(self, pattern, start=0, wait_s=WAIT_S):
         """Wait until a line matches; returns the match."""
         def look():
+            has_ended = self.process and self.process.poll() is not None
             found = re.search(pattern, self.log(start))
-            if not found and self.process and self.process.poll() is not None:
+            if not found and has_ended:
                 raise Failure(f"{self.name} ended with code {self.process.returncode}:\n"
                               + self.log(start)[-3000:])
             return found
@@ -200,6 +202,8 @@ class Node:
 
     def stop(self, wait_s=WAIT_S):
         """Ask the node to finish and wait; fail unless it ends with code 0."""
+        until(lambda: not self.alive() or len(os.listdir(f"/proc/{self.process.pid}/task")) > 1,
+              f"{self.name} has started its threads, and so handles SIGTERM")
         check_equal(self._end(signal.SIGTERM, wait_s), 0, f"exit code of {self.name}")
 
     def kill(self):
@@ -278,7 +282,8 @@ class Cluster:
         self.peer = {i: f"tcp://127.0.0.1:{ports[2 * i - 2]}" for i in range(1, count + spare + 1)}
         self.service = {i: f"tcp://127.0.0.1:{ports[2 * i - 1]}" for i in self.peer}
         self._addresses(ports)
-        self.settings = {"cluster_id": 77, "election_time": "500ms", "heartbeat": "50ms", **settings}
+        # A leader steps down if an fsync takes longer than the election time. A busy disk needs up to 900 ms.
+        self.settings = {"cluster_id": 77, "election_time": "1s", "heartbeat": "50ms", **settings}
         members = " ".join(f"{i}={self.peer[i]},{self.service[i]}" for i in range(1, count + 1))
         self.nodes = {i: self._node(i, members=members) for i in range(1, count + 1)}
 
@@ -302,7 +307,7 @@ class Cluster:
         for node in self.nodes.values():
             node.start(wait=False)
         for node in self.nodes.values():
-            node.wait_log(r"dtd.* ready")
+            node.wait_log(r"dtd.* ready", node.log_start)
         return self
 
     @property
@@ -331,7 +336,8 @@ class Cluster:
 
     def caught_up(self, wait_s=WAIT_S):
         """Wait until every node that runs has applied what is applied anywhere now."""
-        states = [self.status(number) for number, node in self.nodes.items() if node.alive()]
+        states = [until(lambda: self.status(number), f"node {number} answers", wait_s, 0.05)
+                  for number, node in self.nodes.items() if node.alive()]
         reach = max(state.get("applied_index", 0) for state in states)
         until(lambda: all(self.status(number).get("applied_index", 0) >= reach
                           for number, node in self.nodes.items() if node.alive()),

@@ -122,7 +122,7 @@ def test_a_node_without_the_clusters_key_has_no_say(workspace: lib.Workspace) ->
     term = guarded.ask_locally(first, "status", "-o", "json").record()["term"]
     nodes[stranger].start(wait=False, cluster_key=other_key)
     guarded.admin("put", "a", "1")
-    time.sleep(2)  # four times its election time
+    time.sleep(4)  # four times its election time
 
     def heard() -> bool:
         return (
