@@ -13,6 +13,9 @@ done
 PATH=$(dirname "$(realpath "$dtctl_program")"):$PATH # for what `sh -c` is to do; it may have blanks
 place=$(mktemp -d "${TMPDIR:-/tmp}/dongting-demo-XXXXXX")
 declare -A pids=()
+# A leader resigns when one write to its disk takes this long, and dtctl then cannot tell whether its write was applied.
+# A demo that allows for such elections may choose a shorter time.
+election_time=1500ms
 # Twenty ports below those that the kernel gives away, and that no other demo has now.
 slot=$(($$ % 600))
 until mkdir "${TMPDIR:-/tmp}/dongting-demo-ports-$slot" 2> /dev/null; do slot=$(((slot + 1) % 600)); done
@@ -51,7 +54,7 @@ node () {
     local id=$1
     shift
     "$dtd" --node-id "$id" --cluster-id 7 --data-dir "$place/$id" --log-file "$place/$id.log" \
-        --replicate "$(peer "$id")" --service "$(service "$id")" --election-time 500ms --heartbeat 50ms "$@" \
+        --replicate "$(peer "$id")" --service "$(service "$id")" --election-time "$election_time" --heartbeat 50ms "$@" \
         < /dev/null > /dev/null 2>> "$place/$id.log" &
     pids[$id]=$!
 }

@@ -2,6 +2,7 @@
 # bank - every transfer of a work queue counts once, while workers and leaders are killed and paused.
 # shellcheck source=demos/lib.sh
 . "$(dirname "$(realpath "$0")")/../lib.sh"
+election_time=500ms
 rounds=${1:-3}
 [[ $# -le 1 && $rounds =~ ^[1-9][0-9]*$ ]] || { echo "usage: bank.sh [ROUNDS]" >&2; exit 2; }
 bank=("${PYTHON:-/usr/bin/python3}" -B "$root/demos/bank/bank.py" "$(service 1),$(service 2),$(service 3)")

@@ -17,6 +17,8 @@ ask 1,2,3 snapshot save "$place/backup" | sed 's/^/   /'
 write_more 20
 write_end 1,2,3
 last=$(ask 1,2,3 put -o json last word | sed -n 's/.*"index":\([0-9]*\).*/\1/p')
+# Two nodes are enough to acknowledge a write, so node 3 may get it later.
+until_true 20 ask 3 get last --consistency stale || fail "node 3 does not catch up"
 
 say "Nodes 1 and 2 are lost for good: node 3 alone serves nothing"
 crash 1
@@ -28,9 +30,7 @@ crash 3
 say "Three new nodes, made of what node 3 has on its disk"
 for id in 4 5 6; do
     restore $id "$place/3" 8
-    "$dtd" --node-id $id --cluster-id 8 --data-dir "$place/$id" --log-file "$place/$id.log" --replicate "$(peer $id)" \
-        --service "$(service $id)" --members "$(members 4 5 6)" < /dev/null > /dev/null 2>&1 &
-    pids[$id]=$!
+    node $id --cluster-id 8 --members "$(members 4 5 6)"
 done
 until_true 20 ask 4,5,6 get last || fail "the new cluster does not serve"
 expect "what was written last" "$(ask 4,5,6 get last)" word

@@ -1,6 +1,8 @@
 #!/bin/bash
 # failover - three nodes; the one that leads is killed while somebody writes.
+# shellcheck source=demos/lib.sh
 . "$(dirname "$(realpath "$0")")/../lib.sh"
+election_time=500ms
 
 say "Three nodes find each other and elect a leader"
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done

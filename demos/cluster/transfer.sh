@@ -1,6 +1,8 @@
 #!/bin/bash
 # transfer - leadership is handed from node to node; nobody waits for a time-out.
+# shellcheck source=demos/lib.sh
 . "$(dirname "$(realpath "$0")")/../lib.sh"
+election_time=500ms
 
 say "Three nodes; somebody writes"
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done

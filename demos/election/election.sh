@@ -1,6 +1,8 @@
 #!/bin/bash
 # election - candidates hand the lead over: one resigns, one is killed, and the cluster's leader too.
+# shellcheck source=demos/lib.sh
 . "$(dirname "$(realpath "$0")")/../lib.sh"
+election_time=500ms # a failover must fit well into a candidate's lease
 candidate=${DEMO_PROGRAMS:-$build/demos}/election/demo_election_candidate
 all=$(service 1),$(service 2),$(service 3)
 

@@ -12,7 +12,7 @@ say "Two C programs increment it 25 times each, and a script by dtctl lock 5 tim
 "$count" "$all" 25 & one=$!
 "$count" "$all" 25 & two=$!
 for _ in 1 2 3 4 5; do
-    TIMEOUT=15s ask 1,2,3 lock demo.lock --lease 5s -- bash -c "
+    TIMEOUT=15s ask 1,2,3 lock demo.lock --lease 15s -- bash -c "
         n=\$(dtctl -e $all -t 15s get demo.counter 2> /dev/null || echo 0)
         dtctl -e $all -t 15s put demo.counter \$((n + 1)) > /dev/null" || fail "dtctl lock"
 done
@@ -31,7 +31,7 @@ others=$(echo 1,2,3 | sed "s/$old,\?//; s/,$//")
 expect "the counter" "$(ask "$others" get demo.counter)" 105
 
 say "A holder that is killed keeps the lock for its lease, then the next one has it"
-"$dtctl_program" -e "$all" lock demo.lock --lease 2s -- sleep 60 & one=$!
+"$dtctl_program" -e "$all" lock demo.lock --lease 4s -- sleep 60 & one=$!
 until_true 10 ask "$others" lock --list demo.lock || fail "nobody holds it"
 token=$(ask "$others" lock --list demo.lock -o json | sed -n 's/.*"token":\([0-9]*\).*/\1/p')
 kill -KILL $one

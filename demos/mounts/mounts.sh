@@ -7,6 +7,7 @@ tree () { ask 1,2,3 "$@"; }
 say "Three nodes, one tree, and two more groups"
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
 until_true 20 tree put hello world || fail "the cluster does not serve"
+until_true 20 tree cluster || fail "a node does not start"
 tree group add 102 > /dev/null
 tree group add 103 > /dev/null
 

@@ -31,6 +31,7 @@ say "Three nodes host groups 101 and 102; somebody writes to both"
 for id in 1 2 3; do node $id --members "$(members 1 2 3)" --groups 101,102; done
 until_true 20 ask 1,2,3 --group 102 put greeting hello || fail "the cluster does not serve"
 until_true 20 ask 1,2,3 --group 101 put greeting hello || fail "the cluster does not serve"
+until_true 20 ask 1,2,3 cluster || fail "a node does not start"
 for group in 101 102; do
     : > "$place/acked-$group" # there before anybody counts its lines
     writer $group & pids[writer-$group]=$!

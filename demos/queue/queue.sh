@@ -1,5 +1,6 @@
 #!/bin/bash
 # queue - a state machine of an application: a message queue on three nodes, while the leader is killed.
+# shellcheck source=demos/lib.sh
 . "$(dirname "$(realpath "$0")")/../lib.sh"
 queue=${DEMO_PROGRAMS:-$build/demos}/queue/dtqueue
 DTQUEUE_ENDPOINT=$(service 1),$(service 2),$(service 3)
@@ -9,7 +10,7 @@ export DTQUEUE_ENDPOINT
 node () {
     local id=$1
     "$queue" serve --node-id "$id" --cluster-id 7 --data-dir "$place/$id" --members "$(members 1 2 3)" \
-        --replicate "$(peer "$id")" --service "$(service "$id")" --election-time 500ms --heartbeat 50ms \
+        --replicate "$(peer "$id")" --service "$(service "$id")" --election-time "$election_time" --heartbeat 50ms \
         --snapshot-after 1MiB --segment-size 1MiB < /dev/null > /dev/null 2>> "$place/$id.log" &
     pids[$id]=$!
 }
@@ -34,6 +35,16 @@ echo "   the follower has each message once, in order (as expected)"
 cmp "$place/expected" "$place/consumed" || fail "another consumer sees something else"
 
 say "The consumer stops, comes back, and goes on where it was"
+# It prints messages first and then stores its position, which query 17 returns.
+has_committed () {
+    PYTHONPATH=$root/dtkv/client/python /usr/bin/python3 -B - "$DTQUEUE_ENDPOINT" << 'TEXT'
+import struct, sys
+import dongting
+with dongting.connect(sys.argv[1]) as store:
+    assert store.query(17, b"\x04jobs\x07printer") == (0, struct.pack("<Q", 20000))
+TEXT
+}
+until_true 20 has_committed || fail "the consumer does not store its position"
 kill $follower
 wait $follower 2> /dev/null || true
 unset "pids[follower]"
