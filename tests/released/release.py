@@ -14,6 +14,8 @@ A test file ends with release.main(globals()) in place of lib.main.
 """
 
 import os
+import pathlib
+import shutil
 import subprocess
 import sys
 from typing import Any
@@ -54,6 +56,21 @@ def ctl(endpoint: str, *arguments: str, code: int | None = 0, **options: Any) ->
         code=code,
         **options,
     )
+
+
+def steady_clusters(source: str) -> None:
+    """Make the clusters of the released tests, in a copy of SOURCE, fit for a busy machine.
+
+    They get reserved ports, because any connection could take those that the released lib.py chose.
+    They also get dtd's default election time, because one slow sync outlasts 500 ms.
+    """
+    folder = pathlib.Path(source, "tests/e2e")
+    shutil.copy(lib.__file__, folder / "todays_lib.py")
+    text = (folder / "lib.py").read_text(encoding="utf-8")
+    hasty = '"election_time": "500ms"'
+    lib.check(hasty in text, f"the released lib.py holds {hasty}")
+    text = text.replace(hasty, '"election_time": "1s"') + "\nfrom todays_lib import free_ports\n"
+    (folder / "lib.py").write_text(text, encoding="utf-8")
 
 
 def main(names: dict[str, Any], first: str = VERSIONS[0]) -> None:

@@ -48,6 +48,7 @@ def _released_source(workspace: Workspace) -> str:
     source = workspace.directory("source")
     for folder in (PYTHON, JS, "tests/clients", "tests/e2e", "tests/python_client"):
         shutil.copytree(os.path.join(release.SOURCE, folder), os.path.join(source, folder))
+    release.steady_clusters(source)
     return str(source)
 
 

@@ -178,6 +178,7 @@ def _run_tests(workspace: Workspace, today: str, mixture: str) -> None:
     source = os.path.join(workspace.path, "source")
     run(["cp", "-r", release.SOURCE, source])
     shutil.copy(os.path.join(release.HERE, "full_segments.py"), os.path.join(source, "tests/e2e"))
+    release.steady_clusters(source)
 
     def work(name: str) -> None:
         path = os.path.join(source, f"tests/e2e/test_{name}.py")
@@ -252,6 +253,16 @@ def _run_demos(mixture: str, programs: str, libraries: str, *names: str) -> None
             os.path.join(source, "demos/kv/kv.sh"),
         ]
     )
+    # One slow sync could also end a leadership, and with it a write of dtctl, or cost a holder its lock.
+    for name, script in (
+        ("lock", "s/--lease 5s /--lease 15s /; s/--lease 2s /--lease 4s /"),
+        ("queue", "s/--election-time 500ms/--election-time 1500ms/"),
+        *(
+            (name, "/^for id in 1 2 3; do node /s/; done$/ --election-time 1500ms; done/")
+            for name in ("lock", "watch", "discovery")
+        ),
+    ):
+        run(["sed", "-i", script, os.path.join(source, f"demos/{name}/{name}.sh")])
 
     def work(name: str) -> None:
         ran = run([os.path.join(source, f"demos/{name}/{name}.sh")], env=env, code=None)
