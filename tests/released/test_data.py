@@ -59,7 +59,7 @@ def test_data_of_killed_nodes_opens_whole_in_both_directions(workspace: Workspac
     contents = Contents(node)
     contents.fill()
     before = contents.tell()
-    load = Load(workspace, node.endpoint, 100)
+    load = Load(workspace, node.endpoint, 600)
     for build in (workspace.build, release.BUILD, workspace.build):
         time.sleep(1)  # the load is what passes the time
         node.kill()

@@ -32,6 +32,12 @@ def _ask_leader(cluster: Cluster, operation: int, body: list[object]) -> dongtin
         client.close()
 
 
+def _status(cluster: Cluster, number: int) -> dict[str, Any]:
+    """Unlike Cluster.status, this waits for a node that is slow to answer."""
+    record: dict[str, Any] = cluster.nodes[number].ctl("status", "-o", "json").record()
+    return record
+
+
 def _lead(cluster: Cluster, number: int) -> None:
     until(
         lambda: cluster.ctl("transfer-leader", str(number), code=None).code == 0
@@ -96,7 +102,7 @@ def test_a_voter_comes_by_steps_while_a_released_node_is_a_member(workspace: Wor
         _lead(cluster, leader)
         cluster.join(number)
         add(number)
-        check(cluster.status(1)["level"] == 1, "the log has nothing that node 3 does not know")
+        check(_status(cluster, 1)["level"] == 1, "the log has nothing that node 3 does not know")
     cluster.settle()
 
 
@@ -240,7 +246,13 @@ def _switch(cluster: Cluster, number: int, build: str) -> None:
 
 
 def _members(cluster: Cluster) -> list[dict[str, Any]]:
-    records: list[dict[str, Any]] = cluster.ctl("cluster", "-o", "json").records()
+    """Wait until all members are healthy: after a transfer, one may not know the leader yet."""
+
+    def look() -> list[dict[str, Any]]:
+        ran = cluster.ctl("cluster", "-o", "json", code=None)
+        return ran.records() if ran.code == 0 else []
+
+    records: list[dict[str, Any]] = until(look, "all nodes are healthy", period_s=0.2)
     return records
 
 
@@ -344,7 +356,7 @@ def test_the_level_is_not_raised_while_a_member_is_down(workspace: Workspace) ->
         return ran.code == 6 and "not raised: node 3 has not answered" in ran.text
 
     until(names_the_silent_node, "the refusal names node 3", period_s=0.2)
-    check_equal(cluster.status(2)["level"], 1)
+    check_equal(_status(cluster, 2)["level"], 1)
 
 
 def test_a_released_founder_that_arrives_too_late_waits_for_its_upgrade(
@@ -369,7 +381,7 @@ def test_a_released_founder_that_arrives_too_late_waits_for_its_upgrade(
     )
     cluster.ctl("put", "k", "2")
     check(
-        cluster.status(3)["applied_index"] < cluster.status(1)["config_index"],
+        _status(cluster, 3)["applied_index"] < _status(cluster, 1)["config_index"],
         "node 3 applies nothing of the new level",
     )
     _switch(cluster, 3, workspace.build)

@@ -42,7 +42,8 @@ def test_a_group_that_only_a_released_node_hosts_is_covered_or_named(workspace: 
 
     _eventually(first, "complete: 2 groups", "backup", "save", folder)
     check(b"APART" in Path(folder, "group-108.snapshot").read_bytes(), "the backup has its data")
-    check_equal(_nodes(first)[4], ("up", release.VERSION))
+    up = ("up", release.VERSION)
+    until(lambda: _nodes(first).get(4) == up, f"node 4 is listed as {up}", period_s=0.1)
     levels = first.ctl("level", "show", "-o", "json").records()
     check_equal([record["group"] for record in levels], [1, 108])
     _eventually(first, "the plan leaves out the groups", "balance", "--dry-run")
@@ -68,9 +69,9 @@ def test_a_group_that_only_a_released_node_hosts_is_covered_or_named(workspace: 
     cluster.ctl("quota", "show")
 
     apart.kill()
-    said = first.ctl("--timeout", "1s", "backup", "save", folder, code=6).err
+    said = first.ctl("--timeout", "3s", "backup", "save", folder, code=6).err
     check("group 108 cannot be saved" in said and "node 4" in said, said)
-    check_equal(_nodes(first)[4][0], "down")
+    until(lambda: _nodes(first)[4][0] == "down", "node 4 is listed as down", period_s=0.1)
 
 
 def test_a_plan_passes_over_a_node_that_was_downgraded(workspace: Workspace) -> None:

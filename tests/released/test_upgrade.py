@@ -87,7 +87,7 @@ def upgrade_under_load(
     workspace = cluster.workspace
     contents.fill()
     before = contents.tell(without="lin")  # the load writes there
-    load = Load(workspace, cluster.endpoints, 200, timeout_ms=3000, rate=100, **load_settings)
+    load = Load(workspace, cluster.endpoints, 600, timeout_ms=3000, rate=100, **load_settings)
 
     def change(number: int, build: str, away: bool = False) -> None:
         _change(cluster, contents, number, build, away)

@@ -107,7 +107,8 @@ test('nothing is lost, doubled or reordered when the leader is killed', async ()
   const count = 8000;
   const valueOf = (/** @type {number} */ number) => String(number).padEnd(1000);
   await store.topicAdd('t');
-  const leader = Number((await store.status()).leader);
+  let leader = 0; // a node knows none during an election
+  while (!leader) leader = Number((await store.status()).leader);
   const publish = async () => {
     const publisher = store.publisher('t');
     for (let number = 0; number < count; number++) {
