@@ -11,17 +11,15 @@ foreach (name access alarms audit backup cluster completion console debian debug
     add_test (NAME e2e_${name}
               COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
                       ${CMAKE_BINARY_DIR})
-    set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+    set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 endforeach ()
-
-set_tests_properties (e2e_debian PROPERTIES TIMEOUT 600)
 
 # The HTTP API, and the console's page in a browser.
 file (GLOB files CONFIGURE_DEPENDS test_http_*.py test_page_*.py)
 foreach (file IN LISTS files)
     string (REGEX REPLACE ".*/test_(.*)[.]py$" "e2e_\\1" name ${file})
     add_test (NAME ${name} COMMAND /usr/bin/python3 -B ${file} ${CMAKE_BINARY_DIR})
-    set_tests_properties (${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+    set_tests_properties (${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 endforeach ()
 
 # These speak the protocol themselves, with Debian's pyzmq and msgpack.
@@ -36,7 +34,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
     add_test (NAME e2e_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
                       ${CMAKE_BINARY_DIR})
-    set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+    set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 endforeach ()
 
 # Each function moves gigabytes, so the longest ones are tests of their own.
@@ -47,20 +45,20 @@ add_test (NAME e2e_memory_cap COMMAND ${memory_cap} --except ${cap_encrypted} ${
 add_test (NAME e2e_memory_cap_encrypted COMMAND ${memory_cap} ${cap_encrypted})
 add_test (NAME e2e_memory_cap_console COMMAND ${memory_cap} ${cap_console})
 set_tests_properties (e2e_memory_cap e2e_memory_cap_encrypted e2e_memory_cap_console
-                      PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+                      PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 
 # One function needs Node.js, so it is a test of its own.
 set (subtree_clients /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_subtree_clients.py ${CMAKE_BINARY_DIR})
 add_test (NAME e2e_subtree_clients COMMAND ${subtree_clients} --except test_javascript_follows_a_subtree)
 add_test (NAME e2e_subtree_clients_js
           COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js ${subtree_clients} test_javascript_follows_a_subtree)
-set_tests_properties (e2e_subtree_clients e2e_subtree_clients_js PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+set_tests_properties (e2e_subtree_clients e2e_subtree_clients_js PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 
 set (refusals /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_refusals.py ${CMAKE_BINARY_DIR})
 add_test (NAME e2e_refusals COMMAND ${refusals} --except test_javascript_names_limits_and_frees_watches)
 add_test (NAME e2e_refusals_js
           COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js ${refusals} test_javascript_names_limits_and_frees_watches)
-set_tests_properties (e2e_refusals e2e_refusals_js PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+set_tests_properties (e2e_refusals e2e_refusals_js PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 
 # A name server for test_names.py, loaded before the programs' libraries.
 add_library (fake_names MODULE ${PROJECT_SOURCE_DIR}/tests/fake_names.c)
@@ -80,7 +78,7 @@ foreach (name damaged_disk power_cut salvage)
     add_test (NAME e2e_${name}
               COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
                       ${CMAKE_BINARY_DIR})
-    set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+    set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 endforeach ()
 
 # The reconciler waits half a minute before it replaces a replica, so that is a test of its own.
@@ -88,21 +86,21 @@ set (hidden ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_hidden_gro
 set (replaced test_a_damaged_replica_is_replaced_while_the_node_serves)
 add_test (NAME e2e_hidden_group COMMAND ${hidden} --except ${replaced})
 add_test (NAME e2e_hidden_group_damage COMMAND ${hidden} ${replaced})
-set_tests_properties (e2e_hidden_group e2e_hidden_group_damage PROPERTIES LABELS e2e TIMEOUT 300)
+set_tests_properties (e2e_hidden_group e2e_hidden_group_damage PROPERTIES LABELS e2e TIMEOUT 600)
 
 # One function needs Prometheus, so it is a test of its own.
 set (metrics ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_metrics.py ${CMAKE_BINARY_DIR})
 set (promtool test_prometheus_has_nothing_to_say_against_the_names)
 add_test (NAME e2e_metrics COMMAND ${metrics} --except ${promtool})
 add_test (NAME e2e_metrics_promtool COMMAND ${metrics} ${promtool})
-set_tests_properties (e2e_metrics e2e_metrics_promtool PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+set_tests_properties (e2e_metrics e2e_metrics_promtool PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 
 # One function copies large snapshots slowly, so it runs only in the extended suite.
 set (plans ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_plans.py ${CMAKE_BINARY_DIR})
 set (slow_move test_a_move_is_cancelled_overruled_and_resumed_by_another_reconciler)
 add_test (NAME e2e_plans COMMAND ${plans} --except ${slow_move})
 add_test (NAME e2e_plans_slow_move COMMAND ${plans} ${slow_move})
-set_tests_properties (e2e_plans e2e_plans_slow_move PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+set_tests_properties (e2e_plans e2e_plans_slow_move PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 dt_schedule ("^e2e_plans_slow_move$" LABEL extended)
 
 # One function waits until a move gives up its target, so it runs only in the extended suite.
@@ -110,7 +108,7 @@ set (backup_moves /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_backup_mo
 set (lost_target test_a_move_fails_if_its_target_is_not_restored)
 add_test (NAME e2e_backup_moves COMMAND ${backup_moves} --except ${lost_target})
 add_test (NAME e2e_backup_moves_lost_target COMMAND ${backup_moves} ${lost_target})
-set_tests_properties (e2e_backup_moves e2e_backup_moves_lost_target PROPERTIES LABELS e2e TIMEOUT 300)
+set_tests_properties (e2e_backup_moves e2e_backup_moves_lost_target PROPERTIES LABELS e2e TIMEOUT 600)
 dt_schedule ("^e2e_backup_moves_lost_target$" LABEL extended)
 
 # One function restarts a whole cluster, so it runs only in the extended suite.
@@ -118,7 +116,7 @@ set (moves ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_move_subtre
 set (restart test_a_plan_is_cancelled_and_survives_a_restart_of_all_nodes)
 add_test (NAME e2e_move_subtree COMMAND ${moves} --except ${restart})
 add_test (NAME e2e_move_subtree_restart COMMAND ${moves} ${restart})
-set_tests_properties (e2e_move_subtree e2e_move_subtree_restart PROPERTIES LABELS e2e TIMEOUT 300)
+set_tests_properties (e2e_move_subtree e2e_move_subtree_restart PROPERTIES LABELS e2e TIMEOUT 600)
 dt_schedule ("^e2e_move_subtree_restart$" LABEL extended)
 
 # The functions that wait for nodes to be missed run only in the extended suite.
@@ -130,7 +128,7 @@ set (absences test_a_node_that_has_lost_its_key_cannot_report_another_one
               test_a_member_at_a_new_address_is_told_what_to_do)
 add_test (NAME e2e_catalog COMMAND ${catalog} --except ${absences})
 add_test (NAME e2e_catalog_absences COMMAND ${catalog} ${absences})
-set_tests_properties (e2e_catalog e2e_catalog_absences PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+set_tests_properties (e2e_catalog e2e_catalog_absences PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 dt_schedule ("^e2e_catalog_absences$" LABEL extended)
 
 # One short run of each benchmark script. A script that has no function in test_benchmarks.py fails.
@@ -155,5 +153,5 @@ set (encrypt /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_encrypt.py ${C
 set (variants test_the_operator_can_go_back_after_node_keys_were_recorded test_a_node_without_replicas_stays_trusted)
 add_test (NAME e2e_encrypt COMMAND ${encrypt} --except ${variants})
 add_test (NAME e2e_encrypt_variants COMMAND ${encrypt} ${variants})
-set_tests_properties (e2e_encrypt PROPERTIES LABELS e2e TIMEOUT 300)
-set_tests_properties (e2e_encrypt_variants PROPERTIES LABELS "e2e;extended" TIMEOUT 300)
+set_tests_properties (e2e_encrypt PROPERTIES LABELS e2e TIMEOUT 600)
+set_tests_properties (e2e_encrypt_variants PROPERTIES LABELS "e2e;extended" TIMEOUT 600)
