@@ -44,7 +44,8 @@ def test_a_new_cluster_serves_everything_after_it_loses_its_first_leader(
 
 def test_a_founder_that_never_starts_holds_nothing_up(workspace: Workspace) -> None:
     highest = _highest_level(workspace.node("alone"))
-    cluster = Cluster(workspace)
+    # A sleeping group stops waiting for the founder only after up to 40 election timeouts.
+    cluster = Cluster(workspace, election_time="500ms")
     running = [cluster.nodes[number].start(wait=False) for number in (1, 2)]
     cluster.ctl("forget", "1", timeout="30s")
     _wait_for_level(running, highest)
