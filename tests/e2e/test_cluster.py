@@ -318,9 +318,11 @@ def test_a_full_disk_of_the_leader_stops_no_writes(work):
         cluster.ctl("put", "x", "1")
         cluster.ctl("transfer-leader", "1")
         filler = os.path.join(disk, "filler")
+        # Take only the space that is free now. The leader needs its reserve until it has handed over.
+        cluster.nodes[1].wait_log("this node has generation 1 of the catalog")
+        free = os.statvfs(disk)
         with contextlib.suppress(OSError), open(filler, "wb", buffering=0) as file:
-            while True:
-                file.write(bytes(65536))
+            file.write(bytes(free.f_bavail * free.f_frsize))
         value = work.file("value", b"x" * 100000)
         codes = [cluster.ctl("put", f"big{number}", "--file", value, code=None, timeout="5s").code for number in range(40)]
         # What the old leader had taken when it found its disk full has no certain outcome.
