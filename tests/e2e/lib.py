@@ -248,6 +248,22 @@ class Node:
 _port_claims = []
 
 
+def claim_port(port):
+    """Reserve a port of 127.0.0.1 until this process ends. Returns False if it is in use or reserved."""
+    claim = socket.socket(socket.AF_UNIX)
+    try:
+        claim.bind(f"\0dongting-test-port-{port}")
+        with socket.socket() as probe:
+            probe.bind(("127.0.0.1", port))
+    except OSError as error:
+        claim.close()
+        if error.errno != errno.EADDRINUSE:
+            raise
+        return False
+    _port_claims.append(claim)
+    return True
+
+
 def free_ports(count):
     """Ports of 127.0.0.1 that nobody listens on, reserved until this process ends.
 
@@ -257,17 +273,7 @@ def free_ports(count):
     ports = []
     while len(ports) < count:
         port = 10000 + secrets.randbelow(9900)
-        claim = socket.socket(socket.AF_UNIX)
-        try:
-            claim.bind(f"\0dongting-test-port-{port}")
-            with socket.socket() as probe:
-                probe.bind(("127.0.0.1", port))
-        except OSError as error:
-            claim.close()
-            if error.errno != errno.EADDRINUSE:
-                raise
-        else:
-            _port_claims.append(claim)
+        if claim_port(port):
             ports.append(port)
     return ports
 

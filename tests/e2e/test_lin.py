@@ -12,7 +12,7 @@ from nemesis import LATE_S, Nemesis, plan
 
 
 def applied(target, group=1):
-    """The applied index of a group at a node, or at some node of a cluster. 0 if there is no answer."""
+    """Return the applied index of a group as a node or cluster reports it, or 0 if there is no answer."""
     ran = target.ctl("--group", str(group), "status", "-o", "json", code=None)
     return ran.record().get("applied_index", 0) if ran.code == 0 else 0
 

@@ -1,7 +1,6 @@
 """scripts/start and scripts/stop: one command to a node that serves, one to end it."""
 
 import contextlib
-import errno
 import json
 import os
 import pathlib
@@ -16,9 +15,6 @@ import lib
 from lib import check, check_equal, until
 
 
-_claims = []
-
-
 def free_row(count):
     """A port P for a cluster of so many nodes, reserved in the same way as those of lib.free_ports.
 
@@ -26,18 +22,8 @@ def free_row(count):
     node takes ports that are 10 higher."""
     while True:
         first = 10001 + secrets.randbelow(9800)
-        with contextlib.ExitStack() as claims:
-            try:
-                for port in (first + 10 * i + j for i in range(count) for j in (-1, 0, 2, 4)):
-                    claims.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0dongting-test-port-{port}")
-                    with socket.socket() as probe:
-                        probe.bind(("127.0.0.1", port))
-            except OSError as error:
-                if error.errno != errno.EADDRINUSE:
-                    raise
-            else:
-                _claims.append(claims.pop_all())
-                return first
+        if all(lib.claim_port(first + 10 * i + j) for i in range(count) for j in (-1, 0, 2, 4)):
+            return first
 
 
 def free_port():

@@ -62,7 +62,7 @@ class Asker:
         """Wait in the queue; returns once the key is there, or the call has already ended."""
         key = f"{name}/{lease:x}".encode()
         future = self.threads.submit(self.lock, name, lease, timeout_s)
-        until(lambda: key in self.keys(name) or future.done(), "it stands in the queue")
+        until(lambda: key in self.keys(name) or future.done(), "the call is in the queue")
         return future
 
     def unlock(self, key: bytes) -> None:
