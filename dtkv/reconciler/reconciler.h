@@ -19,13 +19,14 @@ enum { RECONCILER_HISTORY_MAX = 32 }; // Versions that nodes can catch up on wit
 typedef struct {
     cluster_source_t source; // It must be the first member.
     reconciler_t *reconciler;
-    fiber_t *poller;       // NULL if it is not polled.
-    cluster_stamp_t stamp; // Of its copy.
-    bool has_stamp;        // Whether that is known.
-    uint64_t token;        // What it has sent with CLUSTER_PROVE; 0 if nothing.
-    uint64_t round;        // The latest round of fresh reports that it has answered.
-    uint32_t failures;     // Polls in a row that have brought no report.
-    int64_t heard_ns;      // When it last reported or introduced itself.
+    fiber_t *poller;          // NULL if it is not polled.
+    cluster_stamp_t stamp;    // Of its copy.
+    bool has_stamp;           // Whether that is known.
+    uint64_t token;           // What it has sent with CLUSTER_PROVE; 0 if nothing.
+    uint64_t round;           // The latest round of fresh reports that it has answered.
+    uint32_t failures;        // Polls in a row that have brought no report.
+    int64_t heard_ns;         // When it last reported or introduced itself.
+    int64_t joining_until_ns; // Until then, a node that refuses polls does not count as down.
 } reconciler_node_t;
 
 struct reconciler {

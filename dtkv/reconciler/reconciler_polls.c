@@ -8,6 +8,7 @@
 
 #define RETRY_NS      CLUSTER_MS (200)
 #define LONG_CALL_NS  CLUSTER_MS (5000)  // Now and then, in case a copy or a report is very large.
+#define JOIN_NS       CLUSTER_MS (3000)  // For a new node to fetch the catalog.
 #define FORGET_NS     CLUSTER_MS (60000) // For a node that is not trusted.
 #define RIVAL_WAIT_NS CLUSTER_MS (15000) // For a rival that wins to act first.
 
@@ -239,6 +240,11 @@ static void s_run_poller (void *argument)
             continue;
         }
         node->failures = rc ? node->failures + 1 : 0;
+        if (rc == DT_ERR_DENIED && fiber_now_ns () < node->joining_until_ns) {
+            // A new node trusts the reconciler only once it has the catalog. It is not down, so a
+            // round of fresh reports must wait for it.
+            node->failures = FAILURES_DOWN - 1;
+        }
         if (node->failures >= FAILURES_DOWN && source->is_up && !source->is_stranger) {
             source->is_up = false;
             self->is_dirty = true;
@@ -261,6 +267,7 @@ static void s_start_poller (reconciler_t *self, uint32_t node_id)
     if (!node->poller) {
         node->failures = 0;
         node->has_stamp = false;
+        node->joining_until_ns = self->is_ready ? fiber_now_ns () + JOIN_NS : 0;
         node->poller = reconciler_spawn (self, "poller", s_run_poller, node);
     }
 }
