@@ -729,6 +729,8 @@ void raft_retire_on_gone (raft_core_t *self, const raft_message_t *message,
 raft_handler_fn raft_transfer;
 void raft_transfer_settle (raft_core_t *self, raft_effects_t *effects);
 int64_t raft_transfer_deadline_ns (const raft_core_t *self);
+// Whether entries could be committed without this leader's disk.
+bool raft_transfer_others_have_room (raft_core_t *self);
 // This leader has to go: have the fittest of the others lead, else the next. False: somebody leads,
 // or nobody can, and there is nothing more to wait for.
 bool raft_transfer_leave (raft_core_t *self, raft_effects_t *effects);

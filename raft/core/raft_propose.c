@@ -190,8 +190,9 @@ static int s_may_append (raft_core_t *self, const batch_facts_t *facts, raft_roo
         return DT_ERR_TOO_BIG;
     }
     if (self->disk_full) {
+        // If the others have space, one of them is about to lead, and the client should try again.
         *why = "the disk is full";
-        return DT_ERR_NO_SPACE;
+        return raft_transfer_others_have_room (self) ? DT_ERR_NOT_READY : DT_ERR_NO_SPACE;
     }
     raft_bound_t bound;
     raft_core_bound (self, &bound);

@@ -71,8 +71,7 @@ static void s_ask (raft_core_t *self, raft_node_id_t id)
     raft_trace (self, DT_LOG_INFO, "transfer to=%u term=%lu", id, self->hard_state.term);
 }
 
-// Whether entries could be committed without this node.
-static bool s_others_have_room (raft_core_t *self)
+bool raft_transfer_others_have_room (raft_core_t *self)
 {
     const raft_node_list_t nobody = {0};
     raft_node_list_t room = {0};
@@ -108,7 +107,7 @@ static void s_leave (raft_core_t *self)
         return;
     }
     const raft_peer_t *heir = s_heir (self);
-    if (heir && (astray || s_others_have_room (self))) {
+    if (heir && (astray || raft_transfer_others_have_room (self))) {
         int64_t timeout_ns = raft_core_promise_ns (self);
         raft_trace (self, DT_LOG_WARN, "the %s here, so another node must lead",
                     astray ? "state is wrong" : "disk is full");
