@@ -1,6 +1,7 @@
 """Topics move between groups of real nodes: under load, with a killed leader, damage and a full disk."""
 
 import os
+import shutil
 import subprocess
 import sys
 import threading
@@ -179,6 +180,9 @@ def test_a_move_waits_at_a_full_disk_and_cancelling_frees_it(workspace: lib.Work
         topic = Topic(node.start())
         topic.publish(0, 8000)
         topic.call(SNAPSHOT_TAKE, None)
+        # Leave less space than the copy needs, however soon the target compacts its log.
+        excess = shutil.disk_usage(node.data_dir).free - 64_000_000
+        Path(node.data_dir, "filler").write_bytes(bytes(max(excess, 0)))
         node.ctl("move-subtree", "t", "--to", "2", "--no-wait")
         _await_note(node, "group 2 answers: the disk of node 1 is nearly full")
         node.ctl("--group", "2", "put", "key", "value")
