@@ -6,6 +6,7 @@
 #include "base/dt_memory.h"
 
 #define RETRY_NS (1000 * INT64_C (1000000))
+#define YIELD_NS (100 * INT64_C (1000000))
 
 struct disk_keeper {
     actor_t *actor;          // owned by its host
@@ -22,6 +23,9 @@ static void s_run (void *argument)
         actor_message_t *message;
         (void) actor_receive (self->actor, &message,
                               waits ? fiber_now_ns () + RETRY_NS : FIBER_FOREVER); // nobody writes
+        // The call that has released the reserve is being repeated. If the reserve were restored at
+        // once, it would take the space away from that call, every time.
+        (void) fiber_sleep_unless_stopping (fiber_now_ns () + YIELD_NS);
     }
 }
 

@@ -207,6 +207,28 @@ def test_a_full_disk_refuses_writes_and_recovers(workspace):
         subprocess.run(["umount", "-l", disk], check=False)
 
 
+def test_a_removal_gets_the_space_of_the_reserve_before_the_reserve_is_restored(workspace):
+    disk = workspace.directory("disk")
+    lib.mount_small(disk, 24)
+    node = workspace.node("disk/node", start=False, segment_size="1MiB", snapshot_after="1GiB")
+    node.log_path = os.path.join(workspace.path, "node.log")
+    try:
+        client = dongting.Client(node.start().endpoint, timeout=20)
+        # In the end, the free space is enough for the reserve or for a segment, but not for both.
+        with open(os.path.join(disk, "filler"), "wb") as file:
+            file.write(bytes((12 << 20) + (256 << 10)))
+        numbers = iter(range(1000))
+        for _ in range(3):
+            while client.wait(client.send(PUT, [b"k%d" % next(numbers), b"v" * 100000])).code != 72:
+                pass
+            time.sleep(0.8)  # The log looks for space again meanwhile.
+        until(lambda: client.wait(client.send(dongting.REMOVE, [b"k1"])).code == 0, "the key is removed", 10)
+    finally:
+        if node.process:
+            node.kill()
+        subprocess.run(["umount", "-l", disk], check=False)
+
+
 def refused(node, code, pattern, **settings):
     """Starting the node fails with this exit code and a line that says why."""
     start = os.path.getsize(node.log_path) if os.path.exists(node.log_path) else 0
