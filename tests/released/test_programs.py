@@ -59,6 +59,8 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
                 'guarded.ask(alice, "get", "sensors.a", node=node, code=None).code == 0 '
                 'for node in (1, 2, 3)), "every node knows alice")',
             ),
+            # As in today's test: the measured time includes starting dtctl at least four times.
+            ("access", "[change_twice] * 3", "[change_twice] * 20"),
         ),
     },
 }
