@@ -100,6 +100,16 @@ static void s_note_orphans (cluster_catalog_t *draft, const cluster_step_t *step
     }
 }
 
+static void s_note_leftover (const cluster_catalog_t *draft, cluster_group_t *group, uint32_t id)
+{
+    const cluster_node_t *node = cluster_catalog_node (draft, id);
+    if (node && node->state != CLUSTER_NODE_REMOVED &&
+        !dt_planted (DT_PLANTED_LEFTOVER_FORGOTTEN)) {
+        // If the set is full, the replica is left to the operator: `dtctl group ls` shows it.
+        (void) cluster_ids_add (&group->leftovers, id);
+    }
+}
+
 static bool s_edit_end (void *context, cluster_catalog_t *draft)
 {
     const s_edit_t *edit = context;
@@ -117,14 +127,13 @@ static bool s_edit_end (void *context, cluster_catalog_t *draft)
     }
     *record = (cluster_step_t){0};
     cluster_group_t *group = reconciler_find_group (draft, self->step.group);
-    const cluster_node_t *node = cluster_catalog_node (draft, edit->leftover);
-    if (group && node && node->state != CLUSTER_NODE_REMOVED &&
-        !dt_planted (DT_PLANTED_LEFTOVER_FORGOTTEN)) {
-        // If the set is full, the replica is left to the operator: `dtctl group ls` shows it.
-        (void) cluster_ids_add (&group->leftovers, node->id);
-    }
     if (!group) {
         s_note_orphans (draft, &self->step);
+        return true;
+    }
+    s_note_leftover (draft, group, edit->leftover);
+    if (self->step.marks & RECONCILER_MARK_STRANDED && !self->is_done) {
+        s_note_leftover (draft, group, self->step.from);
     }
     return true;
 }

@@ -283,6 +283,12 @@ static reconciler_decision_t s_advance (const cluster_step_t *step,
         return s_role (config, step->from) == ROLE_NONE ? s_swap (step, config)
                                                         : s_change_without (config, step->from);
     }
+    // An operator has removed the target before the step saw that its swap had gone through.
+    if (step->kind == CLUSTER_STEP_MOVE && step->marks & RECONCILER_MARK_JOINED &&
+        !(step->marks & RECONCILER_MARK_STRANDED) && s_role (config, step->from) == ROLE_NONE &&
+        s_role (config, step->to) == ROLE_NONE) {
+        return s_mark (RECONCILER_MARK_STRANDED);
+    }
     bool has_source_changed = step->from != 0 && s_role (config, step->from) != s_step_role (step);
     if (has_source_changed || s_role (config, step->to) == ROLE_VOTER ||
         s_meets_succession (step, config)) {

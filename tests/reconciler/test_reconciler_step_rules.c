@@ -162,6 +162,20 @@ START_TEST (nothing_follows_from_a_configuration_that_may_not_last)
 }
 END_TEST
 
+START_TEST (a_source_is_remembered_when_the_target_is_removed_after_the_swap)
+{
+    s_group ("12", "");
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_MARK);
+    ck_assert_uint_eq (s_decision.marks, RECONCILER_MARK_STRANDED);
+    ck_assert (s_move (JOINED | RECONCILER_MARK_STRANDED) == RECONCILER_ACTION_GIVE_UP);
+    // Here the operator has removed the source instead, and may want to keep its replica.
+    s_group ("12", "4");
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_GIVE_UP);
+    s_group ("12", "");
+    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_UNDONE && s_decision.leftover == 4);
+}
+END_TEST
+
 START_TEST (undoing_removes_only_the_steps_own_observer)
 {
     s_group ("123", "49");
@@ -301,6 +315,7 @@ int main (void)
     tcase_add_test (tests, an_observer_is_replaced_by_an_observer);
     tcase_add_test (tests, an_only_voter_keeps_its_replica_until_it_has_handed_over);
     tcase_add_test (tests, nothing_follows_from_a_configuration_that_may_not_last);
+    tcase_add_test (tests, a_source_is_remembered_when_the_target_is_removed_after_the_swap);
     tcase_add_test (tests, undoing_removes_only_the_steps_own_observer);
     tcase_add_test (tests, a_successor_that_is_down_and_is_to_leave_is_dropped);
     tcase_add_test (tests, an_operators_change_is_never_undone);
