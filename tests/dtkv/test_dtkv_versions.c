@@ -414,6 +414,20 @@ START_TEST (scopes_do_not_overlap_and_cursors_stay_in_their_path)
 }
 END_TEST
 
+START_TEST (a_snapshot_loads_after_renames_of_paths_of_any_length)
+{
+    char name[101] = "";
+    EXPECT (VERSIONS_SET, SUCCESS, "['shop' 20 0]");
+    EXPECT (MKDIR, SUCCESS, "['shop']");
+    for (size_t bytes = 1; bytes < sizeof name; bytes++) {
+        name[bytes - 1] = 'h';
+        EXPECT (PUT, SUCCESS, "['shop.%s' 'db1']", name);
+        EXPECT (MOVE, SUCCESS, "['shop.%s' 'shop.to%zu']", name, bytes);
+        s_restart_twin ();
+    }
+}
+END_TEST
+
 START_TEST (a_snapshot_with_a_damaged_row_is_refused)
 {
     EXPECT (VERSIONS_SET, SUCCESS, "['s' 2 0]");
@@ -440,6 +454,7 @@ int main (void)
     tcase_add_test (tcase, old_types_stay_as_long_as_a_kept_change_needs_them);
     tcase_add_test (tcase, a_write_that_is_too_large_leaves_a_gap_unless_it_fails);
     tcase_add_test (tcase, scopes_do_not_overlap_and_cursors_stay_in_their_path);
+    tcase_add_test (tcase, a_snapshot_loads_after_renames_of_paths_of_any_length);
     tcase_add_test (tcase, a_snapshot_with_a_damaged_row_is_refused);
     Suite *suite = suite_create ("dtkv_versions");
     suite_add_tcase (suite, tcase);
