@@ -126,12 +126,12 @@ function (dt_test name)
                           LABELS "$<$<AND:$<BOOL:${threads}>,$<NOT:$<BOOL:${simulated}>>>:threads>")
 endfunction ()
 
-# dt_schedule (regex [LABEL label] [COST seconds] [BUSY | ALONE])
+# dt_schedule (regex [LABEL label] [COST seconds] [BUSY | ALONE] [ON_DISK])
 # Tell scripts/test how to run the tests of this folder whose names match. tests/README.md lists the labels.
 # Tests with a higher COST start first. A BUSY test counts as two jobs; no other test with time limits runs beside
-# one that is ALONE.
+# one that is ALONE. A test that is ON_DISK has its temporary files on a real disk instead of in memory.
 function (dt_schedule regex)
-    cmake_parse_arguments (ARG "ALONE;BUSY" "LABEL;COST" "" ${ARGN})
+    cmake_parse_arguments (ARG "ALONE;BUSY;ON_DISK" "LABEL;COST" "" ${ARGN})
     get_property (tests DIRECTORY PROPERTY TESTS)
     list (FILTER tests INCLUDE REGEX "${regex}")
     if (NOT tests)
@@ -148,6 +148,9 @@ function (dt_schedule regex)
     endif ()
     if (ARG_ALONE)
         set_property (TEST ${tests} PROPERTY RUN_SERIAL ON)
+    endif ()
+    if (ARG_ON_DISK)
+        set_property (TEST ${tests} APPEND PROPERTY ENVIRONMENT TMPDIR=/var/tmp)
     endif ()
 endfunction ()
 

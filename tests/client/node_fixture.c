@@ -1,4 +1,5 @@
 #include "tests/client/node_fixture.h"
+#include "tests/temporary_directory.h"
 
 #include <check.h>
 #include <ftw.h>
@@ -20,8 +21,7 @@ dt_server_t *node_fixture_start (const char *name, const char *value)
 {
     char directory[128], service[160], error[200] = "";
     if (!s_place[0]) {
-        strcpy (s_place, "/tmp/dt-client-XXXXXX");
-        ck_assert_ptr_nonnull (mkdtemp (s_place));
+        temporary_directory (s_place, sizeof s_place);
     }
     snprintf (directory, sizeof directory, "%s/n", s_place);
     snprintf (service, sizeof service, "ipc://@%s", directory);

@@ -14,6 +14,7 @@
 #include "dtkv/node/dt_server.h"
 #include "tests/client/client_fixture.h"
 #include "tests/run_suite.h"
+#include "tests/temporary_directory.h"
 
 enum { WAIT_MS = 20000 };
 
@@ -43,8 +44,7 @@ static dt_client_t *s_open (void)
 static void s_set_up (void)
 {
     char directory[128], service[160], error[200] = "";
-    strcpy (place, "/tmp/dt-mount-XXXXXX");
-    ck_assert_ptr_nonnull (mkdtemp (place));
+    temporary_directory (place, sizeof place);
     snprintf (directory, sizeof directory, "%s/n", place);
     snprintf (service, sizeof service, "ipc://@%s", directory);
     const dt_server_setting_t settings[] = {

@@ -11,6 +11,7 @@
 #include "dtkv/node/dt_server.h"
 #include "tests/machine/tally.h"
 #include "tests/run_suite.h"
+#include "tests/temporary_directory.h"
 
 enum { NODES = 3, WRONG = 3, WAIT_MS = 30000, COUNTER = 2, AMOUNT = 10 };
 
@@ -59,8 +60,7 @@ static void s_start_node (int i, const char *members)
 
 static void s_set_up (void)
 {
-    strcpy (s_place, "/tmp/dt-diverg-XXXXXX");
-    ck_assert_ptr_nonnull (mkdtemp (s_place));
+    temporary_directory (s_place, sizeof s_place);
     char members[1024] = "";
     size_t used = 0;
     for (int i = 0; i < NODES; i++) {

@@ -13,6 +13,7 @@
 #include "dtkv/node/dt_server.h"
 #include "tests/machine/tally.h"
 #include "tests/run_suite.h"
+#include "tests/temporary_directory.h"
 
 enum { WAIT_MS = 30000, GROUP = 7 };
 
@@ -84,8 +85,7 @@ static void s_stop (void)
 
 static void s_set_up (void)
 {
-    strcpy (s_place, "/tmp/dt-machine-XXXXXX");
-    ck_assert_ptr_nonnull (mkdtemp (s_place));
+    temporary_directory (s_place, sizeof s_place);
 }
 
 static void s_tear_down (void)

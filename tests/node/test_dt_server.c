@@ -15,6 +15,7 @@
 #include "dtkv/node/dt_server.h"
 #include "tests/backup/fake_cluster.h"
 #include "tests/run_suite.h"
+#include "tests/temporary_directory.h"
 #include "transport/security/curve_zmq.h"
 #include "transport/security/key_file.h"
 
@@ -39,8 +40,7 @@ static int s_unlink (const char *path, const struct stat *status, int kind, stru
 
 static void s_set_up (void)
 {
-    strcpy (s_place, "/tmp/dt-node-XXXXXX");
-    ck_assert_ptr_nonnull (mkdtemp (s_place));
+    temporary_directory (s_place, sizeof s_place);
 }
 
 static void s_tear_down (void)

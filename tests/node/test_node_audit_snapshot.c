@@ -16,6 +16,7 @@
 #include "dtkv/client/dt_client.h"
 #include "dtkv/node/dt_server.h"
 #include "tests/run_suite.h"
+#include "tests/temporary_directory.h"
 
 enum { WAIT_MS = 30000, SYNC_US = 500000 };
 
@@ -26,7 +27,7 @@ const char *__tsan_default_options (void)
     return "ignore_noninstrumented_modules=1";
 }
 
-static char s_place[] = "/tmp/dt-audit-XXXXXX";
+static char s_place[32];
 static char s_audit[64];
 static atomic_long s_durable_bytes; // of the audit file
 
@@ -56,7 +57,7 @@ static bool s_is_durable (const char *wanted)
 
 static void s_begin (void)
 {
-    ck_assert_ptr_nonnull (mkdtemp (s_place));
+    temporary_directory (s_place, sizeof s_place);
     snprintf (s_audit, sizeof s_audit, "%s/audit", s_place);
 }
 
