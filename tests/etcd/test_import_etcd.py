@@ -53,6 +53,7 @@ def content(server: Server) -> list[tuple[str, str, int]]:
 
 
 def same(source: Server, copy: Server) -> None:
+    check(content(source), f"{source.name} has no keys to compare")
     until(
         lambda: content(source) == content(copy),
         f"{copy.name} has what {source.name} has",

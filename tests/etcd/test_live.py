@@ -14,6 +14,7 @@ import time
 from typing import Any
 
 import grpc
+from comparison import RandomRun, Refusal
 from etcd_lib import Etcd, Gateway, Server, program
 from etcd_wire import Messages, Stream, Wire
 import lib
@@ -23,6 +24,19 @@ STREAMS = 3
 KEYS = [b"a", b"a.b", b"a/", b"a/1", b"a/2", b"a0", b"b", b"b\x00", b"b-~", b"\xff\xff", b"\x00"]
 Plain = dict[str, Any]
 END = (False, True, "", False)  # what a cancelled watch is told last
+# How often each kind of step must succeed. A run takes more steps until it has reached these floors.
+FLOORS = {
+    "Put": 20,
+    "Put with a lease": 3,
+    "DeleteRange": 5,
+    "Txn": 5,
+    "LeaseGrant": 2,
+    "LeaseRevoke": 2,
+    "LeaseTimeToLive": 2,
+    "cancelled watch": 1,
+    "watch with events": 5,
+}
+STEPS_MAX = 3000  # A run that has not reached the floors by then fails.
 
 
 def in_order(events: list[Plain]) -> list[Plain]:
@@ -48,7 +62,7 @@ class Side:
         try:
             answer = self.wire.call(f"/etcdserverpb.{service}/{method}", request)
         except grpc.RpcError as error:
-            return error.code(), error.details()
+            return Refusal(error.details(), error.code())
         if answer.header.revision not in self.steps:
             self.steps[answer.header.revision] = step
             self.revisions[step] = answer.header.revision
@@ -116,13 +130,12 @@ class Pair:
         self.chance = random.Random(seed)
         self.step = 0
         self.created = [0] * STREAMS
-        self.compacted = 0
+        self.random_run = RandomRun(workspace, FLOORS)
 
-    def ask(self, service: str, method: str, request: Any) -> Any:
-        """The same request to both; what both answer."""
-        etcd, gateway = (side.ask(self.step, service, method, request) for side in self.sides)
-        check_equal(gateway, etcd, f"step {self.step}, {method} {request}")
-        return etcd
+    def ask(self, service: str, method: str, request: Any, kind: str = "") -> None:
+        """The same request to both. `kind` is one of FLOORS; the default is the method."""
+        outcomes = (side.ask(self.step, service, method, request) for side in self.sides)
+        self.random_run.compare(kind or method, f"step {self.step}, {method} {request}", *outcomes)
 
     def settle(self) -> None:
         """Wait until both have told the same and have no more to tell: etcd looks for that ten times a second."""
@@ -182,7 +195,8 @@ class Pair:
         )
 
     def do_put(self) -> None:
-        self.ask("KV", "Put", self.put())
+        request = self.put()
+        self.ask("KV", "Put", request, "Put with a lease" if request.lease else "Put")
 
     def do_first_put(self) -> None:
         self.ask("KV", "Put", self.rpc.PutRequest(key=self.key()))
@@ -226,8 +240,8 @@ class Pair:
             answer = side.ask(self.step, "Lease", "LeaseTimeToLive", request)
             answer["keys"] = sorted(answer.get("keys", []))
             answer["TTL"] = answer["TTL"] > 0
-            answers.append(answer)
-        check_equal(answers[1], answers[0], f"step {self.step}, time to live")
+            answers.append(answer if answer["TTL"] else Refusal("no such lease", answer))
+        self.random_run.compare("LeaseTimeToLive", f"step {self.step}, time to live", *answers)
 
     def do_watch(self) -> None:
         stream = self.chance.randrange(STREAMS)
@@ -260,6 +274,8 @@ class Pair:
         # Two sides that are both late look settled. The gateway reports progress only after all events.
         self.await_progress(stream)
         self.settle()
+        is_open = self.sides[0].told(stream).get(watch, [END])[-1] != END
+        self.random_run.count("cancelled watch", is_open)
         for side in self.sides:
             told = side.told(stream).get(watch, [END])
             side.streams[stream].send(cancel)
@@ -284,7 +300,7 @@ class Pair:
             )
 
     def run(self, steps: int) -> None:
-        """So many steps, then compare all that was told."""
+        """At least so many steps, then compare all that was told."""
         kinds = (
             [self.do_put] * 8
             + [self.do_transaction] * 3
@@ -292,9 +308,20 @@ class Pair:
             + [self.do_watch] * 3
             + [self.do_grant, self.do_revoke, self.do_left, self.do_cancel, self.do_progress]
         )
-        for self.step in range(1, steps + 1):
+        for self.step in range(1, max(steps, STEPS_MAX) + 1):
             self.chance.choice(kinds)() if self.step > 1 else self.do_first_put()
+            if self.step >= steps:
+                self.count_watches_with_events()
+                if not self.random_run.lacking():
+                    break
         self.settle()
+
+    def count_watches_with_events(self) -> None:
+        self.random_run.successes["watch with events"] = sum(
+            any(isinstance(each, list) for each in told)
+            for stream in range(STREAMS)
+            for told in self.sides[0].told(stream).values()
+        )
 
 
 def test_random_steps(workspace: Workspace) -> None:

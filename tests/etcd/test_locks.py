@@ -9,12 +9,14 @@ from collections.abc import Callable
 from typing import Any
 
 import grpc
+from comparison import SUCCEEDS, Refusal, compare
 from etcd_lib import Etcd, Gateway, Server, line_of, program
 from etcd_wire import Messages, Wire
 import lib
 from lib import Workspace, check, check_equal, until
 
 EXPIRED = "the deadline has passed"
+Steps = list[tuple[str, Any]]  # What each step expects, and its outcome.
 
 
 class Asker:
@@ -53,8 +55,8 @@ class Asker:
         except grpc.RpcError as error:
             # The client and the server both watch the deadline, and either may report it first.
             if error.details() in ("Deadline Exceeded", "context deadline exceeded"):
-                return EXPIRED
-            return error.code(), error.details()
+                return Refusal(EXPIRED)
+            return Refusal(error.details(), error.code())
 
     def lock_later(
         self, name: str, lease: int, timeout_s: float = 20
@@ -69,60 +71,60 @@ class Asker:
         self.wire.call("/v3lockpb.Lock/Unlock", self.lock_rpc.UnlockRequest(key=key))
 
     def elect(self, method: str, **fields: Any) -> Any:
-        """A call of the Election service."""
+        """A call of the Election service. The response has no header, because headers differ."""
         request = getattr(self.election_rpc, f"{method}Request")(**fields)
         try:
-            return self.wire.call(f"/v3electionpb.Election/{method}", request)
+            response = self.wire.call(f"/v3electionpb.Election/{method}", request)
         except grpc.RpcError as error:
-            return error.code(), error.details()
+            return Refusal(error.details(), error.code())
+        response.ClearField("header")
+        return response
 
 
-def same(workspace: Workspace, scenario: Callable[[Asker], list[Any]]) -> None:
+def same(workspace: Workspace, scenario: Callable[[Asker], Steps]) -> None:
     """A scenario gives the same at etcd and at the gateway."""
     program(workspace)
     messages = Messages(workspace)
     gateway = Gateway(workspace, workspace.node().endpoint).start()
     # etcd leaves a key in the queue if the call's deadline passes during a slow write.
     etcd = Etcd(workspace, "etcd", "--unsafe-no-fsync").start()
-    expected = scenario(Asker(etcd, messages))
-    for number, (found, wanted) in enumerate(
-        zip(scenario(Asker(gateway, messages)), expected, strict=True)
-    ):
-        check_equal(found, wanted, f"result {number}")
+    both = [scenario(Asker(server, messages)) for server in (etcd, gateway)]
+    for number, ((expected, at_etcd), (_, at_gateway)) in enumerate(zip(*both, strict=True)):
+        compare(f"step {number}", expected, at_etcd, at_gateway)
 
 
-def locks(asker: Asker) -> list[Any]:
+def locks(asker: Asker) -> Steps:
     """One after the other, whoever leaves and however."""
-    told: list[Any] = []
+    told: Steps = []
     asker.grant(1, 2, 3, 4, 5)
-    told.append(asker.lock("l", 1))
-    told.append(asker.lock("l", 1))  # whose it is has it
+    told.append((SUCCEEDS, asker.lock("l", 1)))
+    told.append((SUCCEEDS, asker.lock("l", 1)))  # whose it is has it
     waiting = {lease: asker.lock_later("l", lease) for lease in (2, 3)}
     gives_up = asker.lock_later("l", 4, timeout_s=1)
     waiting[5] = asker.lock_later("l", 5)
-    check_equal(gives_up.result(), EXPIRED, f"the call with a deadline at {asker.server.name}")
+    told.append((EXPIRED, gives_up.result()))
     until(lambda: len(asker.keys("l")) == 4, "who gives up leaves the queue")
-    told.append(asker.keys("l"))
+    told.append((SUCCEEDS, asker.keys("l")))
     check(not any(future.done() for future in waiting.values()), "two have the lock")
     asker.unlock(b"l/1")
-    told.append(waiting[2].result())
+    told.append((SUCCEEDS, waiting[2].result()))
     check(not waiting[3].done(), "two have the lock")
     asker.revoke(2)
-    told.append(waiting[3].result())
+    told.append((SUCCEEDS, waiting[3].result()))
     asker.unlock(b"l/3")
-    told.append(waiting[5].result())
-    told.append(asker.lock("l", 99))
-    told.append(asker.lock("other", 5))
+    told.append((SUCCEEDS, waiting[5].result()))
+    told.append(("lease not found", asker.lock("l", 99)))
+    told.append((SUCCEEDS, asker.lock("other", 5)))
     check(asker.lock("own", 0).startswith(b"own/"), "a lock without a lease gets one")
     return told
 
 
-def elections(asker: Asker) -> list[Any]:
+def elections(asker: Asker) -> Steps:
     """Who leads says something, and others hear it."""
-    told: list[Any] = [
-        asker.elect("Leader", name=b"e"),
-        asker.elect("Proclaim"),
-        asker.elect("Resign"),
+    told: Steps = [
+        ("no leader", asker.elect("Leader", name=b"e")),
+        ('"leader" field must be provided', asker.elect("Proclaim")),
+        ('"leader" field must be provided', asker.elect("Resign")),
     ]
     asker.grant(1, 2)
     observer = asker.wire.stream("/v3electionpb.Election/Observe")
@@ -130,23 +132,22 @@ def elections(asker: Asker) -> list[Any]:
     observer.end()
     first = asker.elect("Campaign", name=b"e", lease=1, value=b"a").leader
     until(lambda: len(observer.answers) == 1, "the observer hears the first")
-    told.append((first.name, first.key, first.lease))
+    told.append((SUCCEEDS, (first.name, first.key, first.lease)))
     second = asker.threads.submit(asker.elect, "Campaign", name=b"e", lease=2, value=b"b")
     until(lambda: len(asker.keys("e")) == 2, "the second stands in the queue")
-    asker.elect("Proclaim", leader=first, value=b"c")
+    told.append((SUCCEEDS, asker.elect("Proclaim", leader=first, value=b"c")))
     until(lambda: len(observer.answers) == 2, "the observer hears the new value")
-    told.append(asker.elect("Campaign", name=b"e", lease=1, value=b"d").leader.key)
+    told.append((SUCCEEDS, asker.elect("Campaign", name=b"e", lease=1, value=b"d").leader.key))
     until(lambda: len(observer.answers) == 3, "the observer hears that of a repeated campaign")
-    told.append(asker.elect("Leader", name=b"e").kv.value)
+    told.append((SUCCEEDS, asker.elect("Leader", name=b"e").kv.value))
     check(not second.done(), "two lead")
-    asker.elect("Resign", leader=first)
-    told.append(second.result().leader.key)
+    told.append((SUCCEEDS, asker.elect("Resign", leader=first)))
+    told.append((SUCCEEDS, second.result().leader.key))
     until(lambda: len(observer.answers) == 4, "the observer hears the second")
-    told.append(
-        [(answer.kv.key, answer.kv.value, answer.kv.version) for answer in observer.answers]
-    )
-    told.append(asker.elect("Proclaim", leader=first, value=b"e"))
-    told.append(type(asker.elect("Resign", leader=first)).__name__)
+    heard = [(answer.kv.key, answer.kv.value, answer.kv.version) for answer in observer.answers]
+    told.append((SUCCEEDS, heard))
+    told.append(("not leader", asker.elect("Proclaim", leader=first, value=b"e")))
+    told.append((SUCCEEDS, asker.elect("Resign", leader=first)))
     observer.close()
     return told
 

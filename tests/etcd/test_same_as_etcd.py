@@ -7,6 +7,7 @@ number of requests for each seed.
 
 from __future__ import annotations
 
+import math
 import os
 import random
 from collections.abc import Iterator
@@ -14,6 +15,7 @@ from typing import Any
 
 import etcd_lib
 import grpc
+from comparison import SUCCEEDS, RandomRun, Refusal, compare
 from etcd3 import etcdrpc as rpc
 from lib import Failure, Workspace, check, check_equal
 
@@ -45,6 +47,18 @@ OF_REVISIONS = (
 )
 SEEDS = [int(os.environ["TEST_SEED"])] if "TEST_SEED" in os.environ else [1, 2, 3, 4]
 STEPS = int(os.environ.get("TEST_STEPS", "250"))
+# How many of 100 steps must at least be of each kind and succeed. A run has two to four times as many.
+FLOOR_PERCENT = {
+    "Range": 15,
+    "Range that finds keys": 5,
+    "Put": 12,
+    "DeleteRange": 3,
+    "DeleteRange that deletes keys": 1,
+    "Txn": 10,
+    "Txn whose conditions hold": 1.5,
+    "Txn whose conditions fail": 5,
+    "Compact": 0.1,
+}
 LATER = 10**12  # behind the last revision
 
 
@@ -109,35 +123,37 @@ class Twins:
                 )
 
     def ask(self, method: str, request: Any) -> Any:
-        """Both answer the same; what it is."""
+        """Both must succeed with the same response, which is returned."""
+        etcd, gateway = self.outcomes(method, request)
+        compare(f"{method} {request}", SUCCEEDS, etcd, gateway)
+        return etcd
+
+    def outcomes(self, method: str, request: Any) -> tuple[Any, Any]:
+        """The outcomes at etcd and at the gateway, both with etcd's revisions."""
         answers: list[Any] = []
         for kv, message in zip(self.kvs, (request, self.translate(request))):
             try:
                 answers.append(getattr(kv, method)(message, timeout=60))
             except grpc.RpcError as error:
-                answers.append((error.code(), error.details()))
+                answers.append(Refusal(error.details(), error.code()))
         etcd, gateway = answers
-        if not isinstance(etcd, tuple) and not isinstance(gateway, tuple):
+        if not isinstance(etcd, Refusal) and not isinstance(gateway, Refusal):
             self._hear(method, etcd, gateway)
             self._strip(etcd)
             self._strip(gateway)
             self._replace(gateway, lambda revision: self.back.get(revision, -revision))
-        if etcd != gateway:
-            raise Failure(
-                f"{method} {request!s:.3000}\netcd: {etcd!s:.3000}\ngateway: {gateway!s:.3000}"
-            )
-        return etcd
+        return etcd, gateway
 
     def ask_about_the_next_revision(self) -> None:
         """A lease has used the next index of the gateway's log, and yet that revision is in the future."""
-        errors = []
+        outcomes = []
         for kv, leases, last in zip(self.kvs, self.leases, self.last):
             leases.LeaseGrant(rpc.LeaseGrantRequest(TTL=3600), timeout=60)
             try:
-                kv.Range(rpc.RangeRequest(key=b"a", revision=last + 1), timeout=60)
+                outcomes.append(kv.Range(rpc.RangeRequest(key=b"a", revision=last + 1), timeout=60))
             except grpc.RpcError as error:
-                errors.append((error.code(), error.details()))
-        check(len(errors) == 2 and errors[0] == errors[1], f"errors of both: {errors}")
+                outcomes.append(Refusal(error.details(), error.code()))
+        compare("a read at the next revision", "future revision", *outcomes)
 
     def _hear(self, method: str, etcd: Any, gateway: Any) -> None:
         new = [etcd.header.revision, gateway.header.revision]
@@ -366,18 +382,32 @@ def test_ranges_of_many_keys_are_compared_and_removed_at_once(workspace: Workspa
     check_equal(answer.responses[0].response_delete_range.deleted, 12000, "keys that were removed")
 
 
-def send_random_requests(twins: Twins, seed: int) -> None:
+def send_random_request(twins: Twins, run: RandomRun, kind: str, request: Any) -> None:
+    etcd, gateway = twins.outcomes(kind, request)
+    run.compare(kind, f"{kind} {request}", etcd, gateway)
+    if isinstance(etcd, Refusal):
+        return
+    if kind == "Range":
+        run.count("Range that finds keys", bool(etcd.kvs))
+    elif kind == "DeleteRange":
+        run.count("DeleteRange that deletes keys", etcd.deleted > 0)
+    elif kind == "Txn" and request.compare:
+        run.count(f"Txn whose conditions {'hold' if etcd.succeeded else 'fail'}", 1)
+
+
+def send_random_requests(twins: Twins, run: RandomRun, seed: int) -> None:
     twins.clear()
     chance = Chance(seed, twins)
     for step in range(STEPS):
         kind = chance.random.choice(["Range"] * 8 + ["Put"] * 8 + ["DeleteRange"] * 2 + ["Txn"] * 8)
         request = chance.request(kind)
         try:
-            twins.ask(kind, request)
+            send_random_request(twins, run, kind, request)
             if step % 50 == 49:
                 twins.ask_about_the_next_revision()
             if step % 150 == 149:
-                twins.ask("Compact", rpc.CompactionRequest(revision=chance.revision()))
+                compaction = rpc.CompactionRequest(revision=chance.revision())
+                send_random_request(twins, run, "Compact", compaction)
         except Failure as failure:
             raise Failure(f"TEST_SEED={seed}, step {step}: {failure}") from failure
 
@@ -387,8 +417,11 @@ def test_random_requests_have_the_same_answers(workspace: Workspace) -> None:
     for stub in twins.leases:
         for lease in LEASES:
             stub.LeaseGrant(rpc.LeaseGrantRequest(ID=lease, TTL=3600), timeout=10)
+    hundreds = len(SEEDS) * STEPS / 100
+    floors = {kind: math.ceil(percent * hundreds) for kind, percent in FLOOR_PERCENT.items()}
+    run = RandomRun(workspace, floors)
     for seed in SEEDS:
-        send_random_requests(twins, seed)
+        send_random_requests(twins, run, seed)
 
 
 if __name__ == "__main__":

@@ -17,6 +17,7 @@ from typing import Any
 import etcd_lib
 import grpc
 import lib
+from comparison import Refusal, compare
 from etcd_lib import Etcd, Gateway, Server, need
 from etcd_wire import Messages, Metadata, Wire
 from lib import Workspace, check, check_equal
@@ -95,107 +96,116 @@ def gateways(workspace: Workspace, endpoints: str, count: int, *flags: str) -> l
     return [Gateway(workspace, endpoints, f"dtetcd{i}", *flags).start() for i in range(count)]
 
 
-# Each line is a user, or - for none, and the arguments of etcdctl. LEASE is the last lease granted.
+# Each line has a user (- for none), the arguments of etcdctl, and after => the outcome: ok, or words
+# of the error. LEASE is the last lease granted.
 SCRIPT = """
-- auth enable
-- user add root:r
-- auth enable
-- user grant-role root root
-- user add root:again
-- user add ann:a
-- user add cert --no-password
-- user add gone:g
-- user delete gone
-- user delete gone
-- role add app
-- role add app
-- role add other
-- role grant-permission app --prefix readwrite app/
-- role grant-permission app read r1 r5
-- role grant-permission other read r5 r9
-- role grant-permission app write w
-- role grant-permission app --from-key read x
-- role grant-permission nothing read a
-- role revoke-permission app never
-- role get app
-- role list
-- user grant-role ann app
-- user grant-role ann other
-- user grant-role ann nothing
-- user grant-role nobody app
-- user revoke-role cert app
-- user get ann --detail
-- user list
-ann:a put before 1
-- auth enable
-- put a 1
-- get a
-- user list
-ann:wrong get app/a
-nobody:a get app/a
-cert:a get app/a
-ann:a put app/a 1
-ann:a get --prefix app/
-ann:a get --prefix app
-ann:a put r1 1
-ann:a get r1 r9
-ann:a get r1 r91
-ann:a put w 1
-ann:a put w 2 --prev-kv
-ann:a del w --prev-kv
-ann:a del w
-ann:a get --from-key y
-ann:a get --from-key w
-ann:a watch secret
-ann:a lock app/lock true
-ann:a lock secret true
-ann:a user get ann
-ann:a user get root
-ann:a role get app
-ann:a role list
-ann:a user add eve:e
-ann:a auth disable
-ann:a defrag
-root:r lease grant 600
-ann:a put app/b 1 --lease LEASE
-root:r put secret 1 --lease LEASE
-ann:a put app/c 1 --lease LEASE
-ann:a lease revoke LEASE
-ann:a lease keep-alive --once LEASE
-root:r del secret
-ann:a lease revoke LEASE
-root:r user delete root
-root:r user revoke-role root root
-root:r role delete root
-root:r role delete other
-root:r user get ann
-ann:a get r1 r9
-root:r auth disable
-- get --prefix ""
+- auth enable => root user does not exist
+- user add root:r => ok
+- user grant-role root root => ok
+- user add root:again => user name already exists
+- user add ann:a => ok
+- user add cert --no-password => ok
+- user add gone:g => ok
+- user delete gone => ok
+- user delete gone => user name not found
+- role add root => ok
+- role add app => ok
+- role add app => role name already exists
+- role add other => ok
+- role grant-permission app --prefix readwrite app/ => ok
+- role grant-permission app read r1 r5 => ok
+- role grant-permission other read r5 r9 => ok
+- role grant-permission app write w => ok
+- role grant-permission app --from-key read x => ok
+- role grant-permission nothing read a => role name not found
+- role grant-permission app read once => ok
+- role revoke-permission app once => ok
+- role revoke-permission app never => permission is not granted
+- role get app => ok
+- role list => ok
+- user grant-role ann app => ok
+- user grant-role ann other => ok
+- user grant-role ann nothing => role name not found
+- user grant-role nobody app => user name not found
+- user grant-role cert app => ok
+- user revoke-role cert app => ok
+- user revoke-role cert app => role is not granted
+- user get ann --detail => ok
+- user list => ok
+ann:a put before 1 => ok
+- auth enable => ok
+- put a 1 => user name is empty
+- get a => user name is empty
+- user list => user name is empty
+ann:wrong get app/a => authentication failed
+nobody:a get app/a => authentication failed
+cert:a get app/a => authentication failed
+ann:a put app/a 1 => ok
+ann:a get --prefix app/ => ok
+ann:a get --prefix app => permission denied
+ann:a put r1 1 => permission denied
+ann:a get r1 r9 => ok
+ann:a get r1 r91 => permission denied
+ann:a put w 1 => ok
+ann:a put w 2 --prev-kv => permission denied
+ann:a del w --prev-kv => permission denied
+ann:a del w => ok
+ann:a get --from-key y => ok
+ann:a get --from-key w => permission denied
+ann:a watch secret => permission denied
+ann:a lock app/lock true => ok
+ann:a lock secret true => permission denied
+ann:a user get ann => ok
+ann:a user get root => permission denied
+ann:a role get app => ok
+ann:a role list => permission denied
+ann:a user add eve:e => permission denied
+ann:a auth disable => permission denied
+ann:a defrag => permission denied
+root:r lease grant 600 => ok
+ann:a put app/b 1 --lease LEASE => ok
+root:r put secret 1 --lease LEASE => ok
+ann:a put app/c 1 --lease LEASE => permission denied
+ann:a lease revoke LEASE => permission denied
+ann:a lease keep-alive --once LEASE => ok
+root:r del secret => ok
+ann:a lease revoke LEASE => ok
+root:r user delete root => invalid auth management
+root:r user revoke-role root root => invalid auth management
+root:r role delete root => invalid auth management
+root:r role delete other => ok
+root:r user get ann => ok
+ann:a get r1 r9 => permission denied
+root:r auth disable => ok
+- get --prefix "" => ok
 """
+STEPS = [line.partition(" => ")[::2] for line in SCRIPT.strip().splitlines()]
 
 
-def transcript(server: Server) -> list[tuple[str, int, str, list[str]]]:
-    lines = []
+def outcomes(server: Server) -> list[Any]:
+    found: list[Any] = []
     lease = "LEASE"
-    for line in SCRIPT.strip().splitlines():
-        user, *arguments = shlex.split(line.replace("LEASE", lease))
+    for command, _ in STEPS:
+        user, *arguments = shlex.split(command.replace("LEASE", lease))
         login = ["--user", user] if user != "-" else []
         ran = server.ctl("--dial-timeout", "20s", *login, *arguments, code=None)
-        if arguments[:2] == ["lease", "grant"]:
+        if arguments[:2] == ["lease", "grant"] and ran.code == 0:
             lease = ran.text.split()[1]
         said = [text for text in ran.err.splitlines() if not text.startswith("{")]  # not the log
-        errors = [text.replace(server.address, "") for text in said]
-        lines.append((line, ran.code, ran.text.replace(lease, "LEASE"), errors))
-    return lines
+        errors = "\n".join(said).replace(server.address, "")
+        if arguments == ["defrag"]:  # etcd 3.4 passes on an internal error, unlike later versions.
+            errors = errors.replace("rpc error: code = Unknown desc = auth:", "etcdserver:")
+        output = ran.text.replace(lease, "LEASE")
+        found.append(Refusal(errors, (ran.code, output)) if ran.code else (output, errors))
+    return found
 
 
 def test_etcdctl_prints_the_same_as_with_etcd(workspace: Workspace) -> None:
-    servers = [*gateways(workspace, workspace.node().endpoint, 1), Etcd(workspace).start()]
+    etcd = Etcd(workspace, "etcd", "--bcrypt-cost", "4").start()
+    servers = [etcd, *gateways(workspace, workspace.node().endpoint, 1)]
     with ThreadPoolExecutor() as threads:
-        ours, theirs = threads.map(transcript, servers)
-    check_equal([pair for pair in zip(ours, theirs) if pair[0] != pair[1]], [], "differences")
-    check(sum(code != 0 for _, code, _, _ in ours) > 30, "many commands are refused")
+        for step, *both in zip(STEPS, *threads.map(outcomes, servers), strict=True):
+            compare(*step, *both)
 
 
 def test_a_change_holds_at_all_gateways_when_its_call_returns(workspace: Workspace) -> None:
