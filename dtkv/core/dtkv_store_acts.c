@@ -122,7 +122,7 @@ static void s_find_changes_of_rules (s_finding_t *self)
     dtkv_access_t after = {0};
     size_t before = self->details.bytes;
     dtkv_access_build (&after, &store->tree, &store->usual);
-    dtkv_access_describe_changes (&self->details, &store->access, &after);
+    dtkv_access_describe_changes (&self->details, &store->access, &after, store->tree.pacer);
     dtkv_access_deinit (&after);
     self->is_act |= self->details.bytes > before;
 }
@@ -166,6 +166,7 @@ static void s_tell (const s_finding_t *self, const dt_entry_t *entry, uint64_t k
         .key = key,
         .details = {self->details.data, self->details.bytes},
         .code = (uint32_t) code,
+        .pacer = store->tree.pacer,
     };
     dt_assert (act.operation); // only writes get here, and each has a row
     if (store->tree.audit) {

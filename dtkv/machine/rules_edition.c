@@ -61,7 +61,8 @@ rules_version_t rules_version_of_store (uint32_t group_id, const dtkv_store_t *s
     return (rules_version_t){group_id, dtkv_store_log_index (store), access->in_force, false};
 }
 
-rules_edition_t *rules_edition_read (const void *rules, size_t bytes)
+// `pacer` may be NULL. The edition does not keep it.
+static rules_edition_t *s_read (const void *rules, size_t bytes, struct raft_pacer *pacer)
 {
     const dtkv_limits_t limits = DTKV_LIMITS_DEFAULT;
     const dtkv_access_t none = {0};
@@ -69,6 +70,7 @@ rules_edition_t *rules_edition_read (const void *rules, size_t bytes)
     rules_edition_t *self = dt_zalloc (1, sizeof *self);
     atomic_init (&self->references, 1);
     dtkv_tree_init (&self->tree, 1);
+    self->tree.pacer = pacer;
     dtkv_context_t context = {
         .tree = &self->tree,
         .limits = &limits,
@@ -82,6 +84,7 @@ rules_edition_t *rules_edition_read (const void *rules, size_t bytes)
     dt_buffer_append (&self->written, rules, bytes);
     dtkv_rules_origin (rules, bytes, &self->version.group, &self->version.index);
     dtkv_access_build (&self->access, &self->tree, &limits);
+    self->tree.pacer = NULL;
     self->version.in_force = self->access.in_force;
     if (code != 0 || (self->version.in_force && self->version.index == 0)) {
         rules_edition_release (&self);
@@ -90,12 +93,17 @@ rules_edition_t *rules_edition_read (const void *rules, size_t bytes)
     return self;
 }
 
+rules_edition_t *rules_edition_read (const void *rules, size_t bytes)
+{
+    return s_read (rules, bytes, NULL);
+}
+
 static rules_edition_t *s_of_tree (const dtkv_tree_t *tree, const dtkv_access_t *access,
                                    const rules_version_t *version)
 {
     dt_buffer_t written = {0};
     dtkv_rules_write (tree, access, version->group, version->index, &written);
-    rules_edition_t *self = rules_edition_read (written.data, written.bytes);
+    rules_edition_t *self = s_read (written.data, written.bytes, tree ? tree->pacer : NULL);
     dt_buffer_deinit (&written);
     if (self) {
         self->version.is_copy = version->is_copy;

@@ -77,21 +77,31 @@ static void s_log (const node_acts_t *self, const dtkv_act_t *act)
     dt_buffer_t heading = {0};
     dt_buffer_t details = {0};
     s_write_heading (&heading, act);
-    dt_escape (&details, act->details.data, act->details.bytes, "");
-    size_t at = 0;
+    size_t offset =
+        0; // In the act's details. `details` has the escaped text that is not yet logged.
+    bool is_first = true;
     do {
-        size_t bytes = details.bytes - at < PIECE_BYTES ? details.bytes - at : PIECE_BYTES;
-        while (at + bytes < details.bytes && (details.data[at + bytes] & 0xc0) == 0x80) {
+        while (details.bytes <= PIECE_BYTES && offset < act->details.bytes) {
+            const msgpack_slice_t piece = dtkv_act_next_piece (act, offset);
+            dt_escape (&details, piece.data, piece.bytes, "");
+            offset += piece.bytes;
+        }
+        size_t bytes = details.bytes < PIECE_BYTES ? details.bytes : PIECE_BYTES;
+        while (bytes < details.bytes && (details.data[bytes] & 0xc0) == 0x80) {
             bytes--; // not in the middle of a character
         }
         dt_log (self->env, s_level (self, act), "audit", "%.*s%s%.*s", (int) heading.bytes,
                 (const char *) heading.data,
-                at > 0      ? " (continued): "
+                !is_first   ? " (continued): "
                 : bytes > 0 ? ": "
                             : "",
-                (int) bytes, bytes > 0 ? (const char *) details.data + at : "");
-        at += bytes;
-    } while (at < details.bytes);
+                (int) bytes, bytes > 0 ? (const char *) details.data : "");
+        is_first = false;
+        details.bytes -= bytes;
+        if (details.bytes > 0) {
+            memmove (details.data, details.data + bytes, details.bytes);
+        }
+    } while (details.bytes > 0);
     dt_buffer_deinit (&heading);
     dt_buffer_deinit (&details);
 }

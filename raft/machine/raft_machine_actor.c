@@ -400,7 +400,12 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
         int64_t timed_ns = -1;
         if (__builtin_expect (entry.operation == PROTOCOL_PUT, 1)) {
             self->spent_ns += PLAIN_NS + entry.payload_bytes;
+            self->is_putting = true;
             code = ops->apply (self->machine, &entry, &self->body);
+            self->is_putting = false;
+            if (__builtin_expect (self->is_timing, 0)) {
+                (void) raft_machine_end_timing (self);
+            }
         } else {
             raft_machine_begin_timing (self);
             code = ops->apply (self->machine, &entry, &self->body);

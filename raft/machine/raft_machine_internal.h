@@ -73,6 +73,7 @@ struct raft_machine_host {
     raft_progress_t progress;       // Of the read that raft_machine_read runs first or has left.
     uint32_t suspended_count;       // The reads that are suspended.
     uint32_t rounds_owed;           // Rounds in which other fibers go before these reads.
+    bool is_putting;                // A put is being applied. It is timed only if it is long.
     bool is_timing;                 // The machine is working on a request that is timed.
     bool is_interrupted;            // Other fibers run in the middle of that request.
     int64_t slice_begun_ns;         // When that request began or continued.

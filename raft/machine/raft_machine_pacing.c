@@ -20,9 +20,13 @@ static void s_report (raft_pacer_t *pacer, uint64_t work_ns)
     if (self->talk.take_time) {
         self->talk.take_time (self->machine, work_ns);
     }
-    // A put is not timed, but it may create many parents or replace a large value.
+    // A put is not timed, but it may create many parents, replace a large value or change large
+    // access rules. Once it has overrun the slice by a whole slice, it is timed like other requests.
     if (!self->is_timing) {
         self->spent_ns += (int64_t) work_ns;
+        if (self->is_putting && self->spent_ns >= INT64_C (2) * RAFT_MACHINE_SLICE_NS) {
+            raft_machine_begin_timing (self);
+        }
         return;
     }
     const int64_t slice_ns = self->env->now_ns (self->env) - self->slice_begun_ns;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/dt_escape.h"
 #include "dtkv/node/node_acts.h"
 #include "dtkv/node/node_acts_limit.h"
 #include "tests/run_suite.h"
@@ -14,6 +15,7 @@ enum { DENIED = -DT_ERR_DENIED };
 static int64_t s_clock_ns;
 static int s_lines;
 static char s_last[1024];
+static dt_buffer_t s_details; // What follows the last colon of each line.
 static rules_board_t *s_rules;
 static node_acts_t *s_acts;
 
@@ -29,6 +31,7 @@ static void s_log (const dt_env_t *env, dt_log_level_t level, const char *line)
     (void) level;
     s_lines++;
     snprintf (s_last, sizeof s_last, "%s", line);
+    dt_buffer_printf (&s_details, "%s", strrchr (line, ':') + 2);
 }
 
 static const dt_env_t s_env = {.now_ns = s_now, .wall_ms = s_now, .log = s_log};
@@ -44,6 +47,7 @@ static void s_end (void)
 {
     node_acts_destroy (&s_acts);
     rules_board_destroy (&s_rules);
+    dt_buffer_deinit (&s_details);
 }
 
 // Pass an answered request along the way that a net actor passes it. Returns the lines it causes.
@@ -134,6 +138,33 @@ START_TEST (any_body_can_be_described)
 }
 END_TEST
 
+// Long details are escaped in pieces. The loop moves each of these bytes across the end of a piece.
+START_TEST (long_details_are_recorded_as_if_they_were_escaped_at_once)
+{
+    static const char unit[] = "\xf0\x9f\x98\x80\xe2\x80\xae\xc3\xa9\x80\x80\x80\x80\"\n\xe2";
+    dt_buffer_t details = {0};
+    dt_buffer_t expected = {0};
+    dt_buffer_t line = {0};
+    dt_buffer_printf (&details, "%*s", _i, "");
+    while (details.bytes < 10000) {
+        dt_buffer_append (&details, unit, sizeof unit - 1);
+    }
+    const dtkv_act_t act = {.operation = "put", .details = {details.data, details.bytes}};
+    node_acts_take_entry (s_acts, &act);
+    dt_escape (&expected, details.data, details.bytes, "");
+    ck_assert_uint_eq (s_details.bytes, expected.bytes);
+    ck_assert_mem_eq (s_details.data, expected.data, expected.bytes);
+
+    dt_buffer_clear (&expected);
+    dt_escape_json_bytes (&expected, details.data, details.bytes);
+    dtkv_act_write (&line, &act);
+    ck_assert (memmem (line.data, line.bytes, expected.data, expected.bytes));
+    dt_buffer_deinit (&details);
+    dt_buffer_deinit (&expected);
+    dt_buffer_deinit (&line);
+}
+END_TEST
+
 START_TEST (refusals_over_the_limit_are_counted_in_one_line_when_the_period_ends)
 {
     for (int i = 0; i < NODE_ACTS_LINES_MAX + 7; i++) {
@@ -173,6 +204,7 @@ int main (void)
                     a_node_call_is_recorded_under_the_calling_node_unless_its_group_is_hidden);
     tcase_add_test (tcase, a_backup_has_one_line_wherever_it_begins);
     tcase_add_test (tcase, any_body_can_be_described);
+    tcase_add_loop_test (tcase, long_details_are_recorded_as_if_they_were_escaped_at_once, 1, 17);
     tcase_add_test (tcase, refusals_over_the_limit_are_counted_in_one_line_when_the_period_ends);
     tcase_add_test (tcase, a_flood_from_ever_new_keys_is_bounded_too);
     Suite *suite = suite_create ("node_acts");

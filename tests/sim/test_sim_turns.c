@@ -9,9 +9,11 @@
 
 #include <check.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/dt_error.h"
 #include "base/dt_planted.h"
+#include "dtkv/node/node_acts.h"
 #include "tests/run_suite.h"
 #include "tests/sim/sim_node.h"
 #include "transport/protocol/protocol_operation.h"
@@ -44,7 +46,12 @@ typedef struct {
     int64_t work_ns;         // All work so far.
     int64_t longest_wait_ns; // Of the bystander.
     bool has_one_principal;  // HEAVY and HEAVY_TOO prove the same key.
+    bool has_administrator;  // HEAVY is the local administrator.
     uint32_t timeout_ms;     // Of the next requests.
+    dt_env_t acts_env;       // Its log only counts bytes.
+    node_acts_t *acts;       // It logs the administrative acts, as in dtd.
+    uint64_t logged_bytes;   // Of all acts.
+    uint64_t applied;        // The number of entries.
     s_client_t clients[CLIENTS];
 } s_world_t;
 
@@ -74,6 +81,7 @@ static void s_work (uint16_t operation)
 static int s_apply (dt_machine_t *self, const dt_entry_t *entry, dt_buffer_t *reply)
 {
     s_work (entry->operation);
+    s_world.applied++;
     return s_world.inner->apply (self, entry, reply);
 }
 
@@ -121,6 +129,13 @@ static void s_log (const dt_env_t *env, dt_log_level_t level, const char *line)
     fprintf (stderr, "%s\n", line);
 }
 
+static void s_log_act (const dt_env_t *env, dt_log_level_t level, const char *line)
+{
+    (void) env;
+    (void) level;
+    s_world.logged_bytes += strlen (line);
+}
+
 static void s_delay (void *context, vfs_sim_op_t op, uint64_t bytes, int64_t stall_ns)
 {
     (void) context;
@@ -131,6 +146,9 @@ static void s_delay (void *context, vfs_sim_op_t op, uint64_t bytes, int64_t sta
 
 static uint64_t s_who (uint32_t client)
 {
+    if (s_world.has_administrator && client == HEAVY) {
+        return DTKV_ACCESS_LOCAL;
+    }
     return s_world.has_one_principal && client != BYSTANDER ? 1000 : 0;
 }
 
@@ -175,6 +193,10 @@ static void s_begin (int seed, unsigned bug)
         .backend = fiber_backend_sim_new ((uint64_t) seed, true),
     };
     s_world.disk = vfs_sim_disk_new ((uint64_t) seed, &s_world.env);
+    s_world.acts_env = s_world.env;
+    s_world.acts_env.log = s_log_act;
+    s_world.acts_env.log_level = DT_LOG_INFO;
+    s_world.acts = node_acts_new (&s_world.acts_env, NULL, NULL);
     raft_config_t alone = raft_config_sole (1);
     if (s_work_ms_max > 0) {
         group_settings_give (&alone.settings, GROUP_SETTING_TRANSACTION_WORK_MAX, s_work_ms_max);
@@ -192,7 +214,10 @@ static void s_begin (int seed, unsigned bug)
         .segment_bytes = 1024 * 1024,
         .snapshot_after_bytes = 16 * 1024,
         .in_flight_max = IN_FLIGHT_MAX,
-        .store = {.limits = DTKV_LIMITS_DEFAULT, .history_bytes_max = 1024 * 1024},
+        .store = {.limits = DTKV_LIMITS_DEFAULT,
+                  .history_bytes_max = 1024 * 1024,
+                  .on_act = node_acts_take_entry,
+                  .act_argument = s_world.acts},
         .node_id = 1,
         .bootstrap = &alone,
         // The net actor would not find the limit of a wrapped store.
@@ -216,6 +241,7 @@ static void s_end (void)
     for (int i = 0; i < CLIENTS; i++) {
         ck_assert_uint_eq (s_world.clients[i].answered, s_world.clients[i].sent);
     }
+    node_acts_destroy (&s_world.acts);
     vfs_sim_disk_destroy (&s_world.disk);
     fiber_backend_sim_destroy (&s_world.backend);
 }
@@ -656,6 +682,97 @@ START_TEST (work_not_summed_is_found)
 }
 END_TEST
 
+// --- access rules --------------------------------------------------------------------------------
+// These tests count what a step has done, because work that is not charged takes no simulated time.
+
+enum { ROLES = 1000, GRANT_BYTES = 500 };
+
+// Append a path and a value with so many grants.
+static void s_write_role (dt_buffer_t *body, int number, int grants)
+{
+    char path[40];
+    dt_buffer_t value = {0};
+    snprintf (path, sizeof path, DTKV_ACCESS_PATH_ROLES ".r%d", number);
+    for (int i = 0; i < grants; i++) {
+        dt_buffer_printf (&value, "read %0*d\n", GRANT_BYTES, i);
+    }
+    msgpack_write_text (body, path);
+    msgpack_write_bin (body, value.data, (uint32_t) value.bytes);
+    dt_buffer_deinit (&value);
+}
+
+static void s_send_role (int number, int grants)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 3);
+    s_write_role (&body, number, grants);
+    msgpack_write_uint (&body, PROTOCOL_FLAG_PARENTS);
+    s_send_body (HEAVY, PROTOCOL_PUT, &body, 1);
+}
+
+static void s_send_batch_of_roles (void)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 1);
+    msgpack_write_array (&body, ROLES);
+    for (int i = 1; i <= ROLES; i++) {
+        msgpack_write_array (&body, 2);
+        s_write_role (&body, i, 1);
+    }
+    s_send_body (HEAVY, PROTOCOL_BATCH_PUT, &body, 1);
+}
+
+static void s_begin_with_rules (int seed)
+{
+    s_begin (seed, DT_PLANTED_NONE);
+    s_world.has_administrator = true;
+    s_send_role (0, 1);
+    s_await (HEAVY, 1);
+}
+
+// Wait until all requests have succeeded. Returns the most by which one step has raised a counter.
+static uint64_t s_most_in_a_step (const uint64_t *counter)
+{
+    const s_client_t *client = &s_world.clients[HEAVY];
+    uint64_t most = 0;
+    while (client->answered < client->sent) {
+        const uint64_t before = *counter;
+        s_step ();
+        most = *counter - before > most ? *counter - before : most;
+    }
+    ck_assert_uint_eq (client->codes[DTKV_SUCCESS], client->sent);
+    return most;
+}
+
+// The node logs every grant. A step may log 100 KB, which takes about 4 ms.
+START_TEST (a_large_change_of_the_rules_is_logged_in_slices)
+{
+    s_begin_with_rules (_i / 2);
+    if (_i % 2) {
+        s_send_role (1, ROLES);
+    } else {
+        s_send_batch_of_roles ();
+    }
+    ck_assert_uint_le (s_most_in_a_step (&s_world.logged_bytes), 100 * 1000);
+    ck_assert_uint_gt (s_world.logged_bytes, (uint64_t) ROLES * GRANT_BYTES);
+    s_end ();
+}
+END_TEST
+
+// After each change, however small, the node reads all rules again.
+START_TEST (small_changes_of_large_rules_share_the_thread)
+{
+    s_begin_with_rules (_i);
+    s_send_batch_of_roles ();
+    s_await (HEAVY, 2);
+    for (int i = 1; i <= 30; i++) {
+        s_send_role (ROLES + i, 0);
+    }
+    ck_assert_uint_le (s_most_in_a_step (&s_world.applied), 2);
+    s_end ();
+}
+END_TEST
+
 // --- times to live -------------------------------------------------------------------------------
 
 // Returns how many keys are left a second after a key with a long time to live, and then one with a
@@ -722,6 +839,8 @@ int main (void)
     tcase_add_loop_test (tests, puts_that_create_many_parents_hold_up_nobody, 0, 3);
     tcase_add_loop_test (tests, with_a_work_limit_no_transaction_holds_up_anybody, 0, 3);
     tcase_add_test (tests, work_not_summed_is_found);
+    tcase_add_loop_test (tests, a_large_change_of_the_rules_is_logged_in_slices, 0, 6);
+    tcase_add_loop_test (tests, small_changes_of_large_rules_share_the_thread, 0, 3);
     tcase_add_loop_test (tests, a_short_time_to_live_does_not_wait_for_a_longer_one, 0, 3);
     tcase_add_test (tests, ttl_keeps_later_is_found);
     suite_add_tcase (suite, tests);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_path.h"
 
 // The lines of a rule that are not empty, sorted.
@@ -96,7 +97,7 @@ static int s_compare_rules (const dtkv_access_rule_t *one, const dtkv_access_rul
 }
 
 void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before,
-                                   const dtkv_access_t *after)
+                                   const dtkv_access_t *after, raft_pacer_t *pacer)
 {
     if (before->in_force != after->in_force) {
         s_begin (out, after->in_force ? "turned access rules on" : "turned access rules off");
@@ -116,5 +117,6 @@ void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before
         const msgpack_slice_t old_text = order <= 0 ? before->rules[old_at++].text : none;
         const msgpack_slice_t new_text = order >= 0 ? after->rules[new_at++].text : none;
         s_describe_texts (out, rule, old_text, new_text);
+        raft_pacer_charge (pacer, dtkv_cost_of_item (old_text.bytes + new_text.bytes));
     }
 }

@@ -9,9 +9,10 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/tree/dtkv_access.h"
+#include "raft/machine/raft_pacer.h"
 
-// Append the changes in words. Nothing is appended if there are none.
+// Append the changes in words. Nothing is appended if there are none. `pacer` may be NULL.
 void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before,
-                                   const dtkv_access_t *after);
+                                   const dtkv_access_t *after, raft_pacer_t *pacer);
 
 #endif // DTKV_ACCESS_CHANGES_H

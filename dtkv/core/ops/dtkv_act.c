@@ -7,6 +7,7 @@
 #include "base/dt_calendar.h"
 #include "base/dt_escape.h"
 #include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_queue.h"
@@ -160,6 +161,35 @@ void dtkv_act_shorten (dt_buffer_t *details)
 static const char s_time[] = "{\"time\":\"";
 static const char s_act[] = "\",\"act\":\"";
 
+msgpack_slice_t dtkv_act_next_piece (const dtkv_act_t *act, size_t offset)
+{
+    enum { PIECE_BYTES = 2048, CHARACTER_BYTES_MAX = 4, NS_PER_BYTE = 40 };
+    dt_assert (offset < act->details.bytes);
+    msgpack_slice_t piece = {act->details.data + offset, act->details.bytes - offset};
+    const size_t left = piece.bytes;
+    piece.bytes = left < PIECE_BYTES ? left : PIECE_BYTES;
+    for (int i = 1; i < CHARACTER_BYTES_MAX; i++) {
+        piece.bytes += piece.bytes < left && (piece.data[piece.bytes] & 0xc0) == 0x80;
+    }
+    raft_pacer_charge (act->pacer, piece.bytes * NS_PER_BYTE);
+    return piece;
+}
+
+static void s_write_details (dt_buffer_t *out, const dtkv_act_t *act)
+{
+    dt_buffer_t quoted = {0};
+    dt_buffer_append (out, "\"", 1);
+    for (size_t offset = 0; offset < act->details.bytes;) {
+        const msgpack_slice_t piece = dtkv_act_next_piece (act, offset);
+        dt_buffer_clear (&quoted);
+        dt_escape_json_bytes (&quoted, piece.data, piece.bytes);
+        dt_buffer_append (out, quoted.data + 1, quoted.bytes - 2);
+        offset += piece.bytes;
+    }
+    dt_buffer_append (out, "\"", 1);
+    dt_buffer_deinit (&quoted);
+}
+
 void dtkv_act_write (dt_buffer_t *out, const dtkv_act_t *act)
 {
     dt_assert (act->operation);
@@ -185,7 +215,7 @@ void dtkv_act_write (dt_buffer_t *out, const dtkv_act_t *act)
     } else {
         dt_buffer_printf (out, ",\"key\":null,\"details\":");
     }
-    dt_escape_json_bytes (out, act->details.data, act->details.bytes);
+    s_write_details (out, act);
     dt_buffer_printf (out, ",\"code\":%" PRIu32 "}\n", act->code);
 
     // The audit file relies on recognizing the line by its start, which holds no client's bytes.

@@ -26,15 +26,16 @@
 #include "transport/protocol/msgpack_cursor.h"
 
 typedef struct {
-    uint64_t wall_ms;        // when it happened
-    const char *operation;   // its name
-    uint32_t group_id;       // 0: it is about the node
-    uint64_t index;          // of the entry that carried it; 0: none did
-    uint64_t principal;      // number of who asked
-    msgpack_slice_t name;    // of who asked; no bytes: the node did it by itself
-    uint64_t key;            // what the connection proved (dtkv_access_who)
-    msgpack_slice_t details; // any bytes
-    uint32_t code;           // of the reply
+    uint64_t wall_ms;         // when it happened
+    const char *operation;    // its name
+    uint32_t group_id;        // 0: it is about the node
+    uint64_t index;           // of the entry that carried it; 0: none did
+    uint64_t principal;       // number of who asked
+    msgpack_slice_t name;     // of who asked; no bytes: the node did it by itself
+    uint64_t key;             // what the connection proved (dtkv_access_who)
+    msgpack_slice_t details;  // any bytes
+    uint32_t code;            // of the reply
+    struct raft_pacer *pacer; // Of the entry that is being applied, or NULL.
 } dtkv_act_t;
 
 // Takes an act. It is borrowed for the call.
@@ -49,6 +50,10 @@ void dtkv_act_describe (dt_buffer_t *details, uint32_t operation, msgpack_slice_
 
 // Shorten the details of a refused act, which any client may fill with anything.
 void dtkv_act_shorten (dt_buffer_t *details);
+
+// The next few kilobytes of the details from an offset on. The piece does not split a character.
+// The work of escaping and recording it is charged to the act's pacer, so the call may yield.
+msgpack_slice_t dtkv_act_next_piece (const dtkv_act_t *act, size_t offset);
 
 // Append the line for an audit file, with its newline.
 void dtkv_act_write (dt_buffer_t *out, const dtkv_act_t *act);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -58,6 +59,7 @@ void dtkv_rules_write (const dtkv_tree_t *tree, const dtkv_access_t *access, uin
             msgpack_write_bin (&rules, dtkv_node_value (node), node->value_bytes);
             msgpack_write_uint (&rules, who ? node->create_index : 0);
             count++;
+            raft_pacer_charge (tree->pacer, dtkv_cost_of_item (node->value_bytes));
         }
     }
     dtkv_walk_deinit (&walk);
@@ -226,6 +228,7 @@ int dtkv_rules_take (dtkv_context_t *context, const dtkv_access_t *access, const
     for (uint32_t i = 0; i < copy.count; i++) {
         s_rule_t rule = s_next (&cursor);
         s_put_rule (context, &rule);
+        raft_pacer_charge (context->tree->pacer, dtkv_cost_of_item (rule.value.bytes));
     }
     dt_buffer_t from = {0};
     dt_buffer_printf (&from, "%u %llu", copy.group, (unsigned long long) copy.index);

@@ -9,6 +9,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_access_limits.h"
 #include "dtkv/core/tree/dtkv_access_text.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "transport/protocol/protocol_operation.h"
@@ -56,6 +57,7 @@ typedef struct {
     uint32_t known_count;
     size_t text;           // bytes used
     uint32_t limits_count; // Of self->limits, read so far.
+    raft_pacer_t *pacer;   // Of the tree.
 } s_build_t;
 
 // The directory at a path; NULL: there is none that can hold rules.
@@ -171,6 +173,7 @@ static dtkv_span_t s_read (s_build_t *build, const dtkv_node_t *node, msgpack_sl
     build->self->rules[build->self->rules_count++] =
         (dtkv_access_rule_t){name, text.left, !who, false};
     while (dtkv_access_text_next (&text, build->limits, &line)) {
+        raft_pacer_charge (build->pacer, DTKV_COST_NODE_NS + line.text.bytes);
         switch (line.kind) {
         case DTKV_ACCESS_GRANT:
             s_add_grant (build, &line);
@@ -271,6 +274,7 @@ static void s_read_all (s_build_t *build, const dtkv_directory_t *directory, s_r
     while (directory && (node = dtkv_order_at (&directory->children, position))) {
         if (dtkv_access_is_rule (node)) {
             read (build, node);
+            raft_pacer_charge (build->pacer, DTKV_COST_NODE_NS);
         }
         position = dtkv_order_next (&directory->children, position);
     }
@@ -313,7 +317,7 @@ static void s_build (dtkv_access_t *self, const dtkv_tree_t *tree, const dtkv_li
     self->limits_bytes = s_measure (limited);
     self->limits = dt_zalloc (limited_count + 1, sizeof self->limits[0]);
     self->text = dt_malloc (self->bytes + self->limits_bytes + 1);
-    s_build_t build = {.self = self, .limits = limits};
+    s_build_t build = {.self = self, .limits = limits, .pacer = tree->pacer};
     build.known = dt_zalloc ((roles ? roles->children.nodes : 0) + 1, sizeof *build.known);
     self->principals = dt_zalloc ((who ? who->children.nodes : 0) + 1, sizeof self->principals[0]);
     self->rules = dt_zalloc ((size_t) (roles ? roles->children.nodes : 0) +
