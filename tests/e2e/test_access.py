@@ -394,11 +394,9 @@ def test_other_groups_judge_by_the_same_rules(workspace: lib.Workspace) -> None:
             "group 5 has heard",
         )
 
-    def change_twice() -> None:
-        hear("grant", 0)
-        hear("revoke", DENIED)
-
-    lib.in_time(1, [change_twice] * 20, "what group 5 hears")
+    # test_sim_spread asserts in virtual time that each change takes less than a second.
+    hear("grant", 0)
+    hear("revoke", DENIED)
     # A group that nobody used has its first rules all the same, also on nodes that have just begun.
     for node in guarded.cluster.nodes.values():
         node.stop()

@@ -187,22 +187,16 @@ def test_a_backup_reads_the_newest_tree_format(workspace: Workspace) -> None:
         _wait(restored.ctl, OVER_QUOTA, "app.x.n.new")
 
 
-def test_the_news_of_a_full_quota_crosses_two_mount_points_in_a_second(
-    workspace: Workspace,
-) -> None:
+def test_the_news_of_a_full_quota_crosses_two_mount_points(workspace: Workspace) -> None:
+    """test_sim_spread asserts in virtual time how long that may take."""
     node = _nest(workspace)
     node.ctl("put", "app.x.n.a", "")
     node.ctl("put", "app.x.n.b", "")
     _wait(node.ctl, OVER_QUOTA, "app.new")
-
-    def attempts() -> Any:
-        for _ in range(10):
-            node.ctl("rm", "app.x.n.b")
-            _wait(node.ctl, 0, "app.new")
-            until(lambda: node.ctl("put", "app.x.n.b", "", code=None).code == 0, "there is space")
-            yield lambda: _wait(node.ctl, OVER_QUOTA, "app.new")
-
-    lib.in_time(1.0, attempts(), "the refusal in group 1")
+    node.ctl("rm", "app.x.n.b")
+    _wait(node.ctl, 0, "app.new")
+    until(lambda: node.ctl("put", "app.x.n.b", "", code=None).code == 0, "there is space")
+    _wait(node.ctl, OVER_QUOTA, "app.new")
 
 
 def test_nested_groups_on_different_nodes(workspace: Workspace) -> None:

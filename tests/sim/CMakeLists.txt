@@ -20,6 +20,7 @@ dt_library (dt_sim_few SOURCES few_nodes.c LINK dt_sim dt_raft PkgConfig::CHECK)
 dt_test (test_sim_hidden SOURCES test_sim_hidden.c LINK dt_sim_few)
 dt_test (test_sim_return SOURCES test_sim_return.c LINK dt_sim_few)
 dt_test (test_sim_history SOURCES test_sim_history.c LINK dt_sim_few)
+dt_test (test_sim_spread SOURCES test_sim_spread.c LINK dt_sim_few)
 dt_test (test_sim_calls SOURCES test_sim_calls.c calls_world.c LINK dt_sim dt_base_posix dt_raft)
 
 dt_library (dt_sim_world

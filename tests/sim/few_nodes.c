@@ -75,6 +75,11 @@ static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, si
     s_take_reply (self, reply.code, reply.body.data, reply.body.bytes);
 }
 
+static uint64_t s_who (uint32_t client)
+{
+    return client - 1;
+}
+
 static void s_run_calls (void *argument, raft_calls_t *calls)
 {
     few_node_t *node = argument;
@@ -116,6 +121,7 @@ static raft_config_t s_config (const char *voters, const char *observers)
 void few_nodes_start (few_nodes_t *self, uint32_t id)
 {
     few_node_t *node = &self->nodes[id];
+    const raft_calls_service_t calls = {.argument = node, .run = s_run_calls};
     node->clock = sim_clock_new (self->backend, fiber_backend_sim_now_ns (self->backend));
     node->node = sim_node_start (&(sim_node_options_t){
         .env = &node->env,
@@ -145,7 +151,11 @@ void few_nodes_start (few_nodes_t *self, uint32_t id)
                    {.group_id = node->extra_group}},
         .groups_count = node->extra_group ? 3 : 2,
         .has_hidden_groups = true,
-        .cluster = {.argument = node, .run = s_run_calls},
+        .who = s_who,
+        .sleep_after_ms = node->sleep_after_ms,
+        .has_cluster_actor = node->has_cluster_actor,
+        .has_migrator = node->has_cluster_actor,
+        .cluster = node->has_cluster_actor ? (raft_calls_service_t){0} : calls,
     });
     ck_assert_int_eq (sim_node_failure (node->node), 0);
 }
@@ -252,7 +262,7 @@ static void s_send_as_client (few_node_t *node, const few_request_t *request)
                                         .group = request->group,
                                         .body = {request->body.data, request->body.bytes},
                                     });
-    sim_port_push (sim_node_port (node->node), 1, frame.data, frame.bytes);
+    sim_port_push (sim_node_port (node->node), node->world->who + 1, frame.data, frame.bytes);
     dt_buffer_deinit (&frame);
 }
 

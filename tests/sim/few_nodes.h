@@ -30,6 +30,9 @@ typedef struct {
     uint64_t catch_up_rate;     // Likewise.
     uint64_t history_bytes_max; // Likewise. The history is saved with snapshots. 0 means none.
     uint64_t reserve_bytes;     // Likewise. The disk's reserve. 0 means none.
+    uint32_t sleep_after_ms;    // Likewise. For idle groups. 0 means never.
+    bool has_cluster_actor;     // Likewise. It then also counts quotas across groups, as dtd does,
+                                // and the test cannot make node calls.
 } few_node_t;
 
 struct few_nodes {
@@ -37,6 +40,7 @@ struct few_nodes {
     sim_net_t *net;
     raft_config_t founders;
     few_node_t nodes[FEW_NODES + 1]; // By id; the first is not used.
+    uint32_t who;                    // What a client's connection proves; at first nothing (0).
     uint64_t entropy;                // The last number drawn.
     dt_buffer_t log;                 // All lines from the level info up, each after its level.
     bool is_answered;                // The last request has its reply.
