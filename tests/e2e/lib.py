@@ -66,6 +66,14 @@ def leave_out(part, reason):
     print(f"SKIPPED: {part}: {reason}", flush=True)
 
 
+def check_before(deadline, condition, what):
+    """Check what must hold only until a time of time.monotonic(). If it is too late to tell, skip it."""
+    if not condition and time.monotonic() > deadline:
+        leave_out(what, "the machine was too slow to check this in time")
+    else:
+        check(condition, what)
+
+
 def operations_manual() -> str:
     """The text of all pages that docs/OPERATIONS.md lists."""
     docs = pathlib.Path(ROOT, "docs")
@@ -92,7 +100,10 @@ def until(condition, what, wait_s=WAIT_S, period_s=0.005):
 
 
 def in_time(limit_s, attempts, what):
-    """One of some attempts takes less than a limit: a busy machine is not as slow each time."""
+    """One of some attempts takes less than a limit: a busy machine is not as slow each time.
+
+    Use it only where every attempt does the same work. A delay that depends on timers can be short
+    by luck, so a test in tests/sim must assert its limit in virtual time."""
     taken = []
     for attempt in attempts:
         start = time.monotonic()

@@ -1,12 +1,14 @@
 """Clusters of real nodes: elections, failures, members. Nothing acknowledged is lost, nothing old is read."""
 
 import contextlib
+import errno
 import glob
 import os
 import shutil
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import lib
 from lib import Cluster, check, check_equal, until
@@ -310,31 +312,70 @@ def test_majority_lost_refuses_and_comes_back(work):
     cluster.settle()
 
 
-def test_a_full_disk_of_the_leader_stops_no_writes(work):
+@contextlib.contextmanager
+def runaway_writer(path):
+    """Fill a disk, and keep taking whatever becomes free, such as a node's reserve. The file goes at the end."""
+    is_full, ends = threading.Event(), threading.Event()
+
+    def write():
+        with open(path, "wb", buffering=0) as file:
+            while not ends.is_set():
+                try:
+                    file.write(bytes(1 << 20))
+                except OSError as error:
+                    check_equal(error.errno, errno.ENOSPC, "the error of the runaway writer")
+                    is_full.set()
+                    time.sleep(0.0005)
+
+    with ThreadPoolExecutor(1) as threads:
+        writer = threads.submit(write)
+        try:
+            until(is_full.is_set, "the disk is full")
+            yield
+        finally:
+            ends.set()
+            writer.result()
+    os.remove(path)
+
+
+def test_a_full_disk_of_the_leader_stops_no_writes(work, loses_reserve=False):
     disk = work.directory("node1")
     lib.mount_small(disk, 64)
     try:
         cluster = Cluster(work, segment_size="1MiB").start()
         cluster.ctl("put", "x", "1")
         cluster.ctl("transfer-leader", "1")
-        filler = os.path.join(disk, "filler")
-        # Take only the space that is free now. The leader needs its reserve until it has handed over.
-        cluster.nodes[1].wait_log("this node has generation 1 of the catalog")
-        free = os.statvfs(disk)
-        with contextlib.suppress(OSError), open(filler, "wb", buffering=0) as file:
-            file.write(bytes(free.f_bavail * free.f_frsize))
         value = work.file("value", b"x" * 100000)
-        codes = [cluster.ctl("put", f"big{number}", "--file", value, code=None, timeout="5s").code for number in range(40)]
-        # What the old leader had taken when it found its disk full has no certain outcome.
-        check(codes.count(0) >= 39 and set(codes) <= {0, 7}, f"exit codes of puts: {codes}")
-        cluster.nodes[1].wait_log("the disk is full here")  # it says why another leads
-        os.remove(filler)
+        reserve = os.path.join(disk, "reserve")
+        until(lambda: os.path.exists(reserve), "the node has its reserve")
+        if loses_reserve:
+            os.link(reserve, os.path.join(disk, "taken"))
+
+        def check_puts(name, count):
+            puts = [cluster.ctl("put", f"{name}{number}", "--file", value, code=None, timeout="5s") for number in range(count)]
+            # What the old leader had taken when it found its disk full has no certain outcome.
+            failed = [(ran.code, ran.err) for ran in puts if ran.code != 0]
+            check([code for code, _ in failed] in ([], [7]), f"failed puts: {failed}")
+
+        with runaway_writer(os.path.join(disk, "filler")), ThreadPoolExecutor(1) as threads:
+            first = threads.submit(check_puts, "first", 30)
+            # The first client may be waiting for its reply until the handover, so a second one writes meanwhile.
+            cluster.nodes[1].wait_log("no space left for the log" if loses_reserve else "no space left on the disk")
+            check_puts("second", 10)
+            first.result()
+            cluster.nodes[1].wait_log("the disk is full here")  # it says why another leads
+            until(lambda: shutil.disk_usage(disk).free == 0, "the writer has taken what the node released")
         cluster.settle()
     finally:
         for node in work.nodes:
             if node.process:
                 node.kill()
         subprocess.run(["umount", "-l", disk], check=False)
+
+
+def test_writes_continue_if_a_runaway_writer_gets_the_leaders_reserve(work):
+    """The node usually wins the race for the space that it releases. With a second link to the file, it never does."""
+    test_a_full_disk_of_the_leader_stops_no_writes(work, loses_reserve=True)
 
 
 def test_a_stale_read_is_as_young_as_it_was_asked_to_be(work):
@@ -649,8 +690,8 @@ def test_a_temporary_node_goes_in_time_though_leaders_change(work):
     while time.monotonic() - begin < 5:
         time.sleep(1)
         cluster.ctl("transfer-leader")
-    check(cluster.ctl("get", "k", code=None).code == 0 or time.monotonic() - begin > 6, "it is there for its time to live")
-    until(lambda: cluster.ctl("get", "k", code=None).code != 0, "it is gone")
+    lib.check_before(begin + 6, cluster.ctl("get", "k", code=None).code == 0, "a temporary key outlives changes of the leader")
+    until(lambda: cluster.ctl("get", "k", code=None).code == 3, "it is gone")
     lived_s = time.monotonic() - begin
     check(5.9 < lived_s < 9, f"it lived {lived_s:.1f} s, not 6")
 

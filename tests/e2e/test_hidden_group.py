@@ -45,7 +45,7 @@ def test_clients_and_tools_do_not_see_it(workspace: Workspace) -> None:
     first.stop()
     with open(audit, encoding="utf-8") as lines:
         acts = [line for line in map(json.loads, lines) if line.get("group") == int(HIDDEN)]
-    check(all(act["code"] == 84 for act in acts), f"only the refusal is audited: {acts}")
+    check({act["code"] for act in acts} == {84}, f"only the refusal is audited: {acts}")
     check("catalog-raft" not in first.log(), "it logs its elections")
     dtutl = workspace.program("storage/dtutl")
     check(HIDDEN not in run([dtutl, "verify", "all", "--data-dir", first.data_dir]).text, "dtutl")

@@ -29,6 +29,17 @@ def test_what_cannot_run_counts_as_skipped(workspace: lib.Workspace) -> None:
     lib.run([sys.executable, "-B", path, workspace.path, "test_one"], env=env, code=lib.SKIPPED)
 
 
+def test_a_check_that_comes_too_late_counts_as_skipped(workspace: lib.Workspace) -> None:
+    def check_before(deadline: str, condition: bool, code: int) -> lib.Ran:
+        script = f"import lib; lib.check_before(float('{deadline}'), {condition}, 'it lives')"
+        env = {"PYTHONPATH": os.path.dirname(lib.__file__)}
+        return lib.run([sys.executable, "-B", "-c", script], env=env, code=code)
+
+    lib.check_equal(check_before("0", True, 0).text, "")
+    lib.check("SKIPPED: it lives: " in check_before("0", False, 0).text, "a late check is skipped")
+    lib.check("Failure: it lives" in check_before("inf", False, 1).err, "a timely check fails")
+
+
 FAILING = """
 import lib
 

@@ -28,7 +28,7 @@ def test_a_temporary_node_goes_after_its_ttl(workspace):
     client = dongting.Client(workspace.node().endpoint)
     before = time.monotonic()
     put_temp(client, b"a", 1000)
-    check(is_there(client, b"a") or time.monotonic() - before > 0.99, "it is there at first")
+    lib.check_before(before + 0.99, is_there(client, b"a"), "a temporary key exists at first")
     gone(client, b"a", 5)
     lived_s = time.monotonic() - before
     check(0.99 < lived_s < 2.5, f"lived {lived_s} s")
@@ -70,7 +70,7 @@ def test_nothing_ends_early_after_kill_9(workspace):
     restarted = time.monotonic()
     node.start()
     client = dongting.Client(node.endpoint)
-    check(is_there(client, b"a") or time.monotonic() - restarted > left_s, "it did not end while no node ran")
+    lib.check_before(restarted + left_s, is_there(client, b"a"), "a temporary key does not expire while no node runs")
     gone(client, b"a", 6)
     check(time.monotonic() - restarted > left_s, "it had time left")
     check(is_there(client, b"b"), "the other one lives")

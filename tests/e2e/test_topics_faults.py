@@ -147,13 +147,7 @@ def test_a_put_overtakes_the_publishes_of_another_client(workspace: Workspace) -
     topic = Topic(workspace.node())
     topic.call(SET, ["t", 1, []])
     body = ["t", [[b""]] * 10000]
-
-    def overtakes() -> bool:  # On a busy machine, the put may be sent too late.
-        with contextlib.suppress(lib.Failure):
-            return bool(check_that_a_put_overtakes(topic.client, PUBLISH, body))
-        return False
-
-    until(overtakes, "a put overtakes most of the queued publishes")
+    check_that_a_put_overtakes(topic.client, PUBLISH, body)
 
 
 def test_a_group_with_idle_topics_sleeps_and_has_none_of_their_files_open(
