@@ -35,6 +35,11 @@
        "a vote whose block cannot be read is forgotten for the one before it")                     \
     X (SNAPSHOT_WITHOUT_SESSIONS, "snapshot-without-sessions",                                     \
        "the session table is left out of snapshots")                                               \
+    X (SNAPSHOT_UNLOADABLE, "snapshot-unloadable", "a snapshot miscounts its keys")                \
+    X (SNAPSHOT_CHECK_IGNORED, "snapshot-check-ignored",                                           \
+       "a snapshot miscounts its keys, and counts although its check has failed")                  \
+    X (SNAPSHOT_NO_FALLBACK, "snapshot-no-fallback",                                               \
+       "a start does not try the older snapshot when the newest one is rejected")                  \
     X (SNAPSHOT_WITHOUT_CONFIG, "snapshot-without-config",                                         \
        "a snapshot has the configuration of the one before it")                                    \
     X (VOTE_BEFORE_DURABLE, "vote-before-durable",                                                 \

@@ -14,6 +14,11 @@ dt_library (dt_dtkv
 # A node, and what applications see of it.
 add_subdirectory (node)
 
+# The offline tool. Scripts expect it in the folder of the storage layer.
+dt_program (dtutl SOURCES dtutl/dtutl_main.c LINK dt_dtutl dt_dtkv_core)
+set_target_properties (dtutl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/storage)
+dt_install_program (dtutl 8 "look at the files of a node that does not run")
+
 # The node process.
 dt_library (dt_dtd_text SOURCES dtd/dtd_environment.c dtd/dtd_metrics_names.c LINK dt_http_metrics dt_base)
 dt_program (dtd

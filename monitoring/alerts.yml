@@ -337,6 +337,13 @@ groups:
           summary: "Any client that can reach {{ $labels.instance }} has full access"
           description: "Set up a cluster key, and set allow-plain to none. See docs/SECURITY.md."
 
+      - alert: DongtingSnapshotRejected
+        expr: dongting_snapshot_alarms > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} has rejected a snapshot that it cannot load"
+          description: "Its log grows, and backups may fail. The node's log says why. See docs/TROUBLESHOOTING.md."
+
       - alert: DongtingRulesStale
         expr: dongting_rules_stale == 1
         for: 5m

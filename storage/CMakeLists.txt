@@ -34,6 +34,7 @@ dt_library (dt_storage
             node/record_file.c
             node/rules_file.c node/seed_file.c
             node/data_dir_mark.c
+            snapshot/snapshot_check.c
             snapshot/snapshot_file.c
             snapshot/snapshot_reader.c
             snapshot/snapshot_store.c
@@ -64,9 +65,8 @@ dt_library (dt_storage_fiber
     SOURCES vfs/open_files.c vfs/vfs_uring.c
     LINK dt_storage_posix dt_fiber_real)
 
-# Offline inspection of a stopped node's data directory.
-dt_program (dtutl
+# Offline inspection of a stopped node's data directory. The program itself is in dtkv/dtutl.
+dt_library (dt_dtutl
     SOURCES dtutl/dtutl.c dtutl/dtutl_index.c dtutl/dtutl_log.c dtutl/dtutl_output.c dtutl/dtutl_state.c dtutl/dtutl_vfs.c
             dtutl/dtutl_messages.c
     LINK dt_storage_posix dt_base_posix PkgConfig::JANSSON)
-dt_install_program (dtutl 8 "look at the files of a node that does not run")

@@ -21,6 +21,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"plain_peers", &self->plain_peers},
         {"topic_damaged_files", &self->damaged_files},
         {"topic_low_disk_node", &self->low_disk_node},
+        {"snapshot_alarms", &self->snapshot_alarms},
         {"compared_index", &self->compared.index},
         {"compared_digest", &self->compared.digest},
     };
@@ -108,6 +109,7 @@ const char *admin_node_condition (const admin_node_t *self)
     const char *health = admin_node_health (self);
     return strcmp (health, "ok") != 0 ? health
            : self->rules_stale        ? "stale rules"
+           : self->snapshot_alarms    ? "snapshot rejected"
            : self->damaged_files > 0  ? "damaged messages"
            : self->low_disk_node != 0 ? "publishes refused"
                                       : health;

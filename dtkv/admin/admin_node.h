@@ -29,9 +29,10 @@ typedef struct {
     bool diverged;          // it knows that its state is wrong, and waits for another
     bool rules_stale;       // No other node confirms its access rules.
     uint64_t damaged_files; // Message files that need repair.
-    uint64_t low_disk_node; // The member for whose disk publishes are refused, or 0.
-    admin_state_t compared; // what its state was lately
-    bool differs;           // that is not what the others had
+    uint64_t snapshot_alarms; // The node's groups whose last snapshot was rejected.
+    uint64_t low_disk_node;   // The member for whose disk publishes are refused, or 0.
+    admin_state_t compared;   // what its state was lately
+    bool differs;             // that is not what the others had
 } admin_node_t;
 
 // Take what `status` answered.
@@ -44,7 +45,7 @@ void admin_nodes_compare (admin_node_t *nodes, uint32_t count);
 const char *admin_node_health (const admin_node_t *self);
 
 // The health, or in place of "ok" a problem with which the node still counts towards the quorum:
-// "stale rules", "damaged messages" or "publishes refused".
+// "stale rules", "snapshot rejected", "damaged messages" or "publishes refused".
 const char *admin_node_condition (const admin_node_t *self);
 
 #endif // ADMIN_NODE_H

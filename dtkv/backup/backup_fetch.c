@@ -92,6 +92,17 @@ static int s_judge (s_attempts_t *self, backup_scan_t *scan)
     return rc;
 }
 
+// A caller that asks nothing about the file may copy one of a newer format, but not a bad one.
+static int s_judge_leniently (s_attempts_t *self, backup_scan_t *scan)
+{
+    backup_group_t found = {0};
+    const int rc = backup_scan_finish (scan, &found);
+    backup_group_deinit (&found);
+    return rc == DT_ERR_CORRUPT ? backup_why (&self->why, rc, "its snapshot cannot be used: %s",
+                                              backup_scan_why (scan))
+                                : 0;
+}
+
 static int s_copy_messages (s_attempts_t *self)
 {
     const backup_fetch_t *fetch = self->fetch;
@@ -107,6 +118,7 @@ static int s_copy (s_attempts_t *self)
 {
     const backup_fetch_t *fetch = self->fetch;
     backup_scan_t *scan = backup_scan_new (fetch->taken.bytes, NULL);
+    backup_scan_check_state (scan);
     dt_buffer_t piece = {0};
     self->offset = 0;
     self->sink_rc = fetch->sink->begin ? fetch->sink->begin (fetch->sink->context) : 0;
@@ -123,6 +135,8 @@ static int s_copy (s_attempts_t *self)
     if (rc == 0 && fetch->found) {
         rc = s_judge (self, scan);
         rc = rc || !fetch->messages ? rc : s_copy_messages (self);
+    } else if (rc == 0) {
+        rc = s_judge_leniently (self, scan);
     }
     dt_buffer_deinit (&piece);
     backup_scan_destroy (&scan);

@@ -9,6 +9,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_migration.h"
 #include "dtkv/core/tree/dtkv_record.h"
@@ -33,6 +34,9 @@ struct backup_scan {
     backup_group_t group; // What has been found so far.
     int rc;               // The first error.
     const char *why;      // Explains rc, unless the consumer caused it.
+
+    bool checks_state;       // See backup_scan_check_state.
+    snapshot_check_t *check; // Owned. NULL without that, and before the header.
 
     s_parser_t file;
     snapshot_header_t header; // Its configuration is not kept.
@@ -230,6 +234,11 @@ static int s_on_trailer (backup_scan_t *self, s_parser_t *parser)
     if (self->group.is_tree && self->tree.handle) {
         return s_corrupt (self, s_bad_tree);
     }
+    rc = self->check ? snapshot_check_finish (self->check, trailer.state_digest) : 0;
+    if (rc != 0) {
+        self->why = self->check->why;
+        return rc;
+    }
     self->group.digest = trailer.state_digest;
     return s_expect (parser, NULL, 0);
 }
@@ -256,6 +265,9 @@ static int s_on_chunk (backup_scan_t *self, s_parser_t *parser)
     int rc = snapshot_chunk_verify (parser->part.data, self->header.salt, self->chunks++,
                                     (uint32_t) bytes, &self->why);
     rc = rc ? rc : s_run (self, &self->tree, body, &rest);
+    if (rc == 0 && self->check) {
+        snapshot_check_feed (self->check, body, bytes);
+    }
     if (rc == 0 && self->consumer.on_state) {
         rc = self->consumer.on_state (self->consumer.context, body, bytes);
     }
@@ -279,6 +291,10 @@ static int s_on_header (backup_scan_t *self, s_parser_t *parser)
         return rc;
     }
     backup_group_read_header (&self->group, &self->header);
+    if (self->checks_state) {
+        self->check = dtkv_snapshot_check_new (self->header.salt);
+        self->check->passes_foreign = true;
+    }
     if (self->consumer.on_header) {
         rc = self->consumer.on_header (self->consumer.context, &self->header);
     }
@@ -297,6 +313,11 @@ backup_scan_t *backup_scan_new (uint64_t file_bytes, const backup_consumer_t *co
     return self;
 }
 
+void backup_scan_check_state (backup_scan_t *self)
+{
+    self->checks_state = true;
+}
+
 void backup_scan_destroy (backup_scan_t **self_p)
 {
     backup_scan_t *self = *self_p;
@@ -304,6 +325,7 @@ void backup_scan_destroy (backup_scan_t **self_p)
         return;
     }
     backup_group_deinit (&self->group);
+    snapshot_check_destroy (&self->check);
     dt_buffer_deinit (&self->file.part);
     dt_buffer_deinit (&self->tree.part);
     dt_buffer_deinit (&self->path);

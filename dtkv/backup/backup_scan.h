@@ -24,6 +24,10 @@ typedef struct backup_scan backup_scan_t;
 // Begin with a file of this size. The consumer is copied, and may be NULL.
 backup_scan_t *backup_scan_new (uint64_t file_bytes, const backup_consumer_t *consumer);
 
+// Also require that the store's own reader accepts the state, if it is a tree. Call this before the
+// first byte is fed.
+void backup_scan_check_state (backup_scan_t *self);
+
 void backup_scan_destroy (backup_scan_t **self_p);
 
 // A backup_bytes_fn whose context is a scan. DT_ERR_CORRUPT, DT_ERR_NEWER_FORMAT and the errors of
@@ -36,7 +40,7 @@ int backup_scan_finish (backup_scan_t *self, backup_group_t *group);
 // Whether the part that has been fed names any message file.
 bool backup_scan_names_files (const backup_scan_t *self);
 
-// What is wrong with the file, in static words; NULL if the scan has found nothing wrong.
+// What is wrong with the file, until the scan is destroyed; NULL if the scan has found nothing wrong.
 const char *backup_scan_why (const backup_scan_t *self);
 
 #endif // BACKUP_SCAN_H

@@ -4,6 +4,7 @@
 //
 // Keys are "benchmark.key" and digits, 24 bytes together, in one directory.
 
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -94,6 +95,37 @@ static void s_get (core_bench_t *self, uint64_t keys, const char *name)
 }
 
 // Take a snapshot into memory in steps, with overwrites between them, and restore it.
+static size_t s_heap_bytes (void)
+{
+    const struct mallinfo2 info = mallinfo2 ();
+    return info.uordblks + info.hblkhd;
+}
+
+// What a node does with each snapshot that it has written.
+static void s_check (const dt_buffer_t *stream)
+{
+    const size_t before = s_heap_bytes ();
+    size_t peak = before;
+    int64_t longest = 0;
+    int64_t total = 0;
+    dtkv_restore_t *restore = dtkv_restore_new_checking (0x5eed);
+    for (size_t at = 0; at < stream->bytes; at += 65536) {
+        const size_t bytes = stream->bytes - at < 65536 ? stream->bytes - at : 65536;
+        const int64_t start = core_bench_now_ns ();
+        (void) dtkv_restore_feed (restore, stream->data + at, bytes);
+        const int64_t took = core_bench_now_ns () - start;
+        longest = took > longest ? took : longest;
+        total += took;
+        const size_t heap = s_heap_bytes ();
+        peak = heap > peak ? heap : peak;
+    }
+    dt_assert (dtkv_restore_verdict (restore) == 0);
+    dtkv_restore_destroy (&restore);
+    printf ("%-44s %8.3f ms\n", "check: longest step of 64 KiB", (double) longest / 1e6);
+    printf ("%-44s %8.0f ms\n", "check: all steps", (double) total / 1e6);
+    printf ("%-44s %8zu KiB\n", "check: peak memory", (peak - before) / 1024);
+}
+
 static void s_snapshot (core_bench_t *self)
 {
     dt_buffer_t stream = {0};
@@ -121,6 +153,7 @@ static void s_snapshot (core_bench_t *self)
     printf ("%-44s %8.3f ms\n", "snapshot: begin", (double) begin / 1e6);
     printf ("%-44s %8.3f ms\n", "snapshot: longest step of 256 KiB", (double) longest / 1e6);
     printf ("%-44s %8.0f ms\n", "snapshot: all steps", (double) total / 1e6);
+    s_check (&stream);
     core_bench_close (self);
     dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT, .hash_seed = 0x5eed};
     start = core_bench_now_ns ();

@@ -2,6 +2,10 @@
 //
 // The stream may be damaged or hostile: every record is judged before it enters the store, nothing
 // is allocated for lengths whose bytes have not arrived, and the digest is compared at the end.
+//
+// A restore that only checks runs the same code, and then drops what it has judged. Whoever adds a rule
+// that looks back at an earlier node must make s_is_needed keep that node. The tests' kv_restore
+// compares the verdicts of the two modes.
 
 #include <stdlib.h>
 #include <string.h>
@@ -44,6 +48,12 @@ struct dtkv_restore {
     dt_buffer_t preface;        // What came before the header (dtkv_topic_record.h).
     uint64_t topic_nodes;       // Nodes of topics that no topic record has claimed yet.
     dtkv_topic_t *topic;        // Owned: the one whose queues are being read; or NULL.
+    uint64_t offset;            // Bytes of the records that were taken.
+    uint64_t dropped_nodes;     // They were judged and freed, and still count in the digest.
+    bool is_checking;           // Nobody wants the store.
+    bool is_of_store;           // The stream begins with the store's magic number.
+    bool has_hidden_sample;     // A child of the hidden top that is not part of a topic is kept.
+    bool is_freeing;            // The store has been replaced by one that sweeps it up.
     bool header_read;
     bool complete; // the end was read and all is well
     int rc;        // sticky
@@ -61,6 +71,25 @@ dtkv_restore_t *dtkv_restore_new (const dtkv_store_options_t *options)
     self->parent_bytes = dt_zalloc (DTKV_DEPTH_CEILING + 1, sizeof self->parent_bytes[0]);
     self->foreseen_bytes = dt_zalloc (DTKV_DEPTH_CEILING + 1, sizeof self->foreseen_bytes[0]);
     return self;
+}
+
+dtkv_restore_t *dtkv_restore_new_checking (uint64_t hash_seed)
+{
+    dtkv_restore_t *self = dtkv_restore_new (
+        &(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT, .hash_seed = hash_seed});
+    self->is_checking = true;
+    return self;
+}
+
+bool dtkv_restore_free_some (dtkv_restore_t *self)
+{
+    if (!self->is_freeing) {
+        dtkv_store_t *empty = dtkv_store_new (&(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT});
+        dtkv_store_retire (empty, &self->store);
+        self->store = empty;
+        self->is_freeing = true;
+    }
+    return dtkv_store_sweep (self->store);
 }
 
 void dtkv_restore_destroy (dtkv_restore_t **self_p)
@@ -86,6 +115,7 @@ void dtkv_restore_destroy (dtkv_restore_t **self_p)
 
 static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
 {
+    self->is_of_store = self->is_of_store || dtkv_record_has_magic (data, bytes);
     if (bytes < DTKV_HEADER_BYTES) {
         return 0;
     }
@@ -179,18 +209,79 @@ static bool s_fits (dtkv_directory_t *parent, const dtkv_node_t *node, bool is_h
            dtkv_lock_is_sound (parent, node);
 }
 
+static bool s_is_at_or_below (const dt_buffer_t *path, const char *top)
+{
+    return dtkv_path_is_below (path->data, path->bytes, (const uint8_t *) top, strlen (top));
+}
+
+// Whether a later record, or the end, may be judged by this node. It is at self->path, and all nodes
+// below it have been read.
+static bool s_is_needed (dtkv_restore_t *self, const dtkv_node_t *node)
+{
+    const dtkv_tree_t *tree = &self->store->tree;
+    const dt_buffer_t *path = &self->path;
+    const dt_buffer_t *departing = &tree->migration.departure.path;
+    if (dtkv_node_subtree_nodes (node) > 1 || (node->flags & (DTKV_NODE_LOCK | DTKV_NODE_MOUNT)) ||
+        s_is_at_or_below (path, DTKV_ACCESS_PATH) || s_is_at_or_below (path, PROTOCOL_QUOTA_PATH) ||
+        dtkv_bytes_compare (path->data, path->bytes, departing->data, departing->bytes) == 0) {
+        return true;
+    }
+    // One node is enough to show that a session owns nodes, or that nodes are attached.
+    const uint64_t owner = dtkv_node_lifetime (node).owner;
+    if ((owner && !dtkv_temporaries_owns_at_least (&tree->temporaries, owner, 2)) ||
+        (dtkv_node_is_attached (node) && tree->temporaries.attached == 1)) {
+        return true;
+    }
+    if ((node->flags | node->parent->node.flags) & DTKV_NODE_TOPIC) {
+        return !dtkv_topic_is_sound_member (node);
+    }
+    // Likewise, one is enough to show that the hidden top is not a topic.
+    const bool is_sample = node->parent == tree->hidden.top && !self->has_hidden_sample;
+    self->has_hidden_sample |= is_sample;
+    return is_sample;
+}
+
+// A node of this depth comes next, so the nodes on the path before it are complete from that depth on.
+static void s_drop_finished (dtkv_restore_t *self, uint32_t depth)
+{
+    dtkv_tree_t *tree = &self->store->tree;
+    dt_buffer_t *path = &self->path;
+    for (uint32_t above = self->depth; above-- >= depth;) {
+        if (self->parents[above]->children.nodes == 0) {
+            continue;
+        }
+        dtkv_node_t *node = dtkv_order_last (&self->parents[above]->children);
+        path->bytes = self->parent_bytes[above] + (above > 0) + node->name_bytes;
+        if (s_is_needed (self, node)) {
+            continue;
+        }
+        const uint64_t digest = dtkv_node_digest (node);
+        self->topic_nodes -= (node->flags & DTKV_NODE_TOPIC) &&
+                             !dtkv_hidden_covers (&tree->hidden, path->data, path->bytes);
+        dtkv_tree_unlink (tree, node, path->data, path->bytes);
+        dtkv_node_destroy (&node);
+        tree->digest += digest;
+        self->dropped_nodes++;
+    }
+}
+
 static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, const uint8_t *name)
 {
     dtkv_tree_t *tree = &self->store->tree;
     dtkv_directory_t *parent = self->parents[record->depth - 1];
     dt_buffer_t *path = &self->path;
+    if (!s_in_order (parent, name, record->name_bytes)) {
+        return DT_ERR_CORRUPT;
+    }
+    if (self->is_checking) {
+        s_drop_finished (self, record->depth);
+    }
     path->bytes = self->parent_bytes[record->depth - 1];
     if (path->bytes) {
         dt_buffer_append (path, ".", 1);
     }
     dt_buffer_append (path, name, record->name_bytes);
     if (path->bytes > DTKV_KEY_BYTES_CEILING || memchr (name, '.', record->name_bytes) ||
-        !s_in_order (parent, name, record->name_bytes) ||
         (self->lock_empty && !dtkv_node_is_lock (&parent->node))) {
         return DT_ERR_CORRUPT;
     }
@@ -329,7 +420,23 @@ static s_take_t s_take_reply (dtkv_restore_t *self, const uint8_t *data, size_t 
                         (int) reply.code, body, reply.bytes);
     self->seq = reply.seq;
     self->replies_left--;
+    if (self->is_checking && self->replies_left == 0) {
+        dtkv_sessions_drop_replies (&self->store->sessions, self->session);
+    }
     return (s_take_t) whole;
+}
+
+// A row is compared only with the one before it.
+static s_take_t s_take_row (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
+{
+    const s_take_t taken = dtkv_versions_restore (&self->store->tree, data, bytes);
+    dtkv_rows_t *rows = &self->store->tree.versions->rows;
+    if (self->is_checking && rows->order.nodes > 1) {
+        const uint64_t digest = rows->digest;
+        dtkv_rows_remove (rows, dtkv_order_at (&rows->order, (dtkv_position_t){0}));
+        rows->digest = digest;
+    }
+    return taken;
 }
 
 // After the last record of a topic's queues.
@@ -396,7 +503,8 @@ static s_take_t s_take_end (dtkv_restore_t *self, const uint8_t *data, size_t by
         return rc;
     }
     if (!self->depth || self->sessions != self->header.sessions || !s_sound_topics (self) ||
-        self->store->tree.table.nodes != self->header.nodes || !s_sound_owners (self) ||
+        self->store->tree.table.nodes + self->dropped_nodes != self->header.nodes ||
+        !s_sound_owners (self) ||
         !dtkv_migration_is_sound (&self->store->tree) || digest != dtkv_store_digest (self->store)) {
         return DT_ERR_CORRUPT;
     }
@@ -445,7 +553,7 @@ static s_take_t s_take (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
     case DTKV_RECORD_SESSION:
         return s_take_session (self, data, bytes);
     case DTKV_RECORD_ROW:
-        return dtkv_versions_restore (&self->store->tree, data, bytes);
+        return s_take_row (self, data, bytes);
     case DTKV_RECORD_TOPIC:
         return dtkv_topic_record_read (data, bytes, &self->topic);
     case DTKV_RECORD_END:
@@ -503,7 +611,7 @@ static size_t s_take_all (dtkv_restore_t *self, const uint8_t *data, size_t byte
     size_t taken = 0;
     size_t foreseen = 0;
     while (taken < bytes) {
-        if (taken >= foreseen && self->path.bytes > 0 && !self->session) {
+        if (taken >= foreseen && self->path.bytes > 0 && !self->session && !self->is_checking) {
             foreseen = taken + s_foresee (self, data + taken, bytes - taken);
         }
         s_take_t step = s_take (self, data + taken, bytes - taken);
@@ -515,6 +623,7 @@ static size_t s_take_all (dtkv_restore_t *self, const uint8_t *data, size_t byte
             return taken;
         }
         taken += (size_t) step;
+        self->offset += (uint64_t) step;
     }
     return taken;
 }
@@ -555,11 +664,25 @@ uint64_t dtkv_restore_digest (const dtkv_restore_t *self)
     return dtkv_store_digest (self->store);
 }
 
+int dtkv_restore_verdict (const dtkv_restore_t *self)
+{
+    return self->rc || self->complete ? self->rc : DT_ERR_CORRUPT;
+}
+
+bool dtkv_restore_is_of_store (const dtkv_restore_t *self)
+{
+    return self->is_of_store;
+}
+
+uint64_t dtkv_restore_offset (const dtkv_restore_t *self)
+{
+    return self->offset;
+}
+
 int dtkv_restore_finish (dtkv_restore_t *self, dtkv_store_t **store_p)
 {
-    if (!self->rc && !self->complete) {
-        self->rc = DT_ERR_CORRUPT;
-    }
+    dt_assert (!self->is_checking);
+    self->rc = dtkv_restore_verdict (self);
     if (self->rc) {
         return self->rc;
     }

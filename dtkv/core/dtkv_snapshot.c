@@ -151,6 +151,8 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .nodes = dtkv_tree_nodes (&store->tree),
         .sessions = dt_planted (DT_PLANTED_SNAPSHOT_WITHOUT_SESSIONS) ? 0 : store->sessions.count,
     };
+    self->header.nodes += dt_planted (DT_PLANTED_SNAPSHOT_UNLOADABLE) ||
+                          dt_planted (DT_PLANTED_SNAPSHOT_CHECK_IGNORED);
     dt_buffer_append (&self->remotes, store->tree.remotes.encoded.data, self->header.remotes_bytes);
     dtkv_tracks_write (store->tree.tracks, &self->remotes);
     dtkv_migration_write (&store->tree, &self->remotes);

@@ -34,6 +34,11 @@ void dtkv_snapshot_destroy (dtkv_snapshot_t **self_p);
 // Begin to build a store out of a stream.
 dtkv_restore_t *dtkv_restore_new (const dtkv_store_options_t *options);
 
+// Begin a restore that only checks. It gives the same verdicts and the same digest, but frees what no
+// later record is compared with. It keeps sessions, locks, mount points, topics with their consumers
+// and jobs, access rules and quotas. It has no store to hand over.
+dtkv_restore_t *dtkv_restore_new_checking (uint64_t hash_seed);
+
 // Take the next bytes of the stream, in any chunking. Errors are final for this restore:
 // DT_ERR_CORRUPT: not a stream of this format, or damaged. DT_ERR_NEWER_FORMAT: of a later version.
 int dtkv_restore_feed (dtkv_restore_t *self, const void *data, size_t bytes);
@@ -42,6 +47,19 @@ int dtkv_restore_feed (dtkv_restore_t *self, const void *data, size_t bytes);
 // store to the caller in *store_p, on success only. DT_ERR_CORRUPT otherwise, or the error feed
 // gave.
 int dtkv_restore_finish (dtkv_restore_t *self, dtkv_store_t **store_p);
+
+// What finish would return if the stream ended here.
+int dtkv_restore_verdict (const dtkv_restore_t *self);
+
+// Whether the stream has begun as the stream of a store does. If not, another state machine wrote it.
+bool dtkv_restore_is_of_store (const dtkv_restore_t *self);
+
+// The bytes of the records that were accepted. After an error, this is where the bad record begins.
+uint64_t dtkv_restore_offset (const dtkv_restore_t *self);
+
+// Free a part of what was built, in little time. Returns whether there is more. After this, the restore
+// may only be destroyed.
+bool dtkv_restore_free_some (dtkv_restore_t *self);
 
 // Digest of the state as far as it was read: what the end of the stream must say.
 uint64_t dtkv_restore_digest (const dtkv_restore_t *self);

@@ -19,6 +19,8 @@ static const struct {
     {"insecure",
      "1 if other machines can connect without a client key and the setting insecure is not yes, "
      "or if the setting allow-plain is not none."},
+    {"snapshot_alarms", "Groups on this node, including the catalog's, whose last snapshot was "
+                        "rejected because it cannot be loaded."},
     {"rules_stale", "1 if this node's access rules may be outdated because no other node has "
                     "answered its requests for them."},
     {"audit_failing",
@@ -143,6 +145,7 @@ static const struct {
     {"group_repairs_total", "Times that the log or state was repaired from other nodes."},
     {"group_snapshot_index",
      "Index of the last entry in the newest snapshot, or 0 if there is none."},
+    {"group_snapshot_rejected", "1 if the last snapshot was rejected because it cannot be loaded."},
     {"group_snapshot_bytes", "Size of the newest snapshot."},
     {"group_snapshot_timestamp_seconds",
      "Time when this process last took or received a snapshot."},

@@ -222,16 +222,22 @@ static int s_restore_begin (dt_machine_t *self)
     return 0;
 }
 
+static int s_restore_error (const dtkv_restore_t *restore, int rc)
+{
+    return rc == 0 || dtkv_restore_is_of_store (restore) ? rc : DT_ERR_FOREIGN;
+}
+
 static int s_restore_feed (dt_machine_t *self, const uint8_t *data, size_t bytes)
 {
-    return dtkv_restore_feed (s_of (self)->restore, data, bytes);
+    dtkv_restore_t *restore = s_of (self)->restore;
+    return s_restore_error (restore, dtkv_restore_feed (restore, data, bytes));
 }
 
 static int s_restore_finish (dt_machine_t *self)
 {
     s_machine_t *machine = s_of (self);
     dtkv_store_t *store;
-    int rc = dtkv_restore_finish (machine->restore, &store);
+    int rc = s_restore_error (machine->restore, dtkv_restore_finish (machine->restore, &store));
     dtkv_restore_destroy (&machine->restore);
     if (rc == 0) {
         if (machine->watches) {
@@ -481,6 +487,12 @@ void dtkv_machine_tell_history_inherited (dt_machine_t *self, bool is_inherited)
         s_of (self)->is_history_inherited = is_inherited;
         dtkv_store_tell_history_inherited (s_of (self)->store, is_inherited);
     }
+}
+
+bool dtkv_machine_restores_other_digest (const dt_machine_t *self, uint64_t digest)
+{
+    const dtkv_restore_t *restore = self->ops == &s_ops ? s_of_const (self)->restore : NULL;
+    return restore && dtkv_restore_verdict (restore) == 0 && dtkv_restore_digest (restore) != digest;
 }
 
 uint64_t dtkv_machine_index_offset (const dt_machine_t *self)

@@ -65,6 +65,7 @@ void dtkv_machine_limits (const dtkv_limits_t *limits, protocol_limits_t *told);
 void dtkv_machine_tell_sender (dt_machine_t *self, uint64_t client_id);
 void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level);
 uint64_t dtkv_machine_index_offset (const dt_machine_t *self);
+bool dtkv_machine_restores_other_digest (const dt_machine_t *self, uint64_t digest);
 
 // What replies say about a tracked path. All 0 for a machine of another kind.
 protocol_changed_t dtkv_machine_changed (const dt_machine_t *self, uint64_t tracked_id);

@@ -259,6 +259,11 @@ static const dt_machine_ops_t s_ops = {
     .destroy = s_destroy,
 };
 
+bool session_machine_is (const dt_machine_t *machine)
+{
+    return machine->ops == &s_ops;
+}
+
 bool session_machine_tell_time (dt_machine_t *machine, uint64_t cluster_ms)
 {
     if (machine->ops != &s_ops) {

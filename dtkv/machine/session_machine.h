@@ -10,6 +10,7 @@
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/machine/rules_board.h"
 #include "raft/machine/dt_machine.h"
+#include "storage/snapshot/snapshot_check.h"
 
 enum { SESSION_MACHINE_NAME_BYTES_MAX = 63 };
 
@@ -17,6 +18,13 @@ enum { SESSION_MACHINE_NAME_BYTES_MAX = 63 };
 // does not restore them. Of the options, those of sessions matter.
 dt_machine_t *session_machine_new (dt_machine_t *inner, const char *name,
                                    const dtkv_store_options_t *options);
+
+// Whether a machine was made by session_machine_new.
+bool session_machine_is (const dt_machine_t *machine);
+
+// Checks the frames and the sessions of such a machine's snapshot. It skips the application's own bytes
+// and the digest, because dt_machine_ops_t can read a snapshot only into the machine's state.
+snapshot_check_new_fn session_machine_check_new;
 
 // Tell it the group's time, for the reads to come. False: it is another kind of machine.
 bool session_machine_tell_time (dt_machine_t *machine, uint64_t cluster_ms);

@@ -9,6 +9,7 @@
 // A stream is cut into frames of FRAME_BYTES, the last one shorter, whatever pieces it is asked for
 // in: equal states give equal bytes.
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -166,7 +167,7 @@ static int s_restore_word (session_restore_t *restore)
     dt_buffer_clear (&restore->head);
     if (!s_may_follow (restore->kind, kind) || (kind == FRAME_END && restore->left > 0) ||
         (kind == FRAME_NAME && restore->left - 1 >= SESSION_MACHINE_NAME_BYTES_MAX)) {
-        return DT_ERR_CORRUPT;
+        return restore->kind == 0 ? DT_ERR_FOREIGN : DT_ERR_CORRUPT;
     }
     restore->kind = kind;
     return 0;
@@ -179,7 +180,7 @@ static int s_restore_name (session_machine_t *self)
         head->bytes == strlen (self->name) && memcmp (head->data, self->name, head->bytes) == 0;
     dt_buffer_clear (head);
     self->restore.left = 0;
-    return same ? 0 : DT_ERR_FOREIGN;
+    return same || !self->inner ? 0 : DT_ERR_FOREIGN;
 }
 
 // Hand on what there is of the frame being read.
@@ -190,9 +191,9 @@ static int s_restore_content (session_machine_t *self, const uint8_t **data, siz
         return s_gather (restore, restore->left, data, bytes) ? s_restore_name (self) : 0;
     }
     size_t taken = restore->left < *bytes ? (size_t) restore->left : *bytes;
-    int rc = restore->kind == FRAME_SESSIONS
-                 ? dtkv_restore_feed (restore->sessions, *data, taken)
-                 : self->inner->ops->restore_feed (self->inner, *data, taken);
+    int rc = restore->kind == FRAME_SESSIONS ? dtkv_restore_feed (restore->sessions, *data, taken)
+             : self->inner                   ? self->inner->ops->restore_feed (self->inner, *data, taken)
+                                             : 0;
     *data += taken;
     *bytes -= taken;
     restore->left -= taken;
@@ -213,12 +214,17 @@ int session_machine_restore_feed (dt_machine_t *machine, const uint8_t *data, si
     return rc < 0 ? rc : rc > 0 ? DT_ERR_CORRUPT : 0;
 }
 
+static bool s_has_ended (const session_restore_t *restore)
+{
+    return restore->kind == FRAME_END && restore->left == 0 && restore->head.bytes == 0;
+}
+
 int session_machine_restore_finish (dt_machine_t *machine)
 {
     session_machine_t *self = (session_machine_t *) machine;
     session_restore_t *restore = &self->restore;
     dtkv_store_t *store;
-    if (restore->kind != FRAME_END || restore->left > 0 || restore->head.bytes > 0) {
+    if (!s_has_ended (restore)) {
         return DT_ERR_CORRUPT;
     }
     int rc = self->inner->ops->restore_finish (self->inner);
@@ -232,4 +238,50 @@ int session_machine_restore_finish (dt_machine_t *machine)
         rules_reader_note (&self->rules, store, NULL);
     }
     return rc < 0 ? rc : rc > 0 ? DT_ERR_CORRUPT : 0;
+}
+
+// --- check ---------------------------------------------------------------------------------------
+
+typedef struct {
+    snapshot_check_t base;
+    session_machine_t reader; // It has only its restore, and no inner machine.
+    int rc;                   // The first error.
+} s_check_t;
+
+static void s_check_feed (snapshot_check_t *base, const uint8_t *data, size_t bytes)
+{
+    s_check_t *self = (s_check_t *) base;
+    self->rc = self->rc ? self->rc : session_machine_restore_feed (&self->reader.machine, data, bytes);
+}
+
+static int s_check_finish (snapshot_check_t *base, uint64_t state_digest)
+{
+    (void) state_digest;
+    const s_check_t *self = (s_check_t *) base;
+    const session_restore_t *restore = &self->reader.restore;
+    const int rc = self->rc                ? self->rc
+                   : s_has_ended (restore) ? dtkv_restore_verdict (restore->sessions)
+                                           : DT_ERR_CORRUPT;
+    if (rc != 0) {
+        snprintf (base->why, sizeof base->why,
+                  "its checksums are correct, but its sessions cannot be loaded: %s",
+                  dt_error_text (rc));
+    }
+    return rc;
+}
+
+static bool s_check_free_some (snapshot_check_t *base)
+{
+    session_restore_deinit (&((s_check_t *) base)->reader.restore);
+    free (base);
+    return false;
+}
+
+snapshot_check_t *session_machine_check_new (uint64_t seed)
+{
+    static const snapshot_check_ops_t ops = {s_check_feed, s_check_finish, s_check_free_some};
+    s_check_t *self = dt_zalloc (1, sizeof *self);
+    self->base.ops = &ops;
+    self->reader.restore.sessions = dtkv_restore_new_checking (seed);
+    return &self->base;
 }

@@ -48,7 +48,15 @@ static int s_end_feeding (node_backup_t *self, int refused, uint64_t digest, con
         refused = ops->restore_finish (self->machine);
         dtkv_machine_tell_level (self->machine, self->level); // The log's entries depend on it.
     }
-    if (refused != 0 && refused != DT_ERR_NEWER_FORMAT) { // its checksums are right
+    if (refused != 0 && refused != DT_ERR_NEWER_FORMAT && refused != DT_ERR_FOREIGN) {
+        dt_log_error (env, s_part,
+                      "the checksums of the backup of group %" PRIu32
+                      " are correct, but the group's state machine cannot load it; use another "
+                      "backup, or the version of the program that created it",
+                      self->group_id);
+        return DT_ERR_INVALID;
+    }
+    if (refused == DT_ERR_FOREIGN) {
         dt_log_error (env, s_part,
                       "the backup of group %" PRIu32
                       " belongs to a different state machine than this program uses for that "

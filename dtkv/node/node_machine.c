@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/ops/dtkv_work.h"
 #include "dtkv/machine/dtkv_machine.h"
@@ -243,6 +244,14 @@ static void s_tell_pacer (dt_machine_t *machine, raft_pacer_t *pacer)
     }
 }
 
+static snapshot_check_new_fn *s_snapshot_check (const dt_machine_t *machine)
+{
+    if (dtkv_machine_is (machine)) {
+        return dtkv_snapshot_check_new;
+    }
+    return session_machine_is (machine) ? session_machine_check_new : NULL;
+}
+
 const raft_machine_talk_t node_machine_talk = {
     .tell_time = s_tell_time,
     .tell_settings = s_tell_settings,
@@ -254,6 +263,8 @@ const raft_machine_talk_t node_machine_talk = {
     .orphans = s_orphans,
     .tell_sender = dtkv_machine_tell_sender,
     .restores_aside = dtkv_machine_is,
+    .restores_other_digest = dtkv_machine_restores_other_digest,
+    .snapshot_check = s_snapshot_check,
     .tell_level = dtkv_machine_tell_level,
     .index_offset = dtkv_machine_index_offset,
     .changed = dtkv_machine_changed,

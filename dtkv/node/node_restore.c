@@ -16,6 +16,7 @@
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_backup.h"
+#include "dtkv/node/node_machine.h"
 #include "dtkv/node/node_backup_manifest.h"
 #include "dtkv/node/node_backup_messages.h"
 #include "dtkv/node/node_backup_rules.h"
@@ -165,6 +166,21 @@ static int s_write_content (restore_t *self, snapshot_writer_t *writer)
     return rc;
 }
 
+static int s_finish_snapshot (restore_t *self, snapshot_writer_t **writer_p)
+{
+    const dt_machine_t *machine = self->backup.machine;
+    snapshot_check_new_fn *new_check = node_machine_talk.snapshot_check (machine);
+    const uint64_t digest = machine->ops->digest (machine);
+    snapshot_check_t *check = new_check ? new_check (digest) : NULL;
+    const int rc = snapshot_writer_finish_checked (writer_p, digest, check, NULL);
+    if (check && check->why[0]) {
+        dt_log_error (self->env, "restore", "the new snapshot of group %" PRIu32 " is rejected: %s",
+                      self->identity.group_id, check->why);
+    }
+    snapshot_check_destroy (&check);
+    return rc;
+}
+
 // The state, with the group's settings and the new cluster's members.
 static int s_write_snapshot (restore_t *self)
 {
@@ -210,7 +226,7 @@ static int s_write_snapshot (restore_t *self)
         rc = s_write_content (self, writer);
     }
     if (rc == 0) {
-        rc = snapshot_writer_finish (&writer, backup->machine->ops->digest (backup->machine), NULL);
+        rc = s_finish_snapshot (self, &writer);
     }
     snapshot_writer_abort (&writer);
     snapshot_store_close (&store);

@@ -186,6 +186,7 @@ typedef struct {
         } snapshot_saved;
         struct {
             int rc; // why: a DT_ERR_*
+            bool is_rejected; // SNAPSHOT_FAILED: the machine cannot load what it has written
         } failed;   // SNAPSHOT_FAILED, DISK_FAILED
         struct {
             bool on;

@@ -263,6 +263,7 @@ typedef struct {
     bool has_request;    // somebody waits for its end
     void *request;       // who: the host's
     int64_t retry_at_ns; // not tried by policy before, after a failure
+    uint32_t rejections; // Snapshots that the machine has rejected since the last good one.
 } raft_snapshot_t;
 
 struct raft_core {

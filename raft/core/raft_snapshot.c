@@ -14,6 +14,14 @@
 
 #define SCARCE_RETRY_MS INT64_C (5000) // between two while the disk lives on its reserve
 
+enum { REJECTED_DOUBLINGS_MAX = 4 }; // Of snapshot_retry_ms.
+
+// The next snapshot will probably be rejected too, so only a client can have it taken early.
+static bool s_rests_after_rejection (const raft_core_t *self)
+{
+    return self->snapshot.rejections > 0 && self->now_ns < self->snapshot.retry_at_ns;
+}
+
 // Whether the disk lives on its reserve: whatever makes the log shorter is worth it.
 static bool s_is_scarce (const raft_core_t *self)
 {
@@ -134,7 +142,7 @@ void raft_snapshot_settle (raft_core_t *self, raft_effects_t *effects)
 void raft_snapshot_want (raft_core_t *self, raft_effects_t *effects)
 {
     if (!self->snapshot.in_progress && !self->stopping && self->role != RAFT_FAILED &&
-        s_is_possible (self)) {
+        s_is_possible (self) && !s_rests_after_rejection (self)) {
         s_begin (self, effects);
     }
 }
@@ -176,7 +184,7 @@ static int s_may_take (const raft_core_t *self)
 void raft_snapshot_take (raft_core_t *self, const raft_event_t *event, raft_effects_t *effects)
 {
     void *request = event->snapshot_take.request;
-    int rc = s_may_take (self);
+    int rc = !request && s_rests_after_rejection (self) ? DT_ERR_NOT_READY : s_may_take (self);
     if (rc < 0) {
         raft_trace (self, DT_LOG_DEBUG, "refuse snapshot rc=%s handed=%lu", dt_error_name (rc),
                     self->handed);
@@ -287,6 +295,7 @@ void raft_snapshot_saved (raft_core_t *self, const raft_event_t *event, raft_eff
     snapshot->term = snapshot->taking_term;
     snapshot->bytes = event->snapshot_saved.bytes;
     snapshot->saved_ns = self->now_ns;
+    snapshot->rejections = 0;
     snapshot->mark_bytes = snapshot->taking_mark_bytes;
     snapshot->retry_at_ns =
         s_is_scarce (self) ? self->now_ns + SCARCE_RETRY_MS * 1000000 : INT64_MIN;
@@ -307,6 +316,11 @@ void raft_snapshot_failed (raft_core_t *self, const raft_event_t *event, raft_ef
     dt_assert (snapshot->in_progress);
     // Groups of one node fail together when its disk fills up; they come back one by one.
     uint64_t retry_ms = s_is_scarce (self) ? SCARCE_RETRY_MS : self->options.snapshot_retry_ms;
+    if (event->failed.is_rejected) {
+        retry_ms <<= snapshot->rejections < REJECTED_DOUBLINGS_MAX ? snapshot->rejections
+                                                                   : REJECTED_DOUBLINGS_MAX;
+        snapshot->rejections++;
+    }
     retry_ms += dt_random_below (&self->random, retry_ms / 2 + 1);
     snapshot->retry_at_ns = self->now_ns + (int64_t) retry_ms * 1000000;
     raft_trace (self, s_is_scarce (self) ? DT_LOG_DEBUG : DT_LOG_WARN,

@@ -172,17 +172,26 @@ static void s_on_requests (raft_group_t *self, net_requests_t *requests)
 
 // --- what the disk and the machine say -----------------------------------------------------------
 
+static void s_set_snapshot_alarm (raft_group_t *self, bool is_raised)
+{
+    if (self->options.snapshot_alarms && is_raised != self->tally.is_snapshot_rejected) {
+        atomic_fetch_add (self->options.snapshot_alarms, is_raised ? 1u : -1u);
+    }
+    self->tally.is_snapshot_rejected = is_raised;
+}
+
 static void s_on_snapshot_saved (raft_group_t *self, const snapshot_saved_t *saved)
 {
     if (saved->rc == 0) {
+        s_set_snapshot_alarm (self, false);
         self->tally.snapshot_taken_ms = (uint64_t) self->env->wall_ms (self->env);
         raft_group_step (self, &(raft_event_t){
                                    .kind = RAFT_EVENT_SNAPSHOT_SAVED,
                                    .snapshot_saved = {saved->index, saved->term, saved->bytes},
                                });
     } else {
-        raft_group_step (
-            self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_FAILED, .failed.rc = saved->rc});
+        raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_FAILED,
+                                               .failed = {saved->rc, saved->is_rejected}});
     }
 }
 
@@ -371,7 +380,11 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
         raft_group_step (
             self, &(raft_event_t){.kind = RAFT_EVENT_DISK_FAILED, .failed.rc = DT_ERR_DISK_FAILED});
         break;
+    case SNAPSHOT_REJECTED:
+        s_set_snapshot_alarm (self, true);
+        break;
     case SNAPSHOT_RECEIVED:
+        s_set_snapshot_alarm (self, false);
         self->tally.snapshot_taken_ms = (uint64_t) self->env->wall_ms (self->env);
         raft_group_on_snapshot_received (self, (snapshot_received_t *) message);
         break;
@@ -576,6 +589,7 @@ void raft_group_destroy (raft_group_t **self_p)
     if (!self) {
         return;
     }
+    s_set_snapshot_alarm (self, false);
     while (self->held) {
         actor_message_t *message = self->held;
         self->held = message->next;

@@ -66,6 +66,7 @@ typedef struct {
     raft_recoveries_t *recoveries; // borrowed: of the node
     const disk_reserve_t *reserve; // borrowed: of the disk; NULL: there is none
     const raft_memory_t *memory;   // borrowed: of the node's states; NULL: without limit
+    atomic_uint *snapshot_alarms;  // Borrowed; as in raft_measures_t, also for hidden groups. Or NULL.
     raft_measures_t *measures;     // borrowed: of the node; NULL: nobody asks
     bool closes_orphans;           // its machine can be asked for MACHINE_ORPHANS
     raft_needs_fn *needs;          // NULL: every write needs ANY

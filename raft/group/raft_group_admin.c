@@ -105,6 +105,8 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
         {"applied_index", status.applied},
         {"snapshot_index", status.snapshot},
         {"snapshot_bytes", status.snapshot_bytes},
+        {"snapshot_alarms",
+         self->options.snapshot_alarms ? atomic_load (self->options.snapshot_alarms) : 0},
         {"config_index", status.config_index},
         {"level", status.level},
         {"level_known", status.level_of_members},
@@ -129,6 +131,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     protocol_status_add_bool (pairs, "disk_full", status.disk_full);
     protocol_status_add_bool (pairs, "repairing", status.repair_until > 0);
     protocol_status_add_bool (pairs, "astray", status.astray > 0);
+    protocol_status_add_bool (pairs, "snapshot_rejected", self->tally.is_snapshot_rejected);
     protocol_status_add_bool (pairs, "asleep", status.asleep);
     protocol_status_add_bool (pairs, "retired", status.retired);
     protocol_status_add_bool (pairs, "joining", s_is_joining (self, &status));
@@ -147,7 +150,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         protocol_status_add_uint (pairs, numbers[i].name, numbers[i].value);
     }
-    message->count = 11 + sizeof numbers / sizeof *numbers;
+    message->count = 12 + sizeof numbers / sizeof *numbers;
     if (plain) {
         protocol_status_add_uint (pairs, "plain_clients", atomic_load (&plain->clients.open));
         protocol_status_add_uint (pairs, "plain_peers", atomic_load (&plain->peers.open));

@@ -88,8 +88,13 @@ void raft_group_answer_snapshot (raft_group_t *self, const raft_effect_t *effect
     msgpack_write_array (&body, 2);
     msgpack_write_uint (&body, effect->snapshot_answer.index);
     msgpack_write_uint (&body, effect->snapshot_answer.bytes);
+    const char *why =
+        effect->snapshot_answer.rc == DT_ERR_CORRUPT
+            ? "the node has written a snapshot but cannot load it, so it has discarded "
+              "the snapshot and kept its log; the node's log says why"
+            : NULL;
     raft_group_answer (self, requests, effect->snapshot_answer.rc, effect->snapshot_answer.index,
-                       &body, NULL);
+                       &body, why);
     dt_buffer_deinit (&body);
 }
 

@@ -35,6 +35,7 @@ typedef struct {
     uint64_t log_writes;        // durable writes of the log
     uint64_t log_writes_slow;   // of them, those that took over 10 ms
     int64_t log_write_ns;       // time they took, all together
+    bool is_snapshot_rejected;  // The last snapshot that was taken, received or tried at the start.
 } raft_group_tally_t;
 
 // How the group finds out that it has caught up, when the guard of the access rules waits for that.

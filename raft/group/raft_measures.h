@@ -23,6 +23,7 @@ typedef struct {
                                                          // a node's answer to a heartbeat
     // The keeper sets this while no node answers its questions about the access rules.
     atomic_bool rules_stale;
+    atomic_uint snapshot_alarms; // Groups, hidden ones too, whose last snapshot was rejected.
     const plain_access_t *plain; // Borrowed; NULL unless the node started with allow-plain.
 } raft_measures_t;               // all zero: empty
 

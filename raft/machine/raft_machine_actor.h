@@ -122,6 +122,7 @@ typedef struct {
     dt_buffer_t bytes; // owned; the machine's bytes, next piece
     bool first, last;  // piece
     uint32_t level;    // With the last piece: that of the snapshot's configuration.
+    uint64_t digest;   // With the last piece: the digest that the state must have.
     bool abandon;      // No piece: forget the earlier ones (see restores_aside). Not answered.
 } machine_restore_t;
 

@@ -133,6 +133,11 @@ void raft_machine_restore (raft_machine_host_t *self, const machine_restore_t *r
     if (restored->rc == 0) {
         restored->rc = ops->restore_feed (self->machine, restore->bytes.data, restore->bytes.bytes);
     }
+    // This keeps the old state, so that the start can go on without this snapshot.
+    if (restored->rc == 0 && restore->last && self->talk.restores_other_digest &&
+        self->talk.restores_other_digest (self->machine, restore->digest)) {
+        restored->rc = DT_ERR_CORRUPT;
+    }
     if (restored->rc == 0 && restore->last) {
         restored->rc = ops->restore_finish (self->machine);
     }

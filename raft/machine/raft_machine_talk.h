@@ -11,6 +11,7 @@
 #include "raft/machine/raft_feed.h"
 #include "raft/machine/raft_history.h"
 #include "raft/machine/raft_pacer.h"
+#include "storage/snapshot/snapshot_check.h"
 #include "transport/net/net_actor.h"
 
 typedef enum {
@@ -45,6 +46,11 @@ typedef struct {
     // Whether the machine's state stays as it is until restore_finish, and restore_begin forgets a
     // restore that was not finished. Asked once, before the machine is used.
     bool (*restores_aside) (const dt_machine_t *machine);
+    // Whether restore_finish would now give the machine a state with another digest than this. False if
+    // the machine cannot tell beforehand.
+    bool (*restores_other_digest) (const dt_machine_t *machine, uint64_t digest);
+    // What checks the machine's snapshots, or NULL. Asked once, before the machine is used.
+    snapshot_check_new_fn *(*snapshot_check) (const dt_machine_t *machine);
     // The group's feature level at the index of the snapshot that was just restored. Later levels
     // come with CONFIG entries.
     void (*tell_level) (dt_machine_t *machine, uint32_t level);

@@ -152,6 +152,7 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.guard = options->guard;
     wanted.memory = options->memory;
     wanted.measures = &node->measures;
+    wanted.snapshot_alarms = &node->measures.snapshot_alarms;
     wanted.reserve = options->reserve;
     wanted.uncommitted_bytes_max = s_uncommitted_bytes_max (options->memory);
     if (node->peers) { // a peer that is a little behind must not need a snapshot or the disk
@@ -183,6 +184,8 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
     const raft_node_options_t *options = &node->options;
     const bool aside = options->talk.restores_aside && options->talk.restores_aside (machine);
     const bool has_history = options->talk.history && options->talk.history->can_save (machine);
+    snapshot_check_new_fn *new_check =
+        options->talk.snapshot_check ? options->talk.snapshot_check (machine) : NULL;
     const raft_lane_t *lane = &node->lanes[self->lane];
     char name[NAME_BYTES];
     char directory[64];
@@ -213,6 +216,7 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
                                                           .env = s_env (node, self),
                                                           .is_hidden = self->is_hidden,
                                                           .restores_aside = aside,
+                                                          .new_check = new_check,
                                                           .has_history = has_history,
                                                           .topic_gate = self->topic_gate,
                                                           .reserve = options->reserve,

@@ -47,6 +47,7 @@ static size_t s_message_bytes (uint16_t type)
     case SNAPSHOT_BACKED_UP:
         return sizeof (snapshot_backed_up_t);
     case SNAPSHOT_DISK_FAILED:
+    case SNAPSHOT_REJECTED:
         return sizeof (actor_message_t);
     default:
         dt_unreachable ();
@@ -249,6 +250,7 @@ raft_snapshots_t *raft_snapshots_new (actor_host_t *host, const raft_snapshots_o
 {
     raft_snapshots_t *self = dt_zalloc (1, sizeof *self);
     self->env = options->env ? options->env : actor_host_env (host);
+    self->alarm_env = options->is_hidden ? actor_host_env (host) : self->env;
     s_set_options (self, options);
     self->ended = fiber_condition_new ("ended");
     self->disk = raft_snapshot_disk_new (self);

@@ -35,6 +35,7 @@ enum {
     SNAPSHOT_SENT,         // snapshot_sent_t
     SNAPSHOT_RECEIVED,     // snapshot_received_t
     SNAPSHOT_DISK_FAILED,  // actor_message_t, once: nothing can be saved or received any more
+    SNAPSHOT_REJECTED,     // actor_message_t: the machine's reader has rejected a snapshot
 };
 
 // At any time, but one after the other, and not while the machine takes a snapshot (one that is
@@ -55,6 +56,7 @@ typedef struct {
 typedef struct {
     actor_message_t message;
     int rc;               // 0: it is durable, directory included
+    bool is_rejected;     // rc is that of the check
     uint64_t index, term; // of the snapshot
     uint64_t bytes;       // on disk
 } snapshot_saved_t;
@@ -116,6 +118,7 @@ typedef struct {
     const dt_env_t *env; // Borrowed. NULL selects that of the host.
     bool is_hidden;      // Its messages carry PEER_KIND_HIDDEN.
     bool restores_aside; // See raft_machine_talk_t. A start then reads the snapshot only once.
+    snapshot_check_new_fn *new_check; // Must accept each new snapshot. NULL: there is no check.
     bool has_history;    // The machine can save a history (raft_history.h).
     raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
 } raft_snapshots_options_t;

@@ -6,6 +6,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "raft/snapshot/raft_snapshot_history.h"
 #include "raft/snapshot/raft_snapshot_internal.h"
 
@@ -19,6 +20,7 @@ struct snapshot_disk {
     // Saving; writer NULL: not saving, or it failed and the machine was told to end.
     snapshot_writer_t *writer;
     machine_snapshot_t *saving; // what is being saved
+    bool is_rejected;           // It has failed its check.
     // Loading; reader NULL: not loading.
     snapshot_reader_t *reader;
     snapshot_info_t info; // of what is being loaded
@@ -26,6 +28,7 @@ struct snapshot_disk {
     bool unverified;      // It is verified only as it is loaded, so another may have to follow.
     bool loading_first;   // the next piece is the first
     bool loading_last;    // the last piece was sent
+    uint64_t rejected_index;   // Of the newest snapshot that was rejected at the start; or 0.
     topic_manifest_t manifest; // The message files that it names.
     // The history is saved before the snapshot, and loaded after it.
     snapshot_history_t *history; // Owned. NULL if the machine has none, or the store is not open.
@@ -43,7 +46,7 @@ static void s_ask_machine (snapshot_disk_t *self, uint16_t type)
 static void s_end_saving (snapshot_disk_t *self, int rc, uint64_t bytes)
 {
     raft_snapshots_t *owner = self->snapshots;
-    if (rc != 0) {
+    if (rc != 0 && !self->is_rejected) {
         // On a disk that is full it is tried again and again: that was said.
         bool expected = (rc == DT_ERR_NO_SPACE && raft_snapshots_lack_room (owner)) ||
                         rc == DT_ERR_STOPPING;
@@ -62,6 +65,8 @@ static void s_end_saving (snapshot_disk_t *self, int rc, uint64_t bytes)
     }
     snapshot_saved_t *saved = raft_snapshots_message_new (SNAPSHOT_SAVED);
     saved->rc = rc;
+    saved->is_rejected = self->is_rejected;
+    self->is_rejected = false;
     saved->index = self->saving->meta.index;
     saved->term = self->saving->meta.term;
     saved->bytes = bytes;
@@ -107,7 +112,11 @@ static int s_finish_saving (snapshot_disk_t *self, snapshot_info_t *info)
 {
     raft_snapshots_t *owner = self->snapshots;
     int rc = owner->files ? raft_files_sync (owner->files) : 0;
-    rc = rc ? rc : snapshot_writer_finish (&self->writer, self->saving->digest, info);
+    snapshot_finishing_t snapshot = {.index = self->saving->meta.index,
+                                     .state_digest = self->saving->digest};
+    rc = rc ? rc : raft_snapshots_finish (owner, &self->writer, &snapshot);
+    self->is_rejected = snapshot.is_rejected;
+    *info = snapshot.info;
     if (rc == 0) {
         owner->base = info->index > owner->base ? info->index : owner->base;
         rc = raft_snapshots_prune (owner);
@@ -200,6 +209,7 @@ static int s_send_piece (snapshot_disk_t *self)
     restore->first = self->loading_first;
     restore->last = bytes == 0;
     restore->level = restore->last ? s_level (self) : 0;
+    restore->digest = self->info.state_digest;
     self->loading_first = false;
     self->loading_last = restore->last;
     dt_buffer_append (&restore->bytes, data, bytes);
@@ -262,15 +272,10 @@ static void s_load_verified (snapshot_disk_t *self)
     }
 }
 
-// The snapshot cannot be read further. If it was not verified before, damage is no surprise: the
-// machine forgets what it got, and the start continues as it does for any other machine.
-static void s_on_unreadable (snapshot_disk_t *self, int rc)
+// Close the snapshot, and have a machine that restores aside forget what it has got of it.
+static void s_abandon_loading (snapshot_disk_t *self)
 {
     raft_snapshots_t *owner = self->snapshots;
-    if (!self->unverified || (rc != DT_ERR_CORRUPT && rc != DT_ERR_IO)) {
-        s_answer_loaded (self, rc, true);
-        return;
-    }
     self->unverified = false;
     topic_manifest_deinit (&self->manifest);
     snapshot_reader_close (&self->reader);
@@ -279,7 +284,35 @@ static void s_on_unreadable (snapshot_disk_t *self, int rc)
         restore->abandon = true;
         actor_answer (owner->actor, owner->machine, &restore->message);
     }
+}
+
+// The snapshot cannot be read further. If it was not verified before, damage is no surprise: the
+// machine forgets what it got, and the start continues as it does for any other machine.
+static void s_on_unreadable (snapshot_disk_t *self, int rc)
+{
+    if (!self->unverified || (rc != DT_ERR_CORRUPT && rc != DT_ERR_IO)) {
+        s_answer_loaded (self, rc, true);
+        return;
+    }
+    s_abandon_loading (self);
     s_load_verified (self);
+}
+
+// The machine has rejected a snapshot at the start, and still has its empty state.
+static void s_fall_back (snapshot_disk_t *self)
+{
+    s_abandon_loading (self);
+    const snapshot_info_t rejected = self->info;
+    self->rejected_index = self->rejected_index ? self->rejected_index : rejected.index;
+    int rc = raft_snapshots_fall_back (self->snapshots, &rejected, self->rejected_index, &self->info);
+    if (rc == 0 && self->info.index == 0) {
+        s_answer_loaded (self, 0, false);
+        return;
+    }
+    rc = rc ? rc : s_begin_loading (self);
+    if (rc != 0) {
+        s_answer_loaded (self, rc, true);
+    }
 }
 
 static void s_on_load (snapshot_disk_t *self, const snapshot_load_t *load)
@@ -329,12 +362,22 @@ static void s_on_restored (snapshot_disk_t *self, const machine_restored_t *rest
         return;
     }
     int rc = restored->rc;
-    if (rc != 0 && rc != DT_ERR_NEWER_FORMAT) { // its checksums are right
+    if (rc == DT_ERR_CORRUPT && owner->options.restores_aside && !self->installing &&
+        !dt_planted (DT_PLANTED_SNAPSHOT_NO_FALLBACK)) {
+        s_fall_back (self);
+        return;
+    }
+    if (rc == DT_ERR_FOREIGN) {
         dt_log_error (
             owner->env, actor_name (owner->actor),
             "snapshot %llu is intact, but the group's state machine rejects it: it was written by "
             "a different state machine. Start the program that wrote the snapshot; nothing is lost",
             (unsigned long long) self->info.index);
+    } else if (rc != 0 && rc != DT_ERR_NEWER_FORMAT) { // its checksums are right
+        dt_log_error (owner->env, actor_name (owner->actor),
+                      "snapshot %llu is intact, but the group's state machine rejects it: it is "
+                      "invalid, or comes from another version of the program. No files were changed",
+                      (unsigned long long) self->info.index);
         rc = DT_ERR_FOREIGN;
     }
     if (rc == 0 && restored->digest != self->info.state_digest) {

@@ -25,6 +25,7 @@ typedef struct snapshot_serving snapshot_serving_t;
 struct raft_snapshots {
     actor_t *actor;                   // owned by its host
     const dt_env_t *env;              // borrowed
+    const dt_env_t *alarm_env;        // Borrowed. It is not muted for a hidden group.
     raft_snapshots_options_t options; // defaults filled in; name is not kept
     char *directory;                  // owned
     actor_t *group, *machine, *peers; // whom it talks to; peers may be NULL
@@ -59,6 +60,28 @@ void raft_snapshots_see_error (raft_snapshots_t *self, int rc);
 // Send a body to a node, best effort; takes head and blob (may be NULL) over.
 void raft_snapshots_send (raft_snapshots_t *self, uint32_t node_id, uint64_t term, uint8_t kind,
                           dt_buffer_t *head, dt_blob_t *blob);
+
+// --- checking (raft_snapshot_check.c) ------------------------------------------------------------
+
+// A snapshot of which all content has been written.
+typedef struct {
+    uint64_t index;
+    uint64_t state_digest;
+    uint32_t from;        // The node that has sent it; 0 if it is this node's own.
+    snapshot_info_t info; // Set on success.
+    bool is_rejected;     // Set if the error is that of the check.
+} snapshot_finishing_t;
+
+// As snapshot_writer_finish, if the machine's reader accepts the file. A rejection is logged and
+// reported to the group.
+int raft_snapshots_finish (raft_snapshots_t *self, snapshot_writer_t **writer_p,
+                           snapshot_finishing_t *snapshot);
+
+// The machine has rejected this snapshot at the start. Choose what to start from instead: 0 and an
+// older snapshot, or 0 and the index 0 for the log alone. An error if the log does not lead from there
+// up to entry `index_min`. Changes nothing on the disk.
+int raft_snapshots_fall_back (raft_snapshots_t *self, const snapshot_info_t *rejected,
+                              uint64_t index_min, snapshot_info_t *older);
 
 // --- saving and loading --------------------------------------------------------------------------
 

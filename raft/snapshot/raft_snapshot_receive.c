@@ -25,6 +25,7 @@ enum {
     ENDED_MAX = 8,
     QUEUED_EXTRA_BYTES = 1024, // what a message takes beside its body
     MS_NS = 1000000,
+    REJECTED_MS = 60000, // for which a snapshot that has failed its check is not taken again
 };
 
 // How a transfer ended.
@@ -55,6 +56,8 @@ struct snapshot_receiver {
     // What was received last and told to the group.
     raft_snapshot_meta_t *received_meta; // owned; NULL: nothing
     uint64_t received_bytes;
+    uint64_t rejected_index;    // Of the last snapshot that has failed its check,
+    int64_t rejected_until_ns;  // and until when it is refused at once.
     s_ended_t ended[ENDED_MAX]; // a ring
     unsigned ended_next;        // its oldest
 };
@@ -177,11 +180,17 @@ static void s_finish (snapshot_receiver_t *self, const peer_message_t *message)
     if (dt_planted (DT_PLANTED_INSTALL_ACKED_EARLY)) {
         s_done (self, message);
     }
-    snapshot_info_t info;
+    snapshot_finishing_t snapshot = {
+        .index = self->meta->index, .state_digest = self->state_digest, .from = self->from};
     self->finishing = true;
     int rc = owner->files ? s_fetch_files (self) : 0;
-    rc = rc ? rc : snapshot_writer_finish (&self->writer, self->state_digest, &info);
+    rc = rc ? rc : raft_snapshots_finish (owner, &self->writer, &snapshot);
     self->finishing = false;
+    const snapshot_info_t info = snapshot.info;
+    if (snapshot.is_rejected) {
+        self->rejected_index = snapshot.index;
+        self->rejected_until_ns = fiber_now_ns () + (int64_t) REJECTED_MS * MS_NS;
+    }
     if (rc != 0) {
         s_fail (self, message, rc);
         return;
@@ -285,6 +294,11 @@ static void s_begin (snapshot_receiver_t *self, const peer_message_t *message,
             s_tell_group (self, self->from); // it may have had no use for it before
         }
         s_done (self, message); // all that is in it is here, durably
+        return;
+    }
+    if (chunk->index == self->rejected_index && fiber_now_ns () < self->rejected_until_ns) {
+        const s_ended_t ended = {.transfer = self->transfer, .rc = DT_ERR_CORRUPT};
+        s_reply_ended (self, message, s_note_ended (self, &ended));
         return;
     }
     int rc = s_is_too_large (self) ? DT_ERR_NO_SPACE : s_open_writer (self, chunk);

@@ -317,10 +317,10 @@ static void s_run (dtutl_t *self)
     s_show_groups (self);
 }
 
-int main (int argc, char **argv)
+int dtutl_main (int argc, char **argv, snapshot_check_new_fn *new_check)
 {
     dt_streams_open ();
-    dtutl_t self = {.to = UINT64_MAX};
+    dtutl_t self = {.to = UINT64_MAX, .new_check = new_check};
     vfs_posix_t *posix = NULL;
     if (s_wants_help (argc, argv)) {
         fputs (s_help, stdout);

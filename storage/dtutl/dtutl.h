@@ -10,6 +10,7 @@
 
 #include "base/dt_env.h"
 #include "storage/node/data_dir.h"
+#include "storage/snapshot/snapshot_check.h"
 #include "storage/storage_identity.h"
 #include "storage/topic/topic_manifest.h"
 #include "storage/vfs/vfs.h"
@@ -53,7 +54,13 @@ typedef struct {
     int identity_rc;
     const char *identity_why; // if it is not
     dtutl_exit_t result;      // the worst so far
+    snapshot_check_new_fn *new_check; // for the content of snapshots
 } dtutl_t;
+
+// dtutl.c
+
+// The whole program. Returns its exit code.
+int dtutl_main (int argc, char **argv, snapshot_check_new_fn *new_check);
 
 // dtutl_vfs.c
 

@@ -75,6 +75,14 @@ static int s_add_config (const dtutl_t *self, json_t *object, snapshot_store_t *
     return rc;
 }
 
+// Only an application can read the snapshots of its own state machine.
+static snapshot_check_t *s_check_new (const dtutl_t *self)
+{
+    snapshot_check_t *check = self->new_check (self->env.entropy (&self->env));
+    check->passes_foreign = true;
+    return check;
+}
+
 static void s_show_snapshot (dtutl_t *self, uint32_t group, snapshot_store_t *store,
                              const snapshot_info_t *name)
 {
@@ -83,7 +91,9 @@ static void s_show_snapshot (dtutl_t *self, uint32_t group, snapshot_store_t *st
     json_t *object = dtutl_object ("snapshot", &group);
     dtutl_add_number (object, "index", name->index);
     dtutl_add_number (object, "term", name->term);
-    int rc = snapshot_store_verify (store, name->index, name->term, &info, &report);
+    snapshot_check_t *check = s_check_new (self);
+    int rc = snapshot_store_check (store, name, check, &info, &report);
+    snapshot_check_destroy (&check);
     if (rc == 0) {
         s_add_info (object, &info);
     }
@@ -134,6 +144,7 @@ void dtutl_show_saved (dtutl_t *self)
     snapshot_info_t info;
     storage_identity_t identity;
     topic_manifest_t list = {0};
+    snapshot_check_t *check = s_check_new (self);
     int rc = snapshot_reader_open_copy (&self->vfs.base, &self->env, self->file, &reader, &info,
                                         &identity);
     json_t *object = dtutl_object ("snapshot", rc ? NULL : &identity.group_id);
@@ -147,10 +158,15 @@ void dtutl_show_saved (dtutl_t *self)
         do { // each piece is checked as it is read
             rc = snapshot_reader_next (reader, &data, &bytes);
             rc = rc ? rc : topic_manifest_feed (&list, data, bytes);
+            if (rc == 0) {
+                snapshot_check_feed (check, data, bytes);
+            }
         } while (rc == 0 && bytes > 0);
+        rc = rc ? rc : snapshot_check_finish (check, info.state_digest);
         snapshot_reader_close (&reader);
     }
-    dtutl_add_result (self, object, rc, NULL);
+    dtutl_add_result (self, object, rc, check->why[0] ? check->why : NULL);
+    snapshot_check_destroy (&check);
     dtutl_emit (self, object);
     if (rc == 0 && list.count > 0) {
         dtutl_show_saved_messages (self, identity.group_id, &list);

@@ -541,6 +541,7 @@ int log_store_inspect (const log_store_options_t *options, log_report_t *report)
     }
     log_recovery_t recovery;
     int rc = log_recovery_scan (&recovery, options, report);
+    report->restarted = rc == 0 && recovery.restart;
     log_recovery_deinit (&recovery);
     return rc;
 }

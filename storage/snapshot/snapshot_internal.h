@@ -14,6 +14,7 @@ typedef struct {
     uint64_t index;
     uint64_t term;
     bool sound;
+    bool is_rejected; // By the state machine. Then it is not sound, whatever its checksums say.
 } snapshot_verdict_t;
 
 struct snapshot_store {
@@ -43,6 +44,9 @@ void snapshot_temporary_path (const snapshot_store_t *store, uint64_t index, uin
 // Note the result of verifying a snapshot.
 void snapshot_note (snapshot_store_t *store, uint64_t index, uint64_t term, bool sound);
 
+// A new file has been verified and has got this name, perhaps in the place of a rejected one.
+void snapshot_note_written (snapshot_store_t *store, uint64_t index, uint64_t term);
+
 // A call that changes the disk failed: log it and return what the caller gets; anything but
 // DT_ERR_NO_SPACE is final for the store.
 int snapshot_disk_error (snapshot_store_t *store, int rc, const char *call, const char *path);
@@ -52,8 +56,9 @@ int snapshot_disk_error (snapshot_store_t *store, int rc, const char *call, cons
 int snapshot_reader_open_path (snapshot_store_t *store, const char *path, uint64_t index,
                                uint64_t term, snapshot_reader_t **self, snapshot_report_t *report);
 
-// Read the file at `path` to its end, verifying everything.
+// Read the file at `path` to its end, verifying everything. `check` may be NULL. It is fed, but not
+// finished.
 int snapshot_verify_path (snapshot_store_t *store, const char *path, uint64_t index, uint64_t term,
-                          snapshot_info_t *info, snapshot_report_t *report);
+                          snapshot_check_t *check, snapshot_info_t *info, snapshot_report_t *report);
 
 #endif // SNAPSHOT_INTERNAL_H

@@ -317,7 +317,7 @@ void snapshot_reader_prefetch (snapshot_reader_t *self)
 }
 
 int snapshot_verify_path (snapshot_store_t *store, const char *path, uint64_t index, uint64_t term,
-                          snapshot_info_t *info, snapshot_report_t *report)
+                          snapshot_check_t *check, snapshot_info_t *info, snapshot_report_t *report)
 {
     snapshot_reader_t *reader = NULL;
     int rc = snapshot_reader_open_path (store, path, index, term, &reader, report);
@@ -328,6 +328,9 @@ int snapshot_verify_path (snapshot_store_t *store, const char *path, uint64_t in
     do {
         const uint8_t *data;
         rc = s_next (reader, &data, &bytes);
+        if (rc == 0 && check) {
+            snapshot_check_feed (check, data, bytes);
+        }
     } while (rc == 0 && bytes);
     if (rc) {
         s_report (reader, rc, report);

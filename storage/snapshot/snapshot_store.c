@@ -75,7 +75,7 @@ void snapshot_note (snapshot_store_t *store, uint64_t index, uint64_t term, bool
 {
     for (uint32_t i = 0; i < store->known_count; i++) {
         if (store->known[i].index == index && store->known[i].term == term) {
-            store->known[i].sound = sound;
+            store->known[i].sound = sound && !store->known[i].is_rejected;
             return;
         }
     }
@@ -91,8 +91,7 @@ void snapshot_note (snapshot_store_t *store, uint64_t index, uint64_t term, bool
         (snapshot_verdict_t){.index = index, .term = term, .sound = sound};
 }
 
-static const snapshot_verdict_t *s_verdict (const snapshot_store_t *self,
-                                            const snapshot_info_t *info)
+static snapshot_verdict_t *s_verdict (const snapshot_store_t *self, const snapshot_info_t *info)
 {
     for (uint32_t i = 0; i < self->known_count; i++) {
         if (self->known[i].index == info->index && self->known[i].term == info->term) {
@@ -100,6 +99,19 @@ static const snapshot_verdict_t *s_verdict (const snapshot_store_t *self,
         }
     }
     return NULL;
+}
+
+void snapshot_note_written (snapshot_store_t *store, uint64_t index, uint64_t term)
+{
+    snapshot_note (store, index, term, true);
+    *s_verdict (store, &(snapshot_info_t){.index = index, .term = term}) =
+        (snapshot_verdict_t){.index = index, .term = term, .sound = true};
+}
+
+void snapshot_store_reject (snapshot_store_t *self, const snapshot_info_t *name)
+{
+    snapshot_note (self, name->index, name->term, false);
+    s_verdict (self, name)->is_rejected = true;
 }
 
 // --- the directory -------------------------------------------------------------------------------
@@ -291,11 +303,26 @@ static int s_snapshots (snapshot_store_t *self, snapshot_info_t **snapshots, uin
     return rc;
 }
 
+// The same without those that were rejected.
+static int s_candidates (snapshot_store_t *self, snapshot_info_t **snapshots, uint32_t *count)
+{
+    uint32_t all;
+    const int rc = s_snapshots (self, snapshots, &all);
+    *count = 0;
+    for (uint32_t i = 0; i < all; i++) {
+        const snapshot_verdict_t *verdict = s_verdict (self, &(*snapshots)[i]);
+        if (!verdict || !verdict->is_rejected) {
+            (*snapshots)[(*count)++] = (*snapshots)[i];
+        }
+    }
+    return rc;
+}
+
 int snapshot_store_list (snapshot_store_t *self, snapshot_info_t *infos, uint32_t max)
 {
     snapshot_info_t *snapshots;
     uint32_t count;
-    int rc = s_snapshots (self, &snapshots, &count);
+    int rc = s_candidates (self, &snapshots, &count);
     if (rc) {
         return rc;
     }
@@ -309,12 +336,25 @@ int snapshot_store_list (snapshot_store_t *self, snapshot_info_t *infos, uint32_
 int snapshot_store_verify (snapshot_store_t *self, uint64_t index, uint64_t term,
                            snapshot_info_t *info, snapshot_report_t *report)
 {
+    return snapshot_store_check (self, &(snapshot_info_t){.index = index, .term = term}, NULL, info,
+                                 report);
+}
+
+int snapshot_store_check (snapshot_store_t *self, const snapshot_info_t *name,
+                          snapshot_check_t *check, snapshot_info_t *info, snapshot_report_t *report)
+{
+    const uint64_t index = name->index;
+    const uint64_t term = name->term;
     char path[SNAPSHOT_PATH_BYTES];
     snapshot_report_t unused;
     report = report ? report : &unused;
     memset (report, 0, sizeof *report);
     snapshot_path (self, index, term, self->suffix, path);
-    int rc = snapshot_verify_path (self, path, index, term, info, report);
+    int rc = snapshot_verify_path (self, path, index, term, check, info, report);
+    if (rc == 0 && check && (rc = snapshot_check_finish (check, info->state_digest)) != 0) {
+        snprintf (report->file, sizeof report->file, "%s", strrchr (path, '/') + 1);
+        snprintf (report->why, sizeof report->why, "%s", check->why);
+    }
     report->snapshots = rc != DT_ERR_NOT_FOUND;
     report->damaged = rc == DT_ERR_CORRUPT || rc == DT_ERR_IO;
     if (rc == 0 || report->damaged) {
@@ -341,7 +381,7 @@ int snapshot_store_newest (snapshot_store_t *self, snapshot_info_t *info, snapsh
     snapshot_report_t all = {0};
     snapshot_info_t *snapshots;
     uint32_t count;
-    int rc = s_snapshots (self, &snapshots, &count);
+    int rc = s_candidates (self, &snapshots, &count);
     if (rc == 0) {
         rc = DT_ERR_NOT_FOUND;
     }

@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 #include "base/dt_env.h"
+#include "storage/snapshot/snapshot_check.h"
 #include "storage/snapshot/snapshot_file.h"
 
 typedef struct snapshot_store snapshot_store_t;
@@ -85,6 +86,15 @@ int snapshot_store_newest (snapshot_store_t *self, snapshot_info_t *info,
 int snapshot_store_verify (snapshot_store_t *self, uint64_t index, uint64_t term,
                            snapshot_info_t *info, snapshot_report_t *report);
 
+// The same, and `check` (borrowed, unused so far; may be NULL) must accept the content too. If it
+// does not, its error is returned and *report has its reason.
+int snapshot_store_check (snapshot_store_t *self, const snapshot_info_t *name,
+                          snapshot_check_t *check, snapshot_info_t *info, snapshot_report_t *report);
+
+// The state machine has rejected this snapshot. From now on the store neither lists nor finds it,
+// and treats it as damaged when it prunes. The file stays as it is.
+void snapshot_store_reject (snapshot_store_t *self, const snapshot_info_t *name);
+
 // Names of complete snapshots, newest first: fills up to `max` infos with index and term only and
 // returns how many there are in all; negative: DT_ERR_IO.
 int snapshot_store_list (snapshot_store_t *self, snapshot_info_t *infos, uint32_t max);
@@ -126,6 +136,11 @@ uint64_t snapshot_writer_bytes (const snapshot_writer_t *self);
 // what was read back is not what was written. DT_ERR_IO: it could not be read back.
 int snapshot_writer_finish (snapshot_writer_t **self_p, uint64_t state_digest,
                             snapshot_info_t *info);
+
+// The same, but the file gets its name only if `check` (borrowed, unused so far; may be NULL) accepts
+// what is read back. Otherwise the check's error is returned, and the check says why.
+int snapshot_writer_finish_checked (snapshot_writer_t **self_p, uint64_t state_digest,
+                                    snapshot_check_t *check, snapshot_info_t *info);
 
 // Remove what was written and free the writer. Accepts NULL.
 void snapshot_writer_abort (snapshot_writer_t **self_p);

@@ -7,6 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "storage/snapshot/snapshot_internal.h"
 
 struct snapshot_writer {
@@ -168,11 +169,12 @@ static int s_complete (snapshot_writer_t *self, uint64_t state_digest)
     return rc ? s_fail (self, rc, "close") : 0;
 }
 
-static int s_read_back (snapshot_writer_t *self, snapshot_info_t *info)
+static int s_read_back (snapshot_writer_t *self, snapshot_check_t *check, snapshot_info_t *info)
 {
     snapshot_report_t report = {0};
     const snapshot_meta_t *meta = &self->header.meta;
-    int rc = snapshot_verify_path (self->store, self->path, meta->index, meta->term, info, &report);
+    int rc =
+        snapshot_verify_path (self->store, self->path, meta->index, meta->term, check, info, &report);
     if (rc == 0 && (info->state_digest != self->trailer.state_digest ||
                     info->total_bytes != self->trailer.total_bytes)) {
         rc = DT_ERR_CORRUPT;
@@ -185,6 +187,9 @@ static int s_read_back (snapshot_writer_t *self, snapshot_info_t *info)
                       self->store->identity.group_id, self->path, report.why,
                       (unsigned long long) report.offset);
         self->failed = rc == DT_ERR_IO ? DT_ERR_IO : DT_ERR_CORRUPT;
+    } else if (check) {
+        rc = snapshot_check_finish (check, info->state_digest);
+        self->failed = dt_planted (DT_PLANTED_SNAPSHOT_CHECK_IGNORED) ? 0 : rc;
     }
     return self->failed;
 }
@@ -206,6 +211,12 @@ static int s_publish (snapshot_writer_t *self)
 int snapshot_writer_finish (snapshot_writer_t **self_p, uint64_t state_digest,
                             snapshot_info_t *info)
 {
+    return snapshot_writer_finish_checked (self_p, state_digest, NULL, info);
+}
+
+int snapshot_writer_finish_checked (snapshot_writer_t **self_p, uint64_t state_digest,
+                                    snapshot_check_t *check, snapshot_info_t *info)
+{
     snapshot_writer_t *self = *self_p;
     snapshot_info_t written;
     int rc = snapshot_writer_add (self, NULL, 0);
@@ -213,7 +224,7 @@ int snapshot_writer_finish (snapshot_writer_t **self_p, uint64_t state_digest,
         rc = s_complete (self, state_digest);
     }
     if (rc == 0) {
-        rc = s_read_back (self, &written);
+        rc = s_read_back (self, check, &written);
     }
     if (rc == 0 && self->store->failed) {
         rc = self->failed = self->store->failed; // another writer met the end of this disk
@@ -224,7 +235,7 @@ int snapshot_writer_finish (snapshot_writer_t **self_p, uint64_t state_digest,
     if (rc) {
         return rc;
     }
-    snapshot_note (self->store, written.index, written.term, true);
+    snapshot_note_written (self->store, written.index, written.term);
     if (info) {
         *info = written;
     }

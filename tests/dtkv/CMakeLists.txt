@@ -4,12 +4,13 @@ dt_library (dt_kv_model
         kv_model.c kv_model_batch.c kv_model_body.c kv_model_decode.c kv_model_expire.c kv_model_guard.c access_model.c
         kv_model_lock.c kv_model_mount.c kv_model_move.c kv_model_quota.c kv_model_range.c kv_model_read.c kv_model_reply.c kv_model_request.c
         kv_model_session.c kv_model_temporary.c kv_model_tree.c kv_model_txn.c kv_model_write.c
-        kv_move.c kv_program.c kv_program_range.c kv_program_txn.c kv_request.c kv_topic_move.c
+        kv_move.c kv_program.c kv_program_range.c kv_program_txn.c kv_readers.c kv_request.c kv_topic_move.c
     LINK dt_dtkv_core)
 
 dt_test (test_dtkv_model SOURCES test_dtkv_model.c LINK dt_kv_model)
 dt_test (test_dtkv_queue_model SOURCES test_dtkv_queue_model.c queue_model.c LINK dt_kv_model)
 dt_test (test_dtkv_snapshot SOURCES test_dtkv_snapshot.c LINK dt_kv_model)
+dt_test (test_dtkv_snapshot_check SOURCES test_dtkv_snapshot_check.c LINK dt_kv_model dt_storage)
 dt_test (test_dtkv_ops SOURCES test_dtkv_ops.c LINK dt_kv_model)
 dt_test (test_dtkv_range SOURCES test_dtkv_range.c LINK dt_kv_model)
 dt_test (test_dtkv_sweep SOURCES test_dtkv_sweep.c LINK dt_kv_model)

@@ -2,7 +2,7 @@
 //
 // A stream that is accepted makes a sound store, which writes a stream that is accepted again and
 // shows the same state. To get past the digest, the one the input has is replaced by the right one
-// where the second byte is odd.
+// where the second byte is odd. The reader that only checks must agree on every stream.
 
 #include <stdint.h>
 #include <string.h>
@@ -10,6 +10,7 @@
 #include "base/dt_assert.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "tests/dtkv/kv_program.h"
+#include "tests/dtkv/kv_readers.h"
 #include "tests/dtkv/kv_request.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
@@ -38,6 +39,7 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
     dtkv_store_options_t options = {.limits = limits, .hash_seed = 4711};
     dtkv_restore_t *restore = dtkv_restore_new (&options);
     bool mend = data[1] & 1;
+    (void) kv_readers_compare (data + 2, bytes - 2, chunk, mend);
     size_t end = bytes > DTKV_END_BYTES && mend ? bytes - DTKV_END_BYTES : bytes;
     int rc = 0;
     for (size_t at = 2; at < end && rc == 0; at += chunk) {

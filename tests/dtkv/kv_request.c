@@ -7,6 +7,7 @@
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
+#include "tests/dtkv/kv_readers.h"
 
 void kv_fixture_init (kv_fixture_t *self, const dtkv_limits_t *limits)
 {
@@ -388,6 +389,8 @@ int kv_restore (const dt_buffer_t *stream, size_t chunk, const dtkv_limits_t *li
     }
     int finished = dtkv_restore_finish (restore, store_p);
     dt_assert (rc == 0 || finished == rc);
+    const int checked = kv_readers_check (stream);
+    dt_assert (checked == finished);
     dtkv_restore_destroy (&restore);
     return finished;
 }

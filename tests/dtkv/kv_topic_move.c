@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "storage/topic/topic_scan.h"
+#include "tests/dtkv/kv_readers.h"
 #include "transport/protocol/protocol_operation.h"
 
 static dtkv_store_options_t s_options (kv_group_t *self)
@@ -49,6 +50,7 @@ void kv_group_restart (kv_group_t *self)
     dt_buffer_t stream = {0};
     dtkv_store_check (self->kv.store);
     kv_snapshot (self->kv.store, 4096, &stream);
+    (void) kv_readers_compare_damaged (&stream, dtkv_store_digest (self->kv.store), 2);
     dtkv_store_destroy (&self->kv.store);
     dtkv_restore_t *restore = dtkv_restore_new (&options);
     int rc = dtkv_restore_feed (restore, stream.data, stream.bytes);

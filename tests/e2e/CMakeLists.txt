@@ -27,6 +27,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               lineage rules_unknown
               seed shares usage move_topics
               bystander
+              unloadable
               spread
               turns topics queues versions
               wire topics_faults topics_large backup_publishing

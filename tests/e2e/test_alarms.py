@@ -264,6 +264,7 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
     "DongtingClocksDiffer": [("dongting_group_clocks_ok", "", "0")],
     "DongtingRefusedConnections": [("dongting_connections_refused_total", 'at="clients"', "+120")],
     "DongtingInsecure": [("dongting_insecure", 'instance="db1"', "1")],
+    "DongtingSnapshotRejected": [("dongting_snapshot_alarms", 'instance="db1"', "1")],
     "DongtingRulesStale": [("dongting_rules_stale", 'instance="db1"', "1")],
     "DongtingAuditFails": [("dongting_audit_failing", 'instance="db1"', "1")],
     "DongtingLogLinesLost": [("dongting_log_lines_lost_total", 'instance="db1"', "+1")],

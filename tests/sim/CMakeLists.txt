@@ -21,6 +21,12 @@ dt_test (test_sim_hidden SOURCES test_sim_hidden.c LINK dt_sim_few)
 dt_test (test_sim_return SOURCES test_sim_return.c LINK dt_sim_few)
 dt_test (test_sim_history SOURCES test_sim_history.c LINK dt_sim_few)
 dt_test (test_sim_spread SOURCES test_sim_spread.c LINK dt_sim_few)
+dt_test (test_sim_unloadable
+    SOURCES test_sim_unloadable.c sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/dtkv_snapshot.c
+            ${PROJECT_SOURCE_DIR}/raft/snapshot/raft_snapshot_disk.c
+            ${PROJECT_SOURCE_DIR}/storage/snapshot/snapshot_writer.c
+    LINK dt_sim_few)
+target_compile_definitions (test_sim_unloadable PRIVATE DT_PLANTED_BUGS)
 dt_test (test_sim_calls SOURCES test_sim_calls.c calls_world.c LINK dt_sim dt_base_posix dt_raft)
 
 dt_library (dt_sim_world

@@ -156,6 +156,7 @@ void few_nodes_start (few_nodes_t *self, uint32_t id)
         .has_cluster_actor = node->has_cluster_actor,
         .has_migrator = node->has_cluster_actor,
         .cluster = node->has_cluster_actor ? (raft_calls_service_t){0} : calls,
+        .may_reject_snapshots = node->may_reject_snapshots,
     });
     ck_assert_int_eq (sim_node_failure (node->node), 0);
 }

@@ -33,6 +33,7 @@ typedef struct {
     uint32_t sleep_after_ms;    // Likewise. For idle groups. 0 means never.
     bool has_cluster_actor;     // Likewise. It then also counts quotas across groups, as dtd does,
                                 // and the test cannot make node calls.
+    bool may_reject_snapshots;  // Likewise. See sim_node_options_t.
 } few_node_t;
 
 struct few_nodes {

@@ -9,6 +9,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_room.h"
+#include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_machine.h"
@@ -166,10 +167,18 @@ static bool s_restores_aside (const dt_machine_t *machine)
     return true;
 }
 
+// A machine that the node does not know wraps the store's machine, and writes its snapshots.
+static snapshot_check_new_fn *s_snapshot_check (const dt_machine_t *machine)
+{
+    snapshot_check_new_fn *known = node_machine_talk.snapshot_check (machine);
+    return known ? known : dtkv_snapshot_check_new;
+}
+
 static raft_machine_talk_t s_talk (const sim_node_t *self)
 {
     raft_machine_talk_t talk = node_machine_talk;
     talk.restores_aside = s_restores_aside;
+    talk.snapshot_check = s_snapshot_check;
     talk.tell_who = self->options.tell_who ? self->options.tell_who : talk.tell_who;
     talk.tell_level = self->options.tell_level ? self->options.tell_level : talk.tell_level;
     talk.take_time = self->options.take_time;
@@ -385,8 +394,15 @@ bool sim_node_ready (const sim_node_t *self)
     return self->node && raft_node_ready (self->node);
 }
 
+unsigned sim_node_snapshot_alarms (const sim_node_t *self)
+{
+    return self->node ? atomic_load (&raft_node_measures (self->node)->snapshot_alarms) : 0;
+}
+
 int sim_node_failure (const sim_node_t *self)
 {
+    // A node survives a snapshot that it cannot load, but writing one is a bug.
+    dt_assert (self->options.may_reject_snapshots || sim_node_snapshot_alarms (self) == 0);
     if (self->failure != 0 || !self->node) {
         return self->failure;
     }

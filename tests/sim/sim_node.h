@@ -92,6 +92,7 @@ typedef struct {
     const char *zone;    // Borrowed; NULL if it has none.
     const char *service; // Borrowed: where clients are told that they reach it. May be NULL.
     raft_calls_service_t cluster; // The service that makes node calls; all zero if there is none.
+    bool may_reject_snapshots; // Otherwise sim_node_failure asserts that none is rejected.
 } sim_node_options_t;
 
 // Start a node on the disk: recovery begins with the next turns of the dispatcher.
@@ -111,6 +112,9 @@ bool sim_node_ready (const sim_node_t *self);
 
 // The error of an actor the process would have died of, or of a group that has failed; 0: none.
 int sim_node_failure (const sim_node_t *self);
+
+// How many of the node's groups have rejected their last snapshot.
+unsigned sim_node_snapshot_alarms (const sim_node_t *self);
 
 // Where clients send.
 sim_port_t *sim_node_port (sim_node_t *self);

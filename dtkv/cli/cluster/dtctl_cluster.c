@@ -243,6 +243,20 @@ static bool s_complain_of_stale_rules (const dt_group_t *config, const admin_nod
     return any;
 }
 
+static bool s_complain_of_snapshots (const dt_group_t *config, const admin_node_t *states)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        if (states[i].snapshot_alarms > 0) {
+            dtctl_complain ("unhealthy: node %" PRIu32 " has rejected the last snapshot of %" PRIu64
+                            " of its groups, and cannot compact their logs; the node's log says why",
+                            config->members[i].id, states[i].snapshot_alarms);
+            any = true;
+        }
+    }
+    return any;
+}
+
 int dtctl_cluster (dtctl_t *self)
 {
     int rc;
@@ -279,6 +293,9 @@ int dtctl_cluster (dtctl_t *self)
     dtctl_output_flush (self->out);
     s_warn_of_insecure (self, config, states, &others.view.catalog);
     if (s_complain_of_stale_rules (config, states)) {
+        rc = DTCTL_EXIT_UNAVAILABLE;
+    }
+    if (s_complain_of_snapshots (config, states)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (s_complain_of_topics (config, states)) {

@@ -3,7 +3,9 @@
 
 #include <inttypes.h>
 
+#include "base/dt_error.h"
 #include "dtkv/cli/files/dtctl_snapshot_file.h"
+#include "dtkv/core/dtkv_snapshot_check.h"
 #include "storage/topic/topic_manifest.h"
 
 static void s_show (dtctl_t *self, const snapshot_info_t *info, const storage_identity_t *identity)
@@ -22,9 +24,32 @@ static void s_show (dtctl_t *self, const snapshot_info_t *info, const storage_id
     dtctl_output_end (out);
 }
 
-static int s_feed (void *list, const void *data, size_t bytes)
+typedef struct {
+    topic_manifest_t *list;
+    snapshot_check_t *check;
+} s_readers_t;
+
+static int s_feed (void *argument, const void *data, size_t bytes)
 {
-    return topic_manifest_feed (list, data, bytes);
+    const s_readers_t *readers = argument;
+    snapshot_check_feed (readers->check, data, bytes);
+    return topic_manifest_feed (readers->list, data, bytes);
+}
+
+// Returns 0, or an exit code after complaining.
+static int s_read (const char *file, topic_manifest_t *list, snapshot_info_t *info,
+                   storage_identity_t *identity)
+{
+    s_readers_t readers = {list, dtkv_snapshot_check_new (dtctl_now_ms ())};
+    readers.check->passes_foreign = true; // Only an application can read its own state.
+    int code = dtctl_snapshot_read ("snapshot status", file, s_feed, &readers, info, identity);
+    const int rc = code ? 0 : snapshot_check_finish (readers.check, info->state_digest);
+    if (rc != 0) {
+        dtctl_complain ("snapshot status: %s: %s", file, readers.check->why);
+        code = rc == DT_ERR_CORRUPT ? DTCTL_EXIT_CORRUPT : DTCTL_EXIT_ERROR;
+    }
+    snapshot_check_destroy (&readers.check);
+    return code;
 }
 
 int dtctl_snapshot_status (dtctl_t *self, const char *file)
@@ -32,7 +57,7 @@ int dtctl_snapshot_status (dtctl_t *self, const char *file)
     snapshot_info_t info;
     storage_identity_t identity;
     topic_manifest_t list = {0};
-    int rc = dtctl_snapshot_read ("snapshot status", file, s_feed, &list, &info, &identity);
+    int rc = s_read (file, &list, &info, &identity);
     if (rc == 0 && list.count > 0 && !dtctl_args_has (&self->args, "keys-only")) {
         dtctl_complain ("snapshot status: %s is intact, but does not contain the messages of its "
                         "topics. Use dtctl backup save and backup verify, or give --keys-only",

@@ -98,6 +98,19 @@ static bool s_has_sound_members (const dtkv_node_t *node, bool (*is_sound) (cons
     return !node;
 }
 
+bool dtkv_topic_is_sound_member (const dtkv_node_t *node)
+{
+    const dtkv_node_t *parent = &node->parent->node;
+    const uint32_t flags = DTKV_NODE_DIRECTORY | DTKV_NODE_TOPIC;
+    if (parent->flags != flags || parent->parent->node.flags != flags) {
+        return false;
+    }
+    return parent == dtkv_topic_child (parent->parent, PROTOCOL_TOPIC_TIMERS)
+               ? dtkv_timer_is_sound (node)
+               : parent == dtkv_topic_child (parent->parent, PROTOCOL_TOPIC_PRODUCERS) &&
+                     dtkv_producer_is_sound (node);
+}
+
 static bool s_is_sound_reserved (const dtkv_topic_t *topic, const dtkv_node_t *node)
 {
     if (topic->is_hidden && node->flags == (DTKV_NODE_DIRECTORY | DTKV_NODE_TOPIC)) {

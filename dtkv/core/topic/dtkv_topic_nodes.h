@@ -46,4 +46,8 @@ bool dtkv_topic_has_hidden_path (const dtkv_topic_t *topic, const dtkv_tree_t *t
 // the timers and producers, because clients are waiting.
 bool dtkv_topic_is_in_tree (const dtkv_topic_t *topic, const dtkv_tree_t *tree);
 
+// Whether a node other than the root is a valid timer or producer of a topic. dtkv_topic_is_in_tree
+// gives the same answer with and without such a node.
+bool dtkv_topic_is_sound_member (const dtkv_node_t *node);
+
 #endif // DTKV_TOPIC_NODES_H

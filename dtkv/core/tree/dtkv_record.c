@@ -259,10 +259,15 @@ static bool s_read_agreed (const uint8_t *data, dtkv_header_t *header)
            agreed->depth_max <= DTKV_DEPTH_CEILING;
 }
 
+bool dtkv_record_has_magic (const uint8_t *data, size_t bytes)
+{
+    return bytes >= sizeof s_magic && memcmp (data, s_magic, sizeof s_magic) == 0;
+}
+
 int dtkv_record_read_header (const uint8_t *data, size_t bytes, dtkv_header_t *header)
 {
     *header = (dtkv_header_t){0};
-    if (memcmp (data, s_magic, sizeof s_magic) != 0) {
+    if (!dtkv_record_has_magic (data, bytes)) {
         return DT_ERR_CORRUPT;
     }
     uint32_t version = s_get_32 (data + 8);

@@ -91,6 +91,9 @@ void dtkv_record_write_copy (const dtkv_node_t *node, const dtkv_node_t *origina
 void dtkv_record_write_session (const dtkv_session_t *session, dt_buffer_t *out);
 void dtkv_record_write_end (uint64_t digest, dt_buffer_t *out);
 
+// Whether a stream that begins with these bytes is a store's, of any version. It takes 8 to tell.
+bool dtkv_record_has_magic (const uint8_t *data, size_t bytes);
+
 // Read a header of which DTKV_HEADER_BYTES at least are there. How long it is, 0: not all of it is
 // there yet, DT_ERR_CORRUPT or DT_ERR_NEWER_FORMAT.
 int dtkv_record_read_header (const uint8_t *data, size_t bytes, dtkv_header_t *header);

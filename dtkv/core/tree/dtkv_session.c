@@ -553,6 +553,18 @@ static void s_forget (dtkv_sessions_t *self, dtkv_session_t *session, dtkv_kept_
     *reply = (dtkv_kept_reply_t){0};
 }
 
+void dtkv_sessions_drop_replies (dtkv_sessions_t *self, dtkv_session_t *session)
+{
+    dt_assert (!self->snapshot);
+    for (uint32_t i = 0; i < session->ring_capacity; i++) {
+        free (session->ring[i].body);
+    }
+    self->ring_bytes -= s_ring_bytes (session);
+    free (session->ring);
+    session->ring = NULL;
+    session->ring_capacity = 0;
+}
+
 void dtkv_sessions_ack (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t index,
                         uint64_t ack)
 {

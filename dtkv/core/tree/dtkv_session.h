@@ -180,6 +180,10 @@ bool dtkv_sessions_has_share (const dtkv_sessions_t *self, const dtkv_session_t 
 void dtkv_sessions_keep (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t seq,
                          uint64_t index, int code, const uint8_t *body, size_t bytes);
 
+// Free a session's replies, but leave them in the digest. The table is then only fit for finding
+// sessions and for its digest.
+void dtkv_sessions_drop_replies (dtkv_sessions_t *self, dtkv_session_t *session);
+
 // For snapshots. Begin: sessions as they are at `index`, in constant time. Next: append the next
 // session's record as it was then; false at the end. End: in any state.
 void dtkv_sessions_snapshot_begin (dtkv_sessions_t *self, uint64_t index);

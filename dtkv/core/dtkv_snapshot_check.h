@@ -1,0 +1,11 @@
+// dtkv_snapshot_check - the store's reader of snapshots, as a check for nodes and tools.
+
+#ifndef DTKV_SNAPSHOT_CHECK_H
+#define DTKV_SNAPSHOT_CHECK_H
+
+#include "storage/snapshot/snapshot_check.h"
+
+// dtkv_restore_new_checking says what the check keeps in memory.
+snapshot_check_new_fn dtkv_snapshot_check_new;
+
+#endif // DTKV_SNAPSHOT_CHECK_H
