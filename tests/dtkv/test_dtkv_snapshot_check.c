@@ -9,6 +9,7 @@
 #include "base/dt_error.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/tree/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_tree.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_readers.h"
 #include "tests/dtkv/kv_topic_move.h"
@@ -161,6 +162,52 @@ START_TEST (both_modes_agree_on_topics_versions_and_moves_and_their_damage)
 }
 END_TEST
 
+START_TEST (both_modes_agree_on_contenders_and_attached_keys)
+{
+    uint64_t session = 0;
+    for (int i = 0; i < 3; i++) {
+        APPLY (SESSION_OPEN, "[60000]");
+        session = s_group.kv.outcome.index;
+        s_group.kv.context.session_id = session;
+        APPLY (LOCK, "['b' 1 0]");                                         // Shared.
+        (void) kv_apply_text (&s_group.kv, PROTOCOL_LOCK, "['c' 0 9000]"); // It may have to wait.
+        (void) kv_apply_text (&s_group.kv, PROTOCOL_LOCK, "['d' 0 9000]");
+        s_group.kv.context.session_id = 0;
+    }
+    for (int i = 0; i < 3; i++) {
+        APPLY (PUT_ATTACHED, "['m%d' '1' %llu]", i, (unsigned long long) session);
+    }
+    APPLY (PUT, "['z' 'last']");
+    s_expect_agreement (s_group.kv.store, 1, 2000);
+}
+END_TEST
+
+// Such a topic has no directory of its own yet, and its children must all be consumers.
+START_TEST (both_modes_agree_on_a_topic_that_is_itself_moving)
+{
+    kv_group_t target;
+    kv_group_init (&target, 2);
+    kv_topic_move_t move = {.source = &s_group, .target = &target};
+    APPLY (TOPIC_SET, "['a' 1 []]");
+    APPLY (TIMER_SET, "['a' 'timer' [['message']] 100000]");
+    APPLY (QUEUE_SET, "['a.queue' 1 []]");
+    kv_topic_move_begin (&move);
+    kv_topic_move_freeze (&move);
+    s_expect_agreement (target.kv.store, 1, 1000);
+    // A plain key among them, which is not the last.
+    dtkv_tree_t *tree = (dtkv_tree_t *) dtkv_store_tree (target.kv.store);
+    dtkv_node_t *key = dtkv_node_new_value ("key", 3, "value", 5);
+    key->version = 1;
+    dtkv_tree_attach (tree, tree->hidden.top, (const uint8_t *) "a.key", 5, key);
+    s_snapshot (target.kv.store);
+    dtkv_tree_detach (tree, key, (const uint8_t *) "a.key", 5);
+    dtkv_node_destroy (&key);
+    ck_assert_int_eq (kv_readers_compare (s_stream.data, s_stream.bytes, 100, false),
+                      DT_ERR_CORRUPT);
+    kv_group_deinit (&target);
+}
+END_TEST
+
 // The source of a move must exist, even if it is empty.
 START_TEST (an_empty_directory_that_is_moving_is_kept)
 {
@@ -174,7 +221,7 @@ START_TEST (an_empty_directory_that_is_moving_is_kept)
 }
 END_TEST
 
-// Sanitizers have a heap of their own, which mallinfo2 does not see.
+// 0 under a sanitizer, which has a heap of its own.
 static size_t s_heap_bytes (void)
 {
     const struct mallinfo2 info = mallinfo2 ();
@@ -208,6 +255,8 @@ int main (void)
     tcase_add_test (tcase, the_check_tells_good_bad_foreign_and_newer_apart);
     tcase_add_loop_test (tcase, both_modes_agree_on_random_trees_and_their_damage, 1, 9);
     tcase_add_test (tcase, both_modes_agree_on_topics_versions_and_moves_and_their_damage);
+    tcase_add_test (tcase, both_modes_agree_on_contenders_and_attached_keys);
+    tcase_add_test (tcase, both_modes_agree_on_a_topic_that_is_itself_moving);
     tcase_add_test (tcase, an_empty_directory_that_is_moving_is_kept);
     tcase_add_test (tcase, the_check_needs_little_memory_and_pauses);
     suite_add_tcase (suite, tcase);

@@ -262,6 +262,28 @@ START_TEST (snapshot_that_cannot_be_read_any_more_is_replaced)
 }
 END_TEST
 
+START_TEST (only_a_client_gets_a_snapshot_soon_after_a_rejected_one)
+{
+    int client;
+    s_lead_an_observer ((raft_core_options_t){.snapshot_after_entries = 100});
+    ck_assert_uint_eq (s_cut_at (200), 200);
+    s_fill (300);
+    ck_assert_ptr_nonnull (one_core_find (RAFT_EFFECT_SNAPSHOT));
+    one_core_step_at (0, (raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_FAILED,
+                                        .failed = {DT_ERR_CORRUPT, .is_rejected = true}});
+    // A snapshot that cannot be sent asks for another one, and so do message files.
+    one_core_step_at (10, (raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_SENT,
+                                         .snapshot_sent = {.node = 2, .rc = DT_ERR_NOT_FOUND}});
+    ck_assert_ptr_null (one_core_find (RAFT_EFFECT_SNAPSHOT));
+    one_core_step_at (10, (raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE});
+    ck_assert_ptr_null (one_core_find (RAFT_EFFECT_SNAPSHOT));
+    one_core_step_at (
+        10, (raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE, .snapshot_take.request = &client});
+    ck_assert_ptr_nonnull (one_core_find (RAFT_EFFECT_SNAPSHOT));
+    one_core_end ();
+}
+END_TEST
+
 // Node 1, which came back with entries up to 100 of which nobody else has more than 50, gets two
 // of node 2's instead.
 static void s_truncate (void)
@@ -326,6 +348,7 @@ int main (void)
     tcase_add_test (tcase, log_keeps_what_a_node_on_its_way_lacks_within_bounds);
     tcase_add_test (tcase, full_disk_has_no_room_for_nodes_on_their_way);
     tcase_add_test (tcase, snapshot_that_cannot_be_read_any_more_is_replaced);
+    tcase_add_test (tcase, only_a_client_gets_a_snapshot_soon_after_a_rejected_one);
     tcase_add_test (tcase, log_that_was_cut_off_after_a_start_is_saved_when_asked);
     Suite *suite = suite_create ("raft_snapshot_policy");
     suite_add_tcase (suite, tcase);
