@@ -249,7 +249,7 @@ static bool s_complain_of_snapshots (const dt_group_t *config, const admin_node_
     for (uint32_t i = 0; i < config->members_count; i++) {
         if (states[i].snapshot_alarms > 0) {
             dtctl_complain ("unhealthy: node %" PRIu32 " has rejected the last snapshot of %" PRIu64
-                            " of its groups, and cannot compact their logs; the node's log says why",
+                            " of its groups because it cannot be loaded; the node's log says more",
                             config->members[i].id, states[i].snapshot_alarms);
             any = true;
         }
