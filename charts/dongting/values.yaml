@@ -1,6 +1,6 @@
 # docs/HELM.md explains how to install, grow and back up the cluster.
 
-# Required. The image that you built from the Containerfile, such as registry.example.com/dongting:0.3.0.
+# Required. The image that you built from the Containerfile, such as registry.example.com/dongting:0.4.0.
 image: ""
 imagePullSecrets: []
 

@@ -11,6 +11,7 @@ static const struct {
 } s_releases[] = {
     {"0.1.0", DT_LEVEL_FIRST},
     {"0.2.0", DT_LEVEL_ATTACHED},
+    {"0.3.0", DT_LEVEL_TOPICS},
 };
 
 const char *admin_level_oldest_version (uint32_t level, const char *version)

@@ -10,4 +10,4 @@ export * as op from './op.js';
 export { WISHED } from './operations.js';
 export { connect } from './store.js';
 
-export const version = '0.3.0';
+export const version = '0.4.0';
