@@ -2,12 +2,22 @@
 # history. If the history does not contain a release, the tests that need its programs are skipped.
 #
 # Some speak the protocol themselves, with Debian's pyzmq and msgpack: hence Debian's Python.
+#
+# A test whose name ends in _all is too slow for CI, and is run before a release.
 function (released_test name version)
+    set (environment DT_RELEASE=${version})
+    string (REGEX REPLACE "_all$" "" file ${name})
+    if (NOT file STREQUAL name)
+        list (APPEND environment DT_ALL=1)
+    endif ()
     add_test (NAME released_${name}_${version}
-              COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
+              COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${file}.py ${CMAKE_BINARY_DIR})
     set_tests_properties (released_${name}_${version} PROPERTIES
-                          LABELS e2e ENVIRONMENT DT_RELEASE=${version} SKIP_RETURN_CODE 77 ${ARGN})
+                          LABELS e2e ENVIRONMENT "${environment}" SKIP_RETURN_CODE 77 ${ARGN})
 endfunction ()
+
+# abidiff needs the types of the exported functions, and -g1 leaves them out.
+set_property (TARGET dt_client_objects dt_node_objects dongting_node APPEND PROPERTY COMPILE_OPTIONS -g2)
 
 set_property (DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS releases)
 file (STRINGS releases versions)
@@ -17,18 +27,23 @@ foreach (version IN LISTS versions)
     set_tests_properties (released_build_${version} PROPERTIES
                           LABELS e2e FIXTURES_SETUP released_${version} SKIP_RETURN_CODE 77 TIMEOUT 3600)
 
-    set (names backups data libraries mixture packages programs upgrade)
+    set (names backups data libraries mixture programs upgrade)
+    set (kept_names kept surface) # These need no history.
+    if (version VERSION_GREATER_EQUAL 0.2.0)
+        list (APPEND names clients gateway group_ids guarded_upgrade subtree)
+    endif ()
     if (version VERSION_LESS 0.2.0)
-        list (APPEND names level) # what 0.1.0 does not know
+        list (APPEND names packages level) # what 0.1.0 does not know
+    elseif (version VERSION_LESS 0.3.0)
+        list (APPEND names packages older_nodes)
     else ()
-        list (APPEND names clients gateway group_ids guarded_upgrade older_nodes subtree)
+        list (APPEND names everything_all packages_all programs_all)
+        list (APPEND kept_names kept_cluster kept_formats)
     endif ()
     foreach (name IN LISTS names)
         released_test (${name} ${version} FIXTURES_REQUIRED released_${version} TIMEOUT 600)
     endforeach ()
-
-    # These need no history.
-    foreach (name kept surface)
+    foreach (name IN LISTS kept_names)
         released_test (${name} ${version} TIMEOUT 300)
     endforeach ()
 endforeach ()

@@ -1,5 +1,6 @@
 """contents - a bit of everything that the store keeps, put there and told again by the released dtctl."""
 
+import contextlib
 import os
 import re
 import subprocess
@@ -11,15 +12,25 @@ import lib
 import release
 from lib import check, check_equal, until
 
+import dongting_client
+
 LASTS = "10h"  # what is temporary outlives every test
 GUEST = 103  # a group that comes while the node runs, and holds a mounted subtree
 GONE = 104  # one that came and went
 GROUPS = ("1", "5", str(GUEST))
+NAMES = ("released", "later", "today", "mixed")  # that tests give to Contents.use
+RENAMES = (
+    "106"  # a group whose snapshots 0.3.0 writes but cannot load: see Contents.rename_long_path
+)
+TAKE = 144  # an operation of the protocol
+TOPIC_IDS = "ids of topics"  # in what Contents.tell gives; a restore changes them
+SPREAD_KEYS = 6  # below a quota that spans three groups
 NOT_FOUND, DENIED, NOT_SERVED, UNKNOWN, OVER_LIMIT = 3, 5, 6, 7, 8  # exit codes of dtctl
 # These directories are compared as rules, quotas and etcd's keys. Nodes copy the rules to other groups whenever they like.
 # A gateway publishes its URL in etcd-members as soon as it runs.
 TOLD_OTHERWISE = ("@access", "@quota", "etcd", "etcd-members")
 SMALL = {"segment_size": "256KiB", "snapshot_after": "512KiB"}  # a second of load makes many files
+PRODUCED = b"".join(b"%0300d\n" % number for number in range(30))  # fills blocks of a message file
 WRITES_MIN = 1500  # of a load; they fill more than ten SMALL segments
 
 
@@ -28,12 +39,16 @@ def _top(key: dict[str, Any]) -> str:
     return str(key["name"].get("text", "").split(".")[0])
 
 
+def _without(record: dict[str, Any], field: str) -> dict[str, Any]:
+    return {name: value for name, value in record.items() if name != field}
+
+
 def admin_socket(node: lib.Node) -> str:
     return f"ipc://{node.data_dir}/admin.sock"
 
 
 class Contents:
-    """What nodes hold. They are asked by the same program whatever version they are of."""
+    """What nodes hold. They are asked by the dtctl of `build`, whatever version they are of."""
 
     def __init__(self, node: lib.Node, endpoints: str = "", key: str = "") -> None:
         """`endpoints` are those of the node's cluster. `key` is the administrator's key file if the cluster is encrypted;
@@ -42,20 +57,22 @@ class Contents:
         self.cluster_endpoints = endpoints
         self.key_flags = ["--key", key] if key else []
         self.session = ""
+        self.build = release.BUILD
+        self.groups = list(GROUPS)
 
     @property
     def endpoints(self) -> str:
         return self.cluster_endpoints or self.node.endpoint
 
     def ctl(self, *arguments: str, admin: bool = False, **options: Any) -> lib.Ran:
-        """The released dtctl, if need be as an administrator."""
-        return release.ctl(
-            self.admin_endpoints() if admin else self.endpoints,
-            "--timeout",
-            "20s",
-            *arguments,
-            **options,
-        )
+        """Run dtctl, if need be as an administrator."""
+        endpoints = self.admin_endpoints() if admin else self.endpoints
+        return release.ctl(endpoints, "--timeout", "20s", *arguments, build=self.build, **options)
+
+    def records(self, *arguments: str, **options: Any) -> list[Any]:
+        """What dtctl prints in JSON, without the times that are running down."""
+        records = self.ctl(*arguments, "-o", "json", **options).records()
+        return [_without(record, "left_ms") for record in records]
 
     def admin_endpoints(self) -> str:
         """Once there are rules, a cluster without encryption can be administered only through the leader's admin socket."""
@@ -64,7 +81,9 @@ class Contents:
 
         def leader() -> str:
             for node in self.node.workspace.nodes if self.cluster_endpoints else [self.node]:
-                ran = release.ctl(admin_socket(node), "status", "-o", "json", code=None)
+                ran = release.ctl(
+                    admin_socket(node), "status", "-o", "json", code=None, build=self.build
+                )
                 if ran.code == 0 and ran.record()["role"] == "leader":
                     return admin_socket(node)
             return ""
@@ -126,6 +145,15 @@ class Contents:
                 env={"HOME": self.node.workspace.directory("home")},
             )
             self.write("access", "grant", "anyone", "operate", admin=True)
+            # The admin socket of one node does not reach the groups that other nodes lead.
+            for name in NAMES if release.since("0.3.0") else ():
+                for path in (name, f"{name}-spread"):
+                    self.write("access", "grant", "anyone", "admin", path, admin=True)
+        if release.since("0.3.0"):
+            # A subtree can move there only if the group takes values as large as the gateway's.
+            self.write(
+                "group", "set", str(GUEST), "transaction-work-max=5s", "value-bytes-max=2MiB"
+            )
         self.use("released")
 
     def use(self, name: str) -> None:
@@ -158,6 +186,8 @@ class Contents:
         self._queue_up(f"{name}.shared", "--shared")
         if release.since("0.2.0"):
             self._use_0_2_0(name)
+        if release.since("0.3.0"):
+            self._use_0_3_0(name)
 
     def _use_0_2_0(self, name: str) -> None:
         """Rules, quotas, attached values and etcd's keys."""
@@ -181,6 +211,115 @@ class Contents:
             self.node.workspace, release.BUILD, self.endpoints, *self.key_flags
         ) as running:
             running.fill(name)
+
+    def _use_0_3_0(self, name: str) -> None:
+        """Limits of a principal, a raised index, versions, topics and subtrees in other groups."""
+        self.write("limit", "set", name, "connections", "100", "writes", "5000", admin=True)
+        self.write("raise-index", "--by", "1000000", admin=True)
+        self.write("topic", "add", f"{name}.feed", "--source", f"{name}.config", "--keep", "7d")
+        self._keep_versions(f"{name}.config")
+        self._publish(name)
+        self._work(f"{name}.jobs")
+        self._spread(f"{name}-spread")
+        self._keep_versions(name, "--group", str(GUEST))  # in a group without topics
+
+    def _write_when_granted(self, *arguments: str) -> None:
+        """A write that can be repeated, in a group that learns of a new permission only within a second."""
+
+        def done() -> bool:
+            ran = self.ctl(*arguments, code=None)
+            check(ran.code in (0, DENIED, NOT_SERVED, UNKNOWN), f"{arguments}: {ran.err}")
+            return ran.code == 0
+
+        until(done, f"{arguments} is done", period_s=0.1)
+
+    def _keep_versions(self, path: str, *group: str) -> None:
+        """Versions of typed keys, with messages and removals."""
+        self._write_when_granted(*group, "versions", path, "--count", "20", "--age", "30d")
+        for document in (b'{"port": 1, "on": true, "hosts": ["a", "b"]}', b'{"port": "any"}'):
+            flags = ("--format", "json", "--prune", "-m", "a reason")
+            self.write(*group, "apply", "-", "--to", path, *flags, stdin=document)
+
+    def rename_long_path(self, directory: str) -> None:
+        """Rename a key with versions whose path has over 24 bytes. 0.3.0 cannot load the next snapshot."""
+        if RENAMES not in self.groups:
+            self.groups.append(RENAMES)
+            self.write("group", "add", RENAMES)
+            self.write("--group", RENAMES, "versions", "shop", "--count", "20", admin=True)
+        self.write("--group", RENAMES, "put", "-p", f"{directory}.hostname", "db1")
+        self.write("--group", RENAMES, "mv", f"{directory}.hostname", f"{directory}.host")
+
+    def _publish(self, name: str) -> None:
+        """A topic with a message file, each part of a message, a consumer, timers and a producer."""
+        topic = f"{name}.topic"
+        limits = ("--max-bytes", "1MiB", "--max-messages", "1000", "--refuse-when-full", "yes")
+        self.write("topic", "add", topic, *limits)
+        self.write("publish", topic, "--producer", "import", stdin=PRODUCED)
+        self.write("publish", topic, "-", "-k", "key", "-H", "a=1", stdin=bytes(range(256)))
+        self.write("publish", topic, "--nil")
+        self.write("position", "set", topic, "reader", "7")
+        self.write("topic", "trim", topic, "--before", "2")
+        self.write("timer", "set", topic, "reminder", "--delay", LASTS, "due", "-k", "k")
+        self.write("publish", topic, "--delay", LASTS, stdin=b"first\nsecond\n")
+
+    def _work(self, topic: str) -> None:
+        """A queue with a dead letter and a delayed, a finished and a held job, and a paused one in order by key."""
+        self.write("topic", "add", topic)
+        self.write("publish", topic, "-k", "k", stdin=b"1\n2\n3\n4\n5\n")
+        self.write("queue", "add", topic, "ordered", "--order-by-key", "yes", "--max-open", "9")
+        delays = ("--backoff", LASTS, "--max-backoff", LASTS)
+        self.write("queue", "add", topic, "workers", "--lease", LASTS, *delays)
+        work = ("work", topic, "--consumer", "workers", "-n", "1", "--", "sh", "-c")
+        for command, code in (("exit 65", 1), ("exit 1", 1), ("exit 0", 0)):
+            self.ctl(*work, command, code=code)
+        self._take(f"{topic}.workers")
+
+        def settled() -> bool:
+            """The leader copies dead letters, and reads the keys of jobs, in the background."""
+            ordered, workers = self.records("queue", "ls", topic)
+            return bool(workers["copied_bytes"]) and ordered["ready"] == 5
+
+        until(settled, "the dead letter is copied and the keys are known", period_s=0.05)
+        self.write("queue", "pause", topic, "ordered")
+
+    def _take(self, queue: str) -> None:
+        """Hold a job in the long session. The session of `dtctl work` would end after a minute."""
+        if self.key_flags:
+            dongting_client.use_key(self.key_flags[1])
+
+        def taken_at(endpoint: str) -> bool:
+            with contextlib.closing(dongting_client.Client(endpoint, timeout=20)) as client:
+                reply = client.wait(client.send(TAKE, [queue, 1], {2: int(self.session)}))
+            return bool(reply.code == 0 and reply.body[2] == 1)
+
+        until(lambda: any(map(taken_at, self.endpoints.split(","))), "the leader gives a job")
+
+    def _spread(self, path: str) -> None:
+        """Partitions in two groups and a subtree that has moved to a third, all below one full quota."""
+        self._write_when_granted(
+            "topic", "add", f"{path}.events", "--partitions", "2", "--groups", "1,5"
+        )
+        for key in "ad":  # These keys belong to different partitions.
+            self.write("publish", f"{path}.events", "-k", key, key)
+        self.write("put", "-p", "--ttl", LASTS, f"{path}.moved.k", "1")
+        self._write_when_granted("move-subtree", f"{path}.moved", "--to", str(GUEST))
+        self.write("quota", "set", path, "--keys", str(SPREAD_KEYS), "--disk", "1GiB", admin=True)
+        self._quotas()
+
+    def _quotas(self) -> list[Any]:
+        """The quotas, once those that span groups have counted the other groups."""
+
+        def counted() -> list[Any]:
+            quotas = self.records("quota", "show")
+            spread = [quota for quota in quotas if quota["path"]["text"].endswith("-spread")]
+            return quotas if all(quota["keys"] == SPREAD_KEYS for quota in spread) else []
+
+        return list(until(counted, "there are quotas, and they count all groups", period_s=0.1))
+
+    def save(self, folder: str, build: str) -> None:
+        """Back up all groups with the dtctl of a build. Only `backup save` includes messages."""
+        command = ("backup", "save") if release.since("0.3.0") else ("snapshot", "save", "--all")
+        release.ctl(self.admin_endpoints(), "--timeout", "20s", *command, folder, build=build)
 
     def load(self) -> None:
         """Overwrite keys for a second, or longer on a busy machine, so that the log goes round."""
@@ -220,11 +359,9 @@ class Contents:
     def tell(self, without: str = "") -> dict[str, list[Any]]:
         """Everything that can be asked for, values and metadata; a directory may be left out."""
         told: dict[str, list[Any]] = {"mounts": self.ctl("mounts", "-o", "json").records()}
-        for group in GROUPS:
-            keys = self.ctl("--group", group, "ls", "-lRv", "-o", "json").records()
+        for group in self.groups:
+            keys = self.records("--group", group, "ls", "-lRv")
             keys = [key for key in keys if _top(key) not in (*TOLD_OTHERWISE, without or None)]
-            for key in keys:
-                key.pop("left_ms", None)  # it changes with the time
             check(keys, f"group {group} holds something")
             told[f"keys of {group}"] = keys
             told[f"settings of {group}"] = self.ctl("group", "show", group, "-o", "json").records()
@@ -238,14 +375,43 @@ class Contents:
         )
         if release.since("0.2.0"):
             told["rules"] = self.ctl("access", "show", "-o", "json", admin=True).records()
-            told["quotas"] = self.ctl("quota", "show", "-o", "json").records()
-            check(told["rules"] and told["quotas"], "there are rules and quotas")
-        if gateway.is_built(release.BUILD):
+            check(told["rules"], "there are rules")
+            told["quotas"] = self._quotas()
+        if release.since("0.3.0"):
+            told.update(self._tell_0_3_0())
+        if gateway.is_built(self.build):
             with gateway.running(
                 self.node.workspace, self.node.build, self.endpoints, *self.key_flags
             ) as running:
                 told["etcd's keys"] = running.keys()
             check(told["etcd's keys"], "the gateway finds keys")
+        return told
+
+    def _tell_0_3_0(self) -> dict[str, list[Any]]:
+        """Limits, versions, and topics with all that is in them."""
+        told = {"limits": self.records("limit", "show", admin=True)}
+        for group in self.groups:
+            told[f"versions of {group}"] = self.records("--group", group, "versions", ".")
+            for subtree in told[f"versions of {group}"]:
+                path = subtree["path"]["text"]
+                told[f"log of {path}"] = self.records("--group", group, "log", path)
+        topics = self.records("topic", "list")
+        told["topics"] = [_without(topic, "id") for topic in topics]
+        told[TOPIC_IDS] = [topic["id"] for topic in topics]
+        for topic in topics:
+            path = topic["topic"]["text"]
+            told[f"messages of {path}"] = self.records("read", path)
+            if topic["producers"]:
+                told[f"producers of {path}"] = self.records("producer", "list", path)
+            if topic["timers"]:  # Their messages are the values of keys.
+                told[f"timers of {path}"] = self.records("timer", "list", path)
+        told["queues"] = self.records("queue", "ls")
+        for queue in told["queues"]:
+            names = (queue["topic"]["text"], queue["consumer"]["text"])
+            for kind in ("jobs", "dead"):
+                told[f"{kind} of {'.'.join(names)}"] = self.records("queue", kind, *names, "-v")
+        states = [job["state"] for job in told["jobs of released.jobs.workers"]]
+        check_equal(states[:2], ["delayed", "held"], "the states of the open jobs")
         return told
 
     def check_alive(self) -> None:

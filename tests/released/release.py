@@ -18,6 +18,7 @@ import pathlib
 import shutil
 import subprocess
 import sys
+from collections.abc import Callable
 from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -26,10 +27,13 @@ sys.path[:0] = [os.path.join(os.path.dirname(HERE), folder) for folder in ("e2e"
 import lib  # noqa: E402  its folder is known only now
 
 with open(os.path.join(HERE, "releases"), encoding="utf-8") as _file:
-    VERSIONS = [line.split()[0] for line in _file]
+    COMMITS = {version: commit for version, commit in map(str.split, _file)}
+VERSIONS = list(COMMITS)
 VERSION = os.environ.get("DT_RELEASE", VERSIONS[0])
 if VERSION not in VERSIONS:
     sys.exit(f"DT_RELEASE={VERSION} is not a release; choose one of {', '.join(VERSIONS)}")
+
+ALL = "DT_ALL" in os.environ  # Run more of the release's own tests than CI has time for.
 
 PLACE = os.path.join(lib.ROOT, "build/released", VERSION)
 BUILD = os.path.join(PLACE, "build")
@@ -42,6 +46,16 @@ def since(version: str) -> bool:
     return VERSIONS.index(VERSION) >= VERSIONS.index(version)
 
 
+def only_if(applies: bool) -> Callable[[Any], Any]:
+    """A decorator for a test that applies to some releases only."""
+    return lambda test: test if applies else None
+
+
+def applicable(names: dict[str, Any]) -> dict[str, Any]:
+    """The names of a test file, without the tests that do not apply to the chosen release."""
+    return {name: value for name, value in names.items() if value is not None}
+
+
 def node(workspace: lib.Workspace, name: str = "node", **settings: Any) -> lib.Node:
     """A node that the released dtd runs."""
     made = workspace.node(name, start=False, **settings)
@@ -49,10 +63,12 @@ def node(workspace: lib.Workspace, name: str = "node", **settings: Any) -> lib.N
     return made.start()
 
 
-def ctl(endpoint: str, *arguments: str, code: int | None = 0, **options: Any) -> lib.Ran:
-    """The released dtctl, as lib.Node.ctl is today's."""
+def ctl(
+    endpoint: str, *arguments: str, code: int | None = 0, build: str = BUILD, **options: Any
+) -> lib.Ran:
+    """The released dtctl, as lib.Node.ctl is today's, or that of another build."""
     return lib.run(
-        [os.path.join(BUILD, "dtkv/cli/dtctl"), "--endpoint", endpoint, *arguments],
+        [os.path.join(build, "dtkv/cli/dtctl"), "--endpoint", endpoint, *arguments],
         code=code,
         **options,
     )
@@ -63,7 +79,10 @@ def steady_clusters(source: str) -> None:
 
     They get reserved ports, because any connection could take those that the released lib.py chose.
     They also get dtd's default election time, because one slow sync outlasts 500 ms.
+    Releases since 0.3.0 have both.
     """
+    if since("0.3.0"):
+        return
     folder = pathlib.Path(source, "tests/e2e")
     shutil.copy(lib.__file__, folder / "todays_lib.py")
     text = (folder / "lib.py").read_text(encoding="utf-8")
@@ -82,4 +101,4 @@ def main(names: dict[str, Any], first: str = VERSIONS[0]) -> None:
     code = subprocess.run([os.path.join(HERE, "build"), VERSION], check=False).returncode
     if code != 0:
         sys.exit(code)
-    lib.main(names)
+    lib.main(applicable(names))

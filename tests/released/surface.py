@@ -11,10 +11,12 @@ import urllib.request
 from collections.abc import Iterable
 from typing import Any
 
+import yaml
+
 import gateway
 import release
 from contents import admin_socket
-from lib import Cluster, Node, Workspace, run
+from lib import Cluster, Node, Workspace, run, until
 from test_console import JSON, Http
 
 PATH = os.path.join(release.HERE, f"surface-{release.VERSION}.txt")
@@ -89,6 +91,47 @@ ASKED_0_2_0 = (
     "snapshot restore FILE a --to back",
     "forget 4",
 )
+# What 0.3.0 added.
+ASKED_0_3_0 = (
+    "versions conf --count 5 --age 1d",
+    'apply - --to conf --format json -m why|{"port": 1}',
+    'apply - --to conf --format json --dry-run|{"port": "any"}',
+    "log conf",
+    "topic add q.t --keep 1d",
+    "topic add q.feed --source conf",
+    "topic add q.p --partitions 2",
+    "topic partition q.p -k k",
+    "topic set q.t --max-messages 100",
+    "publish q.t one -k k -H a=1",
+    "publish q.t --producer p|two\nthree",
+    "producer list q.t",
+    "timer set q.t later v --delay 10h",
+    "timer list q.t",
+    "timer show q.t later",
+    "timer cancel q.t none",
+    "read q.t --consumer reader -n 1",
+    "position set q.t reader first",
+    "queue add q.t w --max-attempts 1",
+    "work q.t --consumer w -n 1 -- false",
+    "queue show q.t w",
+    "queue dead q.t w --values",
+    "queue redrive q.t w --all",
+    "queue jobs q.t w",
+    "topic show q.t",
+    "topic list",
+    "topic trim q.t --before 1",
+    "topic rm q.feed --yes",
+    "catalog set moves-max 3",
+    "catalog show",
+    "node ls",
+    "level show",
+    "move-subtree a --to new",
+    "plan ls",
+    "backup save BACKUP",
+    "backup verify BACKUP",
+    "backup restore BACKUP i --to again",
+    "raise-index --by 1000",
+)
 ASKED_ABOUT_RULES = (
     "access init --open",
     "access add alice",
@@ -98,6 +141,9 @@ ASKED_ABOUT_RULES = (
     "access revoke alice read a",
     "access rm alice",
 )
+
+# The fields of these commands are listed for each action.
+WITH_ACTIONS = "group|topic|timer|queue|producer|catalog|backup"
 
 # Requests to the console, one after the other: method, path and body.
 ROUTES = (
@@ -223,6 +269,25 @@ def of_protocol(source: str) -> Iterable[str]:
                 yield f"{headings[0] if headings[0] != 'number' else 'operation'} {cells[0]} {cells[1]}"
 
 
+def of_openapi(source: str) -> Iterable[str]:
+    """Routes and fields as the description of the HTTP API has them; another test holds the node to that."""
+    with open(os.path.join(source, "dtkv/console/page/openapi.yaml"), encoding="utf-8") as file:
+        document = yaml.load(file, yaml.CSafeLoader)
+    components = document["components"]
+    for path, methods in document["paths"].items():
+        common = methods.pop("parameters", [])
+        for method, operation in methods.items():
+            route = f"openapi {method.upper()} {path}"
+            yield from (f"{route}: status {status}" for status in operation["responses"])
+            for parameter in common + operation.get("parameters", []):
+                shared = components["parameters"].get(parameter.get("$ref", "").split("/")[-1])
+                yield f"{route}: parameter {(shared or parameter)['name']}"
+    for name, schema in components["schemas"].items():
+        for field, described in schema.get("properties", {}).items():
+            yield f"openapi {name}.{field} {described.get('type', '')}".strip()
+            yield from (f"openapi {name}.{field} = {word}" for word in described.get("enum", []))
+
+
 def _fields(name: str, value: Any) -> Iterable[str]:
     if isinstance(value, dict):
         for key, inner in value.items():
@@ -301,6 +366,7 @@ def _commands(
         "FILES": release.HERE,
         "FOLDER": os.path.join(workspace.path, "folder"),
         "FILE": os.path.join(workspace.path, "file"),
+        "BACKUP": os.path.join(workspace.path, "backup"),
         "SELF": _program(build, "dtctl"),
     }
     for line in lines:
@@ -308,9 +374,14 @@ def _commands(
         arguments = [places.get(word, word) for word in words.split()]
         ran = run([_program(build, "dtctl"), *arguments], stdin=text.encode(), env=env, code=None)
         yield f"ends {words}: {ran.code}"
-        command = " ".join(re.findall(r"^\S+|(?<=^group )\S+", words))
+        command = re.findall(rf"^(?:(?:{WITH_ACTIONS}) )?\S+", words)[0]
         for record in ran.records():
             yield from (f"json {command}: {field}" for field in _fields("", record))
+
+
+def _all_have_reported(build: str, endpoints: str) -> bool:
+    nodes = release.ctl(endpoints, "node", "ls", "-o", "json", code=None, build=build).records()
+    return [(node["state"], node["load"] is not None) for node in nodes] == [("active", True)] * 3
 
 
 def of_nodes(workspace: Workspace, build: str) -> Iterable[str]:
@@ -330,8 +401,22 @@ def of_nodes(workspace: Workspace, build: str) -> Iterable[str]:
         yield from _routes(leader)
         if gateway.is_built(build):
             yield from _gateway(workspace, build, endpoints)
+        if release.since("0.3.0"):
+            until(
+                lambda: _all_have_reported(build, endpoints),
+                "the catalog has all nodes",
+                period_s=0.1,
+            )
+            yield from _commands(workspace, build, endpoints, ASKED_0_3_0)
         yield from _commands(workspace, build, admin_socket(leader), ASKED_ABOUT_RULES)
-    yield from _metrics(leader)
+
+    def metrics() -> set[str]:
+        """Any node may be the reconciler, which has some metrics only while it knows the cluster's health."""
+        lines = {line for node in cluster.nodes.values() for line in _metrics(node)}
+        has_health = "metric dongting_cluster_groups gauge" in lines
+        return lines if has_health or not release.since("0.3.0") else set()
+
+    yield from until(metrics, "the reconciler knows the cluster's health", period_s=0.2)
 
 
 def main() -> None:
@@ -339,6 +424,7 @@ def main() -> None:
     lines = {
         *of_programs(release.BUILD),
         *of_protocol(release.SOURCE),
+        *(of_openapi(release.SOURCE) if release.since("0.3.0") else ()),
         *of_nodes(workspace, release.BUILD),
     }
     workspace.close(False)

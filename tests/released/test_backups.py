@@ -65,8 +65,9 @@ def test_todays_node_refuses_its_old_data_to_the_released_dtctl(workspace: lib.W
     _, node = cut_off_node(workspace)
     path = os.path.join(workspace.path, "old")
     release.ctl(node.endpoint, "snapshot", "take")
-    said = release.ctl(node.endpoint, "snapshot", "save", path, code=4).err
-    check("may lack acknowledged writes" in said and not os.path.exists(path), said)
+    code = 6 if release.since("0.3.0") else 4  # Since then, dtctl knows this refusal.
+    said = release.ctl(node.endpoint, "snapshot", "save", path, code=code).err
+    check(" lack acknowledged writes" in said and not os.path.exists(path), said)
     release.ctl(node.endpoint, "--consistency", "stale", "snapshot", "save", path)
     check_equal(backup_time(node), 0, "the time of the last backup")
 
@@ -82,8 +83,9 @@ def test_todays_dtctl_backs_up_all_groups_of_released_nodes(workspace: lib.Works
     cluster.nodes[1].ctl("--timeout", "30s", "put", "k", "near")
     folder = os.path.join(workspace.path, "backup")
     said = cluster.nodes[1].ctl("backup", "save", folder).err
-    check(said.count("\n") == 2 and "node 3 did not answer" in said, said)
-    check("cannot list the nodes that share no group with them" in said, said)
+    if not release.since("0.3.0"):  # There is no catalog that lists the groups.
+        check(said.count("\n") == 2 and "node 3 did not answer" in said, said)
+        check("cannot list the nodes that share no group with them" in said, said)
     cluster.nodes[1].ctl("backup", "verify", folder)
     new = workspace.node("new", start=False, groups="1,104")
     new.build = release.BUILD

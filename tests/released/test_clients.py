@@ -1,5 +1,6 @@
 """The released Python and JavaScript packages work with today's node, and programs written for them with today's packages."""
 
+import glob
 import os
 import re
 import shutil
@@ -32,6 +33,17 @@ CASES = (
     "watches",
     "watches_with_state",
 )
+# Cases of 0.3.0. They need more permissions than the suite grants under access rules.
+UNGUARDED_CASES = (
+    "topic_settings",
+    "topic_messages",
+    "topic_consumers",
+    "topic_publisher",
+    "queue_transactions",
+    "producers",
+    "feeds",
+    "partition_publish",
+)
 
 # Prints what the package exports, with the methods of its classes and the members of its objects.
 JS_NAMES = """
@@ -53,23 +65,15 @@ def _released_source(workspace: Workspace) -> str:
 
 
 def _run_cases(workspace: Workspace, source: str, *runner: str) -> None:
-    """The released client cases, against today's encrypted nodes with rules."""
-    ran = run(
-        [
-            sys.executable,
-            "-B",
-            os.path.join(source, "tests/clients/suite.py"),
-            "--build",
-            workspace.build,
-            "--guarded",
-            *(f"--case={name}" for name in CASES),
-            *runner,
-        ],
-        code=None,
-        wait_s=250,
-    )
-    check_equal(ran.code, 0, f"exit code, after\n{ran.text}{ran.err}")
-    print(f"  {ran.lines[-1]}")
+    """The released client cases, against today's nodes: encrypted ones with rules, where the cases allow that."""
+    suite = [sys.executable, "-B", os.path.join(source, "tests/clients/suite.py")]
+    runs = [["--guarded", *(f"--case={name}" for name in CASES)]]
+    if release.since("0.3.0"):
+        runs.append([f"--case={name}" for name in UNGUARDED_CASES])
+    for flags in runs:
+        ran = run([*suite, "--build", workspace.build, *flags, *runner], code=None, wait_s=250)
+        check_equal(ran.code, 0, f"exit code, after\n{ran.text}{ran.err}")
+        print(f"  {ran.lines[-1]}")
 
 
 def _python_runner(source: str, shell: str) -> list[str]:
@@ -87,6 +91,26 @@ def _js_source(workspace: Workspace) -> str:
         os.path.join(ROOT, "build/js/node_modules"), os.path.join(source, JS, "node_modules")
     )
     return source
+
+
+@release.only_if(release.since("0.3.0"))
+def test_a_c_program_built_for_the_released_library_works_with_todays(workspace: Workspace) -> None:
+    runner = os.path.join(workspace.path, "runner")
+    run(
+        [
+            "gcc",
+            "-D_GNU_SOURCE",
+            f"-I{release.SOURCE}",
+            f"-I{release.INSTALL}/include/dongting",
+            *glob.glob(os.path.join(release.SOURCE, "tests/clients/runner*.c")),
+            f"-L{release.INSTALL}/lib",
+            f"-Wl,-rpath,{workspace.build}/dtkv/client",
+            "-ldongting-client",
+            "-ljansson",
+            f"-o{runner}",
+        ]
+    )
+    _run_cases(workspace, _released_source(workspace), runner)
 
 
 def test_the_released_python_package_works_with_todays_node(workspace: Workspace) -> None:

@@ -1,11 +1,12 @@
 """What the released version stored opens whole with today's, and what today's stores with the released one."""
 
+import glob
 import os
 import time
 
 import release
 from cluster import Load
-from contents import GROUPS, SMALL, Contents, check_same, digests
+from contents import GROUPS, SMALL, TOPIC_IDS, Contents, check_same, digests
 from lib import Node, Workspace, check, check_equal, free_ports, run, until
 from test_import_export import differences, source_tree
 
@@ -22,7 +23,8 @@ def _check_closed(node: Node, when: str) -> None:
 def _check_went_round(node: Node) -> None:
     """The load was enough for snapshots, and for log segments that are used again."""
     group = os.path.join(node.data_dir, "groups/1")
-    check(len(os.listdir(os.path.join(group, "snapshots"))) == 2, "an old and a new snapshot")
+    snapshots = glob.glob(os.path.join(group, "snapshots/*.snapshot"))
+    check(len(snapshots) == 2, "an old and a new snapshot")
     segments = [name for name in os.listdir(os.path.join(group, "log")) if name.endswith(".log")]
     check(min(segments) > f"{5:020d}", f"the first segments were recycled: {sorted(segments)}")
 
@@ -87,18 +89,9 @@ def test_snapshots_restore_in_both_directions(workspace: Workspace) -> None:
         old.build = made_by
         old.start()
         saved = workspace.directory(f"{name}-saved")
-        run(
-            [
-                workspace.program("dtctl", made_by),
-                "--endpoint",
-                contents.admin_endpoints(),
-                "snapshot",
-                "save",
-                "--all",
-                saved,
-            ]
-        )
+        contents.save(saved, made_by)
         before = contents.tell()
+        before.pop(TOPIC_IDS, None)
         old.stop()
         new = workspace.node(f"{name}-new", start=False, groups=",".join(GROUPS))
         new.build = restored_by

@@ -67,6 +67,7 @@ def test_a_range_without_values_is_right_with_a_released_node(workspace: Workspa
             check_equal((counted["count"], counted.get("kvs")), (whole["count"], None), what)
 
 
+@release.only_if(not release.since("0.3.0"))
 def test_no_snapshot_is_saved_from_a_released_node(workspace: Workspace) -> None:
     server = _serve(workspace)
     server.ctl("put", "k", "v")
@@ -78,6 +79,7 @@ def test_no_snapshot_is_saved_from_a_released_node(workspace: Workspace) -> None
     until(lambda: cause in server.log(), "the gateway logs the cause")
 
 
+@release.only_if(not release.since("0.3.0"))
 def test_the_history_is_sized_only_once_the_node_is_upgraded(workspace: Workspace) -> None:
     etcd_lib.program(workspace)
     node = release.node(workspace)

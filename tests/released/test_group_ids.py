@@ -21,6 +21,7 @@ def _ask(node: Node, group: int, operation: int, body: Any) -> int:
         return int(client.wait(client.send(operation, body)).code)
 
 
+@release.only_if(not release.since("0.3.0"))
 def test_a_group_with_a_reserved_id_keeps_working(workspace: Workspace) -> None:
     cluster = Cluster(workspace, groups=f"1,{RESERVED}")
     for node in cluster.nodes.values():
@@ -73,6 +74,7 @@ def test_a_replica_leaves_under_the_release_and_catches_up_under_it(workspace: W
     check_equal(third.ctl("--group", "5", "get", "a").text.strip(), "kept", "the old value")
 
 
+@release.only_if(not release.since("0.3.0"))
 def test_the_release_ignores_a_replica_of_the_catalog(workspace: Workspace) -> None:
     cluster = Cluster(workspace)
     for node in cluster.nodes.values():
@@ -95,6 +97,7 @@ def test_the_release_ignores_a_replica_of_the_catalog(workspace: Workspace) -> N
         check("has failed" not in third.log(start), "the replica has failed")
 
 
+@release.only_if(not release.since("0.3.0"))
 def test_a_quota_above_a_mount_point_waits_for_level_raise(workspace: Workspace) -> None:
     node = release.node(workspace, groups="1,5")
     node.ctl("mount", "-p", "app.x", "5")

@@ -2,12 +2,14 @@
 
 import json
 import os
+from typing import Any
 
 import gateway
 import kept
 import release
-from contents import GONE, GROUPS, NOT_FOUND, check_enforced, digests
-from lib import Node, Workspace, check, check_equal, leave_out, main
+from contents import GONE, GROUPS, NOT_FOUND, PRODUCED, RENAMES, TOPIC_IDS
+from contents import Contents, check_enforced, digests
+from lib import Node, Workspace, check, check_equal, leave_out, main, run, until
 
 
 def test_kept_data_and_backups_are_whole(workspace: Workspace) -> None:
@@ -41,9 +43,71 @@ def _check_0_2_0(node: Node, told: dict[str, str]) -> None:
         node.ctl("get", f"{name}.attached", code=NOT_FOUND)
 
 
+def _check_covers(found: Any, told: Any, where: str) -> None:
+    """Today's dtctl prints all that the released one printed. Its records may have more fields."""
+    if isinstance(told, dict) and isinstance(found, dict):
+        for name, inner in told.items():
+            check(name in found, f"{where} has {name}")
+            _check_covers(found[name], inner, f"{where}: {name}")
+    elif isinstance(told, list) and isinstance(found, list):
+        check_equal(len(found), len(told), f"the number of {where}")
+        for number, pair in enumerate(zip(found, told)):
+            _check_covers(*pair, f"{where} [{number}]")
+    else:
+        check_equal(found, told, where)
+
+
+def _check_holds(node: Node, told: dict[str, list[Any]]) -> None:
+    """The node has every key, version, message and job that the released node had."""
+    contents = Contents(node)
+    contents.build = node.build
+    contents.groups.append(RENAMES)
+    found = kept.shortened(contents.tell())
+    for group in contents.groups:  # There may be more settings today.
+        topic = f"settings of {group}"
+        names = {row["setting"] for row in told[topic]}
+        found[topic] = [row for row in found[topic] if row["setting"] in names]
+    if not gateway.is_built(node.build):
+        del told["etcd's keys"]
+    _check_covers(found, told, node.name)
+
+
+def _check_0_3_0(node: Node) -> None:
+    """Versions, feeds, producers, timers and dead letters still work."""
+    for name, renamed in (("released", "primary"), ("later", "later")):
+        path = f"shop.database.{renamed}"
+        index = node.ctl("--group", RENAMES, "log", path, "-o", "json").records()[0]["index"]
+        node.ctl("--group", RENAMES, "revert", path, str(index), "--undo")
+        check_equal(node.ctl("--group", RENAMES, "get", f"{path}.hostname").text, "db1")
+
+        node.ctl("put", f"{name}.config.port", "fed")
+        check_equal(node.ctl("read", f"{name}.feed", "--from", "last").text, "fed\n", "the feed")
+
+        topic = f"{name}.topic"
+        end = str(node.ctl("topic", "show", topic, "-o", "json").record()["end"])
+        node.ctl("publish", topic, "--producer", "import", stdin=PRODUCED + b"more\n")
+        node.ctl("timer", "move", topic, "reminder", "--delay", "1ms")
+        until(
+            lambda: node.ctl("timer", "show", topic, "reminder", code=None).code == NOT_FOUND,
+            "the timer fires",
+        )
+        check_equal(node.ctl("read", topic, "--from", end).lines, ["more", "due"], "new messages")
+
+        node.ctl("queue", "redrive", f"{name}.jobs", "workers", "--all")
+        work = ("work", f"{name}.jobs", "--consumer", "workers", "-n", "2", "--", "cat")
+        check_equal(
+            node.ctl(*work).text, "15", "the dead letter, and the first job that was never taken"
+        )
+
+
 def test_a_node_goes_on_from_kept_data(workspace: Workspace) -> None:
     told = kept.unpack(workspace)
+    data_dir = os.path.join(workspace.path, "node")
+    run([workspace.program("storage/dtutl"), "verify", "all", "--data-dir", data_dir])
     node = workspace.node(groups="1,5")
+    if release.since("0.3.0"):
+        _check_holds(node, told["node"])
+        _check_0_3_0(node)
     node.ctl("session", "keepalive", told["session"])
     check_equal(
         node.ctl("get", "eu.orders.a.b").text,
@@ -61,5 +125,17 @@ def test_a_node_goes_on_from_kept_data(workspace: Workspace) -> None:
         _check_0_2_0(node, told)
 
 
+@release.only_if(release.since("0.3.0"))
+def test_a_kept_backup_restores_everything(workspace: Workspace) -> None:
+    told = kept.unpack(workspace)["saved"]
+    saved = os.path.join(workspace.path, "saved")
+    verified = run([workspace.program("dtctl"), "backup", "verify", saved]).text
+    check_equal(verified.count("verified"), len(GROUPS) + 1, verified)
+    node = workspace.node("restored", start=False, groups="1,5")
+    run([workspace.program("dtd"), "--restore", saved, "--data-dir", node.data_dir])
+    del told[TOPIC_IDS]
+    _check_holds(node.start(), told)
+
+
 if __name__ == "__main__":
-    main(globals())
+    main(release.applicable(globals()))

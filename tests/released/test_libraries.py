@@ -62,7 +62,7 @@ def _check_macros() -> list[str]:
         r"^#define (DT_\w+)(\(.*?\))? ?(.*)$", _preprocess("-dM"), re.M
     ):
         lines.append(f"#ifndef {name}\n#error {name} is gone\n#endif")
-        if value and not arguments and "__attribute__" not in value:
+        if value and not arguments and not re.search("__attribute__|{", value):
             lines.append(f'_Static_assert (({value}) == ({name}), "{name}");')
     return lines
 

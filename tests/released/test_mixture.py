@@ -38,6 +38,8 @@ FLAGS = (
 
 WRITES = (6, 70, 71, 74, 75, 76, 80, 81, 82, 83, 84, 86, 87, 88, 89, 90, 91, 92, 94, 101, 102)
 PARTS = (5, 6, 70, 71, 72, 73, 74, 75, 76, 80, 81, 82, 87, 88)  # of transactions
+TOPICS = (b"q", b"q", b"q", b"feed", b"a.b")
+TAKE = 144
 
 
 class Writer:
@@ -48,6 +50,7 @@ class Writer:
         self.sessions = [1]
         self.grants: list[list[Any]] = [[b"l", 0]]  # locks and their tokens
         self.numbers = [0, 1, 2]  # versions and indexes
+        self.takes: list[list[Any]] = [[b"q.w", 0]]  # queues and their tokens
         self.seq = 0
         self.done: Counter[int] = Counter()
 
@@ -124,6 +127,51 @@ class Writer:
         }
         return bodies[operation]()
 
+    def later_write(self) -> tuple[int, list[Any]]:
+        """An operation that 0.2.0 or 0.3.0 added, and its body."""
+        path, value, time = self._path(), self._one(VALUES), self._one(TIMES)
+        topic, name, small = self._one(TOPICS), self._one((b"x", b"y")), self.random.randrange(4)
+        queue, take = topic + b".w", self._one(self.takes)
+        messages = [[value, self._one((None, name))], [self._one(VALUES)]]
+        items = self._some(lambda: self._one(([0, name, value], [1, name], [3, name])))
+        writes = (
+            (109, [path, None, self._one((None, b"c"))]),
+            (113, [path, value, self._one(self.sessions), PARENTS]),
+            (116, [self._one(self.numbers)]),
+            (
+                132,
+                [
+                    topic,
+                    0,
+                    [self._one((0, 1000)), 0, self._one((0, 5, 50)), int(small == 0)],
+                    PARENTS,
+                ],
+            ),
+            (133, [self._one(TOPICS[2:])]),
+            (134, [topic, small]),
+            (137, [topic, messages]),
+            (137, [topic, messages]),
+            (139, [topic + b"." + name, self._one((None, small))]),
+            (142, [queue, 0, [self._one((100, 60000)), small, 20], self._one((None, None, 0))]),
+            (TAKE, [queue, 1 + small]),
+            (146, [*take, time]),
+            (147, take),
+            (148, [*take, self.random.randrange(4), small]),
+            (148, [*take, self.random.randrange(4), small]),
+            (150, [queue, small % 2]),
+            (151, [topic, name, self._one((None, messages)), time]),
+            (152, [topic, name]),
+            (155, [topic, name]),
+            (156, [topic, name]),
+            (158, [b"feed", self._one((None, b"b"))]),
+            (160, [path, self._one((None, b"why")), None, items]),
+            (161, [self._one((b"a", b"b")), small, self._one((0, 1000))]),
+            (165, [path]),
+            (167, [path, int(small == 0)]),
+        )
+        chosen: tuple[int, list[Any]] = self._one(writes)
+        return chosen
+
     def options(self, operation: int) -> dict[int, int] | None:
         """On behalf of a session, and exactly once; sometimes a number comes twice."""
         if operation in (90, 91, 92) or self.random.random() < 0.3:
@@ -141,6 +189,14 @@ class Writer:
             self.sessions = [*self.sessions[-3:], reply.body[0]]
         elif operation == 83 and reply.body:
             self.grants = [*self.grants[-3:], [body[0], reply.body[0]]]
+        # A number that comes twice gets the reply of another operation.
+        elif (
+            operation == TAKE
+            and isinstance(reply.body, list)
+            and len(reply.body) == 7
+            and reply.body[2]
+        ):
+            self.takes = [*self.takes[-1:], [body[0], reply.body[1]]]
 
 
 def _write(client: dongting.Client, writer: Writer, rounds: int) -> None:
@@ -151,6 +207,11 @@ def _write(client: dongting.Client, writer: Writer, rounds: int) -> None:
         ]
         for operation in [90, *(writer.random.choice(WRITES) for _ in range(50))]:
             asked.append((operation, writer.body(operation), writer.options(operation)))
+        for _ in range(25 if release.since("0.3.0") else 0):
+            operation, body = writer.later_write()
+            asked.insert(
+                writer.random.randrange(len(asked)), (operation, body, writer.options(operation))
+            )
         numbers = [client.send(*each) for each in asked]
         for (operation, body, _options), number in zip(asked, numbers):
             writer.take(operation, body, client.wait(number))
@@ -176,6 +237,7 @@ def test_replicas_of_both_versions_stay_equal(workspace: Workspace) -> None:
         cluster.settle()
         for node in cluster.nodes.values():
             check("differ" not in node.log(), f"{node.name} found a replica that diverged")
+    check(writer.done[TAKE] or not release.since("0.3.0"), f"queues were used: {writer.done}")
     check(sum(writer.done.values()) > 2000, f"many made sense: {writer.done}")
 
 

@@ -101,7 +101,44 @@ REWORDED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
 LOCK = "^(?!.*(survive|silent|paused|killed))"
 SESSIONS = "what_they_own|attached|forgotten"
 QUOTAS = "over_a_quota|explained|come_back"
+# Scripts for 0.3.0 that work on one node, and in which no time runs out.
+SCRIPTS = {
+    "dtctl": "byte_for_byte|json_tells|each_failure|flags_come|cas_goes|batch_has|atomic_batch|the_branch|the_past|between",
+    "dtctl_output": "keeps_its_type|beyond",
+    "dtctl_topics": "is_added|lines_become|json_copies|moves_a_consumer",
+    "dtctl_queues": "is_added|gets_the_message",
+    "dtctl_publishing": "part_of_transactions|continues_only|feed_starts|selects_the_partition",
+    "dtctl_programs": "replaced_only",
+    "apply": "reviewed|round_trip",
+    "versions": "undoes_one_write|type_goes_back",
+    "etcd/etcdctl": "put_got|has_versions|one_thing|each_change",
+}
+# These run instead with DT_ALL.
+MORE = {
+    "dtctl_typed": "",
+    "dtctl_topics": "bad_input|any_place|behind_mount|own_permissions|never_drop",
+    "dtctl_queues": "dead_letters|commits_only|own_permissions|useful_reason",
+    "dtctl_publishing": "set_moved|holds_up|repaired|all_partitions",
+    "apply": "outside_the_file|refusal|mount_points",
+    "versions": "survive|in_the_quota|need_permission|moves_keys_back",
+    "backup_cluster": "other_nodes|crosses_mount|encrypted",
+    "http_tokens": "every_group",
+    "etcd/api": "hash|merges|namespace|own_field",
+    "etcd/snapshot": "restores_keys",
+}
 CHOSEN = {
+    "0.3.0": {
+        "dtctl": MORE if release.ALL else SCRIPTS,
+        "dtd": (
+            {
+                **MORE,
+                "http_keys": "never_overwrites|else_branch",
+                "http_documents": "matches_dtctl|etag",
+            }
+            if release.ALL
+            else {**SCRIPTS, "http_openapi": "everything", "wire": "unless_checking|may_be_named"}
+        ),
+    },
     "0.1.0": {
         "dtctl": {
             "dtctl": "",
@@ -147,6 +184,9 @@ CHOSEN = {
     },
 }
 
+# The demos wait for leases and elections. Since 0.3.0, test_clients.py has a released C program that does not.
+RUNS_DEMOS = release.ALL or not release.since("0.3.0")
+
 # The tests of 0.1.0 that write in bulk. Their released node must be one of full_segments.py.
 BULK_WRITERS = ("import_export", "dtctl")
 
@@ -183,10 +223,15 @@ def _run_tests(workspace: Workspace, today: str, mixture: str) -> None:
     release.steady_clusters(source)
 
     def work(name: str) -> None:
-        path = os.path.join(source, f"tests/e2e/test_{name}.py")
+        folder, _, stem = name.rpartition("/")
+        path = os.path.join(source, f"tests/{folder or 'e2e'}/test_{stem}.py")
         with open(path, encoding="utf-8") as file:
             text = file.read()
-        corrections = CORRECTED[release.VERSION][today] + REWORDED[release.VERSION][today]
+        corrections = [
+            correction
+            for table in (CORRECTED, REWORDED)
+            for correction in table.get(release.VERSION, {}).get(today, ())
+        ]
         for _, expected, right in (
             correction for correction in corrections if correction[0] == name
         ):
@@ -204,6 +249,7 @@ def _run_tests(workspace: Workspace, today: str, mixture: str) -> None:
             for test in re.findall(r"^def (test_\w+)", text, re.M)
             if re.search(chosen[name], test)
         ]
+        check(tests, f"test_{name}.py has tests that match {chosen[name]}")
         ran = run([sys.executable, "-B", path, mixture, *tests], code=None, wait_s=250)
         if ran.code != 0:
             failures = re.findall(
@@ -274,7 +320,8 @@ def _run_demos(mixture: str, programs: str, libraries: str, *names: str) -> None
 
 
 def test_released_scripts_work_with_todays_dtctl_and_a_released_node(workspace: Workspace) -> None:
-    mixture = _mixture(workspace, release.BUILD, dtctl=workspace.build, dtbench=workspace.build)
+    today = dict.fromkeys(("dtctl", "dtbench", "dtetcd"), workspace.build)
+    mixture = _mixture(workspace, release.BUILD, **today)
     _run_tests(workspace, "dtctl", mixture)
 
 
@@ -282,6 +329,7 @@ def test_released_dtctl_and_clients_in_python_work_with_todays_node(workspace: W
     _run_tests(workspace, "dtd", _mixture(workspace, release.BUILD, dtd=workspace.build))
 
 
+@release.only_if(RUNS_DEMOS)
 def test_programs_built_for_the_released_libraries_run_with_todays(workspace: Workspace) -> None:
     _run_demos(
         _mixture(workspace, release.BUILD, dtd=workspace.build),
@@ -294,6 +342,11 @@ def test_programs_built_for_the_released_libraries_run_with_todays(workspace: Wo
         "discovery",
         "queue",
     )
+
+
+def test_a_released_program_with_a_node_in_it_runs_with_todays_libraries(
+    workspace: Workspace,
+) -> None:
     run(
         [os.path.join(release.BUILD, "demos/embedded/demo_embedded")],
         env=_libraries(workspace.build),
@@ -306,6 +359,7 @@ def test_a_program_with_the_released_library_in_it_works_with_todays_node(
     run([os.path.join(release.BUILD, "dtkv/client/dt_client_example"), workspace.node().endpoint])
 
 
+@release.only_if(RUNS_DEMOS)
 def test_todays_client_library_works_with_a_released_node(workspace: Workspace) -> None:
     _run_demos(
         _mixture(workspace, release.BUILD), workspace.build, workspace.build, "kv", "lock", "watch"

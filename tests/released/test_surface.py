@@ -29,6 +29,7 @@ def test_each_line_of_the_released_surface_holds(workspace: Workspace) -> None:
     today = {
         *surface.of_programs(workspace.build),
         *surface.of_protocol(ROOT),
+        *surface.of_openapi(ROOT),
         *surface.of_nodes(workspace, workspace.build),
     }
     gone = sorted(released - today - CORRECTED)

@@ -59,14 +59,14 @@ def _change(
 
 
 def _check_catalog(cluster: Cluster) -> None:
-    """The nodes have made a catalog from what they host, and it has all three of them as voters."""
+    """The catalog has what the nodes host, and all three of them are its voters."""
 
     def shown() -> tuple[object, ...]:
         ran = cluster.ctl("catalog", "show", code=None)
         fields = dict(line.split(None, 1) for line in ran.lines)
         return tuple(fields.get(name) for name in ("generation", "voters", "groups", "mounts"))
 
-    wanted = ("1", "1,2,3", str(len(GROUPS)), "1")
+    wanted = ("1", "1,2,3", str(len(GROUPS)), str(len(cluster.ctl("mounts").lines)))
     until(lambda: shown() == wanted, f"the catalog shows {wanted}", period_s=0.2)
 
 
@@ -123,6 +123,7 @@ def test_a_cluster_is_upgraded_node_by_node_under_load_and_a_node_goes_back(
     upgrade_under_load(cluster, Contents(cluster.nodes[1], cluster.endpoints))
 
 
+@release.only_if(not release.since("0.3.0"))
 def test_commands_about_the_cluster_allow_for_a_node_of_the_release(workspace: Workspace) -> None:
     cluster = Cluster(workspace)
     for node in cluster.nodes.values():
