@@ -88,6 +88,13 @@ def _check_declarations() -> list[str]:
             lines.append(
                 f'_Static_assert (offsetof (was_{name}{tag}, {member}) == offsetof ({today}, {member}), "{today}");'
             )
+            if release.since("0.3.0"):
+                types = ", ".join(
+                    f"__typeof__ ((({each} *) 0)->{member})" for each in (f"was_{name}{tag}", today)
+                )
+                lines.append(
+                    f'_Static_assert (__builtin_types_compatible_p ({types}), "{today}.{member}");'
+                )
         return f"typedef struct {{{body}}} was_{name}{tag};"
 
     text = re.sub(r"(?:typedef )?enum\s*\{([^}]*)\}\s*\w*;", constants, text)
@@ -100,10 +107,11 @@ def _check_declarations() -> list[str]:
 
 
 def test_the_shared_libraries_have_the_same_functions_and_types(workspace: Workspace) -> None:
+    """A struct that gets a field in the padding at its end needs an entry in abi-VERSION.suppr."""
     install = _install(workspace)
-    files = [
-        os.path.join(release.HERE, name) for name in ("abi.suppr", f"abi-{release.VERSION}.suppr")
-    ]
+    files = [os.path.join(release.HERE, f"abi-{release.VERSION}.suppr")]
+    if not release.since("0.3.0"):
+        files.append(os.path.join(release.HERE, "abi.suppr"))
     suppressions = [
         word for path in files if os.path.exists(path) for word in ("--suppressions", path)
     ]
