@@ -113,8 +113,8 @@ def test_the_kept_node_has_one_half_in_snapshots_and_the_other_in_logs(
     kept.unpack(workspace)
     for group, early, late in (
         ("1", b"released.config", b"later.config"),
-        ("5", b"released-spread", b"later-spread"),
-        ("103", b"released.hosts", b"later.hosts"),
+        ("5", b"released-spread.events", b"later-spread.events"),
+        ("103", b"released-spread.moved", b"later-spread.moved"),
         (RENAMES, b"shop.database.primary.hostname", b"shop.database.later.hostname"),
     ):
         folder = Path(workspace.path, "node/groups", group)
