@@ -40,6 +40,12 @@ bool cluster_stamp_beats (const cluster_stamp_t *self, const cluster_stamp_t *ri
                                                  : self->founding_id < rival->founding_id;
 }
 
+bool cluster_stamp_write_replaces (const cluster_stamp_t *written, const cluster_stamp_t *own)
+{
+    // A reconciler needs the nodes of its own catalog, even if its node has followed a rival so far.
+    return cluster_stamp_supersedes (written, own) || cluster_stamp_is_rival (written, own);
+}
+
 bool cluster_trust_has (const cluster_catalog_t *catalog, const cluster_node_t *node)
 {
     if (node->state == CLUSTER_NODE_NEW) {

@@ -27,6 +27,10 @@ bool cluster_stamp_supersedes (const cluster_stamp_t *offered, const cluster_sta
 bool cluster_stamp_is_rival (const cluster_stamp_t *self, const cluster_stamp_t *other);
 bool cluster_stamp_beats (const cluster_stamp_t *self, const cluster_stamp_t *rival);
 
+// Whether a reconciler should replace its node's copy, `own`, by the version that it has written. The
+// reply to the write may come so late that a successor has already sent the node a newer version.
+bool cluster_stamp_write_replaces (const cluster_stamp_t *written, const cluster_stamp_t *own);
+
 // Whether the catalog trusts one of its nodes. A NEW node is trusted only until it has left the
 // catalog's own group, in which it may even be the leader.
 bool cluster_trust_has (const cluster_catalog_t *catalog, const cluster_node_t *node);

@@ -205,10 +205,14 @@ static void s_remember (reconciler_t *self, s_changes_t *changes)
     dt_buffer_clear (&self->head);
     dt_buffer_append (&self->head, changes->head.data, changes->head.bytes);
     // The node's own copy comes first, because its links to new nodes follow from it.
-    cluster_catalog_t copy = {0};
-    cluster_catalog_copy (&copy, &self->view);
-    copy.reconciler = 0;
-    cluster_actor_adopt (self->actor, &copy);
+    const cluster_stamp_t written = cluster_stamp_of (&self->view);
+    const cluster_stamp_t own = cluster_stamp_of (&self->actor->copy);
+    if (cluster_stamp_write_replaces (&written, &own)) {
+        cluster_catalog_t copy = {0};
+        cluster_catalog_copy (&copy, &self->view);
+        copy.reconciler = 0;
+        cluster_actor_adopt (self->actor, &copy);
+    }
     self->is_dirty = true;
     fiber_condition_signal_all (self->actor->poll_wanted);
 }

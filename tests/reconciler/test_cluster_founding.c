@@ -137,6 +137,18 @@ START_TEST (of_two_rivals_exactly_one_wins_and_neither_supersedes)
 }
 END_TEST
 
+START_TEST (a_late_write_does_not_replace_the_copy_of_a_successor)
+{
+    const cluster_stamp_t written = {2, 9, 100, 14};
+    ck_assert (!cluster_stamp_write_replaces (&written, &(cluster_stamp_t){2, 9, 100, 15}));
+    ck_assert (!cluster_stamp_write_replaces (&written, &(cluster_stamp_t){3, 7, 100, 1}));
+    ck_assert (cluster_stamp_write_replaces (&written, &(cluster_stamp_t){2, 9, 100, 13}));
+    ck_assert (cluster_stamp_write_replaces (&written, &(cluster_stamp_t){1, 7, 100, 50}));
+    ck_assert (cluster_stamp_write_replaces (&written, &(cluster_stamp_t){2, 8, 200, 50}));
+    ck_assert (cluster_stamp_write_replaces (&written, &(cluster_stamp_t){0}));
+}
+END_TEST
+
 START_TEST (emptied_founders_are_not_believed)
 {
     const cluster_stamp_t none = {0}, own = {1, 9, 100, 2};
@@ -209,6 +221,7 @@ int main (void)
     tcase_add_test (tests, a_node_that_missed_its_removal_learns_that_another_knows_more);
     tcase_add_test (tests, a_new_generation_keeps_what_no_report_could_restore);
     tcase_add_test (tests, of_two_rivals_exactly_one_wins_and_neither_supersedes);
+    tcase_add_test (tests, a_late_write_does_not_replace_the_copy_of_a_successor);
     tcase_add_test (tests, emptied_founders_are_not_believed);
     tcase_add_test (tests, a_new_node_is_trusted_only_while_it_hosts_the_catalog);
     tcase_add_test (tests, settings_change_together_or_not_at_all);
