@@ -195,6 +195,22 @@ static reconciler_decision_t s_finish (const cluster_step_t *step,
     return (reconciler_decision_t){.action = RECONCILER_ACTION_DONE, .leftover = step->from};
 }
 
+// The mark that says what has become of the swap of a move that has not reached its goal; 0 if there
+// is nothing new to record. If both nodes have left the group, an operator has removed the target
+// before the step saw that its swap had gone through. Undoing removes the target too, so it first
+// records that there was no swap.
+static uint32_t s_judge_swap (const cluster_step_t *step, const reconciler_config_t *config)
+{
+    if (step->kind != CLUSTER_STEP_MOVE || !(step->marks & RECONCILER_MARK_JOINED) ||
+        step->marks & (RECONCILER_MARK_STRANDED | RECONCILER_MARK_UNSWAPPED)) {
+        return 0;
+    }
+    if (s_role (config, step->from) == ROLE_NONE && s_role (config, step->to) == ROLE_NONE) {
+        return RECONCILER_MARK_STRANDED;
+    }
+    return step->marks & RECONCILER_MARK_UNDO ? RECONCILER_MARK_UNSWAPPED : 0;
+}
+
 static reconciler_decision_t s_undo (const cluster_step_t *step, const reconciler_config_t *config)
 {
     reconciler_decision_t undone = {.action = RECONCILER_ACTION_UNDONE};
@@ -283,12 +299,6 @@ static reconciler_decision_t s_advance (const cluster_step_t *step,
         return s_role (config, step->from) == ROLE_NONE ? s_swap (step, config)
                                                         : s_change_without (config, step->from);
     }
-    // An operator has removed the target before the step saw that its swap had gone through.
-    if (step->kind == CLUSTER_STEP_MOVE && step->marks & RECONCILER_MARK_JOINED &&
-        !(step->marks & RECONCILER_MARK_STRANDED) && s_role (config, step->from) == ROLE_NONE &&
-        s_role (config, step->to) == ROLE_NONE) {
-        return s_mark (RECONCILER_MARK_STRANDED);
-    }
     bool has_source_changed = step->from != 0 && s_role (config, step->from) != s_step_role (step);
     if (has_source_changed || s_role (config, step->to) == ROLE_VOTER ||
         s_meets_succession (step, config)) {
@@ -349,6 +359,10 @@ reconciler_decision_t reconciler_step_decide (const cluster_step_t *step,
     }
     if (s_is_reached (step, config)) {
         return s_finish (step, config);
+    }
+    const uint32_t swap_mark = s_judge_swap (step, config);
+    if (swap_mark != 0) {
+        return s_mark (swap_mark);
     }
     return is_undone ? s_undo (step, config) : s_advance (step, config);
 }

@@ -22,7 +22,8 @@ enum {
     RECONCILER_MARK_KEEPS_TARGET = 4, // `to` was an observer then, so undoing does not remove it.
     RECONCILER_MARK_JOINED = 8,       // `to` has been a member, or there is no `to`.
     RECONCILER_MARK_UNDO = 16,        // The step has been given up.
-    RECONCILER_MARK_STRANDED = 32, // `to` was removed after the swap, so `from` is left over too.
+    RECONCILER_MARK_STRANDED = 32,  // `to` was removed after the swap, so `from` is left over too.
+    RECONCILER_MARK_UNSWAPPED = 64, // Undoing has found no swap, so `from` keeps its replica.
 };
 
 typedef enum {

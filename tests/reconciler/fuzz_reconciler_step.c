@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
     if (reconciler_config_read (&config, data, bytes) != 0) {
         return 0;
     }
-    for (uint32_t marks = 0; marks < 2 * RECONCILER_MARK_STRANDED; marks++) {
+    for (uint32_t marks = 0; marks < 2 * RECONCILER_MARK_UNSWAPPED; marks++) {
         s_check_step (&(cluster_step_t){CLUSTER_STEP_MOVE, 1, 3, 4, marks}, &config);
         s_check_step (&(cluster_step_t){CLUSTER_STEP_ADD, 1, 0, 4, marks}, &config);
         s_check_step (&(cluster_step_t){CLUSTER_STEP_REMOVE, 1, 3, 0, marks}, &config);

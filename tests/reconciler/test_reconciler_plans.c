@@ -427,6 +427,31 @@ SCRIPT (a_member_that_an_operator_removes_is_not_added_again, 1)
     fake_assert_tidy ();
 }
 
+// The swap goes through, and an operator removes the target before the step has looked again.
+SCRIPT (a_cancelled_move_deletes_the_source_that_its_swap_has_removed, 1)
+{
+    uint64_t id = s_drain_slowly ();
+    ck_assert_int_eq (fake_cancel (id, false), 0);
+    fake.groups[1].voters = (cluster_ids_t){2, {1, 2}};
+    fake.groups[1].observers = (cluster_ids_t){0};
+    fake.groups[1].index++;
+    ck_assert_uint_eq (fake_finish (id), CLUSTER_PLAN_CANCELLED);
+    fake_sleep (10);
+    fake_assert_tidy ();
+}
+
+SCRIPT (a_cancelled_move_keeps_the_source_that_an_operator_has_removed, 1)
+{
+    uint64_t id = s_drain_slowly ();
+    ck_assert_int_eq (fake_cancel (id, false), 0);
+    fake.groups[1].voters = (cluster_ids_t){2, {1, 2}};
+    fake.groups[1].index++;
+    ck_assert_uint_eq (fake_finish (id), CLUSTER_PLAN_CANCELLED);
+    fake_sleep (10);
+    ck_assert (cluster_ids_has (&fake.groups[1].replicas, 3));
+    ck_assert (!cluster_ids_has (&fake.groups[1].replicas, 4));
+}
+
 SCRIPT (a_group_that_an_operator_removes_leaves_no_orphan, 2)
 {
     uint64_t id = s_drain_slowly ();
@@ -680,6 +705,8 @@ int main (void)
     tcase_add_test (tests, a_plan_neither_adds_nor_deletes_the_replica_of_a_rival);
     tcase_add_test (tests, a_plan_that_goes_round_in_circles_fails);
     tcase_add_test (tests, a_member_that_an_operator_removes_is_not_added_again);
+    tcase_add_test (tests, a_cancelled_move_deletes_the_source_that_its_swap_has_removed);
+    tcase_add_test (tests, a_cancelled_move_keeps_the_source_that_an_operator_has_removed);
     tcase_add_test (tests, a_group_that_an_operator_removes_leaves_no_orphan);
     tcase_add_test (tests, an_orphan_on_a_node_that_was_down_is_removed_when_it_returns);
     tcase_add_test (tests, an_orphan_is_spared_once_its_node_is_in_a_new_group_with_the_id);

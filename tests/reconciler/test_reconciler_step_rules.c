@@ -15,6 +15,7 @@ enum {
     OBSERVER = RECONCILER_MARK_OBSERVER,
     KEEPS = RECONCILER_MARK_KEEPS_TARGET,
     UNDO = RECONCILER_MARK_UNDO,
+    UNDOING = UNDO | RECONCILER_MARK_UNSWAPPED,
 };
 
 static reconciler_config_t s_config;
@@ -112,7 +113,7 @@ START_TEST (a_target_with_a_full_disk_is_given_up)
     s_member (4)->receives_snapshot = true;
     ck_assert (s_decide (CLUSTER_STEP_ADD, 0, 4, JOINED) == RECONCILER_ACTION_BACK_OFF);
     ck_assert_ptr_nonnull (strstr (s_decision.why, "the disk of node 4 is too full"));
-    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_CHANGE && s_gives ("123", ""));
+    ck_assert (s_move (JOINED | UNDOING) == RECONCILER_ACTION_CHANGE && s_gives ("123", ""));
 }
 END_TEST
 
@@ -172,16 +173,17 @@ START_TEST (a_source_is_remembered_when_the_target_is_removed_after_the_swap)
     s_group ("12", "4");
     ck_assert (s_move (JOINED) == RECONCILER_ACTION_GIVE_UP);
     s_group ("12", "");
-    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_UNDONE && s_decision.leftover == 4);
+    ck_assert (s_move (JOINED | UNDOING) == RECONCILER_ACTION_UNDONE && s_decision.leftover == 4);
 }
 END_TEST
 
 START_TEST (undoing_removes_only_the_steps_own_observer)
 {
     s_group ("123", "49");
-    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_CHANGE && s_gives ("123", "9"));
+    ck_assert (s_move (JOINED | UNDOING) == RECONCILER_ACTION_CHANGE && s_gives ("123", "9"));
     ck_assert (s_move (0) == RECONCILER_ACTION_MARK && s_decision.marks == (JOINED | KEEPS));
-    ck_assert (s_move (JOINED | KEEPS | UNDO) == RECONCILER_ACTION_UNDONE && !s_decision.leftover);
+    ck_assert (s_move (JOINED | KEEPS | UNDOING) == RECONCILER_ACTION_UNDONE &&
+               !s_decision.leftover);
     s_group ("123", "9");
     ck_assert (s_move (CHECKED | UNDO) == RECONCILER_ACTION_UNDONE && s_decision.leftover == 4);
     ck_assert (s_move (UNDO) == RECONCILER_ACTION_UNDONE && !s_decision.leftover);
@@ -205,11 +207,11 @@ START_TEST (an_operators_change_is_never_undone)
 {
     s_group ("1234", ""); // The target was promoted.
     ck_assert (s_move (JOINED) == RECONCILER_ACTION_GIVE_UP);
-    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_UNDONE && !s_decision.leftover);
+    ck_assert (s_move (JOINED | UNDOING) == RECONCILER_ACTION_UNDONE && !s_decision.leftover);
     s_group ("123", "4"); // It is to replace another node.
     s_member (4)->succeeds = 2;
     ck_assert (s_move (JOINED) == RECONCILER_ACTION_GIVE_UP);
-    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_UNDONE && !s_decision.leftover);
+    ck_assert (s_move (JOINED | UNDOING) == RECONCILER_ACTION_UNDONE && !s_decision.leftover);
     s_group ("123", "45"); // Another node is to replace the source.
     s_member (5)->succeeds = 3;
     ck_assert (s_move (JOINED) == RECONCILER_ACTION_GIVE_UP);
