@@ -453,7 +453,11 @@ void raft_group_fail (raft_group_t *self, int rc, const char *why)
         raft_group_warn_hidden (self, rc, why);
         return;
     }
-    if (!self->options.alive || atomic_fetch_sub (self->options.alive, 1) == 1) {
+    bool is_last = !self->options.alive || atomic_fetch_sub (self->options.alive, 1) == 1;
+    if (self->options.closing && atomic_load (self->options.closing)) {
+        return; // Closing itself makes a log fail that is waiting for space on the disk.
+    }
+    if (is_last) {
         self->fatal = true;
         fiber_fatal (rc, why); // nothing is left to serve
         return;

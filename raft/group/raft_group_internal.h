@@ -147,7 +147,7 @@ void raft_group_warn_hidden (const raft_group_t *self, int rc, const char *why);
 uint64_t raft_group_catch_up_rate (const raft_group_t *self);
 
 // The group cannot go on: it answers whoever waits, and refuses everything until it is stopped. The
-// last group of a node to fail ends the process. why: static.
+// last group of a node to fail ends the process, unless it is being closed. why: static.
 void raft_group_fail (raft_group_t *self, int rc, const char *why);
 
 // raft_group_effects.c

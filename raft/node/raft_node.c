@@ -413,7 +413,10 @@ static bool s_nets_drained (const raft_node_t *self)
 // Everything that was accepted is answered, or somebody who would have to answer it is gone.
 static bool s_drained (raft_node_t *self)
 {
-    bool drained = s_nets_drained (self);
+    // The keeper ends this early only if its thread has failed, and then closes no group any more.
+    bool drained = s_nets_drained (self) ||
+                   (self->keeper &&
+                    fiber_group_finished (actor_group (raft_keeper_actor (self->keeper))));
     pthread_mutex_lock (&self->lock);
     for (size_t i = 0; !drained && i < self->groups_count; i++) {
         const raft_hosted_t *hosted = self->groups[i]; // the keeper sees to one that is leaving

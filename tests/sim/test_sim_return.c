@@ -211,6 +211,32 @@ START_TEST (a_discard_keeps_only_the_hard_state_and_spares_a_member)
 }
 END_TEST
 
+// A plan takes back a replica that it gave to a new node, whose disk has no space for the log.
+START_TEST (discarding_the_last_replica_on_a_full_disk_does_not_end_the_node)
+{
+    (void) s_move_away (true);
+    few_nodes_change (&s_world, 1, "12", "");
+    ck_assert_uint_eq (few_nodes_call (&s_world, 3, 1, PROTOCOL_GROUP_REMOVE, NULL, NULL), 0);
+    char value[2048] = "";
+    memset (value, 'v', sizeof value - 1);
+    for (int i = 0; i < 200; i++) { // Node 3 will need a snapshot, which is small.
+        ck_assert_uint_eq (few_nodes_call (&s_world, 1, GUEST, PROTOCOL_PUT, "b", value), 0);
+        ck_assert_uint_eq (few_nodes_call (&s_world, 1, GUEST, PROTOCOL_REMOVE, "b", NULL), 0);
+    }
+    ck_assert_uint_eq (s_return (3, "12", 0), 0);
+    vfs_sim_disk_t *disk = s_world.nodes[3].disk;
+    vfs_sim_set_faults (disk,
+                        &(vfs_sim_faults_t){.capacity_bytes = vfs_sim_used_bytes (disk) + 32768});
+    few_nodes_change (&s_world, GUEST, "12", "3");
+    few_nodes_pass (&s_world, 1000);
+    ck_assert (few_nodes_logged (&s_world, "3 info raft-7: group 7: install snapshot"));
+    ck_assert (!few_nodes_logged (&s_world, "3 info raft-7: group 7: snapshot installed"));
+    few_nodes_change (&s_world, GUEST, "12", "");
+    ck_assert_uint_eq (s_discard (3, s_status (1).config_index), 0);
+    ck_assert_int_eq (sim_node_failure (s_world.nodes[3].node), 0);
+}
+END_TEST
+
 static uint32_t s_discard_in_term (uint64_t config_index, uint64_t term)
 {
     dt_buffer_t body = {0};
@@ -287,6 +313,7 @@ int main (void)
     tcase_add_test (tcase, a_return_founds_nothing_and_a_check_changes_nothing);
     tcase_add_test (tcase, a_founder_returns_to_a_group_of_its_settings);
     tcase_add_test (tcase, a_discard_keeps_only_the_hard_state_and_spares_a_member);
+    tcase_add_test (tcase, discarding_the_last_replica_on_a_full_disk_does_not_end_the_node);
     tcase_add_test (tcase, a_discard_disregards_a_newer_configuration_of_an_earlier_term);
     suite_add_tcase (suite, tcase);
     tcase = tcase_create ("power cuts");
