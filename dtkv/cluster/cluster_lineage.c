@@ -106,3 +106,18 @@ bool cluster_lineage_forget_orphan (cluster_catalog_t *catalog, cluster_orphan_t
     }
     return false;
 }
+
+bool cluster_lineage_has_remains (const cluster_catalog_t *catalog, uint32_t node_id)
+{
+    for (uint32_t i = 0; i < catalog->orphans.count; i++) {
+        if (catalog->orphans.items[i].node == node_id) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < catalog->groups_count; i++) {
+        if (cluster_ids_has (&catalog->groups[i].leftovers, node_id)) {
+            return true;
+        }
+    }
+    return cluster_ids_has (&catalog->group.leftovers, node_id);
+}

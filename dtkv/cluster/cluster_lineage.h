@@ -38,4 +38,7 @@ void cluster_lineage_add_orphan (cluster_catalog_t *catalog, cluster_orphan_t or
 // Forget an orphan. Returns false if it was not listed.
 bool cluster_lineage_forget_orphan (cluster_catalog_t *catalog, cluster_orphan_t orphan);
 
+// Whether a node has a replica that is to be removed: an orphan, or a leftover of any group.
+bool cluster_lineage_has_remains (const cluster_catalog_t *catalog, uint32_t node_id);
+
 #endif // CLUSTER_LINEAGE_H

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/reconciler/reconciler.h"
 
 #define RETRY_NS      CLUSTER_MS (200)
@@ -73,7 +74,7 @@ bool reconciler_calls (const reconciler_t *self, uint32_t node_id)
 {
     const reconciler_node_t *node = reconciler_node (self, node_id);
     return (node && node->poller) || s_is_trusted (self, node_id) ||
-           cluster_ids_has (&self->view.group.leftovers, node_id);
+           cluster_lineage_has_remains (&self->view, node_id);
 }
 
 static bool s_is_behind (const reconciler_node_t *node)

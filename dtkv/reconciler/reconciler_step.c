@@ -388,9 +388,27 @@ static bool s_edit_swept (void *context, cluster_catalog_t *draft)
     return group != NULL;
 }
 
+// Confirming a group's members writes to its log, so the node is asked first whether it would obey.
+// One that is NEW and has never got the catalog may refuse for good.
+static int s_reach (reconciler_calls_t *calls, uint32_t node_id)
+{
+    int rc = reconciler_calls_ping (calls, node_id);
+    if (rc == DT_ERR_DENIED) {
+        dt_log_warn (
+            calls->port->env, "plans",
+            "node %u has a leftover replica of group %u, but does not trust this node yet. "
+            "The replica is deleted once the node has been added to the cluster",
+            node_id, calls->group_id);
+    } else if (rc != 0 && !reconciler_is_over (rc)) {
+        dt_log_warn (calls->port->env, "plans", "%s", calls->why);
+    }
+    return rc;
+}
+
 static int s_sweep_node (reconciler_calls_t *calls, uint32_t node_id)
 {
-    int rc = reconciler_calls_read (calls);
+    int rc = s_reach (calls, node_id);
+    rc = rc == 0 ? reconciler_calls_read (calls) : rc;
     if (rc == 0 && calls->config.is_joint) {
         return DT_ERR_CHANGE_BUSY;
     }

@@ -225,6 +225,13 @@ int reconciler_calls_give (reconciler_calls_t *self, uint32_t node_id)
     return rc == DT_ERR_TOO_BIG ? DT_ERR_BAD_CHANGE : rc;
 }
 
+int reconciler_calls_ping (reconciler_calls_t *self, uint32_t node_id)
+{
+    dt_buffer_t body = {0};
+    reconciler_call_t call = {.node_id = node_id, .operation = PROTOCOL_PING};
+    return s_send (self, call, "be asked to delete its replica of", &body, NULL);
+}
+
 static bool s_is_rival (const reconciler_calls_t *self, uint32_t node_id)
 {
     const cluster_group_t *group = reconciler_find_group (s_view (self), self->group_id);

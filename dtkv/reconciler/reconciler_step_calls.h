@@ -34,6 +34,9 @@ int reconciler_calls_transfer (reconciler_calls_t *self, uint32_t node_id);
 // Give a node a replica unless it has one. DT_ERR_BAD_CHANGE: the node cannot host the group.
 int reconciler_calls_give (reconciler_calls_t *self, uint32_t node_id);
 
+// Check that a node answers and carries out the reconciler's requests. No group is involved.
+int reconciler_calls_ping (reconciler_calls_t *self, uint32_t node_id);
+
 // Delete a node's replica. The configuration that was read must be confirmed and lack the node.
 int reconciler_calls_delete (reconciler_calls_t *self, uint32_t node_id);
 

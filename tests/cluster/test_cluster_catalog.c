@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "dtkv/cluster/cluster_lineage.h"
 #include "tests/cluster/made_cluster.h"
 #include "tests/run_suite.h"
 
@@ -110,6 +111,19 @@ START_TEST (ids_are_an_ordered_and_bounded_set)
 }
 END_TEST
 
+START_TEST (leftovers_and_orphans_are_the_remains_of_a_node)
+{
+    cluster_catalog_t catalog = {.group.leftovers = {1, {2}}};
+    cluster_catalog_put_group (&catalog, 7)->voters = (cluster_ids_t){1, {1}};
+    cluster_catalog_put_group (&catalog, 8)->leftovers = (cluster_ids_t){1, {3}};
+    cluster_lineage_add_orphan (&catalog, (cluster_orphan_t){.group = 5, .node = 4});
+    for (uint32_t id = 1; id <= 5; id++) {
+        ck_assert (cluster_lineage_has_remains (&catalog, id) == (id >= 2 && id <= 4));
+    }
+    cluster_catalog_deinit (&catalog);
+}
+END_TEST
+
 START_TEST (numbers_have_names)
 {
     ck_assert_str_eq (cluster_node_state_name (CLUSTER_NODE_REMOVED), "removed");
@@ -131,6 +145,7 @@ int main (void)
     tcase_add_test (tcase, mounts_are_ordered_by_path_and_then_by_parent);
     tcase_add_test (tcase, copy_shares_nothing_with_its_source);
     tcase_add_test (tcase, ids_are_an_ordered_and_bounded_set);
+    tcase_add_test (tcase, leftovers_and_orphans_are_the_remains_of_a_node);
     tcase_add_test (tcase, numbers_have_names);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

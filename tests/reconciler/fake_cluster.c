@@ -306,6 +306,9 @@ static int s_serve (const reconciler_call_t *call, dt_buffer_t *reply)
         msgpack_write_text (reply, "the receiving node does not trust the calling node");
         return DT_ERR_DENIED;
     }
+    if (call->operation == PROTOCOL_PING) {
+        return 0;
+    }
     if (call->operation == PROTOCOL_GROUP_ADD) {
         msgpack_cursor_array (&body);
         cluster_ids_t voters = s_read_ids (&body);
@@ -338,6 +341,7 @@ static int s_serve (const reconciler_call_t *call, dt_buffer_t *reply)
     case PROTOCOL_SUBTREE_CANCEL:
         return s_subtree_cancel (&body);
     case PROTOCOL_CONFIG_COMMIT:
+        fake.confirmations++;
         protocol_number_write (reply, group->index);
         return 0;
     default:

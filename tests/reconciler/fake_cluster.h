@@ -48,6 +48,7 @@ typedef struct {
 
     uint32_t edits;                  // Those that changed the catalog.
     uint32_t calls;                  // Requests to nodes, and refreshes.
+    uint32_t confirmations;          // Of those, config_commit, which writes to a group's log.
     uint32_t observers_max;          // The most that the data groups had together.
     int64_t transfer_ns;             // When the last transfer of a data group's leadership was.
     int64_t transfer_gap_ns;         // The shortest time between two of them.

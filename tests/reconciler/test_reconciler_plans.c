@@ -491,6 +491,19 @@ SCRIPT (an_orphan_is_spared_once_its_node_is_in_a_new_group_with_the_id, 1)
     fake_assert_tidy ();
 }
 
+SCRIPT (a_leftover_on_a_node_that_refuses_calls_does_not_wake_its_group, 1)
+{
+    fake_sleep (1);
+    fake.wary_node = 4;
+    cluster_ids_add (&fake.groups[1].replicas, 4);
+    cluster_ids_add (&fake.catalog.groups[0].leftovers, 4);
+    fake_sleep (100);
+    ck_assert_uint_eq (fake.confirmations, 0);
+    fake.wary_node = 0;
+    fake_sleep (40);
+    fake_assert_tidy ();
+}
+
 SCRIPT (a_leftover_is_not_forgotten_when_its_group_is_removed, 1)
 {
     fake.is_down[3] = true;
@@ -710,6 +723,7 @@ int main (void)
     tcase_add_test (tests, a_group_that_an_operator_removes_leaves_no_orphan);
     tcase_add_test (tests, an_orphan_on_a_node_that_was_down_is_removed_when_it_returns);
     tcase_add_test (tests, an_orphan_is_spared_once_its_node_is_in_a_new_group_with_the_id);
+    tcase_add_test (tests, a_leftover_on_a_node_that_refuses_calls_does_not_wake_its_group);
     tcase_add_test (tests, a_leftover_is_not_forgotten_when_its_group_is_removed);
     tcase_add_test (tests, the_catalog_leaves_a_node_that_released_commands_took_out);
     tcase_add_test (tests, a_founder_that_was_down_gets_the_catalog);
