@@ -17,6 +17,9 @@
 #define FREEZE_MIN_NS CLUSTER_MS (100)  // A freeze is given up after this. It doubles when one has
 #define FREEZE_MAX_NS CLUSTER_MS (1600) // brought no progress, up to this.
 
+// A page that took long has waited for a group or a node, and has not kept clients waiting.
+#define SCAN_PAUSE_MAX_NS CLUSTER_MS (1000)
+
 enum {
     PAGE_BYTES_MIN = 256 * 1024, // Applying such a page takes about a millisecond.
     PAGE_BYTES_MAX = 1024 * 1024,
@@ -442,7 +445,8 @@ static void s_copy (s_move_t *self)
             return;
         }
         if (self->progress.is_scanning) {
-            migrator_pause (self->job, SCAN_PAUSES * (fiber_now_ns () - start_ns));
+            const int64_t pause_ns = SCAN_PAUSES * (fiber_now_ns () - start_ns);
+            migrator_pause (self->job, pause_ns < SCAN_PAUSE_MAX_NS ? pause_ns : SCAN_PAUSE_MAX_NS);
         }
     } while (self->progress.is_scanning);
 
