@@ -235,6 +235,33 @@ START_TEST (lock_without_renewal_runs_out)
 }
 END_TEST
 
+// This holds up the client's thread, which therefore neither renews the lock nor notices its end.
+static void s_outstay_lease (void *user, dt_lock_t *lock, const dt_lock_event_t *event)
+{
+    if (event->kind == DT_LOCK_EVENT_GRANTED) {
+        s_pause_ms (LEASE_MS);
+        ck_assert (!dt_lock_held (lock));
+        ck_assert_int_eq (dt_lock_remaining_ns (lock), 0);
+        ck_assert_uint_eq (dt_lock_token (lock), 0);
+        ck_assert (!dt_lock_guard (lock, &(dt_guard_t){0}));
+    }
+    s_hear (user, lock, event);
+}
+
+START_TEST (lock_ends_with_its_lease_while_the_client_stands_still)
+{
+    s_heard_t heard = {0};
+    dt_lock_options_t options = {
+        .path = dt_text ("a"), .lease_ms = LEASE_MS, .callback = s_outstay_lease, .user = &heard};
+    dt_lock_t *lock;
+    ck_assert_int_eq (dt_lock_new (&lock, one, &options), DT_SUCCESS);
+    ck_assert_int_eq (dt_lock_acquire_async (lock, WAIT_MS), DT_SUCCESS);
+    s_await (&heard.lost, 1);
+    ck_assert_int_eq (heard.granted, 1);
+    dt_lock_destroy (&lock);
+}
+END_TEST
+
 START_TEST (lock_without_renewal_is_lost_with_its_session_long_before_it_runs_out)
 {
     s_heard_t heard = {0};
@@ -426,6 +453,7 @@ int main (void)
         lock_ended_by_an_operator_is_lost_and_its_guard_fences,
         lock_ends_with_the_client_and_with_its_session,
         lock_without_renewal_runs_out,
+        lock_ends_with_its_lease_while_the_client_stands_still,
         lock_without_renewal_is_lost_with_its_session_long_before_it_runs_out,
         lock_is_not_held_for_longer_than_its_session_is_sure_to_live,
         given_up_waiters_leave_the_queue,

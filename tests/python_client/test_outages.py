@@ -3,14 +3,17 @@
 
 import random
 import unittest
+from unittest import mock
 
 from world import Answer, Asked, World
 
 import dongting
-from dongting import do
+from dongting import aio, clock, do, sync
+from dongting.codes import DENIED, FENCED, NOT_FOUND, NOT_LOCK_NODE, OUTCOME_UNKNOWN
 from dongting.engine import Options
 from dongting.kernel import FOREVER, TIMERS_MIN
 from dongting.lock import Lock
+from dongting.shell import Process
 from dongting.watch import Watch
 
 A, B = "tcp://a:9332", "tcp://b:9332"
@@ -96,6 +99,51 @@ class Leases(unittest.TestCase):
 
     def acquire(self) -> None:
         self.assertTrue(self.world.result(self.lock.acquire(0)))
+
+    def assert_held_until(self, end: float) -> None:
+        """Ask the locks of both shells while the engine stands still, as in a paused program."""
+        locks = [shell.Lock(mock.Mock(_runner=Process()), self.lock) for shell in (sync, aio)]
+        for now, held, token, remaining in ((end - 0.01, True, 7, 0.01), (end + 0.01, False, 0, 0)):
+            with mock.patch.object(clock, "now", return_value=now):
+                for lock in locks:
+                    self.assertEqual((lock.held, lock.token), (held, token))
+                    self.assertAlmostEqual(lock.remaining, remaining)
+
+    def test_a_lease_counts_from_its_request_less_one_percent(self) -> None:
+        self.world.answer = lambda asked: None
+        sent = self.world.now
+        self.world.start(self.lock.acquire())
+        self.world.run(1)
+        self.world.tell(self.world.asked[-1], *GRANT)
+        self.world.run(0)
+        self.assert_held_until(sent + 9.9)
+
+    def test_the_lease_that_the_cluster_grants_counts_if_it_is_shorter(self) -> None:
+        self.lock = Lock(self.world.engine, "l", lease=60)
+        sent = self.world.now
+        self.acquire()
+        self.assert_held_until(sent + 9.9)
+
+    def test_only_a_successful_renewal_extends_the_lease_and_it_counts_from_its_request(
+        self,
+    ) -> None:
+        for code, lasts in ((0, 10 / 3 + 9.9), (DENIED, 9.9), (OUTCOME_UNKNOWN, 9.9)):
+            self.setUp()
+            sent = self.world.now
+            self.acquire()
+            self.world.run(4)
+            self.world.tell(self.world.asked[-1], code, 8, None if code else [7, 10000])
+            self.world.run(0)
+            self.assert_held_until(sent + lasts)
+
+    def test_a_renewal_that_finds_the_lock_gone_ends_it_at_once(self) -> None:
+        for code in (NOT_FOUND, NOT_LOCK_NODE, FENCED):
+            self.setUp()
+            self.acquire()
+            self.world.run(4)
+            self.world.tell(self.world.asked[-1], code, 8, None)
+            self.world.run(0)
+            self.assertEqual((self.lock.remaining(self.world.now), self.lock.lost.known), (0, True))
 
     def test_release_waits_for_the_timeout_or_the_lease_whichever_is_shorter(self) -> None:
         for timeout, waits in ((2, 2), (1000, 9.9)):

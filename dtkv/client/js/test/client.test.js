@@ -8,6 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Router } from 'zeromq';
 import { Client } from '../src/client.js';
 import { connect } from '../src/index.js';
+import { Lock } from '../src/lock.js';
+import { LockSessions } from '../src/lock_sessions.js';
 import { Session } from '../src/session.js';
 
 test('an endpoint that is not a node is dropped, and the program continues', async () => {
@@ -43,4 +45,16 @@ test('a session does not outlive the sleep of its machine', async () => {
   assert(!client.enter(() => session.alive));
   mock.restoreAll();
   await client.close();
+});
+
+test('a lock is not held after its lease, even if no timer has run', async (context) => {
+  const client = new Client([], { ttl: 5000, lost() {} });
+  context.after(() => client.close());
+  const opened = context.mock.method(LockSessions.prototype, 'in');
+  const lock = new Lock(client, 'l', 50000);
+  client.enter((core) => opened.mock.calls[0].result?.renewed(core.alarms.now));
+  assert(lock.grant(7).held);
+  const uptime = os.uptime();
+  context.mock.method(os, 'uptime', () => uptime + 60);
+  assert(!lock.held);
 });
