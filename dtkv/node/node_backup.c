@@ -348,6 +348,13 @@ static int s_load_log (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
         rc = s_replay (self, log);
     }
     log_store_close (&log);
+    if (rc == DT_ERR_NOT_FOUND && report.segments == 0 && report.lost_from == 0 &&
+        self->index > 0) {
+        dt_log_warn (env, s_part,
+                     "the log of group %" PRIu32 " is missing, so any writes after its snapshot at "
+                     "entry %" PRIu64 " are not restored",
+                     self->group_id, self->index);
+    }
     rc = rc == DT_ERR_NOT_FOUND ? 0 : rc; // the snapshot has everything
     if (rc == 0 && report.lost_from > 0) {
         rc = s_tell_lost (self, &report, env);

@@ -143,6 +143,14 @@ static int s_load_header (log_recovery_t *self, uint64_t seq)
     return 0;
 }
 
+// The segment before this one is missing. Older ones may continue the snapshot where it does not.
+static bool s_salvage_goes_on (const log_recovery_t *self, const log_segment_header_t *header)
+{
+    return self->options->salvage && !(header->flags & LOG_SEGMENT_RESTART) &&
+           header->first_index > self->options->snapshot_index + 1 &&
+           self->logs.numbers[0] < header->prev_seq;
+}
+
 // Find the live segments: this one, the one it continues, and so on. *seq: the last one looked at.
 static int s_load_chain (log_recovery_t *self, uint64_t *seq)
 {
@@ -162,10 +170,13 @@ static int s_load_chain (log_recovery_t *self, uint64_t *seq)
         }
         bool oldest = (header->flags & LOG_SEGMENT_RESTART) != 0 ||
                       !s_numbers_has (&self->logs, header->prev_seq);
-        if (oldest) {
+        if (oldest && !s_salvage_goes_on (self, header)) {
             return 0;
         }
         *seq = header->prev_seq;
+        if (oldest) {
+            return log_recovery_corrupt (self, *seq, 0, 0, "the segment is missing");
+        }
     }
 }
 

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/dt_error.h"
@@ -184,6 +185,49 @@ START_TEST (a_power_cut_in_a_restore_leaves_no_node_or_all_messages)
     node_config_deinit (&config);
 }
 
+// Restore into a disk that is thrown away.
+static int s_restore (const char *backup, bool salvage)
+{
+    static node_config_t config;
+    static node_texts_t texts;
+    node_complaint_t why;
+    ck_assert_int_eq (node_config_load (&config, &texts, &why), 0);
+    config.segment_bytes = 1 << 16;
+    vfs_sim_disk_t *disk = vfs_sim_disk_new (1, &env);
+    vfs_sim_t *mount = vfs_sim_mount (disk, "", NULL, NULL);
+    const int rc = node_restore_into (vfs_sim_vfs (mount), &config, backup, salvage, &env);
+    vfs_sim_unmount (&mount);
+    vfs_sim_disk_destroy (&disk);
+    node_config_deinit (&config);
+    return rc;
+}
+
+START_TEST (a_restore_loses_messages_only_if_that_is_allowed)
+{
+    char path[128];
+    (void) s_save ("b", NULL);
+    ck_assert_int_eq (s_restore ("b/group-1.snapshot", false), DT_ERR_INVALID);
+    snprintf (path, sizeof path, "b/%s",
+              backup_message_name (1, saved.groups->files->extent.id, false).text);
+    ck_assert_int_eq (truncate (path, (off_t) 150 * TOPIC_BLOCK_BYTES), 0);
+    ck_assert_int_eq (s_restore ("b", false), DT_ERR_CORRUPT);
+    ck_assert (!quiet_env_said ("LOST"));
+    ck_assert_int_eq (s_restore ("b", true), 0);
+    ck_assert (quiet_env_said ("LOST: offsets"));
+}
+
+// As in a data directory, the message files of this snapshot belong beside its directory.
+START_TEST (a_snapshot_whose_message_files_are_gone_is_refused)
+{
+    (void) s_save ("b", NULL);
+    const char *path = "groups/1/snapshots/00000000000000000001-00000000000000000001.snapshot";
+    ck_assert (mkdir ("groups", 0700) == 0 && mkdir ("groups/1", 0700) == 0);
+    ck_assert (mkdir ("groups/1/snapshots", 0700) == 0 && mkdir ("groups/1/topics", 0700) == 0);
+    ck_assert_int_eq (link ("b/group-1.snapshot", path), 0);
+    ck_assert_int_eq (s_restore (path, false), DT_ERR_CORRUPT);
+    ck_assert (quiet_env_said ("are missing, damaged or unreadable"));
+}
+
 int main (void)
 {
     Suite *suite = suite_create ("backup_messages");
@@ -196,6 +240,8 @@ int main (void)
     tcase_add_test (tests, a_file_that_is_deleted_meanwhile_costs_a_snapshot_but_no_finished_file);
     tcase_add_test (tests, wrong_blocks_come_from_another_member_or_fail_the_backup);
     tcase_add_test (tests, a_power_cut_in_a_restore_leaves_no_node_or_all_messages);
+    tcase_add_test (tests, a_restore_loses_messages_only_if_that_is_allowed);
+    tcase_add_test (tests, a_snapshot_whose_message_files_are_gone_is_refused);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

@@ -1,20 +1,33 @@
 // A backup made into a data directory: what a crash at any step leaves is no node's, or whole.
 
 #include <check.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/dt_error.h"
+#include "base/dt_level.h"
+#include "dtkv/core/topic/dtkv_topics.h"
+#include "dtkv/core/tree/dtkv_tree.h"
+#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/machine/rules_edition.h"
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_machine.h"
 #include "dtkv/node/node_restore.h"
+#include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"
+#include "storage/node/hard_state.h"
+#include "storage/node/rules_file.h"
 #include "storage/snapshot/snapshot_store.h"
+#include "storage/vfs/vfs_posix.h"
 #include "storage/vfs/vfs_sim.h"
 #include "tests/run_suite.h"
 #include "tests/storage/quiet_env.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_operation.h"
 
 enum { OLD_CLUSTER = 7, NEW_CLUSTER = 8, GROUP = 1, PUT = 6, STEPS_MAX = 1000 };
 
@@ -192,6 +205,24 @@ START_TEST (a_power_cut_at_any_step_leaves_no_half_of_a_node)
 }
 END_TEST
 
+START_TEST (a_restore_that_the_disk_fails_at_any_step_says_so_or_is_whole)
+{
+    const vfs_sim_op_t op = _i;
+    ck_assert_int_eq (s_restore (), 0);
+    const uint64_t count = vfs_sim_counters (s_disk)->ops[op];
+    for (uint64_t nth = 1; nth <= count; nth++) {
+        s_new_disk (1);
+        vfs_sim_fail_at (s_disk, op, nth, DT_ERR_IO);
+        if (s_restore () == 0) {
+            vfs_sim_crash (s_disk);
+            s_remount ();
+            ck_assert_int_eq (s_open (), 0);
+            ck_assert_msg (s_is_whole (), "operation %d of kind %d", (int) nth, op);
+        }
+    }
+}
+END_TEST
+
 START_TEST (the_group_has_new_members_and_its_settings_but_takes_writes)
 {
     char path[DATA_DIR_PATH_BYTES];
@@ -231,6 +262,351 @@ START_TEST (the_old_clusters_number_is_refused)
     s_config.cluster_id = OLD_CLUSTER;
     ck_assert_int_eq (s_restore (), DT_ERR_INVALID);
     ck_assert (quiet_env_said ("give the restored cluster another number"));
+}
+END_TEST
+
+// --- the data directory of a node ----------------------------------------------------------------
+
+// The old node has a snapshot at entry 5. Each later entry adds 1 to the key `n`. There are more of
+// them than one read of the log returns, and the node knew only the first ones to be committed.
+enum { OLD_NODE = 9, LOGGED = LOG_BATCH_ENTRIES_MAX + 100, COMMIT = 50 };
+
+static const storage_identity_t s_old = {OLD_CLUSTER, GROUP, OLD_NODE};
+static char s_directory[] = "/tmp/dt-node-XXXXXX";
+
+static void s_append (log_store_t *log, log_entry_t entry)
+{
+    log_batch_t *batch = log_batch_new (1);
+    entry.index = log_store_last (log) + 1;
+    entry.term = 2;
+    batch->entries[batch->count++] = entry;
+    ck_assert_int_eq (log_store_append (log, batch, entry.index, entry.index), 0);
+    log_batch_unref (&batch);
+}
+
+// `more` are further entries for the log.
+static void s_make_old_node (uint64_t commit, const log_entry_t *more, size_t count)
+{
+    data_dir_t *data_dir = NULL;
+    log_store_t *log = NULL;
+    hard_state_t *hard_state = NULL;
+    data_dir_options_t directory = {s_vfs, &s_env, "old", OLD_CLUSTER, OLD_NODE, .is_new = true};
+    ck_assert_int_eq (data_dir_open (&directory, &data_dir), 0);
+    ck_assert_int_eq (data_dir_add_group (data_dir, GROUP), 0);
+    unlink (s_backup);
+    strcpy (s_backup, "/tmp/dt-backup-XXXXXX");
+    s_save_backup (0);
+    ck_assert_int_eq (s_vfs->ops->rename (s_vfs, "s", "groups/1/snapshots"), 0);
+    log_store_options_t options = {.vfs = s_vfs,
+                                   .env = &s_env,
+                                   .directory = "groups/1/log",
+                                   .identity = s_old,
+                                   .segment_bytes = LOG_SEGMENT_BYTES_MIN,
+                                   .snapshot_index = 5,
+                                   .snapshot_term = 2};
+    ck_assert_int_eq (log_store_open (&options, &log, NULL), 0);
+    for (int i = 0; i < LOGGED; i++) {
+        s_append (log, (log_entry_t){.type = LOG_ENTRY_COMMAND,
+                                     .operation = PROTOCOL_INCREMENT,
+                                     .payload = (const uint8_t *) "\x92\xc4\x01n\x01",
+                                     .payload_bytes = 5});
+    }
+    for (size_t i = 0; i < count; i++) {
+        s_append (log, more[i]);
+    }
+    uint64_t durable;
+    ck_assert_int_eq (log_store_flush (log, &durable), 0);
+    hard_state_options_t file = {
+        .vfs = s_vfs, .env = &s_env, .path = "groups/1/hard_state", .identity = s_old};
+    ck_assert_int_eq (
+        hard_state_create (&file, &(hard_state_value_t){.term = 2, .commit = commit}, &hard_state),
+        0);
+    ck_assert_int_eq (data_dir_mark (s_vfs, "groups/1"), 0);
+    hard_state_close (&hard_state);
+    log_store_close (&log);
+    data_dir_close (&data_dir);
+}
+
+// Copy a file or directory of the simulated disk to s_directory. Nothing waits for the real disk.
+static void s_export (void *parent, const char *name, bool is_directory)
+{
+    char from[256], to[512];
+    snprintf (from, sizeof from, "%s%s%s", (char *) parent, *(char *) parent ? "/" : "", name);
+    snprintf (to, sizeof to, "%s/%s", s_directory, from);
+    if (is_directory) {
+        ck_assert_int_eq (mkdir (to, 0700), 0);
+        ck_assert_int_eq (s_vfs->ops->list (s_vfs, from, s_export, from), 0);
+        return;
+    }
+    static char content[LOG_SEGMENT_BYTES_MIN * 2];
+    size_t bytes;
+    vfs_file_t *file;
+    ck_assert_int_eq (s_vfs->ops->open (s_vfs, from, VFS_READ, &file), 0);
+    ck_assert_int_eq (file->ops->read (file, content, sizeof content, 0, &bytes), 0);
+    ck_assert_uint_lt (bytes, sizeof content);
+    ck_assert_int_eq (file->ops->close (file), 0);
+    const int fd = open (to, O_WRONLY | O_CREAT, 0600);
+    ck_assert_int_eq (write (fd, content, bytes), (ssize_t) bytes);
+    close (fd);
+}
+
+// Move the old node to the real disk, where a restore reads it, and make the simulated disk empty.
+static void s_export_old_node (void)
+{
+    char root[] = "";
+    strcpy (s_directory, "/tmp/dt-node-XXXXXX");
+    ck_assert_ptr_nonnull (mkdtemp (s_directory));
+    ck_assert_int_eq (s_vfs->ops->list (s_vfs, "", s_export, root), 0);
+    s_new_disk (1);
+}
+
+static void s_in_old_node (const char *script)
+{
+    char command[512];
+    snprintf (command, sizeof command, "cd %s && %s", s_directory, script);
+    ck_assert_int_eq (system (command), 0);
+}
+
+// After a refusal, no node can start from the new directory.
+static int s_restore_old_node (bool salvage)
+{
+    const int rc = node_restore_into (s_vfs, &s_config, s_directory, salvage, &s_env);
+    data_dir_identity_t identity;
+    const char *why;
+    ck_assert_int_eq (data_dir_read_identity (s_vfs, &identity, &why), rc ? DT_ERR_NOT_FOUND : 0);
+    s_in_old_node ("rm -r \"$PWD\"");
+    return rc;
+}
+
+static dt_machine_t *s_restored_machine (raft_config_t *config)
+{
+    snapshot_store_t *snapshots = NULL;
+    snapshot_reader_t *reader = NULL;
+    snapshot_info_t info;
+    snapshot_store_options_t options = {.vfs = s_vfs,
+                                        .env = &s_env,
+                                        .directory = "groups/1/snapshots",
+                                        .identity = {NEW_CLUSTER, GROUP, s_config.node_id}};
+    ck_assert_int_eq (snapshot_store_open_readonly (&options, &snapshots), 0);
+    ck_assert_int_eq (snapshot_store_newest (snapshots, &info, NULL), 0);
+    ck_assert_int_eq (snapshot_reader_open (snapshots, info.index, info.term, &reader, NULL), 0);
+    const snapshot_meta_t *meta = snapshot_reader_meta (reader);
+    ck_assert_int_eq (raft_config_decode (meta->config, meta->config_bytes, config), 0);
+    dt_machine_t *machine = node_machine_new (&s_config, GROUP, NULL, &s_env, NULL);
+    ck_assert_int_eq (machine->ops->restore_begin (machine), 0);
+    for (size_t bytes = 1; bytes > 0;) {
+        const uint8_t *data;
+        ck_assert_int_eq (snapshot_reader_next (reader, &data, &bytes), 0);
+        ck_assert (bytes == 0 || machine->ops->restore_feed (machine, data, bytes) == 0);
+    }
+    ck_assert_int_eq (machine->ops->restore_finish (machine), 0);
+    snapshot_reader_close (&reader);
+    snapshot_store_close (&snapshots);
+    return machine;
+}
+
+// How often the restored key `n` was incremented. The key `k` of the snapshot must be there too.
+static int s_restored_count (void)
+{
+    dt_machine_t *machine = s_restored_machine (&(raft_config_t){0});
+    const dtkv_tree_t *tree = dtkv_store_tree (dtkv_machine_store (machine));
+    ck_assert_ptr_nonnull (dtkv_tree_find (tree, (const uint8_t *) "k", 1));
+    const dtkv_node_t *counter = dtkv_tree_find (tree, (const uint8_t *) "n", 1);
+    const int count = counter ? (int) counter->version : 0;
+    ck_assert_uint_eq (dtkv_store_applied_index (dtkv_machine_store (machine)),
+                       NODE_RESTORE_STEP + 5 + (uint64_t) count);
+    machine->ops->destroy (machine);
+    return count;
+}
+
+#define SEGMENTS       "groups/1/log/*.log"
+#define SPOIL(file, n) "printf damage | dd status=none conv=notrunc bs=1 seek=" #n " of=" file
+
+enum { REFUSED = -1, SOME = -2 };
+
+// What happened to the old node, and how many entries come back without and with --salvage.
+static const struct {
+    const char *script;
+    int restored;
+    int salvaged;
+} s_mishaps[] = {
+    {"true", LOGGED, LOGGED},
+    {"rm groups/1/hard_state", LOGGED, LOGGED},
+    {"truncate -s 100 groups/1/hard_state", REFUSED, LOGGED},
+    {"rm identity", REFUSED, LOGGED},
+    {SPOIL ("identity", 20), REFUSED, LOGGED},
+    {"set -- " SEGMENTS " && " SPOIL ("$2", 9000), REFUSED, SOME},
+    {"set -- " SEGMENTS " && rm $2", REFUSED, SOME},
+    {"set -- " SEGMENTS " && rm $1", REFUSED, 0},
+    {"rm groups/1/log/*", REFUSED, 0},
+    {"rm -r groups/1/log", REFUSED, 0},
+    {"set -- groups/1/snapshots/* && " SPOIL ("$1", 100), REFUSED, REFUSED},
+    {"rm groups/1/snapshots/*", REFUSED, REFUSED},
+};
+
+START_TEST (a_data_directory_comes_back_with_its_whole_log_unless_a_loss_is_allowed)
+{
+    const bool salvage = _i % 2;
+    const int expected = salvage ? s_mishaps[_i / 2].salvaged : s_mishaps[_i / 2].restored;
+    s_make_old_node (COMMIT, NULL, 0);
+    s_export_old_node ();
+    s_in_old_node (s_mishaps[_i / 2].script);
+    const int rc = s_restore_old_node (salvage);
+    const int count = rc ? REFUSED : s_restored_count ();
+    ck_assert_msg (expected == SOME ? count > 0 && count < LOGGED : count == expected, "%d: %s",
+                   count, quiet_env_lines ());
+    ck_assert (rc == 0 || rc == DT_ERR_CORRUPT || rc == DT_ERR_GAP);
+    ck_assert_int_eq (quiet_env_said ("LOST"), rc == 0 && count < LOGGED);
+}
+END_TEST
+
+START_TEST (a_log_that_ends_before_its_commit_index_is_refused)
+{
+    s_make_old_node (5 + LOGGED + 1, NULL, 0);
+    s_export_old_node ();
+    ck_assert_int_eq (s_restore_old_node (false), DT_ERR_CORRUPT);
+}
+END_TEST
+
+START_TEST (a_log_with_an_entry_that_cannot_be_applied_is_refused)
+{
+    s_make_old_node (COMMIT,
+                     &(log_entry_t){.type = LOG_ENTRY_COMMAND, .operation = PROTOCOL_COMMAND}, 1);
+    s_export_old_node ();
+    ck_assert_int_eq (s_restore_old_node (false), DT_ERR_CORRUPT);
+}
+END_TEST
+
+START_TEST (the_copy_of_a_node_that_left_the_group_is_restored_only_by_name)
+{
+    dt_buffer_t members = {0};
+    const raft_config_t others = raft_config_sole (OLD_NODE + 1);
+    raft_config_encode (&others, &members);
+    s_make_old_node (COMMIT,
+                     &(log_entry_t){.type = LOG_ENTRY_CONFIG,
+                                    .payload = members.data,
+                                    .payload_bytes = (uint32_t) members.bytes},
+                     1);
+    dt_buffer_deinit (&members);
+    s_export_old_node ();
+    s_config.restores_named_only = _i;
+    ck_assert_int_eq (s_restore_old_node (false), _i ? 0 : DT_ERR_INVALID);
+}
+END_TEST
+
+// Give the old node its file with the access rules, which group 2 made at entry 7.
+static void s_save_rules (void)
+{
+    dt_buffer_t record = {0}, content = {0};
+    dt_machine_t *machine = node_machine_new (&s_config, 2, NULL, &s_env, NULL);
+    const char mkdir_access[] = "\x91\xa7@access";
+    const dt_entry_t entry = {.index = 7,
+                              .principal = DTKV_ACCESS_LOCAL,
+                              .proven = 1,
+                              .operation = PROTOCOL_MKDIR,
+                              .type = DT_ENTRY_COMMAND,
+                              .payload = (const uint8_t *) mkdir_access,
+                              .payload_bytes = sizeof mkdir_access - 1};
+    ck_assert_int_eq (machine->ops->apply (machine, &entry, &content), 0);
+    rules_edition_t *rules = rules_edition_of_store (2, dtkv_machine_store (machine));
+    rules_edition_write_record (rules, &record);
+    dt_buffer_clear (&content);
+    msgpack_write_array (&content, 1);
+    msgpack_write_bin (&content, record.data, (uint32_t) record.bytes);
+    ck_assert_int_eq (rules_file_save (s_vfs, OLD_CLUSTER, &content), 0);
+    rules_edition_release (&rules);
+    machine->ops->destroy (machine);
+    dt_buffer_deinit (&record);
+    dt_buffer_deinit (&content);
+}
+
+START_TEST (a_group_that_was_idle_since_the_rules_were_made_comes_back_with_them)
+{
+    s_make_old_node (COMMIT, NULL, 0);
+    s_save_rules ();
+    s_export_old_node ();
+    ck_assert_int_eq (s_restore_old_node (false), 0);
+    dt_machine_t *machine = s_restored_machine (&(raft_config_t){0});
+    const rules_version_t rules = rules_version_of_store (GROUP, dtkv_machine_store (machine));
+    ck_assert (rules.in_force && rules.group == 2 && rules.index == 7);
+    machine->ops->destroy (machine);
+}
+END_TEST
+
+// The old node has not written the topic's file yet, so the messages are only in its log.
+START_TEST (the_feature_level_and_the_messages_in_the_log_come_back)
+{
+    dt_buffer_t members = {0}, topic = {0}, publish = {0};
+    static const char message[2 * TOPIC_BLOCK_BYTES];
+    raft_config_t config = raft_config_sole (OLD_NODE);
+    raft_config_raise (&config, DT_LEVEL_TOPICS);
+    raft_config_encode (&config, &members);
+    dt_buffer_append (&topic, "\x93\xa1t\x01\x90", 5);   // ['t' 1 []]
+    dt_buffer_append (&publish, "\x92\xa1t\x91\x91", 5); // ['t' [[message]]]
+    msgpack_write_bin (&publish, message, sizeof message);
+    const log_entry_t more[] = {
+        {.type = LOG_ENTRY_CONFIG,
+         .payload = members.data,
+         .payload_bytes = (uint32_t) members.bytes},
+        {.type = LOG_ENTRY_COMMAND,
+         .operation = PROTOCOL_TOPIC_SET,
+         .payload = topic.data,
+         .payload_bytes = (uint32_t) topic.bytes},
+        {.type = LOG_ENTRY_COMMAND,
+         .operation = PROTOCOL_PUBLISH,
+         .payload = publish.data,
+         .payload_bytes = (uint32_t) publish.bytes},
+    };
+    s_make_old_node (COMMIT, more, 3);
+    s_export_old_node ();
+    // A sole founder would get the newest level anyway.
+    raft_node_list_add (&s_config.members->voters, 2);
+    ck_assert_int_eq (s_restore_old_node (false), 0);
+    dt_machine_t *machine = s_restored_machine (&config);
+    const dtkv_topic_t *restored = dtkv_store_tree (dtkv_machine_store (machine))->topics->items[0];
+    ck_assert_uint_eq (config.level, DT_LEVEL_TOPICS);
+    ck_assert_uint_eq (restored->end, 1);
+    ck_assert_uint_gt (restored->id, NODE_RESTORE_STEP); // Readers of the old topic are refused.
+    machine->ops->destroy (machine);
+    dt_buffer_deinit (&members);
+    dt_buffer_deinit (&topic);
+    dt_buffer_deinit (&publish);
+}
+END_TEST
+
+START_TEST (a_group_without_a_log_comes_back_with_a_warning)
+{
+    s_make_old_node (5, NULL, 0);
+    s_export_old_node ();
+    s_in_old_node (_i ? "rm -r groups/1/log groups/1/hard_state" : "rm groups/1/log/*");
+    ck_assert_int_eq (s_restore_old_node (false), 0);
+    ck_assert_int_eq (s_restored_count (), 0);
+    ck_assert (quiet_env_said ("the log of group 1 is missing"));
+}
+END_TEST
+
+START_TEST (a_directory_of_snapshots_needs_each_group_under_its_own_name)
+{
+    char script[128];
+    s_export_old_node ();
+    snprintf (script, sizeof script, "for i in 1 %d; do cp %s group-$i.snapshot; done", 1 + _i,
+              s_backup);
+    s_in_old_node (script);
+    s_config.groups[s_config.groups_count++] = 2;
+    ck_assert_int_eq (s_restore_old_node (false), DT_ERR_INVALID);
+    ck_assert (quiet_env_said (_i ? "does not match the file name" : "no file group-2.snapshot"));
+}
+END_TEST
+
+START_TEST (the_directory_of_a_running_node_is_refused)
+{
+    vfs_posix_t *node;
+    s_make_old_node (COMMIT, NULL, 0);
+    s_export_old_node ();
+    ck_assert_int_eq (vfs_posix_new (s_directory, &s_env, &node), 0);
+    ck_assert_int_eq (vfs_posix_vfs (node)->ops->lock (vfs_posix_vfs (node), "", VFS_WRITE), 0);
+    ck_assert_int_eq (s_restore_old_node (false), DT_ERR_IN_USE);
+    vfs_posix_destroy (&node);
 }
 END_TEST
 
@@ -297,6 +673,20 @@ int main (void)
     tcase_add_test (tcase, the_group_has_new_members_and_its_settings_but_takes_writes);
     tcase_add_test (tcase, a_backup_may_come_through_a_pipe);
     tcase_add_test (tcase, a_compressed_backup_is_called_that);
+    tcase_add_loop_test (tcase, a_restore_that_the_disk_fails_at_any_step_says_so_or_is_whole, 0,
+                         VFS_SIM_OPS);
+    tcase_add_loop_test (tcase,
+                         a_data_directory_comes_back_with_its_whole_log_unless_a_loss_is_allowed, 0,
+                         2 * sizeof s_mishaps / sizeof *s_mishaps);
+    tcase_add_test (tcase, a_log_that_ends_before_its_commit_index_is_refused);
+    tcase_add_test (tcase, a_log_with_an_entry_that_cannot_be_applied_is_refused);
+    tcase_add_loop_test (tcase, the_copy_of_a_node_that_left_the_group_is_restored_only_by_name, 0,
+                         2);
+    tcase_add_test (tcase, the_directory_of_a_running_node_is_refused);
+    tcase_add_test (tcase, a_group_that_was_idle_since_the_rules_were_made_comes_back_with_them);
+    tcase_add_loop_test (tcase, a_group_without_a_log_comes_back_with_a_warning, 0, 2);
+    tcase_add_loop_test (tcase, a_directory_of_snapshots_needs_each_group_under_its_own_name, 0, 2);
+    tcase_add_test (tcase, the_feature_level_and_the_messages_in_the_log_come_back);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }
