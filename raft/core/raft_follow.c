@@ -76,14 +76,10 @@ static void s_reject (raft_core_t *self, const raft_append_t *append)
                 append->prev_index, append->prev_term, last, self->commit);
 }
 
-// Take back entries that another leader's replace. False: that cannot be, the group has failed.
-static bool s_truncate (raft_core_t *self, raft_index_t from, raft_effects_t *effects)
+// Take back entries that another leader's replace.
+static void s_truncate (raft_core_t *self, raft_index_t from, raft_effects_t *effects)
 {
-    if (from <= self->commit) {
-        raft_core_fail (self, DT_ERR_CORRUPT,
-                        "the leader sent an entry that conflicts with a committed entry", effects);
-        return false;
-    }
+    dt_assert (from > self->commit);
     raft_trace (self, DT_LOG_INFO, "truncate from=%lu last=%lu", from, raft_log_last (self->log));
     raft_log_truncate (self->log, from);
     raft_membership_truncate (self, from, effects);
@@ -99,7 +95,6 @@ static bool s_truncate (raft_core_t *self, raft_index_t from, raft_effects_t *ef
     }
     self->cuts++;
     raft_effects_add (effects, RAFT_EFFECT_TRUNCATE)->truncate.from = from;
-    return true;
 }
 
 // The first entry of a message that this log does not have; last + 1: it has them all.
@@ -170,8 +165,8 @@ static raft_index_t s_take (raft_core_t *self, raft_append_t *append, raft_effec
                         effects);
         return 0;
     }
-    if (first <= raft_log_last (self->log) && !s_truncate (self, first, effects)) {
-        return 0;
+    if (first <= raft_log_last (self->log)) {
+        s_truncate (self, first, effects);
     }
     s_append_piece (self, append, first, effects);
     return append->last;

@@ -586,6 +586,56 @@ START_TEST (stop_waits_for_both_halves_of_a_change_and_for_no_more)
 }
 END_TEST
 
+// Changes to a sound disk, which has a snapshot at entry 10 of term 2 and a log from entry 8 to
+// entry 20 of term 3. Each row sets one field, and names the reason for the refusal.
+#define FIELD(name) offsetof (raft_recovered_t, name)
+static const struct {
+    size_t field;
+    uint64_t value;
+    int rc;
+    const char *reason;
+} s_contradictions[] = {
+    {FIELD (log_first), 0, DT_ERR_CORRUPT, "reported as empty"},
+    {FIELD (log_first), 12, DT_ERR_GAP, "entries are missing"},
+    {FIELD (log_last), 7, DT_ERR_CORRUPT, "lower than its first"},
+    {FIELD (log_last), 9, DT_ERR_GAP, "ends before the snapshot"},
+    {FIELD (log_last), 10, DT_ERR_CORRUPT, "different terms"},
+    {FIELD (log_last), 14, DT_ERR_CORRUPT, "configuration entry in the log is not valid"},
+    {FIELD (log_last), 15, DT_ERR_CORRUPT, "out of order"},
+    {FIELD (log_last_term), 1, DT_ERR_CORRUPT, "lower than the snapshot's"},
+    {FIELD (log_last_term), 2, DT_ERR_CORRUPT, "does not end with the term"},
+    {FIELD (hard_state.term), 2, DT_ERR_CORRUPT, "last term is higher"},
+    {FIELD (hard_state.term), 1, DT_ERR_CORRUPT, "snapshot's term"},
+    {FIELD (snapshot_config_index), 11, DT_ERR_CORRUPT, "snapshot's configuration is not valid"},
+    {FIELD (snapshot_index), 15, DT_ERR_CORRUPT, "does not match the one in the log"},
+};
+
+START_TEST (disk_whose_parts_contradict_each_other_is_refused)
+{
+    const raft_config_at_t config = {15, raft_config_sole (1)};
+    const raft_term_run_t terms[] = {{.first = 8, .term = 2}, {.first = 16, .term = 3}};
+    raft_core_options_t options = {.node_id = 1,
+                                   .recovered = {.hard_state = {3, 0},
+                                                 .snapshot_index = 10,
+                                                 .snapshot_term = 2,
+                                                 .snapshot_config_index = 1,
+                                                 .snapshot_config = &config.config,
+                                                 .log_first = 8,
+                                                 .log_last = 20,
+                                                 .log_last_term = 3,
+                                                 .configs = &config,
+                                                 .configs_count = 1,
+                                                 .terms = terms,
+                                                 .terms_count = 2}};
+    const char *reason = "";
+    ck_assert_int_eq (raft_core_options_check (&options, &reason), 0);
+    memcpy ((char *) &options.recovered + s_contradictions[_i].field, &s_contradictions[_i].value,
+            sizeof (uint64_t));
+    ck_assert_int_eq (raft_core_options_check (&options, &reason), s_contradictions[_i].rc);
+    ck_assert_msg (strstr (reason, s_contradictions[_i].reason), "%s", reason);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("core");
@@ -612,6 +662,8 @@ int main (void)
     tcase_add_test (tcase, stop_waits_for_both_halves_of_a_change_and_for_no_more);
     tcase_add_test (tcase, every_kind_has_a_name);
     tcase_add_test (tcase, term_that_no_election_led_to_is_not_followed);
+    tcase_add_loop_test (tcase, disk_whose_parts_contradict_each_other_is_refused, 0,
+                         sizeof s_contradictions / sizeof *s_contradictions);
     Suite *suite = suite_create ("raft_core");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -296,6 +296,28 @@ START_TEST (leader_of_another_group_fails_the_replica_and_not_the_process)
 }
 END_TEST
 
+START_TEST (committed_entry_is_never_replaced)
+{
+    s_open ((raft_hard_state_t){1, 0}, 0);
+    now_ms = LATER_MS;
+    raft_message_t *message = s_new_message (2, RAFT_MESSAGE_APPEND, 1);
+    message->append = (raft_append_t){.prev_index = LAST, .prev_term = 1, .commit = LAST};
+    s_hear (message);
+    ck_assert_uint_eq (s_status ().commit, LAST);
+
+    log_batch_t *batch = raft_print_batch (1, 10);
+    batch->entries[0].index = LAST;
+    batch->entries[0].term = 3;
+    message = s_new_message (3, RAFT_MESSAGE_APPEND, 3);
+    message->append = (raft_append_t){
+        .prev_index = LAST - 1, .prev_term = 1, .batch = batch, .first = LAST, .last = LAST};
+    s_hear (message);
+    ck_assert_ptr_null (one_core_find (RAFT_EFFECT_TRUNCATE));
+    ck_assert_ptr_null (one_core_find (RAFT_EFFECT_APPEND));
+    one_core_end ();
+}
+END_TEST
+
 static void s_receive_snapshot (raft_index_t index)
 {
     raft_config_t config = {0};
@@ -726,6 +748,7 @@ int main (void)
     tcase_add_test (tests, reads_of_another_term_are_not_answered);
     tcase_add_test (tests, report_of_a_write_from_before_a_cut_says_nothing);
     tcase_add_test (tests, leader_of_another_group_fails_the_replica_and_not_the_process);
+    tcase_add_test (tests, committed_entry_is_never_replaced);
     tcase_add_test (tests, snapshot_replaces_only_what_lacks_something_and_brings_its_members);
     tcase_add_test (tests, nobody_knows_how_old_a_state_is_after_a_suspension);
     tcase_add_test (tests, voters_are_taken_only_where_they_live_and_have_the_log);

@@ -301,6 +301,47 @@ START_TEST (silent_voter_can_be_replaced)
 }
 END_TEST
 
+static void s_assert_refused (int refusal, int expected, raft_index_t last)
+{
+    ck_assert_int_eq (refusal, expected);
+    ck_assert_uint_eq (leader_status ().last, last);
+}
+
+START_TEST (only_one_change_is_under_way_at_a_time)
+{
+    const raft_change_t forced = {.force = true};
+    leader_elect ((leader_setup_t){.voters = 123, .observers = 4});
+    raft_index_t last = leader_status ().last;
+    s_assert_refused (leader_prepare (124, 0, forced), DT_ERR_NOT_READY, last);
+    leader_ack (234);
+    ck_assert_int_eq (leader_prepare (124, 0, forced), 0);
+    const raft_index_t joint = last = leader_status ().last;
+    const raft_change_t commit = {.kind = RAFT_CHANGE_COMMIT, .joint_index = joint};
+    s_assert_refused (leader_change (commit), DT_ERR_CHANGE_BUSY, last);
+    leader_ack (234);
+    s_assert_refused (leader_prepare (134, 0, forced), DT_ERR_CHANGE_BUSY, last);
+    s_assert_refused (leader_change ((raft_change_t){.kind = RAFT_CHANGE_SET}), DT_ERR_CHANGE_BUSY,
+                      last);
+    const raft_change_t other = {.kind = RAFT_CHANGE_COMMIT, .joint_index = joint - 1};
+    s_assert_refused (leader_change (other), DT_ERR_BAD_CHANGE, last);
+    ck_assert_int_eq (leader_change (commit), 0);
+    leader_ack (24);
+    ck_assert (s_members_are (124, 0));
+    last = leader_status ().last;
+    s_assert_refused (leader_prepare (0, 124, forced), DT_ERR_BAD_CHANGE, last);
+}
+END_TEST
+
+START_TEST (leader_that_hands_over_takes_neither_writes_nor_changes)
+{
+    leader_open ((leader_setup_t){.voters = 123});
+    leader_transfer (2);
+    const raft_index_t last = leader_status ().last;
+    s_assert_refused (leader_propose (0), DT_ERR_NOT_READY, last);
+    s_assert_refused (leader_prepare (123, 4, (raft_change_t){0}), DT_ERR_NOT_READY, last);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("raft_succession");
@@ -329,6 +370,8 @@ int main (void)
     tcase_add_test (tests, observer_that_has_caught_up_needs_no_succession);
     tcase_add_test (tests, successor_of_a_voter_is_not_given_another_place);
     tcase_add_test (tests, silent_voter_can_be_replaced);
+    tcase_add_test (tests, only_one_change_is_under_way_at_a_time);
+    tcase_add_test (tests, leader_that_hands_over_takes_neither_writes_nor_changes);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }
