@@ -291,6 +291,98 @@ START_TEST (the_target_knows_the_past_only_from_the_freeze_on)
 }
 END_TEST
 
+// --- steps that come late, early or damaged ------------------------------------------------------
+
+static void s_assert_ignored (kv_fixture_t *group, dtkv_step_t step, int code)
+{
+    const uint64_t before = dtkv_store_content_digest (group->store);
+    dt_buffer_clear (&group->body);
+    dtkv_step_write (&step, &group->body);
+    ck_assert_int_eq (kv_apply (group, DTKV_STEP), code);
+    ck_assert_uint_eq (dtkv_store_content_digest (group->store), before);
+}
+
+#define STEP(name, ...)                                                                            \
+    ((dtkv_step_t){.kind = DTKV_STEP_##name, .token = KV_TOKEN, .attempt = KV_ATTEMPT, __VA_ARGS__})
+
+START_TEST (a_step_out_of_turn_changes_nothing)
+{
+    kv_move_begin (&s_move);
+    s_assert_ignored (s_source, STEP (SWITCH), DTKV_NOT_FOUND);
+    s_assert_ignored (s_source, STEP (FINISH), DTKV_NOT_FOUND);
+    s_assert_ignored (s_target, STEP (PAGE, .page = 2), DTKV_NOT_FOUND);
+    s_assert_ignored (s_target, STEP (ATTACH), DTKV_CLIENT_REQ_ERROR);
+    kv_move_freeze (&s_move);
+    s_assert_ignored (s_source, STEP (FINISH), DTKV_NOT_FOUND);
+    s_assert_ignored (s_target, STEP (PAGE, .page = 1), DTKV_SUCCESS);
+    kv_move_switch (&s_move);
+    s_assert_ignored (s_source, STEP (RESTART), DTKV_NOT_FOUND);
+    s_assert_ignored (s_source, STEP (THAW), DTKV_NOT_FOUND);
+    kv_move_attach (&s_move);
+    s_assert_ignored (s_target, STEP (DISCARD, .page = 1), DTKV_NOT_FOUND);
+    ck_assert_int_eq (kv_get (s_target, "a.k", 0), DTKV_SUCCESS);
+}
+END_TEST
+
+START_TEST (a_step_of_another_move_or_attempt_changes_nothing)
+{
+    kv_move_begin (&s_move);
+    kv_move_freeze (&s_move);
+    for (uint32_t kind = DTKV_STEP_RESTART; kind <= DTKV_STEP_DISCARD; kind++) {
+        const dtkv_step_t step = {.kind = kind,
+                                  .token = KV_TOKEN + 1,
+                                  .attempt = KV_ATTEMPT + 1,
+                                  .page = 1,
+                                  .frozen_index = s_move.progress.frozen_index};
+        if (kind != DTKV_STEP_OPEN) {
+            s_assert_ignored (kind < DTKV_STEP_OPEN ? s_source : s_target, step, DTKV_NOT_FOUND);
+        }
+    }
+}
+END_TEST
+
+START_TEST (a_copy_that_differs_from_the_source_is_not_complete)
+{
+    dtkv_step_t last;
+    dt_buffer_t page = {0};
+    kv_move_begin (&s_move);
+    ck_assert_int_eq (s_step (s_source, DTKV_STEP_FREEZE), DTKV_SUCCESS);
+    ck_assert (dtkv_export_next (s_source->store, KV_ATTEMPT, 0, 4096, &page, &s_move.progress));
+    ck_assert (dtkv_step_read (&last, (msgpack_slice_t){page.data, page.bytes}) && last.is_last);
+    last.size.keys += _i == 0;
+    last.size.bytes += _i == 1;
+    last.topics_digest += _i == 2;
+    last.data.bytes -= _i == 3;
+    ck_assert_int_eq (kv_move_step (s_target, last),
+                      _i < 3 ? DTKV_BAD_CHANGE : DTKV_CLIENT_REQ_ERROR);
+    ck_assert (!dtkv_store_tree (s_target->store)->migration.arrival.is_complete);
+    dt_buffer_deinit (&page);
+}
+END_TEST
+
+START_TEST (a_mount_point_is_repointed_only_from_the_source_and_while_no_move_uses_it)
+{
+    const msgpack_slice_t path = {(const uint8_t *) "a.m", 3};
+    const dtkv_step_t repoint = STEP (REPOINT, .path = path, .groups = {.source = 8, .target = 9});
+    s_assert_ignored (s_source, repoint, DTKV_NOT_FOUND);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_MOUNT, "['a.m' 8]"), DTKV_SUCCESS);
+    s_assert_ignored (s_source, STEP (REPOINT, .path = path, .groups = {.source = 7, .target = 9}),
+                      DTKV_NOT_FOUND);
+    kv_move_begin (&s_move);
+    kv_move_freeze (&s_move);
+    s_assert_ignored (s_source, repoint, DTKV_BUSY);
+    s_assert_ignored (s_source, STEP (END), DTKV_BUSY);
+}
+END_TEST
+
+START_TEST (a_target_whose_quota_is_full_does_not_begin_a_copy)
+{
+    kv_put (s_target, "@quota./", "keys 0", PROTOCOL_FLAG_PARENTS);
+    ck_assert_int_eq (s_step (s_target, DTKV_STEP_OPEN), DTKV_BAD_CHANGE);
+    ck_assert_int_eq (kv_get (s_target, "a", 0), DTKV_NOT_FOUND);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_migrate");
@@ -312,6 +404,12 @@ int main (void)
     tcase_add_test (tcase, a_cancel_may_come_first_but_not_after_the_switch);
     tcase_add_test (tcase, refusals_name_their_cause);
     tcase_add_test (tcase, the_target_knows_the_past_only_from_the_freeze_on);
+    tcase_add_test (tcase, a_step_out_of_turn_changes_nothing);
+    tcase_add_test (tcase, a_step_of_another_move_or_attempt_changes_nothing);
+    tcase_add_loop_test (tcase, a_copy_that_differs_from_the_source_is_not_complete, 0, 4);
+    tcase_add_test (tcase,
+                    a_mount_point_is_repointed_only_from_the_source_and_while_no_move_uses_it);
+    tcase_add_test (tcase, a_target_whose_quota_is_full_does_not_begin_a_copy);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

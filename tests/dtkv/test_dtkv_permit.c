@@ -176,6 +176,157 @@ START_TEST (no_operation_gets_through_without_its_right)
 }
 END_TEST
 
+// Alice gets these lines of rules, and sends a request. Returns whether it was denied.
+static bool s_is_denied (const char *lines, uint16_t operation, const char *body)
+{
+    char rule[256];
+    snprintf (rule, sizeof rule, KEY ("aa") "\n%s", lines);
+    s_rules ("@access.who.alice", rule);
+    s_ask_as (ALICE);
+    const uint64_t before = dtkv_store_content_digest (s_kv.store);
+    const bool is_denied = s_do (operation, body) == DTKV_DENIED;
+    ck_assert (!is_denied || dtkv_store_content_digest (s_kv.store) == before);
+    return is_denied;
+}
+
+// Each of these verbs allows the operation. This repeats the table of operations on purpose.
+static const char *s_allowing_verbs (uint16_t operation)
+{
+    switch (operation) {
+    case PROTOCOL_QUOTA_LIST:
+    case PROTOCOL_VERSIONS_LIST:
+        return "list read watch all admin";
+    case PROTOCOL_LOCK:
+    case PROTOCOL_UNLOCK:
+    case PROTOCOL_LOCK_RENEW:
+        return "lock all admin";
+    case PROTOCOL_COMPARE_AND_SET:
+    case PROTOCOL_INCREMENT:
+    case PROTOCOL_MOVE:
+    case PROTOCOL_TAKE:
+    case PROTOCOL_GUARDED:
+        return "all admin";
+    case PROTOCOL_FORGET:
+    case PROTOCOL_SESSION_LIST:
+    case PROTOCOL_SESSION_NODES:
+    case PROTOCOL_SUBTREE_STATUS:
+    case PROTOCOL_SUBTREE_CHECK:
+    case PROTOCOL_SUBTREE_MOVE:
+    case PROTOCOL_SUBTREE_CANCEL:
+        return "operate admin";
+    case PROTOCOL_MOUNT:
+    case PROTOCOL_UNMOUNT:
+    case PROTOCOL_RAISE_INDEX:
+    case PROTOCOL_VERSIONS_SET:
+    case PROTOCOL_VERSIONS_FORGET:
+    case PROTOCOL_TOPIC_SET:
+    case PROTOCOL_TOPIC_REMOVE:
+    case PROTOCOL_TOPIC_TRIM:
+    case PROTOCOL_TOPIC_SOURCE:
+    case PROTOCOL_PARTITIONS_SET:
+    case PROTOCOL_QUEUE_SET:
+    case PROTOCOL_QUEUE_REMOVE:
+    case PROTOCOL_DEAD_SETTLE:
+        return "admin";
+    default:
+        return protocol_is (operation, PROTOCOL_KIND_WRITE) ? "write all admin"
+                                                            : "read watch all admin";
+    }
+}
+
+START_TEST (only_the_right_verbs_allow_an_operation)
+{
+    static const char *const grants[] = {"list .", "read .",  "watch .", "write .",
+                                         "lock .", "operate", "all .",   "admin ."};
+    char verb[16];
+    ck_assert_int_eq (sscanf (grants[_i], "%15s", verb), 1);
+    for (size_t i = 0; i < sizeof s_cases / sizeof *s_cases; i++) {
+        const s_case_t *it = &s_cases[i];
+        const bool is_allowed = strstr (s_allowing_verbs (it->operation), verb);
+        ck_assert_msg (it->operation == PROTOCOL_TRANSACTION ||
+                           s_is_denied (grants[_i], it->operation, it->body) != is_allowed,
+                       "%s: operation %u", verb, it->operation);
+    }
+}
+END_TEST
+
+START_TEST (no_operation_escapes_the_rules_inside_another)
+{
+    char body[256];
+    for (size_t i = 0; i < sizeof s_cases / sizeof *s_cases; i++) {
+        const s_case_t *it = &s_cases[i];
+        const unsigned inside = it->operation == PROTOCOL_TRANSACTION
+                                    ? PROTOCOL_INSIDE_GUARDED
+                                    : protocol_row (it->operation)->inside;
+        if (inside & PROTOCOL_INSIDE_TRANSACTION) {
+            snprintf (body, sizeof body, "[[] [[6 ['app.a' 'v']]] [[6 ['app.a' 'v']] [%u %s]]]",
+                      it->operation, it->body);
+            ck_assert_msg (s_is_denied ("all app", PROTOCOL_TRANSACTION, body), "%s", body);
+        }
+        if (inside & PROTOCOL_INSIDE_GUARDED) {
+            snprintf (body, sizeof body, "[[['app.l' 1]] %u %s]", it->operation, it->body);
+            ck_assert_msg (s_is_denied ("all app", PROTOCOL_GUARDED, body), "%s", body);
+        }
+    }
+}
+END_TEST
+
+// Requests that need two grants: rules that are enough, and rules that lack one of the two.
+static const struct {
+    uint16_t operation;
+    const char *body;
+    const char *enough;
+    const char *too_little[2];
+} s_pairs[] = {
+    {PROTOCOL_MOVE, "['x' 'y']", "all x\nwrite y", {"write x\nall y", "all x\nwatch y\nlock y"}},
+    {PROTOCOL_MOVE, "['x' 'y.z' 1]", "all x\nwrite y", {"watch x\nall y", "all x\nall y.z"}},
+    {PROTOCOL_BATCH_GET, "[['x' 'y']]", "read x\nread y", {"all x\nlist y", "list x\nall y"}},
+    {PROTOCOL_BATCH_PUT, "[[['x' ''] ['y' '']]]", "write x\nwrite y", {"all x", "all y"}},
+    {PROTOCOL_BATCH_REMOVE, "[['x' 'y']]", "write x\nwrite y", {"all x", "all y"}},
+    {PROTOCOL_GUARDED,
+     "[[['x' 1] ['y' 1]] 70 ['x']]",
+     "all x\nlock y",
+     {"all x\nwatch y\nwrite y", "lock x\nall y"}},
+    {PROTOCOL_TRANSACTION,
+     "[[[0 'x'] [0 'y']] [[70 ['x']]]]",
+     "all x\nread y",
+     {"all x\nlist y\nwrite y\nlock y", "watch x\nall y"}},
+    {PROTOCOL_TOPIC_SOURCE, "['x' 'y']", "admin x\nwatch y", {"admin x\nread y", "all x\nadmin y"}},
+    {PROTOCOL_PATCH,
+     "['x' nil [1 0] [[0 'k' 'v']]]",
+     "read x\nwrite x",
+     {"write x\nlist x", "read x"}},
+    {PROTOCOL_TAKE, "['x.q' 1]", "read x\nwrite x.q", {"list x\nall x.q", "read x"}},
+};
+
+START_TEST (each_path_of_a_request_needs_its_own_permission)
+{
+    const uint16_t operation = s_pairs[_i].operation;
+    ck_assert (s_is_denied (s_pairs[_i].too_little[0], operation, s_pairs[_i].body));
+    ck_assert (s_is_denied (s_pairs[_i].too_little[1], operation, s_pairs[_i].body));
+    ck_assert (!s_is_denied (s_pairs[_i].enough, operation, s_pairs[_i].body));
+}
+END_TEST
+
+START_TEST (limits_of_principals_need_the_level_a_sound_text_and_an_administrator)
+{
+    static char long_text[DTKV_ACCESS_BYTES_MAX / 4];
+    memset (long_text, '\n', sizeof long_text - 1);
+    const char *path = "@access.limits.alice";
+    s_ask_as (DTKV_ACCESS_LOCAL);
+    ck_assert_int_eq (kv_mkdir (&s_kv, "@access.limits", 0), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_put (&s_kv, path, "writes 2", 0), DTKV_CLIENT_REQ_ERROR);
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
+    ck_assert_int_eq (kv_put (&s_kv, path, "writes 0", 0), DTKV_CLIENT_REQ_ERROR);
+    ck_assert_int_eq (kv_put (&s_kv, path, "writes 2\nwrites 3", 0), DTKV_CLIENT_REQ_ERROR);
+    ck_assert_int_eq (kv_put (&s_kv, path, long_text, 0), DTKV_VALUE_TOO_LONG);
+    ck_assert_int_eq (kv_get (&s_kv, path, 0), DTKV_NOT_FOUND);
+    ck_assert_int_eq (kv_put (&s_kv, path, "writes 2", 0), DTKV_SUCCESS);
+    ck_assert (s_is_denied ("all .", PROTOCOL_PUT, "['@access.limits.alice' 'writes 9']"));
+    ck_assert (s_is_denied ("all .", PROTOCOL_REMOVE, "['@access.limits.alice']"));
+}
+END_TEST
+
 START_TEST (permissions_on_a_queue_alone_do_not_open_its_topic)
 {
     s_ask_as (DTKV_ACCESS_LOCAL);
@@ -747,6 +898,11 @@ int main (void)
     tcase_add_test (tcase, a_refusal_is_kept_for_whoever_asks_again);
     tcase_add_test (tcase, one_principal_leaves_sessions_for_others);
     tcase_add_test (tcase, a_snapshot_keeps_rules_and_owners);
+    tcase_add_loop_test (tcase, only_the_right_verbs_allow_an_operation, 0, 8);
+    tcase_add_test (tcase, no_operation_escapes_the_rules_inside_another);
+    tcase_add_loop_test (tcase, each_path_of_a_request_needs_its_own_permission, 0,
+                         sizeof s_pairs / sizeof *s_pairs);
+    tcase_add_test (tcase, limits_of_principals_need_the_level_a_sound_text_and_an_administrator);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

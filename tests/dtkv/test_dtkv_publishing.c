@@ -235,6 +235,28 @@ START_TEST (feeds_are_limited_for_a_key_and_for_a_group)
 }
 END_TEST
 
+START_TEST (timers_checkpoints_and_names_have_limited_sizes)
+{
+    dtkv_store_agree (s_kv.store, &(dtkv_agreed_t){.value_bytes_max = 300, .key_bytes_max = 30});
+    APPLY (PRODUCER_OPEN, SUCCESS, "['t' 'p']");
+    const int epoch = (int) s_kv.outcome.index;
+    const uint64_t before = dtkv_store_content_digest (s_kv.store);
+    dt_buffer_t body = {0};
+    dt_buffer_printf (&body, "['t' 'a' [");
+    for (int bytes = 0; bytes <= 300 + PROTOCOL_TIMER_EXTRA_BYTES; bytes += 300) {
+        dt_buffer_printf (&body, "['%0300d']", 0);
+    }
+    dt_buffer_printf (&body, "] 1]%c", 0);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_TIMER_SET, (const char *) body.data),
+                      DTKV_VALUE_TOO_LONG);
+    dt_buffer_deinit (&body);
+    APPLY (TIMER_SET, KEY_TOO_LONG, "['t' '%021d' [['v']] 1]", 0);
+    APPLY (PUBLISH, VALUE_TOO_LONG, "['t' [['v']] ['p' %d 0 1 '%0*d']]", epoch,
+           PROTOCOL_CHECKPOINT_BYTES_MAX + 1, 0);
+    ck_assert_uint_eq (dtkv_store_content_digest (s_kv.store), before);
+}
+END_TEST
+
 START_TEST (the_feeds_under_a_disk_quota_fit_into_it_together)
 {
     dtkv_store_agree (s_kv.store, &(dtkv_agreed_t){.quotas = true, .large_removals = true});
@@ -268,6 +290,7 @@ static const struct {
     REFUSAL (TIMER_SET, IS_TOPIC, "['t' 'a' [['v']] 1 0 1]"),
     REFUSAL (TIMER_SET, IS_TOPIC, "['f' 'a' [['v']] 1]"),
     REFUSAL (TIMER_CANCEL, NOT_FOUND, "['none' 'a']"),
+    REFUSAL (TOPIC_TRIM, NOT_FOUND, "['t' 0 99]"), // The id is that of another topic.
     REFUSAL (PUBLISH, IS_TOPIC, "['f' [['v']]]"),
     REFUSAL (PUBLISH, FENCED, "['t' [['v']] ['other' 1 0 1]]"),
     REFUSAL (PUBLISH, INVALID_KEY, "['t' [['v']] ['' 1 0 1]]"),
@@ -342,6 +365,7 @@ int main (void)
     tcase_add_test (tcase, a_feed_gets_every_change_of_its_source_and_no_other);
     tcase_add_test (tcase, a_change_that_is_too_large_for_a_feed_becomes_one_reload);
     tcase_add_test (tcase, feeds_are_limited_for_a_key_and_for_a_group);
+    tcase_add_test (tcase, timers_checkpoints_and_names_have_limited_sizes);
     tcase_add_test (tcase, the_feeds_under_a_disk_quota_fit_into_it_together);
     tcase_add_loop_test (tcase, a_refused_request_changes_no_timer_producer_or_feed, 0,
                          sizeof s_refusals / sizeof *s_refusals);

@@ -1,6 +1,7 @@
 // Quotas: what is refused and what is not, whose fault it is, and what the nodes below @quota say.
 
 #include <check.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,10 +9,12 @@
 #include "base/dt_level.h"
 #include "base/dt_random.h"
 #include "dtkv/core/ops/dtkv_level.h"
+#include "dtkv/core/tree/dtkv_tree.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_queue.h"
 
 static kv_fixture_t s_kv;
 
@@ -159,6 +162,244 @@ START_TEST (who_sets_a_quota_asks_for_members_that_know_it)
 }
 END_TEST
 
+// --- every write that adds data ------------------------------------------------------------------
+
+typedef struct {
+    uint16_t operation;
+    const char *body;
+} s_write_t;
+
+#define COUNT(array) ((int) (sizeof (array) / sizeof *(array)))
+#define PRODUCER     "['p' 1000 0 1]" // Its epoch is the index that s_fill gives it.
+
+// Each of them adds keys or bytes below `q`, in the state that s_fill makes.
+static const s_write_t s_growing[] = {
+    {PROTOCOL_PUT, "['q.new' 'v']"},
+    {PROTOCOL_PUT, "['q.x.y.new' 'v' 1]"},
+    {PROTOCOL_PUT, "['q.k' 'longer']"},
+    {PROTOCOL_PUT, "['q.brief-dir.new' 'v']"},
+    {PROTOCOL_MKDIR, "['q.x.new' 1]"},
+    {PROTOCOL_COMPARE_AND_SET, "['q.k' 0 '9' 'longer']"},
+    {PROTOCOL_COMPARE_AND_SET, "['q.new' 0 nil 'v']"},
+    {PROTOCOL_BATCH_PUT, "[[['q.new' 'v'] ['q.k' 'longer']] 32]"},
+    {PROTOCOL_PUT_TEMP, "['q.new' 'v' 5000]"},
+    {PROTOCOL_PUT_TEMP, "['q.brief' 'longer' 5000]"},
+    {PROTOCOL_MKDIR_TEMP, "['q.new' 5000]"},
+    {PROTOCOL_PUT_ATTACHED, "['q.new' 'v' 2]"},
+    {PROTOCOL_PUT_ATTACHED, "['q.k' 'longer' 2]"},
+    {PROTOCOL_LOCK, "['q.new' 0 0]"},
+    {PROTOCOL_LOCK, "['q.lock' 0 5000]"},
+    {PROTOCOL_MOVE, "['a' 'q.new']"},
+    {PROTOCOL_MOVE, "['q.k' 'q.longer']"},
+    {PROTOCOL_INCREMENT, "['q.new' 1]"},
+    {PROTOCOL_INCREMENT, "['q.k' 1]"},
+    {PROTOCOL_TRANSACTION, "[[] [[6 ['q.new' 'v']] [6 ['q.other' 'v']]]]"},
+    {PROTOCOL_GUARDED, "[[['q.lock' 2000]] 6 ['q.new' 'v']]"},
+    {PROTOCOL_MOUNT, "['q.new' 2]"},
+    {PROTOCOL_MOUNT, "['q.empty' 2]"},
+    {PROTOCOL_PATCH, "['q' nil nil [[0 'new' 'v'] [0 'k' 'longer']]]"},
+    {PROTOCOL_TOPIC_SET, "['q.new' 1 []]"},
+    {PROTOCOL_POSITION_SET, "['q.topic.new' 0]"},
+    {PROTOCOL_QUEUE_SET, "['q.topic.new' 1 []]"},
+    {PROTOCOL_TAKE, "['q.topic.new' 1]"},
+    {PROTOCOL_TIMER_SET, "['q.bare' 'first' [['v']] 5000]"},
+    {PROTOCOL_TIMER_SET, "['q.topic' 'second' [['v']] 5000]"},
+    {PROTOCOL_TIMER_SET, "['q.topic' nil [['v']] 5000]"},
+    {PROTOCOL_TIMER_SET, "['q.topic' 'timer' [['longer']] 5000]"},
+    {PROTOCOL_PRODUCER_OPEN, "['q.bare' 'first']"},
+    {PROTOCOL_PRODUCER_OPEN, "['q.topic' 'second']"},
+    {PROTOCOL_PARTITIONS_SET, "['q.empty' 3]"},
+};
+
+// Each of them adds messages below `q`, at once or later.
+static const s_write_t s_publishing[] = {
+    {PROTOCOL_PUBLISH, "['q.topic' [['v']]]"},
+    {PROTOCOL_PUBLISH, "['q.topic' [['v']] " PRODUCER "]"},
+    {PROTOCOL_TIMER_SET, "['q.topic' 'second' [['v']] 5000]"},
+    {PROTOCOL_TIMER_SET, "['q.topic' 'timer' [['w']] 5000]"},
+    {PROTOCOL_TRANSACTION, "[[] [[137 ['q.bare' [['v']]]]]]"},
+    {PROTOCOL_TRANSACTION, "[[] [[151 ['q.bare' nil [['v']] 5000]]]]"},
+    {PROTOCOL_GUARDED, "[[['q.lock' 2000]] 137 ['q.topic' [['v']]]]"},
+};
+
+static void s_write (uint16_t operation, const char *body)
+{
+    const int code = kv_apply_text (&s_kv, operation, body);
+    ck_assert_msg (code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE ||
+                       (code == DTKV_LOCK_BY_OTHER && operation == PROTOCOL_LOCK),
+                   "%u %s: %d", operation, body, code);
+}
+
+static void s_assert_over_quota (s_write_t write)
+{
+    const uint64_t before = dtkv_store_content_digest (s_kv.store);
+    const int code = kv_apply_text (&s_kv, write.operation, write.body);
+    ck_assert_msg (code == DTKV_OVER_QUOTA, "%u %s: %d", write.operation, write.body, code);
+    ck_assert_uint_eq (dtkv_store_content_digest (s_kv.store), before);
+}
+
+// Begin again with one of everything below `q`. Later writes come from session 2.
+static void s_fill (void)
+{
+    s_teardown ();
+    s_setup ();
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
+    s_write (PROTOCOL_SESSION_OPEN, "[60000]");
+    s_write (PROTOCOL_SESSION_OPEN, "[60000]");
+    s_write (PROTOCOL_PUT, "['q.k' '9' 1]");
+    s_write (PROTOCOL_MKDIR, "['q.empty']");
+    s_write (PROTOCOL_PUT_TEMP, "['q.brief' 'v' 60000]");
+    s_write (PROTOCOL_MKDIR_TEMP, "['q.brief-dir' 60000]");
+    s_write (PROTOCOL_TOPIC_SET, "['q.bare' 1 []]");
+    s_write (PROTOCOL_TOPIC_SET, "['q.topic' 1 []]");
+    s_write (PROTOCOL_TIMER_SET, "['q.topic' 'timer' [['v']] 5000]");
+    s_kv.context.index = 999;
+    s_write (PROTOCOL_PRODUCER_OPEN, "['q.topic' 'p']");
+    s_kv.context.index = 1999;
+    s_kv.context.session_id = 3;
+    s_write (PROTOCOL_LOCK, "['q.lock' 0 0]");
+    s_kv.context.session_id = 2;
+}
+
+static dtkv_used_t s_used (void)
+{
+    return dtkv_tree_used (dtkv_store_tree (s_kv.store), (const uint8_t *) "q", 1);
+}
+
+static void s_limit (const char *what, uint64_t most)
+{
+    char text[64];
+    snprintf (text, sizeof text, "%s %" PRIu64, what, most);
+    s_set ("q", text);
+}
+
+START_TEST (a_write_needs_exactly_the_keys_and_bytes_that_it_adds)
+{
+    const s_write_t write = s_growing[_i];
+    s_fill ();
+    s_limit ("keys", 1000);
+    const dtkv_used_t before = s_used ();
+    s_write (write.operation, write.body);
+    const dtkv_used_t after = s_used ();
+    ck_assert_uint_gt (after.bytes, before.bytes);
+    for (int of_keys = 0; of_keys <= (after.keys > before.keys); of_keys++) {
+        const uint64_t needed = of_keys ? after.keys : after.bytes;
+        s_fill ();
+        s_limit (of_keys ? "keys" : "bytes", needed - 1);
+        s_assert_over_quota (write);
+        s_fill ();
+        s_limit (of_keys ? "keys" : "bytes", needed);
+        s_write (write.operation, write.body);
+    }
+}
+END_TEST
+
+START_TEST (the_messages_of_a_fired_timer_fill_a_disk_quota_which_then_refuses_more)
+{
+    const s_write_t write = s_publishing[_i];
+    s_fill ();
+    s_limit ("disk", 0);
+    s_assert_over_quota (write);
+    s_limit ("disk", 1);
+    s_write (PROTOCOL_TIMER_SET, "['q.topic' 'early' [['v']] 1]");
+    kv_clock (&s_kv, dtkv_store_due_ms (s_kv.store));
+    s_write (PROTOCOL_TIMER_SET, "['q.topic' 'timer' nil 9000]"); // This adds no message.
+    s_assert_over_quota (write);
+    s_limit ("disk", 1000000);
+    s_write (write.operation, write.body);
+}
+END_TEST
+
+START_TEST (every_write_that_may_add_data_is_tried_against_a_quota)
+{
+#define NUMBER(NAME, number, ...) (number),
+    static const uint16_t all[] = {PROTOCOL_TREE_TABLE (NUMBER)};
+#undef NUMBER
+    for (int i = 0; i < COUNT (all); i++) {
+        // Tracked paths and the sources of feeds have fixed limits instead.
+        bool found = protocol_row (all[i])->space == PROTOCOL_SPACE_NONE ||
+                     all[i] == PROTOCOL_TRACK || all[i] == PROTOCOL_TOPIC_SOURCE;
+        for (int j = 0; j < COUNT (s_growing); j++) {
+            found |= s_growing[j].operation == all[i];
+        }
+        for (int j = 0; j < COUNT (s_publishing); j++) {
+            found |= s_publishing[j].operation == all[i];
+        }
+        ck_assert_msg (found, "operation %u", all[i]);
+    }
+}
+END_TEST
+
+// None of these makes the subtree larger, but each would add a version of it.
+START_TEST (kept_versions_that_overfill_a_quota_stop_every_change_but_removals)
+{
+    static const s_write_t writes[] = {
+        {PROTOCOL_PUT, "['a.b.x' '54321']"},
+        {PROTOCOL_MOVE, "['a.b.x' 'a.b.y']"},
+        {PROTOCOL_MKDIR, "['a.brief' 512]"},
+    };
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
+    s_write (PROTOCOL_MKDIR_TEMP, "['a.brief' 60000]");
+    s_write (PROTOCOL_VERSIONS_SET, "['a' 100 0]");
+    s_set ("a", "bytes 14");
+    s_write (PROTOCOL_PUT, "['a.b.x' '11111']");
+    for (int i = 0; i < COUNT (writes); i++) {
+        s_assert_over_quota (writes[i]);
+    }
+    s_write (PROTOCOL_REMOVE, "['a.b.x']");
+}
+END_TEST
+
+START_TEST (kept_versions_take_space_from_new_and_longer_values)
+{
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
+    s_write (PROTOCOL_PUT, "['q.k' 'v' 1]");
+    s_write (PROTOCOL_VERSIONS_SET, "['q' 100 0]");
+    s_write (PROTOCOL_PUT, "['q.k' 'w']");
+    s_limit ("bytes", s_used ().bytes + 1);
+    s_assert_over_quota ((s_write_t){PROTOCOL_PUT, "['q.n' 'v']"});
+    s_assert_over_quota ((s_write_t){PROTOCOL_PUT, "['q.k' 'www']"});
+    s_write (PROTOCOL_PUT, "['q.k' 'ww']");
+}
+END_TEST
+
+// --- fixed limits --------------------------------------------------------------------------------
+
+// Write a body with the numbers from 0 on in it. Exactly `limit` of these writes fit.
+static void s_assert_limit (uint16_t operation, const char *before, const char *after, int limit)
+{
+    char body[64];
+    for (int i = 0;; i++) {
+        snprintf (body, sizeof body, "%s%06d%s", before, i, after);
+        if (i == limit) {
+            break;
+        }
+        s_write (operation, body);
+    }
+    s_assert_over_quota ((s_write_t){operation, body});
+}
+
+START_TEST (a_topic_and_a_group_have_a_limited_number_of_queues)
+{
+    char text[32];
+    for (int i = 0; i <= PROTOCOL_QUEUES_MAX / PROTOCOL_TOPIC_QUEUES_MAX; i++) {
+        snprintf (text, sizeof text, "['t%d' 1 []]", i);
+        s_write (PROTOCOL_TOPIC_SET, text);
+        snprintf (text, sizeof text, "['t%d.q", i);
+        const bool is_full = i * PROTOCOL_TOPIC_QUEUES_MAX == PROTOCOL_QUEUES_MAX;
+        s_assert_limit (PROTOCOL_QUEUE_SET, text, "' 1 []]",
+                        is_full ? 0 : PROTOCOL_TOPIC_QUEUES_MAX);
+    }
+}
+END_TEST
+
+START_TEST (a_limited_number_of_workers_wait_at_a_queue)
+{
+    s_write (PROTOCOL_TOPIC_SET, "['t' 1 []]");
+    s_assert_limit (PROTOCOL_TAKE, "['t.q' 1 1", "]", PROTOCOL_WAITING_TAKES_MAX);
+}
+END_TEST
+
 // --- names and values ----------------------------------------------------------------------------
 
 START_TEST (every_path_has_one_name)
@@ -257,6 +498,16 @@ int main (void)
     tcase_add_test (tcase, who_sets_a_quota_asks_for_members_that_know_it);
     tcase_add_test (tcase, every_path_has_one_name);
     tcase_add_test (tcase, values_are_read_as_they_are_written);
+    tcase_add_loop_test (tcase, a_write_needs_exactly_the_keys_and_bytes_that_it_adds, 0,
+                         COUNT (s_growing));
+    tcase_add_loop_test (tcase,
+                         the_messages_of_a_fired_timer_fill_a_disk_quota_which_then_refuses_more, 0,
+                         COUNT (s_publishing));
+    tcase_add_test (tcase, every_write_that_may_add_data_is_tried_against_a_quota);
+    tcase_add_test (tcase, kept_versions_that_overfill_a_quota_stop_every_change_but_removals);
+    tcase_add_test (tcase, a_topic_and_a_group_have_a_limited_number_of_queues);
+    tcase_add_test (tcase, a_limited_number_of_workers_wait_at_a_queue);
+    tcase_add_test (tcase, kept_versions_take_space_from_new_and_longer_values);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -124,6 +124,19 @@ START_TEST (each_principal_has_a_share_also_after_a_restore)
 }
 END_TEST
 
+START_TEST (the_limit_of_a_principal_ends_its_large_replies_before_its_share_does)
+{
+    s_be_administrator (true);
+    assert_code (kv_put (&s_kv, "@access.who.anyone", "all .", PROTOCOL_FLAG_PARENTS), SUCCESS);
+    assert_code (kv_put (&s_kv, "@access.limits.anyone", "kept-bytes 25000", PROTOCOL_FLAG_PARENTS),
+                 SUCCESS);
+    s_be_administrator (false);
+    ck_assert_int_eq (s_fill (), 3);
+    ck_assert_ptr_nonnull (strstr (dtkv_store_why (s_kv.store), "kept-bytes"));
+    assert_code (kv_put (&s_kv, "a", "1", 0), SUCCESS);
+}
+END_TEST
+
 START_TEST (a_repeated_write_gets_its_reply_and_a_refused_one_is_applied_later)
 {
     const uint64_t first = s_open ();
@@ -202,6 +215,7 @@ int main (void)
     tcase_add_checked_fixture (facts, s_setup, s_teardown);
     tcase_add_test (facts, below_the_level_large_replies_take_all_space_as_in_older_versions);
     tcase_add_test (facts, large_replies_leave_space_for_small_ones);
+    tcase_add_test (facts, the_limit_of_a_principal_ends_its_large_replies_before_its_share_does);
     tcase_add_loop_test (facts, each_principal_has_a_share_also_after_a_restore, 0, 2);
     tcase_add_test (facts, a_repeated_write_gets_its_reply_and_a_refused_one_is_applied_later);
     tcase_add_test (facts,
