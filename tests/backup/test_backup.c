@@ -27,6 +27,9 @@ static char root[64];
 static int calls_left; // The call to the disk that takes this to 0 goes wrong.
 static bool crashes;   // That call ends the process. Otherwise it fails.
 
+enum { SYNCED_MAX = 64 };
+static ino_t synced[SYNCED_MAX]; // The files and directories that were synced last.
+
 // --- faults of the disk --------------------------------------------------------------------------
 
 static bool s_goes_wrong (void)
@@ -60,7 +63,9 @@ int __wrap_fsync (int fd);
 // The tests cut no power, so they need not wait for the disk.
 int __wrap_fsync (int fd)
 {
-    (void) fd;
+    static size_t count;
+    struct stat status;
+    synced[count++ % SYNCED_MAX] = fstat (fd, &status) == 0 ? status.st_ino : 0;
     return s_goes_wrong () ? -1 : 0;
 }
 // NOLINTEND
@@ -457,6 +462,22 @@ START_TEST (a_crash_or_a_full_disk_at_any_step_leaves_one_whole_backup)
     ck_assert_int_gt (call, 25);
 }
 
+START_TEST (every_file_and_directory_of_a_backup_is_synced)
+{
+    static const char *const paths[] = {".", "b", "b/manifest.json", "b/cluster.catalog",
+                                        "b/group-2.snapshot"};
+    ck_assert_int_eq (s_save (), 0);
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
+        struct stat status;
+        ck_assert_int_eq (stat (paths[i], &status), 0);
+        bool found = false;
+        for (size_t j = 0; j < SYNCED_MAX; j++) {
+            found |= synced[j] == status.st_ino;
+        }
+        ck_assert_msg (found, "%s", paths[i]);
+    }
+}
+
 START_TEST (files_are_private_unless_the_old_backup_was_shared)
 {
     struct stat status;
@@ -511,6 +532,62 @@ START_TEST (swapped_and_extra_files_are_noticed)
     ck_assert_int_eq (rename ("b/group-7.snapshot", "b/group-3.snapshot"), 0);
     ck_assert_int_eq (s_verify ("b", NULL), DT_ERR_CORRUPT);
     assert_logged ("group-2.snapshot: its checksum differs");
+}
+
+// The files have their listed checksums, but the manifest says something else about their content.
+START_TEST (a_snapshot_must_be_the_one_that_the_manifest_describes)
+{
+    dt_buffer_t text = {0};
+    fake_cluster_mount (&cluster, 1, "m", 3);
+    ck_assert_int_eq (s_save (), 0);
+    saved.groups[0].index += _i == 1;
+    saved.groups[0].index_offset += _i == 2;
+    saved.groups[0].digest += _i == 3;
+    saved.groups[0].mounts.items[0].group -= _i == 4;
+    backup_manifest_write (&saved, NULL, &text);
+    const int fd = open ("b/manifest.json", O_WRONLY | O_TRUNC);
+    ck_assert_int_eq (write (fd, text.data, text.bytes), (ssize_t) text.bytes);
+    close (fd);
+    dt_buffer_deinit (&text);
+    backup_reader_t *reader = NULL;
+    const backup_reader_options_t options = {.directory = "b", .env = &env};
+    ck_assert_int_eq (backup_reader_open (&options, &reader), 0);
+    ck_assert_int_eq (backup_reader_read (reader, backup_reader_manifest (reader)->groups, NULL),
+                      _i ? DT_ERR_CORRUPT : 0);
+    backup_reader_close (&reader);
+}
+
+START_TEST (snapshots_without_a_manifest_must_match_their_names_and_mount_points)
+{
+    fake_cluster_mount (&cluster, 1, "m", 3);
+    ck_assert_int_eq (s_save (), 0);
+    ck_assert (unlink ("b/manifest.json") == 0 && unlink ("b/cluster.catalog") == 0);
+    ck_assert_int_eq (s_verify ("b", NULL), 0);
+    ck_assert_int_eq (rename ("b/group-3.snapshot", "b/group-4.snapshot"), 0);
+    ck_assert_int_eq (s_verify ("b", NULL), DT_ERR_CORRUPT);
+    assert_logged ("does not match its name");
+    ck_assert_int_eq (unlink ("b/group-4.snapshot"), 0);
+    ck_assert_int_eq (s_verify ("b", NULL), DT_ERR_CORRUPT);
+    assert_logged ("leads to group 3, which is not in the backup");
+    ck_assert (unlink ("b/group-1.snapshot") == 0 && unlink ("b/group-2.snapshot") == 0);
+    ck_assert_int_eq (s_verify ("b", NULL), DT_ERR_NOT_FOUND);
+}
+
+START_TEST (an_encrypted_backup_is_neither_read_without_its_key_nor_replaced_by_a_plain_one)
+{
+    curve_pair_t pair;
+    backup_cipher_init ();
+    crypto_box_keypair (pair.public_key.bytes, pair.secret_key.bytes);
+    const backup_save_options_t encrypted = {"b", &cluster.source, &env, &pair.public_key, 1, NULL};
+    ck_assert_int_eq (backup_save (&encrypted, &saved), 0);
+    ck_assert_int_eq (s_save (), DT_ERR_EXISTS);
+    ck_assert_int_eq (s_verify ("b", NULL), 0);
+    backup_reader_t *reader = NULL;
+    const backup_reader_options_t options = {.directory = "b", .env = &env};
+    ck_assert_int_eq (backup_reader_open (&options, &reader), 0);
+    ck_assert_int_eq (backup_reader_read (reader, backup_reader_manifest (reader)->groups, NULL),
+                      DT_ERR_PERMISSION);
+    backup_reader_close (&reader);
 }
 
 START_TEST (a_manifest_of_a_newer_version_is_not_called_damaged)
@@ -612,10 +689,15 @@ int main (void)
     tcase_add_test (tests, each_group_without_a_quorum_is_named_and_the_old_backup_stays);
     tcase_add_test (tests, a_cluster_that_lost_writes_does_not_replace_its_backup);
     tcase_add_loop_test (tests, a_crash_or_a_full_disk_at_any_step_leaves_one_whole_backup, 0, 2);
+    tcase_add_test (tests, every_file_and_directory_of_a_backup_is_synced);
     tcase_add_test (tests, files_are_private_unless_the_old_backup_was_shared);
     tcase_add_test (tests, a_directory_in_use_or_of_something_else_is_refused);
     tcase_add_loop_test (tests, every_changed_file_is_noticed, 0, 3);
     tcase_add_test (tests, swapped_and_extra_files_are_noticed);
+    tcase_add_loop_test (tests, a_snapshot_must_be_the_one_that_the_manifest_describes, 0, 5);
+    tcase_add_test (tests, snapshots_without_a_manifest_must_match_their_names_and_mount_points);
+    tcase_add_test (
+        tests, an_encrypted_backup_is_neither_read_without_its_key_nor_replaced_by_a_plain_one);
     tcase_add_test (tests, a_manifest_of_a_newer_version_is_not_called_damaged);
     tcase_add_loop_test (tests, an_encrypted_file_is_whole_or_refused, 0, 6);
     tcase_add_test (tests, the_secret_part_of_a_manifest_vouches_for_the_rest);

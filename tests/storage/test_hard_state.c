@@ -2,8 +2,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_crc32c.h"
 #include "base/dt_error.h"
+#include "storage/log/log_return.h"
+#include "storage/node/data_dir.h"
 #include "storage/node/hard_state_slots.h"
+#include "storage/storage_bytes.h"
 #include "tests/run_suite.h"
 #include "tests/storage/log_harness.h"
 
@@ -409,6 +413,51 @@ START_TEST (other_identity_is_foreign)
 }
 END_TEST
 
+// The other slots still hold an older term, which must not be taken instead.
+START_TEST (slot_of_a_newer_format_is_refused)
+{
+    enum { VERSION_AT = 8, CRC_AT = 12, COPY_BYTES = 96 };
+    uint8_t copy[COPY_BYTES];
+    size_t got;
+    vfs_file_t *file;
+    s_create (1, 0, 0);
+    ck_assert_int_eq (s_put (2, 3, 0), 0);
+    ck_assert_int_eq (options.vfs->ops->open (options.vfs, "hard_state", VFS_WRITE, &file), 0);
+    ck_assert_int_eq (file->ops->read (file, copy, sizeof copy, 0, &got), 0);
+    bytes_put_u32 (copy + VERSION_AT, 3);
+    bytes_put_u32 (copy + CRC_AT, 0);
+    bytes_put_u32 (copy + CRC_AT, dt_crc32c (0, copy, sizeof copy));
+    ck_assert_int_eq (file->ops->write (file, copy, sizeof copy, 0), 0);
+    ck_assert_int_eq (file->ops->close (file), 0);
+    hard_state_value_t value;
+    ck_assert_int_eq (s_reopen (&value), DT_ERR_NEWER_FORMAT);
+}
+END_TEST
+
+START_TEST (removed_replica_returns_only_with_its_own_term_or_a_given_one)
+{
+    log_return_options_t back = {.vfs = options.vfs,
+                                 .env = &h.env,
+                                 .identity = options.identity,
+                                 .segment_bytes = LOG_SEGMENT_BYTES_MIN};
+    ck_assert_int_eq (options.vfs->ops->mkdir (options.vfs, "groups"), 0);
+    ck_assert_int_eq (log_return_check (&back), DT_ERR_DENIED);
+    ck_assert_int_eq (log_return_prepare (&back), DT_ERR_DENIED);
+    char path[DATA_DIR_PATH_BYTES];
+    data_dir_hard_state_path (path, options.identity.group_id);
+    options.path = path;
+    // First a leader supplies its term, and then the replica remembers it.
+    for (int known = 0; known < 2; known++) {
+        hard_state_value_t value;
+        back.term = known ? 0 : 7;
+        ck_assert_int_eq (log_return_prepare (&back), 0);
+        ck_assert_int_eq (hard_state_inspect (&options, &value, NULL), 0);
+        ck_assert (value.term == 7 && value.vote == options.identity.node_id);
+        ck_assert_uint_eq (value.repair_until, HARD_STATE_RETURNED);
+    }
+}
+END_TEST
+
 START_TEST (every_failed_call_of_put_is_final)
 {
     s_create (1, 0, 0);
@@ -472,6 +521,8 @@ int main (void)
     tcase_add_test (tcase, crash_in_a_put_and_one_unreadable_block_lose_no_acknowledged_value);
     tcase_add_test (tcase, two_bad_slots_are_corrupt_and_stay_as_they_are);
     tcase_add_test (tcase, short_file_is_corrupt);
+    tcase_add_test (tcase, slot_of_a_newer_format_is_refused);
+    tcase_add_test (tcase, removed_replica_returns_only_with_its_own_term_or_a_given_one);
     tcase_add_test (tcase, other_identity_is_foreign);
     tcase_add_test (tcase, every_failed_call_of_put_is_final);
     tcase_add_test (tcase, crash_at_any_change_leaves_the_old_or_the_new_value);

@@ -557,6 +557,18 @@ START_TEST (write_that_the_disk_lost_never_yields_a_wrong_snapshot)
 }
 END_TEST
 
+START_TEST (snapshot_that_does_not_read_back_is_not_published)
+{
+    ck_assert_int_eq (s_save (1, 100), 0);
+    const uint32_t names = s_count_names ();
+    vfs_sim_set_faults (s_disk, &(vfs_sim_faults_t){.read_flip_ppm = 1000000});
+    ck_assert_int_eq (s_save (2, 2000), DT_ERR_CORRUPT);
+    vfs_sim_set_faults (s_disk, NULL);
+    ck_assert_uint_eq (s_count_names (), names);
+    ck_assert_uint_eq (s_newest ().index, 1);
+}
+END_TEST
+
 START_TEST (readonly_store_changes_nothing)
 {
     ck_assert_int_eq (s_save (1, 100), 0);
@@ -655,6 +667,7 @@ int main (void)
     tcase_add_test (tcase, full_disk_ends_only_the_writer);
     tcase_add_test (tcase, every_failed_operation_is_final_and_leaves_the_old_snapshot);
     tcase_add_test (tcase, unreadable_snapshot_is_passed_over);
+    tcase_add_test (tcase, snapshot_that_does_not_read_back_is_not_published);
     tcase_add_test (tcase, write_that_the_disk_lost_never_yields_a_wrong_snapshot);
     tcase_add_test (tcase, readonly_store_changes_nothing);
     tcase_add_test (tcase, crash_at_every_step_leaves_the_old_or_the_new_snapshot);
