@@ -138,6 +138,19 @@ START_TEST (a_full_topic_refuses_new_timers_and_fires_the_accepted_ones)
 }
 END_TEST
 
+START_TEST (the_publishes_of_a_transaction_must_fit_into_a_topic_together)
+{
+    dt_buffer_t body = {0};
+    APPLY (TOPIC_SET, SUCCESS_OVERWRITE, "['t' 2 [0 65536 0 0 1]]");
+    dt_buffer_printf (&body, "[[] [[137 ['t' [['%040000d']]]] [137 ['t' [['%040000d']]]]]]%c", 1, 2,
+                      0);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_TRANSACTION, (const char *) body.data),
+                      DTKV_TOPIC_FULL);
+    dt_buffer_deinit (&body);
+    EXPECT ("");
+}
+END_TEST
+
 START_TEST (many_timers_delay_no_other_expiry_and_go_with_their_topic)
 {
     for (int i = 0; i < 3000; i++) {
@@ -360,6 +373,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, timers_fire_once_as_their_last_transaction_left_them);
     tcase_add_test (tcase, a_full_topic_refuses_new_timers_and_fires_the_accepted_ones);
+    tcase_add_test (tcase, the_publishes_of_a_transaction_must_fit_into_a_topic_together);
     tcase_add_test (tcase, many_timers_delay_no_other_expiry_and_go_with_their_topic);
     tcase_add_test (tcase, a_producer_publishes_each_batch_once_and_fences_its_predecessor);
     tcase_add_test (tcase, a_feed_gets_every_change_of_its_source_and_no_other);

@@ -9,6 +9,7 @@
 #include "base/dt_level.h"
 #include "base/dt_random.h"
 #include "dtkv/core/ops/dtkv_level.h"
+#include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
@@ -298,8 +299,11 @@ START_TEST (the_messages_of_a_fired_timer_fill_a_disk_quota_which_then_refuses_m
 {
     const s_write_t write = s_publishing[_i];
     s_fill ();
+    s_set ("q/topic", "disk 1000000"); // The nearest quota is not the one that is full.
     s_limit ("disk", 0);
     s_assert_over_quota (write);
+    // A leader whose disk is nearly full refuses the same writes.
+    ck_assert (dtkv_room_publishes (write.operation, s_kv.body.data, s_kv.body.bytes));
     s_limit ("disk", 1);
     s_write (PROTOCOL_TIMER_SET, "['q.topic' 'early' [['v']] 1]");
     kv_clock (&s_kv, dtkv_store_due_ms (s_kv.store));

@@ -299,6 +299,8 @@ START_TEST (a_watch_takes_the_right_to_watch_all_it_covers)
          "b\x81\x05\x04");
     ck_assert_str_eq (kv_reply (&s_kv), "[[1 76] [2 0] [3 76] [4 0]]");
     ck_assert_int_eq (ask ("c", 1, PROTOCOL_WATCH_LIST, "\xc0"), 76);
+    s_rule ("@access.who.anyone", "all ."); // Listing all watches needs `operate`.
+    ck_assert_int_eq (ask ("c", 1, PROTOCOL_WATCH_LIST, "\xc0"), 76);
     s_rule ("@access.who.anyone", NULL);
     s_who = 0xabc; // a key that nobody has
     ck_assert_int_eq (ask ("c", 1, PROTOCOL_WATCH_OPEN, "\xc0"), 76);

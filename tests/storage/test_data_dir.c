@@ -324,6 +324,8 @@ static int s_entries (const char *path)
 START_TEST (mark_survives_a_crash)
 {
     bool marked = true;
+    s_teardown ();
+    s_start ((uint64_t) _i); // The seed decides whether a name that was not synced survives.
     ck_assert_int_eq (s_open_as (0xabc, 2, true), 0);
     ck_assert_int_eq (data_dir_add_group (s_dir, 10), 0);
     ck_assert_int_eq (data_dir_is_marked (s_vfs, "groups/10", &marked), 0);
@@ -446,7 +448,7 @@ int main (void)
     tcase_add_test (tcase, unreadable_identity_is_an_error_of_the_disk);
     tcase_add_test (tcase, groups_are_listed_in_order_of_their_ids);
     tcase_add_test (tcase, added_group_survives_a_crash);
-    tcase_add_test (tcase, mark_survives_a_crash);
+    tcase_add_loop_test (tcase, mark_survives_a_crash, 0, 12);
     tcase_add_test (tcase, identity_without_the_groups_is_refused);
     tcase_add_test (tcase, removed_group_is_gone_with_all_it_had);
     tcase_add_test (tcase, crash_at_every_step_of_a_removal_leaves_the_group_whole_or_gone);

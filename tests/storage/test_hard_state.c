@@ -127,6 +127,28 @@ START_TEST (created_file_survives_a_crash)
 }
 END_TEST
 
+// The seed decides whether a name that was not synced survives a crash.
+static void s_begin_with_groups (int seed)
+{
+    log_harness_deinit (&h);
+    log_harness_init (&h, (uint64_t) seed);
+    options.vfs = h.options.vfs;
+    ck_assert_int_eq (options.vfs->ops->mkdir (options.vfs, "groups"), 0);
+    ck_assert_int_eq (options.vfs->ops->sync_directory (options.vfs, ""), 0);
+}
+
+START_TEST (created_file_in_a_directory_survives_a_crash)
+{
+    s_begin_with_groups (_i);
+    options.path = "groups/hard_state";
+    s_create (9, 0, 0);
+    hard_state_close (&state);
+    log_harness_crash (&h);
+    options.vfs = h.options.vfs;
+    s_expect (9, 0, 0);
+}
+END_TEST
+
 START_TEST (missing_file_is_not_found)
 {
     hard_state_value_t value;
@@ -436,11 +458,11 @@ END_TEST
 
 START_TEST (removed_replica_returns_only_with_its_own_term_or_a_given_one)
 {
+    s_begin_with_groups (_i);
     log_return_options_t back = {.vfs = options.vfs,
                                  .env = &h.env,
                                  .identity = options.identity,
                                  .segment_bytes = LOG_SEGMENT_BYTES_MIN};
-    ck_assert_int_eq (options.vfs->ops->mkdir (options.vfs, "groups"), 0);
     ck_assert_int_eq (log_return_check (&back), DT_ERR_DENIED);
     ck_assert_int_eq (log_return_prepare (&back), DT_ERR_DENIED);
     char path[DATA_DIR_PATH_BYTES];
@@ -451,6 +473,8 @@ START_TEST (removed_replica_returns_only_with_its_own_term_or_a_given_one)
         hard_state_value_t value;
         back.term = known ? 0 : 7;
         ck_assert_int_eq (log_return_prepare (&back), 0);
+        log_harness_crash (&h);
+        back.vfs = options.vfs = h.options.vfs;
         ck_assert_int_eq (hard_state_inspect (&options, &value, NULL), 0);
         ck_assert (value.term == 7 && value.vote == options.identity.node_id);
         ck_assert_uint_eq (value.repair_until, HARD_STATE_RETURNED);
@@ -509,6 +533,7 @@ int main (void)
     tcase_add_test (tcase, only_a_log_under_repair_makes_older_versions_refuse);
     tcase_add_test (tcase, put_writes_two_blocks_and_is_durable);
     tcase_add_test (tcase, created_file_survives_a_crash);
+    tcase_add_loop_test (tcase, created_file_in_a_directory_survives_a_crash, 0, 12);
     tcase_add_test (tcase, missing_file_is_not_found);
     tcase_add_test (tcase, existing_file_is_not_created_again);
     tcase_add_test (tcase, one_rotten_bit_anywhere_never_loses_the_newest_value);
@@ -522,7 +547,8 @@ int main (void)
     tcase_add_test (tcase, two_bad_slots_are_corrupt_and_stay_as_they_are);
     tcase_add_test (tcase, short_file_is_corrupt);
     tcase_add_test (tcase, slot_of_a_newer_format_is_refused);
-    tcase_add_test (tcase, removed_replica_returns_only_with_its_own_term_or_a_given_one);
+    tcase_add_loop_test (tcase, removed_replica_returns_only_with_its_own_term_or_a_given_one, 0,
+                         8);
     tcase_add_test (tcase, other_identity_is_foreign);
     tcase_add_test (tcase, every_failed_call_of_put_is_final);
     tcase_add_test (tcase, crash_at_any_change_leaves_the_old_or_the_new_value);

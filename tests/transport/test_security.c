@@ -195,6 +195,21 @@ START_TEST (a_key_opens_the_listeners_of_its_kind_only)
 }
 END_TEST
 
+START_TEST (only_a_node_comes_in_without_a_key_and_only_if_that_is_allowed)
+{
+    for (int allowed = 0; allowed < 2; allowed++) {
+        const zap_rules_t rules = {.plain_nodes = allowed};
+        zap_request_t request;
+        uint64_t number = 0;
+        ck_assert_int_eq (s_read (&request, "clients", "10.0.0.1", false), 0);
+        ck_assert_int_eq (zap_rules_judge (&rules, &request, &number), KEY_REFUSED);
+        ck_assert_int_eq (s_read (&request, "nodes", "10.0.0.1", false), 0);
+        ck_assert_int_eq (zap_rules_judge (&rules, &request, &number),
+                          allowed ? KEY_LET_IN : KEY_REFUSED);
+    }
+}
+END_TEST
+
 // --- refusals ------------------------------------------------------------------------------------
 
 START_TEST (a_key_that_comes_again_and_again_is_told_once_in_ten_seconds)
@@ -236,6 +251,7 @@ int main (void)
     tcase_add_test (tests, requests_that_are_none_are_refused);
     tcase_add_test (tests, the_kernel_says_who_is_the_administrator);
     tcase_add_test (tests, a_key_opens_the_listeners_of_its_kind_only);
+    tcase_add_test (tests, only_a_node_comes_in_without_a_key_and_only_if_that_is_allowed);
     tcase_add_test (tests, a_key_that_comes_again_and_again_is_told_once_in_ten_seconds);
     tcase_add_test (tests, a_thousand_keys_are_eight_lines);
     suite_add_tcase (suite, tests);
