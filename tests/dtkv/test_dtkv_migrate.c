@@ -291,6 +291,19 @@ START_TEST (the_target_knows_the_past_only_from_the_freeze_on)
 }
 END_TEST
 
+START_TEST (a_subtree_that_moves_gets_no_second_move_and_no_feed)
+{
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_TOPIC_SET, "['t' 1 []]"), DTKV_SUCCESS);
+    kv_move_begin (&s_move);
+    const uint64_t before = dtkv_store_content_digest (s_source->store);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_SUBTREE_MOVE, "['a' 3 0 78]"),
+                      DTKV_CHANGE_BUSY);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_TOPIC_SOURCE, "['t' 'a']"),
+                      DTKV_MOUNT_POINT);
+    ck_assert_uint_eq (dtkv_store_content_digest (s_source->store), before);
+}
+END_TEST
+
 // --- steps that come late, early or damaged ------------------------------------------------------
 
 static void s_assert_ignored (kv_fixture_t *group, dtkv_step_t step, int code)
@@ -410,6 +423,7 @@ int main (void)
     tcase_add_test (tcase,
                     a_mount_point_is_repointed_only_from_the_source_and_while_no_move_uses_it);
     tcase_add_test (tcase, a_target_whose_quota_is_full_does_not_begin_a_copy);
+    tcase_add_test (tcase, a_subtree_that_moves_gets_no_second_move_and_no_feed);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

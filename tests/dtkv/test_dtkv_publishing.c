@@ -337,6 +337,8 @@ static const struct {
     REFUSAL (PARTITIONS_SET, INVALID_KEY, "['' 1]"),
     REFUSAL (PARTITIONS_SET, INVALID_KEY, "['p.@d' 1]"),
     REFUSAL (PARTITIONS_SET, UNDER_TEMP_DIR, "['brief' 1]"),
+    REFUSAL (PARTITIONS_SET, VALUE_EXISTS, "['plain' nil]"),
+    REFUSAL (PARTITIONS_SET, PARENT_NOT_DIR, "['plain.partitions' 1]"),
     REFUSAL (PARTITIONS_SET, NOT_FOUND, "['none' 1]"),
     REFUSAL (PARTITIONS_SET, IS_TOPIC, "['t' 1]"),
     REFUSAL (PARTITIONS_SET, IS_TOPIC, "['t.@timers' nil]"),
@@ -358,6 +360,7 @@ START_TEST (a_refused_request_changes_no_timer_producer_or_feed)
     APPLY (MKDIR, SUCCESS, "['p.@d' %d]", PROTOCOL_FLAG_PARENTS);
     APPLY (MKDIR_TEMP, SUCCESS, "['brief' 9000]");
     APPLY (PARTITIONS_SET, SUCCESS, "['p' 3]");
+    APPLY (PUT, SUCCESS, "['plain.partitions' 'v' %d]", PROTOCOL_FLAG_PARENTS);
     APPLY (MOUNT, SUCCESS, "['m.two' 2 %d]", PROTOCOL_FLAG_PARENTS);
     const uint64_t before = dtkv_store_content_digest (s_kv.store);
     ck_assert_int_eq (kv_apply_text (&s_kv, s_refusals[_i].operation, s_refusals[_i].body),
