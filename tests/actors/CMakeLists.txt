@@ -26,7 +26,7 @@ else ()
         "skipped: needs the packages gcc-aarch64-linux-gnu, libc6-dev-arm64-cross and qemu-user")
     set_tests_properties (test_fiber_switch_aarch64 PROPERTIES SKIP_REGULAR_EXPRESSION "skipped:")
 endif ()
-set_tests_properties (test_fiber_switch_aarch64 PROPERTIES LABELS "extended;script")
+set_tests_properties (test_fiber_switch_aarch64 PROPERTIES LABELS "machines;script")
 
 # Actors and hosts.
 dt_test (test_actor SOURCES test_actor.c LINK dt_actors dt_base_posix)

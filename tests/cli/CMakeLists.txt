@@ -22,4 +22,4 @@ dt_fuzz (fuzz_dtctl_statement SOURCES fuzz_dtctl_statement.c LINK dt_ctl)
 find_package (Python3 REQUIRED COMPONENTS Interpreter)
 add_test (NAME reference_commands
           COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/scripts/make-reference --check ${CMAKE_BINARY_DIR} COMMANDS.md)
-set_tests_properties (reference_commands PROPERTIES LABELS e2e)
+set_tests_properties (reference_commands PROPERTIES LABELS "e2e;quick")

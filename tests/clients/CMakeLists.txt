@@ -45,7 +45,6 @@ add_test (NAME clients_moves_sync COMMAND ${moves} ${python_runner} sync)
 add_test (NAME clients_moves_asyncio COMMAND ${moves} ${python_runner} asyncio)
 set_tests_properties (clients_moves_c clients_moves_js clients_moves_sync clients_moves_asyncio
                       PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
-dt_schedule ("^clients_moves_(js|sync|asyncio)$" LABEL extended)
 
 add_test (NAME clients_codes COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/scripts/make-client-codes --check)
 
@@ -77,7 +76,8 @@ add_test (NAME clients_beyond_cases COMMAND ${beyond} --except ${benchmarks})
 add_test (NAME clients_benchmarks COMMAND ${beyond} ${benchmarks})
 set_tests_properties (clients_beyond_cases clients_benchmarks PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
-dt_schedule ("^clients_benchmarks$" LABEL extended)
+dt_schedule ("^clients_benchmarks$" LABEL benchmarks)
+dt_schedule ("^clients_(c|js|js_core|vectors)$" LABEL quick)
 dt_schedule ("^clients_(c|js)$" COST 70)
 dt_schedule ("_guarded$|^clients_js_installed$" COST 30)
 dt_schedule ("^clients_codes$" LABEL script)

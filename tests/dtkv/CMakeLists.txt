@@ -99,7 +99,7 @@ foreach (bug version-not-in-snapshot version-loss-unnoticed)
 endforeach ()
 add_test (NAME dtkv_planted_access-of-the-past COMMAND test_dtkv_watch_planted)
 set_tests_properties (dtkv_planted_access-of-the-past PROPERTIES ENVIRONMENT DT_PLANTED=access-of-the-past)
-dt_schedule ("^dtkv_planted_" LABEL extended)
+dt_schedule ("^dtkv_planted_" LABEL planted)
 dt_test (test_dtkv_permit SOURCES test_dtkv_permit.c LINK dt_kv_model)
 dt_test (test_dtkv_tracks
     SOURCES test_dtkv_tracks.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/tree/dtkv_tracks.c

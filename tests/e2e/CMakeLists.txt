@@ -96,31 +96,28 @@ add_test (NAME e2e_metrics COMMAND ${metrics} --except ${promtool})
 add_test (NAME e2e_metrics_promtool COMMAND ${metrics} ${promtool})
 set_tests_properties (e2e_metrics e2e_metrics_promtool PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 
-# One function copies large snapshots slowly, so it runs only in the extended suite.
+# One function copies large snapshots slowly, so it is a test of its own.
 set (plans ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_plans.py ${CMAKE_BINARY_DIR})
 set (slow_move test_a_move_is_cancelled_overruled_and_resumed_by_another_reconciler)
 add_test (NAME e2e_plans COMMAND ${plans} --except ${slow_move})
 add_test (NAME e2e_plans_slow_move COMMAND ${plans} ${slow_move})
 set_tests_properties (e2e_plans e2e_plans_slow_move PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
-dt_schedule ("^e2e_plans_slow_move$" LABEL extended)
 
-# One function waits until a move gives up its target, so it runs only in the extended suite.
+# One function waits until a move gives up its target, so it is a test of its own.
 set (backup_moves /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_backup_moves.py ${CMAKE_BINARY_DIR})
 set (lost_target test_a_move_fails_if_its_target_is_not_restored)
 add_test (NAME e2e_backup_moves COMMAND ${backup_moves} --except ${lost_target})
 add_test (NAME e2e_backup_moves_lost_target COMMAND ${backup_moves} ${lost_target})
 set_tests_properties (e2e_backup_moves e2e_backup_moves_lost_target PROPERTIES LABELS e2e TIMEOUT 600)
-dt_schedule ("^e2e_backup_moves_lost_target$" LABEL extended)
 
-# One function restarts a whole cluster, so it runs only in the extended suite.
+# One function restarts a whole cluster, so it is a test of its own.
 set (moves ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_move_subtree.py ${CMAKE_BINARY_DIR})
 set (restart test_a_plan_is_cancelled_and_survives_a_restart_of_all_nodes)
 add_test (NAME e2e_move_subtree COMMAND ${moves} --except ${restart})
 add_test (NAME e2e_move_subtree_restart COMMAND ${moves} ${restart})
 set_tests_properties (e2e_move_subtree e2e_move_subtree_restart PROPERTIES LABELS e2e TIMEOUT 600)
-dt_schedule ("^e2e_move_subtree_restart$" LABEL extended)
 
-# The functions that wait for nodes to be missed run only in the extended suite.
+# The functions that wait for nodes to be missed are a test of their own.
 set (catalog /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_catalog.py ${CMAKE_BINARY_DIR})
 set (absences test_a_node_that_has_lost_its_key_cannot_report_another_one
               test_a_copy_is_taken_only_from_a_node_that_proves_its_key
@@ -130,7 +127,13 @@ set (absences test_a_node_that_has_lost_its_key_cannot_report_another_one
 add_test (NAME e2e_catalog COMMAND ${catalog} --except ${absences})
 add_test (NAME e2e_catalog_absences COMMAND ${catalog} ${absences})
 set_tests_properties (e2e_catalog e2e_catalog_absences PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
-dt_schedule ("^e2e_catalog_absences$" LABEL extended)
+
+# Each variant of turning on encryption restarts every node, so the variants are a test of their own.
+set (encrypt /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_encrypt.py ${CMAKE_BINARY_DIR})
+set (variants test_the_operator_can_go_back_after_node_keys_were_recorded test_a_node_without_replicas_stays_trusted)
+add_test (NAME e2e_encrypt COMMAND ${encrypt} --except ${variants})
+add_test (NAME e2e_encrypt_variants COMMAND ${encrypt} ${variants})
+set_tests_properties (e2e_encrypt e2e_encrypt_variants PROPERTIES LABELS e2e TIMEOUT 600)
 
 # One short run of each benchmark script. A script that has no function in test_benchmarks.py fails.
 file (GLOB scripts CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/scripts ${PROJECT_SOURCE_DIR}/scripts/bench*)
@@ -142,17 +145,21 @@ foreach (script IN LISTS scripts)
     set_tests_properties (script_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 endforeach ()
 
-dt_schedule ("^script_bench" LABEL extended ALONE)
-dt_schedule ("^e2e_(alarms|debian|hidden_group_damage|metrics_promtool|package|page.*|http_examples)$" LABEL extended)
+# The default suite tries each feature once, through the files that take a few seconds.
+set (quick any_name apply backup_cluster backup_protocol bad_input completion debug dtctl dtctl_careful dtctl_exit_codes
+           dtctl_life dtctl_output dtctl_programs dtctl_queues dtctl_requests dtctl_topics dtctl_typed dtctl_watch
+           handshakes hidden_group http_documents http_keys http_locks http_openapi http_tls keys kv lib limits metrics
+           mounts one_endpoint overview publishing_http queues restore revocation settings shell take_over temporary
+           unloadable watch wire)
+list (JOIN quick "|" quick)
+dt_schedule ("^e2e_(${quick})$" LABEL quick)
+dt_schedule ("^script_bench" LABEL benchmarks ALONE ON_DISK)
+dt_schedule ("^e2e_(alarms|metrics_promtool|http_examples)$" LABEL peers)
+dt_schedule ("^e2e_(debian|package)$" LABEL packages ON_DISK)
+dt_schedule ("^e2e_page" LABEL browser)
+dt_schedule ("^e2e_(damaged_disk|kv|power_cut|salvage|stalled_disk|topics_large)$" ON_DISK)
+dt_schedule ("^e2e_(backup_moves_lost_target|catalog_absences|hidden_group_damage|plans_slow_move)$" COST 60)
 dt_schedule ("^e2e_(cluster|faults|groups|lock)$" COST 100)
 dt_schedule ("^e2e_(access|audit|backup|bad_input|debian|import_export|key_changes|page|power_cut)$" COST 30)
 dt_schedule ("^e2e_(quota|quota_mounts|rights|rules_unknown|salvage|security|start_stop)$" COST 30)
 dt_schedule ("^e2e_(applications|lin|replicas)$" COST 100 BUSY) # these must reach a certain load
-
-# Each variant of turning on encryption restarts every node, so only the main one is in the default suite.
-set (encrypt /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_encrypt.py ${CMAKE_BINARY_DIR})
-set (variants test_the_operator_can_go_back_after_node_keys_were_recorded test_a_node_without_replicas_stays_trusted)
-add_test (NAME e2e_encrypt COMMAND ${encrypt} --except ${variants})
-add_test (NAME e2e_encrypt_variants COMMAND ${encrypt} ${variants})
-set_tests_properties (e2e_encrypt PROPERTIES LABELS e2e TIMEOUT 600)
-set_tests_properties (e2e_encrypt_variants PROPERTIES LABELS "e2e;extended" TIMEOUT 600)

@@ -241,7 +241,8 @@ def test_an_open_endpoint_without_a_key_is_refused_told_or_meant(workspace: lib.
         node.endpoint = ""
         node.start(service="tcp://0.0.0.0:*", insecure=insecure)
         check_equal(len(re.findall(line, node.log(start))), 1, insecure)
-        check_equal("warn" in node.log(start), insecure == "warn", f"warnings of {insecure}")
+        log = re.sub(".*not suitable for data: it is held in memory.*", "", node.log(start))
+        check_equal("warn" in log, insecure == "warn", f"warnings of {insecure}")
         check_equal(
             "may read and change everything" in node.ctl("cluster").err,
             insecure == "warn",

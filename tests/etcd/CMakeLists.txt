@@ -19,7 +19,8 @@ endforeach ()
 # One function needs a real etcd beside the gateway, so it is a test of its own.
 etcd_test (etcdctl etcdctl --except test_a_mirror_is_made_both_ways)
 etcd_test (etcdctl_mirror etcdctl test_a_mirror_is_made_both_ways)
-dt_schedule ("^etcd_(clientv3|patroni|import_etcd|move|kubernetes|helm|etcdctl_mirror|.*_of_etcd)$" LABEL extended)
+dt_schedule ("^etcd_(clientv3|import_etcd|move|etcdctl_mirror|.*_of_etcd)$" LABEL etcd)
+dt_schedule ("^etcd_(patroni|kubernetes|helm)$" LABEL peers)
 dt_schedule ("^etcd_(kubernetes|helm)$" COST 40)
 
 # Left out where the gateway is.
@@ -57,7 +58,8 @@ etcd_test (logins logins --except ${token_test})
 etcd_test (logins_clock logins ${token_test})
 etcd_test (users users --except test_etcdctl_prints_the_same_as_with_etcd)
 etcd_test (users_as_etcd users test_etcdctl_prints_the_same_as_with_etcd)
-dt_schedule ("^etcd_(same_as_etcd|users_as_etcd|live|edges|locks|history)$" LABEL extended) # these need etcd or Go
+dt_schedule ("^etcd_(same_as_etcd|users_as_etcd|live|edges|locks|history)$" LABEL etcd) # these need etcd or Go
+dt_schedule ("^etcd_(api|etcdctl|logins|wire)$" LABEL quick)
 dt_schedule ("^etcd_(edges|history|watch_faults)$" COST 30)
 dt_schedule ("^etcd_floods$" COST 200 ALONE) # it moves gigabytes against a deadline
 

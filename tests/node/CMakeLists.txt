@@ -16,7 +16,7 @@ add_dependencies (e2e_programs settings_table)
 find_package (Python3 REQUIRED COMPONENTS Interpreter)
 add_test (NAME reference_settings
           COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/scripts/make-reference --check ${CMAKE_BINARY_DIR} SETTINGS.md)
-set_tests_properties (reference_settings PROPERTIES LABELS e2e)
+set_tests_properties (reference_settings PROPERTIES LABELS "e2e;quick")
 
 # The public header is C and C++ of its own: nothing else of the house is included.
 add_library (dt_server_header_alone OBJECT header_alone.c)
@@ -26,5 +26,5 @@ set_target_properties (dt_server_header_alone PROPERTIES INCLUDE_DIRECTORIES ${P
 if (NOT DT_SANITIZE AND NOT DT_FUZZ)
     add_test (NAME install_and_build COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_and_build.sh ${CMAKE_BINARY_DIR})
     add_test (NAME fetch_content COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fetch_content.sh)
-    set_tests_properties (install_and_build fetch_content PROPERTIES LABELS "e2e;extended" TIMEOUT 300)
+    set_tests_properties (install_and_build fetch_content PROPERTIES LABELS "e2e;packages" TIMEOUT 300)
 endif ()

@@ -24,6 +24,7 @@ foreach (shell sync asyncio)
 endforeach ()
 
 dt_schedule ("^python_" LABEL script)
-dt_schedule ("^python_install$" LABEL extended)
+dt_schedule ("^python_install$" LABEL packages)
+dt_schedule ("^python_(aio|queues|readme|store|topics)$|^clients_python_sync$" LABEL quick)
 dt_schedule ("^clients_python_" COST 70)
 dt_schedule ("_guarded$" COST 30)

@@ -115,5 +115,5 @@ add_test (NAME raft_snapshot_crash_planted COMMAND raft_snapshot_crash_planted)
 dt_fuzz (fuzz_raft_wire SOURCES fuzz_raft_wire.c LINK dt_raft_wire)
 
 dt_schedule ("^raft_(cluster_|snapshot_crash)" LABEL simulation)
-dt_schedule ("planted" LABEL extended)
+dt_schedule ("planted" LABEL planted)
 dt_schedule ("^raft_cluster_(readers|sample|strays|upgrades)$" COST 15)

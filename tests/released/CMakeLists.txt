@@ -52,6 +52,18 @@ add_test (NAME released_formats
           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_formats.py ${CMAKE_BINARY_DIR})
 set_tests_properties (released_formats PROPERTIES LABELS e2e TIMEOUT 120)
 
-dt_schedule ("^released_" LABEL extended)
+# CI builds only the last release.
+list (GET versions -1 last)
+get_property (tests DIRECTORY PROPERTY TESTS)
+foreach (test IN LISTS tests)
+    if (test MATCHES "^released_packages_")
+        dt_schedule ("^${test}$" LABEL packages ON_DISK)
+    elseif (test MATCHES "^released_(kept|surface|formats)|_${last}$" AND NOT test MATCHES "_all_")
+        dt_schedule ("^${test}$" LABEL last-release)
+    else ()
+        dt_schedule ("^${test}$" LABEL older-releases)
+    endif ()
+endforeach ()
+dt_schedule ("^released_build_" COST 1000 ALONE)
 dt_schedule ("^released_(clients|mixture|programs)_" COST 100)
 dt_schedule ("^released_programs_" BUSY) # these run four test files at a time
