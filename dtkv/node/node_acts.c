@@ -75,10 +75,9 @@ static dt_log_level_t s_level (const node_acts_t *self, const dtkv_act_t *act)
 static void s_log (const node_acts_t *self, const dtkv_act_t *act)
 {
     dt_buffer_t heading = {0};
-    dt_buffer_t details = {0};
+    dt_buffer_t details = {0}; // Escaped, and not yet logged.
     s_write_heading (&heading, act);
-    size_t offset =
-        0; // In the act's details. `details` has the escaped text that is not yet logged.
+    size_t offset = 0; // In the act's details.
     bool is_first = true;
     do {
         while (details.bytes <= PIECE_BYTES && offset < act->details.bytes) {
