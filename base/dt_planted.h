@@ -237,6 +237,8 @@
        "a transaction that has failed counts as a change of a tracked path")                       \
     X (VERSION_NOT_IN_SNAPSHOT, "version-not-in-snapshot",                                         \
        "a snapshot loses the versions that are trimmed after its start")                           \
+    X (VERSION_RENAME_MISREAD, "version-rename-misread",                                           \
+       "a snapshot is refused if its versions record the rename of a long path")                   \
     X (VERSION_LOSS_UNNOTICED, "version-loss-unnoticed",                                           \
        "the oldest kept version is taken for one that was trimmed")                                \
     X (RAISE_KEEPS_PAST, "raise-keeps-past",                                                       \

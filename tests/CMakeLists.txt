@@ -23,6 +23,8 @@ function (add_e2e_programs folder)
 endfunction ()
 add_e2e_programs (${PROJECT_SOURCE_DIR})
 
+include (planted.cmake)
+
 # Tests follow the folders; tests/<folder>/CMakeLists.txt lists what that folder is tested by.
 foreach (folder IN LISTS DT_FOLDERS)
     if (EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)

@@ -66,15 +66,10 @@ dt_test (test_dtkv_session_list SOURCES test_dtkv_session_list.c LINK dt_kv_mode
 
 dt_test (test_dtkv_guarded SOURCES test_dtkv_guarded.c LINK dt_kv_model)
 # The same with planted bugs, each of which they must find.
-file (GLOB_RECURSE core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/dtkv/core/*.c)
-add_library (dt_dtkv_planted OBJECT ${core_sources}) # tests/sim uses it too
-target_compile_definitions (dt_dtkv_planted PRIVATE DT_PLANTED_BUGS)
 foreach (test guarded watch sweep topic_move_model)
-    dt_program (test_dtkv_${test}_planted
-        SOURCES test_dtkv_${test}.c ../sim/sim_planted.c $<TARGET_OBJECTS:dt_dtkv_planted>
-        LINK dt_kv_model)
+    dt_program (test_dtkv_${test}_planted SOURCES test_dtkv_${test}.c LINK dt_kv_model)
     dt_link_check (test_dtkv_${test}_planted)
-    target_compile_definitions (test_dtkv_${test}_planted PRIVATE DT_PLANTED_BUGS)
+    dt_plant_all (test_dtkv_${test}_planted dtkv/core)
 endforeach ()
 foreach (bug access-not-nested snapshot-without-rules session-of-all)
     add_test (NAME dtkv_planted_${bug} COMMAND test_dtkv_guarded_planted)

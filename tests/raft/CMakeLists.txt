@@ -39,13 +39,8 @@ dt_fuzz (fuzz_raft_step SOURCES fuzz_raft_step.c LINK raft_test_model)
 
 # Clusters of cores under faults; the second program has the planted bugs.
 dt_program (raft_cluster_run SOURCES raft_cluster_main.c LINK raft_cluster_world dt_raft_wire dt_raft_core)
-file (GLOB core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/raft/core/*.c)
-add_library (dt_raft_core_planted OBJECT ${core_sources}) # tests/sim uses it too
-target_compile_definitions (dt_raft_core_planted PRIVATE DT_PLANTED_BUGS)
-dt_program (raft_cluster_planted
-    SOURCES raft_cluster_main.c ${PROJECT_SOURCE_DIR}/tests/sim/sim_planted.c $<TARGET_OBJECTS:dt_raft_core_planted>
-    LINK raft_cluster_world dt_raft_wire)
-target_compile_definitions (raft_cluster_planted PRIVATE DT_PLANTED_BUGS)
+dt_program (raft_cluster_planted SOURCES raft_cluster_main.c LINK raft_cluster_world dt_raft_wire dt_raft_core)
+dt_plant_all (raft_cluster_planted raft/core)
 add_test (NAME raft_cluster_sample COMMAND raft_cluster_run --seeds 25)
 add_test (NAME raft_cluster_ends COMMAND raft_cluster_run --ends --seeds 25)
 add_test (NAME raft_cluster_upgrades COMMAND raft_cluster_run --upgrades --seeds 25)

@@ -28,7 +28,7 @@ typedef struct {
     uint64_t not_ready; // requests
 } sim_access_totals_t;
 
-// Run one seed; see sim_program_t.
+// Run one seed; see sim_preset_t.
 void sim_access_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                      sim_result_t *result);
 

@@ -1,6 +1,7 @@
 #include "tests/sim/sim_cluster_internal.h"
 #include "tests/sim/sim_shrink.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -46,6 +47,46 @@ const char *sim_cluster_failure (const sim_cluster_t *self)
         failure = sim_check_failure (self->groups[i].check);
     }
     return failure;
+}
+
+void sim_cluster_say (const sim_cluster_t *self, const char *format, ...)
+{
+    if (!self->verbose) {
+        return;
+    }
+    va_list arguments;
+    va_start (arguments, format);
+    fprintf (stderr, "%10.3f --- ", (double) sim_cluster_now_ns (self) / 1e9);
+    vfprintf (stderr, format, arguments);
+    fputc ('\n', stderr);
+    va_end (arguments);
+}
+
+void sim_cluster_send (const sim_cluster_node_t *node, uint32_t client,
+                       const protocol_request_t *request)
+{
+    if (!sim_cluster_node_up (node)) {
+        return;
+    }
+    dt_buffer_t frame = {0};
+    if (request->client_id != 0) {
+        protocol_header_write_strict (&frame, request->client_id);
+    }
+    protocol_request_write (&frame, request);
+    sim_port_push (sim_node_port (node->node), client, frame.data, frame.bytes);
+    dt_buffer_deinit (&frame);
+}
+
+uint32_t sim_cluster_any (dt_random_t *random, uint32_t nodes)
+{
+    if (nodes == 0) {
+        return 0;
+    }
+    uint64_t skip = dt_random_below (random, (uint64_t) __builtin_popcount (nodes));
+    for (; skip > 0; skip--) {
+        nodes &= nodes - 1;
+    }
+    return (uint32_t) __builtin_ctz (nodes);
 }
 
 // --- steps ---------------------------------------------------------------------------------------
@@ -196,6 +237,27 @@ void sim_cluster_pass (sim_cluster_t *self, int64_t ns)
             sim_check_fail (self->groups[0].check, "a node is busy and time stands still");
         }
     }
+}
+
+void sim_cluster_storm_begin (sim_cluster_t *self)
+{
+    self->calm = false;
+    self->director_ns = sim_cluster_now_ns (self);
+    self->next_fault_ns = self->director_ns + self->mean_fault_ns;
+}
+
+void sim_cluster_storm_end (sim_cluster_t *self)
+{
+    sim_cluster_say (self, "the faults stop");
+    self->calm = true;
+    sim_cluster_mend (self);
+}
+
+void sim_cluster_storm (sim_cluster_t *self, int64_t ns)
+{
+    sim_cluster_storm_begin (self);
+    sim_cluster_pass (self, ns);
+    sim_cluster_storm_end (self);
 }
 
 // --- the end of a run ----------------------------------------------------------------------------
@@ -608,8 +670,6 @@ static void s_init (sim_cluster_t *self, dt_random_t *swarm)
 static void s_add_counters (sim_cluster_t *self)
 {
     sim_cluster_totals_t *totals = self->totals;
-    totals->members = self->config.voters.count;
-    totals->groups = self->groups_count;
     for (uint32_t g = 0; g < self->groups_count; g++) {
         sim_cluster_group_t *group = &self->groups[g];
         totals->applied += sim_check_applied (group->check);
@@ -657,7 +717,7 @@ void sim_cluster_destroy (sim_cluster_t **self_p, sim_result_t *result)
 }
 
 void sim_cluster_run (uint64_t seed, bool verbose, dt_buffer_t *events,
-                      sim_cluster_totals_t *totals, sim_result_t *result)
+                      void *totals, sim_result_t *result)
 {
     sim_cluster_t *self = sim_cluster_new (seed, verbose, events, totals);
     dt_random_t swarm;

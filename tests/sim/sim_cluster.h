@@ -58,18 +58,15 @@ typedef struct {
     uint64_t undecided;                  // runs whose judge gave up
     uint64_t rots;                       // nodes whose log rotted
     int64_t slowest_ns;                  // until a cluster had come to rest
-    uint32_t members, groups;            // of the run that was last
-    int64_t large_ns;                    // virtual time of runs with 5 members and 2 groups,
-    double large_cpu_s;                  // and what they took of a processor
     uint64_t faults[SIM_CLUSTER_FAULTS]; // that happened
     uint64_t net_faults[SIM_NET_FAULTS]; //
     sim_clients_counters_t clients;
     sim_watchers_counters_t watchers;
 } sim_cluster_totals_t;
 
-// Run a seed: see sim_program_t.
+// Run a seed: see sim_preset_t.
 void sim_cluster_run (uint64_t seed, bool verbose, dt_buffer_t *events,
-                      sim_cluster_totals_t *totals, sim_result_t *result);
+                      void *totals, sim_result_t *result);
 
 const char *sim_cluster_fault_name (sim_cluster_fault_t fault);
 

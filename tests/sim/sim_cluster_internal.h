@@ -154,6 +154,25 @@ void sim_cluster_add_group (sim_cluster_t *self, dt_random_t *swarm);
 // Let so much time pass, or less if something is found wrong.
 void sim_cluster_pass (sim_cluster_t *self, int64_t ns);
 
+// Let faults happen for so long, and then mend everything.
+void sim_cluster_storm (sim_cluster_t *self, int64_t ns);
+
+// Its two ends, for a caller that does something between them.
+void sim_cluster_storm_begin (sim_cluster_t *self);
+void sim_cluster_storm_end (sim_cluster_t *self);
+
+// Print a line of the story, if the run is verbose.
+void sim_cluster_say (const sim_cluster_t *self, const char *format, ...)
+    __attribute__ ((format (printf, 2, 3)));
+
+// A client sends a request to a node, unless that is down. A request with a client id asks for strict
+// checking.
+void sim_cluster_send (const sim_cluster_node_t *node, uint32_t client,
+                       const protocol_request_t *request);
+
+// One of the nodes in a set that has the bit 1 << id for each, by chance; 0 if the set is empty.
+uint32_t sim_cluster_any (dt_random_t *random, uint32_t nodes);
+
 // The liveness phase: faults end, clients finish, and all replicas of a group reach one state.
 void sim_cluster_come_to_rest (sim_cluster_t *self);
 

@@ -30,13 +30,11 @@ static void s_request (sim_cluster_t *self, const sim_cluster_group_t *group, si
 void sim_cluster_restart_group (sim_cluster_t *self, const sim_cluster_node_t *node,
                                 uint32_t group_id)
 {
-    dt_buffer_t frame = {0};
-    protocol_request_write (&frame, &(protocol_request_t){.id = ++self->operations,
-                                                          .operation = PROTOCOL_GROUP_RESTART,
-                                                          .group = group_id,
-                                                          .timeout_ms = REQUEST_MS});
-    sim_port_push (sim_node_port (node->node), SIM_CLUSTER_OPERATOR, frame.data, frame.bytes);
-    dt_buffer_deinit (&frame);
+    sim_cluster_send (node, SIM_CLUSTER_OPERATOR,
+                      &(protocol_request_t){.id = ++self->operations,
+                                            .operation = PROTOCOL_GROUP_RESTART,
+                                            .group = group_id,
+                                            .timeout_ms = REQUEST_MS});
     self->totals->group_restarts++;
 }
 

@@ -14,7 +14,8 @@
 #include "tests/sim/sim_shrink.h"
 
 typedef struct {
-    const sim_program_t *program;
+    const sim_preset_t *presets;
+    const sim_preset_t *preset;
     uint64_t from;
     uint64_t count;
     double seconds; // of real time; 0: no limit
@@ -64,8 +65,10 @@ static void s_print_difference (const dt_buffer_t *first, const dt_buffer_t *sec
 
 static void s_print_failure (const s_session_t *self, const char *failure)
 {
-    printf ("seed %" PRIu64 ": %s\n  replay: %s --seed %" PRIu64 "%s%s%s%s --verbose\n", self->seed,
-            failure, self->program->name, self->seed, self->planted ? " --planted " : "",
+    printf ("seed %" PRIu64 ": %s\n  replay: %s --preset %s --seed %" PRIu64
+            "%s%s%s%s --verbose\n",
+            self->seed, failure, self->planted ? "dtsim_planted" : "dtsim", self->preset->name,
+            self->seed, self->planted ? " --planted " : "",
             self->planted ? self->planted : "", self->only ? " --only " : "",
             self->only ? self->only : "");
     fflush (stdout);
@@ -89,10 +92,10 @@ static void s_run_again (s_session_t *self, uint64_t seed, const dt_buffer_t *fi
                          sim_result_t *result)
 {
     dt_buffer_t second = {0};
-    void *unused = dt_zalloc (1, self->program->totals_bytes);
+    void *unused = dt_zalloc (1, self->preset->totals_bytes);
     sim_result_t again;
     void *hole = s_disturb (0xaa);
-    self->program->run (seed, false, &second, unused, &again);
+    self->preset->run (seed, false, &second, unused, &again);
     free (hole);
     if (again.trace != result->trace) {
         snprintf (result->failure, sizeof result->failure, "two runs differ");
@@ -109,7 +112,7 @@ static bool s_run_seed (s_session_t *self, uint64_t seed)
     sim_result_t result;
     self->seed = seed;
     void *hole = self->once ? NULL : s_disturb (0x55);
-    self->program->run (seed, self->verbose, &events, self->totals, &result);
+    self->preset->run (seed, self->verbose, &events, self->totals, &result);
     if (!self->once && !result.failure[0]) {
         s_run_again (self, seed, &events, &result);
     }
@@ -134,7 +137,16 @@ static void s_print_summary (const s_session_t *self)
             "(runs of each seed: %d)\ntraces %016" PRIx64 "\n",
             self->runs, self->failed, simulated, cpu, simulated / cpu, self->once ? 1 : 2,
             self->traces);
-    self->program->print_totals (self->totals);
+    self->preset->print_totals (self->totals);
+}
+
+static bool s_choose_preset (s_session_t *self, const char *name)
+{
+    self->preset = self->presets;
+    while (self->preset->name && strcmp (self->preset->name, name) != 0) {
+        self->preset++;
+    }
+    return self->preset->name != NULL;
 }
 
 static bool s_parse (s_session_t *self, int argc, char **argv)
@@ -158,6 +170,9 @@ static bool s_parse (s_session_t *self, int argc, char **argv)
             return false;
         }
         i++;
+        if (strcmp (name, "--preset") == 0 && s_choose_preset (self, value)) {
+            continue;
+        }
         if (strcmp (name, "--seed") == 0) {
             self->from = strtoull (value, NULL, 0);
             self->count = 1;
@@ -186,7 +201,7 @@ static bool s_try (void *argument)
     const s_session_t *self = argument;
     dt_buffer_t events = {0};
     sim_result_t result;
-    self->program->run (self->from, false, &events, self->totals, &result);
+    self->preset->run (self->from, false, &events, self->totals, &result);
     dt_buffer_deinit (&events);
     return result.failure[0] != 0;
 }
@@ -228,17 +243,21 @@ static int s_run (s_session_t *self)
     return self->failed ? 1 : 0;
 }
 
-int sim_main (const sim_program_t *program, int argc, char **argv)
+int sim_main (const sim_preset_t *presets, int argc, char **argv)
 {
-    s_session_t self = {.program = program, .from = 1, .count = 100, .began = s_real_seconds ()};
+    s_session_t self = {
+        .presets = presets, .preset = presets, .from = 1, .count = 100, .began = s_real_seconds ()};
     if (!s_parse (&self, argc, argv)) {
-        fprintf (stderr,
-                 "usage: %s [--seed N] [--from N] [--seeds COUNT] [--seconds T] [--planted BUG] "
-                 "[--once] [--verbose] [--shrink] [--only FAULTS]\n",
-                 program->name);
+        fprintf (stderr, "usage: dtsim [--preset NAME] [--seed N] [--from N] [--seeds COUNT] "
+                         "[--seconds T] [--planted BUG]\n"
+                         "             [--once] [--verbose] [--shrink] [--only FAULTS]\npresets:");
+        for (; presets->name; presets++) {
+            fprintf (stderr, " %s", presets->name);
+        }
+        fputc ('\n', stderr);
         return 2;
     }
-    self.totals = dt_zalloc (1, program->totals_bytes);
+    self.totals = dt_zalloc (1, self.preset->totals_bytes);
     s_session = &self;
     int rc = 0;
     if (self.shrink) {

@@ -1,4 +1,4 @@
-// sim_main - what the simulator's programs have in common: options, seeds run twice and compared,
+// sim_main - what the simulator's presets have in common: options, seeds run twice and compared,
 // the line that replays a failing seed, planted bugs.
 
 #ifndef SIM_MAIN_H
@@ -17,16 +17,16 @@ typedef struct {
 } sim_result_t;
 
 typedef struct {
-    const char *name;    // of the program
+    const char *name;    // for --preset
     size_t totals_bytes; // of what runs add up
     // Run a seed. Events' hashes are appended to `events` (uint64_t each). verbose: the nodes' log
     // and the faults go to stderr.
     void (*run) (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                  sim_result_t *result);
     void (*print_totals) (const void *totals);
-} sim_program_t;
+} sim_preset_t;
 
-// The whole program; returns its exit code.
-int sim_main (const sim_program_t *program, int argc, char **argv);
+// The whole program; returns its exit code. The first preset is the default, and the last has no name.
+int sim_main (const sim_preset_t *presets, int argc, char **argv);
 
 #endif // SIM_MAIN_H

@@ -1,6 +1,5 @@
 #include "tests/sim/sim_moves_internal.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -18,19 +17,6 @@ enum {
 
 // --- helpers for all parts -----------------------------------------------------------------------
 
-void sim_moves_say (const sim_moves_t *self, const char *format, ...)
-{
-    if (!self->cluster->verbose) {
-        return;
-    }
-    va_list arguments;
-    va_start (arguments, format);
-    fprintf (stderr, "%10.3f --- ", (double) sim_cluster_now_ns (self->cluster) / 1e9);
-    vfprintf (stderr, format, arguments);
-    fputc ('\n', stderr);
-    va_end (arguments);
-}
-
 bool sim_moves_chance (sim_moves_t *self, uint64_t one_in)
 {
     return dt_random_chance (&self->random, 1, one_in);
@@ -42,18 +28,9 @@ int64_t sim_moves_within (sim_moves_t *self, int64_t ns)
            (int64_t) dt_random_between (&self->random, 1, (uint64_t) ns);
 }
 
-static uint32_t s_any (sim_moves_t *self, uint32_t nodes)
-{
-    uint64_t skip = dt_random_below (&self->random, (uint64_t) __builtin_popcount (nodes));
-    for (; skip > 0; skip--) {
-        nodes &= nodes - 1;
-    }
-    return (uint32_t) __builtin_ctz (nodes);
-}
-
 uint32_t sim_moves_any_host (sim_moves_t *self, uint32_t group)
 {
-    return s_any (self, self->groups[group].hosts);
+    return sim_cluster_any (&self->random, self->groups[group].hosts);
 }
 
 uint32_t sim_moves_leader (sim_moves_t *self, uint32_t group)
@@ -207,10 +184,10 @@ static void s_draw_hosts (sim_moves_t *self, uint32_t group)
         known |= self->groups[id].hosts;
     }
     uint32_t all = self->groups[0].hosts;
-    uint32_t hosts = 1U << s_any (self, known);
+    uint32_t hosts = 1U << sim_cluster_any (&self->random, known);
     for (int more = sim_moves_chance (self, 6) ? 0 : 2; more > 0; more--) {
         uint32_t fresh = all & ~known & ~hosts;
-        hosts |= 1U << s_any (self, fresh ? fresh : all & ~hosts);
+        hosts |= 1U << sim_cluster_any (&self->random, fresh ? fresh : all & ~hosts);
     }
     self->groups[group].hosts = hosts;
 }
@@ -268,14 +245,8 @@ static void s_storm (sim_moves_t *self, int64_t ns)
         self->watchers[i].next_ns = now_ns;
     }
     self->is_busy = true;
-    cluster->calm = false;
-    cluster->next_fault_ns = now_ns + cluster->mean_fault_ns;
-    cluster->director_ns = now_ns;
-    sim_cluster_pass (cluster, ns);
-    sim_moves_say (self, "the faults stop");
+    sim_cluster_storm (cluster, ns);
     self->is_busy = false;
-    cluster->calm = true;
-    sim_cluster_mend (cluster);
 }
 
 // Whatever the faults have left behind, a subtree can still be moved. Nothing is nested in the last

@@ -26,7 +26,7 @@ typedef struct {
     uint64_t watches_told;      // That they had missed something.
 } sim_moves_totals_t;
 
-// Run a seed: see sim_program_t. `totals` is a sim_moves_totals_t.
+// Run a seed: see sim_preset_t. `totals` is a sim_moves_totals_t.
 void sim_moves_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                     sim_result_t *result);
 

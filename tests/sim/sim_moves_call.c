@@ -15,15 +15,7 @@ uint64_t sim_moves_send (sim_moves_t *self, uint32_t sender, uint32_t node,
 {
     request.id = ++self->serial << 8 | sender;
     request.timeout_ms = REQUEST_MS;
-    const sim_cluster_node_t *receiver = &self->cluster->nodes[node - 1];
-    if (sim_cluster_node_up (receiver)) {
-        dt_buffer_t frame = {0};
-        protocol_header_write_strict (&frame, request.client_id);
-        protocol_request_write (&frame, &request);
-        sim_port_push (sim_node_port (receiver->node), SIM_CLUSTER_DIRECTOR, frame.data,
-                       frame.bytes);
-        dt_buffer_deinit (&frame);
-    }
+    sim_cluster_send (&self->cluster->nodes[node - 1], SIM_CLUSTER_DIRECTOR, &request);
     return request.id;
 }
 

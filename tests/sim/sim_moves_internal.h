@@ -213,9 +213,7 @@ struct sim_moves {
 #define sim_moves_fail(self, ...) sim_check_fail ((self)->cluster->groups[0].check, __VA_ARGS__)
 // Write the reason into `why`, and yield false.
 #define sim_moves_lacks(why, ...) (snprintf (why, SIM_MOVES_WHY_BYTES, __VA_ARGS__), false)
-// Print a line of the story, if the run is verbose.
-void sim_moves_say (const sim_moves_t *self, const char *format, ...)
-    __attribute__ ((format (printf, 2, 3)));
+#define sim_moves_say(self, ...)  sim_cluster_say ((self)->cluster, __VA_ARGS__)
 bool sim_moves_chance (sim_moves_t *self, uint64_t one_in);
 // A time by chance, after now and at most so far away.
 int64_t sim_moves_within (sim_moves_t *self, int64_t ns);

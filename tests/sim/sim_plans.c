@@ -1,7 +1,5 @@
 #include "tests/sim/sim_plans_internal.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
@@ -19,19 +17,6 @@ enum {
 
 // --- helpers for all parts -----------------------------------------------------------------------
 
-void sim_plans_say (const sim_plans_t *self, const char *format, ...)
-{
-    if (!self->cluster->verbose) {
-        return;
-    }
-    va_list arguments;
-    va_start (arguments, format);
-    fprintf (stderr, "%10.3f --- ", (double) sim_cluster_now_ns (self->cluster) / 1e9);
-    vfprintf (stderr, format, arguments);
-    fputc ('\n', stderr);
-    va_end (arguments);
-}
-
 bool sim_plans_chance (sim_plans_t *self, uint64_t one_in)
 {
     return dt_random_chance (&self->random, 1, one_in);
@@ -39,14 +24,7 @@ bool sim_plans_chance (sim_plans_t *self, uint64_t one_in)
 
 uint32_t sim_plans_any (sim_plans_t *self, sim_nodes_t nodes)
 {
-    if (nodes == 0) {
-        return 0;
-    }
-    for (uint64_t skip = dt_random_below (&self->random, sim_nodes_count (nodes)); skip > 0;
-         skip--) {
-        nodes &= nodes - 1;
-    }
-    return (uint32_t) __builtin_ctz (nodes);
+    return sim_cluster_any (&self->random, nodes);
 }
 
 sim_nodes_t sim_plans_up (const sim_plans_t *self)
@@ -186,16 +164,9 @@ static bool s_is_fine (const sim_plans_t *self)
 
 static void s_storm (sim_plans_t *self, int64_t ns)
 {
-    sim_cluster_t *cluster = self->cluster;
-    int64_t now_ns = sim_cluster_now_ns (cluster);
-    cluster->calm = false;
-    cluster->next_fault_ns = now_ns + cluster->mean_fault_ns;
-    self->operator_ns = cluster->director_ns = now_ns;
-    sim_cluster_pass (cluster, ns);
-    sim_plans_say (self, "the faults stop");
+    self->operator_ns = sim_cluster_now_ns (self->cluster);
+    sim_cluster_storm (self->cluster, ns);
     self->operator_ns = INT64_MAX;
-    cluster->calm = true;
-    sim_cluster_mend (cluster);
 }
 
 // After a write has failed, a node no longer uses the files concerned. The reconciler replaces a

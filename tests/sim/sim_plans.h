@@ -24,7 +24,7 @@ typedef struct {
     int64_t slowest_ns; // The longest time from the last fault until all was in order.
 } sim_plans_totals_t;
 
-// Run a seed: see sim_program_t. `totals` is a sim_plans_totals_t.
+// Run a seed: see sim_preset_t. `totals` is a sim_plans_totals_t.
 void sim_plans_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                     sim_result_t *result);
 

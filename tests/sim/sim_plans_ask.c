@@ -62,16 +62,12 @@ static void s_send (sim_plans_t *self, const sim_plans_ask_t *ask, uint32_t node
     if (!(sim_plans_up (self) & sim_nodes_of (node_id)) || s_mishap (self, 10)) {
         return;
     }
-    dt_buffer_t frame = {0};
-    protocol_request_write (&frame,
-                            &(protocol_request_t){.id = s_id (ask, node_id),
-                                                  .operation = ask->operation,
-                                                  .group = ask->group_id,
-                                                  .timeout_ms = REQUEST_MS,
-                                                  .body = {ask->body.data, ask->body.bytes}});
-    sim_port_push (sim_node_port (self->cluster->nodes[node_id - 1].node), SIM_CLUSTER_DIRECTOR,
-                   frame.data, frame.bytes);
-    dt_buffer_deinit (&frame);
+    sim_cluster_send (&self->cluster->nodes[node_id - 1], SIM_CLUSTER_DIRECTOR,
+                      &(protocol_request_t){.id = s_id (ask, node_id),
+                                            .operation = ask->operation,
+                                            .group = ask->group_id,
+                                            .timeout_ms = REQUEST_MS,
+                                            .body = {ask->body.data, ask->body.bytes}});
 }
 
 static void s_attempt (sim_plans_t *self, sim_plans_ask_t *ask)

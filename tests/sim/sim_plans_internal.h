@@ -139,9 +139,7 @@ static inline sim_nodes_t sim_members_all (const sim_members_t *members)
 
 // sim_plans.c
 #define sim_plans_fail(self, ...) sim_check_fail ((self)->cluster->groups[0].check, __VA_ARGS__)
-// Print a line of the story, if the run is verbose.
-void sim_plans_say (const sim_plans_t *self, const char *format, ...)
-    __attribute__ ((format (printf, 2, 3)));
+#define sim_plans_say(self, ...)  sim_cluster_say ((self)->cluster, __VA_ARGS__)
 bool sim_plans_chance (sim_plans_t *self, uint64_t one_in);
 // One of the nodes, by chance; 0 if the set is empty.
 uint32_t sim_plans_any (sim_plans_t *self, sim_nodes_t nodes);

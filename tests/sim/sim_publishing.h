@@ -80,7 +80,7 @@ struct sim_publishing {
     bool has_timers; // At the last timer_list.
 };
 
-// Run a seed: see sim_program_t. `totals` is a sim_publishing_totals_t.
+// Run a seed: see sim_preset_t. `totals` is a sim_publishing_totals_t.
 void sim_publishing_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                          sim_result_t *result);
 

@@ -94,7 +94,7 @@ struct sim_queues {
     bool is_cured;  // No message is poisoned any more.
 };
 
-// Run a seed: see sim_program_t. `totals` is a sim_queues_totals_t.
+// Run a seed: see sim_preset_t. `totals` is a sim_queues_totals_t.
 void sim_queues_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                      sim_result_t *result);
 

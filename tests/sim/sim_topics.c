@@ -92,11 +92,8 @@ static void s_damage (sim_topics_t *self)
         (sim_topic_damage_t) sim_topics_below (self, SIM_TOPIC_DAMAGES);
     dt_buffer_append (&self->damaged, &file.id, sizeof file.id);
     self->totals->damages += sim_topic_disk_damage (node->disk, damage, file.id, offset);
-    if (self->cluster->verbose) {
-        fprintf (stderr, "%10.3f --- damage of kind %d on node %u: %s\n",
-                 (double) sim_cluster_now_ns (self->cluster) / 1e9, damage, node->id,
-                 sim_topic_path (file.id).text);
-    }
+    sim_cluster_say (self->cluster, "damage of kind %d on node %u: %s", damage, node->id,
+                     sim_topic_path (file.id).text);
 }
 
 // --- the director of the world -------------------------------------------------------------------
@@ -269,11 +266,7 @@ static void s_storm (sim_topics_t *self, int64_t ns)
         self->workload.before_faults (self);
     }
     sim_topics_wake (self);
-    cluster->calm = false;
-    cluster->next_fault_ns = sim_cluster_now_ns (cluster) + cluster->mean_fault_ns;
-    sim_cluster_pass (cluster, ns);
-    cluster->calm = true;
-    sim_cluster_mend (cluster);
+    sim_cluster_storm (cluster, ns);
 }
 
 static void s_come_to_rest (sim_topics_t *self)

@@ -129,7 +129,7 @@ static inline const char *sim_topics_name (sim_topics_path_t path)
     return names[path];
 }
 
-// Run a seed: see sim_program_t. `totals` is a sim_topics_totals_t.
+// Run a seed: see sim_preset_t. `totals` is a sim_topics_totals_t.
 void sim_topics_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                      sim_result_t *result);
 

@@ -234,13 +234,8 @@ void sim_topics_act (sim_topics_t *self, sim_topics_client_t *client)
     const bool is_up = sim_cluster_node_up (node);
     request->id = ++self->attempts * SIM_TOPICS_CLIENTS + number;
     client->next_ns = sim_cluster_now_ns (self->cluster) + MS (is_up ? ANSWER_MS : RETRY_MS);
-    if (is_up) {
-        dt_buffer_t frame = {0};
-        protocol_header_write_strict (&frame, number + 1);
-        protocol_request_write (&frame, request);
-        sim_port_push (sim_node_port (node->node), SIM_CLUSTER_DIRECTOR, frame.data, frame.bytes);
-        dt_buffer_deinit (&frame);
-    }
+    request->client_id = number + 1;
+    sim_cluster_send (node, SIM_CLUSTER_DIRECTOR, request);
 }
 
 void sim_topics_take (sim_topics_t *self, const protocol_reply_t *reply)

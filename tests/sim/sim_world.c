@@ -654,7 +654,7 @@ static void s_finish (s_world_t *self, sim_result_t *result)
     fiber_backend_sim_destroy (&self->backend);
 }
 
-void sim_world_run (uint64_t seed, bool verbose, dt_buffer_t *events, sim_totals_t *totals,
+void sim_world_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                     sim_result_t *result)
 {
     s_world_t *self = dt_zalloc (1, sizeof *self);

@@ -47,8 +47,8 @@ typedef struct {
     sim_watchers_counters_t watchers;
 } sim_totals_t;
 
-// Run a seed: see sim_program_t.
-void sim_world_run (uint64_t seed, bool verbose, dt_buffer_t *events, sim_totals_t *totals,
+// Run a seed: see sim_preset_t.
+void sim_world_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                     sim_result_t *result);
 
 const char *sim_fault_name (sim_fault_t fault);

@@ -1,4 +1,4 @@
-// Work queues in a group that gets no further requests, which dtsim_queues never has.
+// Work queues in a group that gets no further requests, which the preset queues never has.
 
 #include <check.h>
 

@@ -67,10 +67,10 @@ static bool s_is_sound (const dtkv_row_t *row)
     case 'V':
         return key.bytes > VERSION_KEY_BYTES;
     case 'W':
-        if (key.bytes > DTKV_WRITE_KEY_BYTES) {
+        if (key.bytes > DTKV_WRITE_KEY_BYTES && !dt_planted (DT_PLANTED_VERSION_RENAME_MISREAD)) {
             return true; // A change of one path. Its data is a path, and has no writer's name.
         }
-        return key.bytes == DTKV_WRITE_KEY_BYTES && dtkv_row_word (row, DTKV_WRITE_NAME_BYTES) <=
+        return key.bytes >= DTKV_WRITE_KEY_BYTES && dtkv_row_word (row, DTKV_WRITE_NAME_BYTES) <=
                                                         dtkv_row_data (row, DTKV_WRITE_WORDS).bytes;
     default:
         return false;
