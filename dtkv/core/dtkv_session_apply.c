@@ -13,8 +13,8 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
-enum { SHARE = 10 };                          // of all sessions a principal may have a tenth
-enum { S_MSGPACK_TRUE = 0xc3, S_SHARED = 1 }; // S_SHARED: in the request's flags
+enum { SHARE = 10 };   // of all sessions a principal may have a tenth
+enum { S_SHARED = 1 }; // S_SHARED: in the request's flags
 
 // The session that an entry names. NULL: there is none for whoever asks; DTKV_SESSION_UNKNOWN.
 static dtkv_session_t *s_find (const dtkv_store_t *self, uint64_t id)
@@ -84,10 +84,10 @@ int dtkv_decode_session_open_as (dtkv_request_t *request, dtkv_decoder_t *decode
     dtkv_decoder_open (decoder, 2);
     request->number = msgpack_cursor_uint (&decoder->cursor);
     request->lease_ms = msgpack_cursor_uint (&decoder->cursor);
-    // Older versions skip a third element of a log entry, whatever it is. So any other value stays an
-    // unknown element, and is not an error.
+    // Older versions skip a third element of a log entry, whatever it is. So one that is not a boolean
+    // stays an unknown element, and is not an error.
     msgpack_cursor_t *cursor = &decoder->cursor;
-    if (decoder->left > 0 && cursor->place < cursor->end && *cursor->place == S_MSGPACK_TRUE) {
+    if (decoder->left > 0 && msgpack_cursor_kind (cursor) == MSGPACK_KIND_BOOL) {
         decoder->left--;
         request->flags = msgpack_cursor_bool (cursor) ? S_SHARED : 0;
     }

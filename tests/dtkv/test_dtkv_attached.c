@@ -161,6 +161,20 @@ START_TEST (session_with_a_client_chosen_id_is_open_once_and_numbers_no_writes)
 }
 END_TEST
 
+START_TEST (strict_checking_accepts_a_session_that_is_said_not_to_be_shared)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 3);
+    msgpack_write_uint (&body, UINT64_MAX);
+    msgpack_write_uint (&body, 5000);
+    msgpack_write_bool (&body, false);
+    const dtkv_limits_t limits = DTKV_LIMITS_DEFAULT;
+    ck_assert_int_eq (
+        dtkv_operation_admit (PROTOCOL_SESSION_OPEN_AS, body.data, body.bytes, &limits), 0);
+    dt_buffer_deinit (&body);
+}
+END_TEST
+
 START_TEST (sessions_are_listed_as_they_were_opened_whatever_their_ids)
 {
     assert_apply (SESSION_OPEN, "[5000]", SUCCESS);
@@ -219,6 +233,7 @@ int main (void)
     tcase_add_test (tcase, attaching_has_its_refusals);
     tcase_add_test (tcase, one_transaction_attaches_to_several_sessions_or_to_none_of_them);
     tcase_add_test (tcase, session_with_a_client_chosen_id_is_open_once_and_numbers_no_writes);
+    tcase_add_test (tcase, strict_checking_accepts_a_session_that_is_said_not_to_be_shared);
     tcase_add_test (tcase, sessions_are_listed_as_they_were_opened_whatever_their_ids);
     tcase_add_test (tcase, one_call_tells_all_of_a_session);
     tcase_add_test (tcase, what_is_forgotten_is_compacted_for_good);
