@@ -76,9 +76,10 @@ uint32_t dtkv_store_orphans (const dtkv_store_t *self, uint64_t *session_ids, ui
                                         : dtkv_sessions_behind (&self->sessions, 0);
     uint32_t count = 0;
     for (; session && count < count_max; session = dtkv_sessions_next (session)) {
-        // A session from before there were rules never belonged to the principal `anyone`.
-        bool had_owner =
-            session->principal != DTKV_ACCESS_NOBODY || session->opened > top->create_index;
+        // A session from before there were rules never belonged to the principal `anyone`. Only the
+        // home group of a guest knows whether the original is such a session, and the guest ends with it.
+        bool had_owner = session->principal != DTKV_ACCESS_NOBODY ||
+                         (session->opened > top->create_index && !dtkv_session_is_guest (session));
         if (had_owner && session->deadline_ms > self->cluster_time_ms &&
             !s_is_known (&known, session->principal)) {
             session_ids[count++] = session->id;

@@ -279,6 +279,22 @@ START_TEST (keys_outlive_their_home_group_if_their_client_is_here)
 }
 END_TEST
 
+// Its original does not end when `anyone` is removed, so the guest must not end either.
+START_TEST (the_guest_of_a_session_from_before_the_rules_is_no_orphan)
+{
+    s_own (ALICE);
+    s_target->context.index = 1; // The administrator's number must not be that of a principal.
+    s_target->context.principal = DTKV_ACCESS_LOCAL;
+    s_target->context.proven = true;
+    ck_assert_int_eq (kv_put (s_target, "@access.who.bob", "all .", PROTOCOL_FLAG_PARENTS),
+                      DTKV_SUCCESS);
+    kv_move_all (&s_move);
+    ck_assert (dtkv_session_is_guest (s_owner ("a.own")));
+    uint64_t orphan;
+    ck_assert_uint_eq (dtkv_store_orphans (s_target->store, &orphan, 1), 0);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_guests");
@@ -298,6 +314,7 @@ int main (void)
     tcase_add_test (tcase, a_client_with_one_contender_gets_the_grant_whose_reply_it_has_lost);
     tcase_add_loop_test (tcase, a_grant_goes_to_a_session_that_asks_only_if_nobody_was_told, 0, 2);
     tcase_add_test (tcase, keys_outlive_their_home_group_if_their_client_is_here);
+    tcase_add_test (tcase, the_guest_of_a_session_from_before_the_rules_is_no_orphan);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }
