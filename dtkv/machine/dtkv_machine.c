@@ -275,7 +275,8 @@ static bool s_can_save_history (const dt_machine_t *self)
 static bool s_history_span (const dt_machine_t *self, raft_history_span_t *span)
 {
     const dtkv_store_t *store = s_of_const (self)->store;
-    *span = (raft_history_span_t){dtkv_history_stream_floor (store), dtkv_store_applied_index (store)};
+    *span =
+        (raft_history_span_t){dtkv_history_stream_floor (store), dtkv_store_applied_index (store)};
     return dtkv_store_saves_history (store);
 }
 
@@ -285,10 +286,12 @@ static bool s_save_history (dt_machine_t *self, const raft_history_span_t *begin
     return machine_history_save (s_of (self)->history, s_of (self)->store, begin, bytes_max, out);
 }
 
-static int s_load_history (dt_machine_t *self, const dt_buffer_t *piece, bool is_first, bool is_last)
+static int s_load_history (dt_machine_t *self, const dt_buffer_t *piece, bool is_first,
+                           bool is_last)
 {
     s_machine_t *machine = s_of (self);
-    const int rc = machine_history_load (machine->history, machine->store, piece, is_first, is_last);
+    const int rc =
+        machine_history_load (machine->history, machine->store, piece, is_first, is_last);
     if (rc == 0 && is_last && machine->watches) {
         watch_feed_rebase (machine->watches, machine->store);
     }
@@ -410,7 +413,7 @@ void dtkv_machine_let_save_history (dt_machine_t *self, const dt_env_t *env)
 
 raft_topic_outbox_t *dtkv_machine_outbox (dt_machine_t *self)
 {
-    return self->ops == &s_ops ? &s_of (self)->outbox : NULL;
+    return dtkv_machine_is (self) ? &s_of (self)->outbox : NULL;
 }
 
 raft_copies_wanted_t dtkv_machine_wants_copies (const dt_machine_t *self)
@@ -444,12 +447,12 @@ uint16_t dtkv_machine_plan_copy (dt_machine_t *self, dt_buffer_t *plan, dt_buffe
 
 raft_feed_t *dtkv_machine_feed (dt_machine_t *self)
 {
-    return self->ops == &s_ops ? s_of (self)->watches : NULL;
+    return dtkv_machine_is (self) ? s_of (self)->watches : NULL;
 }
 
 bool dtkv_machine_tell_time (dt_machine_t *self, uint64_t cluster_ms)
 {
-    if (self->ops != &s_ops) {
+    if (!dtkv_machine_is (self)) {
         return false;
     }
     s_of (self)->cluster_ms = cluster_ms;
@@ -458,7 +461,7 @@ bool dtkv_machine_tell_time (dt_machine_t *self, uint64_t cluster_ms)
 
 bool dtkv_machine_tell_who (dt_machine_t *self, uint64_t who)
 {
-    if (self->ops != &s_ops) {
+    if (!dtkv_machine_is (self)) {
         return false;
     }
     s_of (self)->who = who;
@@ -468,7 +471,7 @@ bool dtkv_machine_tell_who (dt_machine_t *self, uint64_t who)
 
 void dtkv_machine_tell_sender (dt_machine_t *self, uint64_t client_id)
 {
-    if (self->ops == &s_ops) {
+    if (dtkv_machine_is (self)) {
         s_of (self)->sender = client_id;
         dtkv_store_tell_sender (s_of (self)->store, client_id);
     }
@@ -476,14 +479,14 @@ void dtkv_machine_tell_sender (dt_machine_t *self, uint64_t client_id)
 
 void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level)
 {
-    if (self->ops == &s_ops) {
+    if (dtkv_machine_is (self)) {
         dtkv_store_tell_level (s_of (self)->store, level);
     }
 }
 
 void dtkv_machine_tell_history_inherited (dt_machine_t *self, bool is_inherited)
 {
-    if (self->ops == &s_ops) {
+    if (dtkv_machine_is (self)) {
         s_of (self)->is_history_inherited = is_inherited;
         dtkv_store_tell_history_inherited (s_of (self)->store, is_inherited);
     }
@@ -497,19 +500,20 @@ bool dtkv_machine_restores_other_digest (const dt_machine_t *self, uint64_t dige
 
 uint64_t dtkv_machine_index_offset (const dt_machine_t *self)
 {
-    return self->ops == &s_ops ? dtkv_store_tree (s_of_const (self)->store)->migration.index_offset
-                               : 0;
+    return dtkv_machine_is (self)
+               ? dtkv_store_tree (s_of_const (self)->store)->migration.index_offset
+               : 0;
 }
 
 protocol_changed_t dtkv_machine_changed (const dt_machine_t *self, uint64_t tracked_id)
 {
-    return self->ops == &s_ops ? dtkv_store_changed (s_of_const (self)->store, tracked_id)
-                               : (protocol_changed_t){0};
+    return dtkv_machine_is (self) ? dtkv_store_changed (s_of_const (self)->store, tracked_id)
+                                  : (protocol_changed_t){0};
 }
 
 uint32_t dtkv_machine_orphans (dt_machine_t *self, uint64_t *session_ids, uint32_t count_max)
 {
-    if (self->ops != &s_ops) {
+    if (!dtkv_machine_is (self)) {
         return 0;
     }
     rules_reader_renew (&s_of (self)->rules, s_of (self)->store);
@@ -518,7 +522,7 @@ uint32_t dtkv_machine_orphans (dt_machine_t *self, uint64_t *session_ids, uint32
 
 const char *dtkv_machine_why (const dt_machine_t *self)
 {
-    return self->ops == &s_ops ? dtkv_store_why (s_of_const (self)->store) : NULL;
+    return dtkv_machine_is (self) ? dtkv_store_why (s_of_const (self)->store) : NULL;
 }
 
 void dtkv_machine_heed (dt_machine_t *self, rules_board_t *board)
@@ -537,7 +541,8 @@ void dtkv_machine_count_memory (dt_machine_t *self, raft_memory_t *memory)
 
 bool dtkv_machine_is (const dt_machine_t *self)
 {
-    return self->ops == &s_ops;
+    // The simulator watches a machine through a changed copy of s_ops, which keeps this function.
+    return self->ops->check == s_check;
 }
 
 dtkv_store_t *dtkv_machine_store (dt_machine_t *self)
@@ -547,14 +552,14 @@ dtkv_store_t *dtkv_machine_store (dt_machine_t *self)
 
 void dtkv_machine_tell_limits (const dt_machine_t *self, protocol_limits_t *told)
 {
-    if (self->ops == &s_ops) {
+    if (dtkv_machine_is (self)) {
         dtkv_machine_limits (s_limits_now (self), told);
     }
 }
 
 uint64_t dtkv_machine_transaction_ms_max (const dt_machine_t *self)
 {
-    return self->ops == &s_ops ? s_limits_now (self)->transaction_ms_max : 0;
+    return dtkv_machine_is (self) ? s_limits_now (self)->transaction_ms_max : 0;
 }
 
 void dtkv_machine_limits (const dtkv_limits_t *limits, protocol_limits_t *told)

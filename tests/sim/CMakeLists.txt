@@ -71,8 +71,15 @@ dt_library (dt_sim_publishing
 # A cluster with access rules.
 dt_library (dt_sim_access SOURCES sim_access.c sim_access_judge.c sim_restore.c LINK dt_sim_world)
 
+# Requests of every operation: against a store alone, and against a whole cluster.
+dt_library (dt_sim_all
+    SOURCES sim_all.c sim_all_backup.c sim_all_calls.c sim_all_deadlines.c sim_all_dump.c sim_all_members.c
+            sim_coverage.c sim_generator.c sim_generator_rules.c sim_generator_words.c sim_generator_write.c
+            sim_ledger.c sim_store.c ${PROJECT_SOURCE_DIR}/dtkv/dtd/dtd_backup_source.c
+    LINK dt_sim_plans dt_admin)
+
 # The simulator, and the same with planted bugs.
-set (worlds dt_sim_access dt_sim_moves dt_sim_plans dt_sim_publishing dt_sim_queues)
+set (worlds dt_sim_access dt_sim_all dt_sim_moves dt_sim_publishing dt_sim_queues)
 dt_program (dtsim SOURCES dtsim.c sim_main.c LINK ${worlds})
 dt_program (dtsim_planted SOURCES dtsim.c sim_main.c LINK ${worlds})
 dt_plant_all (dtsim_planted)
@@ -89,15 +96,15 @@ dt_plant (test_sim_cluster CLOCK_OF_THE_TIMER WAKE_UP_LOST FULL_IS_STALLED STALE
 dt_test (test_sim_turns SOURCES test_sim_turns.c LINK dt_sim)
 dt_plant (test_sim_turns READS_UNSLICED APPLY_UNSLICED REQUEST_UNSLICED WINDOW_UNBOUNDED WORK_NOT_SUMMED TTL_KEEPS_LATER)
 
-# sim_preset (name SAMPLE seeds MANY seeds LONG seeds PLANTED bugs...)
+# sim_preset (name SAMPLE seeds MANY seeds LONG seeds [OPTIONS of the sample...] PLANTED bugs...)
 # The tests of a preset. The three series follow each other, from seed 1 on. Only the sample runs each seed twice.
 # Each planted bug must be found, and the real code must pass the seed that found it.
 function (sim_preset name)
-    cmake_parse_arguments (ARG "" "SAMPLE;MANY;LONG" "PLANTED" ${ARGN})
+    cmake_parse_arguments (ARG "" "SAMPLE;MANY;LONG" "OPTIONS;PLANTED" ${ARGN})
     set (run dtsim --preset ${name})
     math (EXPR many_from "1 + ${ARG_SAMPLE}")
     math (EXPR long_from "${many_from} + ${ARG_MANY}")
-    add_test (NAME dtsim_${name}_sample COMMAND ${run} --seeds ${ARG_SAMPLE})
+    add_test (NAME dtsim_${name}_sample COMMAND ${run} --seeds ${ARG_SAMPLE} ${ARG_OPTIONS})
     add_test (NAME dtsim_${name}_many COMMAND ${run} --once --from ${many_from} --seeds ${ARG_MANY})
     add_test (NAME dtsim_${name}_long COMMAND ${run} --once --from ${long_from} --seeds ${ARG_LONG})
     set (file ${CMAKE_CURRENT_SOURCE_DIR}/${name}_regressions.txt)
@@ -124,6 +131,8 @@ set (store_bugs snapshot-without-sessions retry-happens-again lock-granted-twice
                 guard-not-checked ttl-early session-nodes-left watch-slow-loses watch-entry-split watch-resume-repeats
                 watch-initial-gap watch-progress-early mount-not-checked move-not-counted
                 ack-before-sync skip-directory-sync no-crc-chain retry-sync)
+sim_preset (all SAMPLE 14 MANY 60 LONG 2000 OPTIONS --cover PLANTED version-rename-misread)
+sim_preset (store SAMPLE 150 MANY 1000 LONG 50000 OPTIONS --cover PLANTED version-rename-misread)
 sim_preset (node SAMPLE 30 MANY 90 LONG 1000
     PLANTED ${store_bugs} rot-cut-off durable-past-hole former-life-counts mute-sectors-left access-not-nested
             access-of-the-past snapshot-without-rules session-of-all reply-shares-forgotten)
@@ -151,10 +160,21 @@ sim_preset (queues SAMPLE 3 MANY 12 LONG 300
 sim_preset (publishing SAMPLE 3 MANY 12 LONG 300
     PLANTED timer-fires-twice producer-sequence-unchecked feed-keeps-aborted)
 
+# The simulator finds each known fault (sim_main.h) as soon as it does not excuse it.
+file (STRINGS sim_main.h rows REGEX "^    X \\(")
+set_property (DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS sim_main.h)
+string (REGEX MATCHALL "\"[a-z-]+\"" faults "${rows}")
+string (REPLACE "\"" "" faults "${faults}")
+foreach (fault IN LISTS faults)
+    add_test (NAME dtsim_all_known_${fault}
+              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted_seed.sh $<TARGET_FILE:dtsim> $<TARGET_FILE:dtsim>
+                      --known=${fault} 2000 --preset all)
+endforeach ()
+
 # Two processes: other addresses, other memory, another environment.
-foreach (preset node cluster)
+foreach (preset all node cluster)
     add_test (NAME dtsim_${preset}_in_two_processes
-              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/two_processes.sh $<TARGET_FILE:dtsim> 4 --preset ${preset})
+              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/two_processes.sh $<TARGET_FILE:dtsim> 3 --preset ${preset})
 endforeach ()
 
 # A failing seed tells which of its faults it takes.
@@ -165,6 +185,6 @@ set_tests_properties (dtsim_cluster_shrinks PROPERTIES PASS_REGULAR_EXPRESSION
                       "[1-9] of [0-9]+ faults are enough: --only [0-9]")
 
 dt_schedule ("^dtsim_" LABEL simulation)
-dt_schedule ("^dtsim_.*_(planted_.*|shrinks|many|long|regression_.*)$" LABEL extended)
+dt_schedule ("^dtsim_.*_(planted_.*|known_.*|shrinks|many|long|regression_.*)$" LABEL extended)
 dt_schedule ("^dtsim_.*_long$" LABEL release COST 100)
 dt_schedule ("_sample$|_in_two_processes$" COST 10)

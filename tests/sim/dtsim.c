@@ -4,10 +4,12 @@
 #include <stdio.h>
 
 #include "tests/sim/sim_access.h"
+#include "tests/sim/sim_all.h"
 #include "tests/sim/sim_moves.h"
 #include "tests/sim/sim_plans.h"
 #include "tests/sim/sim_publishing.h"
 #include "tests/sim/sim_queues.h"
+#include "tests/sim/sim_store.h"
 #include "tests/sim/sim_world.h"
 
 static void s_print_node (const void *argument)
@@ -82,7 +84,7 @@ static void s_print_plans (const void *argument)
     for (uint32_t state = CLUSTER_PLAN_DONE; state <= CLUSTER_PLAN_CANCELLED; state++) {
         printf (", %s %" PRIu64, cluster_plan_state_name (state), totals->ends[state]);
     }
-    for (uint32_t kind = CLUSTER_PLAN_ADD; kind <= CLUSTER_PLAN_BALANCE; kind++) {
+    for (uint32_t kind = CLUSTER_PLAN_ADD; kind <= CLUSTER_PLAN_SUBTREE; kind++) {
         printf ("%s%s %" PRIu64, kind == CLUSTER_PLAN_ADD ? "; done: " : ", ",
                 cluster_plan_kind_name (kind), totals->plans[kind]);
     }
@@ -148,17 +150,48 @@ static void s_print_publishing (const void *argument)
     s_print_lives (&totals->topics.cluster);
 }
 
+static void s_print_all (const void *argument)
+{
+    const sim_all_totals_t *totals = argument;
+    s_print_plans (&totals->plans);
+    printf ("snapshots checked %" PRIu64 ", subtrees moved %" PRIu64 ", deadlines timed %" PRIu64
+            ", addresses changed %" PRIu64 ", backups restored %" PRIu64 "\n",
+            totals->snapshots, totals->switches, totals->deadlines, totals->addresses,
+            totals->backups);
+}
+
+static bool s_cover_all (const void *totals, bool lists_pairs)
+{
+    return sim_coverage_print (&((const sim_all_totals_t *) totals)->coverage, sim_all_serves,
+                               lists_pairs);
+}
+
+static void s_print_store (const void *argument)
+{
+    const sim_store_totals_t *totals = argument;
+    printf ("entries %" PRIu64 ", snapshots checked %" PRIu64 "\n", totals->entries,
+            totals->snapshots);
+}
+
+static bool s_cover_store (const void *totals, bool lists_pairs)
+{
+    return sim_coverage_print (&((const sim_store_totals_t *) totals)->coverage, sim_store_serves,
+                               lists_pairs);
+}
+
 int main (int argc, char **argv)
 {
     static const sim_preset_t presets[] = {
-        {"node", sizeof (sim_totals_t), sim_world_run, s_print_node},
-        {"cluster", sizeof (sim_cluster_totals_t), sim_cluster_run, s_print_cluster},
-        {"access", sizeof (sim_access_totals_t), sim_access_run, s_print_access},
-        {"plans", sizeof (sim_plans_totals_t), sim_plans_run, s_print_plans},
-        {"moves", sizeof (sim_moves_totals_t), sim_moves_run, s_print_moves},
-        {"topics", sizeof (sim_topics_totals_t), sim_topics_run, s_print_topics},
-        {"queues", sizeof (sim_queues_totals_t), sim_queues_run, s_print_queues},
-        {"publishing", sizeof (sim_publishing_totals_t), sim_publishing_run, s_print_publishing},
+        {"all", sizeof (sim_all_totals_t), sim_all_run, s_print_all, s_cover_all},
+        {"store", sizeof (sim_store_totals_t), sim_store_run, s_print_store, s_cover_store},
+        {"node", sizeof (sim_totals_t), sim_world_run, s_print_node, NULL},
+        {"cluster", sizeof (sim_cluster_totals_t), sim_cluster_run, s_print_cluster, NULL},
+        {"access", sizeof (sim_access_totals_t), sim_access_run, s_print_access, NULL},
+        {"plans", sizeof (sim_plans_totals_t), sim_plans_run, s_print_plans, NULL},
+        {"moves", sizeof (sim_moves_totals_t), sim_moves_run, s_print_moves, NULL},
+        {"topics", sizeof (sim_topics_totals_t), sim_topics_run, s_print_topics, NULL},
+        {"queues", sizeof (sim_queues_totals_t), sim_queues_run, s_print_queues, NULL},
+        {"publishing", sizeof (sim_publishing_totals_t), sim_publishing_run, s_print_publishing, NULL},
         {0},
     };
     return sim_main (presets, argc, argv);

@@ -8,10 +8,14 @@
 # programs get the same options. With --shrink in place of REAL_PROGRAM, the second step reduces
 # the faults of the seed instead.
 #
+# With --known=FAULT in place of BUG, the first step looks for a known fault of the real code.
+#
 # With REWRITE_SEEDS=1 in the environment, a new seed is written to planted_seeds.txt.
 set -eu
 planted=$1 real=$2 bug=$3 seeds=$4
 shift 4
+switch=--planted
+case $bug in --known=*) switch=--known bug=${bug#*=} ;; esac
 table=$(dirname "$0")/planted_seeds.txt
 name="raft $bug"
 [ "${1-}" != --preset ] || name="$2 $bug"
@@ -19,7 +23,7 @@ name="raft $bug"
 # search OPTION...: set `seed` to the first seed that fails. The simulators differ in their exit
 # codes here, but all print the line that replays a failure.
 search () {
-    output=$("$planted" --once --planted "$bug" "$@" 2>&1) || true
+    output=$("$planted" --once "$switch" "$bug" "$@" 2>&1) || true
     printf '%s\n' "$output" | tail -n 20
     seed=$(printf '%s\n' "$output" | sed -n 's/.*replay: .*--seed \([0-9][0-9]*\).*/\1/p' | head -n 1)
 }
@@ -30,7 +34,7 @@ known=$(sed -n "s/^$name //p" "$table")
 [ -z "$known" ] || search --seed "$known" "$@"
 [ -n "$seed" ] || search --seeds "$seeds" "$@"
 if [ -z "$seed" ]; then
-    echo "the planted bug $bug was not found in $seeds seeds"
+    echo "$bug was not found in $seeds seeds"
     exit 1
 fi
 if [ "$seed" != "$known" ] && [ -n "${REWRITE_SEEDS-}" ]; then
@@ -47,5 +51,5 @@ fi
 if [ "$real" = --shrink ]; then
     exec "$planted" --seed "$seed" --planted "$bug" --shrink "$@"
 fi
-echo "seed $seed shows the planted bug $bug; the real code must pass it"
+echo "seed $seed shows $bug; without $switch, it must pass"
 exec "$real" --once --seed "$seed" "$@"

@@ -150,6 +150,9 @@ static bool s_is_quiet (sim_cluster_t *self, sim_cluster_group_t *group, int64_t
 
 static void s_act (sim_cluster_t *self)
 {
+    if (self->has_no_clients) {
+        return;
+    }
     sim_port_t *ports[SIM_CLUSTER_NODES_MAX];
     for (uint32_t i = 0; i < self->nodes_count; i++) {
         bool up = sim_cluster_node_up (&self->nodes[i]);
@@ -180,7 +183,7 @@ static int64_t s_next_ns (const sim_cluster_t *self, int64_t until_ns)
     next_ns = self->calm ? next_ns : s_earlier (next_ns, self->settings.next_ns);
     for (uint32_t i = 0; i < self->groups_count; i++) {
         const sim_cluster_group_t *group = &self->groups[i];
-        if (group->is_gone) {
+        if (group->is_gone || self->has_no_clients) {
             continue;
         }
         int64_t clients_ns = s_earlier (sim_clients_next_ns (group->clients),

@@ -105,6 +105,7 @@ struct sim_cluster {
     const sim_cluster_director_t *director; // NULL: there is none.
     int64_t director_ns;                    // When the director acts next.
     uint32_t slowdown;                      // Clients pause this many times as long as usual.
+    bool has_no_clients;                    // The groups' own clients do nothing.
     bool has_mounts;                        // Clients mount and unmount subtrees.
     uint64_t seed;
     bool verbose;

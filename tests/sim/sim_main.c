@@ -22,6 +22,9 @@ typedef struct {
     bool once;      // no second run of each seed
     bool verbose;
     bool expect; // a planted bug is to be found
+    bool covers; // every operation must succeed
+    bool pairs;  // list the pairs of operations that have not met
+    const char *known;
     const char *planted;
     const char *only; // faults that happen; NULL: all
     bool shrink;      // find out which of them it takes
@@ -35,6 +38,31 @@ typedef struct {
 } s_session_t;
 
 static const s_session_t *s_session; // for the handler of signals
+
+#define S_KNOWN(NAME, name, what) {name, what},
+static const struct {
+    const char *name;
+    const char *what;
+} s_known[] = {SIM_KNOWN_TABLE (S_KNOWN)};
+
+bool sim_excuses (sim_known_t fault)
+{
+    return !s_session->known || strcmp (s_session->known, s_known[fault].name) != 0;
+}
+
+static bool s_is_known (const char *name)
+{
+    for (sim_known_t fault = 0; fault < SIM_KNOWN_NONE; fault++) {
+        if (strcmp (name, s_known[fault].name) == 0) {
+            return true;
+        }
+    }
+    fprintf (stderr, "no known fault '%s'; there are:\n", name);
+    for (sim_known_t fault = 0; fault < SIM_KNOWN_NONE; fault++) {
+        fprintf (stderr, "  %-26s %s\n", s_known[fault].name, s_known[fault].what);
+    }
+    return false;
+}
 
 static double s_real_seconds (void)
 {
@@ -66,10 +94,11 @@ static void s_print_difference (const dt_buffer_t *first, const dt_buffer_t *sec
 static void s_print_failure (const s_session_t *self, const char *failure)
 {
     printf ("seed %" PRIu64 ": %s\n  replay: %s --preset %s --seed %" PRIu64
-            "%s%s%s%s --verbose\n",
+            "%s%s%s%s%s%s --verbose\n",
             self->seed, failure, self->planted ? "dtsim_planted" : "dtsim", self->preset->name,
             self->seed, self->planted ? " --planted " : "",
-            self->planted ? self->planted : "", self->only ? " --only " : "",
+            self->planted ? self->planted : "", self->known ? " --known " : "",
+            self->known ? self->known : "", self->only ? " --only " : "",
             self->only ? self->only : "");
     fflush (stdout);
 }
@@ -166,6 +195,14 @@ static bool s_parse (s_session_t *self, int argc, char **argv)
             self->shrink = true;
             continue;
         }
+        if (strcmp (name, "--cover") == 0) {
+            self->covers = true;
+            continue;
+        }
+        if (strcmp (name, "--pairs") == 0) {
+            self->pairs = true;
+            continue;
+        }
         if (!value) {
             return false;
         }
@@ -185,6 +222,8 @@ static bool s_parse (s_session_t *self, int argc, char **argv)
             self->once = true;
         } else if (strcmp (name, "--seconds") == 0) {
             self->seconds = strtod (value, NULL);
+        } else if (strcmp (name, "--known") == 0 && s_is_known (value)) {
+            self->known = value;
         } else if (strcmp (name, "--planted") == 0 && dt_planted_select (value)) {
             self->planted = value;
             self->expect = true;
@@ -226,6 +265,9 @@ static int s_run (s_session_t *self)
             printf ("planted bug %s found after %" PRIu64 " seeds\n", self->planted, i + 1);
             return 0;
         }
+        if (!fine && self->known) {
+            return 1;
+        }
         double now = s_real_seconds ();
         if (now - told > 5) {
             told = now;
@@ -236,11 +278,13 @@ static int s_run (s_session_t *self)
         }
     }
     s_print_summary (self);
+    const bool is_covered =
+        !self->preset->print_coverage || self->preset->print_coverage (self->totals, self->pairs);
     if (self->expect) {
         printf ("planted bug %s was NOT found\n", self->planted);
         return 1;
     }
-    return self->failed ? 1 : 0;
+    return self->failed || (self->covers && !is_covered) ? 1 : 0;
 }
 
 int sim_main (const sim_preset_t *presets, int argc, char **argv)
@@ -250,7 +294,8 @@ int sim_main (const sim_preset_t *presets, int argc, char **argv)
     if (!s_parse (&self, argc, argv)) {
         fprintf (stderr, "usage: dtsim [--preset NAME] [--seed N] [--from N] [--seeds COUNT] "
                          "[--seconds T] [--planted BUG]\n"
-                         "             [--once] [--verbose] [--shrink] [--only FAULTS]\npresets:");
+                         "             [--once] [--verbose] [--shrink] [--only FAULTS]\n"
+                         "             [--known FAULT] [--cover] [--pairs]\npresets:");
         for (; presets->name; presets++) {
             fprintf (stderr, " %s", presets->name);
         }

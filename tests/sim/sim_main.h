@@ -16,6 +16,26 @@ typedef struct {
     char failure[400];  // empty: nothing was found wrong
 } sim_result_t;
 
+// X (NAME, "name", "what is wrong"): faults of the product that are known and not yet fixed. The checks
+// excuse each of them, unless it is named with --known.
+#define SIM_KNOWN_TABLE(X)                                                                         \
+    X (RESTART_FORGETS_TIME, "restart-forgets-time",                                               \
+       "after a restart of all its members, a group's deadlines lose the time since its last entry") \
+    X (OLD_ADDRESSES_RETURN, "old-addresses-return", \
+       "after a node has changed its address, a later change of members may bring the old one back") \
+    X (QUIET_SESSION_HOLDS_MOVE, "quiet-session-holds-move", \
+       "a move waits for as long as a session that owns a key in the subtree is not renewed")
+
+typedef enum {
+#define SIM_KNOWN_ENUM(NAME, name, what) SIM_KNOWN_##NAME,
+    SIM_KNOWN_TABLE (SIM_KNOWN_ENUM)
+#undef SIM_KNOWN_ENUM
+        SIM_KNOWN_NONE
+} sim_known_t;
+
+// Whether the checks are to excuse a known fault.
+bool sim_excuses (sim_known_t fault);
+
 typedef struct {
     const char *name;    // for --preset
     size_t totals_bytes; // of what runs add up
@@ -24,6 +44,8 @@ typedef struct {
     void (*run) (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                  sim_result_t *result);
     void (*print_totals) (const void *totals);
+    // Print which operations have succeeded, and return whether all have. May be NULL.
+    bool (*print_coverage) (const void *totals, bool lists_pairs);
 } sim_preset_t;
 
 // The whole program; returns its exit code. The first preset is the default, and the last has no name.

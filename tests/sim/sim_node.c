@@ -318,6 +318,9 @@ static void s_start_node (sim_node_t *self)
     };
     group_settings_give (&options.presets, GROUP_SETTING_SNAPSHOT_AFTER,
                          self->options.snapshot_after_bytes);
+    if (self->options.is_read_only) {
+        group_settings_give (&options.presets, GROUP_SETTING_READ_ONLY, 1);
+    }
     dtkv_machine_limits (&self->options.store.limits, &options.limits);
     options.limits.frame_bytes_max = PROTOCOL_FRAME_BYTES_MAX;
     options.limits.in_flight_max = self->options.in_flight_max;

@@ -65,6 +65,7 @@ typedef struct {
     uint32_t node_id;               //
     uint64_t cluster_id;            // 0: SIM_NODE_CLUSTER_ID
     uint32_t election_timeout_ms;   // 0: default
+    bool is_read_only;              // its groups, unless their own settings say otherwise
     uint32_t sleep_after_ms;        // of idle groups; 0: never
     const raft_config_t *bootstrap; // of new groups; NULL: the node joins others
     const raft_config_t *contacts;  // of a node that joins; borrowed while it lives; may be NULL

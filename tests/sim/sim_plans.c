@@ -186,7 +186,7 @@ static bool s_needs_restart (const sim_plans_t *self, const sim_cluster_node_t *
     return is_missed || is_stranded || sim_node_list_has_failed (node->node);
 }
 
-static void s_restart_failed (sim_plans_t *self)
+void sim_plans_restart_failed (sim_plans_t *self)
 {
     for (uint32_t i = 0; i < self->cluster->nodes_count; i++) {
         if (s_needs_restart (self, &self->cluster->nodes[i])) {
@@ -197,7 +197,7 @@ static void s_restart_failed (sim_plans_t *self)
 }
 
 // The operator only finishes what it has begun, and gets rid of lost machines.
-static void s_await_order (sim_plans_t *self)
+void sim_plans_await_order (sim_plans_t *self)
 {
     char why[CLUSTER_TEXT_BYTES];
     int64_t begin_ns = sim_cluster_now_ns (self->cluster);
@@ -209,7 +209,7 @@ static void s_await_order (sim_plans_t *self)
         sim_plans_finish_removals (self);
         sim_plans_repair (self);
         if (took_ns > MS (10000)) {
-            s_restart_failed (self);
+            sim_plans_restart_failed (self);
         }
         sim_cluster_pass (self->cluster, MS (1000));
         took_ns = sim_cluster_now_ns (self->cluster) - begin_ns;
@@ -240,15 +240,17 @@ static void s_check_service (sim_plans_t *self)
 }
 
 // The catalog loses its quorum for good, perhaps in the middle of a plan, and is rebuilt.
-static void s_outage (sim_plans_t *self)
+void sim_plans_outage (sim_plans_t *self)
 {
     if (!sim_plans_lose_catalog (self)) {
         return;
     }
-    s_restart_failed (self);
+    sim_plans_restart_failed (self);
     uint32_t generation = self->newest.generation;
     sim_cluster_pass (self->cluster, MS (5000));
-    s_check_service (self);
+    if (!self->cluster->has_no_clients) {
+        s_check_service (self);
+    }
     for (int s = 0; s_is_fine (self) && self->newest.generation == generation; s++) {
         if (s > ORDER_WITHIN_S) {
             sim_plans_fail (self, "the catalog cannot be rebuilt");
@@ -291,7 +293,7 @@ static void s_await_quiet (sim_plans_t *self)
         }
         // The reconciler keeps trying to delete a replica on a node whose list of groups has failed,
         // and each attempt writes an entry to the group's log.
-        s_restart_failed (self);
+        sim_plans_restart_failed (self);
     }
     char why[CLUSTER_TEXT_BYTES];
     if (s_is_fine (self) &&
@@ -358,12 +360,13 @@ static void s_draw_nodes (sim_plans_t *self, dt_random_t *swarm)
 }
 
 // All groups but the first are created at run time: most at once, the others perhaps later.
-static void s_draw_groups (sim_plans_t *self, dt_random_t *swarm)
+static void s_draw_groups (sim_plans_t *self, sim_plans_range_t groups, dt_random_t *swarm)
 {
     sim_cluster_t *cluster = self->cluster;
     cluster->slowdown = CLIENT_SLOWDOWN;
     cluster->has_mounts = dt_random_chance (swarm, 1, 3);
-    for (uint64_t count = dt_random_between (swarm, 2, 6); count > 0; count--) {
+    for (uint64_t count = dt_random_between (swarm, groups.least, groups.most); count > 0;
+         count--) {
         sim_cluster_add_group (cluster, swarm);
         uint32_t id = cluster->groups_count;
         self->groups[id - 1].id = id;
@@ -372,9 +375,13 @@ static void s_draw_groups (sim_plans_t *self, dt_random_t *swarm)
     self->groups[0].founders = sim_nodes_of (cluster->config.voters.count + 1) - 2;
 }
 
-static void s_init (sim_plans_t *self, dt_random_t *swarm)
+sim_plans_t *sim_plans_new (sim_cluster_t *cluster, sim_plans_totals_t *totals,
+                            sim_plans_range_t groups, dt_random_t *swarm)
 {
-    sim_cluster_t *cluster = self->cluster;
+    sim_plans_t *self = dt_zalloc (1, sizeof *self);
+    self->cluster = cluster;
+    self->totals = totals;
+    self->kept_groups = 1;
     dt_random_init_stream (&self->random, cluster->seed, "operator");
     self->director =
         (sim_cluster_director_t){self, s_configure, s_look, s_told, s_take, s_act, s_aim};
@@ -383,7 +390,7 @@ static void s_init (sim_plans_t *self, dt_random_t *swarm)
     cluster->options.snapshot_after_bytes /= 4;
     cluster->options.reserve_bytes = dt_random_chance (swarm, 2, 3) ? 256 * 1024 : 0;
     cluster->options.sleep_after_ms = (uint32_t) dt_random_between (swarm, 50, 3000);
-    s_draw_groups (self, swarm);
+    s_draw_groups (self, groups, swarm);
     s_draw_nodes (self, swarm);
     sim_cluster_draw_faults (cluster, swarm);
     // The operator here changes members and replaces machines in its own way.
@@ -403,10 +410,13 @@ static void s_init (sim_plans_t *self, dt_random_t *swarm)
         sim_plans_create_group (self,
                                 dt_random_chance (swarm, 1, 2) ? hosts : self->groups[0].founders);
     }
+    return self;
 }
 
-static void s_deinit (sim_plans_t *self, sim_result_t *result)
+void sim_plans_destroy (sim_plans_t **self_p, sim_result_t *result)
 {
+    sim_plans_t *self = *self_p;
+    *self_p = NULL;
     for (size_t i = 0; i < self->newest.nodes_count; i++) {
         const cluster_node_t *node = &self->newest.nodes[i];
         sim_plans_say (self, "at the end, node %u is %s, with directory %llx and version '%s'",
@@ -423,29 +433,28 @@ static void s_deinit (sim_plans_t *self, sim_result_t *result)
         dt_buffer_deinit (&self->asks[i].body);
     }
     cluster_catalog_deinit (&self->newest);
+    free (self);
 }
 
 void sim_plans_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                     sim_result_t *result)
 {
-    sim_plans_t *self = dt_zalloc (1, sizeof *self);
-    self->totals = totals;
-    self->cluster = sim_cluster_new (seed, verbose, events, &self->totals->cluster);
+    sim_plans_totals_t *sums = totals;
     dt_random_t swarm;
     dt_random_init_stream (&swarm, seed, "swarm");
-    s_init (self, &swarm);
+    sim_plans_t *self = sim_plans_new (sim_cluster_new (seed, verbose, events, &sums->cluster),
+                                       sums, (sim_plans_range_t){2, 6}, &swarm);
     s_storm (self, (int64_t) dt_random_between (&swarm, MS (10000), MS (40000)));
     if (s_is_fine (self) && seed % 4 == 3) {
-        s_outage (self);
+        sim_plans_outage (self);
         s_storm (self, (int64_t) dt_random_below (&swarm, MS (10000)));
     }
-    s_await_order (self);
+    sim_plans_await_order (self);
     if (s_is_fine (self)) {
         sim_cluster_come_to_rest (self->cluster);
         s_await_quiet (self);
         s_check_trust (self);
         s_check_copies (self);
     }
-    s_deinit (self, result);
-    free (self);
+    sim_plans_destroy (&self, result);
 }

@@ -12,7 +12,7 @@
 
 typedef struct {
     sim_cluster_totals_t cluster;
-    uint64_t plans[CLUSTER_PLAN_BALANCE + 1];  // By kind, those that were done.
+    uint64_t plans[CLUSTER_PLAN_SUBTREE + 1];  // By kind, those that were done.
     uint64_t ends[CLUSTER_PLAN_CANCELLED + 1]; // By the state in which they ended.
     uint64_t refusals;                         // Plans that were not accepted.
     uint64_t voters_changed;                   // Changes of a data group's voters.

@@ -17,6 +17,11 @@ static uint64_t s_id (const sim_plans_ask_t *ask, uint32_t node_id)
     return ask->serial << 16 | ask->operation << 8 | node_id;
 }
 
+uint32_t sim_plans_operation_of (const protocol_reply_t *reply)
+{
+    return reply->id >> 8 & 0xff;
+}
+
 static bool s_mishap (sim_plans_t *self, uint64_t one_in)
 {
     return !self->cluster->calm && sim_plans_chance (self, one_in);
@@ -122,7 +127,7 @@ static bool s_is_final (const sim_plans_ask_t *ask, int code)
 static void s_check_reply (sim_plans_t *self, const protocol_reply_t *reply)
 {
     uint32_t node_id = reply->id & 0xff;
-    uint32_t operation = reply->id >> 8 & 0xff;
+    uint32_t operation = sim_plans_operation_of (reply);
     const char *name = protocol_operation_name (operation);
     sim_plans_say (self, "request %u (%s) at node %u: code %u %.*s", (unsigned) (reply->id >> 16),
                    name, node_id, reply->code, (int) reply->message.bytes,

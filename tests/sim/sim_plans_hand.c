@@ -166,7 +166,7 @@ void sim_plans_work_by_hand (sim_plans_t *self)
         s_add_member (self, group, nodes);
     } else if (idea < 7) {
         s_remove_member (self, group);
-    } else if (idea < 9 || group->id == 1) {
+    } else if (idea < 9 || group->id <= self->kept_groups) {
         s_transfer (self, group);
     } else {
         s_remove_group (self, group);

@@ -112,11 +112,12 @@ struct sim_plans {
     uint64_t serials; // Requests so far.
     sim_plans_submit_t submits[SIM_PLANS_SUBMITS_MAX];
     uint32_t submits_count;
-    uint32_t repairs;    // Plans that were submitted to get rid of lost machines.
-    int64_t operator_ns; // When the operator has its next idea.
-    int64_t pause_ns;    // The longest time between two ideas.
-    bool works_by_hand;  // The operator also uses the commands for single groups.
-    bool loses_machines; // Machines are lost for good in this run.
+    uint32_t repairs;     // Plans that were submitted to get rid of lost machines.
+    int64_t operator_ns;  // When the operator has its next idea.
+    int64_t pause_ns;     // The longest time between two ideas.
+    uint32_t kept_groups; // The operator never removes a group with an id up to this.
+    bool works_by_hand;   // The operator also uses the commands for single groups.
+    bool loses_machines;  // Machines are lost for good in this run.
 
     uint32_t aims_one_in; // A fault follows one in so many moments of a step; 0: never.
     uint32_t target;      // The node that the next fault hits; 0 if it is not decided.
@@ -137,7 +138,21 @@ static inline sim_nodes_t sim_members_all (const sim_members_t *members)
     return members->voters | members->next_voters | members->observers;
 }
 
+typedef struct {
+    uint32_t least, most;
+} sim_plans_range_t;
+
 // sim_plans.c
+// Take over a new world, and draw its nodes, its faults and so many groups.
+sim_plans_t *sim_plans_new (sim_cluster_t *cluster, sim_plans_totals_t *totals,
+                            sim_plans_range_t groups, dt_random_t *swarm);
+// End the run, as sim_cluster_destroy does.
+void sim_plans_destroy (sim_plans_t **self_p, sim_result_t *result);
+// Phases without faults: the catalog is lost and rebuilt; time passes until all is in order.
+void sim_plans_outage (sim_plans_t *self);
+void sim_plans_await_order (sim_plans_t *self);
+// Restart the nodes that need it after a disk has failed.
+void sim_plans_restart_failed (sim_plans_t *self);
 #define sim_plans_fail(self, ...) sim_check_fail ((self)->cluster->groups[0].check, __VA_ARGS__)
 #define sim_plans_say(self, ...)  sim_cluster_say ((self)->cluster, __VA_ARGS__)
 bool sim_plans_chance (sim_plans_t *self, uint64_t one_in);
@@ -160,6 +175,8 @@ void sim_plans_list (const sim_plans_t *self, sim_nodes_t nodes, raft_node_list_
 // sim_plans_ask.c
 // Open a request. Takes over its body.
 void sim_plans_ask (sim_plans_t *self, const sim_plans_ask_t *ask);
+// The operation that a reply to the operator belongs to.
+uint32_t sim_plans_operation_of (const protocol_reply_t *reply);
 // How many requests are open.
 uint32_t sim_plans_asks_open (const sim_plans_t *self);
 // Send the attempts that are due, and return when the next will be.

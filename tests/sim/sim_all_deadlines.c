@@ -1,0 +1,150 @@
+// Timers, temporary keys and leases of locks, whose ends are timed by the world's clock.
+//
+// None may end early. None may be late by more than the outages and LATE_MS. All the time with faults
+// counts as an outage, and so does the time in which the group has no leader that commits.
+
+#include <stdio.h>
+
+#include "tests/sim/sim_all_internal.h"
+
+#define MS SIM_CLUSTER_MS
+
+enum { LATE_MS = 5000, LOOK_EVERY_MS = 250, LONGEST_MS = 30000, PAUSE_MS = 3000 };
+
+// --- the timekeeper ------------------------------------------------------------------------------
+
+void sim_all_deadlines_draw (sim_all_t *self, sim_all_user_t *user)
+{
+    static const struct {
+        uint32_t operation;
+        const char *directory;
+        const char *rule;
+    } kinds[] = {
+        {PROTOCOL_PUT_TEMP, "", "[ $ 'alive $a ]"},
+        {PROTOCOL_LOCK, "", "[ $ 0 0 $a ]"},
+        {PROTOCOL_TIMER_SET, "mail.@timers.",
+         "[ '" SIM_ALL_DEADLINES_PATH ".mail $name [ [ 'due ] ] $a ]"},
+    };
+    if (self->deadlines_count >= self->deadlines_wanted) {
+        return;
+    }
+    sim_all_deadline_t *deadline = &self->deadlines[self->deadlines_count++];
+    const size_t kind = sim_all_below (self, sizeof kinds / sizeof *kinds);
+    const uint64_t length_ms = 1 + sim_all_below (self, LONGEST_MS);
+    *deadline = (sim_all_deadline_t){.length_ns = MS ((int64_t) length_ms),
+                                     .asked_ns = sim_cluster_now_ns (self->cluster)};
+    snprintf (deadline->path, sizeof deadline->path, SIM_ALL_DEADLINES_PATH ".%s%s-%u",
+              kinds[kind].directory, protocol_operation_name (kinds[kind].operation),
+              self->deadlines_count);
+    const sim_fact_t about = {.path = deadline->path,
+                              .name = strrchr (deadline->path, '.') + 1,
+                              .user = SIM_ALL_TIMEKEEPER,
+                              .group = 1,
+                              .a = length_ms};
+    sim_generator_compose (self->generator, kinds[kind].operation, about, kinds[kind].rule,
+                           &user->request);
+    sim_all_user_begin (self, user, UINT32_MAX / 2);
+}
+
+void sim_all_deadlines_take (sim_all_t *self, sim_all_user_t *user, const protocol_reply_t *reply)
+{
+    if (user->request.operation == PROTOCOL_SESSION_OPEN) {
+        return;
+    }
+    sim_all_deadline_t *deadline = &self->deadlines[self->deadlines_count - 1];
+    deadline->is_pending = reply->code == DTKV_SUCCESS && !deadline->has_passed;
+    if (!self->cluster->calm) {
+        user->next_ns += (int64_t) sim_all_below (self, MS (PAUSE_MS));
+    }
+}
+
+// --- checks --------------------------------------------------------------------------------------
+
+static bool s_has (const dtkv_store_t *store, const sim_all_deadline_t *deadline)
+{
+    const dtkv_tree_t *tree = dtkv_store_tree (store);
+    const uint8_t *path = (const uint8_t *) deadline->path;
+    const size_t bytes = strlen (deadline->path);
+    return dtkv_tree_find (tree, path, bytes) && !dtkv_mounts_above (&tree->mounts, path, bytes);
+}
+
+static void s_see_pass (sim_all_t *self, sim_all_deadline_t *deadline)
+{
+    // A node's clock may be fast by what Raft allows, and a millisecond that has begun counts.
+    const int64_t lived_ns = sim_cluster_now_ns (self->cluster) - deadline->asked_ns;
+    if (lived_ns + lived_ns / 100 + MS (1) < deadline->length_ns) {
+        sim_all_fail (self, "%s was to last %.3f s, and has ended after %.3f s", deadline->path,
+                      (double) deadline->length_ns / 1e9, (double) lived_ns / 1e9);
+    }
+    sim_cluster_say (self->cluster, "%s has ended", deadline->path);
+    deadline->has_passed = true;
+    deadline->is_pending = false;
+    self->totals->deadlines++;
+}
+
+// A leader that has restarted continues from the time of the group's last entry.
+static void s_excuse_restart (sim_all_t *self, const sim_all_group_t *group)
+{
+    const int64_t forgotten_ns = sim_cluster_now_ns (self->cluster) - group->last_entry_ns;
+    for (uint32_t i = 0; i < self->deadlines_count; i++) {
+        sim_all_deadline_t *deadline = &self->deadlines[i];
+        if (deadline->group == group->ledger.group_id) {
+            deadline->served_ns -=
+                forgotten_ns < deadline->served_ns ? forgotten_ns : deadline->served_ns;
+        }
+    }
+}
+
+void sim_all_deadlines_see_entry (void *argument, const dtkv_store_t *store,
+                                  const dt_entry_t *entry, bool is_applied)
+{
+    sim_all_group_t *group = argument;
+    sim_all_t *self = group->all;
+    if (entry->term != group->term && self->last_end_ns >= group->last_entry_ns &&
+        sim_excuses (SIM_KNOWN_RESTART_FORGETS_TIME)) {
+        s_excuse_restart (self, group);
+    }
+    group->term = entry->term;
+    group->last_entry_ns = sim_cluster_now_ns (self->cluster);
+    for (uint32_t i = 0; i < self->deadlines_count; i++) {
+        sim_all_deadline_t *deadline = &self->deadlines[i];
+        const bool is_present = !deadline->has_passed && s_has (store, deadline);
+        if (is_applied && deadline->is_present && !is_present && entry->type == DT_ENTRY_CLOCK) {
+            s_see_pass (self, deadline);
+        } else if (is_applied && deadline->is_present != is_present) {
+            sim_cluster_say (self->cluster, "%s %s group %u by operation %u", deadline->path,
+                             is_present ? "enters" : "leaves", group->ledger.group_id,
+                             entry->operation);
+        }
+        deadline->is_present = is_present;
+        deadline->group = is_present ? group->ledger.group_id : deadline->group;
+    }
+    const uint64_t switch_index = dtkv_store_tree (store)->migration.departure.switch_index;
+    self->totals->switches += switch_index != 0 && switch_index != group->switch_index;
+    group->switch_index = switch_index;
+}
+
+int64_t sim_all_deadlines_act (sim_all_t *self)
+{
+    const int64_t now_ns = sim_cluster_now_ns (self->cluster);
+    const int64_t passed_ns = now_ns - self->timed_ns;
+    if (passed_ns < MS (LOOK_EVERY_MS)) {
+        return self->timed_ns + MS (LOOK_EVERY_MS);
+    }
+    self->timed_ns = now_ns;
+    for (uint32_t i = 0; i < self->deadlines_count && self->cluster->calm; i++) {
+        sim_all_deadline_t *deadline = &self->deadlines[i];
+        raft_status_t status;
+        if (deadline->is_pending && sim_cluster_leader (self->cluster, deadline->group, &status) &&
+            status.commit == status.last) {
+            deadline->served_ns += passed_ns;
+        }
+        if (deadline->served_ns > deadline->length_ns + MS (LATE_MS)) {
+            sim_all_fail (self,
+                          "%s was to last %.1f s, and has not ended after %.1f s without outages",
+                          deadline->path, (double) deadline->length_ns / 1e9,
+                          (double) deadline->served_ns / 1e9);
+        }
+    }
+    return now_ns + MS (LOOK_EVERY_MS);
+}

@@ -1,0 +1,226 @@
+// Reads all data through the protocol, and writes the replies as text that can be compared.
+//
+// A mask names the parts of a reply that are left out, because they change with time or with a restore.
+// "0*5" is element 5 of every element of element 0.
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/dt_hash.h"
+#include "base/dt_memory.h"
+#include "tests/sim/sim_all_internal.h"
+
+enum { SHOWN_BYTES_MAX = 60, SHOWN_LINE_MAX = 150 };
+
+typedef struct {
+    sim_all_t *all;
+    dt_buffer_t *text;
+    uint32_t group;
+    const char *masks; // Separated by spaces.
+    char place[MSGPACK_DEPTH_MAX + 2];
+} dump_t;
+
+// --- replies as text -----------------------------------------------------------------------------
+
+static bool s_is_masked (const dump_t *self, size_t depth)
+{
+    for (const char *mask = self->masks; *mask; mask += strspn (mask, " ")) {
+        const size_t bytes = strcspn (mask, " ");
+        size_t same = 0;
+        while (bytes == depth && same < bytes &&
+               (mask[same] == '*' || mask[same] == self->place[same])) {
+            same++;
+        }
+        if (same == bytes) {
+            return true;
+        }
+        mask += bytes;
+    }
+    return false;
+}
+
+static void s_print_bytes (dt_buffer_t *text, msgpack_slice_t bytes)
+{
+    for (size_t i = 0; i < bytes.bytes && i < SHOWN_BYTES_MAX; i++) {
+        dt_buffer_append (text, isgraph (bytes.data[i]) ? (const char *) &bytes.data[i] : "?", 1);
+    }
+    dt_buffer_printf (text, "#%x ",
+                      bytes.bytes ? (unsigned) dt_hash64 (bytes.data, bytes.bytes, 0) : 0);
+}
+
+static void s_print (dump_t *self, msgpack_cursor_t *cursor, size_t depth)
+{
+    const msgpack_kind_t kind = msgpack_cursor_kind (cursor);
+    if (s_is_masked (self, depth)) {
+        msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX);
+    } else if (kind == MSGPACK_KIND_ARRAY) {
+        const uint32_t count = msgpack_cursor_array (cursor);
+        dt_buffer_printf (self->text, "%s[ ", depth == 2 ? "\n" : "");
+        for (uint32_t i = 0; i < count; i++) {
+            self->place[depth] = (char) (i < 10 ? '0' + i : '+');
+            s_print (self, cursor, depth + 1);
+        }
+        dt_buffer_printf (self->text, "] ");
+    } else if (kind == MSGPACK_KIND_UINT) {
+        dt_buffer_printf (self->text, "%" PRIu64 " ", msgpack_cursor_uint (cursor));
+    } else if (msgpack_cursor_has_bytes (cursor)) {
+        s_print_bytes (self->text, msgpack_cursor_bytes (cursor));
+    } else {
+        s_print_bytes (self->text, msgpack_cursor_object (cursor, MSGPACK_DEPTH_MAX));
+    }
+}
+
+// Send a read and print its reply. Returns a cursor at the first element of the reply.
+static msgpack_cursor_t s_read (dump_t *self, uint32_t operation, sim_fact_t about,
+                                const char *rule, const char *masks)
+{
+    about.group = self->group;
+    about.path = about.path ? about.path : "";
+    msgpack_cursor_t cursor = sim_all_call (self->all, operation, about, rule);
+    if (self->all->reply.code != DTKV_SUCCESS) {
+        sim_all_fail (self->all, "group %u answers %s of '%.100s' with code %u", self->group,
+                      protocol_operation_name (operation), about.path, self->all->reply.code);
+    }
+    msgpack_cursor_t printed = cursor;
+    self->masks = masks;
+    dt_buffer_printf (self->text, "\ngroup %u, %s %.100s: ", self->group,
+                      protocol_operation_name (operation), about.path);
+    s_print (self, &printed, 0);
+    msgpack_cursor_array (&cursor);
+    return cursor;
+}
+
+// --- what is read --------------------------------------------------------------------------------
+
+// The caller frees it. NULL if the next object is nil.
+static char *s_take_text (msgpack_cursor_t *cursor)
+{
+    if (!msgpack_cursor_has_bytes (cursor)) {
+        return NULL;
+    }
+    const msgpack_slice_t bytes = msgpack_cursor_bytes (cursor);
+    char *text = dt_zalloc (1, bytes.bytes + 1);
+    return memcpy (text, bytes.data, bytes.bytes);
+}
+
+static void s_dump_keys (dump_t *self)
+{
+    char *after = NULL;
+    do {
+        msgpack_cursor_t cursor =
+            s_read (self, PROTOCOL_LIST,
+                    (sim_fact_t){.name = after, .a = PROTOCOL_FLAG_RECURSIVE | PROTOCOL_FLAG_META},
+                    after ? "[ $ $a 0 0 $name ]" : "[ $ $a ]", "0*129");
+        msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX);
+        free (after);
+        after = s_take_text (&cursor);
+    } while (after);
+}
+
+// Call `dump` for each item in the list with which a reply begins. The first element of an item is its path.
+static void s_for_each (dump_t *self, const char *parent, msgpack_cursor_t cursor,
+                        void (*dump) (dump_t *, const char *path, msgpack_cursor_t *rest))
+{
+    dt_buffer_t copy = {0}; // The next request replaces the reply.
+    const msgpack_slice_t list = msgpack_cursor_object (&cursor, MSGPACK_DEPTH_MAX);
+    dt_buffer_append (&copy, list.data, list.bytes);
+    msgpack_cursor_init (&cursor, copy.data, copy.bytes);
+    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0; left--) {
+        msgpack_cursor_t item = cursor;
+        msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX);
+        msgpack_cursor_array (&item);
+        const msgpack_slice_t name = msgpack_cursor_bytes (&item);
+        dt_buffer_t path = {0};
+        dt_buffer_printf (&path, "%s%s%.*s%c", parent, *parent ? "." : "", (int) name.bytes,
+                          (const char *) name.data, 0);
+        dump (self, (const char *) path.data, &item);
+        dt_buffer_deinit (&path);
+    }
+    dt_buffer_deinit (&copy);
+}
+
+static void s_dump_consumer (dump_t *self, const char *path, msgpack_cursor_t *rest)
+{
+    msgpack_cursor_t item = *rest;
+    msgpack_cursor_uint (&item);
+    msgpack_cursor_uint (&item);
+    // A queue has one more element, which begins with a number. The next consumer begins with its name.
+    if (msgpack_cursor_array (&item) > 4 && msgpack_cursor_kind (&item) == MSGPACK_KIND_UINT) {
+        s_read (self, PROTOCOL_JOB_LIST, (sim_fact_t){.path = path}, "[ $ ]", "0*5");
+    }
+}
+
+static void s_dump_topic (dump_t *self, const char *path, msgpack_cursor_t *rest)
+{
+    msgpack_cursor_array (rest);
+    msgpack_cursor_uint (rest);
+    uint64_t offset = msgpack_cursor_uint (rest);
+    const uint64_t end = msgpack_cursor_uint (rest);
+    while (offset < end && sim_all_is_fine (self->all)) {
+        msgpack_cursor_t cursor = s_read (
+            self, PROTOCOL_TOPIC_READ, (sim_fact_t){.path = path, .a = offset}, "[ $ 0 $a ]", "0");
+        for (int i = 0; i < 4; i++) {
+            msgpack_cursor_uint (&cursor);
+        }
+        offset += msgpack_cursor_array (&cursor);
+    }
+    s_read (self, PROTOCOL_TIMER_LIST, (sim_fact_t){.path = path}, "[ $ ]", "0*1");
+    s_read (self, PROTOCOL_PRODUCER_LIST, (sim_fact_t){.path = path}, "[ $ ]", "");
+    for (int i = 0; i < 3; i++) {
+        msgpack_cursor_skip (rest, MSGPACK_DEPTH_MAX);
+    }
+    s_for_each (self, path, *rest, s_dump_consumer);
+}
+
+static void s_dump_versions (dump_t *self, const char *path, msgpack_cursor_t *rest)
+{
+    (void) rest;
+    sim_fact_t about = {.path = path};
+    char *after = NULL;
+    do {
+        about.name = after;
+        msgpack_cursor_t cursor =
+            s_read (self, PROTOCOL_VERSIONS_LOG, about, after ? "[ $ $a $name ]" : "[ $ $a ]", "");
+        msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX);
+        about.a = msgpack_cursor_uint (&cursor);
+        free (after);
+        after = s_take_text (&cursor);
+    } while (about.a != 0);
+    free (after);
+}
+
+void sim_all_dump (sim_all_t *self, dt_buffer_t *text)
+{
+    for (dump_t dump = {self, text, .group = 1}; dump.group <= self->groups_count; dump.group++) {
+        const sim_fact_t root = {0};
+        s_dump_keys (&dump);
+        s_read (&dump, PROTOCOL_SESSION_LIST, root, "[ ]", "0*2");
+        s_for_each (&dump, "",
+                    s_read (&dump, PROTOCOL_TOPIC_LIST, root, "[ $ ]", "0*10 0*16*30 0*16*39"),
+                    s_dump_topic);
+        s_for_each (&dump, "", s_read (&dump, PROTOCOL_VERSIONS_LIST, root, "[ $ ]", ""),
+                    s_dump_versions);
+    }
+    dt_buffer_append (text, "\n", 2);
+}
+
+void sim_all_compare (sim_all_t *self, const dt_buffer_t *before, const char *event)
+{
+    dt_buffer_t after = {0};
+    sim_all_dump (self, &after);
+    const char *was = (const char *) before->data;
+    const char *is = (const char *) after.data;
+    size_t bytes = strcspn (was, "\n") + 1;
+    for (; *was && strncmp (was, is, bytes) == 0; bytes = strcspn (was, "\n") + 1) {
+        was += bytes;
+        is += bytes;
+    }
+    if (*was || *is) {
+        const size_t new_bytes = strcspn (is, "\n");
+        sim_all_fail (self, "after %s, '%.*s' reads '%.*s'", event,
+                      (int) (bytes <= SHOWN_LINE_MAX ? bytes - 1 : SHOWN_LINE_MAX), was,
+                      (int) (new_bytes < SHOWN_LINE_MAX ? new_bytes : SHOWN_LINE_MAX), is);
+    }
+    dt_buffer_deinit (&after);
+}
