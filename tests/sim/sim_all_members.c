@@ -89,6 +89,7 @@ void sim_all_change_address (sim_all_t *self)
         return;
     }
     sim_cluster_node_t *node = &cluster->nodes[id - 1];
+    const raft_node_info_t old = *raft_config_node (&cluster->contacts, id);
     raft_node_info_t info = {.id = id};
     self->totals->addresses++;
     sim_cluster_node_end (node, sim_node_kill, MS (500));
@@ -107,5 +108,8 @@ void sim_all_change_address (sim_all_t *self)
             (sim_members_all (&group->committed) & sim_nodes_of (id))) {
             s_prepare (self, group->id, group->committed, PROTOCOL_CHANGE_AUTO_COMMIT);
         }
+    }
+    if (sim_excuses (SIM_KNOWN_OLD_ADDRESSES_RETURN)) {
+        sim_net_forward (cluster->net, old.peer, info.peer);
     }
 }

@@ -165,7 +165,7 @@ bool sim_generator_learn (sim_generator_t *self, const sim_request_t *request,
 
 const sim_rule_t *sim_generator_pick (sim_generator_t *self, protocol_inside_t inside)
 {
-    uint32_t sums[SIM_RULES_MAX];
+    uint32_t sums[SIM_RULES_MAX] = {0};
     uint32_t sum = 0;
     for (size_t i = 0; sim_rules[i].operation; i++) {
         const bool fits = !inside || protocol_may_be_inside (sim_rules[i].operation, inside);

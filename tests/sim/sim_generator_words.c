@@ -108,7 +108,7 @@ static const char *s_parent (sim_generator_t *self, const char *path)
 
 static const char *s_quota_key (sim_generator_t *self, const char *path)
 {
-    char *key = (char *) (uintptr_t) sim_generator_text (self, "@quota.%s", path);
+    char *key = (char *) sim_generator_text (self, "@quota.%s", path);
     for (char *dot = strchr (key + strlen ("@quota."), '.'); dot; dot = strchr (dot, '.')) {
         *dot = '/';
     }

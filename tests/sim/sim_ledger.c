@@ -266,7 +266,7 @@ static int s_restore_finish (dt_machine_t *machine)
 
 static void s_destroy (dt_machine_t *machine)
 {
-    tap_t *tap = (tap_t *) (uintptr_t) machine->ops;
+    tap_t *tap = (tap_t *) machine->ops;
     machine->ops = tap->inner;
     machine->ops->destroy (machine);
     free (tap);

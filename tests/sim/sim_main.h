@@ -22,7 +22,7 @@ typedef struct {
     X (RESTART_FORGETS_TIME, "restart-forgets-time",                                               \
        "after a restart of all its members, a group's deadlines lose the time since its last entry") \
     X (OLD_ADDRESSES_RETURN, "old-addresses-return", \
-       "after a node has changed its address, a later change of members may bring the old one back") \
+       "after a node has changed its address, a change of members or a restart may bring the old one back") \
     X (QUIET_SESSION_HOLDS_MOVE, "quiet-session-holds-move", \
        "a move waits for as long as a session that owns a key in the subtree is not renewed")
 

@@ -1,5 +1,6 @@
 #include "tests/sim/sim_net_internal.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -143,8 +144,15 @@ static sim_net_port_t *s_port_of_life (const sim_net_t *self, uint64_t life)
     return NULL;
 }
 
+void sim_net_forward (sim_net_t *self, const char *from, const char *to)
+{
+    snprintf (self->forwarded_from, sizeof self->forwarded_from, "%s", from);
+    snprintf (self->forwarded_to, sizeof self->forwarded_to, "%s", to);
+}
+
 sim_net_port_t *sim_net_port_at (const sim_net_t *self, const char *endpoint)
 {
+    endpoint = strcmp (endpoint, self->forwarded_from) == 0 ? self->forwarded_to : endpoint;
     for (sim_net_port_t *port = self->ports; port; port = port->next) {
         if (!port->killed && strcmp (port->endpoint, endpoint) == 0) {
             return port;

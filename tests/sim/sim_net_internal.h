@@ -100,6 +100,7 @@ struct sim_net {
     sim_net_path_t paths[SIM_NET_NODES_MAX][SIM_NET_NODES_MAX];
     sim_net_flap_t flaps[SIM_NET_NODES_MAX][SIM_NET_NODES_MAX];
     sim_net_port_t *ports;
+    char forwarded_from[PEER_ENDPOINT_BYTES_MAX + 1], forwarded_to[PEER_ENDPOINT_BYTES_MAX + 1];
     uint64_t lives, connections; // numbers given
     sim_net_list_t under_way;    // frames with an event
     sim_net_list_t held;         // frames in a partition

@@ -90,7 +90,7 @@ static void s_restart (run_t *self)
         if (rc == 0) { // Otherwise the ledger has failed to load it too.
             machine->ops->apply (machine, entry, &self->other_reply);
         }
-        free ((void *) (uintptr_t) entry->payload);
+        free ((void *) entry->payload);
     }
     dt_buffer_clear (&self->log);
     dt_buffer_clear (&self->saved);
