@@ -394,3 +394,21 @@ void dtkv_export_quotas (const dtkv_store_t *store, dt_buffer_t *out)
     }
     dt_buffer_deinit (&text);
 }
+
+bool dtkv_export_mounts_target (const dtkv_store_t *store)
+{
+    const dtkv_departure_t *move = &store->tree.migration.departure;
+    const dtkv_mounts_t *mounts = &store->tree.mounts;
+    for (uint32_t i = dtkv_mounts_before (mounts, move->path.data, move->path.bytes);
+         i < mounts->count; i++) {
+        const dtkv_mount_t *mount = &mounts->items[i];
+        if (!dtkv_path_is_below (mount->path, mount->path_bytes, move->path.data,
+                                 move->path.bytes)) {
+            return false;
+        }
+        if (mount->group == move->target) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -43,4 +43,8 @@ void dtkv_export_quotas (const dtkv_store_t *store, dt_buffer_t *out);
 void dtkv_export_drop (dtkv_store_t *store);
 void dtkv_export_drop_if_stale (dtkv_store_t *store);
 
+// Whether the subtree that is being copied has a mount point that leads to the target. It must not switch
+// then, because the target would redirect requests to itself.
+bool dtkv_export_mounts_target (const dtkv_store_t *store);
+
 #endif // DTKV_EXPORT_H

@@ -45,6 +45,7 @@ typedef struct {
     size_t page_bytes;
     dtkv_export_progress_t progress; // and what is left after it.
     bool has_export;
+    bool mounts_target;      // When the latest page was made, the subtree led to the target.
     bool has_messages;       // The job's reply has those that the export has asked for.
     size_t page_bytes_limit; // It is lowered if the target's log has small files.
 
@@ -333,6 +334,8 @@ static void s_visit_page (void *argument, dtkv_store_t *store)
     self->has_export =
         dtkv_export_next (store, self->attempt, (uint64_t) env->now_ns (env) / 1000000, bytes,
                           &self->page, &self->progress);
+    self->mounts_target =
+        self->has_export && self->progress.frozen_index != 0 && dtkv_export_mounts_target (store);
 }
 
 // An entry has to fit into one file of the target's log. A page cannot be made again, so the next
@@ -418,6 +421,13 @@ static bool s_try_switch (s_move_t *self, int64_t limit_ns)
     while (goes_on && s_send_page (self)) {
         const uint64_t frozen_index = self->progress.frozen_index;
         int code = DTKV_NOT_FOUND; // The switch needs another page.
+        if (self->mounts_target) {
+            s_fail (self,
+                    "the subtree has a mount point that leads to the target, group %" PRIu32
+                    "; unmount it first",
+                    self->target.id);
+            break;
+        }
         if (frozen_index != 0) {
             code = s_own_step (
                 self, (dtkv_step_t){.kind = DTKV_STEP_SWITCH, .frozen_index = frozen_index});

@@ -396,6 +396,21 @@ START_TEST (a_target_whose_quota_is_full_does_not_begin_a_copy)
 }
 END_TEST
 
+START_TEST (a_subtree_that_mounts_its_target_is_noticed_before_the_switch)
+{
+    kv_move_t move;
+    kv_move_init (&move, &DTKV_LIMITS_DEFAULT);
+    kv_put (&move.source, "a.k", "v", PROTOCOL_FLAG_PARENTS);
+    ck_assert_int_eq (kv_apply_text (&move.source, PROTOCOL_MOUNT, "['a.elsewhere' 3]"), 0);
+    ck_assert_int_eq (kv_apply_text (&move.source, PROTOCOL_MOUNT, "['ab' 2]"), 0);
+    kv_move_begin (&move);
+    ck_assert (!dtkv_export_mounts_target (move.source.store));
+    ck_assert_int_eq (kv_apply_text (&move.source, PROTOCOL_MOUNT, "['a.target' 2]"), 0);
+    ck_assert (dtkv_export_mounts_target (move.source.store));
+    kv_move_deinit (&move);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_migrate");
@@ -424,6 +439,7 @@ int main (void)
                     a_mount_point_is_repointed_only_from_the_source_and_while_no_move_uses_it);
     tcase_add_test (tcase, a_target_whose_quota_is_full_does_not_begin_a_copy);
     tcase_add_test (tcase, a_subtree_that_moves_gets_no_second_move_and_no_feed);
+    tcase_add_test (tcase, a_subtree_that_mounts_its_target_is_noticed_before_the_switch);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }
