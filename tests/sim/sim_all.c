@@ -11,7 +11,7 @@
 enum {
     SEGMENT_BYTES = 256 * 1024,
     MEMORY_MAX = 1024 * 1024, // In the seeds in which memory may run out.
-    QUIET_MS_MAX = 20000,     // Before all nodes restart.
+    QUIET_MS_MAX = 40000,     // Before all nodes restart.
     DEADLINES_AT_REST = 3,
 };
 

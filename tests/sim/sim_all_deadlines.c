@@ -30,7 +30,8 @@ void sim_all_deadlines_draw (sim_all_t *self, sim_all_user_t *user)
     }
     sim_all_deadline_t *deadline = &self->deadlines[self->deadlines_count++];
     const size_t kind = sim_all_below (self, sizeof kinds / sizeof *kinds);
-    const uint64_t length_ms = 1 + sim_all_below (self, LONGEST_MS);
+    // Those that are set after the users have stopped outlast all others, so that they see a quiet group.
+    const uint64_t length_ms = (self->is_busy ? 1 : LONGEST_MS) + sim_all_below (self, LONGEST_MS);
     *deadline = (sim_all_deadline_t){.length_ns = MS ((int64_t) length_ms),
                                      .asked_ns = sim_cluster_now_ns (self->cluster)};
     snprintf (deadline->path, sizeof deadline->path, SIM_ALL_DEADLINES_PATH ".%s%s-%u",
