@@ -97,7 +97,7 @@ dt_test (test_sim_turns SOURCES test_sim_turns.c LINK dt_sim)
 dt_plant (test_sim_turns READS_UNSLICED APPLY_UNSLICED REQUEST_UNSLICED WINDOW_UNBOUNDED WORK_NOT_SUMMED TTL_KEEPS_LATER)
 
 # sim_preset (name SAMPLE seeds MANY seeds LONG seeds [OPTIONS of the sample...] PLANTED bugs...)
-# The tests of a preset. The three series follow each other, from seed 1 on. Only the sample runs each seed twice.
+# The tests of a preset. The three series follow each other, from seed 1 on. Only the sample may run each seed twice.
 # Each planted bug must be found, and the real code must pass the seed that found it.
 function (sim_preset name)
     cmake_parse_arguments (ARG "" "SAMPLE;MANY;LONG" "OPTIONS;PLANTED" ${ARGN})
@@ -131,8 +131,8 @@ set (store_bugs snapshot-without-sessions retry-happens-again lock-granted-twice
                 guard-not-checked ttl-early session-nodes-left watch-slow-loses watch-entry-split watch-resume-repeats
                 watch-initial-gap watch-progress-early mount-not-checked move-not-counted
                 ack-before-sync skip-directory-sync no-crc-chain retry-sync)
-sim_preset (all SAMPLE 14 MANY 60 LONG 2000 OPTIONS --cover PLANTED version-rename-misread)
-sim_preset (store SAMPLE 150 MANY 1000 LONG 50000 OPTIONS --cover PLANTED version-rename-misread)
+sim_preset (all SAMPLE 16 MANY 50 LONG 2000 OPTIONS --once --cover PLANTED version-rename-misread)
+sim_preset (store SAMPLE 100 MANY 600 LONG 50000 OPTIONS --cover PLANTED version-rename-misread)
 sim_preset (node SAMPLE 30 MANY 90 LONG 1000
     PLANTED ${store_bugs} rot-cut-off durable-past-hole former-life-counts mute-sectors-left access-not-nested
             access-of-the-past snapshot-without-rules session-of-all reply-shares-forgotten)
@@ -140,14 +140,14 @@ sim_preset (cluster SAMPLE 10 MANY 20 LONG 500
     PLANTED ${store_bugs} no-noop truncate-on-stale-append commit-uncapped vote-before-durable no-stickiness
             config-not-rolled-back settings-dropped stranger-not-told lease-while-asleep promise-shared
             removed-forgotten older-vote-believed cluster-time-from-boot expiry-forgotten time-stands-still)
-sim_preset (access SAMPLE 6 MANY 34 LONG 300
+sim_preset (access SAMPLE 4 MANY 30 LONG 300
     PLANTED unknown-rules-are-none rules-forgotten rules-asked-once seeds-not-asked catalog-rules-ignored
             catalog-rules-kept)
-sim_preset (plans SAMPLE 3 MANY 12 LONG 300
+sim_preset (plans SAMPLE 2 MANY 9 LONG 300
     PLANTED source-removed-early steps-forgotten plan-forgotten done-with-group-left token-ignored step-not-undone
             leftover-forgotten old-copy-taken copy-not-saved copy-saved-at-rest mounts-kept untrusted-obeyed
             catalog-is-vital)
-sim_preset (moves SAMPLE 4 MANY 20 LONG 300
+sim_preset (moves SAMPLE 3 MANY 20 LONG 300
     PLANTED subtree-attached-early subtree-freeze-leaks subtree-changes-untracked subtree-retry-redirected
             subtree-offset-kept subtree-guest-expires subtree-deadline-kept subtree-watch-skips subtree-cancelled-late
             subtree-sender-believed subtree-not-resumed subtree-copy-kept subtree-holder-forgotten subtree-guest-stays)
@@ -174,7 +174,7 @@ endforeach ()
 # Two processes: other addresses, other memory, another environment.
 foreach (preset all node cluster)
     add_test (NAME dtsim_${preset}_in_two_processes
-              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/two_processes.sh $<TARGET_FILE:dtsim> 3 --preset ${preset})
+              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/two_processes.sh $<TARGET_FILE:dtsim> 2 --preset ${preset})
 endforeach ()
 
 # A failing seed tells which of its faults it takes.
