@@ -25,7 +25,7 @@ target_compile_definitions (dt_planted PRIVATE DT_PLANTED_BUGS)
 add_dependencies (dt_planted dt_planted_list)
 
 # dt_plant_all (target [folder])
-# Give a program all planted bugs, or those of one folder. Its tests belong to the extended suite.
+# Give a program all planted bugs, or those of one folder. Its tests need the label `planted`.
 function (dt_plant_all target)
     target_sources (${target} PRIVATE "$<FILTER:$<TARGET_OBJECTS:dt_planted>,INCLUDE,${ARGN}/|sim_planted>")
     target_compile_definitions (${target} PRIVATE DT_PLANTED_BUGS)

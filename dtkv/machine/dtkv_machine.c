@@ -494,7 +494,7 @@ void dtkv_machine_tell_history_inherited (dt_machine_t *self, bool is_inherited)
 
 bool dtkv_machine_restores_other_digest (const dt_machine_t *self, uint64_t digest)
 {
-    const dtkv_restore_t *restore = self->ops == &s_ops ? s_of_const (self)->restore : NULL;
+    const dtkv_restore_t *restore = dtkv_machine_is (self) ? s_of_const (self)->restore : NULL;
     return restore && dtkv_restore_verdict (restore) == 0 && dtkv_restore_digest (restore) != digest;
 }
 

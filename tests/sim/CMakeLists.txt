@@ -185,6 +185,6 @@ set_tests_properties (dtsim_cluster_shrinks PROPERTIES PASS_REGULAR_EXPRESSION
                       "[1-9] of [0-9]+ faults are enough: --only [0-9]")
 
 dt_schedule ("^dtsim_" LABEL simulation)
-dt_schedule ("^dtsim_.*_(planted_.*|known_.*|shrinks|many|long|regression_.*)$" LABEL extended)
-dt_schedule ("^dtsim_.*_long$" LABEL release COST 100)
+dt_schedule ("^dtsim_.*_(planted_.*|known_.*|shrinks|many|regression_.*)$" LABEL planted)
+dt_schedule ("^dtsim_.*_long$" LABEL seeds COST 100)
 dt_schedule ("_sample$|_in_two_processes$" COST 10)
