@@ -28,14 +28,21 @@ static uint64_t s_who (uint32_t client)
     return user < SIM_ALL_USERS ? sim_generator_who (user) : DTKV_ACCESS_LOCAL;
 }
 
+static dt_machine_t *s_tap (void *argument, dt_machine_t *machine)
+{
+    sim_all_group_t *group = argument;
+    group->last_start_ns = sim_cluster_now_ns (group->all->cluster);
+    return sim_ledger_tap (&group->ledger, machine);
+}
+
 static void s_configure (void *argument, const sim_cluster_node_t *node,
                          sim_node_options_t *options)
 {
     sim_all_t *self = argument;
     for (size_t i = 0; i < options->groups_count; i++) {
         options->groups[i].later = i > 0;
-        options->groups[i].wrap = sim_ledger_tap;
-        options->groups[i].wrap_argument = &self->groups[i].ledger;
+        options->groups[i].wrap = s_tap;
+        options->groups[i].wrap_argument = &self->groups[i];
     }
     options->has_cluster_actor = options->has_migrator = true;
     options->who = s_who;
@@ -48,7 +55,6 @@ static void s_configure (void *argument, const sim_cluster_node_t *node,
 static void s_look (void *argument, const sim_cluster_node_t *node)
 {
     sim_all_t *self = argument;
-    self->last_end_ns = node->node ? self->last_end_ns : sim_cluster_now_ns (self->cluster);
     for (uint32_t i = 0; i < self->cluster->groups_count; i++) {
         if (self->groups[i].ledger.failure[0]) {
             sim_all_fail (self, "%s", self->groups[i].ledger.failure);

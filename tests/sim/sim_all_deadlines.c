@@ -101,7 +101,7 @@ void sim_all_deadlines_see_entry (void *argument, const dtkv_store_t *store,
 {
     sim_all_group_t *group = argument;
     sim_all_t *self = group->all;
-    if (entry->term != group->term && self->last_end_ns >= group->last_entry_ns &&
+    if (entry->term != group->term && group->last_start_ns >= group->last_entry_ns &&
         sim_excuses (SIM_KNOWN_RESTART_FORGETS_TIME)) {
         s_excuse_restart (self, group);
     }

@@ -61,6 +61,7 @@ typedef struct {
     sim_ledger_t ledger;
     uint64_t term;         // Of the last entry.
     int64_t last_entry_ns; // When that was first applied.
+    int64_t last_start_ns; // When one of its replicas has last started.
     uint64_t switch_index; // Of the latest move out of the group.
 } sim_all_group_t;
 
@@ -75,8 +76,7 @@ struct sim_all {
 
     uint32_t groups_count; // The groups with data. The operator may add and remove one more.
     sim_all_group_t groups[SIM_CLUSTER_GROUPS_MAX]; // By id - 1.
-    int64_t cancel_ns;   // When the operator next looks for moves that are held up.
-    int64_t last_end_ns; // When the life of a node has last ended.
+    int64_t cancel_ns; // When the operator next looks for moves that are held up.
 
     sim_all_user_t users[SIM_ALL_USERS];
     bool is_busy;           // Users begin new requests.

@@ -272,10 +272,10 @@ static void s_destroy (dt_machine_t *machine)
     free (tap);
 }
 
-dt_machine_t *sim_ledger_tap (void *ledger, dt_machine_t *machine)
+dt_machine_t *sim_ledger_tap (sim_ledger_t *self, dt_machine_t *machine)
 {
     tap_t *tap = dt_malloc (sizeof *tap);
-    *tap = (tap_t){*machine->ops, machine->ops, ledger};
+    *tap = (tap_t){*machine->ops, machine->ops, self};
     tap->ops.apply = s_apply;
     tap->ops.snapshot_begin = s_snapshot_begin;
     tap->ops.snapshot_next = s_snapshot_next;

@@ -32,8 +32,8 @@ typedef struct {
 
 void sim_ledger_deinit (sim_ledger_t *self);
 
-// Watch a machine of dtkv_machine_new until it is destroyed, and return it. It is a sim_node_wrap_fn.
-dt_machine_t *sim_ledger_tap (void *ledger, dt_machine_t *machine);
+// Watch a machine of dtkv_machine_new until it is destroyed, and return it.
+dt_machine_t *sim_ledger_tap (sim_ledger_t *self, dt_machine_t *machine);
 
 // The position in the log of the last entry that any replica has applied.
 uint64_t sim_ledger_last (const sim_ledger_t *self);

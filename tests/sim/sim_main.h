@@ -20,7 +20,7 @@ typedef struct {
 // excuse each of them, unless it is named with --known.
 #define SIM_KNOWN_TABLE(X)                                                                         \
     X (RESTART_FORGETS_TIME, "restart-forgets-time",                                               \
-       "after a restart of all its members, a group's deadlines lose the time since its last entry") \
+       "if a replica restarts and then leads, deadlines lose the time since the last entry") \
     X (OLD_ADDRESSES_RETURN, "old-addresses-return", \
        "after a node has changed its address, a change of members or a restart may bring the old one back") \
     X (QUIET_SESSION_HOLDS_MOVE, "quiet-session-holds-move", \
