@@ -29,9 +29,13 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         const char *name;
         bool *place;
     } truths[] = {
-        {"disk_full", &self->disk_full}, {"repairing", &self->repairing},
-        {"insecure", &self->insecure},   {"astray", &self->diverged},
-        {"ready", &self->ready},         {"rules_stale", &self->rules_stale},
+        {"disk_full", &self->disk_full},
+        {"repairing", &self->repairing},
+        {"insecure", &self->insecure},
+        {"astray", &self->diverged},
+        {"ready", &self->ready},
+        {"rules_stale", &self->rules_stale},
+        {"snapshot_rejected", &self->snapshot_rejected},
     };
     const struct {
         const char *name;
@@ -40,6 +44,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
     } texts[] = {
         {"role", self->role, sizeof self->role},
         {"disk", self->disk, sizeof self->disk},
+        {"snapshot_alarm_groups", self->alarm_groups, sizeof self->alarm_groups},
     };
     char name[32];
     snprintf (name, sizeof name, "%.*s", (int) item->name.bytes, (const char *) item->name.data);
@@ -109,7 +114,7 @@ const char *admin_node_condition (const admin_node_t *self)
     const char *health = admin_node_health (self);
     return strcmp (health, "ok") != 0 ? health
            : self->rules_stale        ? "stale rules"
-           : self->snapshot_alarms    ? "snapshot rejected"
+           : self->snapshot_rejected  ? "snapshot rejected"
            : self->damaged_files > 0  ? "damaged messages"
            : self->low_disk_node != 0 ? "publishes refused"
                                       : health;

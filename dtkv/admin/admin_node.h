@@ -30,6 +30,8 @@ typedef struct {
     bool rules_stale;       // No other node confirms its access rules.
     uint64_t damaged_files; // Message files that need repair.
     uint64_t snapshot_alarms; // The node's groups whose last snapshot was rejected.
+    char alarm_groups[200];   // Their ids, as a text.
+    bool snapshot_rejected;   // This group is one of them.
     uint64_t low_disk_node;   // The member for whose disk publishes are refused, or 0.
     admin_state_t compared;   // what its state was lately
     bool differs;             // that is not what the others had

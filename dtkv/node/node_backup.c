@@ -11,6 +11,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_foreign.h"
+#include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_backup_messages.h"
 #include "dtkv/node/node_machine.h"
@@ -64,7 +65,15 @@ static int s_end_feeding (node_backup_t *self, int refused, uint64_t digest, con
                       self->group_id);
         return DT_ERR_INVALID;
     }
-    return refused ? refused : ops->digest (self->machine) != digest ? DT_ERR_CORRUPT : 0;
+    if (refused == 0 && ops->digest (self->machine) != digest) {
+        dt_log_error (env, s_part,
+                      "the checksums of the backup of group %" PRIu32
+                      " are correct, but its state does not match its digest",
+                      self->group_id);
+        self->has_other_digest = true;
+        return DT_ERR_CORRUPT;
+    }
+    return refused;
 }
 
 // Feed the whole snapshot to the machine and compare what came of it.
@@ -203,9 +212,50 @@ int node_backup_load_listed (node_backup_t *self, const node_config_t *config,
 
 // --- data directories ----------------------------------------------------------------------------
 
-// The newest snapshot that verifies; without one the machine stays empty.
+// The newest snapshot that verifies, and that the store's reader accepts. *rejected is the newest
+// one that only the reader refuses; it stays as it is if there is none.
+static int s_find_newest (snapshot_store_t *store, const dt_env_t *env, uint32_t group_id,
+                          snapshot_info_t *info, snapshot_info_t *rejected)
+{
+    for (;;) {
+        int rc = snapshot_store_newest (store, info, NULL);
+        if (rc != 0) {
+            return rc;
+        }
+        const snapshot_info_t name = *info;
+        snapshot_report_t report;
+        snapshot_check_t *check = dtkv_snapshot_check_new (env->entropy (env));
+        check->passes_foreign = true; // Loading judges these two.
+        check->passes_newer = true;
+        rc = snapshot_store_check (store, &name, check, info, &report);
+        snapshot_check_destroy (&check);
+        if (rc != DT_ERR_CORRUPT) {
+            return rc;
+        }
+        dt_log_error (env, s_part, "group %" PRIu32 ": snapshot %" PRIu64 " is rejected: %s",
+                      group_id, name.index, report.why);
+        *rejected = rejected->index ? *rejected : name;
+        snapshot_store_reject (store, &name);
+    }
+}
+
+// Whether the log is intact from the first entry up to `index`.
+static bool s_log_is_whole (vfs_t *vfs, const dt_env_t *env, storage_identity_t identity,
+                            uint64_t index)
+{
+    char path[DATA_DIR_PATH_BYTES];
+    log_report_t report;
+    data_dir_log_path (path, identity.group_id);
+    const log_store_options_t options = {
+        .vfs = vfs, .env = env, .directory = path, .identity = identity};
+    return log_store_inspect (&options, &report) == 0 && !report.restarted &&
+           report.last_index >= index;
+}
+
+// Without a usable snapshot the machine stays empty. Only a salvage that has nothing else loads a
+// rejected one.
 static int s_load_newest (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
-                          storage_identity_t identity)
+                          storage_identity_t identity, bool salvage, snapshot_info_t *rejected)
 {
     char path[DATA_DIR_PATH_BYTES];
     snapshot_store_t *store = NULL;
@@ -217,13 +267,26 @@ static int s_load_newest (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
             .vfs = vfs, .env = env, .directory = path, .identity = identity},
         &store);
     if (rc == 0) {
-        rc = snapshot_store_newest (store, &info, NULL);
+        rc = s_find_newest (store, env, self->group_id, &info, rejected);
+    }
+    if (rejected->index > 0 && (rc == DT_ERR_NOT_FOUND || rc == DT_ERR_CORRUPT)) {
+        info = *rejected;
+        rc = s_log_is_whole (vfs, env, identity, info.index) ? DT_ERR_NOT_FOUND
+             : salvage                                       ? 0
+                                                             : DT_ERR_CORRUPT;
     }
     if (rc == 0) {
         rc = snapshot_reader_open (store, info.index, info.term, &reader, &info);
     }
     if (rc == 0) {
         rc = s_feed (self, reader, &info, env);
+    }
+    if (salvage && self->has_other_digest) {
+        dt_log_warn (env, s_part,
+                     "UNVERIFIED: group %" PRIu32 " is restored from snapshot %" PRIu64
+                     " although its state does not match its digest. Its data may be wrong, and no "
+                     "later check will notice that; compare it with another source",
+                     self->group_id, info.index);
     }
     snapshot_reader_close (&reader);
     snapshot_store_close (&store);
@@ -424,11 +487,20 @@ static int s_load_directory (node_backup_t *self, const node_config_t *config, u
     self->cluster_id = identity.cluster_id;
     self->node_id = identity.node_id;
     rc = s_new_machine (self, config, env);
-    rc = rc ? rc : s_load_newest (self, vfs, env, identity);
+    snapshot_info_t rejected = {0};
+    rc = rc ? rc : s_load_newest (self, vfs, env, identity, salvage, &rejected);
     if (rc == DT_ERR_CORRUPT && salvage) {
         rc = 0; // the log may reach back to the first entry
     }
-    return rc ? rc : s_load_log (self, vfs, env, identity, salvage);
+    rc = rc ? rc : s_load_log (self, vfs, env, identity, salvage);
+    if (rc == 0 && self->index < rejected.index) {
+        dt_log (env, salvage ? DT_LOG_WARN : DT_LOG_ERROR, s_part,
+                "group %" PRIu32 ": entries %" PRIu64 " to %" PRIu64
+                " cannot be restored without the rejected snapshot",
+                group_id, self->index + 1, rejected.index);
+        rc = salvage ? 0 : DT_ERR_CORRUPT;
+    }
+    return rc;
 }
 
 // --- both ----------------------------------------------------------------------------------------
@@ -475,7 +547,7 @@ static const char *s_remedy (int rc, const char *path, bool directory, bool salv
     if (rc == DT_ERR_IN_USE) {
         return "stop that node first";
     }
-    if (rc == DT_ERR_CORRUPT && directory && !salvage) {
+    if ((rc == DT_ERR_CORRUPT || rc == DT_ERR_GAP) && directory && !salvage) {
         return "use a backup or another node's data directory, or add --salvage to restore the "
                "data before the damage and lose the rest";
     }

@@ -34,6 +34,7 @@ typedef struct {
     backup_reader_t *reader; // Borrowed; NULL unless the backup has a manifest.
     dt_buffer_t topics_path; // A directory of message files, with a terminating zero; or empty.
     raft_topic_outbox_t replayed; // The blocks from the log that this directory lacks.
+    bool has_other_digest; // The state that was loaded does not match the recorded digest.
 } node_backup_t;
 
 // Is it a directory, and so perhaps of several groups?

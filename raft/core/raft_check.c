@@ -91,7 +91,8 @@ static void s_check_reads (const raft_core_t *self)
 static void s_check_snapshot (const raft_core_t *self)
 {
     const raft_snapshot_t *snapshot = &self->snapshot;
-    dt_assert (!snapshot->in_progress || snapshot->taking_index > snapshot->index);
+    dt_assert (!snapshot->in_progress || snapshot->taking_index > snapshot->index ||
+               snapshot->taking_index == snapshot->bad_index);
     dt_assert (!snapshot->in_progress || snapshot->taking_index <= self->handed);
     dt_assert (!snapshot->in_progress || self->role != RAFT_FAILED);
     dt_assert (snapshot->in_progress || !snapshot->has_request);

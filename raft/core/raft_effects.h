@@ -152,6 +152,7 @@ typedef struct {
             raft_index_t index; // when rc is 0: of the snapshot
             uint64_t bytes;     // when rc is 0: its size
             int rc;
+            bool is_reused; // Nothing was written, because the last snapshot has everything.
         } snapshot_answer;
         struct {
             raft_index_t index;

@@ -178,6 +178,7 @@ typedef struct {
         } read;
         struct {
             void *request; // the host's; comes back in the SNAPSHOT_ANSWER effect
+            raft_index_t bad_index; // The file of this snapshot cannot be used any more; or 0.
         } snapshot_take;
         struct {
             raft_index_t index; // last entry the snapshot contains: the effect's

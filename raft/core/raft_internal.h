@@ -264,6 +264,7 @@ typedef struct {
     void *request;       // who: the host's
     int64_t retry_at_ns; // not tried by policy before, after a failure
     uint32_t rejections; // Snapshots that the machine has rejected since the last good one.
+    raft_index_t bad_index; // The file of this snapshot cannot be used any more; or 0.
 } raft_snapshot_t;
 
 struct raft_core {

@@ -22,6 +22,12 @@ static bool s_rests_after_rejection (const raft_core_t *self)
     return self->snapshot.rejections > 0 && self->now_ns < self->snapshot.retry_at_ns;
 }
 
+// The newest snapshot must be written again, even if nothing has happened since.
+static bool s_is_bad (const raft_core_t *self)
+{
+    return self->snapshot.index > 0 && self->snapshot.index == self->snapshot.bad_index;
+}
+
 // Whether the disk lives on its reserve: whatever makes the log shorter is worth it.
 static bool s_is_scarce (const raft_core_t *self)
 {
@@ -75,7 +81,7 @@ static void s_begin (raft_core_t *self, raft_effects_t *effects)
 // time of its last entry, which it does not inside the range it found on disk.
 static bool s_is_possible (const raft_core_t *self)
 {
-    return self->handed > self->snapshot.index && !raft_commit_replays (self) &&
+    return (self->handed > self->snapshot.index || s_is_bad (self)) && !raft_commit_replays (self) &&
            self->astray.at == 0 && !raft_install_runs (self) &&
            self->handed >= self->options.recovered.log_last;
 }
@@ -111,6 +117,9 @@ static bool s_is_due (const raft_core_t *self)
 {
     const raft_core_options_t *options = &self->options;
     uint64_t entries = self->handed - self->snapshot.index;
+    if (s_is_bad (self)) {
+        return true;
+    }
     if (s_is_scarce (self)) {
         return entries > 0; // perhaps removals: what is left takes less, and the log can go
     }
@@ -175,7 +184,7 @@ static int s_may_take (const raft_core_t *self)
     if (self->snapshot.in_progress) {
         return DT_ERR_SNAPSHOT_BUSY;
     }
-    if (self->handed > 0 && self->handed == self->snapshot.index) {
+    if (self->handed > 0 && self->handed == self->snapshot.index && !s_is_bad (self)) {
         return 1;
     }
     return s_is_possible (self) ? 0 : DT_ERR_NOT_READY;
@@ -184,6 +193,9 @@ static int s_may_take (const raft_core_t *self)
 void raft_snapshot_take (raft_core_t *self, const raft_event_t *event, raft_effects_t *effects)
 {
     void *request = event->snapshot_take.request;
+    if (event->snapshot_take.bad_index == self->snapshot.index) {
+        self->snapshot.bad_index = self->snapshot.index;
+    }
     int rc = !request && s_rests_after_rejection (self) ? DT_ERR_NOT_READY : s_may_take (self);
     if (rc < 0) {
         raft_trace (self, DT_LOG_DEBUG, "refuse snapshot rc=%s handed=%lu", dt_error_name (rc),
@@ -191,6 +203,7 @@ void raft_snapshot_take (raft_core_t *self, const raft_event_t *event, raft_effe
         s_answer (request, rc, NULL, effects);
     } else if (rc == 1) {
         s_answer (request, 0, &self->snapshot, effects);
+        effects->items[effects->count - 1].snapshot_answer.is_reused = true;
     } else {
         self->snapshot.has_request = true;
         self->snapshot.request = request;
@@ -289,8 +302,12 @@ void raft_snapshot_saved (raft_core_t *self, const raft_event_t *event, raft_eff
     dt_assert (event->snapshot_saved.index == snapshot->taking_index);
     dt_assert (event->snapshot_saved.term == snapshot->taking_term);
     raft_commit_note_applied (self, snapshot->taking_index); // two actors report, in any order
-    snapshot->before = snapshot->index;
-    snapshot->before_bytes = snapshot->mark_bytes;
+    if (snapshot->taking_index > snapshot->index) { // Otherwise a bad file was replaced.
+        snapshot->before = snapshot->index;
+        snapshot->before_bytes = snapshot->mark_bytes;
+        raft_log_set_snapshot (self->log, snapshot->taking_index, snapshot->taking_term);
+    }
+    snapshot->bad_index = 0;
     snapshot->index = snapshot->taking_index;
     snapshot->term = snapshot->taking_term;
     snapshot->bytes = event->snapshot_saved.bytes;
@@ -299,7 +316,6 @@ void raft_snapshot_saved (raft_core_t *self, const raft_event_t *event, raft_eff
     snapshot->mark_bytes = snapshot->taking_mark_bytes;
     snapshot->retry_at_ns =
         s_is_scarce (self) ? self->now_ns + SCARCE_RETRY_MS * 1000000 : INT64_MIN;
-    raft_log_set_snapshot (self->log, snapshot->index, snapshot->term);
     raft_trace (self, DT_LOG_INFO, "snapshot saved index=%lu term=%lu bytes=%lu", snapshot->index,
                 snapshot->term, snapshot->bytes);
     s_compact (self, effects);

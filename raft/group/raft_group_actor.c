@@ -176,6 +176,8 @@ static void s_set_snapshot_alarm (raft_group_t *self, bool is_raised)
 {
     if (self->options.snapshot_alarms && is_raised != self->tally.is_snapshot_rejected) {
         atomic_fetch_add (self->options.snapshot_alarms, is_raised ? 1u : -1u);
+        const uint32_t id = self->options.group_id;
+        raft_alarmed_replace (self->options.alarmed, is_raised ? 0 : id, is_raised ? id : 0);
     }
     self->tally.is_snapshot_rejected = is_raised;
 }
@@ -231,12 +233,13 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
     }
     self->applied = applied->index;
     uint64_t due_ms = applied->due_ms == UINT64_MAX ? 0 : applied->due_ms;
-    raft_group_step (
-        self, &(raft_event_t){
-                  .kind = RAFT_EVENT_APPLIED,
-                  .applied = {applied->index, due_ms, {applied->mark_index, applied->mark_digest},
-                              applied->index_offset},
-              });
+    raft_group_step (self, &(raft_event_t){
+                               .kind = RAFT_EVENT_APPLIED,
+                               .applied = {applied->index,
+                                           due_ms,
+                                           {applied->mark_index, applied->mark_digest},
+                                           applied->index_offset},
+                           });
     raft_group_replay_more (self);
     raft_orphans_on_applied (self);
     if (applied->may_want_copies) {
@@ -365,6 +368,9 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
         if (self->core) {
             raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE});
         }
+        break;
+    case SNAPSHOT_UNUSABLE:
+        raft_group_on_snapshot_unusable (self, (snapshot_reuse_t *) message);
         break;
     case SNAPSHOT_BACKED_UP:
         raft_group_on_backed_up (self, (snapshot_backed_up_t *) message);

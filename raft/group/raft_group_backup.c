@@ -84,6 +84,13 @@ void raft_group_answer_snapshot (raft_group_t *self, const raft_effect_t *effect
         self->backups.unconfirmed_index = effect->snapshot_answer.index;
         self->backups.confirmed_index = 0;
     }
+    if (effect->snapshot_answer.is_reused) {
+        snapshot_reuse_t *reuse = raft_snapshots_message_new (SNAPSHOT_REUSE);
+        reuse->index = effect->snapshot_answer.index;
+        reuse->requests = requests;
+        actor_answer (self->actor, self->snapshot, &reuse->message);
+        return;
+    }
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 2);
     msgpack_write_uint (&body, effect->snapshot_answer.index);
@@ -96,6 +103,18 @@ void raft_group_answer_snapshot (raft_group_t *self, const raft_effect_t *effect
     raft_group_answer (self, requests, effect->snapshot_answer.rc, effect->snapshot_answer.index,
                        &body, why);
     dt_buffer_deinit (&body);
+}
+
+void raft_group_on_snapshot_unusable (raft_group_t *self, snapshot_reuse_t *reuse)
+{
+    net_requests_t *requests = reuse->requests;
+    reuse->requests = NULL;
+    if (self->drained || self->lost) {
+        raft_group_refuse_all (self, requests, DT_ERR_STOPPING, NULL);
+        return;
+    }
+    raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE,
+                                           .snapshot_take = {requests, reuse->index}});
 }
 
 void raft_group_on_snapshot_read (raft_group_t *self, net_requests_t *requests)

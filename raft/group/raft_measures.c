@@ -35,3 +35,13 @@ void raft_measures_add_trip (raft_measures_t *self, uint32_t node, uint64_t took
         }
     }
 }
+
+void raft_alarmed_replace (raft_alarmed_t *self, uint32_t old_id, uint32_t id)
+{
+    for (int i = 0; i < RAFT_ALARMED_MAX; i++) {
+        unsigned expected = old_id;
+        if (atomic_compare_exchange_strong (&self->ids[i], &expected, id)) {
+            return;
+        }
+    }
+}

@@ -16,6 +16,13 @@ typedef struct {
     dt_histogram_t trips;
 } raft_trips_t;
 
+enum { RAFT_ALARMED_MAX = 16 };
+
+// The ids of groups with a snapshot alarm, as far as they fit. A free place holds 0.
+typedef struct {
+    atomic_uint ids[RAFT_ALARMED_MAX];
+} raft_alarmed_t;
+
 typedef struct {
     dt_histogram_t log_writes; // durable writes of logs
     dt_histogram_t commits;    // from the begin of a batch of writes until a quorum's disks had it
@@ -24,10 +31,14 @@ typedef struct {
     // The keeper sets this while no node answers its questions about the access rules.
     atomic_bool rules_stale;
     atomic_uint snapshot_alarms; // Groups, hidden ones too, whose last snapshot was rejected.
+    raft_alarmed_t alarmed;      // Which groups these are.
     const plain_access_t *plain; // Borrowed; NULL unless the node started with allow-plain.
 } raft_measures_t;               // all zero: empty
 
 void raft_measures_deinit (raft_measures_t *self);
+
+// Put `id` into the first place that holds `old_id`, if there is one.
+void raft_alarmed_replace (raft_alarmed_t *self, uint32_t old_id, uint32_t id);
 
 // A node answered.
 void raft_measures_add_trip (raft_measures_t *self, uint32_t node, uint64_t took_ns);

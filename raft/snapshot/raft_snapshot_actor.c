@@ -24,6 +24,12 @@ enum {
 
 static void s_message_free (actor_message_t *message)
 {
+    if (message->type == SNAPSHOT_REUSE || message->type == SNAPSHOT_UNUSABLE) {
+        net_requests_t *requests = ((snapshot_reuse_t *) message)->requests;
+        if (requests) {
+            net_requests_free (requests);
+        }
+    }
     free (message);
 }
 
@@ -36,6 +42,8 @@ static size_t s_message_bytes (uint16_t type)
         return sizeof (snapshot_send_t);
     case SNAPSHOT_CANCEL:
         return sizeof (snapshot_cancel_t);
+    case SNAPSHOT_REUSE:
+        return sizeof (snapshot_reuse_t);
     case SNAPSHOT_LOADED:
         return sizeof (snapshot_loaded_t);
     case SNAPSHOT_SAVED:
@@ -178,7 +186,8 @@ static void s_handle (raft_snapshots_t *self, actor_message_t *message)
         raft_snapshot_disk_take (self->disk, message);
         return;
     case NET_ADMIN:
-        raft_snapshot_serving_take (self->serving, (net_requests_t *) message);
+    case SNAPSHOT_REUSE:
+        raft_snapshot_serving_take (self->serving, message);
         return;
     case PEER_MESSAGE:
         s_on_peer_message (self, (peer_message_t *) message);

@@ -17,6 +17,7 @@
 #include "storage/node/disk_reserve.h"
 #include "storage/storage_identity.h"
 #include "storage/vfs/vfs.h"
+#include "transport/net/net_messages.h"
 
 typedef struct raft_snapshots raft_snapshots_t;
 
@@ -28,6 +29,7 @@ enum {
     SNAPSHOT_SEND,       // snapshot_send_t: answered by SNAPSHOT_SENT unless cancelled
     SNAPSHOT_CANCEL,     // snapshot_cancel_t: no SNAPSHOT_SENT is sent any more
                          // also NET_ADMIN (net_requests_t), a client's snapshot_read: answered here
+    SNAPSHOT_REUSE,      // snapshot_reuse_t: the client is answered here, or see SNAPSHOT_UNUSABLE
     // Snapshot actor to group.
     SNAPSHOT_LOADED = 450, // snapshot_loaded_t
     SNAPSHOT_SAVED,        // snapshot_saved_t
@@ -36,7 +38,15 @@ enum {
     SNAPSHOT_RECEIVED,     // snapshot_received_t
     SNAPSHOT_DISK_FAILED,  // actor_message_t, once: nothing can be saved or received any more
     SNAPSHOT_REJECTED,     // actor_message_t: the machine's reader has rejected a snapshot
+    SNAPSHOT_UNUSABLE,     // snapshot_reuse_t, sent back: the file has failed its check
 };
+
+// A client has asked for a snapshot, and an existing one will do if its file is still good.
+typedef struct {
+    actor_message_t message;
+    uint64_t index;           // Of that snapshot.
+    net_requests_t *requests; // Owned; may be taken out.
+} snapshot_reuse_t;
 
 // At any time, but one after the other, and not while the machine takes a snapshot (one that is
 // being saved all the same is given up first). Its answer tells when the machine has the state.
@@ -115,12 +125,12 @@ typedef struct {
     uint32_t resend_ms;    // without an answer, at first; doubles up to eightfold; 0: 500
     uint32_t resend_max;   // times in a row, then the node does not answer; 0: 8
     uint32_t idle_ms;      // receiving: a transfer that stands still this long is given up; 0: 60 s
-    const dt_env_t *env; // Borrowed. NULL selects that of the host.
-    bool is_hidden;      // Its messages carry PEER_KIND_HIDDEN.
-    bool restores_aside; // See raft_machine_talk_t. A start then reads the snapshot only once.
+    const dt_env_t *env;   // Borrowed. NULL selects that of the host.
+    bool is_hidden;        // Its messages carry PEER_KIND_HIDDEN.
+    bool restores_aside;   // See raft_machine_talk_t. A start then reads the snapshot only once.
     snapshot_check_new_fn *new_check; // Must accept each new snapshot. NULL: there is no check.
-    bool has_history;    // The machine can save a history (raft_history.h).
-    raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
+    bool has_history;                 // The machine can save a history (raft_history.h).
+    raft_topic_gate_t *topic_gate;    // Borrowed. NULL if the machine cannot have topics.
 } raft_snapshots_options_t;
 
 // Create the actor on a host.

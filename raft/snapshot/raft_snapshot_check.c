@@ -11,7 +11,9 @@
 #include "raft/snapshot/raft_snapshot_internal.h"
 #include "storage/log/log_store.h"
 
-enum { PATH_BYTES = 1024 };
+enum { PATH_BYTES = 1024, LISTED_MAX = 8 };
+
+#define DOUBT_NS (60 * INT64_C (1000000000))
 
 static void s_raise_alarm (raft_snapshots_t *self)
 {
@@ -56,6 +58,52 @@ int raft_snapshots_finish (raft_snapshots_t *self, snapshot_writer_t **writer_p,
     return rc;
 }
 
+static int s_find (const raft_snapshots_t *self, uint64_t index, snapshot_info_t *name)
+{
+    snapshot_info_t names[LISTED_MAX];
+    const int count = snapshot_store_list (self->store, names, LISTED_MAX);
+    for (int i = 0; i < count && i < LISTED_MAX; i++) {
+        if (names[i].index == index) {
+            *name = names[i];
+            return 0;
+        }
+    }
+    return count < 0 ? count : DT_ERR_NOT_FOUND;
+}
+
+int raft_snapshots_check_again (raft_snapshots_t *self, uint64_t index, snapshot_info_t *info)
+{
+    snapshot_info_t name;
+    snapshot_report_t report = {0};
+    snapshot_check_t *check =
+        s_check_new (self, &(snapshot_finishing_t){.state_digest = self->env->entropy (self->env)});
+    int rc = s_find (self, index, &name);
+    rc = rc ? rc : snapshot_store_check (self->store, &name, check, info, &report);
+    if (rc != 0 && index >= self->base) { // Otherwise a newer one has taken its place meanwhile.
+        dt_log_error (self->alarm_env, actor_name (self->actor),
+                      "snapshot %" PRIu64 " can no longer be used: %s. The node writes a new one; "
+                      "see docs/TROUBLESHOOTING.md",
+                      index, report.why[0] ? report.why : dt_error_text (rc));
+        if (check && check->why[0]) {
+            s_raise_alarm (self);
+        }
+    }
+    snapshot_check_destroy (&check);
+    return rc;
+}
+
+// The transfer is tried again every second, and a check reads the whole file.
+bool raft_snapshots_is_to_blame (raft_snapshots_t *self, uint64_t index)
+{
+    if (index != self->doubted.index || fiber_now_ns () >= self->doubted.until_ns) {
+        snapshot_info_t info;
+        self->doubted.is_bad = raft_snapshots_check_again (self, index, &info) != 0;
+        self->doubted.index = index;
+        self->doubted.until_ns = fiber_now_ns () + DOUBT_NS;
+    }
+    return self->doubted.is_bad;
+}
+
 // Opening the log would discard it if it did not continue the snapshot, so it is only inspected here.
 static bool s_log_leads (const raft_snapshots_t *self, const snapshot_info_t *from,
                          uint64_t index_min)
@@ -91,16 +139,23 @@ int raft_snapshots_fall_back (raft_snapshots_t *self, const snapshot_info_t *rej
                       rejected->index);
         return DT_ERR_CORRUPT;
     }
+    dt_log_warn (self->env, actor_name (self->actor),
+                 "snapshot %" PRIu64 " cannot be loaded; trying %s", rejected->index,
+                 has_none ? "the log alone" : "the previous snapshot");
+    s_raise_alarm (self);
+    *older = found;
+    return 0;
+}
+
+void raft_snapshots_tell_fallback (raft_snapshots_t *self, uint64_t rejected, uint64_t index)
+{
     char instead[48] = "the log alone";
-    if (!has_none) {
-        (void) snprintf (instead, sizeof instead, "snapshot %" PRIu64 " and the log", found.index);
+    if (index > 0) {
+        (void) snprintf (instead, sizeof instead, "snapshot %" PRIu64 " and the log", index);
     }
     dt_log_error (self->alarm_env, actor_name (self->actor),
                   "snapshot %" PRIu64
                   " is rejected: its checksums are correct, but its state cannot "
                   "be loaded. The group starts from %s instead; see docs/TROUBLESHOOTING.md",
-                  rejected->index, instead);
-    s_raise_alarm (self);
-    *older = found;
-    return 0;
+                  rejected, instead);
 }

@@ -23,12 +23,12 @@ struct snapshot_disk {
     bool is_rejected;           // It has failed its check.
     // Loading; reader NULL: not loading.
     snapshot_reader_t *reader;
-    snapshot_info_t info; // of what is being loaded
-    bool installing;      // it was named: its predecessors are of no use afterwards
-    bool unverified;      // It is verified only as it is loaded, so another may have to follow.
-    bool loading_first;   // the next piece is the first
-    bool loading_last;    // the last piece was sent
-    uint64_t rejected_index;   // Of the newest snapshot that was rejected at the start; or 0.
+    snapshot_info_t info;    // of what is being loaded
+    bool installing;         // it was named: its predecessors are of no use afterwards
+    bool unverified;         // It is verified only as it is loaded, so another may have to follow.
+    bool loading_first;      // the next piece is the first
+    bool loading_last;       // the last piece was sent
+    uint64_t rejected_index; // Of the newest snapshot that was rejected at the start; or 0.
     topic_manifest_t manifest; // The message files that it names.
     // The history is saved before the snapshot, and loaded after it.
     snapshot_history_t *history; // Owned. NULL if the machine has none, or the store is not open.
@@ -48,8 +48,8 @@ static void s_end_saving (snapshot_disk_t *self, int rc, uint64_t bytes)
     raft_snapshots_t *owner = self->snapshots;
     if (rc != 0 && !self->is_rejected) {
         // On a disk that is full it is tried again and again: that was said.
-        bool expected = (rc == DT_ERR_NO_SPACE && raft_snapshots_lack_room (owner)) ||
-                        rc == DT_ERR_STOPPING;
+        bool expected =
+            (rc == DT_ERR_NO_SPACE && raft_snapshots_lack_room (owner)) || rc == DT_ERR_STOPPING;
         dt_log (owner->env, expected ? DT_LOG_DEBUG : DT_LOG_WARN, actor_name (owner->actor),
                 "snapshot %llu could not be saved: %s",
                 (unsigned long long) self->saving->meta.index, dt_error_text (rc));
@@ -171,6 +171,9 @@ static void s_answer_loaded (snapshot_disk_t *self, int rc, bool found)
         loaded->meta.config_index = meta->config_index;
         loaded->rc = raft_config_decode (meta->config, meta->config_bytes, &loaded->meta.config);
         owner->base = self->info.index;
+    }
+    if (loaded->rc == 0 && self->rejected_index > 0 && !self->installing) {
+        raft_snapshots_tell_fallback (owner, self->rejected_index, loaded->meta.index);
     }
     if (loaded->rc == 0 && owner->files) {
         raft_files_load (owner->files, loaded->meta.index, &self->manifest);
@@ -304,7 +307,8 @@ static void s_fall_back (snapshot_disk_t *self)
     s_abandon_loading (self);
     const snapshot_info_t rejected = self->info;
     self->rejected_index = self->rejected_index ? self->rejected_index : rejected.index;
-    int rc = raft_snapshots_fall_back (self->snapshots, &rejected, self->rejected_index, &self->info);
+    int rc =
+        raft_snapshots_fall_back (self->snapshots, &rejected, self->rejected_index, &self->info);
     if (rc == 0 && self->info.index == 0) {
         s_answer_loaded (self, 0, false);
         return;
@@ -374,10 +378,11 @@ static void s_on_restored (snapshot_disk_t *self, const machine_restored_t *rest
             "a different state machine. Start the program that wrote the snapshot; nothing is lost",
             (unsigned long long) self->info.index);
     } else if (rc != 0 && rc != DT_ERR_NEWER_FORMAT) { // its checksums are right
-        dt_log_error (owner->env, actor_name (owner->actor),
-                      "snapshot %llu is intact, but the group's state machine rejects it: it is "
-                      "invalid, or comes from another version of the program. No files were changed",
-                      (unsigned long long) self->info.index);
+        dt_log_error (
+            owner->env, actor_name (owner->actor),
+            "snapshot %llu is intact, but the group's state machine rejects it: it is "
+            "invalid, or comes from another version of the program. No files were changed",
+            (unsigned long long) self->info.index);
         rc = DT_ERR_FOREIGN;
     }
     if (rc == 0 && restored->digest != self->info.state_digest) {

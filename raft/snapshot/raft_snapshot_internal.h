@@ -41,6 +41,11 @@ struct raft_snapshots {
     snapshot_sender_t *senders;       // that were not cancelled
     unsigned fibers;                  // besides main
     fiber_condition_t *ended;         // one of them has ended
+    struct {
+        uint64_t index;   // Of the last snapshot that was checked because a receiver refused it.
+        int64_t until_ns; // It is not checked for that reason again before this time.
+        bool is_bad;
+    } doubted;
 };
 
 // Start one of the fibers; it calls raft_snapshots_fiber_ended last.
@@ -77,6 +82,16 @@ typedef struct {
 int raft_snapshots_finish (raft_snapshots_t *self, snapshot_writer_t **writer_p,
                            snapshot_finishing_t *snapshot);
 
+// Check the file of an existing snapshot as a new one is checked. A failure is logged, and a rejection
+// is reported to the group. Sets *info on success.
+int raft_snapshots_check_again (raft_snapshots_t *self, uint64_t index, snapshot_info_t *info);
+
+// Another node has refused this snapshot as corrupt. Returns whether the file here is to blame.
+bool raft_snapshots_is_to_blame (raft_snapshots_t *self, uint64_t index);
+
+// The group starts without the snapshot `rejected`: from the one at `index`, or from the log if that is 0.
+void raft_snapshots_tell_fallback (raft_snapshots_t *self, uint64_t rejected, uint64_t index);
+
 // The machine has rejected this snapshot at the start. Choose what to start from instead: 0 and an
 // older snapshot, or 0 and the index 0 for the log alone. An error if the log does not lead from there
 // up to entry `index_min`. Changes nothing on the disk.
@@ -112,7 +127,7 @@ void raft_snapshot_receiver_take (snapshot_receiver_t *self, peer_message_t *mes
 
 snapshot_serving_t *raft_snapshot_serving_new (raft_snapshots_t *self);
 void raft_snapshot_serving_destroy (snapshot_serving_t **self_p);
-// Takes a SNAPSHOT_READ request of a client over.
-void raft_snapshot_serving_take (snapshot_serving_t *self, net_requests_t *requests);
+// Takes a SNAPSHOT_READ request of a client, or a SNAPSHOT_REUSE, over.
+void raft_snapshot_serving_take (snapshot_serving_t *self, actor_message_t *message);
 
 #endif // RAFT_SNAPSHOT_INTERNAL_H

@@ -21,7 +21,7 @@ enum {
 
 struct snapshot_serving {
     raft_snapshots_t *snapshots; // whose it is
-    fiber_channel_t *requests;   // net_requests_t *, not answered yet
+    fiber_channel_t *requests;   // net_requests_t * and snapshot_reuse_t *, not answered yet
     bool runs;                   // there is a fiber for them
     uint8_t *piece;              // while it runs
 };
@@ -82,6 +82,30 @@ static void s_answer (snapshot_serving_t *self, const net_requests_t *requests)
     net_replies_send (&replies, owner->actor, owner->net);
 }
 
+// Takes the message over.
+static void s_reuse (snapshot_serving_t *self, snapshot_reuse_t *reuse)
+{
+    raft_snapshots_t *owner = self->snapshots;
+    actor_message_t *message = &reuse->message;
+    snapshot_info_t info;
+    if (raft_snapshots_check_again (owner, reuse->index, &info) != 0) {
+        message->type = SNAPSHOT_UNUSABLE;
+        actor_answer (owner->actor, owner->group, message);
+        return;
+    }
+    net_replies_t *replies = net_replies_new ();
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2);
+    msgpack_write_uint (&body, info.index);
+    msgpack_write_uint (&body, info.file_bytes);
+    net_replies_add (
+        replies, reuse->requests, 0,
+        &(net_answer_t){.index = info.index, .body = body.data, .body_bytes = body.bytes});
+    net_replies_send (&replies, owner->actor, owner->net);
+    dt_buffer_deinit (&body);
+    actor_message_free (&message);
+}
+
 // Lives as long as there are requests; one after the other, so that they take little from the log.
 static void s_run (void *argument)
 {
@@ -89,6 +113,10 @@ static void s_run (void *argument)
     void *requests;
     self->piece = dt_malloc (PIECE_BYTES);
     while (fiber_channel_try_take (self->requests, &requests) == 0) {
+        if (((actor_message_t *) requests)->type == SNAPSHOT_REUSE) {
+            s_reuse (self, requests);
+            continue;
+        }
         s_answer (self, requests);
         net_requests_free (requests);
     }
@@ -98,10 +126,10 @@ static void s_run (void *argument)
     raft_snapshots_fiber_ended (self->snapshots);
 }
 
-void raft_snapshot_serving_take (snapshot_serving_t *self, net_requests_t *requests)
+void raft_snapshot_serving_take (snapshot_serving_t *self, actor_message_t *message)
 {
     // Without bound of its own: the network actor's holds.
-    int rc = fiber_channel_offer (self->requests, requests);
+    int rc = fiber_channel_offer (self->requests, message);
     dt_assert (rc == 0);
     if (!self->runs) {
         self->runs = true;
@@ -123,7 +151,8 @@ void raft_snapshot_serving_destroy (snapshot_serving_t **self_p)
     *self_p = NULL;
     void *left;
     while (self && fiber_channel_try_take (self->requests, &left) == 0) {
-        net_requests_free (left);
+        actor_message_t *message = left;
+        actor_message_free (&message);
     }
     if (self) {
         fiber_channel_destroy (&self->requests);

@@ -317,6 +317,9 @@ static void s_run (void *argument)
     }
     // One that cannot be read is as good as none.
     bool useless = !self->ended && (rc == DT_ERR_CORRUPT || rc == DT_ERR_IO);
+    if (self->ended && rc == DT_ERR_CORRUPT && !self->cancelled) {
+        useless = raft_snapshots_is_to_blame (owner, self->info.index);
+    }
     rc = useless ? DT_ERR_NOT_FOUND : rc;
     snapshot_reader_close (&self->reader);
     if (!self->cancelled) {

@@ -237,6 +237,7 @@ static void s_write_file (fake_cluster_t *self, uint32_t group)
     snapshot_trailer_t trailer = {.total_bytes = state.bytes,
                                   .state_digest = dtkv_store_digest (self->stores[group]),
                                   .header_crc = header.crc};
+    trailer.state_digest ^= self->misstates[self->last_node];
     for (size_t at = 0; at < state.bytes; at += SNAPSHOT_CHUNK_BYTES) {
         size_t bytes =
             state.bytes - at < SNAPSHOT_CHUNK_BYTES ? state.bytes - at : SNAPSHOT_CHUNK_BYTES;

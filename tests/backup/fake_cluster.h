@@ -37,6 +37,7 @@ struct fake_cluster {
     int take_rc[FAKE_NODES + 1];     // What each node answers to the next take, once.
     int read_rc[FAKE_NODES + 1];     // The same for the next read of a piece other than the first.
     bool damages[FAKE_NODES + 1];    // The node's files have a wrong byte.
+    bool misstates[FAKE_NODES + 1];  // They have a wrong digest, but correct checksums.
     uint32_t last_node;              // The node that took the last snapshot.
     // Called once, after the first snapshot of group `trigger` was taken.
     void (*meanwhile) (fake_cluster_t *self);

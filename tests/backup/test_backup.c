@@ -254,6 +254,13 @@ START_TEST (other_members_stand_in_for_those_that_fail)
     s_assert_current ();
 }
 
+START_TEST (a_snapshot_that_no_node_can_load_is_not_saved)
+{
+    memset (cluster.misstates, true, sizeof cluster.misstates);
+    ck_assert_int_ne (s_save (), 0);
+    ck_assert_ptr_nonnull (strstr (logged, "no node can load it"));
+}
+
 START_TEST (a_denial_is_not_tried_at_other_members)
 {
     cluster.take_rc[1] = DT_ERR_DENIED;
@@ -685,6 +692,7 @@ int main (void)
     tcase_add_test (tests, any_member_says_whether_a_subtree_has_moved);
     tcase_add_test (tests, a_snapshot_must_reach_the_index_less_the_offset);
     tcase_add_test (tests, other_members_stand_in_for_those_that_fail);
+    tcase_add_test (tests, a_snapshot_that_no_node_can_load_is_not_saved);
     tcase_add_test (tests, a_denial_is_not_tried_at_other_members);
     tcase_add_test (tests, each_group_without_a_quorum_is_named_and_the_old_backup_stays);
     tcase_add_test (tests, a_cluster_that_lost_writes_does_not_replace_its_backup);

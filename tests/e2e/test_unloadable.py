@@ -1,6 +1,7 @@
 """A snapshot whose checksums are correct, but which no node can load."""
 
 import pathlib
+import shutil
 
 import lib
 from lib import Workspace, check, check_equal, run
@@ -32,12 +33,9 @@ def test_tools_and_nodes_reject_an_unloadable_snapshot(workspace: Workspace) -> 
     file = max(pathlib.Path(node.data_dir, "groups/1/snapshots").glob("*.snapshot"))
     make_unloadable(file)
 
-    # An idle node hands out the snapshot that it has.
     saved = pathlib.Path(workspace.path, "saved")
-    for command in ("snapshot", "backup"):
-        said = node.ctl(command, "save", str(saved), code=6).err
-        check(WHY in said, said)
-        check(not saved.exists(), f"{command} save leaves nothing")
+    said = node.ctl("snapshot", "restore", str(file), "key", "--yes", code=CORRUPT).err
+    check("does not match its digest" in said, said)
     node.stop()
 
     dtutl = workspace.program("storage/dtutl")
@@ -54,11 +52,95 @@ def test_tools_and_nodes_reject_an_unloadable_snapshot(workspace: Workspace) -> 
     check("\ndongting_snapshot_alarms 1\n" in page(address, "/metrics")[1], "a metric")
     ran = node.ctl("cluster", "-o", "json", code=6)
     check_equal(ran.record()["health"], "snapshot rejected")
+    check("(group 1)" in ran.err, ran.err)
 
     node.ctl("put", "key", "newer")
     node.ctl("backup", "save", str(saved))
     check_equal(node.ctl("cluster", "-o", "json").record()["health"], "ok")
     check(not file.exists(), "a good snapshot has replaced the rejected one")
+    check("backup_note" not in node.log(), node.log())
+
+
+def flip(path: pathlib.Path) -> None:
+    content = bytearray(path.read_bytes())
+    content[-70] ^= 1
+    path.write_bytes(content)
+
+
+def cut(path: pathlib.Path) -> None:
+    path.write_bytes(path.read_bytes()[:-100])
+
+
+def snapshots(node: lib.Node) -> list[pathlib.Path]:
+    return sorted(pathlib.Path(node.data_dir, "groups/1/snapshots").glob("*.snapshot"))
+
+
+def test_an_idle_node_replaces_a_snapshot_that_has_become_bad(workspace: Workspace) -> None:
+    node = workspace.node()
+    node.ctl("put", "key", "value")
+    node.ctl("snapshot", "take")
+    [file] = snapshots(node)
+    content = file.read_bytes()
+    node.ctl("snapshot", "take")
+    check(file.read_bytes() == content, "a good file is not written again")
+
+    saved = pathlib.Path(workspace.path, "saved")
+    for harm, reason, command in (
+        (make_unloadable, WHY, ["snapshot", "take"]),
+        (flip, "does not match its checksums", ["snapshot", "save", f"{saved}1"]),
+        (cut, "end is damaged or missing", ["backup", "save", f"{saved}2"]),
+        (pathlib.Path.unlink, None, ["snapshot", "save", "--all", f"{saved}3"]),
+    ):
+        harm(file)
+        if reason:
+            said = node.ctl("snapshot", "status", str(file), code=CORRUPT).err
+            check(reason in said, said)
+        node.ctl(*command)
+        node.ctl("snapshot", "status", str(file))
+    check_equal(node.log().count("can no longer be used"), 4)
+    check_equal(node.ctl("cluster", "-o", "json").record()["health"], "ok")
+    node.stop()
+    node.start()
+    check_equal(node.ctl("get", "key").text, "value")
+
+
+def test_a_restore_passes_over_a_rejected_snapshot(workspace: Workspace) -> None:
+    node = workspace.node()
+    for value in ("OLD-VALUE", "NEW-VALUE"):
+        node.ctl("put", "key", value)
+        node.ctl("snapshot", "take")
+    node.stop()
+    target = pathlib.Path(workspace.path, "restored")
+
+    def restore(source: object, *flags: str, code: int = 0) -> str:
+        shutil.rmtree(target, ignore_errors=True)
+        command = [workspace.program("dtd"), "--data-dir", str(target), "--cluster-id", "77"]
+        return run([*command, "--restore", str(source), *flags], code=code).err
+
+    def has(value: bytes) -> bool:
+        return value in next(target.rglob("*.snapshot")).read_bytes()
+
+    older, newer = snapshots(node)
+    good = older.read_bytes()
+    make_unloadable(newer)
+    check("does not match its digest" in restore(newer, code=CORRUPT), "a file has no fallback")
+    for _ in ("the older snapshot and the log", "the log alone"):
+        for flags in ([], ["--salvage"]):
+            said = restore(node.data_dir, *flags)
+            check(WHY in said and "UNVERIFIED" not in said and "LOST" not in said, said)
+            check(has(b"NEW-VALUE"), "nothing is lost")
+        older.write_bytes(good)
+        make_unloadable(older)
+
+    shutil.rmtree(pathlib.Path(node.data_dir, "groups/1/log"))
+    check("--salvage" in restore(node.data_dir, code=CORRUPT), "the refusal names the way out")
+    check("UNVERIFIED" in restore(node.data_dir, "--salvage"), "the last resort is announced")
+    check(has(b"NEW-VALUE"), "the rejected snapshot is used")
+    older.write_bytes(good)
+    restore(node.data_dir, code=CORRUPT)
+    said = restore(node.data_dir, "--salvage")
+    check("cannot be restored without" in said and "UNVERIFIED" not in said, said)
+    check(has(b"OLD-VALUE") and not has(b"NEW-VALUE"), "the good snapshot is preferred")
 
 
 if __name__ == "__main__":

@@ -68,6 +68,18 @@ def test_a_saved_snapshot_restores_keys_and_leases(workspace: Workspace) -> None
     check_equal(new.lines("get", "leased"), [])
 
 
+def test_a_snapshot_is_saved_although_the_nodes_file_is_cut_off(workspace: Workspace) -> None:
+    served = Served(workspace)
+    served.put(b"k")
+    served.node.ctl("snapshot", "take")
+    file = max(pathlib.Path(served.node.data_dir).glob("groups/1/snapshots/*.snapshot"))
+    file.write_bytes(file.read_bytes()[:-100])
+    path = os.path.join(workspace.path, "snapshot.db")
+    served.gateway.ctl("snapshot", "save", path)
+    served.node.ctl("snapshot", "status", path)
+    check("can no longer be used" in served.node.log(), served.node.log())
+
+
 def test_a_snapshot_is_fetched_as_the_client_reads_it(workspace: Workspace) -> None:
     """A gateway that fetched ahead would have the whole file before the node deletes it."""
     served = Served(workspace)

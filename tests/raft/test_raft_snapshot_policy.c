@@ -284,6 +284,33 @@ START_TEST (only_a_client_gets_a_snapshot_soon_after_a_rejected_one)
 }
 END_TEST
 
+START_TEST (a_bad_snapshot_is_written_again_without_new_entries)
+{
+    int client;
+    raft_event_t take = {.kind = RAFT_EVENT_SNAPSHOT_TAKE, .snapshot_take = {&client, 19}};
+    one_core_new ((raft_core_options_t){.snapshot_after_entries = 20});
+    one_core_lead ();
+    s_fill (20);
+    s_saved (20, 100);
+    one_core_step_at (0, take); // An older snapshot does not matter.
+    ck_assert (one_core_find (RAFT_EFFECT_SNAPSHOT_ANSWER)->snapshot_answer.is_reused);
+    take.snapshot_take.bad_index = 20;
+    one_core_step_at (0, take);
+    ck_assert_uint_eq (one_core_find (RAFT_EFFECT_SNAPSHOT)->snapshot.index, 20);
+    one_core_step_at (0, (raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_FAILED,
+                                        .failed = {DT_ERR_CORRUPT, .is_rejected = true}});
+    ck_assert_ptr_null (one_core_find (RAFT_EFFECT_SNAPSHOT)); // It pauses first.
+    take.snapshot_take.bad_index = 0;
+    one_core_step_at (0, take);
+    ck_assert_ptr_nonnull (one_core_find (RAFT_EFFECT_SNAPSHOT));
+    s_saved (20, 100);
+    ck_assert (!one_core_find (RAFT_EFFECT_SNAPSHOT_ANSWER)->snapshot_answer.is_reused);
+    one_core_step_at (0, take);
+    ck_assert (one_core_find (RAFT_EFFECT_SNAPSHOT_ANSWER)->snapshot_answer.is_reused);
+    one_core_end ();
+}
+END_TEST
+
 // Node 1, which came back with entries up to 100 of which nobody else has more than 50, gets two
 // of node 2's instead.
 static void s_truncate (void)
@@ -349,6 +376,7 @@ int main (void)
     tcase_add_test (tcase, full_disk_has_no_room_for_nodes_on_their_way);
     tcase_add_test (tcase, snapshot_that_cannot_be_read_any_more_is_replaced);
     tcase_add_test (tcase, only_a_client_gets_a_snapshot_soon_after_a_rejected_one);
+    tcase_add_test (tcase, a_bad_snapshot_is_written_again_without_new_entries);
     tcase_add_test (tcase, log_that_was_cut_off_after_a_start_is_saved_when_asked);
     Suite *suite = suite_create ("raft_snapshot_policy");
     suite_add_tcase (suite, tcase);

@@ -184,8 +184,13 @@ START_TEST (a_follower_keeps_its_log_when_the_leaders_snapshot_is_unloadable)
     few_nodes_crash (&s_world, s_id);
     s_put (200, LARGE_BYTES); // This is more than the leader's log keeps.
     ck_assert_uint_eq (s_snapshot (1, DT_PLANTED_SNAPSHOT_CHECK_IGNORED), 0);
+    dt_planted_bug = DT_PLANTED_SNAPSHOT_UNLOADABLE; // The leader cannot write a good one yet.
     few_nodes_start (&s_world, s_id);
     few_nodes_pass (&s_world, 20000);
+    dt_planted_bug = DT_PLANTED_NONE;
+    ck_assert_uint_eq (s_count_logged ("can no longer be used"), 1);
+    ck_assert_uint_eq (s_count_logged ("is rejected"), 2); // The leader has tried once.
+    ck_assert_uint_eq (s_alarms (1), 1);
     ck_assert_uint_eq (s_count_logged ("from node 1 is rejected"), 1);
     ck_assert_uint_eq (s_alarms (s_id), 1);
     ck_assert_uint_eq (s_status (s_id).first, before.first);
@@ -195,6 +200,21 @@ START_TEST (a_follower_keeps_its_log_when_the_leaders_snapshot_is_unloadable)
     few_nodes_pass (&s_world, 5000);
     ck_assert (s_has_the_leaders_state ());
     ck_assert_uint_eq (s_alarms (s_id), 0);
+    few_nodes_deinit (&s_world);
+}
+END_TEST
+
+START_TEST (a_leader_replaces_its_snapshot_when_a_follower_rejects_it)
+{
+    s_setup (0);
+    few_nodes_crash (&s_world, s_id);
+    s_put (200, LARGE_BYTES);
+    ck_assert_uint_eq (s_snapshot (1, DT_PLANTED_SNAPSHOT_CHECK_IGNORED), 0);
+    few_nodes_start (&s_world, s_id);
+    few_nodes_pass (&s_world, 8000);
+    ck_assert_uint_eq (s_count_logged ("from node 1 is rejected"), 1);
+    ck_assert (s_has_the_leaders_state ());
+    ck_assert_uint_eq (s_alarms (1) + s_alarms (s_id), 0);
     few_nodes_deinit (&s_world);
 }
 END_TEST
@@ -244,6 +264,7 @@ START_TEST (a_node_starts_without_a_rejected_snapshot_if_its_log_allows)
     if (is_real) {
         ck_assert (few_nodes_logged (&s_world, s_starts[_i].good ? "starts from snapshot"
                                                                  : "starts from the log alone"));
+        ck_assert_uint_eq (s_count_logged ("The group starts from"), 1);
         ck_assert_uint_eq (s_alarms (s_id), 1);
         few_nodes_isolate (&s_world, s_id, false);
         few_nodes_pass (&s_world, 2000);
@@ -275,6 +296,7 @@ START_TEST (a_node_whose_log_does_not_allow_it_refuses_and_deletes_nothing)
     ck_assert_int_eq (sim_node_failure (s_world.nodes[s_id].node), DT_ERR_CORRUPT);
     ck_assert (few_nodes_logged (&s_world, "No older snapshot and log can take its place"));
     ck_assert (!few_nodes_logged (&s_world, "REPAIR"));
+    ck_assert (!few_nodes_logged (&s_world, "starts from"));
     ck_assert (!few_nodes_logged (&s_world, "different state machine"));
     ck_assert_int_eq (s_files (SNAPSHOTS), 2);
     ck_assert_int_eq (s_files (LOG), segments);
@@ -293,6 +315,7 @@ int main (void)
     tcase_add_test (tcase, a_power_cut_at_any_step_leaves_no_unchecked_snapshot);
     tcase_add_loop_test (tcase, a_follower_keeps_its_log_when_the_leaders_snapshot_is_unloadable, 0,
                          2);
+    tcase_add_test (tcase, a_leader_replaces_its_snapshot_when_a_follower_rejects_it);
     tcase_add_test (tcase, the_catalogs_group_raises_the_alarm_too);
     tcase_add_loop_test (tcase, a_node_starts_without_a_rejected_snapshot_if_its_log_allows, 0, 4);
     tcase_add_loop_test (tcase, a_node_whose_log_does_not_allow_it_refuses_and_deletes_nothing, 0,

@@ -389,6 +389,22 @@ START_TEST (prune_keeps_the_newest)
 }
 END_TEST
 
+// Otherwise a file that is being made shorter could come back under that name.
+START_TEST (a_removed_snapshot_loses_its_name_durably)
+{
+    s_teardown ();
+    s_disk = vfs_sim_disk_new ((uint64_t) _i, &s_env);
+    s_remount ();
+    s_open ();
+    ck_assert_int_eq (s_save (1, 100), 0);
+    ck_assert_int_eq (snapshot_store_remove (s_store, &(snapshot_info_t){.index = 1, .term = 3}), 0);
+    vfs_sim_crash (s_disk);
+    s_remount ();
+    s_open ();
+    ck_assert_int_eq (snapshot_store_list (s_store, NULL, 0), 0);
+}
+END_TEST
+
 START_TEST (prune_removes_nothing_older_than_what_is_not_known_to_be_sound)
 {
     uint32_t removed = 9;
@@ -660,6 +676,7 @@ int main (void)
     tcase_add_test (tcase, renamed_snapshot_is_refused);
     tcase_add_test (tcase, newer_format_is_refused_and_not_passed_over);
     tcase_add_test (tcase, prune_keeps_the_newest);
+    tcase_add_loop_test (tcase, a_removed_snapshot_loses_its_name_durably, 1, 17);
     tcase_add_test (tcase, prune_removes_nothing_older_than_what_is_not_known_to_be_sound);
     tcase_add_test (tcase, reader_goes_on_when_its_snapshot_is_pruned);
     tcase_add_test (tcase, reader_goes_on_when_its_large_snapshot_is_pruned);

@@ -249,8 +249,10 @@ static bool s_complain_of_snapshots (const dt_group_t *config, const admin_node_
     for (uint32_t i = 0; i < config->members_count; i++) {
         if (states[i].snapshot_alarms > 0) {
             dtctl_complain ("unhealthy: node %" PRIu32 " has rejected the last snapshot of %" PRIu64
-                            " of its groups because it cannot be loaded; the node's log says more",
-                            config->members[i].id, states[i].snapshot_alarms);
+                            " of its groups because it cannot be loaded (group %s); the node's log "
+                            "says more",
+                            config->members[i].id, states[i].snapshot_alarms,
+                            states[i].alarm_groups[0] ? states[i].alarm_groups : "unknown");
             any = true;
         }
     }

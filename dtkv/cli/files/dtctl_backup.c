@@ -148,6 +148,9 @@ static void s_note_older_cluster (const cluster_catalog_t *catalog)
 // A single node and a node older than 0.3.0 have no catalog in which to record a backup.
 static void s_record_backup (dtctl_source_t *source)
 {
+    if (source->view.catalog.generation == 0 && source->view.catalog.nodes_count <= 1) {
+        return; // The node would log the refusal as a warning.
+    }
     admin_cluster_call_t call = {.client = source->member ? source->member : source->ctl->client,
                                  .timeout_ms = source->ctl->timeout_ms};
     int code = admin_cluster_note_backup (&call);

@@ -9,13 +9,16 @@
 #include "dtkv/backup/backup_foreign.h"
 #include "storage/vfs/vfs_posix.h"
 
-static int s_read_all (snapshot_reader_t *reader, dtctl_snapshot_fn *take, void *argument)
+static int s_read_all (snapshot_reader_t *reader, dtctl_snapshot_fn *take, void *argument,
+                       const char **damage)
 {
     const uint8_t *data;
     size_t bytes = 0;
     int rc;
     do {
         rc = snapshot_reader_next (reader, &data, &bytes);
+        *damage = rc ? ": its content does not match its checksums"
+                     : ": its checksums are correct so far, but its content cannot be loaded";
         if (rc == 0 && bytes > 0 && take) {
             rc = take (argument, data, bytes);
         }
@@ -62,6 +65,7 @@ int dtctl_snapshot_read (const char *action, const char *file, dtctl_snapshot_fn
     dt_env_t env;
     vfs_posix_t *disk = NULL;
     snapshot_reader_t *reader = NULL;
+    const char *damage = ": it is not a snapshot, or its beginning or end is damaged or missing";
     dt_env_posix_init (&env, -1, DT_LOG_ERROR); // what goes wrong is said below
     int rc = vfs_posix_new (".", &env, &disk);
     if (rc == 0) {
@@ -69,7 +73,7 @@ int dtctl_snapshot_read (const char *action, const char *file, dtctl_snapshot_fn
                                         info, identity);
     }
     if (rc == 0) {
-        rc = s_read_all (reader, take, argument);
+        rc = s_read_all (reader, take, argument, &damage);
         snapshot_reader_close (&reader);
     }
     vfs_posix_destroy (&disk);
@@ -81,7 +85,8 @@ int dtctl_snapshot_read (const char *action, const char *file, dtctl_snapshot_fn
         return DTCTL_EXIT_SIGNAL;
     }
     if (rc != 0) {
-        dtctl_complain ("%s: %s: %s", action, file, advice ? advice : dt_error_text (rc));
+        dtctl_complain ("%s: %s: %s%s", action, file, advice ? advice : dt_error_text (rc),
+                        rc == DT_ERR_CORRUPT && !advice ? damage : "");
         return rc == DT_ERR_CORRUPT ? DTCTL_EXIT_CORRUPT : DTCTL_EXIT_ERROR;
     }
     return 0;

@@ -34,6 +34,12 @@ static int s_load (s_restore_t *self, const char *file)
                         s_restore, file);
         rc = DTCTL_EXIT_CORRUPT;
     }
+    if (rc == 0 && dtkv_store_digest (self->store) != info.state_digest) {
+        dtctl_complain ("%s: %s: its checksums are correct, but its state does not match its "
+                        "digest; nothing was changed. Use another backup",
+                        s_restore, file);
+        rc = DTCTL_EXIT_CORRUPT;
+    }
     if (rc == 0) {
         self->scope = (dtctl_restore_scope_t){.tree = dtkv_store_tree (self->store),
                                               .group = identity.group_id,
