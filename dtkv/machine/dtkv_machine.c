@@ -275,8 +275,7 @@ static bool s_can_save_history (const dt_machine_t *self)
 static bool s_history_span (const dt_machine_t *self, raft_history_span_t *span)
 {
     const dtkv_store_t *store = s_of_const (self)->store;
-    *span =
-        (raft_history_span_t){dtkv_history_stream_floor (store), dtkv_store_applied_index (store)};
+    *span = (raft_history_span_t){dtkv_history_stream_floor (store), dtkv_store_applied_index (store)};
     return dtkv_store_saves_history (store);
 }
 
@@ -286,12 +285,10 @@ static bool s_save_history (dt_machine_t *self, const raft_history_span_t *begin
     return machine_history_save (s_of (self)->history, s_of (self)->store, begin, bytes_max, out);
 }
 
-static int s_load_history (dt_machine_t *self, const dt_buffer_t *piece, bool is_first,
-                           bool is_last)
+static int s_load_history (dt_machine_t *self, const dt_buffer_t *piece, bool is_first, bool is_last)
 {
     s_machine_t *machine = s_of (self);
-    const int rc =
-        machine_history_load (machine->history, machine->store, piece, is_first, is_last);
+    const int rc = machine_history_load (machine->history, machine->store, piece, is_first, is_last);
     if (rc == 0 && is_last && machine->watches) {
         watch_feed_rebase (machine->watches, machine->store);
     }

@@ -67,19 +67,17 @@ typedef struct {
     raft_recoveries_t *recoveries; // borrowed: of the node
     const disk_reserve_t *reserve; // borrowed: of the disk; NULL: there is none
     const raft_memory_t *memory;   // borrowed: of the node's states; NULL: without limit
-    atomic_uint
-        *snapshot_alarms;    // Borrowed; as in raft_measures_t, also for hidden groups. Or NULL.
-    raft_alarmed_t *alarmed; // Likewise. It is set if snapshot_alarms is.
-    raft_measures_t *measures;    // borrowed: of the node; NULL: nobody asks
-    bool closes_orphans;          // its machine can be asked for MACHINE_ORPHANS
-    raft_needs_fn *needs;         // NULL: every write needs ANY
-    net_guard_t guard;            // of the node
-    actor_t *ttl;                 // The ttl actor of the group's lane.
-    const dt_env_t *env;          // Borrowed. NULL selects that of the host.
-    bool is_hidden; // It holds the cluster's catalog. Its failure never ends the process.
+    atomic_uint *snapshot_alarms;  // Borrowed, or NULL. As in raft_measures_t.
+    raft_alarmed_t *alarmed;       // Likewise. It is set if snapshot_alarms is.
+    raft_measures_t *measures;     // borrowed: of the node; NULL: nobody asks
+    bool closes_orphans;           // its machine can be asked for MACHINE_ORPHANS
+    raft_needs_fn *needs;          // NULL: every write needs ANY
+    net_guard_t guard;             // of the node
+    actor_t *ttl;        // The ttl actor of the group's lane.
+    const dt_env_t *env; // Borrowed. NULL selects that of the host.
+    bool is_hidden;      // It holds the cluster's catalog. Its failure never ends the process.
     const raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
-    bool (*publishes) (uint16_t operation, const uint8_t *body,
-                       size_t bytes); // Set if there is one.
+    bool (*publishes) (uint16_t operation, const uint8_t *body, size_t bytes); // Set if there is one.
 } raft_group_options_t;
 
 // To the keeper of the node: this node has no part in the group any more, or has again. No more

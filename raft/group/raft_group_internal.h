@@ -101,19 +101,19 @@ struct raft_group {
     actor_message_t *held;       // oldest first
     actor_message_t **held_tail; // where the next one goes
     // Between nodes.
-    raft_wire_cache_t wire;            // entries encoded last
-    raft_group_nodes_t nodes;          // of the configuration told last by the core
-    raft_group_nodes_t nodes_before;   // of the one before: those who left are still told so
-    bool nodes_told;                   // the core heard which nodes are there
-    int64_t wrong_directory_log_ns;    // A wrong directory is not logged before then.
-    group_settings_t machine_settings; // the machine was told last
-    raft_node_id_t leader;             // 0: not known
-    raft_room_t memory_room;           // the core was told last
-    uint32_t referred;                 // of nodes: clients are sent to one after the other
-    uint64_t rules;                    // put into the log last, and in which term: a hash
-    bool unled;                        // the machine was told so
-    int64_t leader_lost_ns;            // When the last period without a working leader began.
-    int64_t leader_found_ns;           // When that period ended; INT64_MAX while it lasts.
+    raft_wire_cache_t wire;                   // entries encoded last
+    raft_group_nodes_t nodes;                 // of the configuration told last by the core
+    raft_group_nodes_t nodes_before;          // of the one before: those who left are still told so
+    bool nodes_told;                          // the core heard which nodes are there
+    int64_t wrong_directory_log_ns;           // A wrong directory is not logged before then.
+    group_settings_t machine_settings;        // the machine was told last
+    raft_node_id_t leader;                    // 0: not known
+    raft_room_t memory_room;                  // the core was told last
+    uint32_t referred;                        // of nodes: clients are sent to one after the other
+    uint64_t rules;                           // put into the log last, and in which term: a hash
+    bool unled;                               // the machine was told so
+    int64_t leader_lost_ns;  // When the last period without a working leader began.
+    int64_t leader_found_ns; // When that period ended; INT64_MAX while it lasts.
     raft_node_info_t met[RAFT_GROUP_MET_MAX]; // who told where they are; id 0: nobody
     uint32_t met_next;                        // in the order in which they are replaced
     uint64_t install_index;                   // a snapshot is being installed; 0: not

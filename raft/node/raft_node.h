@@ -48,8 +48,8 @@ typedef struct {
     const raft_config_t *bootstrap; // borrowed for the call: first configuration of a new group;
                                     // NULL: this node waits to be added to it
     const raft_config_t
-        *contacts;  // borrowed for the call: whom to link with until then; NULL: nobody
-    bool existed;   // it had a hard state: without one its data is lost [DISK-13]
+        *contacts; // borrowed for the call: whom to link with until then; NULL: nobody
+    bool existed;  // it had a hard state: without one its data is lost [DISK-13]
     bool is_hidden; // It holds the cluster's catalog (protocol_catalog.h).
 } raft_node_group_t;
 
@@ -111,12 +111,12 @@ typedef struct {
     group_catalog_t *catalog; // borrowed, while the node runs nobody else uses it; NULL: they do
                               // not, and the rest means nothing
     const raft_config_t
-        *contacts;       // borrowed: of groups that wait and do not say whom for; may be NULL
-    const char *service; // borrowed: where clients reach this node from elsewhere; NULL: not known
-    bool insecure;       // told in status: others reach this node without a key
+        *contacts;        // borrowed: of groups that wait and do not say whom for; may be NULL
+    const char *service;  // borrowed: where clients reach this node from elsewhere; NULL: not known
+    bool insecure;        // told in status: others reach this node without a key
     const plain_access_t *plain; // Borrowed, for the status; NULL unless allow-plain was set.
-    bool founds_no_group;        // its settings name no group, so nothing links it with `contacts`
-    const char *data_name;       // borrowed: how people call the data directory
+    bool founds_no_group; // its settings name no group, so nothing links it with `contacts`
+    const char *data_name; // borrowed: how people call the data directory
     // What an operation asks of those who apply it (base/dt_level.h); NULL: every version knows
     // all.
     uint32_t (*level) (uint64_t who, uint16_t operation, const uint8_t *body, size_t bytes);
@@ -125,12 +125,12 @@ typedef struct {
                                   const group_settings_t *settings);
     // Why this program has none for them (static text), or NULL. NULL: it has all.
     const char *(*lacks_machine) (void *argument, const group_settings_t *settings);
-    void *machine_argument;         // of both
-    raft_machine_talk_t talk;       // with all machines
+    void *machine_argument;   // of both
+    raft_machine_talk_t talk; // with all machines
     void (*grow_heap) (bool ahead); // As in raft_machine_host_options_t.
-    raft_side_effects_t trail;      // that they leave together
-    net_guard_t guard;              // who may do what
-    net_pools_t pools;              // Of which each principal has a share.
+    raft_side_effects_t trail;       // that they leave together
+    net_guard_t guard;        // who may do what
+    net_pools_t pools;        // Of which each principal has a share.
     raft_node_settings_t settings;
     net_witness_t witness; // who is told of administrative requests
     // See peers_wrong_directory_fn. May be NULL.

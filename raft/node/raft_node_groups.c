@@ -232,18 +232,18 @@ static void s_new_machine (const raft_node_t *node, raft_hosted_t *self, dt_mach
     const raft_side_effects_t trail =
         self->is_hidden ? (raft_side_effects_t){0} : node->options.trail;
     actor_t *watch = raft_watch_actor (node->watches[self->lane]);
-    self->machine = raft_machine_host_new (node->lanes[self->lane].machine,
-                                           &(raft_machine_host_options_t){
-                                               .name = name,
-                                               .machine = machine,
-                                               .talk = node->options.talk,
-                                               .watch = watch,
-                                               .topic_gate = self->topic_gate,
-                                               .grow_heap = node->options.grow_heap,
-                                               .trail = trail,
-                                               .env = s_env (node, self),
-                                               .group_id = self->group_id,
-                                           });
+    self->machine =
+        raft_machine_host_new (node->lanes[self->lane].machine, &(raft_machine_host_options_t){
+                                                                    .name = name,
+                                                                    .machine = machine,
+                                                                    .talk = node->options.talk,
+                                                                    .watch = watch,
+                                                                    .topic_gate = self->topic_gate,
+                                                                    .grow_heap = node->options.grow_heap,
+                                                                    .trail = trail,
+                                                                    .env = s_env (node, self),
+                                                                    .group_id = self->group_id,
+                                                                });
 }
 
 static void s_connect (raft_node_t *node, raft_hosted_t *self)

@@ -125,12 +125,12 @@ typedef struct {
     uint32_t resend_ms;    // without an answer, at first; doubles up to eightfold; 0: 500
     uint32_t resend_max;   // times in a row, then the node does not answer; 0: 8
     uint32_t idle_ms;      // receiving: a transfer that stands still this long is given up; 0: 60 s
-    const dt_env_t *env;   // Borrowed. NULL selects that of the host.
-    bool is_hidden;        // Its messages carry PEER_KIND_HIDDEN.
-    bool restores_aside;   // See raft_machine_talk_t. A start then reads the snapshot only once.
+    const dt_env_t *env; // Borrowed. NULL selects that of the host.
+    bool is_hidden;      // Its messages carry PEER_KIND_HIDDEN.
+    bool restores_aside; // See raft_machine_talk_t. A start then reads the snapshot only once.
     snapshot_check_new_fn *new_check; // Must accept each new snapshot. NULL: there is no check.
-    bool has_history;                 // The machine can save a history (raft_history.h).
-    raft_topic_gate_t *topic_gate;    // Borrowed. NULL if the machine cannot have topics.
+    bool has_history;    // The machine can save a history (raft_history.h).
+    raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
 } raft_snapshots_options_t;
 
 // Create the actor on a host.

@@ -23,11 +23,11 @@ struct snapshot_disk {
     bool is_rejected;           // It has failed its check.
     // Loading; reader NULL: not loading.
     snapshot_reader_t *reader;
-    snapshot_info_t info;    // of what is being loaded
-    bool installing;         // it was named: its predecessors are of no use afterwards
-    bool unverified;         // It is verified only as it is loaded, so another may have to follow.
-    bool loading_first;      // the next piece is the first
-    bool loading_last;       // the last piece was sent
+    snapshot_info_t info; // of what is being loaded
+    bool installing;      // it was named: its predecessors are of no use afterwards
+    bool unverified;      // It is verified only as it is loaded, so another may have to follow.
+    bool loading_first;   // the next piece is the first
+    bool loading_last;    // the last piece was sent
     uint64_t rejected_index; // Of the newest snapshot that was rejected at the start; or 0.
     topic_manifest_t manifest; // The message files that it names.
     // The history is saved before the snapshot, and loaded after it.
@@ -48,8 +48,8 @@ static void s_end_saving (snapshot_disk_t *self, int rc, uint64_t bytes)
     raft_snapshots_t *owner = self->snapshots;
     if (rc != 0 && !self->is_rejected) {
         // On a disk that is full it is tried again and again: that was said.
-        bool expected =
-            (rc == DT_ERR_NO_SPACE && raft_snapshots_lack_room (owner)) || rc == DT_ERR_STOPPING;
+        bool expected = (rc == DT_ERR_NO_SPACE && raft_snapshots_lack_room (owner)) ||
+                        rc == DT_ERR_STOPPING;
         dt_log (owner->env, expected ? DT_LOG_DEBUG : DT_LOG_WARN, actor_name (owner->actor),
                 "snapshot %llu could not be saved: %s",
                 (unsigned long long) self->saving->meta.index, dt_error_text (rc));
