@@ -78,8 +78,7 @@ static uint32_t s_add_latencies (const raft_measures_t *measures, dt_buffer_t *p
     return count;
 }
 
-// Returns the number of pairs that were added.
-static uint32_t s_add_alarmed (const raft_alarmed_t *alarmed, dt_buffer_t *pairs)
+static void s_add_alarmed (const raft_alarmed_t *alarmed, dt_buffer_t *pairs)
 {
     dt_buffer_t ids = {0};
     for (int i = 0; alarmed && i < RAFT_ALARMED_MAX; i++) {
@@ -88,13 +87,9 @@ static uint32_t s_add_alarmed (const raft_alarmed_t *alarmed, dt_buffer_t *pairs
             dt_buffer_printf (&ids, "%s%u", ids.bytes ? ", " : "", id);
         }
     }
-    if (ids.bytes == 0) {
-        return 0;
-    }
     dt_buffer_append (&ids, "", 1);
     protocol_status_add_text (pairs, "snapshot_alarm_groups", (const char *) ids.data);
     dt_buffer_deinit (&ids);
-    return 1;
 }
 
 static void s_on_status (raft_group_t *self, net_requests_t *requests)
@@ -169,8 +164,8 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         protocol_status_add_uint (pairs, numbers[i].name, numbers[i].value);
     }
-    message->count = 12 + sizeof numbers / sizeof *numbers;
-    message->count += s_add_alarmed (self->options.alarmed, pairs);
+    s_add_alarmed (self->options.alarmed, pairs);
+    message->count = 13 + sizeof numbers / sizeof *numbers;
     if (plain) {
         protocol_status_add_uint (pairs, "plain_clients", atomic_load (&plain->clients.open));
         protocol_status_add_uint (pairs, "plain_peers", atomic_load (&plain->peers.open));
