@@ -187,4 +187,5 @@ set_tests_properties (dtsim_cluster_shrinks PROPERTIES PASS_REGULAR_EXPRESSION
 dt_schedule ("^dtsim_" LABEL simulation)
 dt_schedule ("^dtsim_.*_(planted_.*|known_.*|shrinks|many|regression_.*)$" LABEL planted)
 dt_schedule ("^dtsim_.*_long$" LABEL seeds COST 100)
+dt_schedule ("^dtsim_(all|store)_sample$" LABEL swarm)
 dt_schedule ("_sample$|_in_two_processes$" COST 10)
