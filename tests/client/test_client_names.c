@@ -1,7 +1,6 @@
 // Endpoints with host names, which fake_names.c knows or does not.
 
 #include <arpa/inet.h>
-#include <dirent.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +10,7 @@
 
 #include "tests/client/client_fixture.h"
 #include "tests/fake_names.h"
+#include "tests/live_threads.h"
 #include "tests/run_suite.h"
 
 enum { FOR_EVER_MS = 60000 }; // longer than any test may take
@@ -36,17 +36,6 @@ static int s_put (dt_client_t *client, uint32_t timeout_ms, dt_result_t **result
 {
     dt_call_options_t options = {.timeout_ms = timeout_ms};
     return dt_client_put (client, dt_text ("k"), dt_text ("v"), &options, result);
-}
-
-static int s_threads (void)
-{
-    DIR *folder = opendir ("/proc/self/task");
-    int count = 0;
-    for (const struct dirent *entry; (entry = readdir (folder));) {
-        count += entry->d_name[0] != '.';
-    }
-    closedir (folder);
-    return count;
 }
 
 START_TEST (an_unknown_host_is_named)
@@ -77,12 +66,12 @@ START_TEST (a_name_server_that_hangs_holds_up_neither_the_first_request_nor_the_
     dt_client_options_t options = s_options ("good.test", NULL);
     dt_client_t *client = fixture_open (&options); // sanitizers start threads of their own with it
     dt_client_close (&client);
-    int threads = s_threads ();
+    int threads = live_threads ();
     options = s_options ("hangs.test", "good.test");
     client = fixture_open (&options);
     ck_assert_int_eq (s_put (client, FOR_EVER_MS, NULL), DT_SUCCESS);
     dt_client_close (&client);
-    ck_assert_int_eq (s_threads (), threads);
+    ck_assert_int_eq (live_threads (), threads);
     options = s_options ("hangs.test", NULL);
     options.connect_timeout_ms = 200;
     char error[200];

@@ -15,6 +15,7 @@
 #include "dtkv/client/dt_client_poll.h"
 #include "dtkv/client/wire/client_wire.h"
 #include "tests/client/client_fixture.h"
+#include "tests/live_threads.h"
 
 enum { PATIENCE_MS = 10000, LARGE_BYTES = 900 * 1000 };
 
@@ -72,9 +73,9 @@ START_TEST (nothing_happens_until_the_program_runs_it)
 {
     fake_server_t *server = fake_server_new (1);
     dt_client_options_t options = fixture_options (server, NULL);
-    int threads = fixture_count_entries ("/proc/self/task");
+    int threads = live_threads ();
     s_heard_t heard = s_open (&options);
-    ck_assert_int_eq (fixture_count_entries ("/proc/self/task"), threads);
+    ck_assert_int_eq (live_threads (), threads);
     s_put (&heard, dt_text ("1"), NULL);
     ck_assert (s_is_readable (&heard, 0));
     ck_assert_uint_eq (fake_server_count (server, DT_OPERATION_PUT), 0);

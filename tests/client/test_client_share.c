@@ -6,6 +6,7 @@
 
 #include "dtkv/client/dt_client_watch.h"
 #include "tests/client/client_fixture.h"
+#include "tests/live_threads.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum { MANY = 50, THREADS = 8, ROUNDS = 40 }; // the server has room for 64 sessions
@@ -29,10 +30,9 @@ static int s_put (dt_client_t *client)
 START_TEST (many_take_the_threads_and_files_of_one)
 {
     s_server = fake_server_new (1);
-    int none = fixture_count_entries ("/proc/self/task");
+    int none = live_threads ();
     s_clients[0] = s_open ("a", false);
-    int threads = fixture_count_entries ("/proc/self/task"),
-        files = fixture_count_entries ("/proc/self/fd");
+    int threads = live_threads (), files = fixture_count_entries ("/proc/self/fd");
     for (int i = 1; i < MANY; i++) {
         s_clients[i] = s_open ("a", true);
         ck_assert (dt_code_is_success (s_put (s_clients[i])));
@@ -40,15 +40,15 @@ START_TEST (many_take_the_threads_and_files_of_one)
         ck_assert_uint_ne (dt_client_session_id (s_clients[i]),
                            dt_client_session_id (s_clients[i - 1]));
     }
-    ck_assert_int_eq (fixture_count_entries ("/proc/self/task"), threads);
+    ck_assert_int_eq (live_threads (), threads);
     ck_assert_int_eq (fixture_count_entries ("/proc/self/fd"), files);
     dt_client_t *other = s_open ("b", false);
-    ck_assert_int_gt (fixture_count_entries ("/proc/self/task"), threads);
+    ck_assert_int_gt (live_threads (), threads);
     dt_client_close (&other);
     for (int i = 0; i < MANY; i++) {
         dt_client_close (&s_clients[i]);
     }
-    ck_assert_int_eq (fixture_count_entries ("/proc/self/task"), none);
+    ck_assert_int_eq (live_threads (), none);
     fake_server_destroy (&s_server);
 }
 END_TEST

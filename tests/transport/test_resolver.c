@@ -1,11 +1,11 @@
 // Look-ups on threads, of names that fake_names.c knows.
 
 #include <check.h>
-#include <dirent.h>
 #include <unistd.h>
 
 #include "base/dt_env_posix.h"
 #include "tests/fake_names.h"
+#include "tests/live_threads.h"
 #include "tests/run_suite.h"
 #include "transport/resolver.h"
 
@@ -31,17 +31,6 @@ static void s_wait (const resolver_name_t *name)
     } while (name->state != RESOLVER_RESTING);
 }
 
-static int s_threads (void)
-{
-    DIR *folder = opendir ("/proc/self/task");
-    int count = 0;
-    for (const struct dirent *entry; (entry = readdir (folder));) {
-        count += entry->d_name[0] != '.';
-    }
-    closedir (folder);
-    return count;
-}
-
 static void s_setup (void)
 {
     dt_env_posix_init (&s_env, STDERR_FILENO, DT_LOG_ERROR);
@@ -55,7 +44,7 @@ static void s_setup (void)
     s_wait (first);
     resolver_close (s_resolver, &first);
     resolver_destroy (&s_resolver);
-    s_threads_before = s_threads ();
+    s_threads_before = live_threads ();
     s_resolver = resolver_new (NULL, NULL);
 }
 
@@ -127,7 +116,7 @@ START_TEST (names_that_hang_hold_up_neither_others_nor_the_end)
     int64_t start_ms = s_now_ms ();
     resolver_destroy (&s_resolver);
     ck_assert_int_lt (s_now_ms () - start_ms, SOON_MS);
-    ck_assert_int_eq (s_threads (), s_threads_before);
+    ck_assert_int_eq (live_threads (), s_threads_before);
 }
 END_TEST
 
@@ -140,7 +129,7 @@ START_TEST (a_thousand_names_take_no_thousand_threads)
     }
     resolver_round (s_resolver, s_env.now_ns (&s_env));
     resolver_round (s_resolver, s_env.now_ns (&s_env));
-    ck_assert_int_eq (s_threads (), s_threads_before + RESOLVER_LOOKUPS_MAX);
+    ck_assert_int_eq (live_threads (), s_threads_before + RESOLVER_LOOKUPS_MAX);
     for (int i = 0; i < NAMES; i++) {
         resolver_close (s_resolver, &names[i]);
     }
