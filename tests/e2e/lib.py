@@ -88,15 +88,19 @@ def mount_small(directory, mib):
 
 
 def until(condition, what, wait_s=WAIT_S, period_s=0.005):
-    """Call condition until it gives something true and return that; fail after wait_s."""
+    """Call condition until it gives something true and return that; fail after wait_s.
+
+    A condition that is costly, such as one that runs dtctl, gets longer pauses. Otherwise it would take
+    the processor from the nodes that it waits for."""
     deadline = time.monotonic() + wait_s
     while True:
+        began = time.monotonic()
         result = condition()
         if result:
             return result
         if time.monotonic() > deadline:
             raise Failure(f"waited {wait_s} s in vain: {what}")
-        time.sleep(period_s)
+        time.sleep(max(period_s, min(0.1, 2 * (time.monotonic() - began))))
 
 
 def in_time(limit_s, attempts, what):
@@ -139,9 +143,9 @@ class Ran(collections.namedtuple("Ran", "code out err arguments")):
 def run(arguments, code=0, stdin=b"", env=None, cwd=None, wait_s=120, pass_fds=()):
     """Run a program to its end; fail unless it ends with this exit code (None: any)."""
     full_env = dict(os.environ, **env) if env else None
+    # With a preexec_fn, Python would copy this whole process for each program.
     done = subprocess.run(arguments, input=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                          env=full_env, cwd=cwd, timeout=wait_s, preexec_fn=_die_with_parent,
-                          check=False, pass_fds=pass_fds)
+                          env=full_env, cwd=cwd, timeout=wait_s, check=False, pass_fds=pass_fds)
     ran = Ran(done.returncode, done.stdout, done.stderr.decode("utf-8", "replace"), arguments)
     if code is not None and ran.code != code:
         raise Failure(f"{' '.join(map(str, arguments))}: exit code {ran.code}, expected {code}\n"
