@@ -269,7 +269,10 @@ static uint64_t s_reserve_bytes (const node_t *self)
         return 0;
     }
     uint64_t part = (uint64_t) disk.f_blocks * disk.f_frsize / RESERVE_PART;
-    part = part < RESERVE_BYTES_MAX ? part : RESERVE_BYTES_MAX;
+    // In memory the reserve costs RAM, so it gets only what the smallest segments need.
+    const uint64_t most =
+        disk_kind_is_memory (self->config->data_dir) ? 2 * SEGMENT_BYTES_LEAST : RESERVE_BYTES_MAX;
+    part = part < most ? part : most;
     return part - part % RESERVE_ALIGN;
 }
 

@@ -37,12 +37,22 @@ const char *disk_kind_objection (uint64_t type)
     }
 }
 
-void disk_kind_warn (const char *directory, const dt_env_t *env)
+static const char *s_objection_to (const char *directory)
 {
     struct statfs status;
-    const char *why = statfs (directory, &status) == 0
-                          ? disk_kind_objection ((uint64_t) status.f_type & UINT32_MAX)
-                          : NULL;
+    return statfs (directory, &status) == 0
+               ? disk_kind_objection ((uint64_t) status.f_type & UINT32_MAX)
+               : NULL;
+}
+
+bool disk_kind_is_memory (const char *directory)
+{
+    return s_objection_to (directory) == s_memory;
+}
+
+void disk_kind_warn (const char *directory, const dt_env_t *env)
+{
+    const char *why = s_objection_to (directory);
     if (why) {
         dt_log_warn (env, "disk", "%s is on a file system that is not suitable for data: %s",
                      directory, why);

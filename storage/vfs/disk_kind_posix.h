@@ -8,6 +8,9 @@
 // What speaks against a file system, by its number (statfs, f_type): a static text. NULL: nothing.
 const char *disk_kind_objection (uint64_t type);
 
+// Whether a directory is on a file system that is held in memory.
+bool disk_kind_is_memory (const char *directory);
+
 // Log a warning if the data directory is in memory or on another machine's disk.
 void disk_kind_warn (const char *directory, const dt_env_t *env);
 
