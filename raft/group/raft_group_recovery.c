@@ -85,9 +85,11 @@ static bool s_may_repair (const raft_group_t *self, const snapshot_loaded_t *loa
 
 // Snapshots of which none verifies are as good as none, if others can give back what was in them: a
 // log that does not reach back to the first entry is dropped then, and counts as damaged [DISK-12].
+// A sole voter does without them only if its log is complete.
 static bool s_does_without (const raft_group_t *self, const snapshot_loaded_t *loaded)
 {
-    if (loaded->rc != DT_ERR_CORRUPT || loaded->found || !s_may_repair (self, loaded)) {
+    if (loaded->rc != DT_ERR_CORRUPT || loaded->found ||
+        !(loaded->log_suffices || s_may_repair (self, loaded))) {
         return false;
     }
     dt_log_error (self->env, actor_name (self->actor),

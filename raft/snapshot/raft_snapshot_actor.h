@@ -61,6 +61,7 @@ typedef struct {
     bool found;                // there was one: meta and bytes are set
     raft_snapshot_meta_t meta; //
     uint64_t bytes;            // on disk
+    bool log_suffices;         // All snapshots are damaged, but the log still has all their entries.
 } snapshot_loaded_t;
 
 typedef struct {

@@ -123,6 +123,13 @@ static bool s_log_leads (const raft_snapshots_t *self, const snapshot_info_t *fr
            report.last_index >= index_min;
 }
 
+bool raft_snapshots_log_suffices (const raft_snapshots_t *self)
+{
+    snapshot_info_t newest;
+    return snapshot_store_list (self->store, &newest, 1) > 0 &&
+           s_log_leads (self, &(snapshot_info_t){0}, newest.index);
+}
+
 int raft_snapshots_fall_back (raft_snapshots_t *self, const snapshot_info_t *rejected,
                               uint64_t index_min, snapshot_info_t *older)
 {

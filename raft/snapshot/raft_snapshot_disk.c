@@ -161,6 +161,7 @@ static void s_answer_loaded (snapshot_disk_t *self, int rc, bool found)
     snapshot_loaded_t *loaded = raft_snapshots_message_new (SNAPSHOT_LOADED);
     loaded->rc = rc;
     loaded->found = found;
+    loaded->log_suffices = rc == DT_ERR_CORRUPT && !found && raft_snapshots_log_suffices (owner);
     if (rc == 0 && found) {
         const snapshot_meta_t *meta = snapshot_reader_meta (self->reader);
         loaded->bytes = self->info.file_bytes;

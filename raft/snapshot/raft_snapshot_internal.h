@@ -92,6 +92,9 @@ bool raft_snapshots_is_to_blame (raft_snapshots_t *self, uint64_t index);
 // The group starts without the snapshot `rejected`: from the one at `index`, or from the log if that is 0.
 void raft_snapshots_tell_fallback (raft_snapshots_t *self, uint64_t rejected, uint64_t index);
 
+// Whether the log reaches from the first entry up to the newest snapshot. Changes nothing on the disk.
+bool raft_snapshots_log_suffices (const raft_snapshots_t *self);
+
 // The machine has rejected this snapshot at the start. Choose what to start from instead: 0 and an
 // older snapshot, or 0 and the index 0 for the log alone. An error if the log does not lead from there
 // up to entry `index_min`. Changes nothing on the disk.
