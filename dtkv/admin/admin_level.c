@@ -8,23 +8,25 @@
 static const struct {
     const char *version;
     uint32_t level;
+    bool loads_long_renames;
 } s_releases[] = {
-    {"0.1.0", DT_LEVEL_FIRST},
-    {"0.2.0", DT_LEVEL_ATTACHED},
-    {"0.3.0", DT_LEVEL_TOPICS},
+    {"0.1.0", DT_LEVEL_FIRST, false},
+    {"0.2.0", DT_LEVEL_ATTACHED, false},
+    {"0.3.0", DT_LEVEL_TOPICS, false},
 };
 
-const char *admin_level_oldest_version (uint32_t level, const char *version)
+const char *admin_level_oldest_version (admin_needs_t needs, const char *version)
 {
     for (size_t i = 0; i < sizeof s_releases / sizeof *s_releases; i++) {
-        if (level <= s_releases[i].level) {
+        if (needs.level <= s_releases[i].level &&
+            (!needs.long_rename || s_releases[i].loads_long_renames)) {
             return s_releases[i].version;
         }
     }
     return version;
 }
 
-bool admin_level_can_go_back (uint32_t level, const char *version)
+bool admin_level_can_go_back (admin_needs_t needs, const char *version)
 {
-    return strcmp (admin_level_oldest_version (level, version), version) != 0;
+    return strcmp (admin_level_oldest_version (needs, version), version) != 0;
 }

@@ -7,12 +7,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-// The oldest version that can open groups of `level`, for a node that runs `version`. It is
-// `version` itself if no earlier release knows the level. The result is static or is `version`.
-const char *admin_level_oldest_version (uint32_t level, const char *version);
+// What a program must be able to read to open a node's groups.
+typedef struct {
+    uint32_t level;   // The highest among the groups; 0: not known.
+    bool long_rename; // Their versions have a rename that release 0.3.0 cannot load.
+} admin_needs_t;
 
-// Whether a node that runs `version`, and whose groups are at `level` at most, can go back to an
-// earlier release.
-bool admin_level_can_go_back (uint32_t level, const char *version);
+// The oldest version that can open such groups, for a node that runs `version`. It is `version`
+// itself if no earlier release can. The result is static or is `version`.
+const char *admin_level_oldest_version (admin_needs_t needs, const char *version);
+
+// Whether a node that runs `version` can go back to an earlier release.
+bool admin_level_can_go_back (admin_needs_t needs, const char *version);
 
 #endif // ADMIN_LEVEL_H

@@ -35,6 +35,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"astray", &self->diverged},
         {"ready", &self->ready},
         {"rules_stale", &self->rules_stale},
+        {"long_rename", &self->long_rename},
         {"snapshot_rejected", &self->snapshot_rejected},
     };
     const struct {

@@ -20,7 +20,8 @@ typedef struct {
     uint64_t digest;
     uint64_t leader;
     uint64_t level; // the feature level of the group at this node
-    bool ready;     // linearizable requests are answered there
+    bool long_rename;
+    bool ready; // linearizable requests are answered there
     bool disk_full;
     bool repairing;
     bool insecure;          // whoever reaches it may do everything

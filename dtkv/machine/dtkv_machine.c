@@ -11,6 +11,7 @@
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/ops/dtkv_refusal.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
+#include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/machine/dtkv_config.h"
 #include "dtkv/machine/machine_history.h"
 #include "dtkv/machine/watch_feed.h"
@@ -181,19 +182,21 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "queue_dead_letters", tree->topics->sums.dead_letters);
     protocol_status_add_uint (map, "queue_copied_bytes", tree->topics->sums.copied_bytes);
     protocol_status_add_uint (map, "queue_missed_messages", tree->topics->sums.missed);
+    protocol_status_add_bool (map, "long_rename",
+                              tree->versions && tree->versions->had_long_rename);
     const bool has_offset = tree->migration.index_offset > 0;
     if (has_offset) {
         protocol_status_add_uint (map, "index_offset", tree->migration.index_offset);
     }
     if (!s_of_const (self)->watches) {
-        return 23 + has_offset;
+        return 24 + has_offset;
     }
     protocol_status_add_uint (map, "history_bytes",
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
     machine_history_t *history = s_of_const (self)->history;
-    return 25 + has_offset + (history ? machine_history_status (history, store, map) : 0);
+    return 26 + has_offset + (history ? machine_history_status (history, store, map) : 0);
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)

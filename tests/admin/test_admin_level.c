@@ -20,9 +20,9 @@ static const struct {
 
 START_TEST (node_can_go_back_to_the_oldest_release_that_knows_its_level)
 {
-    uint32_t level = s_cases[_i].level;
-    ck_assert_str_eq (admin_level_oldest_version (level, s_cases[_i].version), s_cases[_i].oldest);
-    ck_assert (admin_level_can_go_back (level, s_cases[_i].version) == s_cases[_i].can_go_back);
+    const admin_needs_t needs = {.level = s_cases[_i].level};
+    ck_assert_str_eq (admin_level_oldest_version (needs, s_cases[_i].version), s_cases[_i].oldest);
+    ck_assert (admin_level_can_go_back (needs, s_cases[_i].version) == s_cases[_i].can_go_back);
 }
 END_TEST
 

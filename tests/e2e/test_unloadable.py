@@ -104,6 +104,33 @@ def test_an_idle_node_replaces_a_snapshot_that_has_become_bad(workspace: Workspa
     check_equal(node.ctl("get", "key").text, "value")
 
 
+def test_a_sole_node_starts_from_its_log_if_all_snapshots_are_damaged(workspace: Workspace) -> None:
+    node = workspace.node()
+    for value in ("old", "new"):
+        node.ctl("put", "key", value)
+        node.ctl("snapshot", "take")
+    node.stop()
+    for file in snapshots(node):
+        flip(file)
+    node.start()
+    check("none of the group's snapshots verifies" in node.log(), node.log())
+    check_equal(node.ctl("get", "key").text, "new")
+
+
+def test_a_node_cannot_go_back_to_a_release_that_would_not_load_its_renames(
+    workspace: Workspace,
+) -> None:
+    node = workspace.node()
+    node.ctl("versions", "shop", "--count", "20")
+    for old, can_go_back in (("shop.".ljust(23, "a"), True), ("shop.".ljust(24, "a"), False)):
+        node.ctl("put", "-p", old, "db1")
+        node.ctl("mv", old, f"shop.from{len(old)}")
+        check_equal(node.ctl("cluster", "-o", "json").record()["can_go_back"], can_go_back, old)
+    node.ctl("snapshot", "take")
+    node.restart()
+    check_equal(node.ctl("cluster", "-o", "json").record()["can_go_back"], False, "after loading")
+
+
 def test_a_restore_passes_over_a_rejected_snapshot(workspace: Workspace) -> None:
     node = workspace.node()
     for value in ("OLD-VALUE", "NEW-VALUE"):

@@ -20,7 +20,7 @@ enum { ASK_MS_MAX = 2000 }; // a dead node must not hold up the others
 // What decides whether a node can go back to an older version.
 typedef struct {
     char version[sizeof ((dt_limits_t *) NULL)->server_version]; // empty: not known
-    uint32_t level; // the highest among all groups of the node; 0: not known
+    admin_needs_t needs;
 } s_program_t;
 
 // Take what the node says of itself, if it is the one that is expected there: another would be shown
@@ -67,7 +67,7 @@ static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint
     dt_limits_t limits;
     if (state.answers && dt_client_limits (client, &limits) == DT_SUCCESS) {
         snprintf (program->version, sizeof program->version, "%s", limits.server_version);
-        program->level = dtctl_level_of_node (self, client, id);
+        program->needs = dtctl_level_of_node (self, client, id);
     }
     dt_client_close (&client);
     return state;
@@ -76,9 +76,9 @@ static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint
 // Ends the member's line, and adds fields to its record.
 static void s_show_program (dtctl_output_t *out, const s_program_t *program)
 {
-    bool known = program->level > 0;
-    const char *oldest = known ? admin_level_oldest_version (program->level, program->version) : "";
-    bool can_go_back = known && admin_level_can_go_back (program->level, program->version);
+    bool known = program->needs.level > 0;
+    const char *oldest = known ? admin_level_oldest_version (program->needs, program->version) : "";
+    bool can_go_back = known && admin_level_can_go_back (program->needs, program->version);
     if (*program->version) {
         dtctl_output_simple (out, "  version %s, %s%s", program->version,
                              can_go_back ? "can go back to "
@@ -88,7 +88,7 @@ static void s_show_program (dtctl_output_t *out, const s_program_t *program)
     }
     dtctl_output_simple (out, "\n");
     dtctl_output_text (out, "version", program->version);
-    dtctl_output_number (out, "level", program->level);
+    dtctl_output_number (out, "level", program->needs.level);
     dtctl_output_bool (out, "can_go_back", can_go_back);
     dtctl_output_text (out, "oldest_version", oldest);
 }

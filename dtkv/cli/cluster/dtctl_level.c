@@ -46,8 +46,9 @@ static dt_call_options_t s_options (dtctl_t *self, uint32_t group, uint32_t wait
     return options;
 }
 
-// The level of a group at a node (node_id 0: at whichever answers). 0: there is no answer.
-static uint32_t s_ask_level (dtctl_t *self, dt_client_t *client, uint32_t group, uint32_t node_id)
+// What a group needs at a node (node_id 0: at whichever answers). The level is 0 if there is no answer.
+static admin_needs_t s_ask_needs (dtctl_t *self, dt_client_t *client, uint32_t group,
+                                  uint32_t node_id)
 {
     const dt_call_options_t options = s_options (self, group, DTCTL_NODES_ASK_MS);
     admin_node_t state = {0};
@@ -57,7 +58,7 @@ static uint32_t s_ask_level (dtctl_t *self, dt_client_t *client, uint32_t group,
         admin_node_read (&state, result);
     }
     dt_result_free (&result);
-    return state.answers ? (uint32_t) state.level : 0;
+    return (admin_needs_t){state.answers ? (uint32_t) state.level : 0, state.long_rename};
 }
 
 uint32_t dtctl_level_of_group (dtctl_t *self, uint32_t group)
@@ -69,11 +70,11 @@ uint32_t dtctl_level_of_group (dtctl_t *self, uint32_t group)
     const bool has_members = dt_client_group_get (self->client, &options, &result) == DT_SUCCESS &&
                              dt_result_group (result, config);
     const bool is_here = has_members && result->node_id == self->limits.node_id;
-    uint32_t level = is_here ? s_ask_level (self, self->client, group, 0) : 0;
+    uint32_t level = is_here ? s_ask_needs (self, self->client, group, 0).level : 0;
     for (uint32_t i = 0; has_members && level == 0 && i < config->members_count; i++) {
         const char *service = config->members[i].service;
         dt_client_t *client = service[0] ? dtctl_peers_open (self, service) : NULL;
-        level = client ? s_ask_level (self, client, group, 0) : 0;
+        level = client ? s_ask_needs (self, client, group, 0).level : 0;
         dt_client_close (&client);
     }
     dt_result_free (&result);
@@ -90,19 +91,20 @@ static bool s_list_groups (dtctl_t *self, dt_client_t *client, dt_result_t **res
            dt_result_hosted (*result, groups);
 }
 
-uint32_t dtctl_level_of_node (dtctl_t *self, dt_client_t *client, uint32_t node_id)
+admin_needs_t dtctl_level_of_node (dtctl_t *self, dt_client_t *client, uint32_t node_id)
 {
     dt_result_t *result = NULL;
     dt_iterator_t groups;
     bool known = s_list_groups (self, client, &result, &groups) && result->node_id == node_id;
-    uint32_t highest = DT_LEVEL_FIRST;
+    admin_needs_t all = {.level = DT_LEVEL_FIRST};
     for (dt_hosted_t hosted; known && dt_hosted_next (&groups, &hosted);) {
-        uint32_t level = s_ask_level (self, client, hosted.group, node_id);
-        known = level > 0;
-        highest = level > highest ? level : highest;
+        const admin_needs_t one = s_ask_needs (self, client, hosted.group, node_id);
+        known = one.level > 0;
+        all.level = one.level > all.level ? one.level : all.level;
+        all.long_rename |= one.long_rename;
     }
     dt_result_free (&result);
-    return known ? highest : 0;
+    return known ? all : (admin_needs_t){0};
 }
 
 // --- finding the groups --------------------------------------------------------------------------
@@ -335,7 +337,7 @@ static int s_visit (dtctl_nodes_t *nodes, const s_group_t *group, bool raises)
     uint32_t level = 0;
     if (dtctl_nodes_open (nodes, dtctl_nodes_find (nodes, group->node_id), self->timeout_ms,
                           &client)) {
-        level = s_ask_level (self, client, group->id, 0);
+        level = s_ask_needs (self, client, group->id, 0).level;
     }
     char why[WHY_BYTES] = "";
     const char *state = raises ? "not raised" : "unknown";
@@ -350,7 +352,7 @@ static int s_visit (dtctl_nodes_t *nodes, const s_group_t *group, bool raises)
         state = "in force";
     } else if ((code = s_raise (self, client, group->id, why)) == 0) {
         uint32_t before = level;
-        level = s_ask_level (self, client, group->id, 0);
+        level = s_ask_needs (self, client, group->id, 0).level;
         state = level == before ? "is the highest already" : "raised";
     }
     s_show (self, group->id, level, state, why);

@@ -4,11 +4,12 @@
 #ifndef DTCTL_LEVEL_H
 #define DTCTL_LEVEL_H
 
+#include "dtkv/admin/admin_level.h"
 #include "dtkv/cli/dtctl.h"
 
-// The highest level among the groups of a node, asked through a client that is connected to it.
-// 0: the node did not report the level of every group.
-uint32_t dtctl_level_of_node (dtctl_t *self, dt_client_t *client, uint32_t node_id);
+// What the groups of a node need, asked through a client that is connected to it. The level is 0 if
+// the node did not report that of every group.
+admin_needs_t dtctl_level_of_node (dtctl_t *self, dt_client_t *client, uint32_t node_id);
 
 // The level of a group, wherever it is. 0: no node reported it.
 uint32_t dtctl_level_of_group (dtctl_t *self, uint32_t group);

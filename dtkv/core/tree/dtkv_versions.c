@@ -12,6 +12,7 @@ enum {
     ROW_MEMORY = 112,       // What the heap gives for a row, beside its key and value.
     VERSION_KEY_BYTES = 11, // Without the path.
     SCOPE_KEY_BYTES_MAX = DTKV_SCOPE_PATH_BYTES_MAX + 2,
+    LONG_RENAME_BYTES = 24, // Release 0.3.0 misreads the row of a rename from a path this long.
 };
 
 dtkv_versions_t *dtkv_versions_of (dtkv_tree_t *tree)
@@ -77,11 +78,22 @@ static bool s_is_sound (const dtkv_row_t *row)
     }
 }
 
+static void s_note_rename (dtkv_versions_t *self, msgpack_slice_t key, msgpack_slice_t data)
+{
+    self->had_long_rename |=
+        key.data[0] == 'W' && key.bytes > DTKV_WRITE_KEY_BYTES && data.bytes >= LONG_RENAME_BYTES;
+}
+
 int64_t dtkv_versions_restore (dtkv_tree_t *tree, const uint8_t *data, size_t bytes)
 {
     dtkv_rows_t *rows = &dtkv_versions_of (tree)->rows;
     const int64_t taken = dtkv_rows_restore (rows, data, bytes);
-    return taken > 0 && !s_is_sound (dtkv_order_last (&rows->order)) ? DT_ERR_CORRUPT : taken;
+    if (taken <= 0) {
+        return taken;
+    }
+    const dtkv_row_t *row = dtkv_order_last (&rows->order);
+    s_note_rename (tree->versions, dtkv_row_key (row), dtkv_row_data (row, DTKV_CHANGE_WORDS));
+    return s_is_sound (row) ? taken : DT_ERR_CORRUPT;
 }
 
 // A path is cut off where it is longer than that of any scope.
@@ -161,6 +173,7 @@ void dtkv_scope_put (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t
                      dtkv_row_value_t value)
 {
     dt_assert (key.data[0] == 'V' || key.data[0] == 'W');
+    s_note_rename (self, key, value.data);
     const uint64_t before = self->rows.bytes;
     dtkv_rows_put (&self->rows, key, value);
     scope->bytes += self->rows.bytes - before;

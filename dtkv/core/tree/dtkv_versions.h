@@ -88,6 +88,9 @@ typedef struct dtkv_versions {
     dtkv_rows_t rows;
     uint64_t due_ms; // There is nothing to trim before this cluster time.
 
+    // Since the rows were loaded, they have had a rename that release 0.3.0 cannot load.
+    bool had_long_rename;
+
     // These are about the current entry.
     dtkv_rows_t touched; // The state that each path had before it, under its V key for index 0.
     dtkv_rows_t gaps;    // The paths of the scopes in which it has changed too much.
