@@ -22,6 +22,14 @@ def sanitized(build):
         return False
 
 
+def check_memory_use(build, condition, message):
+    """Check a limit on the memory of a process. With sanitizers, the check counts as skipped."""
+    if sanitized(build):
+        lib.leave_out("a limit on memory", "sanitizers keep freed memory")
+    else:
+        check(condition, message)
+
+
 class Load:
     """lin_load, or a program like it, running against endpoints; end () waits for it and judges its history."""
 

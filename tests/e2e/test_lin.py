@@ -6,7 +6,7 @@ import shutil
 import time
 
 import lib
-from cluster import Load, ProxiedCluster, sanitized
+from cluster import Load, ProxiedCluster, check_memory_use
 from lib import Cluster, check, until
 from nemesis import LATE_S, Nemesis, plan
 
@@ -129,8 +129,8 @@ def test_cluster_under_faults_stays_linearizable(workspace):
         print(f"  resident KiB and open files of each node: {before} before, {after} after")
         for number, (resident, files) in after.items():
             check(files <= before[number][1] + 16, f"node {number}: open files {before} {after}")
-            check(resident <= before[number][0] + 65536 or sanitized(workspace.build),
-                  f"node {number}: memory {before} {after}")
+            check_memory_use(workspace.build, resident <= before[number][0] + 65536,
+                             f"node {number}: memory {before} {after}")
     finally:
         cluster.close()
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import dongting_client as wire
 import lib
-from cluster import sanitized
+from cluster import check_memory_use
 from lib import check, check_equal, until
 
 SET, REMOVE, TRIM, GET, LIST, PUBLISH, READ, POSITION = range(132, 140)
@@ -101,8 +101,9 @@ def test_a_topic_is_larger_than_memory_and_survives_a_kill(workspace):
     peak_kib = int(
         re.search(r"VmHWM:\s+(\d+)", Path(f"/proc/{node.process.pid}/status").read_text())[1]
     )
-    check(
-        sanitized(workspace.build) or peak_kib < 100 * 1024,
+    check_memory_use(
+        workspace.build,
+        peak_kib < 100 * 1024,
         f"200 MB of messages took {peak_kib} KiB",
     )
     node.kill()

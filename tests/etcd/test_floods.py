@@ -11,7 +11,7 @@ from typing import Any
 from etcd_lib import Gateway, Server, program
 from etcd_wire import Messages, Wire
 import lib
-from cluster import sanitized
+from cluster import check_memory_use
 from lib import Workspace, check, check_equal, until
 
 MIB = 1024 * 1024
@@ -57,9 +57,7 @@ def check_memory(workspace: Workspace, gateway: Server, asked_mib: int) -> None:
     taken_mib = gateway.memory_kib() // 1024
     print(f"  {taken_mib} MiB for {asked_mib} MiB that are not read")
     # Buffers double as they grow, and answers on their way from the nodes are not counted yet.
-    check(
-        taken_mib < 4 * LINK_MIB or sanitized(workspace.build), f"the gateway has {taken_mib} MiB"
-    )
+    check_memory_use(workspace.build, taken_mib < 4 * LINK_MIB, f"the gateway has {taken_mib} MiB")
 
 
 def test_answers_that_nobody_takes(workspace: Workspace) -> None:

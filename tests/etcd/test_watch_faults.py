@@ -9,7 +9,7 @@ from typing import Any
 import grpc
 from etcd_lib import Gateway, program
 from etcd_wire import Messages, Metadata, Stream, Wire
-from cluster import sanitized
+from cluster import check_memory_use
 import lib
 from lib import Cluster, Workspace, check, check_equal, until
 
@@ -143,8 +143,9 @@ def test_a_slow_reader_costs_little(workspace: Workspace) -> None:
         writer.call("/etcdserverpb.KV/Put", put(key=b"k%d" % number, value=b"x" * 100 * KIB))
     until(lambda: len(events(quick)) == 401, "who reads is told at once")
     grown = gateway.memory_kib() - before
-    check(
-        grown < 16 * KIB or sanitized(workspace.build),
+    check_memory_use(
+        workspace.build,
+        grown < 16 * KIB,
         f"the gateway grew by {grown} KiB for 40 MB that are not read",
     )
     slow.go_on()
