@@ -1,6 +1,6 @@
 # The simulator: a whole node in one thread, on a simulated disk, clock and port.
 dt_library (dt_sim
-    SOURCES sim_clock.c sim_node.c sim_port.c
+    SOURCES sim_clock.c sim_lan.c sim_node.c sim_port.c sim_wire.c
     LINK dt_sim_net dt_node dt_dtkv dt_storage_sim dt_fiber)
 
 # The network between simulated nodes.
@@ -36,7 +36,7 @@ dt_library (dt_sim_world
 # Several nodes on one network.
 dt_library (dt_sim_cluster
     SOURCES sim_cluster.c sim_cluster_check.c sim_cluster_faults.c sim_cluster_guest.c sim_cluster_left.c sim_cluster_rot.c sim_cluster_members.c
-            sim_cluster_node.c sim_cluster_settings.c sim_register.c
+            sim_cluster_node.c sim_cluster_settings.c sim_director.c sim_register.c
     LINK dt_sim_world dt_lin)
 
 # The same with the cluster actor, and an operator who uses plans.

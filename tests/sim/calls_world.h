@@ -5,10 +5,8 @@
 #ifndef CALLS_WORLD_H
 #define CALLS_WORLD_H
 
-#include "base/dt_random.h"
 #include "raft/hosting/raft_calls.h"
-#include "tests/sim/sim_clock.h"
-#include "tests/sim/sim_node.h"
+#include "tests/sim/sim_lan.h"
 
 #define MS(n) (INT64_C (1000000) * (n))
 
@@ -23,12 +21,6 @@ enum {
 typedef struct calls_world calls_world_t;
 
 typedef struct {
-    calls_world_t *world;
-    uint32_t id;
-    dt_env_t env;
-    vfs_sim_disk_t *disk;
-    sim_clock_t *clock;
-    sim_node_t *node;          // NULL while it is down.
     bool is_old;               // It has no cluster actor, so it ignores calls.
     raft_calls_t *calls;       // Set once its service runs.
     fiber_group_t *fibers;     // Those of its cluster actor.
@@ -38,9 +30,7 @@ typedef struct {
 } calls_node_t;
 
 struct calls_world {
-    dt_random_t random;
-    fiber_backend_sim_t *backend;
-    sim_net_t *net;
+    sim_lan_t lan;
     sim_node_placement_t placement;
     raft_config_t founders;
     calls_node_t nodes[NODES + 1]; // By id.

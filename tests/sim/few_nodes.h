@@ -5,8 +5,7 @@
 #ifndef FEW_NODES_H
 #define FEW_NODES_H
 
-#include "tests/sim/sim_clock.h"
-#include "tests/sim/sim_node.h"
+#include "tests/sim/sim_lan.h"
 
 enum {
     FEW_NODES = 3,
@@ -19,11 +18,6 @@ typedef struct few_nodes few_nodes_t;
 
 typedef struct {
     few_nodes_t *world;
-    uint32_t id;
-    dt_env_t env;
-    vfs_sim_disk_t *disk;
-    sim_clock_t *clock;         // NULL while the node is down.
-    sim_node_t *node;           // NULL while the node is down.
     const raft_call_t *due;     // The call that the node is to make to itself next, or NULL.
     uint32_t extra_group;       // The node's settings list this group too, unless it is 0.
     uint64_t memory_max;        // For its next start; 0 means no limit.
@@ -37,12 +31,10 @@ typedef struct {
 } few_node_t;
 
 struct few_nodes {
-    fiber_backend_sim_t *backend;
-    sim_net_t *net;
+    sim_lan_t lan;
     raft_config_t founders;
     few_node_t nodes[FEW_NODES + 1]; // By id; the first is not used.
     uint32_t who;                    // What a client's connection proves; at first nothing (0).
-    uint64_t entropy;                // The last number drawn.
     dt_buffer_t log;                 // All lines from the level info up, each after its level.
     bool is_answered;                // The last request has its reply.
     uint32_t code;                   // Of that reply, without a sign.

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "raft/group/raft_change.h"
+#include "tests/sim/sim_wire.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_request.h"
 
@@ -135,8 +136,8 @@ void one_node_deinit (one_node_t *self)
 
 void one_node_send (one_node_t *self, uint32_t operation, dt_buffer_t *body)
 {
-    dt_buffer_t frame = {0};
-    protocol_request_write (&frame, &(protocol_request_t){
+    self->answered = false;
+    sim_wire_send (sim_node_port (self->node), 5, &(protocol_request_t){
                                         .id = ++self->next_id,
                                         .operation = operation,
                                         .group = self->group,
@@ -145,9 +146,6 @@ void one_node_send (one_node_t *self, uint32_t operation, dt_buffer_t *body)
                                         .session_seq = self->seq,
                                         .session_ack = self->seq,
                                     });
-    self->answered = false;
-    sim_port_push (sim_node_port (self->node), 5, frame.data, frame.bytes);
-    dt_buffer_deinit (&frame);
     dt_buffer_deinit (body);
 }
 

@@ -10,16 +10,12 @@
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "raft/group/raft_change.h"
 #include "tests/sim/sim_access_judge.h"
-#include "tests/sim/sim_clock.h"
-#include "tests/sim/sim_node.h"
+#include "tests/sim/sim_lan.h"
 #include "tests/sim/sim_restore.h"
 #include "transport/protocol/protocol_operation.h"
-#include "transport/protocol/protocol_reply.h"
-#include "transport/protocol/protocol_request.h"
 
 #define MS(n) (INT64_C (1000000) * (n))
 
@@ -39,19 +35,6 @@ enum {
     CATALOG_WITHIN_S = 90, // After the last fault, every copy has the newest rules.
 };
 
-typedef struct s_world s_world_t;
-
-typedef struct {
-    s_world_t *world;
-    uint32_t id;
-    dt_env_t env;
-    vfs_sim_disk_t *disk; // NULL: the node has never been started.
-    sim_clock_t *clock;
-    sim_node_t *node; // NULL: it is down.
-    uint64_t edition; // The index of the rules that it went by at the last look, in this life.
-    uint64_t listed;  // The same for the rules in its copy of the catalog.
-} s_node_t;
-
 typedef struct {
     uint32_t node_id;
     uint32_t client;
@@ -62,18 +45,17 @@ typedef struct {
     int code;            // of the reply; NO_CODE: none has come
 } s_request_t;
 
-struct s_world {
-    bool verbose;
+typedef struct {
     dt_buffer_t *events;
     sim_access_totals_t *totals;
     sim_result_t *result;
-    dt_random_t random;
-    fiber_backend_sim_t *backend;
-    sim_net_t *net;
+    sim_lan_t lan;
     raft_config_t founders;
     raft_config_t restored; // the members of the new cluster
     bool restores_beside;   // That cluster begins a group 1, too.
-    s_node_t nodes[NODES];  // [id - 1]
+    // By id: the index of the rules that a node went by at the last look, in this life.
+    uint64_t editions[NODES + 1];
+    uint64_t listed[NODES + 1]; // The same for the rules in its copy of the catalog.
     sim_access_judge_t judge;
     uint32_t oldest;       // No node may go by an older version of the rules.
     s_request_t *requests; // [id - 1]
@@ -81,7 +63,7 @@ struct s_world {
     bool has_moved;        // The joiner alone hosts the group where the rules are made.
     bool has_catalog;      // The nodes run the cluster actor.
     bool is_catalog_alone; // Nodes that start ignore the rules that other keepers send.
-};
+} s_world_t;
 
 static __attribute__ ((format (printf, 2, 3))) void s_fail (s_world_t *self, const char *format,
                                                             ...)
@@ -94,14 +76,9 @@ static __attribute__ ((format (printf, 2, 3))) void s_fail (s_world_t *self, con
     va_end (arguments);
 }
 
-static int64_t s_now (const s_world_t *self)
-{
-    return fiber_backend_sim_now_ns (self->backend);
-}
-
 static bool s_chance (s_world_t *self, uint64_t one_in)
 {
-    return dt_random_chance (&self->random, 1, one_in);
+    return dt_random_chance (&self->lan.random, 1, one_in);
 }
 
 // --- requests ------------------------------------------------------------------------------------
@@ -130,15 +107,13 @@ static void s_judge_reply (s_world_t *self, const s_request_t *request)
 static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, size_t bytes)
 {
     s_world_t *self = argument;
-    msgpack_cursor_t cursor;
-    protocol_reply_t reply;
-    msgpack_cursor_init (&cursor, data, bytes);
-    while (protocol_reply_next (&cursor, &reply) == 1) {
+    msgpack_cursor_t frame = sim_wire_cursor (data, bytes);
+    for (protocol_reply_t reply; protocol_reply_next (&frame, &reply) == 1;) {
         dt_assert (reply.id >= 1 && reply.id <= self->requests_count);
         s_request_t *request = &self->requests[reply.id - 1];
         dt_assert (request->client == client);
         request->code = (int) reply.code;
-        const uint64_t event[] = {reply.id, reply.code, (uint64_t) s_now (self)};
+        const uint64_t event[] = {reply.id, reply.code, (uint64_t) sim_lan_now_ns (&self->lan)};
         self->result->trace = dt_hash64 (event, sizeof event, self->result->trace);
         dt_buffer_append (self->events, &self->result->trace, sizeof self->result->trace);
         if (request->permission != 0) {
@@ -155,20 +130,18 @@ static size_t s_send (s_world_t *self, const s_request_t *request, const dt_buff
     self->requests = dt_realloc (self->requests, self->requests_count * sizeof *self->requests);
     self->requests[place] = *request;
     self->requests[place].code = NO_CODE;
-    sim_node_t *node = self->nodes[request->node_id - 1].node;
-    dt_buffer_t frame = {0};
-    protocol_request_write (&frame, &(protocol_request_t){
-                                        .id = place + 1,
-                                        .operation = request->operation,
-                                        .group = request->group_id,
-                                        .timeout_ms = request->group_id ? RETRY_MS : SETTLE_MS,
-                                        .read_mode = is_stale ? RAFT_READ_STALE : 0,
-                                        .body = {body->data, body->bytes},
-                                    });
+    sim_node_t *node = self->lan.nodes[request->node_id].node;
+    const protocol_request_t sent = {
+        .id = place + 1,
+        .operation = request->operation,
+        .group = request->group_id,
+        .timeout_ms = request->group_id ? RETRY_MS : SETTLE_MS,
+        .read_mode = is_stale ? RAFT_READ_STALE : 0,
+        .body = {body->data, body->bytes},
+    };
     if (node) {
-        sim_port_push (sim_node_port (node), request->client, frame.data, frame.bytes);
+        sim_wire_send (sim_node_port (node), request->client, &sent);
     }
-    dt_buffer_deinit (&frame);
     return place;
 }
 
@@ -220,30 +193,6 @@ static size_t s_probe (s_world_t *self, uint32_t node_id, uint32_t client, unsig
 
 // --- nodes and time ------------------------------------------------------------------------------
 
-static int64_t s_node_now_ns (const dt_env_t *env)
-{
-    return sim_clock_now_ns (((s_node_t *) env->context)->clock);
-}
-
-static int64_t s_node_wall_ms (const dt_env_t *env)
-{
-    return s_now (((s_node_t *) env->context)->world) / MS (1);
-}
-
-static uint64_t s_node_entropy (const dt_env_t *env)
-{
-    return dt_random_below (&((s_node_t *) env->context)->world->random, UINT64_MAX);
-}
-
-static void s_node_log (const dt_env_t *env, dt_log_level_t level, const char *line)
-{
-    const s_node_t *node = env->context;
-    if (node->world->verbose) {
-        fprintf (stderr, "%.3f node %" PRIu32 " %s %s\n", (double) s_now (node->world) / 1e9,
-                 node->id, dt_log_level_name (level), line);
-    }
-}
-
 // A slow disk makes the time long in which a node listens and has not yet read its logs.
 static void s_disk_delay (void *argument, vfs_sim_op_t op, uint64_t bytes, int64_t stall_ns)
 {
@@ -251,16 +200,7 @@ static void s_disk_delay (void *argument, vfs_sim_op_t op, uint64_t bytes, int64
     (void) bytes;
     s_world_t *self = argument;
     (void) fiber_sleep_until (fiber_now_ns () + stall_ns +
-                              (int64_t) dt_random_below (&self->random, MS (4)));
-}
-
-static void s_describe (raft_config_t *config, raft_node_list_t *list, uint32_t id)
-{
-    raft_node_info_t info = {.id = id};
-    snprintf (info.peer, sizeof info.peer, "tcp://node-%" PRIu32 ":9331", id);
-    snprintf (info.service, sizeof info.service, "tcp://node-%" PRIu32 ":9332", id);
-    raft_node_list_add (list, id);
-    raft_config_describe (config, &info);
+                              (int64_t) dt_random_below (&self->lan.random, MS (4)));
 }
 
 static void s_choose_groups (const s_world_t *self, uint32_t id, sim_node_options_t *options)
@@ -290,95 +230,65 @@ static void s_choose_groups (const s_world_t *self, uint32_t id, sim_node_option
 
 static void s_start (s_world_t *self, uint32_t id)
 {
-    s_node_t *node = &self->nodes[id - 1];
-    char endpoint[32];
-    snprintf (endpoint, sizeof endpoint, "tcp://node-%" PRIu32 ":9331", id);
-    dt_assert (!node->node);
-    node->disk = node->disk ? node->disk : vfs_sim_disk_new (id, &node->env);
-    sim_clock_destroy (&node->clock);
-    node->clock = sim_clock_new (self->backend, MS (1000) * id);
     sim_node_options_t options = {
-        .env = &node->env,
-        .backend = sim_clock_base (node->clock),
-        .disk = node->disk,
         .delay = s_disk_delay,
         .delay_argument = self,
         .reply = s_on_reply,
         .reply_argument = self,
-        .placement = (sim_node_placement_t) dt_random_below (&self->random, SIM_NODE_PLACEMENTS),
+        .placement =
+            (sim_node_placement_t) dt_random_below (&self->lan.random, SIM_NODE_PLACEMENTS),
         .segment_bytes = 64 * 1024,
         .snapshot_after_bytes = 4096,
         .in_flight_max = 1000,
         .store = {.limits = DTKV_LIMITS_DEFAULT},
-        .node_id = id,
         .election_timeout_ms = ELECTION_MS,
         .sleep_after_ms = ELECTION_MS,
-        .net = self->net,
-        .endpoint = endpoint,
+        .net = self->lan.net,
         .who = sim_access_who,
         .has_cluster_actor = self->has_catalog && id != RESTORED,
         .ignores_told_rules = self->is_catalog_alone,
     };
-    node->edition = node->listed = 0;
+    self->editions[id] = self->listed[id] = 0;
     s_choose_groups (self, id, &options);
-    node->node = sim_node_start (&options);
+    sim_lan_start (&self->lan.nodes[id], &options);
     self->totals->starts++;
 }
 
 static void s_end (s_world_t *self, uint32_t id)
 {
-    s_node_t *node = &self->nodes[id - 1];
-    if (node->node) {
-        sim_clock_detach (node->clock);
-        (s_chance (self, 2) ? sim_node_crash : sim_node_kill) (&node->node);
+    if (self->lan.nodes[id].node) {
+        sim_lan_end (&self->lan.nodes[id], s_chance (self, 2) ? sim_node_crash : sim_node_kill);
     }
 }
 
-static int64_t s_next_ns (const s_node_t *node)
-{
-    return node->node ? sim_clock_to_world (node->clock, sim_node_next_ns (node->node)) : INT64_MAX;
-}
-
-static void s_check_editions (s_world_t *self, s_node_t *node)
+static void s_check_editions (s_world_t *self, uint32_t id, sim_node_t *node)
 {
     cluster_catalog_t copy = {0};
-    cluster_actor_copy (sim_node_cluster_actor (node->node), &copy);
-    uint64_t edition = sim_node_rules (node->node).index;
-    if (edition < node->edition || copy.rules.index < node->listed) {
+    cluster_actor_copy (sim_node_cluster_actor (node), &copy);
+    uint64_t edition = sim_node_rules (node).index;
+    if (edition < self->editions[id] || copy.rules.index < self->listed[id]) {
         s_fail (self,
                 "node %" PRIu32 " had edition %" PRIu64 " of the rules and %" PRIu64
                 " in its catalog, and now has %" PRIu64 " and %" PRIu64,
-                node->id, node->edition, node->listed, edition, copy.rules.index);
+                id, self->editions[id], self->listed[id], edition, copy.rules.index);
     }
-    node->edition = edition;
-    node->listed = copy.rules.index;
+    self->editions[id] = edition;
+    self->listed[id] = copy.rules.index;
     cluster_catalog_deinit (&copy);
 }
 
 static void s_pass (s_world_t *self, int64_t ms)
 {
-    int64_t until_ns = s_now (self) + MS (ms);
-    fiber_backend_t *backend = fiber_backend_sim_base (self->backend);
-    while (s_now (self) < until_ns && !self->result->failure[0]) {
-        int64_t next_ns = fiber_backend_sim_next_ns (self->backend);
-        for (size_t i = 0; i < NODES; i++) {
-            int64_t node_ns = s_next_ns (&self->nodes[i]);
-            next_ns = node_ns < next_ns ? node_ns : next_ns;
-        }
-        backend->ops->wait (backend, next_ns < until_ns ? next_ns : until_ns);
-        for (s_node_t *node = self->nodes; node < self->nodes + NODES; node++) {
-            if (s_next_ns (node) > s_now (self)) {
-                continue;
-            }
-            sim_node_turn (node->node, INT64_MIN);
-            if (sim_node_failure (node->node) != 0) {
-                s_fail (self, "node %" PRIu32 " has failed", node->id);
-            }
+    int64_t until_ns = sim_lan_now_ns (&self->lan) + MS (ms);
+    while (sim_lan_now_ns (&self->lan) < until_ns && !self->result->failure[0]) {
+        uint32_t failed = sim_lan_step (&self->lan, until_ns);
+        if (failed) {
+            s_fail (self, "node %" PRIu32 " has failed", failed);
         }
     }
-    for (size_t i = 0; self->has_catalog && i < JOINER && !self->result->failure[0]; i++) {
-        if (self->nodes[i].node) {
-            s_check_editions (self, &self->nodes[i]);
+    for (uint32_t id = 1; self->has_catalog && id <= JOINER && !self->result->failure[0]; id++) {
+        if (self->lan.nodes[id].node) {
+            s_check_editions (self, id, self->lan.nodes[id].node);
         }
     }
 }
@@ -388,9 +298,10 @@ static void s_pass_probing (s_world_t *self, int64_t ms)
 {
     for (; ms > 0; ms -= PROBE_MS) {
         for (uint32_t id = 1; id <= NODES; id++) {
-            if (self->nodes[id - 1].node) {
-                s_probe (self, id, (uint32_t) dt_random_below (&self->random, SIM_ACCESS_CLIENTS),
-                         1U << dt_random_below (&self->random, 3));
+            if (self->lan.nodes[id].node) {
+                s_probe (self, id,
+                         (uint32_t) dt_random_below (&self->lan.random, SIM_ACCESS_CLIENTS),
+                         1U << dt_random_below (&self->lan.random, 3));
             }
         }
         s_pass (self, PROBE_MS);
@@ -468,7 +379,7 @@ static void s_admit (s_world_t *self, uint32_t id)
         request = (s_request_t){
             .node_id = 1, .group_id = SHARED_GROUP, .operation = PROTOCOL_CONFIG_PREPARE};
     }
-    s_describe (config, id == JOINER ? &config->observers : &config->voters, id);
+    sim_lan_list (config, id == JOINER ? &config->observers : &config->voters, id);
     raft_change_write (&body, config, 0, 0);
     s_insist (self, &request, id == JOINER ? FOUNDERS : id, &body);
     free (config);
@@ -478,12 +389,9 @@ static void s_admit (s_world_t *self, uint32_t id)
 static void s_add_loner (s_world_t *self)
 {
     dt_buffer_t body = {0};
-    msgpack_write_array (&body, 3);
-    cluster_wire_write_goal (
-        &(cluster_goal_t){.kind = CLUSTER_PLAN_ADD, .flags = CLUSTER_PLAN_EMPTY, .node = LONER},
-        &body);
-    msgpack_write_uint (&body, 1); // the token
-    msgpack_write_uint (&body, 0); // not a dry run
+    const cluster_goal_t goal = {
+        .kind = CLUSTER_PLAN_ADD, .flags = CLUSTER_PLAN_EMPTY, .node = LONER};
+    sim_wire_write_plan (&body, &goal, 1, false);
     s_send (
         self,
         &(s_request_t){.node_id = 1, .client = SIM_ACCESS_LOCAL, .operation = PROTOCOL_PLAN_SUBMIT},
@@ -496,16 +404,15 @@ static uint32_t s_find_outdated (s_world_t *self)
 {
     uint64_t newest = 0;
     for (uint32_t id = 1; id <= JOINER; id++) {
-        const s_node_t *node = &self->nodes[id - 1];
         bool hosts = self->has_moved ? id == JOINER : id <= FOUNDERS;
         // A replica that has loaded a snapshot gives the same rules a higher index, so the lowest counts.
-        newest = hosts && (newest == 0 || node->edition < newest) ? node->edition : newest;
+        newest =
+            hosts && (newest == 0 || self->editions[id] < newest) ? self->editions[id] : newest;
     }
     for (uint32_t id = 1; id <= JOINER; id++) {
-        s_node_t *node = &self->nodes[id - 1];
-        if (node->node &&
-            (node->listed < newest ||
-             !cluster_actor_summary (sim_node_cluster_actor (node->node)).reconciler)) {
+        sim_node_t *node = self->lan.nodes[id].node;
+        if (node && (self->listed[id] < newest ||
+                     !cluster_actor_summary (sim_node_cluster_actor (node)).reconciler)) {
             return id;
         }
     }
@@ -537,7 +444,7 @@ static void s_leave_to_catalog (s_world_t *self, bool is_alone)
 {
     self->is_catalog_alone = is_alone;
     for (uint32_t id = 1; id <= JOINER; id++) {
-        if (self->nodes[id - 1].node) {
+        if (self->lan.nodes[id].node) {
             s_end (self, id);
             s_start (self, id);
         }
@@ -553,7 +460,7 @@ static void s_check_at_rest (s_world_t *self)
 {
     size_t first = self->requests_count;
     for (uint32_t id = 1; id <= NODES; id++) {
-        for (uint32_t client = 0; self->nodes[id - 1].node && client < SIM_ACCESS_CLIENTS;
+        for (uint32_t client = 0; self->lan.nodes[id].node && client < SIM_ACCESS_CLIENTS;
              client++) {
             s_probe (self, id, client, SIM_ACCESS_READ);
             s_probe (self, id, client, SIM_ACCESS_OPERATE);
@@ -581,18 +488,18 @@ static void s_run_episode (s_world_t *self, uint32_t comes)
         if (s_chance (self, 3)) {
             s_end (self, id);
         }
-        founders_up += id <= FOUNDERS && self->nodes[id - 1].node;
+        founders_up += id <= FOUNDERS && self->lan.nodes[id].node;
     }
     bool is_cut = s_chance (self, 2);
     for (uint32_t id = 1; is_cut && id <= JOINER; id++) {
         bool is_alone = s_chance (self, 3);
         for (uint32_t other = 1; is_alone && other <= JOINER; other++) {
-            sim_net_cut (self->net, id, other, true);
-            sim_net_cut (self->net, other, id, true);
+            sim_net_cut (self->lan.net, id, other, true);
+            sim_net_cut (self->lan.net, other, id, true);
         }
     }
     if (!s_chance (self, 4)) {
-        sim_access_judge_change (&self->judge, &self->random);
+        sim_access_judge_change (&self->judge, &self->lan.random);
         s_commit_rules (self, 5);
     }
     s_pass_probing (self, SPREAD_MS);
@@ -600,12 +507,12 @@ static void s_run_episode (s_world_t *self, uint32_t comes)
         self->oldest = self->judge.acknowledged; // even for the nodes that have missed it
     }
     for (uint32_t id = 1; id <= JOINER; id++) {
-        if (!self->nodes[id - 1].node && (self->nodes[id - 1].disk || id == comes)) {
+        if (!self->lan.nodes[id].node && (self->lan.nodes[id].disk || id == comes)) {
             s_start (self, id);
         }
     }
     s_pass_probing (self, 6 * ELECTION_MS);
-    sim_net_heal (self->net);
+    sim_net_heal (self->lan.net);
     s_commit_rules (self, RETRIES_MAX);
     if (comes != 0) {
         s_admit (self, comes);
@@ -632,7 +539,7 @@ static void s_run_catalog_alone (s_world_t *self)
 static void s_run_rebuild (s_world_t *self)
 {
     s_leave_to_catalog (self, true);
-    sim_access_judge_change (&self->judge, &self->random);
+    sim_access_judge_change (&self->judge, &self->lan.random);
     s_commit_rules (self, RETRIES_MAX);
     s_await_catalog (self);
     self->oldest = self->judge.acknowledged;
@@ -658,10 +565,10 @@ static void s_run_move (s_world_t *self)
     const s_request_t request = {
         .node_id = JOINER, .group_id = RULES_GROUP, .operation = PROTOCOL_GROUP_ADD};
     s_insist (self, &request, JOINER, &body);
-    s_describe (config, &config->observers, JOINER);
+    sim_lan_list (config, &config->observers, JOINER);
     s_change_members (self, config);
     *config = (raft_config_t){0};
-    s_describe (config, &config->voters, JOINER);
+    sim_lan_list (config, &config->voters, JOINER);
     s_change_members (self, config);
     free (config);
     for (uint32_t id = 1; id <= FOUNDERS; id++) {
@@ -673,7 +580,7 @@ static void s_run_move (s_world_t *self)
         if (restarts) {
             s_end (self, LONER);
         }
-        sim_access_judge_change (&self->judge, &self->random);
+        sim_access_judge_change (&self->judge, &self->lan.random);
         s_commit_rules (self, RETRIES_MAX);
         s_pass_probing (self, SPREAD_MS);
         self->oldest = self->judge.acknowledged;
@@ -699,11 +606,10 @@ static void s_run_restore (s_world_t *self)
     for (uint32_t id = 1; id <= JOINER; id++) {
         s_end (self, id);
     }
-    s_node_t *node = &self->nodes[RESTORED - 1];
-    node->clock = sim_clock_new (self->backend, 0);
+    sim_lan_node_t *node = &self->lan.nodes[RESTORED];
     node->disk = vfs_sim_disk_new (RESTORED, &node->env);
     self->restores_beside = s_chance (self, 2);
-    int rc = sim_restore (self->nodes[LONER - 1].disk, LONE_GROUP, node->disk, &self->restored,
+    int rc = sim_restore (self->lan.nodes[LONER].disk, LONE_GROUP, node->disk, &self->restored,
                           &node->env);
     if (rc != 0) {
         s_fail (self, "the group cannot be restored: %s", dt_error_text (rc));
@@ -718,28 +624,19 @@ static void s_run_restore (s_world_t *self)
     }
 }
 
-static void s_init (s_world_t *self, uint64_t seed)
+static void s_init (s_world_t *self, uint64_t seed, bool verbose)
 {
-    dt_random_init_stream (&self->random, seed, "access");
+    self->lan = (sim_lan_t){
+        .count = NODES, .log_level = DT_LOG_INFO, .log = verbose ? sim_lan_print : NULL};
+    sim_lan_init (&self->lan, seed);
+    dt_random_init_stream (&self->lan.random, seed, "access");
     self->has_catalog = seed % 2 == 1;
-    self->backend = fiber_backend_sim_new (seed, true);
-    self->net = sim_net_new (self->backend, seed);
     if (s_chance (self, 2)) {
-        sim_net_encrypt (self->net);
+        sim_net_encrypt (self->lan.net);
     }
-    s_describe (&self->restored, &self->restored.voters, RESTORED);
-    for (uint32_t id = 1; id <= NODES; id++) {
-        s_node_t *node = &self->nodes[id - 1];
-        *node = (s_node_t){.world = self, .id = id};
-        node->env = (dt_env_t){.now_ns = s_node_now_ns,
-                               .wall_ms = s_node_wall_ms,
-                               .entropy = s_node_entropy,
-                               .log = s_node_log,
-                               .log_level = DT_LOG_INFO,
-                               .context = node};
-        if (id <= FOUNDERS) {
-            s_describe (&self->founders, &self->founders.voters, id);
-        }
+    sim_lan_list (&self->restored, &self->restored.voters, RESTORED);
+    for (uint32_t id = 1; id <= FOUNDERS; id++) {
+        sim_lan_list (&self->founders, &self->founders.voters, id);
     }
 }
 
@@ -747,11 +644,8 @@ static void s_deinit (s_world_t *self)
 {
     for (uint32_t id = 1; id <= NODES; id++) {
         s_end (self, id);
-        vfs_sim_disk_destroy (&self->nodes[id - 1].disk);
-        sim_clock_destroy (&self->nodes[id - 1].clock);
     }
-    sim_net_destroy (&self->net);
-    fiber_backend_sim_destroy (&self->backend);
+    sim_lan_deinit (&self->lan);
     free (self->requests);
 }
 
@@ -760,17 +654,17 @@ void sim_access_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *tot
 {
     s_world_t *self = dt_zalloc (1, sizeof *self);
     *result = (sim_result_t){0};
-    self->verbose = verbose;
     self->events = events;
     self->totals = totals;
     self->result = result;
-    s_init (self, seed);
+    s_init (self, seed, verbose);
     for (uint32_t id = 1; id <= FOUNDERS; id++) {
         s_start (self, id);
     }
     s_pass_probing (self, 10 * ELECTION_MS);
-    uint64_t loner_comes = dt_random_below (&self->random, EPISODES / 2);
-    uint64_t joiner_comes = (loner_comes + 1 + dt_random_below (&self->random, 2)) % (EPISODES / 2);
+    uint64_t loner_comes = dt_random_below (&self->lan.random, EPISODES / 2);
+    uint64_t joiner_comes =
+        (loner_comes + 1 + dt_random_below (&self->lan.random, 2)) % (EPISODES / 2);
     for (uint64_t episode = 0; episode < EPISODES && !result->failure[0]; episode++) {
         s_run_episode (self, episode == loner_comes ? LONER : episode == joiner_comes ? JOINER : 0);
     }
@@ -786,7 +680,7 @@ void sim_access_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *tot
     if (!result->failure[0]) {
         s_run_restore (self);
     }
-    result->virtual_ns = s_now (self);
+    result->virtual_ns = sim_lan_now_ns (&self->lan);
     s_deinit (self);
     free (self);
 }

@@ -57,7 +57,7 @@ static void s_look (void *argument, const sim_cluster_node_t *node)
     sim_all_t *self = argument;
     for (uint32_t i = 0; i < self->cluster->groups_count; i++) {
         if (self->groups[i].ledger.failure[0]) {
-            sim_all_fail (self, "%s", self->groups[i].ledger.failure);
+            sim_fail (self, "%s", self->groups[i].ledger.failure);
         }
     }
     if (self->plans) {
@@ -73,17 +73,12 @@ static void s_told (void *argument, uint32_t from, uint32_t to, const peer_part_
     }
 }
 
-static void s_take (void *argument, const uint8_t *data, size_t bytes)
+static void s_take (void *argument, const protocol_reply_t *reply)
 {
     sim_all_t *self = argument;
-    msgpack_cursor_t cursor;
-    protocol_reply_t reply;
-    msgpack_cursor_init (&cursor, data, bytes);
-    while (protocol_reply_next (&cursor, &reply) == 1) {
-        sim_coverage_count (&self->totals->coverage, sim_plans_operation_of (&reply),
-                            reply.code == 0, 0, NULL);
-    }
-    self->plans->director.take (self->plans, data, bytes);
+    sim_coverage_count (&self->totals->coverage, sim_plans_operation_of (reply), reply->code == 0,
+                        0, NULL);
+    self->plans->director.take (self->plans, reply);
 }
 
 static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, size_t bytes)
@@ -97,10 +92,8 @@ static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, si
         self->world_reply (cluster, client, data, bytes);
         return;
     }
-    msgpack_cursor_t cursor;
-    protocol_reply_t reply;
-    msgpack_cursor_init (&cursor, data, bytes);
-    while (protocol_reply_next (&cursor, &reply) == 1) {
+    msgpack_cursor_t frame = sim_wire_cursor (data, bytes);
+    for (protocol_reply_t reply; protocol_reply_next (&frame, &reply) == 1;) {
         sim_cluster_event (cluster,
                            reply.index << 8 ^ reply.code ^ (uint64_t) sim_cluster_now_ns (cluster));
         for (sim_all_user_t *user = self->users; user < self->users + SIM_ALL_USERS; user++) {
@@ -186,17 +179,13 @@ static void s_direct (sim_all_t *self, sim_cluster_t *cluster)
 
 void sim_all_await (sim_all_t *self, const char *(*lacks) (sim_all_t *) )
 {
-    int64_t took_ns = 0;
-    for (const char *why; sim_all_is_fine (self) && (why = lacks (self));) {
-        if (took_ns > MS (1000) * SIM_ALL_WITHIN_S) {
-            sim_all_fail (self, "after %d s without faults, %s", SIM_ALL_WITHIN_S, why);
-        }
-        if (took_ns > MS (10000) && self->plans) {
+    sim_wait_t wait = sim_wait_begin (self->cluster, SIM_ALL_WITHIN_S);
+    for (const char *why; sim_is_fine (self) && (why = lacks (self));) {
+        if (wait.took_ns > MS (10000) && self->plans) {
             sim_plans_restart_failed (self->plans);
         }
-        const int64_t step_ns = took_ns < MS (2000) ? MS (10) + took_ns / 4 : MS (500);
-        sim_cluster_pass (self->cluster, step_ns);
-        took_ns += step_ns;
+        const int64_t step_ns = wait.took_ns < MS (2000) ? MS (10) + wait.took_ns / 4 : MS (500);
+        sim_wait_step (&wait, step_ns, "%s", why);
     }
 }
 
@@ -326,7 +315,7 @@ static void s_storm (sim_all_t *self, int64_t ns)
     self->plans->operator_ns = sim_all_below (self, 4) ? sim_cluster_now_ns (cluster) : INT64_MAX;
     s_set_busy (self, true);
     sim_cluster_storm_begin (cluster);
-    while (sim_all_is_fine (self) && sim_cluster_now_ns (cluster) < until_ns) {
+    while (sim_is_fine (self) && sim_cluster_now_ns (cluster) < until_ns) {
         sim_cluster_pass (cluster, (int64_t) sim_all_below (self, MS (3000)));
         if (sim_generator_has (self->generator, SIM_FEATURE_MOVES)) {
             s_plan_move (self);
@@ -347,7 +336,7 @@ static void s_come_to_order (sim_all_t *self)
     static void (*const chores[]) (sim_all_t *) = {sim_all_change_members, sim_all_change_address,
                                                    sim_all_remove_spare_group, NULL};
     void (*const chore) (sim_all_t *) = chores[self->cluster->seed / 2 % 4];
-    if (sim_all_is_fine (self) && chore) {
+    if (sim_is_fine (self) && chore) {
         s_set_busy (self, true);
         chore (self);
         s_set_busy (self, false);
@@ -371,7 +360,7 @@ static void s_restart_all (sim_all_t *self)
     }
     sim_cluster_pass (cluster, MS (1000));
     for (size_t i = 0; i < cluster->nodes_count; i++) {
-        while (sim_all_is_fine (self) && cluster->nodes[i].node &&
+        while (sim_is_fine (self) && cluster->nodes[i].node &&
                cluster->nodes[i].stop_by_ns != INT64_MAX) {
             sim_cluster_pass (cluster, MS (100));
         }
@@ -403,7 +392,7 @@ static void s_set_read_only (sim_all_t *self, bool is_read_only)
 static void s_check_stores (sim_all_t *self)
 {
     sim_cluster_t *cluster = self->cluster;
-    for (uint32_t id = 1; id <= self->groups_count && sim_all_is_fine (self); id++) {
+    for (uint32_t id = 1; id <= self->groups_count && sim_is_fine (self); id++) {
         raft_status_t status;
         if (sim_cluster_leader (cluster, id, &status)) {
             dtkv_store_check (sim_node_store (cluster->nodes[status.leader - 1].node, id));
@@ -449,7 +438,7 @@ static void s_live (sim_all_t *self, dt_buffer_t *dump)
     }
     self->deadlines_wanted = has_deadlines ? SIM_ALL_DEADLINES_MAX - DEADLINES_AT_REST : 0;
     s_storm (self, (int64_t) dt_random_between (&self->random, MS (5000), MS (20000)));
-    if (sim_all_is_fine (self) && self->cluster->seed % 7 == 3) {
+    if (sim_is_fine (self) && self->cluster->seed % 7 == 3) {
         sim_plans_outage (self->plans);
     }
     self->deadlines_wanted = self->deadlines_count;
@@ -463,7 +452,7 @@ static void s_live (sim_all_t *self, dt_buffer_t *dump)
     sim_all_compare (self, dump, "a restart of all nodes");
     s_check_stores (self);
     sim_plans_await_order (self->plans);
-    if (sim_all_is_fine (self)) {
+    if (sim_is_fine (self)) {
         sim_all_backup_save (self);
     }
 }

@@ -72,7 +72,7 @@ static bool s_pause (void *context, uint32_t duration_ms)
 {
     const job_t *self = context;
     sim_cluster_pass (self->all->cluster, MS (duration_ms));
-    return sim_all_is_fine (self->all) && s_now_ns (&self->env) < self->give_up_ns;
+    return sim_is_fine (self->all) && s_now_ns (&self->env) < self->give_up_ns;
 }
 
 static int s_ask (void *context, raft_calls_question_t *question, raft_call_reply_t *reply)
@@ -121,8 +121,8 @@ bool sim_all_backup_save (sim_all_t *self)
         backup_manifest_deinit (&manifest);
         self->totals->backups++;
     } else if (is_calm) {
-        sim_all_fail (self, "a backup fails although there are no faults: %s: %s",
-                      dt_error_text (rc), job.error);
+        sim_fail (self, "a backup fails although there are no faults: %s: %s", dt_error_text (rc),
+                  job.error);
     }
     dtd_backup_source_deinit (&source);
     return rc == 0;
@@ -145,7 +145,7 @@ void sim_all_backup_restore (sim_all_t *self, vfs_sim_disk_t *disk, raft_config_
     vfs_sim_t *mount = vfs_sim_mount (disk, "", NULL, NULL);
     const int rc = node_restore_into (vfs_sim_vfs (mount), config, job.path, false, &job.env);
     if (rc != 0) {
-        sim_all_fail (self, "a backup cannot be restored: %s: %s", dt_error_text (rc), job.error);
+        sim_fail (self, "a backup cannot be restored: %s: %s", dt_error_text (rc), job.error);
     }
     vfs_sim_unmount (&mount);
     free (config);

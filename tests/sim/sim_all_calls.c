@@ -28,9 +28,9 @@ static void s_check_rise (sim_all_t *self, const sim_all_user_t *user, const cha
         if (floors[i].key == key && floors[i].number >= number) {
             is_news = false;
             if (floors[i].number > number && floors[i].attempts < user->first_attempt) {
-                sim_all_fail (self, "%s of group %u tells %s %" PRIu64 ", after %" PRIu64,
-                              protocol_operation_name (user->sent.operation), user->sent.group,
-                              what, number, floors[i].number);
+                sim_fail (self, "%s of group %u tells %s %" PRIu64 ", after %" PRIu64,
+                          protocol_operation_name (user->sent.operation), user->sent.group, what,
+                          number, floors[i].number);
             }
         } else if (floors[i].key == key) {
             break;
@@ -46,9 +46,9 @@ static void s_check_reply (sim_all_t *self, const sim_all_user_t *user,
     const protocol_request_t *sent = &user->sent;
     const char *path = user->request.about.path;
     if (reply->code == -DT_ERR_MALFORMED) {
-        sim_all_fail (self, "%s is refused as malformed: %.*s",
-                      protocol_operation_name (sent->operation), (int) reply->message.bytes,
-                      (const char *) reply->message.data);
+        sim_fail (self, "%s is refused as malformed: %.*s",
+                  protocol_operation_name (sent->operation), (int) reply->message.bytes,
+                  (const char *) reply->message.data);
     }
     if (reply->index == 0 || reply->code >= -DT_ERR_MALFORMED || sent->group > self->groups_count ||
         !(protocol_is (sent->operation, PROTOCOL_KIND_READ) ||
@@ -59,9 +59,7 @@ static void s_check_reply (sim_all_t *self, const sim_all_user_t *user,
         sim_ledger_acknowledged (&self->groups[sent->group - 1].ledger, sent->operation, reply);
     }
     s_check_rise (self, user, "the index", sent->group, reply->index);
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
-    msgpack_cursor_array (&cursor);
+    msgpack_cursor_t cursor = sim_wire_fields (reply);
     const uint64_t first = msgpack_cursor_uint (&cursor);
     if (reply->code == DTKV_SUCCESS && sent->operation == PROTOCOL_LOCK) {
         s_check_rise (self, user, "the fencing token", dt_hash64 (path, strlen (path), 0), first);
@@ -191,17 +189,15 @@ static bool s_is_passing (uint32_t code)
 static void s_redirect (sim_all_t *self, sim_all_user_t *user, const protocol_reply_t *reply)
 {
     sim_fact_t *about = &user->request.about;
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
-    msgpack_cursor_array (&cursor);
-    const msgpack_slice_t mount = msgpack_cursor_bytes (&cursor);
-    const uint32_t group = (uint32_t) msgpack_cursor_uint_max (&cursor, self->groups_count);
+    msgpack_cursor_t cursor = sim_wire_fields (reply);
+    const sim_wire_moved_t to = sim_wire_read_moved (&cursor, self->groups_count);
     if (cursor.rc != 0) {
-        sim_all_fail (self, "%s is answered with a malformed MOVED",
-                      protocol_operation_name (user->sent.operation));
+        sim_fail (self, "%s is answered with a malformed MOVED",
+                  protocol_operation_name (user->sent.operation));
     }
-    about->holder = group && about->path && strlen (about->path) == mount.bytes ? about->group : 0;
-    about->group = group ? group : 1;
+    about->holder =
+        to.group && about->path && strlen (about->path) == to.mount.bytes ? about->group : 0;
+    about->group = to.group ? to.group : 1;
     user->sent = sim_generator_address (self->generator, &user->request);
     user->attempts_left++;
     user->next_ns =
@@ -234,7 +230,7 @@ void sim_all_user_take (sim_all_t *self, sim_all_user_t *user, const protocol_re
 static uint32_t s_await_reply (sim_all_t *self, sim_all_user_t *admin)
 {
     self->reply = (protocol_reply_t){.code = -DT_ERR_INTERRUPTED};
-    for (int64_t step_ns = MS (1); admin->sent.operation != 0 && sim_all_is_fine (self);
+    for (int64_t step_ns = MS (1); admin->sent.operation != 0 && sim_is_fine (self);
          step_ns += MS (1)) {
         sim_cluster_pass (self->cluster, step_ns);
     }
@@ -254,21 +250,16 @@ msgpack_cursor_t sim_all_call (sim_all_t *self, uint32_t operation, sim_fact_t a
                                const char *rule)
 {
     sim_all_user_t *admin = &self->users[SIM_ALL_ADMIN];
-    const int64_t until_ns = sim_cluster_now_ns (self->cluster) + MS (1000) * SIM_ALL_WITHIN_S;
+    sim_wait_t wait = sim_wait_begin (self->cluster, SIM_ALL_WITHIN_S);
     about.user = SIM_ALL_ADMIN;
     for (;;) {
         sim_generator_compose (self->generator, operation, about, rule, &admin->request);
         sim_all_user_begin (self, admin, ATTEMPTS);
-        if (s_await_reply (self, admin) < -DT_ERR_MALFORMED || !sim_all_is_fine (self)) {
+        if (s_await_reply (self, admin) < -DT_ERR_MALFORMED || !sim_is_fine (self)) {
             break;
         }
-        if (sim_cluster_now_ns (self->cluster) > until_ns) {
-            sim_all_fail (self, "group %u answers %s with code %u, although there are no faults",
-                          about.group, protocol_operation_name (operation), self->reply.code);
-        }
-        sim_cluster_pass (self->cluster, MS (RETRY_MS));
+        sim_wait_step (&wait, MS (RETRY_MS), "group %u answers %s with code %u", about.group,
+                       protocol_operation_name (operation), self->reply.code);
     }
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, self->reply.body.data, self->reply.body.bytes);
-    return cursor;
+    return sim_wire_cursor (self->reply.body.data, self->reply.body.bytes);
 }

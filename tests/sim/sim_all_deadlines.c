@@ -74,8 +74,8 @@ static void s_see_pass (sim_all_t *self, sim_all_deadline_t *deadline)
     // A node's clock may be fast by what Raft allows, and a millisecond that has begun counts.
     const int64_t lived_ns = sim_cluster_now_ns (self->cluster) - deadline->asked_ns;
     if (lived_ns + lived_ns / 100 + MS (1) < deadline->length_ns) {
-        sim_all_fail (self, "%s was to last %.3f s, and has ended after %.3f s", deadline->path,
-                      (double) deadline->length_ns / 1e9, (double) lived_ns / 1e9);
+        sim_fail (self, "%s was to last %.3f s, and has ended after %.3f s", deadline->path,
+                  (double) deadline->length_ns / 1e9, (double) lived_ns / 1e9);
     }
     sim_cluster_say (self->cluster, "%s has ended", deadline->path);
     deadline->has_passed = true;
@@ -141,10 +141,9 @@ int64_t sim_all_deadlines_act (sim_all_t *self)
             deadline->served_ns += passed_ns;
         }
         if (deadline->served_ns > deadline->length_ns + MS (LATE_MS)) {
-            sim_all_fail (self,
-                          "%s was to last %.1f s, and has not ended after %.1f s without outages",
-                          deadline->path, (double) deadline->length_ns / 1e9,
-                          (double) deadline->served_ns / 1e9);
+            sim_fail (self, "%s was to last %.1f s, and has not ended after %.1f s without outages",
+                      deadline->path, (double) deadline->length_ns / 1e9,
+                      (double) deadline->served_ns / 1e9);
         }
     }
     return now_ns + MS (LOOK_EVERY_MS);

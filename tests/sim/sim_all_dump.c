@@ -79,8 +79,8 @@ static msgpack_cursor_t s_read (dump_t *self, uint32_t operation, sim_fact_t abo
     about.path = about.path ? about.path : "";
     msgpack_cursor_t cursor = sim_all_call (self->all, operation, about, rule);
     if (self->all->reply.code != DTKV_SUCCESS) {
-        sim_all_fail (self->all, "group %u answers %s of '%.100s' with code %u", self->group,
-                      protocol_operation_name (operation), about.path, self->all->reply.code);
+        sim_fail (self->all, "group %u answers %s of '%.100s' with code %u", self->group,
+                  protocol_operation_name (operation), about.path, self->all->reply.code);
     }
     msgpack_cursor_t printed = cursor;
     self->masks = masks;
@@ -157,7 +157,7 @@ static void s_dump_topic (dump_t *self, const char *path, msgpack_cursor_t *rest
     msgpack_cursor_uint (rest);
     uint64_t offset = msgpack_cursor_uint (rest);
     const uint64_t end = msgpack_cursor_uint (rest);
-    while (offset < end && sim_all_is_fine (self->all)) {
+    while (offset < end && sim_is_fine (self->all)) {
         msgpack_cursor_t cursor = s_read (
             self, PROTOCOL_TOPIC_READ, (sim_fact_t){.path = path, .a = offset}, "[ $ 0 $a ]", "0");
         for (int i = 0; i < 4; i++) {
@@ -218,9 +218,9 @@ void sim_all_compare (sim_all_t *self, const dt_buffer_t *before, const char *ev
     }
     if (*was || *is) {
         const size_t new_bytes = strcspn (is, "\n");
-        sim_all_fail (self, "after %s, '%.*s' reads '%.*s'", event,
-                      (int) (bytes <= SHOWN_LINE_MAX ? bytes - 1 : SHOWN_LINE_MAX), was,
-                      (int) (new_bytes < SHOWN_LINE_MAX ? new_bytes : SHOWN_LINE_MAX), is);
+        sim_fail (self, "after %s, '%.*s' reads '%.*s'", event,
+                  (int) (bytes <= SHOWN_LINE_MAX ? bytes - 1 : SHOWN_LINE_MAX), was,
+                  (int) (new_bytes < SHOWN_LINE_MAX ? new_bytes : SHOWN_LINE_MAX), is);
     }
     dt_buffer_deinit (&after);
 }

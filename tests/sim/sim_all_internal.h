@@ -94,13 +94,6 @@ struct sim_all {
     char directory[PATH_MAX / 2]; // A real one, for backups. Empty until it is made.
 };
 
-#define sim_all_fail(self, ...) sim_check_fail ((self)->cluster->groups[0].check, __VA_ARGS__)
-
-static inline bool sim_all_is_fine (const sim_all_t *self)
-{
-    return sim_cluster_failure (self->cluster) == NULL;
-}
-
 static inline uint64_t sim_all_below (sim_all_t *self, uint64_t bound)
 {
     return dt_random_below (&self->random, bound);

@@ -2,10 +2,7 @@
 // and a change of a node's address as docs/CLUSTER.md describes it.
 
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "base/dt_memory.h"
-#include "raft/group/raft_change.h"
 #include "tests/sim/sim_all_internal.h"
 
 #define MS SIM_CLUSTER_MS
@@ -16,25 +13,22 @@ enum { ATTEMPTS_MAX = 100, WAIT_MS = 2000, VOTERS_LEAST = 3 };
 static void s_prepare (sim_all_t *self, uint32_t group_id, sim_members_t members, uint32_t flags)
 {
     sim_request_t *request = &self->users[SIM_ALL_ADMIN].request;
-    raft_config_t *config = dt_zalloc (1, sizeof *config);
-    sim_plans_list (self->plans, members.voters, &config->voters, config);
-    sim_plans_list (self->plans, members.observers, &config->observers, config);
-    for (int attempts = 0; sim_all_is_fine (self); attempts++) {
+    members.index = 0;
+    for (int attempts = 0; sim_is_fine (self); attempts++) {
         sim_generator_compose (self->generator, PROTOCOL_CONFIG_PREPARE,
                                (sim_fact_t){.group = group_id}, "nil", request);
         dt_buffer_clear (&request->body);
-        raft_change_write (&request->body, config, flags, 0);
+        sim_director_write_members (self->cluster, &members, flags, &request->body);
         if (sim_all_call_once (self, WAIT_MS) == DTKV_SUCCESS) {
             break;
         }
         if (attempts == ATTEMPTS_MAX) {
-            sim_all_fail (self, "group %u answers config_prepare with code %u, without any fault",
-                          group_id, self->reply.code);
+            sim_fail (self, "group %u answers config_prepare with code %u, without any fault",
+                      group_id, self->reply.code);
         }
         sim_cluster_pass (self->cluster, MS (300));
     }
     self->plans->groups[group_id - 1].by_hand_ns = sim_cluster_now_ns (self->cluster);
-    free (config);
 }
 
 // A voter is to become an observer. The operator aborts that, then commits it, and then undoes it.

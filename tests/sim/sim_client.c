@@ -8,6 +8,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/ops/dtkv_operation.h"
+#include "tests/sim/sim_wire.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_quota.h"
 
@@ -345,12 +346,6 @@ static void s_make_store_body (sim_clients_t *self, dt_buffer_t *body, uint32_t 
     }
 }
 
-static void s_make_session_body (dt_buffer_t *body, uint64_t number)
-{
-    msgpack_write_array (body, 1);
-    msgpack_write_uint (body, number);
-}
-
 static uint32_t s_draw_operation (sim_clients_t *self, const s_client_t *client)
 {
     static const uint16_t operations[] = {
@@ -408,11 +403,11 @@ static void s_make (sim_clients_t *self, s_client_t *client, s_slot_t *slot)
     case PROTOCOL_SNAPSHOT_TAKE:
         break;
     case PROTOCOL_SESSION_OPEN:
-        s_make_session_body (&slot->body, dt_random_between (&self->random, 1000, 60000));
+        protocol_number_write (&slot->body, dt_random_between (&self->random, 1000, 60000));
         break;
     case PROTOCOL_SESSION_CLOSE:
     case PROTOCOL_SESSION_KEEPALIVE:
-        s_make_session_body (&slot->body, client->session);
+        protocol_number_write (&slot->body, client->session);
         break;
     default:
         s_make_store_body (self, &slot->body, operation);
@@ -538,10 +533,7 @@ static void s_note_token (sim_clients_t *self, const s_slot_t *slot, const proto
 {
     if (slot->request.operation == PROTOCOL_LOCK &&
         (reply->code == DTKV_SUCCESS || reply->code == DTKV_LOCK_BY_SELF)) {
-        msgpack_cursor_t cursor;
-        msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
-        msgpack_cursor_array (&cursor);
-        self->token = msgpack_cursor_uint (&cursor);
+        self->token = sim_wire_number (reply);
     }
 }
 
@@ -549,10 +541,7 @@ static void s_on_session_reply (s_client_t *client, const s_slot_t *slot,
                                 const protocol_reply_t *reply)
 {
     if (slot->request.operation == PROTOCOL_SESSION_OPEN && reply->code == 0) {
-        msgpack_cursor_t cursor;
-        msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
-        msgpack_cursor_array (&cursor);
-        client->session = msgpack_cursor_uint (&cursor);
+        client->session = sim_wire_number (reply);
         client->next_seq = 1;
     } else if (slot->request.operation == PROTOCOL_SESSION_CLOSE ||
                (reply->code == 31 && slot->request.session_id == client->session)) {

@@ -65,16 +65,9 @@ void sim_cluster_say (const sim_cluster_t *self, const char *format, ...)
 void sim_cluster_send (const sim_cluster_node_t *node, uint32_t client,
                        const protocol_request_t *request)
 {
-    if (!sim_cluster_node_up (node)) {
-        return;
+    if (sim_cluster_node_up (node)) {
+        sim_wire_send (sim_node_port (node->node), client, request);
     }
-    dt_buffer_t frame = {0};
-    if (request->client_id != 0) {
-        protocol_header_write_strict (&frame, request->client_id);
-    }
-    protocol_request_write (&frame, request);
-    sim_port_push (sim_node_port (node->node), client, frame.data, frame.bytes);
-    dt_buffer_deinit (&frame);
 }
 
 uint32_t sim_cluster_any (dt_random_t *random, uint32_t nodes)
@@ -114,7 +107,10 @@ static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, si
     sim_cluster_event (self, dt_hash64 (data, bytes, client));
     sim_cluster_event (self, (uint64_t) sim_cluster_now_ns (self));
     if (client == SIM_CLUSTER_DIRECTOR) {
-        self->director->take (self->director->self, data, bytes);
+        msgpack_cursor_t frame = sim_wire_cursor (data, bytes);
+        for (protocol_reply_t reply; protocol_reply_next (&frame, &reply) == 1;) {
+            self->director->take (self->director->self, &reply);
+        }
         return;
     }
     if (client == SIM_CLUSTER_GUEST) {
@@ -334,10 +330,8 @@ static void s_compare_stores (sim_cluster_t *self, sim_cluster_group_t *group)
     }
 }
 
-// What the applications on registers were told must be linearizable.
-static void s_judge (sim_cluster_t *self, sim_cluster_group_t *group)
+void sim_cluster_judge (sim_cluster_t *self, const lin_history_t *history, const char *name)
 {
-    const lin_history_t *history = sim_registers_history (group->registers);
     lin_wgl_limits_t limits;
     lin_wgl_limits_init (&limits);
     limits.steps_max = JUDGE_STEPS_MAX;
@@ -345,11 +339,11 @@ static void s_judge (sim_cluster_t *self, sim_cluster_group_t *group)
     self->totals->judged += history->count;
     self->totals->undecided += judge.verdict == LIN_UNDECIDED;
     if (judge.verdict == LIN_BAD) {
-        sim_check_fail (group->check, "group %u: what clients were told is not linearizable%s%s",
-                        group->id, judge.index.why ? ": " : "",
+        sim_check_fail (self->groups[0].check, "%s: what clients were told is not linearizable%s%s",
+                        name, judge.index.why ? ": " : "",
                         judge.index.why ? judge.index.why : "");
         if (self->verbose) {
-            lin_judge_print (&judge, history, "registers", &limits, stderr);
+            lin_judge_print (&judge, history, name, &limits, stderr);
         }
     }
 }
@@ -484,7 +478,9 @@ void sim_cluster_come_to_rest (sim_cluster_t *self)
     }
     s_await_rest (self);
     for (uint32_t i = 0; i < self->groups_count && !sim_cluster_failure (self); i++) {
-        s_judge (self, &self->groups[i]);
+        char name[32];
+        snprintf (name, sizeof name, "group %u", self->groups[i].id);
+        sim_cluster_judge (self, sim_registers_history (self->groups[i].registers), name);
     }
     for (uint32_t i = 0; i < self->groups_count && !sim_cluster_failure (self); i++) {
         s_await_expiry (self, &self->groups[i]);
@@ -497,11 +493,7 @@ void sim_cluster_come_to_rest (sim_cluster_t *self)
 static void s_init_config (raft_config_t *config, uint32_t members)
 {
     for (uint32_t id = 1; id <= members; id++) {
-        raft_node_info_t info = {.id = id};
-        snprintf (info.peer, sizeof info.peer, "tcp://node-%u:9331", id);
-        snprintf (info.service, sizeof info.service, "tcp://node-%u:9332", id);
-        raft_node_list_add (&config->voters, id);
-        raft_config_describe (config, &info);
+        sim_lan_list (config, &config->voters, id);
     }
 }
 

@@ -28,7 +28,6 @@ void sim_cluster_guest_init (sim_cluster_t *self)
 static void s_ask (sim_cluster_t *self, sim_cluster_node_t *node, uint32_t operation)
 {
     dt_buffer_t body = {0};
-    dt_buffer_t frame = {0};
     if (operation == PROTOCOL_GROUP_ADD) {
         raft_config_t config = self->config;
         config.observers = (raft_node_list_t){0};
@@ -37,13 +36,12 @@ static void s_ask (sim_cluster_t *self, sim_cluster_node_t *node, uint32_t opera
     } else {
         self->guest.told_to_go[node->id - 1] = true;
     }
-    protocol_request_write (&frame, &(protocol_request_t){.id = operation << 8 | node->id,
-                                                          .operation = operation,
-                                                          .group = SIM_CLUSTER_GUEST_ID,
-                                                          .timeout_ms = REQUEST_MS,
-                                                          .body = {body.data, body.bytes}});
-    sim_port_push (sim_node_port (node->node), SIM_CLUSTER_GUEST, frame.data, frame.bytes);
-    dt_buffer_deinit (&frame);
+    sim_wire_send (sim_node_port (node->node), SIM_CLUSTER_GUEST,
+                   &(protocol_request_t){.id = operation << 8 | node->id,
+                                         .operation = operation,
+                                         .group = SIM_CLUSTER_GUEST_ID,
+                                         .timeout_ms = REQUEST_MS,
+                                         .body = {body.data, body.bytes}});
     dt_buffer_deinit (&body);
 }
 

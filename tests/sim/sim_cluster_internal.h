@@ -8,7 +8,7 @@
 #include "base/dt_random.h"
 #include "tests/sim/sim_cluster.h"
 #include "tests/sim/sim_cluster_check.h"
-#include "tests/sim/sim_node.h"
+#include "tests/sim/sim_lan.h"
 #include "tests/sim/sim_register.h"
 
 #define SIM_CLUSTER_MS(n) (INT64_C (1000000) * (n))
@@ -93,8 +93,8 @@ typedef struct {
     void (*look) (void *self, const sim_cluster_node_t *node);
     // A node has sent this part of a frame to another. May be NULL.
     void (*told) (void *self, uint32_t from, uint32_t to, const peer_part_t *part);
-    // A frame of replies has come for the client SIM_CLUSTER_DIRECTOR.
-    void (*take) (void *self, const uint8_t *data, size_t bytes);
+    // A reply has come for the client SIM_CLUSTER_DIRECTOR.
+    void (*take) (void *self, const protocol_reply_t *reply);
     // Do what is due, and return when the next thing will be.
     int64_t (*act) (void *self);
     // The id of the node that the next fault should hit; 0 leaves that to chance.
@@ -166,13 +166,15 @@ void sim_cluster_storm_end (sim_cluster_t *self);
 void sim_cluster_say (const sim_cluster_t *self, const char *format, ...)
     __attribute__ ((format (printf, 2, 3)));
 
-// A client sends a request to a node, unless that is down. A request with a client id asks for strict
-// checking.
+// A client sends a request to a node, unless that is down.
 void sim_cluster_send (const sim_cluster_node_t *node, uint32_t client,
                        const protocol_request_t *request);
 
 // One of the nodes in a set that has the bit 1 << id for each, by chance; 0 if the set is empty.
 uint32_t sim_cluster_any (dt_random_t *random, uint32_t nodes);
+
+// Fail the run unless a history of registers is linearizable.
+void sim_cluster_judge (sim_cluster_t *self, const lin_history_t *history, const char *name);
 
 // The liveness phase: faults end, clients finish, and all replicas of a group reach one state.
 void sim_cluster_come_to_rest (sim_cluster_t *self);

@@ -16,15 +16,12 @@ enum { REQUEST_MS = 1000 };
 static void s_request (sim_cluster_t *self, const sim_cluster_group_t *group, sim_port_t *port,
                        uint32_t operation, const dt_buffer_t *body)
 {
-    dt_buffer_t frame = {0};
-    protocol_request_write (&frame, &(protocol_request_t){.id = ++self->operations,
-                                                          .operation = operation,
-                                                          .group = group->id,
-                                                          .timeout_ms = REQUEST_MS,
-                                                          .body = {body->data, body->bytes}});
     uint32_t number = (group->id - 1) * SIM_CLUSTER_NUMBERS + SIM_CLUSTER_OPERATOR;
-    sim_port_push (port, number, frame.data, frame.bytes);
-    dt_buffer_deinit (&frame);
+    sim_wire_send (port, number, &(protocol_request_t){.id = ++self->operations,
+                                                       .operation = operation,
+                                                       .group = group->id,
+                                                       .timeout_ms = REQUEST_MS,
+                                                       .body = {body->data, body->bytes}});
 }
 
 void sim_cluster_restart_group (sim_cluster_t *self, const sim_cluster_node_t *node,

@@ -1,6 +1,5 @@
 // Nodes and their lives.
 
-#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/dt_error.h"
@@ -70,7 +69,7 @@ void sim_cluster_node_init (sim_cluster_t *cluster, uint32_t id, bool joins)
                            .log = s_log,
                            .log_level = cluster->verbose ? DT_LOG_INFO : DT_LOG_ERROR,
                            .context = self};
-    snprintf (self->endpoint, sizeof self->endpoint, "tcp://node-%" PRIu32 ":9331", id);
+    snprintf (self->endpoint, sizeof self->endpoint, "%.31s", sim_lan_address (id).peer);
     self->stop_by_ns = INT64_MAX;
     self->mends_until_ns = 0;
     self->start_ns = sim_cluster_now_ns (cluster);

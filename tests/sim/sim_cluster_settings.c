@@ -55,17 +55,14 @@ void sim_cluster_settings_act (sim_cluster_t *self)
         group_settings_give (&wanted, GROUP_SETTING_VALUE_BYTES_MAX, 1024 + number * 700 % 3000);
     }
     dt_buffer_t body = {0};
-    dt_buffer_t frame = {0};
     protocol_settings_write (&body, &wanted);
-    protocol_request_write (&frame, &(protocol_request_t){.id = number,
-                                                          .operation = PROTOCOL_CONFIG_SET,
-                                                          .group = group->id,
-                                                          .timeout_ms = REQUEST_MS,
-                                                          .body = {body.data, body.bytes}});
     uint32_t client = (group->id - 1) * SIM_CLUSTER_NUMBERS + SIM_CLUSTER_SETTINGS;
-    sim_port_push (sim_node_port (self->nodes[status.leader - 1].node), client, frame.data,
-                   frame.bytes);
-    dt_buffer_deinit (&frame);
+    sim_wire_send (sim_node_port (self->nodes[status.leader - 1].node), client,
+                   &(protocol_request_t){.id = number,
+                                         .operation = PROTOCOL_CONFIG_SET,
+                                         .group = group->id,
+                                         .timeout_ms = REQUEST_MS,
+                                         .body = {body.data, body.bytes}});
     dt_buffer_deinit (&body);
 }
 

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "raft/group/raft_change.h"
 
 #define MS SIM_CLUSTER_MS
 
@@ -68,20 +67,14 @@ static void s_look (void *self, const sim_cluster_node_t *node)
     sim_moves_look (self, node);
 }
 
-static void s_take (void *argument, const uint8_t *data, size_t bytes)
+static void s_take (void *argument, const protocol_reply_t *reply)
 {
     sim_moves_t *self = argument;
-    msgpack_cursor_t cursor;
-    protocol_reply_t reply;
-    msgpack_cursor_init (&cursor, data, bytes);
-    while (protocol_reply_next (&cursor, &reply) == 1) {
-        uint32_t sender = reply.id & 0xff;
-        if (sender <= SIM_MOVES_OPERATOR) {
-            sim_moves_call_take (self, &self->clients[sender], &reply);
-        } else if (sender != SIM_MOVES_NOBODY) {
-            sim_moves_watcher_take (self, &self->watchers[sender - SIM_MOVES_FIRST_WATCHER],
-                                    &reply);
-        }
+    uint32_t sender = reply->id & 0xff;
+    if (sender <= SIM_MOVES_OPERATOR) {
+        sim_moves_call_take (self, &self->clients[sender], reply);
+    } else if (sender != SIM_MOVES_NOBODY) {
+        sim_moves_watcher_take (self, &self->watchers[sender - SIM_MOVES_FIRST_WATCHER], reply);
     }
     self->cluster->director_ns = sim_cluster_now_ns (self->cluster);
 }
@@ -138,42 +131,30 @@ static int64_t s_act (void *argument)
 
 // --- phases --------------------------------------------------------------------------------------
 
-static bool s_is_fine (const sim_moves_t *self)
-{
-    return sim_cluster_failure (self->cluster) == NULL;
-}
-
 // Wait for the end of a client's call, while there are no faults.
 static void s_await_call (sim_moves_t *self, sim_moves_client_t *client)
 {
     sim_moves_call_t *call = &client->call;
-    while (s_is_fine (self) && call->operation != 0) {
-        if (sim_cluster_now_ns (self->cluster) > call->began_ns + MS (1000) * REST_WITHIN_S) {
-            sim_moves_fail (self, "group %u does not answer %s, although there are no faults",
-                            call->group, protocol_operation_name (call->operation));
-        }
-        sim_cluster_pass (self->cluster, MS (2));
+    sim_wait_t wait = sim_wait_begin (self->cluster, REST_WITHIN_S);
+    while (sim_is_fine (self) && call->operation != 0) {
+        sim_wait_step (&wait, MS (2), "group %u does not answer %s", call->group,
+                       protocol_operation_name (call->operation));
     }
     *call = (sim_moves_call_t){0};
 }
 
-static void s_await (sim_moves_t *self, bool (*holds) (sim_moves_t *, char[SIM_MOVES_WHY_BYTES]))
+static void s_await (sim_moves_t *self, bool (*holds) (sim_moves_t *, char[SIM_WHY_BYTES]))
 {
-    char why[SIM_MOVES_WHY_BYTES];
-    int64_t begin_ns = sim_cluster_now_ns (self->cluster);
-    int64_t took_ns = 0;
-    while (s_is_fine (self) && !holds (self, why)) {
-        if (took_ns > MS (1000) * REST_WITHIN_S) {
-            sim_moves_fail (self, "after %d s without faults, %s", REST_WITHIN_S, why);
-        }
-        if (took_ns > MS (10000)) {
+    char why[SIM_WHY_BYTES];
+    sim_wait_t wait = sim_wait_begin (self->cluster, REST_WITHIN_S);
+    while (sim_is_fine (self) && !holds (self, why)) {
+        if (wait.took_ns > MS (10000)) {
             sim_moves_restart_failed (self);
         }
-        sim_cluster_pass (self->cluster, MS (53));
-        took_ns = sim_cluster_now_ns (self->cluster) - begin_ns;
+        sim_wait_step (&wait, MS (53), "%s", why);
     }
     int64_t *slowest_ns = &self->totals->cluster.slowest_ns;
-    *slowest_ns = took_ns > *slowest_ns ? took_ns : *slowest_ns;
+    *slowest_ns = wait.took_ns > *slowest_ns ? wait.took_ns : *slowest_ns;
 }
 
 // The cluster learns of a node through a group that the node shares with a known one.
@@ -195,22 +176,17 @@ static void s_draw_hosts (sim_moves_t *self, uint32_t group)
 static void s_create_group (sim_moves_t *self, uint32_t group)
 {
     s_draw_hosts (self, group);
-    sim_moves_say (self, "group %u is created on nodes %#x", group, self->groups[group].hosts);
-    raft_config_t *config = dt_zalloc (1, sizeof *config);
+    sim_say (self, "group %u is created on nodes %#x", group, self->groups[group].hosts);
+    const sim_members_t members = {.voters = self->groups[group].hosts};
+    sim_moves_client_t *client = &self->clients[SIM_MOVES_OPERATOR];
     for (uint32_t id = 1; id <= self->cluster->nodes_count; id++) {
-        if (self->groups[group].hosts & 1U << id) {
-            raft_node_list_add (&config->voters, id);
-            raft_config_describe (config, raft_config_node (&self->cluster->contacts, id));
+        if (members.voters & sim_nodes_of (id)) {
+            sim_moves_call_t call = {.operation = PROTOCOL_GROUP_ADD, .group = group, .node = id};
+            sim_director_write_members (self->cluster, &members, 0,
+                                        sim_moves_call (self, client, call, 0));
+            s_await_call (self, client);
         }
     }
-    sim_moves_client_t *client = &self->clients[SIM_MOVES_OPERATOR];
-    for (uint32_t i = 0; i < config->voters.count; i++) {
-        sim_moves_call_t call = {
-            .operation = PROTOCOL_GROUP_ADD, .group = group, .node = config->voters.ids[i]};
-        raft_change_write (sim_moves_call (self, client, call, 0), config, 0, 0);
-        s_await_call (self, client);
-    }
-    free (config);
 }
 
 // Each group's time starts with the group, so their clocks differ by seconds.
@@ -259,8 +235,8 @@ static void s_move_once_more (sim_moves_t *self)
     s_await_call (self, &self->clients[SIM_MOVES_OPERATOR]);
     s_await (self, sim_moves_is_at_rest);
     if (tree->home != target) {
-        sim_moves_fail (self, "%s does not move to group %u, although there are no faults",
-                        tree->path, target);
+        sim_fail (self, "%s does not move to group %u, although there are no faults", tree->path,
+                  target);
     }
 }
 
@@ -274,14 +250,14 @@ static void s_read_everything (sim_moves_t *self)
             sim_moves_get (self, client, tree, key);
             s_await_call (self, client);
         }
-        sim_moves_judge (self, tree);
+        sim_cluster_judge (self->cluster, &tree->history, tree->path);
     }
 }
 
 static void s_come_to_rest (sim_moves_t *self)
 {
     s_await (self, sim_moves_is_at_rest);
-    if (!s_is_fine (self)) {
+    if (!sim_is_fine (self)) {
         return;
     }
     s_move_once_more (self);
@@ -345,11 +321,8 @@ static void s_init_cluster (sim_moves_t *self, dt_random_t *swarm)
     options->in_flight_max += SIM_MOVES_WATCHERS;
     options->memory_max = options->memory_max ? MEMORY_MAX : 0;
     options->sleep_after_ms = (uint32_t) dt_random_between (swarm, 50, 3000);
-    // The world's own clients and its model of a store know nothing of moves, and stay out.
     for (uint64_t count = dt_random_between (swarm, 3, SIM_MOVES_GROUPS_MAX); count > 0; count--) {
-        sim_cluster_add_group (cluster, swarm);
-        cluster->groups[cluster->groups_count - 1].is_gone = true;
-        options->groups[cluster->groups_count - 1].wrap = NULL;
+        sim_director_add_bare_group (cluster, swarm);
     }
     self->groups[SIM_MOVES_FIRST_GROUP].hosts = (2U << FOUNDERS) - 2;
     cluster->nodes_count = (uint32_t) dt_random_between (swarm, FOUNDERS, 6);
@@ -357,12 +330,7 @@ static void s_init_cluster (sim_moves_t *self, dt_random_t *swarm)
     for (uint32_t id = 1; id <= cluster->nodes_count; id++) {
         sim_cluster_node_init (cluster, id, id > FOUNDERS);
     }
-    sim_cluster_draw_faults (cluster, swarm);
-    cluster->enabled[SIM_CLUSTER_FAULT_change_members] = false;
-    cluster->enabled[SIM_CLUSTER_FAULT_lose_machine] = false;
-    // Moves must get somewhere between the faults.
-    cluster->enabled[SIM_CLUSTER_FAULT_heal] = true;
-    cluster->mean_fault_ns *= (int64_t) dt_random_between (swarm, 1, 3);
+    sim_director_draw_faults (cluster, 3, swarm);
 }
 
 static void s_deinit (sim_moves_t *self, sim_result_t *result)

@@ -25,8 +25,7 @@ static uint64_t s_send_number (sim_moves_t *self, uint32_t sender, uint32_t node
                                protocol_request_t request, uint64_t number)
 {
     dt_buffer_t body = {0};
-    msgpack_write_array (&body, 1);
-    msgpack_write_uint (&body, number);
+    protocol_number_write (&body, number);
     request.body = (msgpack_slice_t){body.data, body.bytes};
     uint64_t id = sim_moves_send (self, sender, node, request);
     dt_buffer_deinit (&body);
@@ -76,17 +75,14 @@ static bool s_needs_session (const sim_moves_call_t *call)
 static void s_on_session (sim_moves_t *self, sim_moves_client_t *client,
                           const protocol_reply_t *reply)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
-    msgpack_cursor_array (&cursor);
     dt_assert (self->sessions_count < SIM_MOVES_SESSIONS_MAX);
     sim_moves_session_t *session = &self->sessions[self->sessions_count++];
     *session = (sim_moves_session_t){
-        .group = client->call.group, .id = msgpack_cursor_uint (&cursor), .index = reply->index};
+        .group = client->call.group, .id = sim_wire_number (reply), .index = reply->index};
     client->sessions[session->group] = session;
     client->next_ns = sim_cluster_now_ns (self->cluster);
     if (reply->code != DTKV_SUCCESS) {
-        sim_moves_fail (self, "session_open is answered with code %u", reply->code);
+        sim_fail (self, "session_open is answered with code %u", reply->code);
     }
 }
 
@@ -150,11 +146,8 @@ void sim_moves_call_attempt (sim_moves_t *self, sim_moves_client_t *client)
 
 static void s_follow (sim_moves_t *self, sim_moves_client_t *client, const protocol_reply_t *reply)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
-    msgpack_cursor_array (&cursor);
-    msgpack_cursor_bytes (&cursor);
-    uint32_t group = (uint32_t) msgpack_cursor_uint_max (&cursor, self->cluster->groups_count);
+    msgpack_cursor_t cursor = sim_wire_fields (reply);
+    uint32_t group = sim_wire_read_moved (&cursor, self->cluster->groups_count).group;
     if (cursor.rc != 0) {
         sim_moves_unexpected (self, client, reply);
     }
@@ -168,11 +161,11 @@ static void s_follow (sim_moves_t *self, sim_moves_client_t *client, const proto
 static void s_check_index (sim_moves_t *self, const sim_moves_call_t *call, uint64_t index)
 {
     if (index < call->index + s_needs_session (call)) {
-        sim_moves_fail (self,
-                        "the indexes of %s go back: group %u answers %s at %" PRIu64
-                        ", after %" PRIu64 " was acknowledged",
-                        call->tree->path, call->group, protocol_operation_name (call->operation),
-                        index, call->index);
+        sim_fail (self,
+                  "the indexes of %s go back: group %u answers %s at %" PRIu64 ", after %" PRIu64
+                  " was acknowledged",
+                  call->tree->path, call->group, protocol_operation_name (call->operation), index,
+                  call->index);
     }
     call->tree->index = index > call->tree->index ? index : call->tree->index;
 }

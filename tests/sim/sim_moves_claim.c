@@ -72,8 +72,8 @@ static void s_look_at (sim_moves_t *self, const sim_moves_tree_t *tree, sim_move
         self->totals->claims_moved += claim->group != tree->home;
         claim->group = tree->home;
     } else if (s_binds (self, claim)) {
-        sim_moves_fail (self, "group %u has lost %s, %s", tree->home, claim->path,
-                        claim->until_ns ? "whose TTL has not run out" : "whose session is alive");
+        sim_fail (self, "group %u has lost %s, %s", tree->home, claim->path,
+                  claim->until_ns ? "whose TTL has not run out" : "whose session is alive");
     } else {
         claim->path[0] = 0;
     }
@@ -93,7 +93,7 @@ void sim_moves_claims_look (sim_moves_t *self, const sim_moves_tree_t *tree,
         }
     }
     if (holders > 1) {
-        sim_moves_fail (self, "%u clients hold the lock in %s", holders, tree->path);
+        sim_fail (self, "%u clients hold the lock in %s", holders, tree->path);
     }
 }
 
@@ -106,8 +106,8 @@ static void s_grant (sim_moves_t *self, sim_moves_client_t *client, const char *
     sim_moves_claim_t *claim = client->call.claim;
     uint32_t group = client->call.group;
     if (s_binds (self, claim) && strcmp (claim->path, path) != 0) {
-        sim_moves_fail (self, "client %u has %s, and group %u gives it %s too", client->number,
-                        claim->path, group, path);
+        sim_fail (self, "client %u has %s, and group %u gives it %s too", client->number,
+                  claim->path, group, path);
     }
     self->totals->takeovers += claim->path[0] && !claim->until_ns && claim->owner_group != group;
     *claim = (sim_moves_claim_t){.index = index, .group = group, .owner_group = group};
@@ -160,8 +160,8 @@ static void s_check_token (sim_moves_t *self, const sim_moves_call_t *call, uint
 {
     sim_moves_tree_t *tree = call->tree;
     if (token < call->floor + is_new) {
-        sim_moves_fail (self, "the fencing token in %s goes from %" PRIu64 " to %" PRIu64,
-                        tree->path, call->floor, token);
+        sim_fail (self, "the fencing token in %s goes from %" PRIu64 " to %" PRIu64, tree->path,
+                  call->floor, token);
     }
     tree->token = token > tree->token ? token : tree->token;
 }
@@ -172,9 +172,7 @@ static void s_on_lock (sim_moves_t *self, sim_moves_client_t *client, const prot
     if (!reply) {
         return;
     }
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
-    msgpack_cursor_array (&cursor);
+    msgpack_cursor_t cursor = sim_wire_fields (reply);
     uint64_t token = msgpack_cursor_uint (&cursor);
     msgpack_slice_t name = msgpack_cursor_bytes (&cursor);
     if (cursor.rc != 0) {
@@ -194,8 +192,8 @@ static void s_on_lock (sim_moves_t *self, sim_moves_client_t *client, const prot
         // A source that was restored from a snapshot assumes that a holder knows its token.
         // The client now waits behind itself, and gives up.
         if (s_claims_grants (client) && s_binds (self, call->claim)) {
-            sim_moves_fail (self, "client %u waits in group %u behind its own grant %s",
-                            client->number, call->group, call->claim->path);
+            sim_fail (self, "client %u waits in group %u behind its own grant %s", client->number,
+                      call->group, call->claim->path);
         }
         self->totals->self_waits++;
         sim_moves_restart_client (self, client);

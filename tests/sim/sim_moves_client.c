@@ -7,19 +7,16 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
-#include "tests/lin/lin_judge.h"
 #include "tests/sim/sim_moves_internal.h"
-
-enum { JUDGE_STEPS_MAX = 2000000 };
 
 void sim_moves_unexpected (sim_moves_t *self, const sim_moves_client_t *client,
                            const protocol_reply_t *reply)
 {
     const sim_moves_call_t *call = &client->call;
-    sim_moves_fail (self, "group %u answers %s of client %u in '%s' with code %u %.*s", call->group,
-                    protocol_operation_name (call->operation), client->number,
-                    call->tree ? call->tree->path : "", reply->code, (int) reply->message.bytes,
-                    reply->message.data ? (const char *) reply->message.data : "");
+    sim_fail (self, "group %u answers %s of client %u in '%s' with code %u %.*s", call->group,
+              protocol_operation_name (call->operation), client->number,
+              call->tree ? call->tree->path : "", reply->code, (int) reply->message.bytes,
+              reply->message.data ? (const char *) reply->message.data : "");
 }
 
 // --- registers -----------------------------------------------------------------------------------
@@ -35,15 +32,13 @@ static void s_write_path (dt_buffer_t *body, const sim_moves_call_t *call)
 
 static uint64_t s_read_value (sim_moves_t *self, const protocol_reply_t *reply)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
-    msgpack_cursor_array (&cursor);
+    msgpack_cursor_t cursor = sim_wire_fields (reply);
     msgpack_cursor_uint (&cursor);
     msgpack_slice_t bytes = msgpack_cursor_bytes (&cursor);
     uint64_t value = 0;
     if (bytes.bytes < sizeof value ||
         memcmp (bytes.data, bytes.data + sizeof value, bytes.bytes - sizeof value) != 0) {
-        sim_moves_fail (self, "a register has a value that nobody has written");
+        sim_fail (self, "a register has a value that nobody has written");
     } else {
         memcpy (&value, bytes.data, sizeof value);
     }
@@ -137,23 +132,6 @@ static void s_remove (sim_moves_t *self, sim_moves_client_t *client, sim_moves_t
     msgpack_write_uint (s_call_register (self, client, call, 2), PROTOCOL_FLAG_RECURSIVE);
 }
 
-void sim_moves_judge (sim_moves_t *self, const sim_moves_tree_t *tree)
-{
-    lin_wgl_limits_t limits;
-    lin_wgl_limits_init (&limits);
-    limits.steps_max = JUDGE_STEPS_MAX;
-    lin_judge_t judge = lin_judge (&tree->history, &limits);
-    self->totals->cluster.judged += tree->history.count;
-    self->totals->cluster.undecided += judge.verdict == LIN_UNDECIDED;
-    if (judge.verdict == LIN_BAD) {
-        sim_moves_fail (self, "what clients were told of %s is not linearizable%s%s", tree->path,
-                        judge.index.why ? ": " : "", judge.index.why ? judge.index.why : "");
-        if (self->cluster->verbose) {
-            lin_judge_print (&judge, &tree->history, tree->path, &limits, stderr);
-        }
-    }
-}
-
 // --- the counter ---------------------------------------------------------------------------------
 
 static void s_on_increment (sim_moves_t *self, sim_moves_client_t *client,
@@ -163,9 +141,7 @@ static void s_on_increment (sim_moves_t *self, sim_moves_client_t *client,
     if (!reply) {
         return;
     }
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
-    msgpack_cursor_array (&cursor);
+    msgpack_cursor_t cursor = sim_wire_fields (reply);
     uint64_t count = msgpack_cursor_uint (&cursor);
     tree->count = count > tree->count ? count : tree->count;
     tree->increments_done++;
@@ -173,11 +149,11 @@ static void s_on_increment (sim_moves_t *self, sim_moves_client_t *client,
     if (cursor.rc != 0) {
         sim_moves_unexpected (self, client, reply);
     } else if (count <= client->call.floor || tree->count < tree->increments_done) {
-        sim_moves_fail (self, "an increment in %s was lost: group %u counts %" PRIu64 " again",
-                        tree->path, client->call.group, count);
+        sim_fail (self, "an increment in %s was lost: group %u counts %" PRIu64 " again",
+                  tree->path, client->call.group, count);
     } else if (count > tree->increments) {
-        sim_moves_fail (self, "an increment in %s happened twice: %" PRIu64 " count as %" PRIu64,
-                        tree->path, tree->increments, count);
+        sim_fail (self, "an increment in %s happened twice: %" PRIu64 " count as %" PRIu64,
+                  tree->path, tree->increments, count);
     }
 }
 

@@ -12,7 +12,7 @@
 #ifndef SIM_MOVES_INTERNAL_H
 #define SIM_MOVES_INTERNAL_H
 
-#include "tests/sim/sim_cluster_internal.h"
+#include "tests/sim/sim_director.h"
 #include "tests/sim/sim_moves.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -28,7 +28,6 @@ enum {
     SIM_MOVES_COPY_MAX = 128,      // Keys and directories that a watcher knows.
     SIM_MOVES_DIGESTS = 4096,      // The latest digests of each group that are remembered.
     SIM_MOVES_PATH_BYTES = 48,
-    SIM_MOVES_WHY_BYTES = 400,
     SIM_MOVES_FIRST_GROUP = 1, // It holds the root, and is the starting group of all clients.
 };
 
@@ -210,10 +209,6 @@ struct sim_moves {
 };
 
 // sim_moves.c
-#define sim_moves_fail(self, ...) sim_check_fail ((self)->cluster->groups[0].check, __VA_ARGS__)
-// Write the reason into `why`, and yield false.
-#define sim_moves_lacks(why, ...) (snprintf (why, SIM_MOVES_WHY_BYTES, __VA_ARGS__), false)
-#define sim_moves_say(self, ...)  sim_cluster_say ((self)->cluster, __VA_ARGS__)
 bool sim_moves_chance (sim_moves_t *self, uint64_t one_in);
 // A time by chance, after now and at most so far away.
 int64_t sim_moves_within (sim_moves_t *self, int64_t ns);
@@ -251,8 +246,6 @@ void sim_moves_increment (sim_moves_t *self, sim_moves_client_t *client, sim_mov
 // Fail the run because the open call has got this reply.
 void sim_moves_unexpected (sim_moves_t *self, const sim_moves_client_t *client,
                            const protocol_reply_t *reply);
-// At the end: the registers' history is linearizable.
-void sim_moves_judge (sim_moves_t *self, const sim_moves_tree_t *tree);
 
 // sim_moves_claim.c
 // Open a call that makes, renews or releases a claim.
@@ -287,14 +280,14 @@ bool sim_moves_tend_plans (sim_moves_t *self);
 // Restart the nodes that no longer use a file, because a write to it has failed.
 void sim_moves_restart_failed (sim_moves_t *self);
 // Whether all plans have ended, and those that are done have moved their subtree.
-bool sim_moves_plans_rest (const sim_moves_t *self, char why[SIM_MOVES_WHY_BYTES]);
+bool sim_moves_plans_rest (const sim_moves_t *self, char why[SIM_WHY_BYTES]);
 
 // sim_moves_look.c
 void sim_moves_look (sim_moves_t *self, const sim_cluster_node_t *node);
 // Whether all is as it must be some time after the last fault. If not, `why` says what is wrong.
-bool sim_moves_is_at_rest (sim_moves_t *self, char why[SIM_MOVES_WHY_BYTES]);
+bool sim_moves_is_at_rest (sim_moves_t *self, char why[SIM_WHY_BYTES]);
 // Whether all temporary keys and locks have gone, as they must once the sessions have ended.
-bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_MOVES_WHY_BYTES]);
+bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_WHY_BYTES]);
 // Assert the invariant of every replica's store.
 void sim_moves_check_stores (sim_moves_t *self);
 

@@ -56,16 +56,16 @@ static void s_look_at_tree (sim_moves_t *self, sim_moves_tree_t *tree, uint32_t 
         tree->home = tree->home == group ? 0 : tree->home;
         // A client with an old route could create the path again in such a group.
         if (code != DTKV_MOVED && (tree->homes & 1U << group)) {
-            sim_moves_fail (self, "group %u has had %s, and now neither serves nor redirects it",
-                            group, tree->path);
+            sim_fail (self, "group %u has had %s, and now neither serves nor redirects it", group,
+                      tree->path);
         }
         return;
     }
     if (tree->home != 0 && tree->home != group) {
-        sim_moves_fail (self, "groups %u and %u both serve %s", tree->home, group, tree->path);
+        sim_fail (self, "groups %u and %u both serve %s", tree->home, group, tree->path);
     } else if (tree->home == 0) {
-        sim_moves_say (self, "group %u serves %s at %" PRIu64, group, tree->path,
-                       dtkv_store_applied_index (store));
+        sim_say (self, "group %u serves %s at %" PRIu64, group, tree->path,
+                 dtkv_store_applied_index (store));
         sim_moves_tempt (self, group);
     }
     tree->home = group;
@@ -101,9 +101,9 @@ static void s_look_at_move (sim_moves_t *self, uint32_t id, const dtkv_store_t *
     dt_assert (departure->phase <= PROTOCOL_SUBTREE_CANCELLED);
     group->token = departure->token;
     group->phase = departure->phase;
-    sim_moves_say (self, "move %" PRIu64 " is %s at %" PRIu64 " %.*s", group->token,
-                   phases[group->phase], group->applied, (int) departure->note.bytes,
-                   departure->note.data ? (const char *) departure->note.data : "");
+    sim_say (self, "move %" PRIu64 " is %s at %" PRIu64 " %.*s", group->token, phases[group->phase],
+             group->applied, (int) departure->note.bytes,
+             departure->note.data ? (const char *) departure->note.data : "");
     self->totals->ends[group->phase]++;
     bool has_switched =
         group->phase == PROTOCOL_SUBTREE_SWITCHED || group->phase == PROTOCOL_SUBTREE_DONE;
@@ -123,7 +123,7 @@ static void s_look_at_move (sim_moves_t *self, uint32_t id, const dtkv_store_t *
     sim_moves_move_t *move = &self->moves[group->token];
     move->has_switched = move->has_switched || has_switched;
     if (move->has_switched && move->is_cancelled) {
-        sim_moves_fail (self, "move %" PRIu64 " switches after it was cancelled", group->token);
+        sim_fail (self, "move %" PRIu64 " switches after it was cancelled", group->token);
     }
 }
 
@@ -160,7 +160,7 @@ static void s_compare_digest (sim_moves_t *self, uint32_t id, const dtkv_store_t
     uint64_t digest = dtkv_store_digest (store);
     size_t slot = index % SIM_MOVES_DIGESTS;
     if (group->digests[slot].index == index && group->digests[slot].digest != digest) {
-        sim_moves_fail (self, "two replicas of group %u differ at %" PRIu64, id, index);
+        sim_fail (self, "two replicas of group %u differ at %" PRIu64, id, index);
     }
     group->digests[slot].index = index;
     group->digests[slot].digest = digest;
@@ -221,22 +221,22 @@ static const dtkv_store_t *s_common_store (sim_moves_t *self, uint32_t id)
                : NULL;
 }
 
-static bool s_group_rests (sim_moves_t *self, uint32_t id, char why[SIM_MOVES_WHY_BYTES])
+static bool s_group_rests (sim_moves_t *self, uint32_t id, char why[SIM_WHY_BYTES])
 {
     const dtkv_store_t *store = s_common_store (self, id);
     if (!store) {
-        return sim_moves_lacks (why, "group %u has no leader, or a replica that lags", id);
+        return sim_lacks (why, "group %u has no leader, or a replica that lags", id);
     }
     protocol_subtree_status_t status = s_status (self, store);
     const protocol_departure_t *departure = &status.departure;
     if (protocol_subtree_is_running (departure->phase)) {
-        return sim_moves_lacks (why, "move %" PRIu64 " is still in phase %u %.*s", departure->token,
-                                departure->phase, (int) departure->note.bytes,
-                                departure->note.data ? (const char *) departure->note.data : "");
+        return sim_lacks (why, "move %" PRIu64 " is still in phase %u %.*s", departure->token,
+                          departure->phase, (int) departure->note.bytes,
+                          departure->note.data ? (const char *) departure->note.data : "");
     }
     if (status.arrival.source != 0 || status.leftover_keys != 0 ||
         dtkv_tree_nodes (dtkv_store_tree (store)) != dtkv_store_tree (store)->root->descendants) {
-        return sim_moves_lacks (why, "group %u still has a hidden subtree", id);
+        return sim_lacks (why, "group %u still has a hidden subtree", id);
     }
     return true;
 }
@@ -249,14 +249,13 @@ static bool s_is_mounted (sim_moves_t *self, const sim_moves_tree_t *tree)
         return above != 0;
     }
     int code = s_probe (self, s_common_store (self, above), tree);
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, self->reply.data, self->reply.bytes);
+    msgpack_cursor_t cursor = sim_wire_cursor (self->reply.data, self->reply.bytes);
     msgpack_cursor_array (&cursor);
-    msgpack_cursor_bytes (&cursor);
-    return code == DTKV_MOVED && msgpack_cursor_uint (&cursor) == tree->home;
+    return code == DTKV_MOVED &&
+           sim_wire_read_moved (&cursor, self->cluster->groups_count).group == tree->home;
 }
 
-bool sim_moves_is_at_rest (sim_moves_t *self, char why[SIM_MOVES_WHY_BYTES])
+bool sim_moves_is_at_rest (sim_moves_t *self, char why[SIM_WHY_BYTES])
 {
     if (self->uses_plans && !sim_moves_plans_rest (self, why)) {
         return false;
@@ -268,31 +267,31 @@ bool sim_moves_is_at_rest (sim_moves_t *self, char why[SIM_MOVES_WHY_BYTES])
     }
     for (const sim_moves_tree_t *tree = self->trees; tree < self->trees + SIM_MOVES_TREES; tree++) {
         if (tree->home == 0) {
-            return sim_moves_lacks (why, "no group serves %s", tree->path);
+            return sim_lacks (why, "no group serves %s", tree->path);
         }
         if (!s_is_mounted (self, tree)) {
-            return sim_moves_lacks (why, "the mount point at %s does not name group %u", tree->path,
-                                    tree->home);
+            return sim_lacks (why, "the mount point at %s does not name group %u", tree->path,
+                              tree->home);
         }
     }
     for (uint32_t i = 0; i <= SIM_MOVES_OPERATOR; i++) {
         const sim_moves_call_t *call = &self->clients[i].call;
         if (call->operation != 0) {
-            return sim_moves_lacks (why, "%s of client %u has no answer from group %u",
-                                    protocol_operation_name (call->operation), i, call->group);
+            return sim_lacks (why, "%s of client %u has no answer from group %u",
+                              protocol_operation_name (call->operation), i, call->group);
         }
     }
     for (size_t i = 0; i < SIM_MOVES_WATCHERS; i++) {
         const sim_moves_watcher_t *watcher = &self->watchers[i];
         if (!sim_moves_watcher_agrees (watcher, s_common_store (self, watcher->tree->home))) {
-            return sim_moves_lacks (why, "a watcher of %s has not been told everything",
-                                    watcher->tree->path);
+            return sim_lacks (why, "a watcher of %s has not been told everything",
+                              watcher->tree->path);
         }
     }
     return true;
 }
 
-bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_MOVES_WHY_BYTES])
+bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_WHY_BYTES])
 {
     if (!sim_moves_is_at_rest (self, why)) {
         return false;
@@ -300,10 +299,10 @@ bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_MOVES_WHY_BYTES])
     for (uint32_t id = 1; id <= self->cluster->groups_count; id++) {
         const dtkv_store_t *store = s_common_store (self, id);
         if (dtkv_store_tree (store)->temporaries.count != 0) {
-            return sim_moves_lacks (why, "group %u keeps a key whose session or TTL has ended", id);
+            return sim_lacks (why, "group %u keeps a key whose session or TTL has ended", id);
         }
         if (dtkv_store_sessions (store) != 0) {
-            return sim_moves_lacks (why, "group %u keeps a session that nobody renews", id);
+            return sim_lacks (why, "group %u keeps a session that nobody renews", id);
         }
     }
     return true;

@@ -34,10 +34,9 @@ void sim_moves_tempt (sim_moves_t *self, uint32_t group)
 static void s_say_reply (sim_moves_t *self, sim_moves_client_t *client,
                          const protocol_reply_t *reply)
 {
-    sim_moves_say (self, "%s of move %u: code %u %.*s",
-                   protocol_operation_name (client->call.operation), client->call.key, reply->code,
-                   (int) reply->message.bytes,
-                   reply->message.data ? (const char *) reply->message.data : "");
+    sim_say (self, "%s of move %u: code %u %.*s", protocol_operation_name (client->call.operation),
+             client->call.key, reply->code, (int) reply->message.bytes,
+             reply->message.data ? (const char *) reply->message.data : "");
     if (reply->code != DTKV_SUCCESS && reply->code != DTKV_MOVED &&
         reply->code != -DT_ERR_BAD_CHANGE && reply->code != -DT_ERR_CHANGE_BUSY) {
         sim_moves_unexpected (self, client, reply);
@@ -76,8 +75,8 @@ void sim_moves_start (sim_moves_t *self, const sim_moves_tree_t *tree, uint32_t 
     }
     self->moves[token] =
         (sim_moves_move_t){.tree = tree, .source = tree->home, .target = target, .holder = holder};
-    sim_moves_say (self, "move %u: %s from group %u to %u, holder %u", token, tree->path,
-                   tree->home, target, holder);
+    sim_say (self, "move %u: %s from group %u to %u, holder %u", token, tree->path, tree->home,
+             target, holder);
     if (self->uses_plans) {
         sim_moves_submit (self, &self->moves[token]);
         return;
@@ -100,7 +99,7 @@ static void s_on_cancelled (sim_moves_t *self, sim_moves_client_t *client,
     s_say_reply (self, client, reply);
     move->is_cancelled = move->is_cancelled || reply->code == DTKV_SUCCESS;
     if (move->is_cancelled && move->has_switched) {
-        sim_moves_fail (self, "move %u is cancelled after it has switched", client->call.key);
+        sim_fail (self, "move %u is cancelled after it has switched", client->call.key);
     }
 }
 
@@ -171,7 +170,7 @@ static bool s_make_laggard (sim_moves_t *self, uint32_t group)
     if (!node->node || node->id == sim_moves_leader (self, group)) {
         return false;
     }
-    sim_moves_say (self, "node %u loses power, and falls behind in group %u", node->id, group);
+    sim_say (self, "node %u loses power, and falls behind in group %u", node->id, group);
     int64_t now_ns = sim_cluster_now_ns (self->cluster);
     int64_t silent_ns = MS (self->cluster->options.election_timeout_ms) * 3 / 2;
     sim_cluster_node_end (node, sim_node_crash, 1);

@@ -32,9 +32,9 @@ static const cluster_catalog_t *s_view (const sim_moves_t *self)
 static void s_on_reply (sim_moves_t *self, sim_moves_client_t *client,
                         const protocol_reply_t *reply)
 {
-    sim_moves_say (self, "%s: code %u %.*s", protocol_operation_name (client->call.operation),
-                   reply->code, (int) reply->message.bytes,
-                   reply->message.data ? (const char *) reply->message.data : "");
+    sim_say (self, "%s: code %u %.*s", protocol_operation_name (client->call.operation),
+             reply->code, (int) reply->message.bytes,
+             reply->message.data ? (const char *) reply->message.data : "");
     if (reply->code == DTKV_SUCCESS && sim_moves_chance (self, 4)) {
         client->next_ns = sim_moves_within (self, MS (CANCEL_WITHIN_MS));
     }
@@ -43,10 +43,8 @@ static void s_on_reply (sim_moves_t *self, sim_moves_client_t *client,
 static void s_submit (sim_moves_t *self, const cluster_goal_t *goal)
 {
     sim_moves_call_t call = {.operation = PROTOCOL_PLAN_SUBMIT, .done = s_on_reply};
-    dt_buffer_t *body = sim_moves_call (self, &self->clients[SIM_MOVES_OPERATOR], call, 3);
-    cluster_wire_write_goal (goal, body);
-    msgpack_write_uint (body, ++self->plans_count);
-    msgpack_write_uint (body, 0);
+    dt_buffer_t *body = sim_moves_call (self, &self->clients[SIM_MOVES_OPERATOR], call, 0);
+    sim_wire_write_plan (body, goal, ++self->plans_count, false);
 }
 
 void sim_moves_submit (sim_moves_t *self, const sim_moves_move_t *move)
@@ -63,7 +61,7 @@ static void s_drain_or_add (sim_moves_t *self, const cluster_catalog_t *view)
 {
     const cluster_node_t *node = &view->nodes[dt_random_below (&self->random, view->nodes_count)];
     uint32_t kind = node->state == CLUSTER_NODE_ACTIVE ? CLUSTER_PLAN_DRAIN : CLUSTER_PLAN_ADD;
-    sim_moves_say (self, "%s node %u", cluster_plan_kind_name (kind), node->id);
+    sim_say (self, "%s node %u", cluster_plan_kind_name (kind), node->id);
     s_submit (self, &(cluster_goal_t){.kind = kind, .node = node->id});
 }
 
@@ -94,29 +92,28 @@ void sim_moves_restart_failed (sim_moves_t *self)
         if (sim_cluster_node_up (node) &&
             (sim_node_list_has_failed (node->node) ||
              sim_node_group_has_failed (node->node, protocol_catalog_group (1)))) {
-            sim_moves_say (self, "the operator restarts node %u", node->id);
-            sim_cluster_node_end (node, sim_node_kill, MS (500));
+            sim_director_restart (node);
         }
     }
 }
 
-bool sim_moves_plans_rest (const sim_moves_t *self, char why[SIM_MOVES_WHY_BYTES])
+bool sim_moves_plans_rest (const sim_moves_t *self, char why[SIM_WHY_BYTES])
 {
     const cluster_catalog_t *view = s_view (self);
     if (!view) {
-        return sim_moves_lacks (why, "there is no reconciler");
+        return sim_lacks (why, "there is no reconciler");
     }
     uint32_t done = 0;
     for (const cluster_plan_t *plan = view->plans; plan < view->plans + view->plans_count; plan++) {
         if (!cluster_plan_has_ended (plan)) {
-            return sim_moves_lacks (why, "plan %" PRIu64 " (%s) has not ended: %s", plan->id,
-                                    cluster_plan_kind_name (plan->goal.kind), plan->message);
+            return sim_lacks (why, "plan %" PRIu64 " (%s) has not ended: %s", plan->id,
+                              cluster_plan_kind_name (plan->goal.kind), plan->message);
         }
         done += plan->goal.kind == CLUSTER_PLAN_SUBTREE && plan->state == CLUSTER_PLAN_DONE;
     }
     if (done != self->switches) {
-        return sim_moves_lacks (why, "subtrees have moved %u times, and %u plans are done",
-                                self->switches, done);
+        return sim_lacks (why, "subtrees have moved %u times, and %u plans are done",
+                          self->switches, done);
     }
     return true;
 }

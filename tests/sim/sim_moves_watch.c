@@ -94,8 +94,8 @@ void sim_moves_watcher_judge (sim_moves_t *self, const sim_moves_watcher_t *watc
         bool is_due = changes[i] > watcher->from && changes[i] <= watcher->after;
         if (is_due && (seen == 0 || !bsearch (&changes[i], watcher->seen.data, seen,
                                               sizeof *changes, s_compare))) {
-            sim_moves_fail (self, "a watch of %s has skipped the write at %" PRIu64,
-                            watcher->tree->path, changes[i]);
+            sim_fail (self, "a watch of %s has skipped the write at %" PRIu64, watcher->tree->path,
+                      changes[i]);
         }
     }
 }
@@ -198,13 +198,6 @@ static void s_add (sim_moves_t *self, sim_moves_watcher_t *watcher)
 
 // --- replies -------------------------------------------------------------------------------------
 
-// Read the mount point and the group that follow MOVED and an index.
-static uint32_t s_read_group (const sim_moves_t *self, msgpack_cursor_t *cursor)
-{
-    msgpack_cursor_bytes (cursor);
-    return (uint32_t) msgpack_cursor_uint_max (cursor, self->cluster->groups_count);
-}
-
 static void s_on_added (sim_moves_t *self, sim_moves_watcher_t *watcher, msgpack_cursor_t *cursor)
 {
     watcher->add_id = 0;
@@ -221,7 +214,7 @@ static void s_on_added (sim_moves_t *self, sim_moves_watcher_t *watcher, msgpack
             s_told_of_gap (self, watcher);
         }
         msgpack_cursor_uint (cursor);
-        s_leave (self, watcher, s_read_group (self, cursor));
+        s_leave (self, watcher, sim_wire_read_moved (cursor, self->cluster->groups_count).group);
     } else if (code == DTKV_COMPACTED) {
         s_told_of_gap (self, watcher);
         s_leave (self, watcher, watcher->group);
@@ -236,7 +229,9 @@ static void s_on_ended (sim_moves_t *self, sim_moves_watcher_t *watcher, msgpack
     msgpack_cursor_uint (cursor);
     uint64_t code = msgpack_cursor_uint (cursor);
     uint64_t resume_index = msgpack_cursor_uint (cursor);
-    uint32_t group = code == DTKV_MOVED ? s_read_group (self, cursor) : watcher->group;
+    uint32_t group = code == DTKV_MOVED
+                         ? sim_wire_read_moved (cursor, self->cluster->groups_count).group
+                         : watcher->group;
     if (words > 5 && msgpack_cursor_uint (cursor) == 1 && watcher->is_whole) {
         watcher->is_sent_on = true;
         watcher->after = resume_index;
@@ -245,9 +240,9 @@ static void s_on_ended (sim_moves_t *self, sim_moves_watcher_t *watcher, msgpack
     } else {
         s_told_of_gap (self, watcher);
     }
-    sim_moves_say (self, "watcher %u of %s: group %u ends with code %u at %" PRIu64 ", %s group %u",
-                   s_number (self, watcher), watcher->tree->path, watcher->group, (unsigned) code,
-                   resume_index, watcher->is_sent_on ? "continue in" : "start again in", group);
+    sim_say (self, "watcher %u of %s: group %u ends with code %u at %" PRIu64 ", %s group %u",
+             s_number (self, watcher), watcher->tree->path, watcher->group, (unsigned) code,
+             resume_index, watcher->is_sent_on ? "continue in" : "start again in", group);
     s_leave (self, watcher, group);
 }
 
@@ -280,10 +275,10 @@ static void s_on_event (sim_moves_t *self, sim_moves_watcher_t *watcher, msgpack
         return;
     }
     if (known != previous || index < s_last_seen (watcher) || index <= watcher->after) {
-        sim_moves_fail (self,
-                        "a watch has a gap or a repeat: after %" PRIu64 ", group %u says that %s "
-                        "changed at %" PRIu64 " and before at %" PRIu64 ", not %" PRIu64,
-                        watcher->after, watcher->group, path, index, previous, known);
+        sim_fail (self,
+                  "a watch has a gap or a repeat: after %" PRIu64 ", group %u says that %s "
+                  "changed at %" PRIu64 " and before at %" PRIu64 ", not %" PRIu64,
+                  watcher->after, watcher->group, path, index, previous, known);
     }
     dt_buffer_append (&watcher->seen, &index, sizeof index);
     self->totals->events++;
@@ -350,7 +345,7 @@ void sim_moves_watcher_take (sim_moves_t *self, sim_moves_watcher_t *watcher,
         s_on_stream (self, watcher, reply->index, &cursor);
     }
     if (cursor.rc != 0) {
-        sim_moves_fail (self, "a watcher of %s gets a reply with code %u that it cannot use",
-                        watcher->tree->path, reply->code);
+        sim_fail (self, "a watcher of %s gets a reply with code %u that it cannot use",
+                  watcher->tree->path, reply->code);
     }
 }

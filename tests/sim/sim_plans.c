@@ -76,17 +76,6 @@ bool sim_plans_add_node (sim_plans_t *self)
     return true;
 }
 
-void sim_plans_list (const sim_plans_t *self, sim_nodes_t nodes, raft_node_list_t *list,
-                     raft_config_t *config)
-{
-    for (uint32_t id = 1; id <= SIM_CLUSTER_NODES_MAX; id++) {
-        if (nodes & sim_nodes_of (id)) {
-            raft_node_list_add (list, id);
-            raft_config_describe (config, raft_config_node (&self->cluster->contacts, id));
-        }
-    }
-}
-
 // --- the director of the world -------------------------------------------------------------------
 
 static sim_nodes_t s_usable_contacts (const sim_plans_t *self)
@@ -112,7 +101,8 @@ static void s_configure (void *argument, const sim_cluster_node_t *node,
             known->contacts |= sim_nodes_of (sim_plans_any (self, usable));
         }
         known->settings = (raft_config_t){0};
-        sim_plans_list (self, known->contacts, &known->settings.voters, &known->settings);
+        sim_director_list (self->cluster, known->contacts, &known->settings.voters,
+                           &known->settings);
     }
     options->contacts = known->contacts ? &known->settings : &self->cluster->config;
     options->has_cluster_actor = true;
@@ -132,9 +122,9 @@ static void s_told (void *self, uint32_t from, uint32_t to, const peer_part_t *p
     sim_plans_groups_told (self, from, to, part);
 }
 
-static void s_take (void *self, const uint8_t *data, size_t bytes)
+static void s_take (void *self, const protocol_reply_t *reply)
 {
-    sim_plans_asks_take (self, data, bytes);
+    sim_plans_asks_take (self, reply);
 }
 
 static uint32_t s_aim (void *self)
@@ -156,11 +146,6 @@ static int64_t s_act (void *argument)
 }
 
 // --- phases --------------------------------------------------------------------------------------
-
-static bool s_is_fine (const sim_plans_t *self)
-{
-    return sim_cluster_failure (self->cluster) == NULL;
-}
 
 static void s_storm (sim_plans_t *self, int64_t ns)
 {
@@ -190,8 +175,7 @@ void sim_plans_restart_failed (sim_plans_t *self)
 {
     for (uint32_t i = 0; i < self->cluster->nodes_count; i++) {
         if (s_needs_restart (self, &self->cluster->nodes[i])) {
-            sim_plans_say (self, "the operator restarts node %u", i + 1);
-            sim_cluster_node_end (&self->cluster->nodes[i], sim_node_kill, MS (500));
+            sim_director_restart (&self->cluster->nodes[i]);
         }
     }
 }
@@ -199,23 +183,18 @@ void sim_plans_restart_failed (sim_plans_t *self)
 // The operator only finishes what it has begun, and gets rid of lost machines.
 void sim_plans_await_order (sim_plans_t *self)
 {
-    char why[CLUSTER_TEXT_BYTES];
-    int64_t begin_ns = sim_cluster_now_ns (self->cluster);
-    int64_t took_ns = 0;
-    while (s_is_fine (self) && !sim_plans_is_in_order (self, why)) {
-        if (took_ns > MS (1000) * ORDER_WITHIN_S) {
-            sim_plans_fail (self, "%d s after the last fault, %s", ORDER_WITHIN_S, why);
-        }
+    char why[SIM_WHY_BYTES];
+    sim_wait_t wait = sim_wait_begin (self->cluster, ORDER_WITHIN_S);
+    while (sim_is_fine (self) && !sim_plans_is_in_order (self, why)) {
         sim_plans_finish_removals (self);
         sim_plans_repair (self);
-        if (took_ns > MS (10000)) {
+        if (wait.took_ns > MS (10000)) {
             sim_plans_restart_failed (self);
         }
-        sim_cluster_pass (self->cluster, MS (1000));
-        took_ns = sim_cluster_now_ns (self->cluster) - begin_ns;
+        sim_wait_step (&wait, MS (1000), "%s", why);
     }
     self->totals->slowest_ns =
-        took_ns > self->totals->slowest_ns ? took_ns : self->totals->slowest_ns;
+        wait.took_ns > self->totals->slowest_ns ? wait.took_ns : self->totals->slowest_ns;
 }
 
 static void s_check_service (sim_plans_t *self)
@@ -225,16 +204,13 @@ static void s_check_service (sim_plans_t *self)
     for (uint32_t i = 0; i < cluster->groups_count; i++) {
         applied[i] = sim_check_applied (cluster->groups[i].check);
     }
-    int64_t until_ns = sim_cluster_now_ns (cluster) + MS (1000) * SERVES_WITHIN_S;
+    sim_wait_t wait = sim_wait_begin (cluster, SERVES_WITHIN_S);
     for (uint32_t i = 0; i < cluster->groups_count; i++) {
         const sim_cluster_group_t *group = &cluster->groups[i];
-        while (s_is_fine (self) && !group->is_gone &&
+        while (sim_is_fine (self) && !group->is_gone &&
                sim_check_acknowledged (group->check) <= applied[i]) {
-            if (sim_cluster_now_ns (cluster) > until_ns) {
-                sim_plans_fail (self, "group %u does not serve while the catalog has no quorum",
-                                group->id);
-            }
-            sim_cluster_pass (cluster, MS (200));
+            sim_wait_step (&wait, MS (200),
+                           "group %u does not serve while the catalog has no quorum", group->id);
         }
     }
 }
@@ -251,13 +227,12 @@ void sim_plans_outage (sim_plans_t *self)
     if (!self->cluster->has_no_clients) {
         s_check_service (self);
     }
-    for (int s = 0; s_is_fine (self) && self->newest.generation == generation; s++) {
-        if (s > ORDER_WITHIN_S) {
-            sim_plans_fail (self, "the catalog cannot be rebuilt");
-        } else if (sim_plans_asks_open (self) == 0) {
+    sim_wait_t wait = sim_wait_begin (self->cluster, ORDER_WITHIN_S);
+    while (sim_is_fine (self) && self->newest.generation == generation) {
+        if (sim_plans_asks_open (self) == 0) {
             sim_plans_rebuild (self);
         }
-        sim_cluster_pass (self->cluster, MS (1000));
+        sim_wait_step (&wait, MS (1000), "the catalog is not rebuilt");
     }
 }
 
@@ -286,19 +261,17 @@ static uint32_t s_find_writer (sim_plans_t *self)
 
 static void s_await_quiet (sim_plans_t *self)
 {
-    int64_t until_ns = sim_cluster_now_ns (self->cluster) + MS (1000) * QUIET_WITHIN_S;
-    for (uint32_t id; s_is_fine (self) && (id = s_find_writer (self)) != 0;) {
-        if (sim_cluster_now_ns (self->cluster) > until_ns) {
-            sim_plans_fail (self, "the cluster does not come to rest: node %u keeps writing", id);
-        }
+    sim_wait_t wait = sim_wait_begin (self->cluster, QUIET_WITHIN_S);
+    for (uint32_t id; sim_is_fine (self) && (id = s_find_writer (self)) != 0;) {
+        sim_wait_step (&wait, 0, "node %u keeps writing", id);
         // The reconciler keeps trying to delete a replica on a node whose list of groups has failed,
         // and each attempt writes an entry to the group's log.
         sim_plans_restart_failed (self);
     }
-    char why[CLUSTER_TEXT_BYTES];
-    if (s_is_fine (self) &&
+    char why[SIM_WHY_BYTES];
+    if (sim_is_fine (self) &&
         (!sim_plans_is_in_order (self, why) || !sim_plans_lists_mounts (self, why))) {
-        sim_plans_fail (self, "the cluster is at rest, but %s", why);
+        sim_fail (self, "the cluster is at rest, but %s", why);
     }
 }
 
@@ -320,7 +293,7 @@ static void s_check_copies (sim_plans_t *self)
 {
     sim_cluster_t *cluster = self->cluster;
     uint32_t id = sim_plans_any (self, sim_plans_in_state (self, CLUSTER_NODE_ACTIVE));
-    if (!s_is_fine (self) || id == 0) {
+    if (!sim_is_fine (self) || id == 0) {
         return;
     }
     const sim_plans_node_t *known = &self->nodes[id];
@@ -332,9 +305,8 @@ static void s_check_copies (sim_plans_t *self)
     sim_cluster_node_end (&cluster->nodes[id - 1], sim_node_crash, 1);
     sim_cluster_pass (cluster, MS (1000));
     if (known->generation != generation || known->version < version) {
-        sim_plans_fail (self, "node %u had version %u.%u of the catalog, and starts with %u.%u", id,
-                        generation, (unsigned) version, known->generation,
-                        (unsigned) known->version);
+        sim_fail (self, "node %u had version %u.%u of the catalog, and starts with %u.%u", id,
+                  generation, (unsigned) version, known->generation, (unsigned) known->version);
     }
 }
 
@@ -392,13 +364,7 @@ sim_plans_t *sim_plans_new (sim_cluster_t *cluster, sim_plans_totals_t *totals,
     cluster->options.sleep_after_ms = (uint32_t) dt_random_between (swarm, 50, 3000);
     s_draw_groups (self, groups, swarm);
     s_draw_nodes (self, swarm);
-    sim_cluster_draw_faults (cluster, swarm);
-    // The operator here changes members and replaces machines in its own way.
-    cluster->enabled[SIM_CLUSTER_FAULT_change_members] = false;
-    cluster->enabled[SIM_CLUSTER_FAULT_lose_machine] = false;
-    // Plans must get somewhere between the faults.
-    cluster->enabled[SIM_CLUSTER_FAULT_heal] = true;
-    cluster->mean_fault_ns *= (int64_t) dt_random_between (swarm, 1, 4);
+    sim_director_draw_faults (cluster, 4, swarm);
     self->aims_one_in =
         dt_random_chance (swarm, 3, 4) ? (uint32_t) dt_random_between (swarm, 2, 12) : 0;
     self->pause_ns = (int64_t) dt_random_between (swarm, MS (200), MS (2000));
@@ -419,9 +385,9 @@ void sim_plans_destroy (sim_plans_t **self_p, sim_result_t *result)
     *self_p = NULL;
     for (size_t i = 0; i < self->newest.nodes_count; i++) {
         const cluster_node_t *node = &self->newest.nodes[i];
-        sim_plans_say (self, "at the end, node %u is %s, with directory %llx and version '%s'",
-                       node->id, cluster_node_state_name (node->state),
-                       (unsigned long long) node->directory_id, node->version);
+        sim_say (self, "at the end, node %u is %s, with directory %llx and version '%s'", node->id,
+                 cluster_node_state_name (node->state), (unsigned long long) node->directory_id,
+                 node->version);
     }
     sim_cluster_event (self->cluster, self->newest.version);
     self->cluster->director = NULL;
@@ -445,12 +411,12 @@ void sim_plans_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *tota
     sim_plans_t *self = sim_plans_new (sim_cluster_new (seed, verbose, events, &sums->cluster),
                                        sums, (sim_plans_range_t){2, 6}, &swarm);
     s_storm (self, (int64_t) dt_random_between (&swarm, MS (10000), MS (40000)));
-    if (s_is_fine (self) && seed % 4 == 3) {
+    if (sim_is_fine (self) && seed % 4 == 3) {
         sim_plans_outage (self);
         s_storm (self, (int64_t) dt_random_below (&swarm, MS (10000)));
     }
     sim_plans_await_order (self);
-    if (s_is_fine (self)) {
+    if (sim_is_fine (self)) {
         sim_cluster_come_to_rest (self->cluster);
         s_await_quiet (self);
         s_check_trust (self);

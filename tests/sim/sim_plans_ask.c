@@ -129,15 +129,15 @@ static void s_check_reply (sim_plans_t *self, const protocol_reply_t *reply)
     uint32_t node_id = reply->id & 0xff;
     uint32_t operation = sim_plans_operation_of (reply);
     const char *name = protocol_operation_name (operation);
-    sim_plans_say (self, "request %u (%s) at node %u: code %u %.*s", (unsigned) (reply->id >> 16),
-                   name, node_id, reply->code, (int) reply->message.bytes,
-                   reply->message.data ? (const char *) reply->message.data : "");
+    sim_say (self, "request %u (%s) at node %u: code %u %.*s", (unsigned) (reply->id >> 16), name,
+             node_id, reply->code, (int) reply->message.bytes,
+             reply->message.data ? (const char *) reply->message.data : "");
     if (reply->code == -DT_ERR_MALFORMED || reply->code == -DT_ERR_UNKNOWN_OPERATION) {
-        sim_plans_fail (self, "node %u answers %s with code %u", node_id, name, reply->code);
+        sim_fail (self, "node %u answers %s with code %u", node_id, name, reply->code);
     }
     bool changes_cluster = protocol_is_of_cluster (operation) && operation != PROTOCOL_CLUSTER_GET;
     if (reply->code == 0 && changes_cluster && node_id == self->stranger) {
-        sim_plans_fail (self, "%s succeeds through node %u, which is not trusted", name, node_id);
+        sim_fail (self, "%s succeeds through node %u, which is not trusted", name, node_id);
     }
     if (reply->code == 0 && operation == PROTOCOL_PLAN_SUBMIT) {
         sim_plans_see_accepted (self, reply);
@@ -157,17 +157,12 @@ static void s_on_reply (sim_plans_t *self, sim_plans_ask_t *ask, const protocol_
     }
 }
 
-void sim_plans_asks_take (sim_plans_t *self, const uint8_t *data, size_t bytes)
+void sim_plans_asks_take (sim_plans_t *self, const protocol_reply_t *reply)
 {
-    msgpack_cursor_t cursor;
-    protocol_reply_t reply;
-    msgpack_cursor_init (&cursor, data, bytes);
-    while (protocol_reply_next (&cursor, &reply) == 1) {
-        s_check_reply (self, &reply);
-        for (sim_plans_ask_t *ask = self->asks; ask < self->asks + SIM_PLANS_ASKS_MAX; ask++) {
-            if (ask->operation != 0 && ask->serial == reply.id >> 16 && !s_mishap (self, 5)) {
-                s_on_reply (self, ask, &reply);
-            }
+    s_check_reply (self, reply);
+    for (sim_plans_ask_t *ask = self->asks; ask < self->asks + SIM_PLANS_ASKS_MAX; ask++) {
+        if (ask->operation != 0 && ask->serial == reply->id >> 16 && !s_mishap (self, 5)) {
+            s_on_reply (self, ask, reply);
         }
     }
 }

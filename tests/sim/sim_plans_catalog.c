@@ -37,8 +37,8 @@ static void s_check_group (sim_plans_t *self, const cluster_plan_t *plan,
     const char *name = cluster_plan_kind_name (goal->kind);
     if (goal->kind != CLUSTER_PLAN_ADD && goal->kind != CLUSTER_PLAN_BALANCE) {
         if (sim_members_all (&group->committed) & sim_nodes_of (goal->node)) {
-            sim_plans_fail (self, "plan %u (%s) is done, but node %u is a member of group %u",
-                            (unsigned) plan->id, name, goal->node, group->id);
+            sim_fail (self, "plan %u (%s) is done, but node %u is a member of group %u",
+                      (unsigned) plan->id, name, goal->node, group->id);
         }
         return;
     }
@@ -52,8 +52,8 @@ static void s_check_group (sim_plans_t *self, const cluster_plan_t *plan,
                           ? !(group->committed.voters & sim_nodes_of (goal->node))
                           : goal->replicas <= nodes;
     if (voters < goal->replicas && could_grow) {
-        sim_plans_fail (self, "plan %u (%s) is done, but group %u has %u voters instead of %u",
-                        (unsigned) plan->id, name, group->id, voters, goal->replicas);
+        sim_fail (self, "plan %u (%s) is done, but group %u has %u voters instead of %u",
+                  (unsigned) plan->id, name, group->id, voters, goal->replicas);
     }
 }
 
@@ -74,8 +74,8 @@ static void s_check_goal (sim_plans_t *self, const cluster_catalog_t *catalog,
     bool removes =
         plan->goal.kind == CLUSTER_PLAN_REMOVE || plan->goal.kind == CLUSTER_PLAN_REPLACE;
     if (removes && node && node->state != CLUSTER_NODE_REMOVED) {
-        sim_plans_fail (self, "plan %u is done, but node %u is %s", (unsigned) plan->id, node->id,
-                        cluster_node_state_name (node->state));
+        sim_fail (self, "plan %u is done, but node %u is %s", (unsigned) plan->id, node->id,
+                  cluster_node_state_name (node->state));
     }
 }
 
@@ -88,10 +88,10 @@ static void s_see_plan (sim_plans_t *self, const cluster_catalog_t *catalog,
         before->steps_count == plan->steps_count && strcmp (before->message, plan->message) == 0) {
         return;
     }
-    sim_plans_say (self, "plan %u (%s %u) is %s, %u of %u done, %u in progress: %s",
-                   (unsigned) plan->id, cluster_plan_kind_name (plan->goal.kind), plan->goal.node,
-                   cluster_plan_state_name (plan->state), plan->steps_done, plan->steps_total,
-                   plan->steps_count, plan->message);
+    sim_say (self, "plan %u (%s %u) is %s, %u of %u done, %u in progress: %s", (unsigned) plan->id,
+             cluster_plan_kind_name (plan->goal.kind), plan->goal.node,
+             cluster_plan_state_name (plan->state), plan->steps_done, plan->steps_total,
+             plan->steps_count, plan->message);
     sim_plans_tempt (self, sim_plans_reconciler (self));
     if (cluster_plan_has_ended (plan) && !(before && cluster_plan_has_ended (before))) {
         self->totals->ends[plan->state]++;
@@ -109,13 +109,12 @@ static void s_check_progress (sim_plans_t *self, const cluster_catalog_t *catalo
     bool has_made_way =
         catalog->plans_count == CLUSTER_PLANS_MAX && cluster_plan_has_ended (before);
     if (plan ? plan->token != before->token : !has_made_way) {
-        sim_plans_fail (self, "plan %u is lost", (unsigned) before->id);
+        sim_fail (self, "plan %u is lost", (unsigned) before->id);
     } else if (plan && (plan->state < before->state || plan->steps_done < before->steps_done ||
                         (cluster_plan_has_ended (before) && plan->state != before->state))) {
-        sim_plans_fail (self, "plan %u was %s after %u steps, and is now %s after %u",
-                        (unsigned) plan->id, cluster_plan_state_name (before->state),
-                        before->steps_done, cluster_plan_state_name (plan->state),
-                        plan->steps_done);
+        sim_fail (self, "plan %u was %s after %u steps, and is now %s after %u",
+                  (unsigned) plan->id, cluster_plan_state_name (before->state), before->steps_done,
+                  cluster_plan_state_name (plan->state), plan->steps_done);
     }
 }
 
@@ -125,12 +124,12 @@ static void s_check_tokens (sim_plans_t *self, const cluster_catalog_t *catalog)
         const cluster_plan_t *plan = &catalog->plans[i];
         for (size_t k = 0; k < i && plan->token != 0; k++) {
             if (catalog->plans[k].token == plan->token) {
-                sim_plans_fail (self, "one request has started the plans %u and %u",
-                                (unsigned) catalog->plans[k].id, (unsigned) plan->id);
+                sim_fail (self, "one request has started the plans %u and %u",
+                          (unsigned) catalog->plans[k].id, (unsigned) plan->id);
             }
         }
         if (plan->token == SIM_PLANS_DRY_TOKEN) {
-            sim_plans_fail (self, "a dry run has started plan %u", (unsigned) plan->id);
+            sim_fail (self, "a dry run has started plan %u", (unsigned) plan->id);
         }
     }
 }
@@ -156,13 +155,12 @@ static void s_see_nodes (sim_plans_t *self, const cluster_catalog_t *catalog)
         if (before && before->state == node->state) {
             continue;
         }
-        sim_plans_say (self, "the catalog has node %u as %s", node->id, state);
+        sim_say (self, "the catalog has node %u as %s", node->id, state);
         bool returns = before && before->state == CLUSTER_NODE_REMOVED &&
                        catalog->generation == self->newest.generation &&
                        !s_was_given_a_replica (self, node->id);
         if (returns || (node->id == self->stranger && node->state != CLUSTER_NODE_NEW)) {
-            sim_plans_fail (self, "node %u must not be trusted, but has become %s", node->id,
-                            state);
+            sim_fail (self, "node %u must not be trusted, but has become %s", node->id, state);
         }
     }
 }
@@ -201,8 +199,8 @@ static void s_see_catalog (sim_plans_t *self, const cluster_catalog_t *catalog)
     const cluster_catalog_t *before = &self->newest;
     bool continues = catalog->generation == before->generation;
     if (!continues) {
-        sim_plans_say (self, "generation %u of the catalog, in group %u", catalog->generation,
-                       catalog->group.id);
+        sim_say (self, "generation %u of the catalog, in group %u", catalog->generation,
+                 catalog->group.id);
         s_note_lost_steps (self, catalog);
         self->totals->rebuilds += before->generation != 0;
     }
@@ -224,9 +222,9 @@ static void s_look_at_copy (sim_plans_t *self, uint32_t node_id, cluster_actor_t
     sim_plans_node_t *known = &self->nodes[node_id];
     cluster_summary_t summary = cluster_actor_summary (actor);
     if (s_is_older (summary.generation, summary.version, known->generation, known->version)) {
-        sim_plans_fail (self, "node %u had version %u.%u of the catalog, and now has %u.%u",
-                        node_id, known->generation, (unsigned) known->version, summary.generation,
-                        (unsigned) summary.version);
+        sim_fail (self, "node %u had version %u.%u of the catalog, and now has %u.%u", node_id,
+                  known->generation, (unsigned) known->version, summary.generation,
+                  (unsigned) summary.version);
     }
     known->generation = summary.generation;
     known->version = summary.version;
@@ -245,7 +243,7 @@ void sim_plans_catalog_look (sim_plans_t *self, const sim_cluster_node_t *node)
         sim_cluster_node_up (node) ? sim_node_cluster_actor (node->node) : NULL;
     const cluster_catalog_t *view = actor ? cluster_actor_view (actor) : NULL;
     if (view && !known->is_reconciler) {
-        sim_plans_say (self, "node %u is the reconciler", node->id);
+        sim_say (self, "node %u is the reconciler", node->id);
         self->totals->reconcilers++;
     }
     known->is_reconciler = view != NULL;

@@ -38,7 +38,7 @@ uint32_t sim_plans_aim (sim_plans_t *self)
 void sim_plans_switch_off (sim_plans_t *self, uint32_t node_id)
 {
     sim_cluster_node_t *node = &self->cluster->nodes[node_id - 1];
-    sim_plans_say (self, "node %u is gone for good", node_id);
+    sim_say (self, "node %u is gone for good", node_id);
     if (node->node) {
         sim_cluster_node_end (node, sim_node_crash, 1);
     }
@@ -104,7 +104,7 @@ void sim_plans_lose_any (sim_plans_t *self)
 static void s_ruin_replica (sim_plans_t *self, uint32_t node_id, uint32_t group_id)
 {
     sim_cluster_node_t *node = &self->cluster->nodes[node_id - 1];
-    sim_plans_say (self, "node %u loses its replica of the catalog", node_id);
+    sim_say (self, "node %u loses its replica of the catalog", node_id);
     if (node->node) {
         sim_cluster_node_end (node, sim_node_crash, MS (500));
     }
@@ -112,7 +112,7 @@ static void s_ruin_replica (sim_plans_t *self, uint32_t node_id, uint32_t group_
     data_dir_hard_state_path (path + sizeof HIDDEN_GROUPS_DIRECTORY, group_id);
     for (uint64_t slot = 0; slot < HARD_STATE_SLOTS; slot++) {
         if (vfs_sim_spoil (node->disk, path, slot * HARD_STATE_SLOT_BYTES) != 0) {
-            sim_plans_fail (self, "node %u has no file %s", node_id, path);
+            sim_fail (self, "node %u has no file %s", node_id, path);
         }
     }
 }
@@ -148,8 +148,8 @@ static void s_on_intruded (void *argument, const raft_call_t *call, const raft_c
 {
     sim_plans_t *self = argument;
     if (reply->code != DT_ERR_DENIED && reply->code != DT_ERR_STOPPING) {
-        sim_plans_fail (self, "node %u answers %s of an untrusted node with code %d", call->node_id,
-                        protocol_operation_name (call->operation), reply->code);
+        sim_fail (self, "node %u answers %s of an untrusted node with code %d", call->node_id,
+                  protocol_operation_name (call->operation), reply->code);
     }
     self->totals->intrusions++;
 }

@@ -54,8 +54,8 @@ static void s_check_voters (sim_plans_t *self, sim_plans_group_t *group)
         }
         if (sim_nodes_count (sound[half]) < least && s_is_data (group) &&
             sim_plans_group_lives (self, group)) {
-            sim_plans_fail (self, "group %u had %u voters that had caught up, and now has %u",
-                            group->id, least, sim_nodes_count (sound[half]));
+            sim_fail (self, "group %u had %u voters that had caught up, and now has %u", group->id,
+                      least, sim_nodes_count (sound[half]));
         }
     }
     group->sound[0] = sound[0];
@@ -71,9 +71,8 @@ static void s_commit (sim_plans_t *self, sim_plans_group_t *group, const sim_mem
     group->committed = *members;
     self->totals->voters_changed +=
         s_is_data (group) && before.voters != 0 && before.voters != members->voters;
-    sim_plans_say (self, "group %u at %u: voters %#x, next %#x, observers %#x", group->id,
-                   (unsigned) members->index, members->voters, members->next_voters,
-                   members->observers);
+    sim_say (self, "group %u at %u: voters %#x, next %#x, observers %#x", group->id,
+             (unsigned) members->index, members->voters, members->next_voters, members->observers);
     s_check_voters (self, group);
 }
 
@@ -138,8 +137,7 @@ static void s_look_at_disk (sim_plans_t *self, sim_plans_group_t *group,
         return;
     }
     group->hosts ^= me;
-    sim_plans_say (self, "node %u has %s group %u", node->id, hosts ? "created" : "deleted",
-                   group->id);
+    sim_say (self, "node %u has %s group %u", node->id, hosts ? "created" : "deleted", group->id);
     if (!hosts) {
         group->caught_up &= ~me;
         s_check_voters (self, group);

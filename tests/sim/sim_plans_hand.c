@@ -2,23 +2,8 @@
 // `member remove` and the transfer of leadership. The operator uses them while plans run, and the
 // catalog has to follow.
 
-#include <stdlib.h>
-
-#include "base/dt_memory.h"
-#include "raft/group/raft_change.h"
 #include "tests/sim/sim_plans_internal.h"
 #include "transport/protocol/protocol_operation.h"
-
-// Append the body of group_add or config_prepare.
-static void s_write_members (const sim_plans_t *self, const sim_members_t *members, uint32_t flags,
-                             dt_buffer_t *body)
-{
-    raft_config_t *config = dt_zalloc (1, sizeof *config);
-    sim_plans_list (self, members->voters, &config->voters, config);
-    sim_plans_list (self, members->observers, &config->observers, config);
-    raft_change_write (body, config, flags, members->index);
-    free (config);
-}
 
 // --- groups --------------------------------------------------------------------------------------
 
@@ -46,7 +31,7 @@ void sim_plans_create_group (sim_plans_t *self, sim_nodes_t nodes)
     while (sim_nodes_count (group->founders) < count) {
         group->founders |= sim_nodes_of (sim_plans_any (self, nodes));
     }
-    sim_plans_say (self, "group add %u on nodes %#x", group->id, group->founders);
+    sim_say (self, "group add %u on nodes %#x", group->id, group->founders);
     self->cluster->groups[group->id - 1].is_gone = false;
     for (uint32_t id = 1; id <= SIM_CLUSTER_NODES_MAX; id++) {
         if (group->founders & sim_nodes_of (id)) {
@@ -55,7 +40,8 @@ void sim_plans_create_group (sim_plans_t *self, sim_nodes_t nodes)
                                    .node_id = id,
                                    .insists = true,
                                    .done = s_on_created};
-            s_write_members (self, &(sim_members_t){.voters = group->founders}, 0, &ask.body);
+            sim_director_write_members (self->cluster, &(sim_members_t){.voters = group->founders},
+                                        0, &ask.body);
             sim_plans_ask (self, &ask);
         }
     }
@@ -69,7 +55,7 @@ static void s_remove_group (sim_plans_t *self, const sim_plans_group_t *group)
     self->cluster->groups[group->id - 1].is_gone = true;
     for (uint32_t id = 1; id <= SIM_CLUSTER_NODES_MAX; id++) {
         if (left & sim_nodes_of (id)) {
-            sim_plans_say (self, "group rm %u on node %u", group->id, id);
+            sim_say (self, "group rm %u on node %u", group->id, id);
             sim_plans_ask (self, &(sim_plans_ask_t){.operation = PROTOCOL_GROUP_REMOVE,
                                                     .group_id = group->id,
                                                     .node_id = id});
@@ -94,11 +80,11 @@ static void s_change_members (sim_plans_t *self, const sim_plans_group_t *group,
                               const sim_members_t *wanted)
 {
     sim_plans_ask_t ask = {.operation = PROTOCOL_CONFIG_PREPARE, .group_id = group->id};
-    s_write_members (self, wanted, PROTOCOL_CHANGE_AUTO_COMMIT | PROTOCOL_CHANGE_PATIENT,
-                     &ask.body);
+    sim_director_write_members (self->cluster, wanted,
+                                PROTOCOL_CHANGE_AUTO_COMMIT | PROTOCOL_CHANGE_PATIENT, &ask.body);
     sim_plans_ask (self, &ask);
-    sim_plans_say (self, "request %u: group %u is to have the voters %#x", (unsigned) self->serials,
-                   group->id, wanted->voters);
+    sim_say (self, "request %u: group %u is to have the voters %#x", (unsigned) self->serials,
+             group->id, wanted->voters);
 }
 
 static void s_on_prepared (sim_plans_t *self, const sim_plans_ask_t *ask,
@@ -124,10 +110,11 @@ static void s_add_member (sim_plans_t *self, sim_plans_group_t *group, sim_nodes
                            .group_id = group->id,
                            .node_id = id,
                            .done = s_on_prepared};
-    s_write_members (self, &(sim_members_t){.voters = group->committed.voters}, 0, &ask.body);
+    sim_director_write_members (self->cluster, &(sim_members_t){.voters = group->committed.voters},
+                                0, &ask.body);
     sim_plans_ask (self, &ask);
-    sim_plans_say (self, "request %u: member add %u to group %u", (unsigned) self->serials, id,
-                   group->id);
+    sim_say (self, "request %u: member add %u to group %u", (unsigned) self->serials, id,
+             group->id);
 }
 
 // As with the released command, the replica stays on the node.

@@ -13,7 +13,7 @@
 #define SIM_PLANS_INTERNAL_H
 
 #include "dtkv/cluster/cluster_wire.h"
-#include "tests/sim/sim_cluster_internal.h"
+#include "tests/sim/sim_director.h"
 #include "tests/sim/sim_plans.h"
 
 enum {
@@ -24,17 +24,6 @@ enum {
 };
 
 typedef struct sim_plans sim_plans_t;
-
-// A set of nodes, with the bit 1 << id for each.
-typedef uint32_t sim_nodes_t;
-
-// A configuration of a group.
-typedef struct {
-    uint64_t index;
-    sim_nodes_t voters;      // Empty if the configuration is not known.
-    sim_nodes_t next_voters; // Empty unless the configuration is joint.
-    sim_nodes_t observers;   // Members that vote in neither half.
-} sim_members_t;
 
 // What is really true of a group, as seen from outside the nodes.
 typedef struct {
@@ -123,11 +112,6 @@ struct sim_plans {
     uint32_t target;      // The node that the next fault hits; 0 if it is not decided.
 };
 
-static inline sim_nodes_t sim_nodes_of (uint32_t id)
-{
-    return 1U << id;
-}
-
 static inline uint32_t sim_nodes_count (sim_nodes_t nodes)
 {
     return (uint32_t) __builtin_popcount (nodes);
@@ -153,8 +137,6 @@ void sim_plans_outage (sim_plans_t *self);
 void sim_plans_await_order (sim_plans_t *self);
 // Restart the nodes that need it after a disk has failed.
 void sim_plans_restart_failed (sim_plans_t *self);
-#define sim_plans_fail(self, ...) sim_check_fail ((self)->cluster->groups[0].check, __VA_ARGS__)
-#define sim_plans_say(self, ...)  sim_cluster_say ((self)->cluster, __VA_ARGS__)
 bool sim_plans_chance (sim_plans_t *self, uint64_t one_in);
 // One of the nodes, by chance; 0 if the set is empty.
 uint32_t sim_plans_any (sim_plans_t *self, sim_nodes_t nodes);
@@ -168,10 +150,6 @@ uint32_t sim_plans_reconciler (const sim_plans_t *self);
 // Start one more node, which has no group. False if there is no further id.
 bool sim_plans_add_node (sim_plans_t *self);
 
-// Add nodes to one of a configuration's lists, with their addresses.
-void sim_plans_list (const sim_plans_t *self, sim_nodes_t nodes, raft_node_list_t *list,
-                     raft_config_t *config);
-
 // sim_plans_ask.c
 // Open a request. Takes over its body.
 void sim_plans_ask (sim_plans_t *self, const sim_plans_ask_t *ask);
@@ -181,7 +159,7 @@ uint32_t sim_plans_operation_of (const protocol_reply_t *reply);
 uint32_t sim_plans_asks_open (const sim_plans_t *self);
 // Send the attempts that are due, and return when the next will be.
 int64_t sim_plans_asks_act (sim_plans_t *self);
-void sim_plans_asks_take (sim_plans_t *self, const uint8_t *data, size_t bytes);
+void sim_plans_asks_take (sim_plans_t *self, const protocol_reply_t *reply);
 
 // sim_plans_operator.c
 // Do one thing, by chance.
@@ -227,8 +205,8 @@ void sim_plans_catalog_look (sim_plans_t *self, const sim_cluster_node_t *node);
 
 // sim_plans_order.c
 // Whether all is as it must be some time after the last fault. If not, `why` says what is wrong.
-bool sim_plans_is_in_order (const sim_plans_t *self, char why[CLUSTER_TEXT_BYTES]);
+bool sim_plans_is_in_order (const sim_plans_t *self, char why[SIM_WHY_BYTES]);
 // The same for the mount points, once the clients have stopped changing them.
-bool sim_plans_lists_mounts (const sim_plans_t *self, char why[CLUSTER_TEXT_BYTES]);
+bool sim_plans_lists_mounts (const sim_plans_t *self, char why[SIM_WHY_BYTES]);
 
 #endif // SIM_PLANS_INTERNAL_H

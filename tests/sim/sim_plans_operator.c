@@ -17,22 +17,20 @@ static bool s_is_same_goal (const cluster_goal_t *one, const cluster_goal_t *oth
 void sim_plans_see_accepted (sim_plans_t *self, const protocol_reply_t *reply)
 {
     cluster_plan_t plan;
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
-    msgpack_cursor_array (&cursor);
+    msgpack_cursor_t cursor = sim_wire_fields (reply);
     cluster_wire_read_plan (&plan, &cursor);
     if (cursor.rc == 0 && plan.id == 0) {
         return; // It was a dry run.
     }
     if (cursor.rc != 0 || plan.token == 0 || plan.token > self->submits_count ||
         !s_is_same_goal (&plan.goal, &self->submits[plan.token - 1].goal)) {
-        sim_plans_fail (self, "plan_submit is answered with a plan that nobody has submitted");
+        sim_fail (self, "plan_submit is answered with a plan that nobody has submitted");
         return;
     }
     sim_plans_submit_t *submit = &self->submits[plan.token - 1];
     if (submit->id != 0 && submit->id != plan.id && submit->generation == self->newest.generation) {
-        sim_plans_fail (self, "one request was accepted as plan %u and as plan %u",
-                        (unsigned) submit->id, (unsigned) plan.id);
+        sim_fail (self, "one request was accepted as plan %u and as plan %u", (unsigned) submit->id,
+                  (unsigned) plan.id);
     }
     submit->id = plan.id;
 }
@@ -48,15 +46,12 @@ static void s_ask_for_plan (sim_plans_t *self, const cluster_goal_t *goal, uint6
                             bool is_dry_run)
 {
     sim_plans_ask_t ask = {.operation = PROTOCOL_PLAN_SUBMIT, .done = s_on_submitted};
-    msgpack_write_array (&ask.body, 3);
-    cluster_wire_write_goal (goal, &ask.body);
-    msgpack_write_uint (&ask.body, token);
-    msgpack_write_uint (&ask.body, is_dry_run);
+    sim_wire_write_plan (&ask.body, goal, token, is_dry_run);
     sim_plans_ask (self, &ask);
-    sim_plans_say (self, "request %u: %s%s node=%u successor=%u flags=%u replicas=%u",
-                   (unsigned) self->serials, is_dry_run ? "dry run of " : "",
-                   cluster_plan_kind_name (goal->kind), goal->node, goal->successor, goal->flags,
-                   goal->replicas);
+    sim_say (self, "request %u: %s%s node=%u successor=%u flags=%u replicas=%u",
+             (unsigned) self->serials, is_dry_run ? "dry run of " : "",
+             cluster_plan_kind_name (goal->kind), goal->node, goal->successor, goal->flags,
+             goal->replicas);
 }
 
 void sim_plans_submit (sim_plans_t *self, const cluster_goal_t *goal)
@@ -176,8 +171,8 @@ static void s_cancel (sim_plans_t *self)
     msgpack_write_array (&ask.body, 1);
     msgpack_write_uint (&ask.body, catalog->plans[place].id);
     sim_plans_ask (self, &ask);
-    sim_plans_say (self, "request %u: cancel plan %u", (unsigned) self->serials,
-                   (unsigned) catalog->plans[place].id);
+    sim_say (self, "request %u: cancel plan %u", (unsigned) self->serials,
+             (unsigned) catalog->plans[place].id);
 }
 
 static void s_set (sim_plans_t *self)
@@ -197,8 +192,8 @@ static void s_set (sim_plans_t *self)
         msgpack_write_nil (&ask.body);
     }
     sim_plans_ask (self, &ask);
-    sim_plans_say (self, "request %u: set %s=%s", (unsigned) self->serials, choice[0],
-                   choice[1] ? choice[1] : "default");
+    sim_say (self, "request %u: set %s=%s", (unsigned) self->serials, choice[0],
+             choice[1] ? choice[1] : "default");
 }
 
 static void s_on_catalog (sim_plans_t *self, const sim_plans_ask_t *ask,
@@ -213,7 +208,7 @@ static void s_on_catalog (sim_plans_t *self, const sim_plans_ask_t *ask,
     msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
     msgpack_slice_t bytes = msgpack_cursor_bytes (&cursor);
     if (cluster_wire_read (&catalog, bytes.data, bytes.bytes) != 0) {
-        sim_plans_fail (self, "the reply to cluster_get is not a catalog");
+        sim_fail (self, "the reply to cluster_get is not a catalog");
     }
     cluster_catalog_deinit (&catalog);
 }
@@ -233,7 +228,7 @@ void sim_plans_rebuild (sim_plans_t *self)
     sim_plans_ask_t ask = {.operation = PROTOCOL_CATALOG_REBUILD};
     msgpack_write_array (&ask.body, 0);
     sim_plans_ask (self, &ask);
-    sim_plans_say (self, "request %u: rebuild the catalog", (unsigned) self->serials);
+    sim_say (self, "request %u: rebuild the catalog", (unsigned) self->serials);
 }
 
 // --- ideas ---------------------------------------------------------------------------------------

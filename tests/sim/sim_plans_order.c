@@ -1,20 +1,9 @@
 // What must hold some time after the last fault: every plan has ended and has left nothing behind,
 // and each trusted node's copy of the catalog describes the cluster as it really is.
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "tests/sim/sim_plans_internal.h"
-
-static __attribute__ ((format (printf, 2, 3))) bool s_not (char *why, const char *format, ...)
-{
-    va_list arguments;
-    va_start (arguments, format);
-    vsnprintf (why, CLUSTER_TEXT_BYTES, format, arguments);
-    va_end (arguments);
-    return false;
-}
 
 static uint32_t s_first (sim_nodes_t nodes)
 {
@@ -38,9 +27,9 @@ static bool s_plans_have_ended (const sim_plans_t *self, char *why)
     for (size_t i = 0; i < catalog->plans_count; i++) {
         const cluster_plan_t *plan = &catalog->plans[i];
         if (!cluster_plan_has_ended (plan)) {
-            return s_not (why, "plan %u (%s) is still %s: %s", (unsigned) plan->id,
-                          cluster_plan_kind_name (plan->goal.kind),
-                          cluster_plan_state_name (plan->state), plan->message);
+            return sim_lacks (why, "plan %u (%s) is still %s: %s", (unsigned) plan->id,
+                              cluster_plan_kind_name (plan->goal.kind),
+                              cluster_plan_state_name (plan->state), plan->message);
         }
     }
     for (uint32_t token = 1; token <= self->submits_count; token++) {
@@ -49,11 +38,11 @@ static bool s_plans_have_ended (const sim_plans_t *self, char *why)
         bool must_be_there = submit->id != 0 && submit->generation == catalog->generation;
         if (must_be_there &&
             (plan ? plan->token != token : catalog->plans_count < CLUSTER_PLANS_MAX)) {
-            return s_not (why, "plan %u was accepted, but is lost", (unsigned) submit->id);
+            return sim_lacks (why, "plan %u was accepted, but is lost", (unsigned) submit->id);
         }
     }
     sim_nodes_t draining = sim_plans_in_state (self, CLUSTER_NODE_DRAINING);
-    return !draining || s_not (why, "node %u is draining without a plan", s_first (draining));
+    return !draining || sim_lacks (why, "node %u is draining without a plan", s_first (draining));
 }
 
 // --- groups --------------------------------------------------------------------------------------
@@ -69,7 +58,8 @@ static bool s_has_no_orphan (const sim_plans_t *self, const sim_plans_group_t *g
         orphans &= self->nodes[id].generation == 0 ? ~sim_nodes_of (id) : orphans;
     }
     return !orphans || group->has_lost_step ||
-           s_not (why, "node %u has an orphan replica of group %u", s_first (orphans), group->id);
+           sim_lacks (why, "node %u has an orphan replica of group %u", s_first (orphans),
+                      group->id);
 }
 
 static bool s_group_is_tidy (const sim_plans_t *self, const sim_plans_group_t *group,
@@ -78,24 +68,24 @@ static bool s_group_is_tidy (const sim_plans_t *self, const sim_plans_group_t *g
     const sim_members_t *real = &group->committed;
     raft_status_t status;
     if (!sim_cluster_leader (self->cluster, group->id, &status)) {
-        return s_not (why, "group %u has no leader", group->id);
+        return sim_lacks (why, "group %u has no leader", group->id);
     }
     if (real->index != status.config_index || real->next_voters != 0) {
-        return s_not (why, "group %u is in the middle of a change", group->id);
+        return sim_lacks (why, "group %u is in the middle of a change", group->id);
     }
     if (real->observers != 0 && !group->has_lost_step) {
-        return s_not (why, "node %u is left as an observer of group %u", s_first (real->observers),
-                      group->id);
+        return sim_lacks (why, "node %u is left as an observer of group %u",
+                          s_first (real->observers), group->id);
     }
     sim_nodes_t unfit = real->voters & ~(group->caught_up & ~sim_plans_lost (self) &
                                          sim_plans_in_state (self, CLUSTER_NODE_ACTIVE));
     if (unfit) {
-        return s_not (why, "node %u is a voter of group %u, but is lost, behind or not active",
-                      s_first (unfit), group->id);
+        return sim_lacks (why, "node %u is a voter of group %u, but is lost, behind or not active",
+                          s_first (unfit), group->id);
     }
     if (!record || s_nodes (&record->voters) != real->voters ||
         s_nodes (&record->observers) != real->observers) {
-        return s_not (why, "the catalog does not have the real members of group %u", group->id);
+        return sim_lacks (why, "the catalog does not have the real members of group %u", group->id);
     }
     return s_has_no_orphan (self, group, real->voters, why);
 }
@@ -120,7 +110,8 @@ static bool s_mounts_are_listed (const sim_plans_t *self, const sim_plans_group_
         }
     }
     return (is_same && listed == real->count) ||
-           s_not (why, "the catalog does not have the real mount points of group %u", group->id);
+           sim_lacks (why, "the catalog does not have the real mount points of group %u",
+                      group->id);
 }
 
 static bool s_data_groups_are_tidy (const sim_plans_t *self, char *why)
@@ -133,7 +124,7 @@ static bool s_data_groups_are_tidy (const sim_plans_t *self, char *why)
                 return false;
             }
         } else if (record) {
-            return s_not (why, "the catalog still has group %u, which was removed", group->id);
+            return sim_lacks (why, "the catalog still has group %u, which was removed", group->id);
         } else if (!s_has_no_orphan (self, group, 0, why)) {
             return false;
         }
@@ -156,7 +147,8 @@ static bool s_catalog_groups_are_tidy (const sim_plans_t *self, char *why)
     uint32_t voters = sim_nodes_count (present->committed.voters);
     uint32_t nodes = sim_nodes_count (sim_plans_in_state (self, CLUSTER_NODE_ACTIVE));
     return voters >= (nodes >= 3 ? 3 : 1) ||
-           s_not (why, "the catalog has %u voters, although %u nodes are active", voters, nodes);
+           sim_lacks (why, "the catalog has %u voters, although %u nodes are active", voters,
+                      nodes);
 }
 
 // --- nodes ---------------------------------------------------------------------------------------
@@ -166,12 +158,12 @@ static bool s_node_is_current (const sim_plans_t *self, const cluster_node_t *re
     const sim_cluster_node_t *node = &self->cluster->nodes[record->id - 1];
     const char *zone = self->nodes[record->id].zone;
     if (!sim_cluster_node_up (node)) {
-        return s_not (why, "node %u is down, but is still %s", record->id,
-                      cluster_node_state_name (record->state));
+        return sim_lacks (why, "node %u is down, but is still %s", record->id,
+                          cluster_node_state_name (record->state));
     }
     if (strcmp (record->peer, node->endpoint) != 0 ||
         strcmp (record->zone, zone ? zone : "") != 0) {
-        return s_not (why, "the catalog has a wrong endpoint or zone for node %u", record->id);
+        return sim_lacks (why, "the catalog has a wrong endpoint or zone for node %u", record->id);
     }
     cluster_catalog_t copy = {0};
     dt_buffer_t has = {0};
@@ -180,10 +172,10 @@ static bool s_node_is_current (const sim_plans_t *self, const cluster_node_t *re
     cluster_wire_write (&copy, CLUSTER_WIRE_STORED, &has);
     cluster_wire_write (&self->newest, CLUSTER_WIRE_STORED, &wanted);
     bool is_same = has.bytes == wanted.bytes && memcmp (has.data, wanted.data, has.bytes) == 0;
-    if (!is_same) {
-        s_not (why, "the copy on node %u (version %u) differs from the catalog (version %u)",
-               record->id, (unsigned) copy.version, (unsigned) self->newest.version);
-    }
+    is_same =
+        is_same ||
+        sim_lacks (why, "the copy on node %u (version %u) differs from the catalog (version %u)",
+                   record->id, (unsigned) copy.version, (unsigned) self->newest.version);
     dt_buffer_deinit (&wanted);
     dt_buffer_deinit (&has);
     cluster_catalog_deinit (&copy);
@@ -202,18 +194,18 @@ static bool s_nodes_are_current (const sim_plans_t *self, char *why)
     return true;
 }
 
-bool sim_plans_is_in_order (const sim_plans_t *self, char why[CLUSTER_TEXT_BYTES])
+bool sim_plans_is_in_order (const sim_plans_t *self, char why[SIM_WHY_BYTES])
 {
     if (sim_plans_reconciler (self) == 0 || !sim_plans_catalog_group (self)) {
-        return s_not (why, "there is no reconciler");
+        return sim_lacks (why, "there is no reconciler");
     }
     return s_plans_have_ended (self, why) && s_data_groups_are_tidy (self, why) &&
            s_catalog_groups_are_tidy (self, why) && s_nodes_are_current (self, why) &&
            (sim_plans_asks_open (self) == 0 ||
-            s_not (why, "a request of the operator is not answered"));
+            sim_lacks (why, "a request of the operator is not answered"));
 }
 
-bool sim_plans_lists_mounts (const sim_plans_t *self, char why[CLUSTER_TEXT_BYTES])
+bool sim_plans_lists_mounts (const sim_plans_t *self, char why[SIM_WHY_BYTES])
 {
     for (uint32_t i = 0; i < self->cluster->groups_count; i++) {
         const sim_plans_group_t *group = &self->groups[i];

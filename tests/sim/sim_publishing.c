@@ -8,7 +8,7 @@
 #include "base/dt_memory.h"
 #include "tests/dtkv/kv_request.h"
 
-enum { SESSION_MS = 1500, MEMORY_MAX = 4 * 1024 * 1024 };
+enum { MEMORY_MAX = 4 * 1024 * 1024 };
 
 // --- calls ---------------------------------------------------------------------------------------
 
@@ -28,7 +28,6 @@ dt_buffer_t *sim_publisher_begin (sim_publisher_t *self, uint32_t operation,
 {
     self->judge = judge;
     self->is_wrapped = false;
-    self->begun_ns = sim_cluster_now_ns (self->world->cluster);
     return sim_topics_begin_empty (
         self->world, self->client,
         (sim_topics_call_t){.request.operation = operation, .path = SIM_TOPICS_TRIMMED});
@@ -48,21 +47,6 @@ dt_buffer_t *sim_publisher_begin_write (sim_publisher_t *self, uint32_t operatio
     msgpack_write_array (body, 0);
     msgpack_write_array (body, 1 + self->client->call.must_fail);
     return sim_topics_write_pair (body, operation);
-}
-
-void sim_publisher_use_session (sim_publisher_t *self, uint64_t session)
-{
-    protocol_request_t *request = &self->client->call.request;
-    request->session_id = session;
-    request->session_seq = request->session_ack = session ? ++self->seq : 0;
-}
-
-static void s_opened (sim_publisher_t *self, const protocol_reply_t *reply, msgpack_cursor_t *body)
-{
-    sim_topics_expect (self->world, reply->code == 0);
-    msgpack_cursor_array (body);
-    self->session = msgpack_cursor_uint (body);
-    self->seq = 0;
 }
 
 static void s_was_read (sim_publisher_t *self, const protocol_reply_t *reply,
@@ -103,10 +87,8 @@ static void s_draw (sim_topics_t *world, sim_topics_client_t *client)
     if (world->cluster->calm) {
         return;
     }
-    if (!user->session || sim_publisher_below (user, 40) == 0) {
-        sim_publishing_write (sim_publisher_begin (user, PROTOCOL_SESSION_OPEN, s_opened), "[%d]",
-                              SESSION_MS);
-        sim_publisher_use_session (user, 0);
+    if (!client->short_session || sim_publisher_below (user, 40) == 0) {
+        sim_topics_open_session (world, client);
         return;
     }
     roles[user - self->users](user);
@@ -126,8 +108,8 @@ static void s_judge (sim_topics_t *world, sim_topics_client_t *client,
     if (!user->judge) {
         sim_topics_judge (world, client, reply);
     } else if (reply->code == DTKV_SESSION_UNKNOWN) {
-        sim_topics_expect (world, client->call.request.session_id == user->session);
-        user->session = 0;
+        sim_topics_expect (world, client->call.request.session_id == client->short_session);
+        client->short_session = 0;
     } else if (client->call.must_fail) {
         sim_topics_expect (world, reply->code != 0);
         sim_topics_refuse (world, &client->call);
@@ -172,7 +154,7 @@ static void s_after_faults (sim_topics_t *world)
     do {
         s_follow (self->users);
         sim_topics_await_answers (world);
-    } while (sim_topics_is_fine (world) &&
+    } while (sim_is_fine (world) &&
              world->clients->read_to < world->newest[SIM_TOPICS_TRIMMED]->end);
     sim_timers_check (self->users);
     sim_producers_check (self->users);

@@ -60,9 +60,7 @@ struct sim_publisher {
     sim_topics_t *world;
     sim_topics_client_t *client;
     sim_publisher_judge_fn *judge; // Of its call. NULL leaves that to sim_topics.
-    int64_t begun_ns;              // When the call was first sent.
     bool is_wrapped;               // Its operation was put into a transaction.
-    uint64_t session, seq;         // A short session, which it often loses.
     uint64_t subject;              // The number of the timer or feed that the call is about.
     uint64_t delay_ms, mode;       // Of a timer_set.
     uint32_t
@@ -98,9 +96,6 @@ dt_buffer_t *sim_publisher_begin (sim_publisher_t *self, uint32_t operation,
 // the operation's own code and body. It is not called after such a failure.
 dt_buffer_t *sim_publisher_begin_write (sim_publisher_t *self, uint32_t operation,
                                         sim_publisher_judge_fn *judge);
-
-// Send the call under the user's short session, or with 0 under none.
-void sim_publisher_use_session (sim_publisher_t *self, uint64_t session);
 
 // Append an object in the notation of tests/dtkv/kv_request.h.
 void sim_publishing_write (dt_buffer_t *body, const char *format, ...)

@@ -116,7 +116,7 @@ static void s_observed (sim_publisher_t *self, const protocol_reply_t *reply,
 void sim_feeds_observe (sim_publisher_t *self)
 {
     dt_buffer_t *body = sim_publisher_begin (self, PROTOCOL_TRANSACTION, s_observed);
-    sim_publisher_use_session (self, 0);
+    sim_topics_use_session (self->client, 0);
     msgpack_write_array (body, 2);
     msgpack_write_array (body, 0);
     msgpack_write_array (body, SIM_FEEDS + 1);
@@ -171,8 +171,8 @@ static void s_replay (sim_publisher_t *self, sim_feed_t *feed, msgpack_cursor_t 
     const s_summary_t next = {last.end + 1, index, last.digest - old + (removes ? 0 : key.digest)};
     if (!s_is_in (path.text, s_sources[self->subject]) || index < last.index ||
         (removes ? !old || value : strcmp (change.text, old ? "update" : "create") != 0)) {
-        sim_topics_fail (self->world, "the feed of %s cannot have `%s %s` at index %" PRIu64,
-                         s_sources[self->subject], change.text, path.text, index);
+        sim_fail (self->world, "the feed of %s cannot have `%s %s` at index %" PRIu64,
+                  s_sources[self->subject], change.text, path.text, index);
     }
     if (!removes) {
         dt_buffer_append (&feed->keys, &key, sizeof key);
@@ -208,8 +208,8 @@ static void s_compare (sim_publisher_t *self, const sim_feed_t *feed)
         if (seen.end > end || replayed[seen.end].digest != seen.digest ||
             replayed[seen.end].index > seen.index ||
             (seen.end < end && replayed[seen.end + 1].index <= seen.index)) {
-            sim_topics_fail (self->world, "the feed of %s differs from it at index %" PRIu64,
-                             s_sources[self->subject], seen.index);
+            sim_fail (self->world, "the feed of %s differs from it at index %" PRIu64,
+                      s_sources[self->subject], seen.index);
         }
         self->run->totals->comparisons++;
     }
@@ -221,7 +221,7 @@ void sim_feeds_check (sim_publisher_t *self)
     sim_topics_await_answers (self->world);
     for (self->subject = 0; self->subject < SIM_FEEDS; self->subject++) {
         const sim_feed_t *feed = &self->run->feeds[self->subject];
-        while (sim_topics_is_fine (self->world) && s_last (feed).end < feed->end) {
+        while (sim_is_fine (self->world) && s_last (feed).end < feed->end) {
             sim_publishing_write (sim_publisher_begin (self, PROTOCOL_TOPIC_READ, s_was_read),
                                   "['s.feed%" PRIu64 "' 0 %" PRIu64 "]", self->subject,
                                   s_last (feed).end);

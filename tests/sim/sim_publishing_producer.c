@@ -106,7 +106,8 @@ void sim_producers_draw (sim_publisher_t *self)
         s_draw_batch (self);
     }
     dt_buffer_t *body = sim_publisher_begin_write (self, PROTOCOL_PUBLISH, s_published);
-    sim_publisher_use_session (self, sim_publisher_below (self, 2) ? self->session : 0);
+    sim_topics_use_session (self->client,
+                            sim_publisher_below (self, 2) ? self->client->short_session : 0);
     sim_topics_write_path (body, 3, "trimmed");
     msgpack_write_array (body, (uint32_t) (process->to - process->from));
     for (uint64_t sequence = process->from; sequence < process->to; sequence++) {
@@ -146,9 +147,8 @@ void sim_producers_check (sim_publisher_t *self)
             const bool is_read = messages[input[i]].seen_ns != 0;
             if (is_read != (i < self->process.sequence) ||
                 (is_read && i > 0 && messages[input[i]].offset < messages[input[i - 1]].offset)) {
-                sim_topics_fail (self->world, "message %zu of the %" PRIu64 " of producer %u is %s",
-                                 i, self->process.sequence, name,
-                                 is_read ? "out of order" : "lost");
+                sim_fail (self->world, "message %zu of the %" PRIu64 " of producer %u is %s", i,
+                          self->process.sequence, name, is_read ? "out of order" : "lost");
             }
         }
     }

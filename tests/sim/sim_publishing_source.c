@@ -43,7 +43,7 @@ static void s_write_batch (sim_publisher_t *self, const char *path, dt_buffer_t 
     msgpack_write_array (body, 2);
     msgpack_write_array (body, count + 1);
     for (unsigned i = 0; i < count; i++) {
-        sim_publishing_write (body, "['%s.%u' '%" PRIu64 "']", path, i, self->seq);
+        sim_publishing_write (body, "['%s.%u' '%" PRIu64 "']", path, i, self->client->short_seq);
     }
     sim_publishing_write (body, "['%s' '']", s_path (self).text);
     msgpack_write_uint (body, PUT_FLAGS | sim_publisher_below (self, 2) * PROTOCOL_FLAG_ATOMIC);
@@ -63,8 +63,8 @@ static void s_write_body (sim_publisher_t *self, uint32_t operation, dt_buffer_t
         sim_publishing_write (body, "['%s' '%u' %u %u]", path.text, number, number, flags);
         break;
     case PROTOCOL_PUT_ATTACHED:
-        sim_publishing_write (body, "['%s' '%u' %" PRIu64 " %d]", path.text, number, self->session,
-                              PUT_FLAGS);
+        sim_publishing_write (body, "['%s' '%u' %" PRIu64 " %d]", path.text, number,
+                              self->client->short_session, PUT_FLAGS);
         break;
     case PROTOCOL_MKDIR_TEMP:
     case PROTOCOL_INCREMENT:
@@ -119,8 +119,8 @@ void sim_feeds_change_source (sim_publisher_t *self)
     const unsigned percent = sim_publisher_below (self, 100);
     if (percent < 2) {
         sim_publishing_write (sim_publisher_begin (self, PROTOCOL_SESSION_CLOSE, s_changed),
-                              "[%" PRIu64 "]", self->session);
-        self->session = 0;
+                              "[%" PRIu64 "]", self->client->short_session);
+        self->client->short_session = 0;
     } else if (percent < 12) {
         const unsigned ms = sim_publisher_below (self, 3) * 300;
         sim_publishing_write (sim_publisher_begin (self, PROTOCOL_LOCK, s_changed),
@@ -136,5 +136,5 @@ void sim_feeds_change_source (sim_publisher_t *self)
         const uint32_t operation = s_draw_operation (self);
         s_write_body (self, operation, sim_publisher_begin_write (self, operation, s_changed));
     }
-    sim_publisher_use_session (self, self->session);
+    sim_topics_use_session (self->client, self->client->short_session);
 }

@@ -60,7 +60,7 @@ static void s_was_set (sim_publisher_t *self, const protocol_reply_t *reply, msg
     sim_publication_t *timer = &self->run->messages[self->timers[self->subject]];
     timer->index = reply->index;
     timer->delay_ms = self->delay_ms;
-    timer->begun_ns = self->begun_ns;
+    timer->begun_ns = self->client->call.begun_ns;
     self->timers[SIM_TIMER_NAMES] = 0;
     self->run->totals->moved += call->count == 0;
 }
@@ -102,7 +102,7 @@ static void s_listed (sim_publisher_t *self, const protocol_reply_t *reply, msgp
 void sim_timers_list (sim_publisher_t *self)
 {
     sim_publishing_write (sim_publisher_begin (self, PROTOCOL_TIMER_LIST, s_listed), "['trimmed']");
-    sim_publisher_use_session (self, 0);
+    sim_topics_use_session (self->client, 0);
 }
 
 // Returns NULL, or what is wrong with a timer that had to fire.
@@ -133,7 +133,7 @@ void sim_timers_check (sim_publisher_t *self)
         const sim_publication_t *timer = &self->run->messages[serial];
         const char *why = timer->count ? s_objection (self, serial) : NULL;
         if (why) {
-            sim_topics_fail (self->world, "the timer of index %" PRIu64 " %s", timer->index, why);
+            sim_fail (self->world, "the timer of index %" PRIu64 " %s", timer->index, why);
         }
         self->run->totals->fired += timer->count > 0;
     }

@@ -11,7 +11,6 @@ dt_buffer_t *sim_queues_begin (sim_queues_user_t *self, uint32_t operation,
                                sim_queues_judge_fn *judge)
 {
     self->judge = judge;
-    self->begun_ns = sim_cluster_now_ns (self->world->cluster);
     return sim_topics_begin_empty (
         self->world, self->client,
         (sim_topics_call_t){.request.operation = operation, .path = SIM_TOPICS_TRIMMED});
@@ -35,9 +34,8 @@ void sim_queues_write (dt_buffer_t *body, const char *path, const uint64_t *numb
 bool sim_queues_succeeded (sim_queues_user_t *self, const protocol_reply_t *reply, uint32_t refusal)
 {
     if (reply->code != 0 && reply->code != refusal) {
-        sim_topics_fail (self->world, "%s is answered with code %u",
-                         protocol_operation_name (self->client->call.request.operation),
-                         reply->code);
+        sim_fail (self->world, "%s is answered with code %u",
+                  protocol_operation_name (self->client->call.request.operation), reply->code);
     }
     return reply->code == 0;
 }
@@ -73,6 +71,7 @@ static void s_judge (sim_topics_t *world, sim_topics_client_t *client,
 {
     sim_queues_t *self = world->workload.state;
     sim_queues_user_t *user = &self->users[client - world->clients];
+    user->index = reply->index > user->index ? reply->index : user->index;
     if (!user->judge) {
         sim_topics_judge (world, client, reply);
         return;
@@ -81,7 +80,6 @@ static void s_judge (sim_topics_t *world, sim_topics_client_t *client,
     msgpack_cursor_init (&body, reply->body.data, reply->body.bytes);
     user->judge (user, reply, &body);
     user->judge = NULL;
-    user->index = reply->index > user->index ? reply->index : user->index;
     sim_topics_expect (world, body.rc == 0);
 }
 
@@ -163,7 +161,7 @@ static void s_judge_queues (sim_queues_t *self)
     for (size_t i = 0; i < SIM_QUEUES; i++) {
         s_call (&self->users[i], sim_queues_list);
         sim_queues_judge_history (self->users->world, &self->queues[i]);
-        if (self->queues[i].is_ordered && sim_topics_is_fine (self->users->world)) {
+        if (self->queues[i].is_ordered && sim_is_fine (self->users->world)) {
             sim_queues_judge_order (self->users->world, &self->queues[i]);
         }
     }

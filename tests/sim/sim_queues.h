@@ -77,11 +77,9 @@ struct sim_queues_user {
     sim_topics_client_t *client;
     sim_queue_t *queue;
     sim_queues_judge_fn *judge; // Of its call. NULL leaves that to sim_topics.
-    int64_t begun_ns;           // When the call was first sent.
     sim_job_kind_t action;      // What the call does to jobs.
     uint64_t offset, count;     // Which jobs those are.
     uint64_t index;             // The highest of its replies.
-    uint64_t session, seq;      // For its takes.
     sim_take_t take;
     bool is_draining; // It works without faults of its own, until only stuck jobs are left.
 };

@@ -24,7 +24,7 @@ const char *sim_job_kind_name (sim_job_kind_t kind)
 void sim_queues_note (sim_queues_user_t *self, sim_job_event_t event, uint64_t count)
 {
     self->run->totals->events[event.kind] += count;
-    for (; count > 0 && sim_topics_is_fine (self->world); count--, event.offset++) {
+    for (; count > 0 && sim_is_fine (self->world); count--, event.offset++) {
         dt_buffer_append (&self->queue->events, &event, sizeof event);
     }
 }
@@ -80,15 +80,14 @@ void sim_queues_judge_history (sim_topics_t *world, sim_queue_t *queue)
         for (; at < count && events[at].offset == offset; at++) {
             const char *why = s_objection (&job, &events[at], queue->attempts_max);
             if (why) {
-                sim_topics_fail (world, "job %" PRIu64 " of %s is %s at index %" PRIu64 ", but %s",
-                                 offset, queue->path, sim_job_kind_name (events[at].kind),
-                                 events[at].index, why);
+                sim_fail (world, "job %" PRIu64 " of %s is %s at index %" PRIu64 ", but %s", offset,
+                          queue->path, sim_job_kind_name (events[at].kind), events[at].index, why);
             }
             job = s_after (&events[at]);
             acknowledged += events[at].kind == SIM_JOB_ACKNOWLEDGED;
         }
         if (!job.is_finished && !job.is_dead) {
-            sim_topics_fail (world, "job %" PRIu64 " of %s is lost", offset, queue->path);
+            sim_fail (world, "job %" PRIu64 " of %s is lost", offset, queue->path);
         }
         dead += job.is_dead;
     }

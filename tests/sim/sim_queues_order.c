@@ -52,10 +52,9 @@ void sim_queues_judge_order (sim_topics_t *world, sim_queue_t *queue)
         }
         const bool overlaps = event->token == job->token && last_held[job->key] != job;
         if (overlaps || s_is_overtaken (job, jobs + topic->end)) {
-            sim_topics_fail (world,
-                             "job %" PRIu64 " of %s is held at index %" PRIu64 " %s job of its key",
-                             event->offset, queue->path, event->index,
-                             overlaps ? "together with another" : "after a later");
+            sim_fail (world, "job %" PRIu64 " of %s is held at index %" PRIu64 " %s job of its key",
+                      event->offset, queue->path, event->index,
+                      overlaps ? "together with another" : "after a later");
         }
         job->token = event->token;
         last_held[job->key] = job;

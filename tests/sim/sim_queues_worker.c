@@ -4,7 +4,7 @@
 
 #define MS SIM_CLUSTER_MS
 
-enum { SESSION_MS = 1500, BATCH_MAX = 8, POISONED_ONE_IN = 9 };
+enum { BATCH_MAX = 8, POISONED_ONE_IN = 9 };
 
 static uint64_t s_below (sim_queues_user_t *self, uint64_t limit)
 {
@@ -14,14 +14,7 @@ static uint64_t s_below (sim_queues_user_t *self, uint64_t limit)
 // The earliest end of a period that the call has started. The nodes' clocks may run fast.
 static int64_t s_earliest_ns (const sim_queues_user_t *self, uint64_t period_ms)
 {
-    return self->begun_ns + MS ((int64_t) period_ms) / 100 * 98;
-}
-
-static void s_use_session (sim_queues_user_t *self, uint64_t session)
-{
-    protocol_request_t *request = &self->client->call.request;
-    request->session_id = session;
-    request->session_seq = request->session_ack = session ? ++self->seq : 0;
+    return self->client->call.begun_ns + MS ((int64_t) period_ms) / 100 * 98;
 }
 
 static void s_note (sim_queues_user_t *self, const protocol_reply_t *reply, sim_job_kind_t kind,
@@ -55,35 +48,20 @@ static bool s_is_held (sim_queues_user_t *self, const protocol_reply_t *reply)
 
 // --- sessions ------------------------------------------------------------------------------------
 
-static void s_opened (sim_queues_user_t *self, const protocol_reply_t *reply,
-                      msgpack_cursor_t *body)
-{
-    sim_queues_succeeded (self, reply, 0);
-    msgpack_cursor_array (body);
-    self->session = msgpack_cursor_uint (body);
-    self->seq = 0;
-}
-
-static void s_open (sim_queues_user_t *self)
-{
-    SIM_QUEUES_WRITE (sim_queues_begin (self, PROTOCOL_SESSION_OPEN, s_opened), NULL, SESSION_MS);
-    s_use_session (self, 0);
-}
-
 static void s_closed (sim_queues_user_t *self, const protocol_reply_t *reply,
                       msgpack_cursor_t *body)
 {
     (void) body;
     sim_queues_succeeded (self, reply, DTKV_SESSION_UNKNOWN);
-    self->take.has_ended |= self->take.session == self->session;
-    self->session = 0;
+    self->take.has_ended |= self->take.session == self->client->short_session;
+    self->client->short_session = 0;
 }
 
 static void s_close (sim_queues_user_t *self)
 {
     SIM_QUEUES_WRITE (sim_queues_begin (self, PROTOCOL_SESSION_CLOSE, s_closed), NULL,
-                      self->session);
-    s_use_session (self, 0);
+                      self->client->short_session);
+    sim_topics_use_session (self->client, 0);
 }
 
 // --- takes ---------------------------------------------------------------------------------------
@@ -92,7 +70,7 @@ static void s_taken (sim_queues_user_t *self, const protocol_reply_t *reply, msg
 {
     sim_take_t *take = &self->take;
     if (!sim_queues_succeeded (self, reply, take->session ? DTKV_SESSION_UNKNOWN : 0)) {
-        self->session = 0;
+        self->client->short_session = 0;
         return;
     }
     msgpack_cursor_array (body);
@@ -106,7 +84,8 @@ static void s_taken (sim_queues_user_t *self, const protocol_reply_t *reply, msg
     sim_topics_expect (self->world, take->count <= self->count && lease_ms == take->lease_ms);
     sim_topics_expect (self->world, missed == 0);
     take->lease_ns = s_earliest_ns (self, lease_ms);
-    take->session_ns = take->session ? s_earliest_ns (self, SESSION_MS) : INT64_MAX;
+    take->session_ns =
+        take->session ? s_earliest_ns (self, SIM_TOPICS_SHORT_SESSION_MS) : INT64_MAX;
     self->is_draining &= unfinished > self->queue->stuck;
 }
 
@@ -115,12 +94,12 @@ static void s_take (sim_queues_user_t *self)
     const bool has_own_lease = !self->is_draining && s_below (self, 3) == 0;
     const uint64_t wait_ms = s_below (self, 3) * 300;
     self->count = s_below (self, 3) ? 1 + s_below (self, BATCH_MAX) : 1;
-    self->take = (sim_take_t){.session = s_below (self, 3) ? self->session : 0};
+    self->take = (sim_take_t){.session = s_below (self, 3) ? self->client->short_session : 0};
     self->take.lease_ms =
         has_own_lease ? PROTOCOL_LEASE_MS_MIN + s_below (self, 3000) : self->queue->lease_ms;
     SIM_QUEUES_WRITE (sim_queues_begin (self, PROTOCOL_TAKE, s_taken), self->queue->path,
                       self->count, wait_ms, has_own_lease ? self->take.lease_ms : SIM_QUEUES_NIL);
-    s_use_session (self, self->take.session);
+    sim_topics_use_session (self->client, self->take.session);
 }
 
 void sim_queues_take_for_ever (sim_queues_user_t *self)
@@ -304,11 +283,13 @@ void sim_queues_work (sim_queues_user_t *self)
     const uint64_t percent = self->is_draining ? 100 : s_below (self, 100);
     if (percent < 2) { // The process dies, and another one starts.
         self->take = (sim_take_t){0};
-        self->session = 0;
+        self->client->short_session = 0;
     }
-    if (!self->take.token) {
-        (self->session ? s_take : s_open) (self);
-    } else if (percent < 5 && self->session) {
+    if (!self->take.token && !self->client->short_session) {
+        sim_topics_open_session (self->world, self->client);
+    } else if (!self->take.token) {
+        s_take (self);
+    } else if (percent < 5 && self->client->short_session) {
         s_close (self);
     } else if (percent < 8) {
         s_end (self);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "dtkv/core/tree/dtkv_access.h"
+#include "tests/sim/sim_wire.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
@@ -63,7 +64,6 @@ void sim_rules_act (sim_rules_t *self, int64_t now_ns, sim_port_t *port)
         return;
     }
     dt_buffer_t body = {0};
-    dt_buffer_t frame = {0};
     self->next_ns = now_ns + 1 + (int64_t) dt_random_below (&self->random, PAUSE_NS_MAX);
     s_write_rule (self, &body);
     const protocol_request_t request = {
@@ -72,9 +72,7 @@ void sim_rules_act (sim_rules_t *self, int64_t now_ns, sim_port_t *port)
         .timeout_ms = REQUEST_MS,
         .body = {body.data, body.bytes},
     };
-    protocol_request_write (&frame, &request);
     sim_check_sent (self->check, &request);
-    sim_port_push (port, SIM_RULES_NUMBER, frame.data, frame.bytes);
-    dt_buffer_deinit (&frame);
+    sim_wire_send (port, SIM_RULES_NUMBER, &request);
     dt_buffer_deinit (&body);
 }

@@ -5,6 +5,7 @@
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/watch/dtkv_watch.h"
 #include "tests/sim/sim_rules.h"
+#include "tests/sim/sim_wire.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -53,16 +54,13 @@ void sim_tenant_init (sim_tenant_t *self, uint64_t seed, bool on, sim_check_t *c
 static void s_send (sim_tenant_t *self, uint32_t operation, const dt_buffer_t *body,
                     sim_port_t *port)
 {
-    dt_buffer_t frame = {0};
     const protocol_request_t request = {
         .id = ++self->last_id,
         .operation = operation,
         .timeout_ms = REQUEST_MS,
         .body = {body->data, body->bytes},
     };
-    protocol_request_write (&frame, &request);
-    sim_port_push (port, SIM_RULES_TENANT_NUMBER, frame.data, frame.bytes);
-    dt_buffer_deinit (&frame);
+    sim_wire_send (port, SIM_RULES_TENANT_NUMBER, &request);
 }
 
 // Each by itself: those that it may not have are not to keep it from the others.
@@ -96,8 +94,7 @@ void sim_tenant_act (sim_tenant_t *self, int64_t now_ns, sim_port_t *port)
         }
         self->stream = 0;
     } else {
-        msgpack_write_array (&body, 1);
-        msgpack_write_uint (&body, WINDOW_BYTES);
+        protocol_number_write (&body, WINDOW_BYTES);
         s_send (self, PROTOCOL_WATCH_OPEN, &body, port);
         self->open_id = self->last_id;
     }
@@ -126,9 +123,7 @@ static void s_judge (const sim_tenant_t *self, msgpack_slice_t change)
 // [ 0, stream, ... ].
 static void s_on_reply (sim_tenant_t *self, const protocol_reply_t *reply)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
-    msgpack_cursor_array (&cursor);
+    msgpack_cursor_t cursor = sim_wire_fields (reply);
     const uint64_t kind = msgpack_cursor_uint (&cursor);
     const uint64_t number = msgpack_cursor_uint (&cursor);
     if (reply->code != DTKV_SUCCESS || cursor.rc != 0) {
@@ -145,10 +140,10 @@ static void s_on_reply (sim_tenant_t *self, const protocol_reply_t *reply)
 
 void sim_tenant_take (sim_tenant_t *self, uint32_t client, const uint8_t *data, size_t bytes)
 {
-    msgpack_cursor_t cursor;
-    protocol_reply_t reply;
-    msgpack_cursor_init (&cursor, data, bytes);
-    while (client == SIM_RULES_TENANT_NUMBER && protocol_reply_next (&cursor, &reply) == 1) {
-        s_on_reply (self, &reply);
+    msgpack_cursor_t frame = sim_wire_cursor (data, bytes);
+    for (protocol_reply_t reply; protocol_reply_next (&frame, &reply) == 1;) {
+        if (client == SIM_RULES_TENANT_NUMBER) {
+            s_on_reply (self, &reply);
+        }
     }
 }

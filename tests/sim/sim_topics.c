@@ -67,9 +67,8 @@ static void s_look (void *argument, const sim_cluster_node_t *node)
     const topic_file_id_t *ids = (const void *) lacking.data;
     for (size_t i = 0; i < lacking.bytes / sizeof *ids; i++) {
         if (!s_may_lack (self, node->id, ids[i])) {
-            sim_topics_fail (self,
-                             "the snapshot of node %u names blocks of %s that are not durable",
-                             node->id, sim_topic_path (ids[i]).text);
+            sim_fail (self, "the snapshot of node %u names blocks of %s that are not durable",
+                      node->id, sim_topic_path (ids[i]).text);
         }
     }
     dt_buffer_deinit (&lacking);
@@ -116,15 +115,10 @@ static void s_told (void *argument, uint32_t from, uint32_t to, const peer_part_
         part->group == 1 && part->kind == RAFT_MESSAGE_FILE_BLOCKS;
 }
 
-static void s_take (void *argument, const uint8_t *data, size_t bytes)
+static void s_take (void *argument, const protocol_reply_t *reply)
 {
     sim_topics_t *self = argument;
-    msgpack_cursor_t cursor;
-    protocol_reply_t reply;
-    msgpack_cursor_init (&cursor, data, bytes);
-    while (protocol_reply_next (&cursor, &reply) == 1) {
-        sim_topics_take (self, &reply);
-    }
+    sim_topics_take (self, reply);
     self->cluster->director_ns = sim_cluster_now_ns (self->cluster);
 }
 
@@ -157,14 +151,9 @@ static uint32_t s_aim (void *self)
 
 void sim_topics_await (sim_topics_t *self, const char *(*lacks) (sim_topics_t *), int seconds)
 {
-    int64_t took_ns = 0;
-    for (const char *why; sim_topics_is_fine (self) && (why = lacks (self));) {
-        if (took_ns > MS (1000) * seconds) {
-            sim_topics_fail (self, "after %d s without faults, %s", seconds, why);
-        }
-        const int64_t step_ns = MS (2) + took_ns / 4;
-        sim_cluster_pass (self->cluster, step_ns);
-        took_ns += step_ns;
+    sim_wait_t wait = sim_wait_begin (self->cluster, seconds);
+    for (const char *why; sim_is_fine (self) && (why = lacks (self));) {
+        sim_wait_step (&wait, MS (2) + wait.took_ns / 4, "%s", why);
     }
 }
 
@@ -244,7 +233,7 @@ static void s_read_everything (sim_topics_t *self, uint32_t node)
 {
     for (sim_topics_path_t path = 0; path < SIM_TOPICS_PATHS; path++) {
         sim_topics_call_t call = {.node = node, .path = path};
-        while (sim_topics_is_fine (self) && call.number < self->newest[path]->end) {
+        while (sim_is_fine (self) && call.number < self->newest[path]->end) {
             s_call (self, PROTOCOL_TOPIC_READ, call);
             call.number = self->clients->read_to;
         }
@@ -262,7 +251,7 @@ void sim_topics_wake (sim_topics_t *self)
 static void s_storm (sim_topics_t *self, int64_t ns)
 {
     sim_cluster_t *cluster = self->cluster;
-    if (self->workload.before_faults && sim_topics_is_fine (self)) {
+    if (self->workload.before_faults && sim_is_fine (self)) {
         self->workload.before_faults (self);
     }
     sim_topics_wake (self);
@@ -272,7 +261,7 @@ static void s_storm (sim_topics_t *self, int64_t ns)
 static void s_come_to_rest (sim_topics_t *self)
 {
     sim_topics_await (self, s_lacks_entries, SIM_TOPICS_REST_S);
-    if (self->workload.after_faults && sim_topics_is_fine (self)) {
+    if (self->workload.after_faults && sim_is_fine (self)) {
         self->workload.after_faults (self);
     }
     s_call (self, PROTOCOL_INCREMENT, (sim_topics_call_t){0});
@@ -303,10 +292,7 @@ static void s_init (sim_topics_t *self, dt_random_t *swarm)
     sim_cluster_draw_options (cluster, members, swarm);
     cluster->options.store.limits = (dtkv_limits_t) DTKV_LIMITS_DEFAULT;
     cluster->options.sleep_after_ms = (uint32_t) dt_random_between (swarm, 50, 3000);
-    // The world's own clients and its model of a store know nothing of topics, and stay out.
-    sim_cluster_add_group (cluster, swarm);
-    cluster->groups->is_gone = true;
-    cluster->options.groups->wrap = NULL;
+    sim_director_add_bare_group (cluster, swarm);
     for (uint32_t id = 1; id <= cluster->nodes_count; id++) {
         sim_cluster_node_init (cluster, id, id > members);
     }
@@ -337,8 +323,7 @@ void sim_topics_run_with (sim_topics_workload_t workload, uint64_t seed, bool ve
     dt_random_init_stream (&self->random, seed, "users");
     s_init (self, &swarm);
     for (size_t i = 0; i < self->workload.clients; i++) {
-        sim_topics_begin (self, &self->clients[i],
-                          (sim_topics_call_t){.request.operation = PROTOCOL_SESSION_OPEN});
+        sim_topics_open_session (self, &self->clients[i]);
     }
     sim_topics_await_answers (self);
     s_add_topics (self);

@@ -7,7 +7,7 @@
 #ifndef SIM_TOPICS_H
 #define SIM_TOPICS_H
 
-#include "tests/sim/sim_cluster_internal.h"
+#include "tests/sim/sim_director.h"
 #include "tests/sim/sim_topic_disk.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -24,6 +24,7 @@ enum {
     SIM_TOPICS_KEYS = 6,
     SIM_TOPICS_MAX = 256,
     SIM_TOPICS_MESSAGES_MAX = 32768,
+    SIM_TOPICS_SHORT_SESSION_MS = 1500,
     SIM_TOPICS_REST_S = 90, // Without faults, nothing that a client waits for takes longer.
 };
 
@@ -55,6 +56,7 @@ typedef struct {
 
 typedef struct {
     protocol_request_t request; // Its operation is 0 if the client is idle.
+    int64_t begun_ns;           // When it was first sent.
     uint32_t node;              // The only node to ask, or 0.
     sim_topics_path_t path;
     sim_topic_t *topic;     // The newest that was known at the path when the call began.
@@ -67,10 +69,11 @@ typedef struct {
 
 typedef struct {
     sim_topics_call_t call;
-    dt_buffer_t body; // Of the call.
-    uint64_t session, seq;
-    uint64_t read_to; // The offset after its last read.
-    int64_t next_ns;  // Of its next attempt or call.
+    dt_buffer_t body;                  // Of the call.
+    uint64_t session, seq;             // This session never ends.
+    uint64_t short_session, short_seq; // This one is often lost. 0 if it has none.
+    uint64_t read_to;                  // The offset after its last read.
+    int64_t next_ns;                   // Of its next attempt or call.
 } sim_topics_client_t;
 
 // What the clients of a run do.
@@ -109,14 +112,8 @@ struct sim_topics {
     bool was_full[SIM_CLUSTER_NODES_MAX];
 };
 
-#define sim_topics_fail(self, ...) sim_check_fail ((self)->cluster->groups[0].check, __VA_ARGS__)
 #define sim_topics_expect(self, condition)                                                         \
-    ((condition) ? (void) 0 : sim_topics_fail (self, "a reply breaks the rule %s", #condition))
-
-static inline bool sim_topics_is_fine (const sim_topics_t *self)
-{
-    return sim_cluster_failure (self->cluster) == NULL;
-}
+    ((condition) ? (void) 0 : sim_fail (self, "a reply breaks the rule %s", #condition))
 
 static inline uint64_t sim_topics_below (sim_topics_t *self, uint64_t limit)
 {
@@ -161,6 +158,13 @@ dt_buffer_t *sim_topics_begin_empty (sim_topics_t *self, sim_topics_client_t *cl
 
 // The same with a random body. The caller sets the operation and path, and what a read needs.
 void sim_topics_begin (sim_topics_t *self, sim_topics_client_t *client, sim_topics_call_t call);
+
+// Give an idle client the call that opens its lasting session, or a short one if it has that.
+// sim_topics_judge takes the reply.
+void sim_topics_open_session (sim_topics_t *self, sim_topics_client_t *client);
+
+// Send the client's call under its short session, or with 0 under none.
+void sim_topics_use_session (sim_topics_client_t *client, uint64_t session);
 
 // Give an idle client a random call while there are faults.
 void sim_topics_draw (sim_topics_t *self, sim_topics_client_t *client);

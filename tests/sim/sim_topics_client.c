@@ -108,10 +108,6 @@ static void s_write_body (sim_topics_t *self, sim_topics_client_t *client)
     sim_topics_call_t *call = &client->call;
     dt_buffer_t *body = &client->body;
     switch (call->request.operation) {
-    case PROTOCOL_SESSION_OPEN:
-        msgpack_write_array (body, 1);
-        msgpack_write_uint (body, SESSION_MS);
-        break;
     case PROTOCOL_PUBLISH:
         sim_topics_write_publish (self, call, body);
         break;
@@ -148,6 +144,7 @@ dt_buffer_t *sim_topics_begin_empty (sim_topics_t *self, sim_topics_client_t *cl
 {
     call.topic = self->newest[call.path];
     call.end = call.topic ? call.topic->end : 0;
+    call.begun_ns = sim_cluster_now_ns (self->cluster);
     call.request.group = 1;
     call.request.timeout_ms = REQUEST_MS;
     if (client->session && !s_is_read (&call)) {
@@ -156,7 +153,7 @@ dt_buffer_t *sim_topics_begin_empty (sim_topics_t *self, sim_topics_client_t *cl
     }
     client->call = call;
     dt_buffer_clear (&client->body);
-    client->next_ns = self->cluster->director_ns = sim_cluster_now_ns (self->cluster);
+    client->next_ns = self->cluster->director_ns = call.begun_ns;
     return &client->body;
 }
 
@@ -164,6 +161,21 @@ void sim_topics_begin (sim_topics_t *self, sim_topics_client_t *client, sim_topi
 {
     sim_topics_begin_empty (self, client, call);
     s_write_body (self, client);
+}
+
+void sim_topics_open_session (sim_topics_t *self, sim_topics_client_t *client)
+{
+    const sim_topics_call_t call = {.request.operation = PROTOCOL_SESSION_OPEN};
+    protocol_number_write (sim_topics_begin_empty (self, client, call),
+                           client->session ? SIM_TOPICS_SHORT_SESSION_MS : SESSION_MS);
+    sim_topics_use_session (client, 0);
+}
+
+void sim_topics_use_session (sim_topics_client_t *client, uint64_t session)
+{
+    protocol_request_t *request = &client->call.request;
+    request->session_id = session;
+    request->session_seq = request->session_ack = session ? ++client->short_seq : 0;
 }
 
 static void s_draw_read (sim_topics_t *self, sim_topics_call_t *call)

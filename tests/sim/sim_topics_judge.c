@@ -83,8 +83,8 @@ static void s_place (sim_topics_t *self, uint32_t serial, sim_topic_t *topic, ui
                         : *slot == 0 && message->topic  ? "is at another offset too"
                                                         : NULL;
     if (wrong) {
-        sim_topics_fail (self, "the message at offset %" PRIu64 " of topic %" PRIu64 " %s", offset,
-                         topic->id, wrong);
+        sim_fail (self, "the message at offset %" PRIu64 " of topic %" PRIu64 " %s", offset,
+                  topic->id, wrong);
     }
     *slot = serial;
     message->topic = topic;
@@ -256,15 +256,18 @@ void sim_topics_judge (sim_topics_t *self, sim_topics_client_t *client,
     } else if (s_may_refuse (call, reply->code)) {
         sim_topics_refuse (self, call);
     } else if (reply->code != DTKV_SUCCESS && reply->code != DTKV_SUCCESS_OVERWRITE) {
-        sim_topics_fail (self, "%s is answered with code %u", protocol_operation_name (operation),
-                         reply->code);
+        sim_fail (self, "%s is answered with code %u", protocol_operation_name (operation),
+                  reply->code);
     } else if (operation == PROTOCOL_PUBLISH) {
         sim_topics_acknowledge (self, call, call->topic, msgpack_cursor_uint (&cursor));
     } else if (operation == PROTOCOL_TRANSACTION) {
         s_judge_transaction (self, client, &cursor);
     } else if (operation == PROTOCOL_SESSION_OPEN) {
         msgpack_cursor_array (&cursor);
-        client->session = msgpack_cursor_uint (&cursor);
+        *(client->session ? &client->short_session : &client->session) =
+            msgpack_cursor_uint (&cursor);
+        client->short_seq = 0;
+        sim_topics_expect (self, reply->code == DTKV_SUCCESS);
     } else if (operation == PROTOCOL_INCREMENT) {
         msgpack_cursor_array (&cursor);
         const uint64_t count = msgpack_cursor_uint (&cursor);
@@ -278,8 +281,8 @@ void sim_topics_judge_gaps (sim_topics_t *self)
     for (sim_topic_t *topic = self->topics; topic < self->topics + self->topics_count; topic++) {
         for (uint64_t offset = 0; offset < topic->end; offset++) {
             if (*s_slot (topic, offset) == 0) {
-                sim_topics_fail (self, "no publish got offset %" PRIu64 " of topic %" PRIu64,
-                                 offset, topic->id);
+                sim_fail (self, "no publish got offset %" PRIu64 " of topic %" PRIu64, offset,
+                          topic->id);
             }
         }
     }

@@ -251,8 +251,9 @@ END_TEST
 START_TEST (large_bodies_arrive_apart_from_heartbeats)
 {
     calls_world_init (&s_world, _i);
-    sim_net_set_faults (s_world.net, &(sim_net_faults_t){.delay_min_ns = MS (100),
-                                                         .capacity_bytes = RAFT_CALL_BYTES_MAX});
+    sim_net_set_faults (
+        s_world.lan.net,
+        &(sim_net_faults_t){.delay_min_ns = MS (100), .capacity_bytes = RAFT_CALL_BYTES_MAX});
     uint8_t *body = dt_zalloc (RAFT_CALL_BYTES_MAX + 1, 1);
     body[RAFT_CALL_BYTES_MAX - 1] = 7;
     raft_call_t call = {.node_id = 1, .operation = ECHO, .body = body};
@@ -264,7 +265,7 @@ START_TEST (large_bodies_arrive_apart_from_heartbeats)
     }
     call.bytes++;
     ck_assert_int_eq (s_message (2, call), DT_ERR_TOO_BIG);
-    ck_assert_uint_eq (sim_net_counters (s_world.net)->faults[SIM_NET_FAULT_refused_full], 0);
+    ck_assert_uint_eq (sim_net_counters (s_world.lan.net)->faults[SIM_NET_FAULT_refused_full], 0);
     free (body);
 }
 END_TEST
@@ -295,7 +296,7 @@ END_TEST
 START_TEST (a_duplicated_call_is_carried_out_once)
 {
     calls_world_init (&s_world, _i);
-    sim_net_set_faults (s_world.net,
+    sim_net_set_faults (s_world.lan.net,
                         &(sim_net_faults_t){.delay_min_ns = MS (1), .duplicate_ppm = 1000000});
     ck_assert_int_eq (s_message (2, (raft_call_t){.node_id = 1, .operation = ECHO}), 0);
     calls_world_pass (&s_world, 1000);
@@ -350,7 +351,7 @@ START_TEST (the_service_answers_clients_later_and_while_the_node_stops)
 
     calls_world_push (&s_world, 1, &get);
     calls_world_pass (&s_world, 100);
-    sim_node_stop_begin (s_world.nodes[1].node);
+    sim_node_stop_begin (s_world.lan.nodes[1].node);
     calls_world_pass (&s_world, 100);
     ck_assert_int_eq (s_world.client_code, DT_ERR_OUTCOME_UNKNOWN);
     ck_assert_int_eq (s_ping (2, 1), DT_ERR_STOPPING);

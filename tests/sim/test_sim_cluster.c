@@ -11,8 +11,7 @@
 #include "base/dt_error.h"
 #include "base/dt_planted.h"
 #include "tests/run_suite.h"
-#include "tests/sim/sim_clock.h"
-#include "tests/sim/sim_node.h"
+#include "tests/sim/sim_lan.h"
 #include "transport/peer/peer_protocol.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_reply.h"
@@ -32,27 +31,17 @@ enum {
 
 typedef struct s_world s_world_t;
 
-typedef struct {
-    s_world_t *world;
-    uint32_t id;
-    char endpoint[32];
-    dt_env_t env;
-    vfs_sim_disk_t *disk;
-    sim_clock_t *clock;
-    sim_node_t *node; // NULL: it was killed
-    bool frozen;      // it gets no turns
-} s_node_t;
+typedef sim_lan_node_t s_node_t;
 
 struct s_world {
-    fiber_backend_sim_t *backend;
-    sim_net_t *net;
+    sim_lan_t lan;
     raft_config_t config;
     bool own;               // each node hosts group OWN + id too, of which the others know nothing
     uint32_t group;         // that is asked
     uint8_t read_mode;      // and how
     uint64_t reserve_bytes; // of the disks
-    s_node_t nodes[NODES];  // [id - 1]
-    uint64_t last_id;       // of requests, and of what is random
+    s_node_t *nodes;        // of the lan; [id - 1]
+    uint64_t last_id;       // of requests
     uint64_t asked;         // the last request
     bool answered;          // the last one was
     uint32_t code;          // and how
@@ -61,29 +50,6 @@ struct s_world {
 };
 
 // --- the world -----------------------------------------------------------------------------------
-
-static int64_t s_now_ns (const dt_env_t *env)
-{
-    return sim_clock_now_ns (((s_node_t *) env->context)->clock);
-}
-
-static int64_t s_wall_ms (const dt_env_t *env)
-{
-    return s_now_ns (env) / MS;
-}
-
-static uint64_t s_entropy (const dt_env_t *env)
-{
-    return ++((s_node_t *) env->context)->world->last_id * 0x9e3779b97f4a7c15U;
-}
-
-static void s_log (const dt_env_t *env, dt_log_level_t level, const char *line)
-{
-    if (getenv ("SIM_LOG")) { // nodes that are killed say a lot
-        fprintf (stderr, "node %u %s %s\n", ((s_node_t *) env->context)->id,
-                 dt_log_level_name (level), line);
-    }
-}
 
 static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, size_t bytes)
 {
@@ -111,22 +77,7 @@ static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, si
 // Start a node, with the disk that it had before if there is one.
 static void s_start_node (s_world_t *self, uint32_t id)
 {
-    s_node_t *node = &self->nodes[id - 1];
-    sim_clock_destroy (&node->clock);
-    *node = (s_node_t){.world = self, .id = id, .disk = node->disk};
-    snprintf (node->endpoint, sizeof node->endpoint, "tcp://node-%u:9331", id);
-    node->env = (dt_env_t){.now_ns = s_now_ns,
-                           .wall_ms = s_wall_ms,
-                           .entropy = s_entropy,
-                           .log = s_log,
-                           .log_level = DT_LOG_INFO,
-                           .context = node};
-    node->clock = sim_clock_new (self->backend, 1000 * MS * id);
-    node->disk = node->disk ? node->disk : vfs_sim_disk_new (id, &node->env);
-    node->node = sim_node_start (&(sim_node_options_t){
-        .env = &node->env,
-        .backend = sim_clock_base (node->clock),
-        .disk = node->disk,
+    sim_lan_start (&self->nodes[id - 1], &(sim_node_options_t){
         .reply = s_on_reply,
         .reply_argument = self,
         .reserve_bytes = self->reserve_bytes,
@@ -134,12 +85,10 @@ static void s_start_node (s_world_t *self, uint32_t id)
         .snapshot_after_bytes = 64 * 1024,
         .in_flight_max = 1000,
         .store = {.limits = DTKV_LIMITS_DEFAULT},
-        .node_id = id,
         .election_timeout_ms = ELECTION_MS,
         .sleep_after_ms = SLEEP_MS,
         .bootstrap = &self->config,
-        .net = self->net,
-        .endpoint = node->endpoint,
+        .net = self->lan.net,
         .groups = {{.group_id = GROUP}, {.group_id = OWN + id}},
         .groups_count = self->own ? 2 : 1,
     });
@@ -147,14 +96,12 @@ static void s_start_node (s_world_t *self, uint32_t id)
 
 static void s_init_world (s_world_t *self, uint64_t seed)
 {
-    *self = (s_world_t){.backend = fiber_backend_sim_new (seed, true), .group = GROUP};
-    self->net = sim_net_new (self->backend, seed);
+    *self = (s_world_t){.lan = {.count = NODES, .log_level = DT_LOG_INFO}, .group = GROUP};
+    self->lan.log = getenv ("SIM_LOG") ? sim_lan_print : NULL; // nodes that are killed say a lot
+    self->nodes = &self->lan.nodes[1];
+    sim_lan_init (&self->lan, seed);
     for (uint32_t id = 1; id <= NODES; id++) {
-        raft_node_info_t info = {.id = id};
-        snprintf (info.peer, sizeof info.peer, "tcp://node-%u:9331", id);
-        snprintf (info.service, sizeof info.service, "tcp://node-%u:9332", id);
-        raft_node_list_add (&self->config.voters, id);
-        raft_config_describe (&self->config, &info);
+        sim_lan_list (&self->config, &self->config.voters, id);
     }
 }
 
@@ -166,60 +113,12 @@ static void s_init (s_world_t *self)
     }
 }
 
-static void s_kill (s_node_t *node)
-{
-    sim_clock_detach (node->clock);
-    sim_node_kill (&node->node);
-}
-
-static void s_deinit (s_world_t *self)
-{
-    for (uint32_t i = 0; i < NODES; i++) {
-        s_node_t *node = &self->nodes[i];
-        if (node->node) {
-            s_kill (node);
-        }
-        sim_clock_destroy (&node->clock);
-        vfs_sim_disk_destroy (&node->disk);
-    }
-    sim_net_destroy (&self->net);
-    fiber_backend_sim_destroy (&self->backend);
-}
-
-// When a node does something next, in the world's time.
-static int64_t s_next_ns (const s_node_t *node)
-{
-    return node->node && !node->frozen
-               ? sim_clock_to_world (node->clock, sim_node_next_ns (node->node))
-               : INT64_MAX;
-}
-
-// Let time pass up to the next thing that happens, but not past until_ns.
-static void s_step (s_world_t *self, int64_t until_ns)
-{
-    int64_t next_ns = fiber_backend_sim_next_ns (self->backend);
-    next_ns = next_ns < until_ns ? next_ns : until_ns;
-    for (uint32_t i = 0; i < NODES; i++) {
-        int64_t node_ns = s_next_ns (&self->nodes[i]);
-        next_ns = node_ns < next_ns ? node_ns : next_ns;
-    }
-    fiber_backend_t *base = fiber_backend_sim_base (self->backend);
-    base->ops->wait (base, next_ns);
-    for (uint32_t i = 0; i < NODES; i++) {
-        s_node_t *node = &self->nodes[i];
-        if (s_next_ns (node) <= fiber_backend_sim_now_ns (self->backend)) {
-            sim_node_turn (node->node, INT64_MIN);
-            ck_assert_int_eq (sim_node_failure (node->node), 0);
-        }
-    }
-}
-
 // Let time pass until what() is so; false: it is not so after wait_ms.
 static bool s_wait (s_world_t *self, bool (*what) (s_world_t *), int64_t wait_ms)
 {
-    int64_t until_ns = fiber_backend_sim_now_ns (self->backend) + wait_ms * MS;
-    while (!what (self) && fiber_backend_sim_now_ns (self->backend) < until_ns) {
-        s_step (self, until_ns);
+    int64_t until_ns = fiber_backend_sim_now_ns (self->lan.backend) + wait_ms * MS;
+    while (!what (self) && fiber_backend_sim_now_ns (self->lan.backend) < until_ns) {
+        ck_assert_uint_eq (sim_lan_step (&self->lan, until_ns), 0);
     }
     return what (self);
 }
@@ -335,15 +234,15 @@ static bool s_woken_leader_serves_old (void)
     s_node_t *first = s_leader (&world);
     first->frozen = true;
     for (uint32_t id = 1; id <= NODES; id++) {
-        sim_net_cut (world.net, first->id, id, true);
-        sim_net_cut (world.net, id, first->id, true);
+        sim_net_cut (world.lan.net, first->id, id, true);
+        sim_net_cut (world.lan.net, id, first->id, true);
     }
     s_put (&world, "key", "new");
     s_ask (&world, first, "key", NULL);
     first->frozen = false;
     ck_assert (s_wait (&world, s_is_answered, WAIT_MS));
     bool old = world.code == 0 && strcmp (world.value, "old") == 0;
-    s_deinit (&world);
+    sim_lan_deinit (&world.lan);
     return old;
 }
 
@@ -370,11 +269,11 @@ static bool s_sleepers_replace_their_leader (void)
     ck_assert (s_wait (&world, s_all_sleep, WAIT_MS));
     for (uint32_t i = 0; i < NODES; i++) {
         if (s_status (&world.nodes[i]).role == RAFT_LEADER) {
-            s_kill (&world.nodes[i]);
+            sim_lan_end (&world.nodes[i], sim_node_kill);
         }
     }
     bool replaced = s_wait (&world, s_is_led, 3 * ELECTION_MS);
-    s_deinit (&world);
+    sim_lan_deinit (&world.lan);
     return replaced;
 }
 
@@ -446,7 +345,7 @@ static bool s_full_leader_reads (void)
         s_ask (&world, leader, "key", NULL);
         reads = s_wait (&world, s_is_answered, ELECTION_MS) && world.code == 0;
     }
-    s_deinit (&world);
+    sim_lan_deinit (&world.lan);
     return reads;
 }
 
@@ -489,7 +388,7 @@ START_TEST (a_cluster_with_full_disks_frees_itself)
         code = s_write_long (&world, 0, false);
     }
     ck_assert_uint_le (code, 3);
-    s_deinit (&world);
+    sim_lan_deinit (&world.lan);
 }
 END_TEST
 
@@ -507,18 +406,17 @@ static uint32_t s_lone_node_answers (bool rested)
     ck_assert (!rested || s_wait (&world, s_all_sleep, WAIT_MS));
     uint32_t id = s_leader (&world)->id;
     for (uint32_t i = 0; i < NODES; i++) {
-        sim_clock_detach (world.nodes[i].clock);
-        sim_node_crash (&world.nodes[i].node);
+        sim_lan_end (&world.nodes[i], sim_node_crash);
     }
     s_start_node (&world, id);
     world.read_mode = PROTOCOL_READ_STALE;
-    int64_t until_ns = fiber_backend_sim_now_ns (world.backend) + 6 * ELECTION_MS * MS;
+    int64_t until_ns = fiber_backend_sim_now_ns (world.lan.backend) + 6 * ELECTION_MS * MS;
     do {
         s_wait (&world, s_never, 10);
         s_ask (&world, &world.nodes[id - 1], "key", NULL);
         ck_assert (s_wait (&world, s_is_answered, WAIT_MS));
-    } while (world.code >= 64 && fiber_backend_sim_now_ns (world.backend) < until_ns);
-    s_deinit (&world);
+    } while (world.code >= 64 && fiber_backend_sim_now_ns (world.lan.backend) < until_ns);
+    sim_lan_deinit (&world.lan);
     return world.code;
 }
 
@@ -564,7 +462,7 @@ START_TEST (nodes_that_begin_together_hear_what_each_other_one_hosts)
             }
         }
     }
-    s_deinit (&world);
+    sim_lan_deinit (&world.lan);
 }
 END_TEST
 
@@ -594,21 +492,21 @@ static bool s_stranger_deposes_the_leader (void)
 {
     s_world_t world;
     s_init_world (&world, 1);
-    sim_net_encrypt (world.net);
+    sim_net_encrypt (world.lan.net);
     for (uint32_t id = 1; id <= NODES; id++) {
         s_start_node (&world, id);
     }
     s_put (&world, "key", "value");
     s_node_t *leader = s_leader (&world);
     uint64_t term = s_status (leader).hard_state.term;
-    peer_port_t *port = sim_net_open (world.net, NODES + 1, "tcp://node-4:9331");
-    ck_assert_int_eq (port->connect (port, leader->id, leader->endpoint), 0);
+    peer_port_t *port = sim_net_open (world.lan.net, NODES + 1, "tcp://node-4:9331");
+    ck_assert_int_eq (port->connect (port, leader->id, leader->address.peer), 0);
     ck_assert (!s_wait (&world, s_never, 100));
     s_claim_to_lead (port, leader, term + 1);
     ck_assert (!s_wait (&world, s_never, 100));
     bool deposed = s_status (leader).hard_state.term != term;
     port->close (&port);
-    s_deinit (&world);
+    sim_lan_deinit (&world.lan);
     return deposed;
 }
 

@@ -65,8 +65,8 @@ static void s_expect_record (uint32_t node)
 static void s_expect_healthy (uint32_t node)
 {
     few_nodes_pass (&s_world, 2000);
-    ck_assert_int_eq (sim_node_failure (s_world.nodes[node].node), 0);
-    ck_assert (sim_node_ready (s_world.nodes[node].node));
+    ck_assert_int_eq (sim_node_failure (s_world.lan.nodes[node].node), 0);
+    ck_assert (sim_node_ready (s_world.lan.nodes[node].node));
 }
 
 static void s_expect_silence (void)
@@ -139,7 +139,7 @@ END_TEST
 
 START_TEST (it_survives_power_cuts_and_is_silent_and_small)
 {
-    uint64_t before = vfs_sim_used_bytes (s_world.nodes[1].disk);
+    uint64_t before = vfs_sim_used_bytes (s_world.lan.nodes[1].disk);
     s_found ();
     s_expect_silence ();
     for (uint32_t id = 1; id <= FEW_NODES; id++) {
@@ -153,10 +153,10 @@ START_TEST (it_survives_power_cuts_and_is_silent_and_small)
     s_expect_silence ();
     few_nodes_pass (&s_world, 10000);
     ck_assert (few_nodes_status (&s_world, 1, HIDDEN).asleep);
-    uint64_t changes = vfs_sim_counters (s_world.nodes[1].disk)->changes;
+    uint64_t changes = vfs_sim_counters (s_world.lan.nodes[1].disk)->changes;
     few_nodes_pass (&s_world, 10000);
-    ck_assert_uint_eq (vfs_sim_counters (s_world.nodes[1].disk)->changes, changes);
-    ck_assert_uint_lt (vfs_sim_used_bytes (s_world.nodes[1].disk) - before, 512 * 1024);
+    ck_assert_uint_eq (vfs_sim_counters (s_world.lan.nodes[1].disk)->changes, changes);
+    ck_assert_uint_lt (vfs_sim_used_bytes (s_world.lan.nodes[1].disk) - before, 512 * 1024);
 }
 END_TEST
 
@@ -240,7 +240,8 @@ START_TEST (a_damaged_list_is_rebuilt_with_the_removed_groups)
     if (_i == 0) {
         few_nodes_delete (&s_world, 3, "cluster/groups.catalog");
     } else {
-        ck_assert_int_eq (vfs_sim_rot (s_world.nodes[3].disk, "cluster/groups.catalog", 40, 1), 0);
+        ck_assert_int_eq (vfs_sim_rot (s_world.lan.nodes[3].disk, "cluster/groups.catalog", 40, 1),
+                          0);
     }
     few_nodes_start (&s_world, 3);
     ck_assert (few_nodes_logged (&s_world, "rebuilding it"));
@@ -255,12 +256,12 @@ START_TEST (a_directory_that_cannot_be_used_turns_it_off)
 {
     few_nodes_crash (&s_world, 3);
     // The last directory that a start lists is that of the hidden groups.
-    const uint64_t *lists = &vfs_sim_counters (s_world.nodes[3].disk)->ops[VFS_SIM_LIST];
+    const uint64_t *lists = &vfs_sim_counters (s_world.lan.nodes[3].disk)->ops[VFS_SIM_LIST];
     uint64_t before = *lists;
     few_nodes_start (&s_world, 3);
     uint64_t last = *lists - before;
     few_nodes_crash (&s_world, 3);
-    vfs_sim_fail_at (s_world.nodes[3].disk, VFS_SIM_LIST, last, DT_ERR_IO);
+    vfs_sim_fail_at (s_world.lan.nodes[3].disk, VFS_SIM_LIST, last, DT_ERR_IO);
     few_nodes_start (&s_world, 3);
     ck_assert (few_nodes_logged (&s_world, "holds no replica of the cluster's catalog"));
     s_expect_healthy (3);
@@ -274,7 +275,7 @@ END_TEST
 static void s_add_released_group (void)
 {
     few_nodes_crash (&s_world, 3);
-    vfs_sim_t *mount = vfs_sim_mount (s_world.nodes[3].disk, "", NULL, NULL);
+    vfs_sim_t *mount = vfs_sim_mount (s_world.lan.nodes[3].disk, "", NULL, NULL);
     vfs_t *vfs = vfs_sim_vfs (mount);
     group_catalog_t *catalog = NULL;
     const char *why = NULL;
@@ -312,11 +313,11 @@ END_TEST
 
 static uint32_t s_change_under_power_cut (uint64_t nth, uint32_t operation, dt_buffer_t body)
 {
-    vfs_sim_crash_at (s_world.nodes[3].disk, nth);
+    vfs_sim_crash_at (s_world.lan.nodes[3].disk, nth);
     uint32_t code = s_call (3, operation, body);
     few_nodes_pass (&s_world, 1500); // It recovers, and is noted as SERVING.
-    code = vfs_sim_stopped (s_world.nodes[3].disk) ? FEW_DEAD : code;
-    vfs_sim_crash_at (s_world.nodes[3].disk, 0);
+    code = vfs_sim_stopped (s_world.lan.nodes[3].disk) ? FEW_DEAD : code;
+    vfs_sim_crash_at (s_world.lan.nodes[3].disk, 0);
     few_nodes_crash (&s_world, 3);
     dt_buffer_clear (&s_world.log);
     few_nodes_start (&s_world, 3);

@@ -20,11 +20,11 @@ static uint32_t s_id; // The follower that is tested. Nodes 2 and 3 place their 
 
 static void s_restart (uint32_t id)
 {
-    vfs_sim_crash_at (s_world.nodes[id].disk, 0);
+    vfs_sim_crash_at (s_world.lan.nodes[id].disk, 0);
     few_nodes_crash (&s_world, id);
     few_nodes_start (&s_world, id);
     few_nodes_pass (&s_world, 1000);
-    ck_assert_int_eq (sim_node_failure (s_world.nodes[id].node), 0);
+    ck_assert_int_eq (sim_node_failure (s_world.lan.nodes[id].node), 0);
 }
 
 static void s_setup_with (uint64_t seed)
@@ -59,7 +59,7 @@ static uint32_t s_take_snapshot (uint32_t id)
 
 static const dtkv_store_t *s_store (uint32_t id)
 {
-    return sim_node_store (s_world.nodes[id].node, GROUP);
+    return sim_node_store (s_world.lan.nodes[id].node, GROUP);
 }
 
 // Write a little and take a snapshot. Returns its index.
@@ -115,7 +115,7 @@ START_TEST (a_power_cut_at_any_step_of_a_snapshot_loses_no_history)
         s_step ();
         s_step ();
         s_put (2, 10);
-        vfs_sim_crash_at (s_world.nodes[s_id].disk, nth);
+        vfs_sim_crash_at (s_world.lan.nodes[s_id].disk, nth);
         code = s_take_snapshot (s_id);
         ck_assert (code == 0 || code == FEW_DEAD);
         s_restart (s_id);
@@ -135,7 +135,7 @@ START_TEST (a_history_file_that_cannot_be_written_does_not_fail_its_snapshot)
     s_step ();
     s_put (2, 10);
     // The snapshot's own file is created first.
-    vfs_sim_fail_at (s_world.nodes[s_id].disk, VFS_SIM_CREATE, 2, DT_ERR_NO_SPACE);
+    vfs_sim_fail_at (s_world.lan.nodes[s_id].disk, VFS_SIM_CREATE, 2, DT_ERR_NO_SPACE);
     ck_assert_uint_eq (s_take_snapshot (s_id), 0);
     ck_assert (few_nodes_logged (&s_world, "the history is not saved with snapshot"));
     const uint64_t index = dtkv_store_applied_index (s_store (s_id));
@@ -157,7 +157,8 @@ START_TEST (a_disk_that_is_almost_full_gives_up_the_history_files)
     s_step ();
     s_step ();
     s_put (2, 10);
-    vfs_sim_fail_at (s_world.nodes[s_id].disk, VFS_SIM_CREATE, 1 + (uint64_t) _i, DT_ERR_NO_SPACE);
+    vfs_sim_fail_at (s_world.lan.nodes[s_id].disk, VFS_SIM_CREATE, 1 + (uint64_t) _i,
+                     DT_ERR_NO_SPACE);
     ck_assert_uint_eq (s_take_snapshot (s_id), 0);
     ck_assert (few_nodes_logged (&s_world, "the disk is almost full. If the node restarts"));
     ck_assert_int_le (s_count_history_files (), 0);
@@ -180,7 +181,7 @@ START_TEST (the_history_begins_after_a_file_that_is_damaged_or_missing)
     s_put (2, 10);
     char path[PATH_BYTES];
     s_path (indexes[_i % 3], "history", path);
-    vfs_sim_disk_t *disk = s_world.nodes[s_id].disk;
+    vfs_sim_disk_t *disk = s_world.lan.nodes[s_id].disk;
     if (_i / 3 == 0) {
         few_nodes_delete (&s_world, s_id, path);
     } else if (_i / 3 == 1) {
@@ -205,7 +206,7 @@ START_TEST (a_start_from_the_previous_snapshot_has_the_history_too)
     s_step ();
     char path[PATH_BYTES];
     s_path (s_step (), "snapshot", path);
-    ck_assert_int_eq (vfs_sim_rot (s_world.nodes[s_id].disk, path, 4096 + 60, 1), 0);
+    ck_assert_int_eq (vfs_sim_rot (s_world.lan.nodes[s_id].disk, path, 4096 + 60, 1), 0);
     s_restart (s_id);
     ck_assert (few_nodes_logged (&s_world, "trying the previous snapshot"));
     ck_assert_uint_eq (s_judge (), 0);

@@ -135,9 +135,9 @@ START_TEST (a_replica_whose_term_is_lost_returns_only_with_the_leaders_term)
         few_nodes_delete (&s_world, 3, "groups/removed-7");
     }
     for (uint64_t copy = 0; _i == 1 && copy < 8; copy++) {
-        ck_assert_int_eq (
-            vfs_sim_rot (s_world.nodes[3].disk, "groups/removed-7/hard_state", copy * 2048 + 20, 1),
-            0);
+        ck_assert_int_eq (vfs_sim_rot (s_world.lan.nodes[3].disk, "groups/removed-7/hard_state",
+                                       copy * 2048 + 20, 1),
+                          0);
     }
     ck_assert_uint_eq (s_return (3, "12", 0), -DT_ERR_DENIED);
     uint64_t term = s_status (1).hard_state.term;
@@ -184,10 +184,10 @@ START_TEST (a_founder_returns_to_a_group_of_its_settings)
     few_nodes_crash (&s_world, 3);
     few_nodes_start (&s_world, 3);
     few_nodes_pass (&s_world, 1000);
-    ck_assert_ptr_null (raft_core_config (sim_node_core (s_world.nodes[3].node, 1)));
+    ck_assert_ptr_null (raft_core_config (sim_node_core (s_world.lan.nodes[3].node, 1)));
     few_nodes_change (&s_world, 1, "12", "3");
     few_nodes_change (&s_world, 1, "123", "");
-    ck_assert (sim_node_ready (s_world.nodes[3].node));
+    ck_assert (sim_node_ready (s_world.lan.nodes[3].node));
 }
 END_TEST
 
@@ -224,7 +224,7 @@ START_TEST (discarding_the_last_replica_on_a_full_disk_does_not_end_the_node)
         ck_assert_uint_eq (few_nodes_call (&s_world, 1, GUEST, PROTOCOL_REMOVE, "b", NULL), 0);
     }
     ck_assert_uint_eq (s_return (3, "12", 0), 0);
-    vfs_sim_disk_t *disk = s_world.nodes[3].disk;
+    vfs_sim_disk_t *disk = s_world.lan.nodes[3].disk;
     vfs_sim_set_faults (disk,
                         &(vfs_sim_faults_t){.capacity_bytes = vfs_sim_used_bytes (disk) + 32768});
     few_nodes_change (&s_world, GUEST, "12", "3");
@@ -233,7 +233,7 @@ START_TEST (discarding_the_last_replica_on_a_full_disk_does_not_end_the_node)
     ck_assert (!few_nodes_logged (&s_world, "3 info raft-7: group 7: snapshot installed"));
     few_nodes_change (&s_world, GUEST, "12", "");
     ck_assert_uint_eq (s_discard (3, s_status (1).config_index), 0);
-    ck_assert_int_eq (sim_node_failure (s_world.nodes[3].node), 0);
+    ck_assert_int_eq (sim_node_failure (s_world.lan.nodes[3].node), 0);
 }
 END_TEST
 
@@ -261,11 +261,11 @@ END_TEST
 
 static void s_restart_after_power_cut (void)
 {
-    vfs_sim_crash_at (s_world.nodes[3].disk, 0);
+    vfs_sim_crash_at (s_world.lan.nodes[3].disk, 0);
     few_nodes_crash (&s_world, 3);
     few_nodes_start (&s_world, 3);
     few_nodes_pass (&s_world, 200);
-    ck_assert_int_eq (sim_node_failure (s_world.nodes[3].node), 0);
+    ck_assert_int_eq (sim_node_failure (s_world.lan.nodes[3].node), 0);
 }
 
 START_TEST (a_power_cut_at_any_step_of_a_discard_or_return_loses_no_vote)
@@ -280,11 +280,11 @@ START_TEST (a_power_cut_at_any_step_of_a_discard_or_return_loses_no_vote)
         if (cuts_return) {
             ck_assert_uint_eq (s_ask (3, PROTOCOL_GROUP_REMOVE, (dt_buffer_t){0}), 0);
         }
-        vfs_sim_crash_at (s_world.nodes[3].disk, nth);
+        vfs_sim_crash_at (s_world.lan.nodes[3].disk, nth);
         code = cuts_return ? s_return (3, "12", 0) : s_discard (3, without);
         ck_assert (code == 0 || code == FEW_DEAD);
         s_restart_after_power_cut ();
-        bool is_hosted = sim_node_core (s_world.nodes[3].node, GUEST) != NULL;
+        bool is_hosted = sim_node_core (s_world.lan.nodes[3].node, GUEST) != NULL;
         ck_assert (code != 0 || is_hosted == cuts_return);
         ck_assert (cuts_return || s_discard (3, without) == 0);
         ck_assert_uint_eq (s_return (3, "12", 0), 0);

@@ -37,7 +37,7 @@ static void s_teardown (void)
 
 static int64_t s_now_ns (void)
 {
-    return fiber_backend_sim_now_ns (s_world.backend);
+    return fiber_backend_sim_now_ns (s_world.lan.backend);
 }
 
 // A client sends a request with a path, and with a value unless that is NULL.
@@ -69,7 +69,7 @@ static void s_restart_all (bool has_cluster_actor)
 static uint32_t s_leader (uint32_t group)
 {
     for (uint32_t id = 1; id <= FEW_NODES; id++) {
-        if (sim_node_core (s_world.nodes[id].node, group) &&
+        if (sim_node_core (s_world.lan.nodes[id].node, group) &&
             few_nodes_status (&s_world, id, group).ready) {
             return id;
         }
@@ -123,7 +123,8 @@ static void s_begin_with_rules (const s_layout_t *layout)
         ck_assert_msg (few_nodes_ask (&s_world, removal) == 0, "%s", s_world.text);
     }
     s_restart_all (layout->has_cluster_actor);
-    ck_assert (sim_node_hosts (s_world.nodes[3].node, 1) == !!strchr (layout->rules_voters, '3'));
+    ck_assert (sim_node_hosts (s_world.lan.nodes[3].node, 1) ==
+               !!strchr (layout->rules_voters, '3'));
     s_set_rule (false);
     few_nodes_pass (&s_world, SETTLE_MS);
     ck_assert_uint_eq (s_put (FEW_GUEST, "key", "value"), DTKV_SUCCESS);
@@ -157,7 +158,7 @@ START_TEST (rules_that_spread_slowly_are_noticed)
 {
     s_begin_with_rules (&s_layouts[0]);
     s_set_rule (true);
-    sim_net_set_faults (s_world.net, &(sim_net_faults_t){.delay_min_ns = 1000 * MS});
+    sim_net_set_faults (s_world.lan.net, &(sim_net_faults_t){.delay_min_ns = 1000 * MS});
     ck_assert (!s_holds_within_a_second (true, _i == 1));
 }
 END_TEST

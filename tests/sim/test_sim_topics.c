@@ -95,12 +95,12 @@ static int s_read (uint32_t node, uint64_t offset)
 
 static vfs_sim_disk_t *s_disk (uint32_t node)
 {
-    return s_world.nodes[node].disk;
+    return s_world.lan.nodes[node].disk;
 }
 
 static const dtkv_store_t *s_store (uint32_t node)
 {
-    return sim_node_store (s_world.nodes[node].node, 1);
+    return sim_node_store (s_world.lan.nodes[node].node, 1);
 }
 
 static topic_file_id_t s_file (void)
@@ -125,7 +125,7 @@ static void s_settle (void)
 {
     few_nodes_pass (&s_world, 7000);
     for (uint32_t node = 1; node <= FEW_NODES; node++) {
-        if (s_world.nodes[node].node) {
+        if (s_world.lan.nodes[node].node) {
             ck_assert_uint_eq (s_ask (node, PROTOCOL_SNAPSHOT_TAKE, (dt_buffer_t){0}), 0);
         }
     }
@@ -134,7 +134,7 @@ static void s_settle (void)
 static void s_expect_durable (uint32_t node)
 {
     dt_buffer_t lacking = {0};
-    sim_topic_disk_lacking (s_disk (node), &s_world.nodes[node].env, &lacking);
+    sim_topic_disk_lacking (s_disk (node), &s_world.lan.nodes[node].env, &lacking);
     ck_assert_uint_eq (lacking.bytes, 0);
 }
 
@@ -161,7 +161,7 @@ static void s_setup_with (uint64_t seed)
     few_nodes_init (&s_world, seed);
     few_nodes_lead (&s_world, 1);
     few_nodes_pass (&s_world, 1000);
-    sim_net_watch (s_world.net, s_on_frame, NULL);
+    sim_net_watch (s_world.lan.net, s_on_frame, NULL);
     dt_buffer_t body = s_body (3);
     msgpack_write_uint (&body, PROTOCOL_TOPIC_CREATE);
     msgpack_write_array (&body, 0);
@@ -291,7 +291,7 @@ START_TEST (a_transfer_does_not_trust_blocks_whose_sync_has_failed)
     few_nodes_start (&s_world, 3);
     for (int ms = 0; s_sent_blocks == 0; ms++) {
         ck_assert_int_lt (ms, 10000);
-        sim_net_set_faults (s_world.net, &(sim_net_faults_t){.delay_min_ns = 5000000});
+        sim_net_set_faults (s_world.lan.net, &(sim_net_faults_t){.delay_min_ns = 5000000});
         few_nodes_pass (&s_world, 1);
     }
     vfs_sim_fail_at (s_disk (3), VFS_SIM_SYNC, 1, DT_ERR_IO);
@@ -509,10 +509,11 @@ START_TEST (a_node_that_was_away_fetches_only_what_it_lacks)
 }
 END_TEST
 
-// One piece takes 16 s, which is longer than a node waits for an answer.
+// One piece takes 16.5 s, which is longer than a node waits for an answer. The node repeats its request
+// every second. With whole seconds, a repeat could cross the answer, and would count as a new request.
 START_TEST (a_slow_transfer_sends_each_block_once)
 {
-    s_begin_paced_transfer (UINT64_C (32) * 1024);
+    s_begin_paced_transfer (UINT64_C (31) * 1024);
     s_await_files (3, 120);
     ck_assert_uint_eq (s_sent_blocks, 600);
 }

@@ -16,6 +16,7 @@
 #include "dtkv/node/node_acts.h"
 #include "tests/run_suite.h"
 #include "tests/sim/sim_node.h"
+#include "tests/sim/sim_wire.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_request.h"
 
@@ -157,9 +158,8 @@ static void s_on_reply (void *argument, uint32_t number, const uint8_t *data, si
 {
     (void) argument;
     s_client_t *client = &s_world.clients[number];
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
-    for (protocol_reply_t reply; protocol_reply_next (&cursor, &reply) == 1;) {
+    msgpack_cursor_t frame = sim_wire_cursor (data, bytes);
+    for (protocol_reply_t reply; protocol_reply_next (&frame, &reply) == 1;) {
         ck_assert_uint_lt (reply.code, CODES);
         client->codes[reply.code]++;
         client->answered++;

@@ -24,7 +24,7 @@ static uint32_t s_id; // The follower that is tested. Nodes 2 and 3 place their 
 
 static void s_restart (uint32_t id)
 {
-    vfs_sim_crash_at (s_world.nodes[id].disk, 0);
+    vfs_sim_crash_at (s_world.lan.nodes[id].disk, 0);
     few_nodes_crash (&s_world, id);
     few_nodes_start (&s_world, id);
     few_nodes_pass (&s_world, 1000);
@@ -69,7 +69,7 @@ static uint32_t s_snapshot (uint32_t id, unsigned bug)
 
 static unsigned s_alarms (uint32_t id)
 {
-    return sim_node_snapshot_alarms (s_world.nodes[id].node);
+    return sim_node_snapshot_alarms (s_world.lan.nodes[id].node);
 }
 
 static raft_status_t s_status (uint32_t id)
@@ -84,10 +84,10 @@ static int s_files (const char *directory)
 
 static bool s_has_the_leaders_state (void)
 {
-    const sim_node_t *node = s_world.nodes[s_id].node;
+    const sim_node_t *node = s_world.lan.nodes[s_id].node;
     return sim_node_failure (node) == 0 &&
-           dtkv_store_digest (sim_node_store (s_world.nodes[s_id].node, GROUP)) ==
-               dtkv_store_digest (sim_node_store (s_world.nodes[1].node, GROUP));
+           dtkv_store_digest (sim_node_store (s_world.lan.nodes[s_id].node, GROUP)) ==
+               dtkv_store_digest (sim_node_store (s_world.lan.nodes[1].node, GROUP));
 }
 
 static unsigned s_count_logged (const char *text)
@@ -161,7 +161,7 @@ START_TEST (a_power_cut_at_any_step_leaves_no_unchecked_snapshot)
     for (; code == FEW_DEAD; nth++) {
         s_put (2, 10);
         few_nodes_pass (&s_world, 2000); // The node has saved its commit index.
-        vfs_sim_crash_at (s_world.nodes[s_id].disk, nth);
+        vfs_sim_crash_at (s_world.lan.nodes[s_id].disk, nth);
         dt_planted_bug = DT_PLANTED_SNAPSHOT_UNLOADABLE;
         code = few_nodes_ask (&s_world,
                               (few_request_t){s_id, GROUP, PROTOCOL_SNAPSHOT_TAKE, {0}, true});
@@ -293,7 +293,7 @@ START_TEST (a_node_whose_log_does_not_allow_it_refuses_and_deletes_nothing)
     }
     const int segments = s_files (LOG);
     s_restart (s_id);
-    ck_assert_int_eq (sim_node_failure (s_world.nodes[s_id].node), DT_ERR_CORRUPT);
+    ck_assert_int_eq (sim_node_failure (s_world.lan.nodes[s_id].node), DT_ERR_CORRUPT);
     ck_assert (few_nodes_logged (&s_world, "No older snapshot and log can take its place"));
     ck_assert (!few_nodes_logged (&s_world, "REPAIR"));
     ck_assert (!few_nodes_logged (&s_world, "starts from"));
