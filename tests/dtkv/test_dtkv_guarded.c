@@ -122,7 +122,7 @@ static void s_restore_replica (s_world_t *self)
     dt_buffer_deinit (&stream);
 }
 
-// Rules have rules of their own (test_dtkv_permit.c).
+// Rules have rules of their own (test_dtkv_permit_rules.c).
 static bool s_is_about_rules (const dt_buffer_t *body)
 {
     return body->bytes && memmem (body->data, body->bytes, "@access", 7);

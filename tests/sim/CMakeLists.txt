@@ -93,8 +93,12 @@ dt_test (test_sim_cluster SOURCES test_sim_cluster.c LINK dt_sim)
 dt_plant (test_sim_cluster CLOCK_OF_THE_TIMER WAKE_UP_LOST FULL_IS_STALLED STALE_GOES_BACK STRANGERS_BELIEVED)
 
 # A state machine that takes time for its work.
-dt_test (test_sim_turns SOURCES test_sim_turns.c LINK dt_sim)
-dt_plant (test_sim_turns READS_UNSLICED APPLY_UNSLICED REQUEST_UNSLICED WINDOW_UNBOUNDED WORK_NOT_SUMMED TTL_KEEPS_LATER)
+dt_test (test_sim_turns SOURCES test_sim_turns.c turns_world.c LINK dt_sim)
+dt_plant (test_sim_turns READS_UNSLICED APPLY_UNSLICED WINDOW_UNBOUNDED)
+dt_test (test_sim_slices SOURCES test_sim_slices.c turns_world.c LINK dt_sim)
+dt_plant (test_sim_slices REQUEST_UNSLICED WORK_NOT_SUMMED)
+dt_test (test_sim_ttl SOURCES test_sim_ttl.c turns_world.c LINK dt_sim)
+dt_plant (test_sim_ttl TTL_KEEPS_LATER)
 
 # sim_preset (name SAMPLE seeds MANY seeds LONG seeds [OPTIONS of the sample...] PLANTED bugs...)
 # The tests of a preset. The three series follow each other, from seed 1 on. Only the sample may run each seed twice.
