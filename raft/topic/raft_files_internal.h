@@ -71,6 +71,11 @@ struct raft_files {
     bool is_scrub_due;         // Likewise for the scrub task.
     bool is_base_incomplete;   // The snapshot `base` names a dropped file that is gone or damaged.
     bool is_pacing;            // The next answer to another node waits for the pace.
+    struct {
+        uint32_t node_id;
+        files_range_t range;
+        int64_t until_ns; // A request for it that arrives before then has crossed it.
+    } last_answer;
 
     raft_turns_t *reads[2]; // Owned: the hot and the cold reads; NULL while there are none.
     uint32_t

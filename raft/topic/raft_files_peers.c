@@ -22,8 +22,9 @@
 #include "storage/storage_bytes.h"
 #include "transport/protocol/protocol_operation.h"
 
-#define JOB_NS (5 * FILES_SECOND_NS) // A node that still waits has repeated its request by then.
-#define LOW_NS (2 * FILES_SECOND_NS)
+#define JOB_NS      (5 * FILES_SECOND_NS) // A node that still waits has repeated its request by then.
+#define CROSSING_NS (FILES_SECOND_NS / 2) // A request is repeated after a second at the earliest.
+#define LOW_NS      (2 * FILES_SECOND_NS)
 
 enum {
     FORMAT = 1,
@@ -219,6 +220,9 @@ static void s_serve (raft_files_t *self, const files_job_t *job)
         self->is_pacing = false;
     }
     s_send (self, job->node_id, RAFT_MESSAGE_FILE_BLOCKS, range, blob);
+    self->last_answer.node_id = job->node_id;
+    self->last_answer.range = range;
+    self->last_answer.until_ns = fiber_now_ns () + CROSSING_NS;
 }
 
 static void s_run (void *argument)
@@ -287,6 +291,10 @@ void raft_files_take_backup (raft_files_t *self, net_requests_t *requests)
 
 static void s_on_ask (raft_files_t *self, uint32_t node_id, files_range_t range)
 {
+    if (node_id == self->last_answer.node_id && fiber_now_ns () < self->last_answer.until_ns &&
+        memcmp (&self->last_answer.range, &range, sizeof range) == 0) {
+        return;
+    }
     for (files_job_t *job = self->jobs; job; job = job->next) {
         if (job->node_id == node_id && memcmp (&job->range, &range, sizeof range) == 0) {
             job->job.deadline_ns = fiber_now_ns () + JOB_NS;

@@ -509,11 +509,11 @@ START_TEST (a_node_that_was_away_fetches_only_what_it_lacks)
 }
 END_TEST
 
-// One piece takes 16.5 s, which is longer than a node waits for an answer. The node repeats its request
-// every second. With whole seconds, a repeat could cross the answer, and would count as a new request.
+// One piece takes 16 s, which is longer than a node waits for an answer. The node repeats its request
+// every second, so a repeat also crosses the answer.
 START_TEST (a_slow_transfer_sends_each_block_once)
 {
-    s_begin_paced_transfer (UINT64_C (31) * 1024);
+    s_begin_paced_transfer (UINT64_C (32) * 1024);
     s_await_files (3, 120);
     ck_assert_uint_eq (s_sent_blocks, 600);
 }
