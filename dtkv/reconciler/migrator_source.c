@@ -45,7 +45,7 @@ typedef struct {
     size_t page_bytes;
     dtkv_export_progress_t progress; // and what is left after it.
     bool has_export;
-    bool mounts_target;      // When the latest page was made, the subtree led to the target.
+    bool mounts_target;      // When it was last looked at, the subtree led to the target.
     bool has_messages;       // The job's reply has those that the export has asked for.
     size_t page_bytes_limit; // It is lowered if the target's log has small files.
 
@@ -248,6 +248,24 @@ static void s_visit_limits (void *argument, dtkv_store_t *store)
                                    .depth_max = limits->depth_max};
 }
 
+static void s_visit_mounts (void *argument, dtkv_store_t *store)
+{
+    ((s_move_t *) argument)->mounts_target = dtkv_export_mounts_target (store);
+}
+
+// The target covers the whole path with a mount point, so it could not serve a part that it holds.
+// It cannot see that itself if the part is empty.
+static bool s_check_mounts (s_move_t *self)
+{
+    if (self->mounts_target) {
+        s_fail (self,
+                "the subtree has a mount point that leads to the target, group %" PRIu32
+                "; unmount it first",
+                self->target.id);
+    }
+    return !self->mounts_target;
+}
+
 static bool s_check_groups (s_move_t *self)
 {
     const dt_buffer_t *answer = &self->job->reply.body;
@@ -297,7 +315,8 @@ static bool s_begin_attempt (s_move_t *self)
             return false;
         }
     }
-    if (!s_check_groups (self)) {
+    if (!s_check_groups (self) || !migrator_visit (self->job, s_visit_mounts, self) ||
+        !s_check_mounts (self)) {
         return false;
     }
     for (;;) {
@@ -421,11 +440,7 @@ static bool s_try_switch (s_move_t *self, int64_t limit_ns)
     while (goes_on && s_send_page (self)) {
         const uint64_t frozen_index = self->progress.frozen_index;
         int code = DTKV_NOT_FOUND; // The switch needs another page.
-        if (self->mounts_target) {
-            s_fail (self,
-                    "the subtree has a mount point that leads to the target, group %" PRIu32
-                    "; unmount it first",
-                    self->target.id);
+        if (!s_check_mounts (self)) {
             break;
         }
         if (frozen_index != 0) {
