@@ -40,7 +40,6 @@ struct dtkv_restore {
     dt_buffer_t foreseen_path;  // Scratch space of s_foresee.
     uint32_t *foreseen_bytes;   // Owned. The parent_bytes of foreseen_path.
     uint32_t depth;             // parents known; 0 before the root
-    bool lock_empty;            // the last node was a lock: a contender has to come
     dtkv_session_t *session;    // whose replies are being read
     uint64_t seq;               // of the last reply read
     uint32_t replies_left;      // of the session
@@ -281,8 +280,7 @@ static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, c
         dt_buffer_append (path, ".", 1);
     }
     dt_buffer_append (path, name, record->name_bytes);
-    if (path->bytes > DTKV_KEY_BYTES_CEILING || memchr (name, '.', record->name_bytes) ||
-        (self->lock_empty && !dtkv_node_is_lock (&parent->node))) {
+    if (path->bytes > DTKV_KEY_BYTES_CEILING || memchr (name, '.', record->name_bytes)) {
         return DT_ERR_CORRUPT;
     }
     const bool is_hidden = dtkv_hidden_covers (&tree->hidden, path->data, path->bytes);
@@ -298,7 +296,6 @@ static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, c
                                    node == dtkv_topic_child (parent, PROTOCOL_PARTITIONS_KEY);
     self->topic_nodes += (node->flags & DTKV_NODE_TOPIC) && !is_hidden && !counts_partitions;
     dtkv_directory_t *below = dtkv_node_is_directory (node) ? dtkv_node_directory (node) : NULL;
-    self->lock_empty = below && dtkv_node_is_lock (node) && !is_hidden;
     if (dtkv_node_is_mount (node) &&
         dtkv_bytes_compare (path->data, path->bytes, tree->hidden.path.data,
                             tree->hidden.path.bytes) == 0) {
@@ -534,9 +531,6 @@ static s_take_t s_take (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
     }
     if (!self->header_read) {
         return s_take_header (self, data, bytes);
-    }
-    if (self->lock_empty && data[0] != DTKV_RECORD_NODE) {
-        return DT_ERR_CORRUPT;
     }
     if (self->replies_left) {
         return s_take_reply (self, data, bytes);

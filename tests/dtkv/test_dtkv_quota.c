@@ -119,6 +119,33 @@ START_TEST (a_lock_is_made_whole_or_not_at_all)
 }
 END_TEST
 
+// Releases since 0.2.0 leave the lock's directory behind, and all replicas must do the same.
+START_TEST (a_lock_refused_by_a_quota_on_its_own_path_is_saved_and_can_be_taken)
+{
+    ck_assert_int_eq (kv_session (&s_kv, PROTOCOL_SESSION_OPEN, 5000), DTKV_SUCCESS);
+    s_kv.context.session_id = s_kv.outcome.index;
+    s_set ("a/l", "keys 0");
+    for (int again = 0; again < 2; again++) {
+        ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_LOCK, "['a.l' 0 0]"), DTKV_OVER_QUOTA);
+    }
+    dt_buffer_t stream = {0};
+    dtkv_store_t *loaded = NULL;
+    kv_snapshot (s_kv.store, 4096, &stream);
+    ck_assert_int_eq (kv_restore (&stream, 4096, dtkv_store_limits (s_kv.store), &loaded), 0);
+    ck_assert_uint_eq (dtkv_store_digest (loaded), dtkv_store_digest (s_kv.store));
+    dtkv_store_destroy (&loaded);
+    dt_buffer_deinit (&stream);
+
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_UNLOCK, "['a.l' 1]"), DTKV_FENCED);
+    s_set ("a/l", "keys 1");
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_LOCK, "['a.l' 0 0]"), DTKV_SUCCESS);
+    char unlock[64];
+    snprintf (unlock, sizeof unlock, "['a.l' %" PRIu64 "]", s_kv.outcome.index);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_UNLOCK, unlock), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_get (&s_kv, "a.l", 0), DTKV_NOT_FOUND);
+}
+END_TEST
+
 START_TEST (a_quota_that_says_nothing_is_refused)
 {
     ck_assert_int_eq (kv_put (&s_kv, "@quota.a", "keys five", PROTOCOL_FLAG_PARENTS),
@@ -497,6 +524,7 @@ int main (void)
     tcase_add_test (tcase, a_subtree_brings_what_quotas_below_its_new_path_must_allow);
     tcase_add_test (tcase, a_transaction_over_a_quota_does_nothing);
     tcase_add_test (tcase, a_lock_is_made_whole_or_not_at_all);
+    tcase_add_test (tcase, a_lock_refused_by_a_quota_on_its_own_path_is_saved_and_can_be_taken);
     tcase_add_test (tcase, a_quota_that_says_nothing_is_refused);
     tcase_add_test (tcase, quotas_hold_only_once_the_members_agreed);
     tcase_add_test (tcase, who_sets_a_quota_asks_for_members_that_know_it);

@@ -453,7 +453,7 @@ int dtkv_lock (dtkv_context_t *self, const dtkv_request_t *request)
         .permits = request->permits,
         .value = request->value,
     };
-    if (lock) {
+    if (lock && lock->descendants > 0) {
         dtkv_node_t *own = dtkv_temporaries_find (&self->tree->temporaries, self->session, lock);
         if (own) {
             return s_lock_again (self, request, own);
