@@ -74,12 +74,20 @@ def ctl(
     )
 
 
+AWAIT_RULE = """\
+        ask = ("get", "@access.who." + name)
+        rule = self.admin(*ask).out
+        for number in [number for number, node in self.cluster.nodes.items() if node.alive()]:
+            lib.until(lambda: self.door(number, *ask, "--consistency", "stale", code=None).out == rule, name)
+"""
+
+
 def steady_clusters(source: str) -> None:
     """Make the clusters of the released tests, in a copy of SOURCE, fit for a busy machine.
 
     They get reserved ports, because any connection could take those that the released lib.py chose.
     They also get dtd's default election time, because one slow sync outlasts 500 ms.
-    Releases since 0.3.0 have both.
+    And adding a principal waits until the followers know it. Releases since 0.3.0 do all of this.
     """
     if since("0.3.0"):
         return
@@ -90,6 +98,11 @@ def steady_clusters(source: str) -> None:
     lib.check(hasty in text, f"the released lib.py holds {hasty}")
     text = text.replace(hasty, '"election_time": "1s"') + "\nfrom todays_lib import free_ports\n"
     (folder / "lib.py").write_text(text, encoding="utf-8")
+    if since("0.2.0"):
+        text = (folder / "test_access.py").read_text(encoding="utf-8")
+        added = '            self.admin("access", "grant", name, *grant.split())\n'
+        lib.check(text.count(added) == 1, f"the released test_access.py holds {added}")
+        (folder / "test_access.py").write_text(text.replace(added, added + AWAIT_RULE), "utf-8")
 
 
 def main(names: dict[str, Any], first: str = VERSIONS[0]) -> None:
