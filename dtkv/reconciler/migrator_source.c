@@ -382,7 +382,14 @@ static void s_wait_for_messages (s_move_t *self, int code)
     for (size_t i = 0; i < path.bytes && i + 1 < sizeof name; i++) {
         name[i] = (char) (path.data[i] >= ' ' && path.data[i] <= '~' ? path.data[i] : '?');
     }
-    s_wait (self, "cannot read the topic %s: %s", name, s_reason (self, code));
+    if (code == DTKV_KEY_TOO_LONG) { // Waiting would not help.
+        s_fail (self,
+                "the path of the topic %s exceeds key-bytes-max or depth-max of group %" PRIu32
+                "; raise that setting first",
+                name, self->job->group_id);
+    } else {
+        s_wait (self, "cannot read the topic %s: %s", name, s_reason (self, code));
+    }
 }
 
 // Make the next page, and read the messages that it needs. False if the attempt is over.
