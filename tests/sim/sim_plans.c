@@ -190,6 +190,7 @@ void sim_plans_await_order (sim_plans_t *self)
         sim_plans_repair (self);
         if (wait.took_ns > MS (10000)) {
             sim_plans_restart_failed (self);
+            sim_plans_add_unlisted (self);
         }
         sim_wait_step (&wait, MS (1000), "%s", why);
     }

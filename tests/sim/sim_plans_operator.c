@@ -157,6 +157,25 @@ void sim_plans_repair (sim_plans_t *self)
     }
 }
 
+void sim_plans_add_unlisted (sim_plans_t *self)
+{
+    const cluster_catalog_t *catalog = &self->newest;
+    for (uint32_t i = 0; catalog->rules.in_force && i < self->cluster->groups_count; i++) {
+        const sim_plans_group_t *group = &self->groups[i];
+        const sim_nodes_t voters = group->committed.voters;
+        bool is_unlisted = voters != 0 && sim_plans_group_lives (self, group) &&
+                           (voters & ~sim_plans_in_state (self, CLUSTER_NODE_NEW)) == 0;
+        for (size_t at = 0; at < catalog->mounts_count; at++) {
+            is_unlisted &= catalog->mounts[at].group != group->id;
+        }
+        if (is_unlisted && sim_plans_asks_open (self) == 0) {
+            sim_plans_submit (self, &(cluster_goal_t){.kind = CLUSTER_PLAN_ADD,
+                                                      .node = sim_plans_any (self, voters),
+                                                      .flags = CLUSTER_PLAN_EMPTY});
+        }
+    }
+}
+
 // --- other operations ----------------------------------------------------------------------------
 
 static void s_cancel (sim_plans_t *self)
