@@ -39,6 +39,7 @@ typedef struct {
     bool is_down;                // It runs this release and does not answer.
     bool is_embedded;
     bool is_in_leader_zone;
+    bool is_avoided;           // It has just failed to take a replica of the catalog.
     bool takes_part;           // It is active, up and of this release, so it has a share to carry.
     uint64_t memory_bytes;     // After the steps so far.
     uint64_t memory_bytes_max; // 0 if not known.

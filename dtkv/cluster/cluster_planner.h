@@ -50,8 +50,10 @@ void cluster_planner_plan_within (const cluster_catalog_t *catalog, const cluste
                                   const cluster_planner_bounds_t *bounds, cluster_steps_t *steps);
 
 // The next step that the catalog's own group needs: it should have up to five voters, on active
-// nodes in different zones. False if it needs none, or none is possible now.
-bool cluster_planner_tend_catalog (const cluster_catalog_t *catalog, cluster_step_t *step);
+// nodes in different zones. False if it needs none, or none is possible now. A node in `avoided`
+// gets a replica only if no other node can take it.
+bool cluster_planner_tend_catalog (const cluster_catalog_t *catalog, const cluster_ids_t *avoided,
+                                   cluster_step_t *step);
 
 // Change a catalog as a finished step would. The step may have begun, or be finished already. If a
 // leader's replica moves, the new replica is taken to lead.

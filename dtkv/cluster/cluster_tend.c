@@ -35,7 +35,8 @@ static uint16_t s_target (const cluster_model_t *model, uint16_t from)
         }
         const uint32_t others =
             cluster_topology_in_zone (topology, group->members, group->voters_count, node) -
-            (from != CLUSTER_NOBODY && topology->zones[from] == topology->zones[node]);
+            (from != CLUSTER_NOBODY && topology->zones[from] == topology->zones[node]) +
+            (model->nodes[node].is_avoided ? CLUSTER_MEMBERS_MAX : 0);
         if (others < fewest) {
             best = node;
             fewest = others;
@@ -125,7 +126,8 @@ static bool s_tend (cluster_model_t *model)
     return s_improve (model);
 }
 
-bool cluster_planner_tend_catalog (const cluster_catalog_t *catalog, cluster_step_t *step)
+bool cluster_planner_tend_catalog (const cluster_catalog_t *catalog, const cluster_ids_t *avoided,
+                                   cluster_step_t *step)
 {
     // Every node has the tree machine, and the catalog is too small for memory to matter.
     cluster_group_t group = catalog->group;
@@ -139,6 +141,9 @@ bool cluster_planner_tend_catalog (const cluster_catalog_t *catalog, cluster_ste
     cluster_model_t model;
     const cluster_goal_t goal = {.kind = CLUSTER_PLAN_BALANCE, .replicas = VOTERS_MAX};
     cluster_model_init (&model, &alone, &goal, &(cluster_planner_bounds_t){0}, &steps);
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        model.nodes[i].is_avoided = cluster_ids_has (avoided, catalog->nodes[i].id);
+    }
     const bool has_step = s_tend (&model);
     if (has_step) {
         *step = steps.steps[0];

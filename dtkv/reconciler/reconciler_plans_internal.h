@@ -58,8 +58,9 @@ struct reconciler_plans {
     uint32_t swept_group;         // No step may touch this group now; 0 if there is none.
     cluster_ids_t lacking;        // The catalog's voters that are up but not healthy.
     int64_t lacking_ns;           // Since when that set has been the same.
-    int64_t transfer_ns;          // No transfer of leadership starts before then.
-    int64_t balance_ns;           // Continuous balancing looks at the cluster next then.
+    cluster_ids_t avoided; // The nodes that have just failed to take a replica of the catalog.
+    int64_t transfer_ns;   // No transfer of leadership starts before then.
+    int64_t balance_ns;    // Continuous balancing looks at the cluster next then.
 };
 
 static inline const cluster_catalog_t *reconciler_plans_view (const reconciler_plans_t *self)

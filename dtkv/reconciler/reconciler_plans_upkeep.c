@@ -106,7 +106,7 @@ static bool s_find_step (const reconciler_plans_t *self, cluster_step_t *step)
     *step = view->tending;
     // A failed voter goes first, because a step that takes out a healthy one waits for it.
     return step->kind != 0 || s_find_handover (view, step) || s_find_failed (self, step) ||
-           cluster_planner_tend_catalog (view, step);
+           cluster_planner_tend_catalog (view, &self->avoided, step);
 }
 
 // Carry out the step that the group needs according to a fresh view. DT_ERR_AGAIN: it was undone.
@@ -126,6 +126,9 @@ static int s_take_step (reconciler_plans_t *self)
     reconciler_step_init (tending, port, 0, &step);
     rc = reconciler_step_run (tending);
     rc = rc == 0 && !tending->is_done ? DT_ERR_AGAIN : rc;
+    if (rc == DT_ERR_AGAIN && step.to != 0 && step.kind != CLUSTER_STEP_LEAD) {
+        (void) cluster_ids_add (&self->avoided, step.to);
+    }
     free (tending);
     return rc;
 }
@@ -177,8 +180,12 @@ void reconciler_plans_tend (reconciler_plans_t *self)
     int rc = 0;
     while (!reconciler_is_over (rc)) {
         cluster_step_t step;
+        const bool has_step = s_find_step (self, &step);
+        if (!has_step) { // The group may still be better off on one of those nodes.
+            self->avoided = (cluster_ids_t){0};
+        }
         // The pause is for the step that has failed. Any other step may be urgent.
-        if (s_find_step (self, &step) &&
+        if (has_step &&
             (fiber_now_ns () >= retry.due_ns || memcmp (&step, &failed, sizeof step) != 0)) {
             failed = step;
             rc = s_take_step (self);

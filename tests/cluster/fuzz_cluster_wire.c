@@ -49,7 +49,7 @@ static void s_use (cluster_catalog_t *catalog)
     const cluster_health_t health = cluster_health (catalog);
     dt_assert (health.groups_unavailable + health.groups_degraded <= catalog->groups_count);
     cluster_step_t step;
-    if (cluster_planner_tend_catalog (catalog, &step)) {
+    if (cluster_planner_tend_catalog (catalog, &(cluster_ids_t){0}, &step)) {
         cluster_planner_assume (catalog, &step);
     }
     for (size_t i = 0; i < catalog->plans_count; i++) {

@@ -5,10 +5,12 @@
 #include "tests/run_suite.h"
 
 static cluster_catalog_t s_catalog;
+static cluster_ids_t s_avoided;
 
 static void s_reset (void)
 {
     cluster_catalog_deinit (&s_catalog);
+    s_avoided = (cluster_ids_t){0};
 }
 
 static void s_make (const char *zones, const char *voters)
@@ -31,7 +33,7 @@ static const char *s_tend (void)
     enum { STEPS_MAX = 20 };
     cluster_step_t steps[STEPS_MAX];
     size_t count = 0;
-    while (cluster_planner_tend_catalog (&s_catalog, &steps[count])) {
+    while (cluster_planner_tend_catalog (&s_catalog, &s_avoided, &steps[count])) {
         cluster_planner_assume (&s_catalog, &steps[count++]);
         ck_assert_int_ge (cluster_health_tolerates (&s_catalog.group), 0);
         ck_assert_uint_lt (count, STEPS_MAX);
@@ -58,6 +60,17 @@ START_TEST (voters_go_to_different_zones)
     ck_assert_str_eq (s_tend (), "9:0>4 9:0>7 9:0>2 9:0>5");
     s_make ("aaabc", "123");
     ck_assert_str_eq (s_tend (), "9:3>4 9:2>5");
+}
+END_TEST
+
+START_TEST (node_that_has_failed_to_take_a_replica_is_the_last_choice)
+{
+    s_make ("-------", "12345");
+    s_catalog.nodes[0].state = CLUSTER_NODE_DRAINING;
+    cluster_ids_add (&s_avoided, 6);
+    ck_assert_str_eq (s_tend (), "9:1>7");
+    s_catalog.nodes[1].state = CLUSTER_NODE_DRAINING;
+    ck_assert_str_eq (s_tend (), "9:2>6");
 }
 END_TEST
 
@@ -142,6 +155,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, NULL, s_reset);
     tcase_add_test (tcase, group_grows_to_three_or_five_voters);
     tcase_add_test (tcase, voters_go_to_different_zones);
+    tcase_add_test (tcase, node_that_has_failed_to_take_a_replica_is_the_last_choice);
     tcase_add_test (tcase, voter_leaves_a_node_that_is_not_active);
     tcase_add_test (tcase, node_that_is_down_keeps_its_voter_until_it_is_drained);
     tcase_add_test (tcase, voter_that_the_quorum_needs_stays);

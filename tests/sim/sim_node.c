@@ -444,6 +444,11 @@ bool sim_node_list_has_failed (const sim_node_t *self)
            (self->groups.hidden && group_catalog_failure (self->groups.hidden) != 0);
 }
 
+bool sim_node_cannot_host_catalog (const sim_node_t *self)
+{
+    return self->options.has_cluster_actor && !self->groups.hidden;
+}
+
 bool sim_node_group_has_failed (sim_node_t *self, uint32_t group_id)
 {
     int failure;

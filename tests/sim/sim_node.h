@@ -132,6 +132,9 @@ bool sim_node_hosts (const sim_node_t *self, uint32_t group_id);
 // node is restarted.
 bool sim_node_list_has_failed (const sim_node_t *self);
 
+// Whether it could not use the directory for the cluster's catalog when it started.
+bool sim_node_cannot_host_catalog (const sim_node_t *self);
+
 // Whether its replica of a group has failed, also during recovery.
 bool sim_node_group_has_failed (sim_node_t *self, uint32_t group_id);
 

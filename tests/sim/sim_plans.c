@@ -168,7 +168,11 @@ static bool s_needs_restart (const sim_plans_t *self, const sim_cluster_node_t *
     const sim_plans_node_t *known = &self->nodes[node->id];
     bool is_stranded =
         node->joins && known->generation == 0 && !(known->contacts & s_usable_contacts (self));
-    return is_missed || is_stranded || sim_node_list_has_failed (node->node);
+    // Its log asks for a restart. That is needed only if the catalog has no other node to go to.
+    bool is_wanted = sim_node_cannot_host_catalog (node->node) && catalog &&
+                     (sim_plans_in_state (self, CLUSTER_NODE_ACTIVE) & ~catalog->committed.voters &
+                      ~sim_plans_lost (self)) == sim_nodes_of (node->id);
+    return is_missed || is_stranded || is_wanted || sim_node_list_has_failed (node->node);
 }
 
 void sim_plans_restart_failed (sim_plans_t *self)
