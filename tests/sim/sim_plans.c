@@ -196,6 +196,9 @@ void sim_plans_await_order (sim_plans_t *self)
             sim_plans_restart_failed (self);
             sim_plans_add_unlisted (self);
         }
+        if (wait.took_ns > MS (60000)) {
+            sim_plans_abort_hopeless (self);
+        }
         sim_wait_step (&wait, MS (1000), "%s", why);
     }
     self->totals->slowest_ns =

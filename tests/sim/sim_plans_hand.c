@@ -117,6 +117,38 @@ static void s_add_member (sim_plans_t *self, sim_plans_group_t *group, sim_nodes
              group->id);
 }
 
+static sim_nodes_t s_hopeless (const sim_plans_t *self, const sim_plans_group_t *group)
+{
+    return group->committed.observers & group->by_hand & (sim_plans_lost (self) | ~group->hosts);
+}
+
+static void s_on_aborted (sim_plans_t *self, const sim_plans_ask_t *ask,
+                          const protocol_reply_t *reply)
+{
+    const sim_plans_group_t *group = &self->groups[ask->group_id - 1];
+    sim_members_t wanted = group->committed;
+    if (reply && reply->code == 0 && wanted.next_voters == 0) {
+        wanted.observers &= ~s_hopeless (self, group);
+        s_change_members (self, group, &wanted);
+    }
+}
+
+void sim_plans_abort_hopeless (sim_plans_t *self)
+{
+    for (uint32_t i = 0; i < self->cluster->groups_count; i++) {
+        const sim_plans_group_t *group = &self->groups[i];
+        if (s_hopeless (self, group) && sim_plans_group_lives (self, group) &&
+            sim_plans_asks_open (self) == 0) {
+            sim_plans_ask_t ask = {
+                .operation = PROTOCOL_CONFIG_ABORT, .group_id = group->id, .done = s_on_aborted};
+            msgpack_write_array (&ask.body, 0);
+            sim_plans_ask (self, &ask);
+            sim_say (self, "request %u: config abort in group %u", (unsigned) self->serials,
+                     group->id);
+        }
+    }
+}
+
 // As with the released command, the replica stays on the node.
 static void s_remove_member (sim_plans_t *self, sim_plans_group_t *group)
 {

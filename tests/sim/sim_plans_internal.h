@@ -181,6 +181,9 @@ void sim_plans_create_group (sim_plans_t *self, sim_nodes_t nodes);
 void sim_plans_work_by_hand (sim_plans_t *self);
 // Repeat `group rm` for the members that still have a removed group.
 void sim_plans_finish_removals (sim_plans_t *self);
+// Abort each `member add` whose new member is lost or has no replica, as a waiting plan advises,
+// and remove that member.
+void sim_plans_abort_hopeless (sim_plans_t *self);
 
 // sim_plans_faults.c
 // A step has reached a delicate moment at this node. By chance, a fault follows at once.
