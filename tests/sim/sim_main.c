@@ -1,5 +1,7 @@
 #include "tests/sim/sim_main.h"
 
+#include <errno.h>
+#include <getopt.h>
 #include <inttypes.h>
 #include <malloc.h>
 #include <signal.h>
@@ -18,16 +20,17 @@ typedef struct {
     const sim_preset_t *preset;
     uint64_t from;
     uint64_t count;
-    double seconds; // of real time; 0: no limit
-    bool once;      // no second run of each seed
-    bool verbose;
+    uint64_t seconds; // of real time; 0: no limit
+    int once;      // no second run of each seed
+    int verbose;
+    int helps;
     bool expect; // a planted bug is to be found
-    bool covers; // every operation must succeed
-    bool pairs;  // list the pairs of operations that have not met
+    int covers; // every operation must succeed
+    int pairs;  // list the pairs of operations that have not met
     const char *known;
     const char *planted;
     const char *only; // faults that happen; NULL: all
-    bool shrink;      // find out which of them it takes
+    int shrink;      // find out which of them it takes
     uint64_t runs;
     uint64_t failed;
     uint64_t traces; // of all runs, as one hash
@@ -169,67 +172,121 @@ static void s_print_summary (const s_session_t *self)
     self->preset->print_totals (self->totals);
 }
 
+static const char s_usage[] =
+    "usage: dtsim [OPTION...]\n\n"
+    "  --preset NAME  what to simulate (default: all)\n"
+    "  --seed N       run this seed only\n"
+    "  --from N       the first seed (default: 1)\n"
+    "  --seeds N      how many seeds to run (default: 100)\n"
+    "  --seconds T    start no more seeds after this much real time\n"
+    "  --once         do not run each seed a second time to compare the traces\n"
+    "  --verbose      print the nodes' logs, the faults and the requests\n"
+    "  --shrink       find the faults that a failing seed needs; exits with 1 if the seed passes\n"
+    "  --only FAULTS  let only these faults happen, as --shrink prints them\n"
+    "  --known FAULT  treat this known fault of the product as a failure\n"
+    "  --cover        fail if an operation never succeeds (presets all and store)\n"
+    "  --pairs        list the pairs of operations that have not met (presets all and store)\n"
+    "  --planted BUG  turn this bug on, and fail unless it is found (dtsim_planted only)\n\n"
+    "See docs/SIMULATOR.md. The presets are:";
+
+static void s_print_presets (const s_session_t *self, FILE *out)
+{
+    for (const sim_preset_t *preset = self->presets; preset->name; preset++) {
+        fprintf (out, " %s", preset->name);
+    }
+    fputc ('\n', out);
+}
+
 static bool s_choose_preset (s_session_t *self, const char *name)
 {
     self->preset = self->presets;
     while (self->preset->name && strcmp (self->preset->name, name) != 0) {
         self->preset++;
     }
+    if (!self->preset->name) {
+        fprintf (stderr, "no preset '%s'; there are:", name);
+        s_print_presets (self, stderr);
+    }
     return self->preset->name != NULL;
+}
+
+static bool s_read_number (const char *text, uint64_t least, uint64_t *number)
+{
+    char *end;
+    errno = 0;
+    *number = strtoull (text, &end, 0);
+    if (*text < '0' || *text > '9' || *end || errno || *number < least) {
+        fprintf (stderr, "'%s' is not a whole number of at least %" PRIu64 "\n", text, least);
+        return false;
+    }
+    return true;
+}
+
+// False after a message that names the mistake.
+static bool s_take_option (s_session_t *self, int letter, const char *value)
+{
+    switch (letter) {
+    case 'p':
+        return s_choose_preset (self, value);
+    case 's':
+        self->count = 1;
+        return s_read_number (value, 0, &self->from);
+    case 'f':
+        return s_read_number (value, 0, &self->from);
+    case 'n':
+        return s_read_number (value, 1, &self->count);
+    case 't':
+        return s_read_number (value, 0, &self->seconds);
+    case 'o':
+        self->only = value;
+        self->once = true;
+        return true;
+    case 'k':
+        self->known = value;
+        return s_is_known (value);
+    case 'b':
+        self->planted = value;
+        self->expect = dt_planted_select (value);
+        if (!self->expect) {
+            fprintf (stderr, "--planted needs dtsim_planted, and one of the bugs that it lists\n");
+        }
+        return self->expect;
+    default:
+        return letter == 0; // getopt_long has set a flag, or has complained.
+    }
 }
 
 static bool s_parse (s_session_t *self, int argc, char **argv)
 {
-    for (int i = 1; i < argc; i++) {
-        const char *name = argv[i];
-        const char *value = i + 1 < argc ? argv[i + 1] : NULL;
-        if (strcmp (name, "--once") == 0) {
-            self->once = true;
-            continue;
-        }
-        if (strcmp (name, "--verbose") == 0) {
-            self->verbose = true;
-            continue;
-        }
-        if (strcmp (name, "--shrink") == 0) {
-            self->shrink = true;
-            continue;
-        }
-        if (strcmp (name, "--cover") == 0) {
-            self->covers = true;
-            continue;
-        }
-        if (strcmp (name, "--pairs") == 0) {
-            self->pairs = true;
-            continue;
-        }
-        if (!value) {
+    const struct option options[] = {
+        {"preset", required_argument, NULL, 'p'},
+        {"seed", required_argument, NULL, 's'},
+        {"from", required_argument, NULL, 'f'},
+        {"seeds", required_argument, NULL, 'n'},
+        {"seconds", required_argument, NULL, 't'},
+        {"only", required_argument, NULL, 'o'},
+        {"known", required_argument, NULL, 'k'},
+        {"planted", required_argument, NULL, 'b'},
+        {"once", no_argument, &self->once, 1},
+        {"verbose", no_argument, &self->verbose, 1},
+        {"shrink", no_argument, &self->shrink, 1},
+        {"cover", no_argument, &self->covers, 1},
+        {"pairs", no_argument, &self->pairs, 1},
+        {"help", no_argument, &self->helps, 1},
+        {0},
+    };
+    for (int letter; (letter = getopt_long (argc, argv, "", options, NULL)) != -1;) {
+        if (!s_take_option (self, letter, optarg)) {
             return false;
         }
-        i++;
-        if (strcmp (name, "--preset") == 0 && s_choose_preset (self, value)) {
-            continue;
-        }
-        if (strcmp (name, "--seed") == 0) {
-            self->from = strtoull (value, NULL, 0);
-            self->count = 1;
-        } else if (strcmp (name, "--from") == 0) {
-            self->from = strtoull (value, NULL, 0);
-        } else if (strcmp (name, "--seeds") == 0) {
-            self->count = strtoull (value, NULL, 0);
-        } else if (strcmp (name, "--only") == 0) {
-            self->only = value;
-            self->once = true;
-        } else if (strcmp (name, "--seconds") == 0) {
-            self->seconds = strtod (value, NULL);
-        } else if (strcmp (name, "--known") == 0 && s_is_known (value)) {
-            self->known = value;
-        } else if (strcmp (name, "--planted") == 0 && dt_planted_select (value)) {
-            self->planted = value;
-            self->expect = true;
-        } else {
-            return false;
-        }
+    }
+    if (optind < argc) {
+        fprintf (stderr, "unexpected argument '%s'\n", argv[optind]);
+        return false;
+    }
+    if ((self->covers || self->pairs) && !self->preset->print_coverage) {
+        fprintf (stderr, "the preset %s has no --cover and no --pairs\n", self->preset->name);
+        return false;
     }
     return true;
 }
@@ -273,13 +330,13 @@ static int s_run (s_session_t *self)
             told = now;
             fprintf (stderr, "%" PRIu64 " seeds, %" PRIu64 " failed\n", self->runs, self->failed);
         }
-        if (self->seconds > 0 && now - self->began > self->seconds) {
+        if (self->seconds > 0 && now - self->began > (double) self->seconds) {
             break;
         }
     }
     s_print_summary (self);
     const bool is_covered =
-        !self->preset->print_coverage || self->preset->print_coverage (self->totals, self->pairs);
+        !(self->covers || self->pairs) || self->preset->print_coverage (self->totals, self->pairs);
     if (self->expect) {
         printf ("planted bug %s was NOT found\n", self->planted);
         return 1;
@@ -292,15 +349,13 @@ int sim_main (const sim_preset_t *presets, int argc, char **argv)
     s_session_t self = {
         .presets = presets, .preset = presets, .from = 1, .count = 100, .began = s_real_seconds ()};
     if (!s_parse (&self, argc, argv)) {
-        fprintf (stderr, "usage: dtsim [--preset NAME] [--seed N] [--from N] [--seeds COUNT] "
-                         "[--seconds T] [--planted BUG]\n"
-                         "             [--once] [--verbose] [--shrink] [--only FAULTS]\n"
-                         "             [--known FAULT] [--cover] [--pairs]\npresets:");
-        for (; presets->name; presets++) {
-            fprintf (stderr, " %s", presets->name);
-        }
-        fputc ('\n', stderr);
+        fprintf (stderr, "see dtsim --help\n");
         return 2;
+    }
+    if (self.helps) {
+        fputs (s_usage, stdout);
+        s_print_presets (&self, stdout);
+        return 0;
     }
     self.totals = dt_zalloc (1, self.preset->totals_bytes);
     s_session = &self;
