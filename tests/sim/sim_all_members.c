@@ -13,15 +13,22 @@ enum { ATTEMPTS_MAX = 100, WAIT_MS = 2000, VOTERS_LEAST = 3 };
 static void s_prepare (sim_all_t *self, uint32_t group_id, sim_members_t members, uint32_t flags)
 {
     sim_request_t *request = &self->users[SIM_ALL_ADMIN].request;
+    bool may_be_prepared = false;
     members.index = 0;
     for (int attempts = 0; sim_is_fine (self); attempts++) {
         sim_generator_compose (self->generator, PROTOCOL_CONFIG_PREPARE,
                                (sim_fact_t){.group = group_id}, "nil", request);
         dt_buffer_clear (&request->body);
         sim_director_write_members (self->cluster, &members, flags, &request->body);
-        if (sim_all_call_once (self, WAIT_MS) == DTKV_SUCCESS) {
+        const int code = sim_all_call_once (self, WAIT_MS);
+        if (code == DTKV_SUCCESS) {
             break;
         }
+        // An attempt whose outcome was not known has taken effect.
+        if (code == DTKV_CHANGE_BUSY && may_be_prepared) {
+            sim_all_call (self, PROTOCOL_CONFIG_ABORT, (sim_fact_t){.group = group_id}, "[ ]");
+        }
+        may_be_prepared |= code == -DT_ERR_OUTCOME_UNKNOWN;
         if (attempts == ATTEMPTS_MAX) {
             sim_fail (self, "group %u answers config_prepare with code %u, without any fault",
                       group_id, self->reply.code);
