@@ -8,7 +8,7 @@
 static const struct {
     const char *version;
     uint32_t level;
-    bool loads_long_renames;
+    bool loads_all_it_writes;
 } s_releases[] = {
     {"0.1.0", DT_LEVEL_FIRST, false},
     {"0.2.0", DT_LEVEL_ATTACHED, false},
@@ -19,7 +19,7 @@ const char *admin_level_oldest_version (admin_needs_t needs, const char *version
 {
     for (size_t i = 0; i < sizeof s_releases / sizeof *s_releases; i++) {
         if (needs.level <= s_releases[i].level &&
-            (!needs.long_rename || s_releases[i].loads_long_renames)) {
+            (!needs.obstacle[0] || s_releases[i].loads_all_it_writes)) {
             return s_releases[i].version;
         }
     }

@@ -9,8 +9,8 @@
 
 // What a program must be able to read to open a node's groups.
 typedef struct {
-    uint32_t level;   // The highest among the groups; 0: not known.
-    bool long_rename; // Their versions have a rename that release 0.3.0 cannot load.
+    uint32_t level;    // The highest among the groups; 0: not known.
+    char obstacle[64]; // What one of them has had that releases up to 0.3.0 cannot load; or empty.
 } admin_needs_t;
 
 // The oldest version that can open such groups, for a node that runs `version`. It is `version`

@@ -35,7 +35,6 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"astray", &self->diverged},
         {"ready", &self->ready},
         {"rules_stale", &self->rules_stale},
-        {"long_rename", &self->long_rename},
         {"snapshot_rejected", &self->snapshot_rejected},
     };
     const struct {
@@ -45,6 +44,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
     } texts[] = {
         {"role", self->role, sizeof self->role},
         {"disk", self->disk, sizeof self->disk},
+        {"downgrade_obstacle", self->downgrade_obstacle, sizeof self->downgrade_obstacle},
         {"snapshot_alarm_groups", self->alarm_groups, sizeof self->alarm_groups},
     };
     char name[32];

@@ -20,7 +20,7 @@ typedef struct {
     uint64_t digest;
     uint64_t leader;
     uint64_t level; // the feature level of the group at this node
-    bool long_rename;
+    char downgrade_obstacle[32];
     bool ready; // linearizable requests are answered there
     bool disk_full;
     bool repairing;

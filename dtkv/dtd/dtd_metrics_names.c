@@ -157,7 +157,6 @@ static const struct {
     {"group_memory_bytes", "Memory used by the group's data."},
     {"group_sessions", "Open sessions."},
     {"group_memory_max_bytes", "Memory limit for the data of all groups on this node."},
-    {"group_long_rename", "1 if the group's versions have a rename that 0.3.0 cannot load."},
     {"group_kept_reply_bytes", "Replies that sessions keep until clients acknowledge them."},
     {"group_lock_contenders", "Number of clients that hold or wait for locks."},
     {"group_quotas", "Number of quotas that are set."},

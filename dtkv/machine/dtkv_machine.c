@@ -182,8 +182,10 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "queue_dead_letters", tree->topics->sums.dead_letters);
     protocol_status_add_uint (map, "queue_copied_bytes", tree->topics->sums.copied_bytes);
     protocol_status_add_uint (map, "queue_missed_messages", tree->topics->sums.missed);
-    protocol_status_add_bool (map, "long_rename",
-                              tree->versions && tree->versions->had_long_rename);
+    protocol_status_add_text (map, "downgrade_obstacle",
+                              tree->versions && tree->versions->had_long_rename ? "long rename"
+                              : tree->had_empty_lock                            ? "empty lock"
+                                                                                : "");
     const bool has_offset = tree->migration.index_offset > 0;
     if (has_offset) {
         protocol_status_add_uint (map, "index_offset", tree->migration.index_offset);

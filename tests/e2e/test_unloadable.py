@@ -131,6 +131,22 @@ def test_a_node_cannot_go_back_to_a_release_that_would_not_load_its_renames(
     check_equal(node.ctl("cluster", "-o", "json").record()["can_go_back"], False, "after loading")
 
 
+def test_a_node_cannot_go_back_while_it_has_an_empty_lock(workspace: Workspace) -> None:
+    node = workspace.node()
+    node.ctl("quota", "set", "nightly", "--bytes", "1")
+    node.ctl("lock", "nightly", "--", "true", code=8)
+    for _ in ("in memory", "after loading"):
+        said = node.ctl("cluster").text
+        check("cannot go back to an older version (empty lock in group 1)" in said, said)
+        node.ctl("snapshot", "take")
+        node.restart()
+    node.ctl("quota", "rm", "nightly")
+    node.ctl("lock", "nightly", "--", "true")
+    node.ctl("snapshot", "take")
+    node.restart()
+    check(node.ctl("cluster", "-o", "json").record()["can_go_back"], "the lock has gone")
+
+
 def test_a_restore_passes_over_a_rejected_snapshot(workspace: Workspace) -> None:
     node = workspace.node()
     for value in ("OLD-VALUE", "NEW-VALUE"):

@@ -86,6 +86,9 @@ static void s_show_program (dtctl_output_t *out, const s_program_t *program)
                                          : "not known whether it can be downgraded",
                              can_go_back ? oldest : "");
     }
+    if (*program->needs.obstacle) {
+        dtctl_output_simple (out, " (%s)", program->needs.obstacle);
+    }
     dtctl_output_simple (out, "\n");
     dtctl_output_text (out, "version", program->version);
     dtctl_output_number (out, "level", program->needs.level);

@@ -58,7 +58,12 @@ static admin_needs_t s_ask_needs (dtctl_t *self, dt_client_t *client, uint32_t g
         admin_node_read (&state, result);
     }
     dt_result_free (&result);
-    return (admin_needs_t){state.answers ? (uint32_t) state.level : 0, state.long_rename};
+    admin_needs_t needs = {.level = state.answers ? (uint32_t) state.level : 0};
+    if (state.downgrade_obstacle[0]) {
+        (void) snprintf (needs.obstacle, sizeof needs.obstacle, "%s in group %" PRIu32,
+                         state.downgrade_obstacle, group);
+    }
+    return needs;
 }
 
 uint32_t dtctl_level_of_group (dtctl_t *self, uint32_t group)
@@ -101,7 +106,9 @@ admin_needs_t dtctl_level_of_node (dtctl_t *self, dt_client_t *client, uint32_t 
         const admin_needs_t one = s_ask_needs (self, client, hosted.group, node_id);
         known = one.level > 0;
         all.level = one.level > all.level ? one.level : all.level;
-        all.long_rename |= one.long_rename;
+        if (one.obstacle[0]) {
+            memcpy (all.obstacle, one.obstacle, sizeof all.obstacle);
+        }
     }
     dt_result_free (&result);
     return known ? all : (admin_needs_t){0};

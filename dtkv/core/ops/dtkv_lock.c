@@ -351,6 +351,7 @@ static int s_queue (dtkv_context_t *self, const dtkv_request_t *request, dtkv_di
     const dtkv_load_t load = {.nodes = 1, .bytes = value->bytes};
     int code = dtkv_quota_judge_new (self, lock, path.parent_bytes, &path, &load);
     if (code) {
+        self->tree->had_empty_lock |= lock->descendants == 0;
         dt_buffer_deinit (&bytes);
         return dtkv_reply_nil (self, code);
     }
