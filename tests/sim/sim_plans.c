@@ -194,7 +194,7 @@ void sim_plans_await_order (sim_plans_t *self)
         sim_plans_repair (self);
         if (wait.took_ns > MS (10000)) {
             sim_plans_restart_failed (self);
-            sim_plans_add_unlisted (self);
+            sim_plans_add_left_out (self);
         }
         if (wait.took_ns > MS (60000)) {
             sim_plans_abort_hopeless (self);

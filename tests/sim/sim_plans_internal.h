@@ -167,9 +167,8 @@ void sim_plans_operate (sim_plans_t *self);
 void sim_plans_submit (sim_plans_t *self, const cluster_goal_t *goal);
 // Submit a plan that gets rid of a lost machine, if there is one that has no such plan.
 void sim_plans_repair (sim_plans_t *self);
-// With access rules, the catalog does not believe in a group that is only on new nodes and is not
-// mounted. Add one of those nodes, as CLUSTER.md says.
-void sim_plans_add_unlisted (sim_plans_t *self);
+// Add a node that has a replica which the catalog cannot look after while the node is new.
+void sim_plans_add_left_out (sim_plans_t *self);
 void sim_plans_rebuild (sim_plans_t *self);
 // Check a reply to plan_submit that has accepted a plan, even if it comes late.
 void sim_plans_see_accepted (sim_plans_t *self, const protocol_reply_t *reply);

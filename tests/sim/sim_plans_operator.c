@@ -157,22 +157,34 @@ void sim_plans_repair (sim_plans_t *self)
     }
 }
 
-void sim_plans_add_unlisted (sim_plans_t *self)
+// With access rules, the catalog does not believe in a group that is only on new nodes and is not mounted.
+static sim_nodes_t s_hosts_of_unlisted (const sim_plans_t *self, const sim_plans_group_t *group)
 {
     const cluster_catalog_t *catalog = &self->newest;
-    for (uint32_t i = 0; catalog->rules.in_force && i < self->cluster->groups_count; i++) {
-        const sim_plans_group_t *group = &self->groups[i];
-        const sim_nodes_t voters = group->committed.voters;
-        bool is_unlisted = voters != 0 && sim_plans_group_lives (self, group) &&
-                           (voters & ~sim_plans_in_state (self, CLUSTER_NODE_NEW)) == 0;
-        for (size_t at = 0; at < catalog->mounts_count; at++) {
-            is_unlisted &= catalog->mounts[at].group != group->id;
-        }
-        if (is_unlisted && sim_plans_asks_open (self) == 0) {
-            sim_plans_submit (self, &(cluster_goal_t){.kind = CLUSTER_PLAN_ADD,
-                                                      .node = sim_plans_any (self, voters),
-                                                      .flags = CLUSTER_PLAN_EMPTY});
-        }
+    bool is_unlisted =
+        catalog->rules.in_force && sim_plans_group_lives (self, group) &&
+        (group->committed.voters & ~sim_plans_in_state (self, CLUSTER_NODE_NEW)) == 0;
+    for (size_t i = 0; i < catalog->mounts_count; i++) {
+        is_unlisted &= catalog->mounts[i].group != group->id;
+    }
+    return is_unlisted ? group->committed.voters : 0;
+}
+
+void sim_plans_add_left_out (sim_plans_t *self)
+{
+    sim_nodes_t nodes = 0;
+    for (uint32_t i = 0; i < self->cluster->groups_count; i++) {
+        nodes |= s_hosts_of_unlisted (self, &self->groups[i]);
+    }
+    // A new node is not told of a rebuilt catalog, so it keeps its replica of the old one.
+    for (uint32_t i = 0; i < self->catalogs_count; i++) {
+        nodes |= self->catalogs[i].id != self->newest.group.id ? self->catalogs[i].hosts : 0;
+    }
+    nodes &= sim_plans_in_state (self, CLUSTER_NODE_NEW) & s_spare (self);
+    if (nodes != 0 && sim_plans_asks_open (self) == 0) {
+        sim_plans_submit (self, &(cluster_goal_t){.kind = CLUSTER_PLAN_ADD,
+                                                  .node = sim_plans_any (self, nodes),
+                                                  .flags = CLUSTER_PLAN_EMPTY});
     }
 }
 
