@@ -16,6 +16,7 @@ dt_library (dt_storage
             log/log_recovery.c
             log/log_recovery_cut.c
             log/log_recovery_repair.c
+            log/log_aside.c
             log/log_recovery_verdict.c
             log/log_return.c
             log/log_sector.c

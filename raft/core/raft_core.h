@@ -54,6 +54,7 @@ typedef struct {
                                // quorum until they are back. Durable: given again at every start
                                // until the REPAIRED effect [DISK-12]
     bool has_returned; // The repair is that of a replica that has returned, not one of damage.
+    raft_index_t damaged_index; // Of the newest snapshot, if its file is damaged; or 0.
 } raft_recovered_t;
 
 typedef struct {

@@ -28,6 +28,13 @@ static bool s_is_bad (const raft_core_t *self)
     return self->snapshot.index > 0 && self->snapshot.index == self->snapshot.bad_index;
 }
 
+// The start has passed over a damaged file. A snapshot that is at least as new makes that file go.
+static bool s_can_replace_damaged (const raft_core_t *self)
+{
+    raft_index_t damaged = self->options.recovered.damaged_index;
+    return self->snapshot.index < damaged && self->handed >= damaged;
+}
+
 // Whether the disk lives on its reserve: whatever makes the log shorter is worth it.
 static bool s_is_scarce (const raft_core_t *self)
 {
@@ -117,7 +124,7 @@ static bool s_is_due (const raft_core_t *self)
 {
     const raft_core_options_t *options = &self->options;
     uint64_t entries = self->handed - self->snapshot.index;
-    if (s_is_bad (self)) {
+    if (s_is_bad (self) || s_can_replace_damaged (self)) {
         return true;
     }
     if (s_is_scarce (self)) {

@@ -149,6 +149,7 @@ static void s_fill_recovered (raft_recovered_t *recovered, const snapshot_loaded
     recovered->log_last = opened->last;
     recovered->log_last_term = opened->last_term;
     recovered->log_last_cluster_time_ms = opened->last_cluster_time_ms;
+    recovered->damaged_index = loaded->damaged_index;
     if (loaded->found) {
         recovered->snapshot_index = loaded->meta.index;
         recovered->snapshot_term = loaded->meta.term;

@@ -62,6 +62,7 @@ typedef struct {
     raft_snapshot_meta_t meta; //
     uint64_t bytes;            // on disk
     bool log_suffices;         // All snapshots are damaged, but the log still has all their entries.
+    uint64_t damaged_index;    // Of the newest snapshot, if the start found it damaged; or 0.
 } snapshot_loaded_t;
 
 typedef struct {

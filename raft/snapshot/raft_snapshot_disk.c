@@ -29,6 +29,7 @@ struct snapshot_disk {
     bool loading_first;   // the next piece is the first
     bool loading_last;    // the last piece was sent
     uint64_t rejected_index; // Of the newest snapshot that was rejected at the start; or 0.
+    uint64_t damaged_index;  // Of the newest snapshot, if the start found it damaged; or 0.
     topic_manifest_t manifest; // The message files that it names.
     // The history is saved before the snapshot, and loaded after it.
     snapshot_history_t *history; // Owned. NULL if the machine has none, or the store is not open.
@@ -161,6 +162,7 @@ static void s_answer_loaded (snapshot_disk_t *self, int rc, bool found)
     snapshot_loaded_t *loaded = raft_snapshots_message_new (SNAPSHOT_LOADED);
     loaded->rc = rc;
     loaded->found = found;
+    loaded->damaged_index = self->damaged_index;
     loaded->log_suffices = rc == DT_ERR_CORRUPT && !found && raft_snapshots_log_suffices (owner);
     if (rc == 0 && found) {
         const snapshot_meta_t *meta = snapshot_reader_meta (self->reader);
@@ -259,6 +261,10 @@ static int s_find_newest (snapshot_disk_t *self)
             "%u of %u snapshots are damaged; the newest damaged one is %s, at offset %llu: %s",
             report.damaged, report.snapshots, report.file, (unsigned long long) report.offset,
             report.why);
+        snapshot_info_t newest;
+        if (snapshot_store_list (owner->store, &newest, 1) > 0) {
+            self->damaged_index = newest.index;
+        }
     }
     return rc;
 }

@@ -6,6 +6,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "storage/log/log_aside.h"
 
 enum { WINDOWS_AHEAD = 4 }; // How far ahead of the scan the disk reads.
 
@@ -47,6 +48,8 @@ static void s_list_one (void *argument, const char *name, bool is_directory)
     } else if (length > 5 && strcmp (name + length - 5, ".torn") == 0) {
         self->torn = dt_realloc (self->torn, (self->torn_count + 1) * sizeof self->torn[0]);
         self->torn[self->torn_count++] = dt_strdup (name);
+    } else if (log_aside_is_name (name)) {
+        self->report->has_aside = true;
     }
 }
 

@@ -90,7 +90,8 @@ void log_recovery_spares (log_recovery_t *self, log_spares_t *spares);
 
 // Remove dead segments, index files without a segment, surplus torn files and the *.tmp files that
 // the spares did not want. `live`: the segments that stay. The directory must be durable, and is
-// not synced afterwards.
+// not synced afterwards. With the option `sets_aside`, dead segments are set aside instead. Without
+// it, those that were set aside earlier are removed too.
 int log_recovery_sweep (log_recovery_t *self, log_segment_t *const *live, size_t live_count);
 
 // Free what is still owned, closing files.

@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
+#include "storage/log/log_aside.h"
 
 enum {
     TORN_FILES_MAX = 8,
@@ -255,6 +256,19 @@ static int s_remove (log_recovery_t *self, const char *path)
     return self->options->vfs->ops->unlink (self->options->vfs, path);
 }
 
+static int s_retire (log_recovery_t *self, uint64_t seq, uint64_t current_seq)
+{
+    const log_store_options_t *options = self->options;
+    if (options->sets_aside) {
+        self->report->leftovers++;
+        self->report->has_aside = true;
+        return log_aside_put (options->vfs, options->directory, seq, current_seq);
+    }
+    char path[LOG_PATH_BYTES];
+    log_segment_path (path, options->directory, seq);
+    return s_remove (self, path);
+}
+
 void log_recovery_spares (log_recovery_t *self, log_spares_t *spares)
 {
     size_t kept = 0;
@@ -271,10 +285,13 @@ int log_recovery_sweep (log_recovery_t *self, log_segment_t *const *live, size_t
     const char *directory = self->options->directory;
     char path[LOG_PATH_BYTES];
     int rc = 0;
+    if (self->report->has_aside && !self->options->sets_aside) {
+        self->report->has_aside = false;
+        rc = log_aside_delete (self->options->vfs, directory);
+    }
     for (size_t i = 0; rc == 0 && i < self->logs.count; i++) {
         if (!s_is_live (live, live_count, self->logs.numbers[i])) {
-            log_segment_path (path, directory, self->logs.numbers[i]);
-            rc = s_remove (self, path);
+            rc = s_retire (self, self->logs.numbers[i], live[live_count - 1]->header.seq);
         }
     }
     for (size_t i = 0; rc == 0 && i < self->indexes.count; i++) {

@@ -51,6 +51,7 @@ typedef struct {
                                  // commit; 0: none. Entries missing up to it are damage [DISK-12]
     bool repair;                 // of a CORRUPT log keep what is sound: the rest is to be fetched
                                  // from others, up to the report's lost_until [DISK-12]
+    bool sets_aside;             // A repair is not done: delete no segment (log_aside.h).
     bool discard;                // leave repair: drop whatever is there, start after the snapshot
     bool salvage;                // log_store_open_readonly: of a CORRUPT log show what stands
                                  // before the damage, be that a whole segment
@@ -73,6 +74,7 @@ typedef struct {
     uint32_t index_used;    // segments not scanned thanks to their index file
     uint64_t skipped_until; // The last entry of those segments; 0: there are none.
     uint32_t leftovers;     // dead segments, stale index files and temporary files removed
+    bool has_aside;         // The directory holds segments that were set aside.
     bool created;           // there was no log: a new one was started
     bool restarted;         // the log was behind the snapshot: restarted after it
     uint64_t torn_bytes;    // TORN: bytes cut off, with the offset below

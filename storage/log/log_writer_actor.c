@@ -261,6 +261,7 @@ static void s_on_repaired (log_writer_t *self)
         log_writer_fail (self, rc);
         return;
     }
+    log_writer_delete_aside (self);
     dt_log_info (self->env, actor_name (self->actor),
                  "REPAIR done: the log under %s is complete again; this node votes and counts "
                  "towards the quorum",

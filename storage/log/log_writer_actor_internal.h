@@ -30,6 +30,7 @@ struct log_writer {
     uint64_t repair_until;         // of the hard state
     uint64_t commit;               // the same
     uint64_t unverified_until;     // Recovery skipped covered segments up to this entry.
+    bool has_aside;                // The repair has set segments aside (log_aside.h).
     bool dirty;                    // entries were appended since the last flush began
     int64_t retry_ns;              // after a full disk: when to try again
     bool due;                      // they may be flushed now: the hard state before them is durable
@@ -77,6 +78,8 @@ void log_writer_start_fiber (log_writer_t *self, const char *name, fiber_fn *fn)
 
 // log_writer_actor_open.c
 void log_writer_on_open (log_writer_t *self, const log_writer_open_t *open);
+// The repair is done: delete the segments that it has set aside.
+void log_writer_delete_aside (log_writer_t *self);
 // Warn that a segment is damaged whose entries the snapshot covers.
 void log_writer_say_covered_damage (log_writer_t *self);
 

@@ -6,6 +6,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "storage/log/log_aside.h"
 #include "storage/log/log_writer_actor_internal.h"
 #include "storage/node/data_dir.h"
 
@@ -162,13 +163,22 @@ static void s_say_opened (log_writer_t *self, const char *path, int rc, const lo
     }
 }
 
-static void s_say_repair (log_writer_t *self, uint64_t last)
+static void s_say_repair (log_writer_t *self, uint64_t last, bool is_damaged)
 {
     if (self->repair_until == HARD_STATE_RETURNED) {
         dt_log_info (self->env, actor_name (self->actor),
                      "the replica under %s has returned to this node, and does not vote until it "
                      "has caught up",
                      self->directory);
+        return;
+    }
+    if (self->has_aside && !is_damaged && log_store_first (self->store) > last) {
+        dt_log_error (self->env, actor_name (self->actor),
+                      "REPAIR: this node has set its log aside as %s/log/*.aside-*, because the log "
+                      "does not continue from a usable snapshot. This node keeps those files, and "
+                      "does not vote or count towards the quorum, until it has fetched the data "
+                      "from other nodes. If no other node has the data, see docs/TROUBLESHOOTING.md",
+                      self->directory);
         return;
     }
     char until[24] = "unknown";
@@ -204,12 +214,15 @@ static int s_open_log (log_writer_t *self, const log_writer_open_t *open, hard_s
         .snapshot_index = open->snapshot_index,
         .snapshot_term = open->snapshot_term,
         .durable_hint = value->commit,
+        .sets_aside = value->repair_until > 0,
     };
     log_report_t report = {0};
     int rc = log_store_open (&options, &self->store, &report);
     s_say_opened (self, path, rc, &report);
-    if ((rc == DT_ERR_CORRUPT || rc == DT_ERR_GAP) && open->may_repair) {
+    bool is_damaged = rc == DT_ERR_CORRUPT;
+    if ((is_damaged || rc == DT_ERR_GAP) && open->may_repair) {
         options.repair = true;
+        options.sets_aside = true;
         rc = s_begin_repair (self, value, report.lost_until);
         if (rc == 0) {
             rc = log_store_open (&options, &self->store, &report);
@@ -217,12 +230,31 @@ static int s_open_log (log_writer_t *self, const log_writer_open_t *open, hard_s
         }
     }
     self->unverified_until = report.skipped_until;
+    self->has_aside = report.has_aside;
     self->commit = value->commit;
     self->repair_until = value->repair_until;
     if (rc == 0 && self->repair_until > 0) {
-        s_say_repair (self, log_store_last (self->store));
+        s_say_repair (self, log_store_last (self->store), is_damaged);
     }
     return rc;
+}
+
+void log_writer_delete_aside (log_writer_t *self)
+{
+    if (!self->has_aside) {
+        return;
+    }
+    self->has_aside = false;
+    char path[1024];
+    snprintf (path, sizeof path, "%s/log", self->directory);
+    int64_t *write = log_writer_begin_write (self);
+    int rc = log_aside_delete (self->options.vfs, path);
+    log_writer_end_write (self, write, rc);
+    if (rc != 0) {
+        dt_log_warn (self->env, actor_name (self->actor),
+                     "cannot delete %s/*.aside-*: %s; the next start tries again", path,
+                     dt_error_text (rc));
+    }
 }
 
 void log_writer_on_open (log_writer_t *self, const log_writer_open_t *open)

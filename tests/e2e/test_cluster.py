@@ -231,16 +231,17 @@ def test_a_snapshot_that_turns_out_rotten_while_it_is_loaded_is_abandoned(work):
             cluster.ctl("put", f"{letter}{i}", "--file", value)
         cluster.settle()
         node.ctl("snapshot", "take")
-    older, newer = sorted(glob.glob(os.path.join(node.data_dir, "groups/1/snapshots/*.snapshot")))[-2:]
     # The damage is in the last chunk, so the machine has been given the earlier ones.
-    for path, said in ((newer, "trying the previous snapshot"), (older, "none of the group's snapshots verifies")):
+    for count, said in ((1, "trying the previous snapshot"), (2, "none of the group's snapshots verifies")):
         node.stop()
-        with open(path, "r+b") as file:
-            file.seek(-1000, os.SEEK_END)
-            file.write(b"rot")
+        for path in sorted(glob.glob(os.path.join(node.data_dir, "groups/1/snapshots/*.snapshot")))[-count:]:
+            with open(path, "r+b") as file:
+                file.seek(-1000, os.SEEK_END)
+                file.write(b"rot")
         start = os.path.getsize(node.log_path)
         node.start(wait=False)
         node.wait_log(said, start)
+        node.wait_log(r"snapshot \d+ saved", start)
         cluster.ctl("put", "after", said)
         cluster.settle()
         for key, wanted in (("x0", "x" * 500000), ("y4", "y" * 500000), ("after", said)):

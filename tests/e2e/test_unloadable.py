@@ -117,6 +117,86 @@ def test_a_sole_node_starts_from_its_log_if_all_snapshots_are_damaged(workspace:
     check_equal(node.ctl("get", "key").text, "new")
 
 
+def test_a_node_replaces_the_damaged_snapshots_that_it_starts_past(workspace: Workspace) -> None:
+    node = workspace.node()
+    verify = [workspace.program("storage/dtutl"), "verify", "all", "--data-dir", node.data_dir]
+    for count in (1, 2):
+        for value in ("old", "new"):
+            node.ctl("put", "key", value)
+            node.ctl("snapshot", "take")
+        node.stop()
+        for file in snapshots(node)[-count:]:
+            flip(file)
+        run(verify, code=CORRUPT)
+        start = len(node.log())
+        node.start()
+        node.wait_log(r"snapshot \d+ saved", start)
+        node.stop()
+        run(verify)
+        start = len(node.log())
+        node.start()
+        check_equal(node.ctl("get", "key").text, "new")
+        check("damaged" not in node.log(start), node.log(start))
+
+
+def outgrow_the_log(node: lib.Node) -> None:
+    """Take snapshots until the log no longer begins at its first entry."""
+    value = node.workspace.file("value", b"x" * 500000)
+    for _ in range(3):
+        for _ in range(5):
+            node.ctl("put", "big", "--file", value)
+        node.ctl("rm", "big")
+        node.ctl("snapshot", "take")
+
+
+def test_a_sole_node_whose_snapshots_are_missing_says_what_to_do(workspace: Workspace) -> None:
+    node = workspace.node(snapshot_after="1MiB", segment_size="1MiB")
+    outgrow_the_log(node)
+    node.stop()
+    for file in snapshots(node):
+        file.unlink()
+    node.start(wait=False)
+    check_equal(node.process.wait(lib.WAIT_S), CORRUPT, "exit code")
+    node.process = None
+    check("the log begins at entry" in node.log(), node.log())
+    check("--restore DIR --salvage" in node.log().splitlines()[-1], node.log())
+
+
+def test_writes_outlive_damage_to_the_snapshots_of_all_members(workspace: Workspace) -> None:
+    cluster = lib.Cluster(workspace, snapshot_after="1MiB", segment_size="1MiB").start()
+    node = cluster.nodes[cluster.leader()]
+    outgrow_the_log(node)
+    cluster.ctl("put", "last", "write")
+    cluster.settle()
+    for each in cluster.nodes.values():
+        each.stop()
+    good = {file: file.read_bytes() for file in snapshots(node)}
+    for each in cluster.nodes.values():
+        for file in snapshots(each):
+            flip(file)
+    for _ in range(2):
+        for each in cluster.nodes.values():
+            start = len(each.log())
+            each.start(wait=False)
+            each.wait_log(r"has set its log aside as groups/1/log/\*\.aside-\*", start)
+        for each in cluster.nodes.values():
+            each.stop()
+    check("lost entries" not in node.log(), node.log())
+
+    # The steps of docs/TROUBLESHOOTING.md.
+    for file, content in good.items():
+        file.write_bytes(content)
+    log = pathlib.Path(node.data_dir, "groups/1/log")
+    for file in list(log.glob("*.log")):
+        file.unlink()
+    for file in list(log.glob("*.aside-*")):
+        file.rename(file.with_suffix(""))
+    new = workspace.node("new", start=False)
+    run([workspace.program("dtd"), "--restore", node.data_dir, "--data-dir", new.data_dir])
+    new.start()
+    check_equal(new.ctl("get", "last").text, "write")
+
+
 def test_a_node_cannot_go_back_to_a_release_that_would_not_load_its_renames(
     workspace: Workspace,
 ) -> None:

@@ -3,6 +3,7 @@
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_error.h"
 #include "tests/run_suite.h"
@@ -171,6 +172,111 @@ START_TEST (repair_is_noted_before_the_log_is_cut)
 }
 END_TEST
 
+// --- a log that does not continue from the snapshot ----------------------------------------------
+
+typedef struct {
+    const char *part;
+    unsigned count;
+} s_count_t;
+
+static void s_count_file (void *argument, const char *name, bool is_directory)
+{
+    (void) is_directory;
+    s_count_t *count = argument;
+    count->count += strstr (name, count->part) != NULL;
+}
+
+// The number of the log's files that have `part` in their names.
+static unsigned s_count (const char *part)
+{
+    s_count_t count = {.part = part};
+    vfs_sim_t *mount = vfs_sim_mount (writer_world.disk, "", NULL, NULL);
+    vfs_t *vfs = vfs_sim_vfs (mount);
+    ck_assert_int_eq (vfs->ops->list (vfs, "g/log", s_count_file, &count), 0);
+    vfs_sim_unmount (&mount);
+    return count.count;
+}
+
+// Leave a log that needs a snapshot, and return the number of its segments.
+static unsigned s_compact_and_stop (void)
+{
+    writer_append_durably (1, 40, 1);
+    writer_reset (100, 1);
+    writer_await (LOG_WRITER_RESET_DONE, 1);
+    for (uint32_t i = 0; i < 3; i++) {
+        writer_append_durably (101 + i * SEGMENT_ENTRIES, SEGMENT_ENTRIES, 1);
+    }
+    writer_run_for (SECOND);
+    writer_stop ();
+    writer_world.may_repair = true;
+    unsigned segments = s_count (".log");
+    ck_assert_uint_gt (segments, 1);
+    return segments;
+}
+
+START_TEST (log_without_its_snapshot_is_kept_until_the_repair_is_done)
+{
+    unsigned segments = s_compact_and_stop ();
+    writer_start_behind (false, 0, 0);
+    ck_assert_uint_eq (writer_world.opened.last, 0);
+    ck_assert_uint_eq (s_count (".aside-"), segments);
+    // The leader's snapshot is lost too, before the repair is done.
+    writer_forget_notes ();
+    writer_reset (200, 1);
+    writer_await (LOG_WRITER_RESET_DONE, 1);
+    writer_append_durably (201, FEW, 1);
+    writer_run_for (SECOND);
+    writer_restart_behind (0, 0);
+    ck_assert_uint_eq (s_count (".aside-"), segments + 1);
+    writer_tell (log_writer_message_new (LOG_WRITER_REPAIRED));
+    writer_run_for (SECOND);
+    ck_assert_uint_eq (s_count (".aside-"), 0);
+}
+END_TEST
+
+START_TEST (power_cut_neither_loses_nor_leaks_what_is_set_aside)
+{
+    unsigned segments = s_compact_and_stop ();
+    vfs_sim_disk_t *before = writer_world.disk;
+    bool all = false;
+    for (uint64_t at = 3; !all; at++) { // two changes are made before the actor is asked
+        ck_assert_uint_lt (at, 200);
+        writer_world.disk = vfs_sim_disk_clone (before, at);
+        vfs_sim_crash_at (writer_world.disk, at);
+        writer_world.open_rc = ANY_RC;
+        writer_start_behind (false, 0, 0);
+        all = !vfs_sim_stopped (writer_world.disk);
+        vfs_sim_crash (writer_world.disk);
+        writer_world.open_rc = 0;
+        writer_restart_behind (0, 0);
+        ck_assert_uint_eq (s_count (".aside-"), segments);
+        writer_tell (log_writer_message_new (LOG_WRITER_REPAIRED));
+        writer_run_for (SECOND);
+        vfs_sim_crash (writer_world.disk);
+        writer_restart_behind (0, 0);
+        ck_assert_uint_eq (s_count (".aside-"), 0);
+        writer_stop ();
+        writer_forget_notes ();
+        vfs_sim_disk_destroy (&writer_world.disk);
+    }
+    writer_world.disk = before;
+    writer_start_behind (false, 0, 0);
+}
+END_TEST
+
+START_TEST (full_disk_loses_nothing_that_is_to_be_set_aside)
+{
+    unsigned segments = s_compact_and_stop ();
+    vfs_sim_fail_at (writer_world.disk, VFS_SIM_RENAME, 1 + (uint64_t) _i, DT_ERR_NO_SPACE);
+    writer_world.open_rc = ANY_RC;
+    writer_start_behind (false, 0, 0);
+    ck_assert_int_ne (writer_world.opened.rc, 0);
+    writer_world.open_rc = 0;
+    writer_restart_behind (0, 0);
+    ck_assert_uint_eq (s_count (".aside-"), segments);
+}
+END_TEST
+
 // --- what is missing [DISK-13] -------------------------------------------------------------------
 
 static void s_note_file (void *argument, const char *name, bool is_directory)
@@ -264,6 +370,9 @@ int main (void)
     tcase_add_test (one, damage_below_the_snapshot_costs_only_what_nobody_needs);
     tcase_add_test (one, damage_above_the_snapshot_that_a_read_finds_is_final);
     tcase_add_test (one, a_start_does_not_read_what_the_snapshot_covers);
+    tcase_add_test (one, log_without_its_snapshot_is_kept_until_the_repair_is_done);
+    tcase_add_test (one, power_cut_neither_loses_nor_leaks_what_is_set_aside);
+    tcase_add_loop_test (one, full_disk_loses_nothing_that_is_to_be_set_aside, 0, 3);
     tcase_add_test (one, lost_hard_state_is_never_made_anew);
     tcase_add_test (one, lost_hard_state_without_a_mark_is_told_by_the_log);
     tcase_add_test (one, lost_log_is_never_made_anew);
