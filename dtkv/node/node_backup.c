@@ -274,6 +274,14 @@ static int s_load_newest (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
         rc = s_log_is_whole (vfs, env, identity, info.index) ? DT_ERR_NOT_FOUND
              : salvage                                       ? 0
                                                              : DT_ERR_CORRUPT;
+    } else if (rc == DT_ERR_CORRUPT && snapshot_store_list (store, &info, 1) > 0 &&
+               s_log_is_whole (vfs, env, identity, info.index)) {
+        dt_log_warn (env, s_part,
+                     "all snapshots of group %" PRIu32
+                     " are damaged, so the group is restored from its log alone, which begins at "
+                     "the first entry",
+                     self->group_id);
+        rc = DT_ERR_NOT_FOUND;
     }
     if (rc == 0) {
         rc = snapshot_reader_open (store, info.index, info.term, &reader, &info);
@@ -342,12 +350,22 @@ static void s_print_time (uint64_t wall_ms, char *text, size_t bytes)
     }
 }
 
+// The end of a range of lost entries.
+static void s_print_until (uint64_t lost_until, char *text, size_t bytes)
+{
+    if (lost_until == UINT64_MAX) {
+        snprintf (text, bytes, " and later (if any)");
+    } else {
+        snprintf (text, bytes, " to %" PRIu64 " at most", lost_until);
+    }
+}
+
 // What a salvage could not bring back.
 static int s_tell_lost (const node_backup_t *self, const log_report_t *report, const dt_env_t *env)
 {
     char kept[32];
     char lost[32];
-    char until[64] = " and later (if any)";
+    char until[64];
     if (self->index == 0) {
         dt_log_error (
             env, s_part,
@@ -365,15 +383,45 @@ static int s_tell_lost (const node_backup_t *self, const log_report_t *report, c
     }
     s_print_time (self->wall_ms, kept, sizeof kept);
     s_print_time (report->lost_wall_ms, lost, sizeof lost);
-    if (report->lost_until != UINT64_MAX) {
-        snprintf (until, sizeof until, " to %" PRIu64 " at most", report->lost_until);
-    }
+    s_print_until (report->lost_until, until, sizeof until);
     dt_log_warn (env, s_part,
                  "LOST: group %" PRIu32 " is brought back as it was at entry %" PRIu64
                  ", written at %s; entries %" PRIu64
                  "%s are lost; the last one with a readable time was written at %s",
                  self->group_id, self->index, kept, self->index + 1, until, lost);
     return 0;
+}
+
+// A log under repair looks intact, and only the hard state knows that it lacks entries. A salvage
+// adds them to the losses in *report.
+static int s_check_repair (const node_backup_t *self, uint64_t repair_until, bool salvage,
+                           log_report_t *report, const dt_env_t *env)
+{
+    const bool has_returned = repair_until == HARD_STATE_RETURNED;
+    // A returned replica that is still empty is left out, like any other group without data.
+    if (repair_until <= self->index || (has_returned && self->index == 0)) {
+        return 0;
+    }
+    const uint64_t lost_until = has_returned ? UINT64_MAX : repair_until;
+    if (salvage) {
+        report->lost_from = self->index + 1;
+        if (lost_until > report->lost_until) {
+            report->lost_until = lost_until;
+            report->lost_wall_ms = 0;
+        }
+        return 0;
+    }
+    char until[64];
+    s_print_until (lost_until, until, sizeof until);
+    dt_log_error (env, s_part,
+                  "group %" PRIu32 ": the node stopped before %s, so entries %" PRIu64
+                  "%s are missing and may have been acknowledged. Use the data directory of "
+                  "another member, or add --salvage to restore the group without them",
+                  self->group_id,
+                  has_returned ? "the replica that had returned to it caught up"
+                               : "it finished the repair of its log",
+                  self->index + 1, until);
+    return DT_ERR_CORRUPT;
 }
 
 static int s_load_log (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
@@ -419,6 +467,7 @@ static int s_load_log (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
                      self->group_id, self->index);
     }
     rc = rc == DT_ERR_NOT_FOUND ? 0 : rc; // the snapshot has everything
+    rc = rc ? rc : s_check_repair (self, hard_state.repair_until, salvage, &report, env);
     if (rc == 0 && report.lost_from > 0) {
         rc = s_tell_lost (self, &report, env);
     }

@@ -19,7 +19,8 @@
 // --- verdict -------------------------------------------------------------------------------------
 
 // What the log is measured against: the newest sound snapshot and the commit index on disk.
-static void s_bounds (log_store_options_t *options)
+// Returns the hard state, or zeros if it cannot be read.
+static hard_state_value_t s_bounds (log_store_options_t *options)
 {
     char path[DATA_DIR_PATH_BYTES];
     hard_state_value_t value;
@@ -29,6 +30,8 @@ static void s_bounds (log_store_options_t *options)
         .vfs = options->vfs, .env = options->env, .path = path, .identity = options->identity};
     if (hard_state_inspect (&state_options, &value, NULL) == 0) {
         options->durable_hint = value.commit;
+    } else {
+        value = (hard_state_value_t){0};
     }
     snapshot_store_t *store = NULL;
     snapshot_info_t info;
@@ -41,6 +44,7 @@ static void s_bounds (log_store_options_t *options)
         options->snapshot_term = info.term;
     }
     snapshot_store_close (&store);
+    return value;
 }
 
 static void s_add_report (json_t *object, const log_report_t *report)
@@ -68,6 +72,40 @@ static void s_add_report (json_t *object, const log_report_t *report)
     }
 }
 
+// A log under repair looks intact, and only the hard state knows that it lacks entries.
+static int s_check_repair (json_t *object, uint64_t repair_until, uint64_t snapshot_index,
+                           log_report_t *report)
+{
+    bool log_counts = !report->restarted && report->last_index > snapshot_index;
+    uint64_t last = log_counts ? report->last_index : snapshot_index;
+    if (repair_until <= last) {
+        return 0;
+    }
+    if (repair_until == HARD_STATE_RETURNED) { // Nothing is wrong with the disk.
+        dtutl_add_text (object, "note",
+                        "the replica has returned to this node and has not caught up yet");
+        return 0;
+    }
+    char until[32] = "and later";
+    if (repair_until != UINT64_MAX) {
+        snprintf (until, sizeof until, "to %llu", (unsigned long long) repair_until);
+    }
+    snprintf (report->why, sizeof report->why,
+              "a repair is unfinished: entries %llu %s may be missing until the node fetches them "
+              "from other members",
+              (unsigned long long) last + 1, until);
+    return DT_ERR_CORRUPT;
+}
+
+// For a group without a log: DT_ERR_CORRUPT if it once had one, because a node then refuses it.
+static int s_check_lost (dtutl_t *self, uint32_t group, const hard_state_value_t *state)
+{
+    char path[DATA_DIR_PATH_BYTES];
+    data_dir_group_path (path, group);
+    bool used = state->term > 0 || state->commit > 0 || state->repair_until > 0;
+    return data_dir_see_log_lost (&self->vfs.base, &self->env, path, used);
+}
+
 void dtutl_verify_log (dtutl_t *self, uint32_t group)
 {
     char path[DATA_DIR_PATH_BYTES];
@@ -79,13 +117,18 @@ void dtutl_verify_log (dtutl_t *self, uint32_t group)
         .directory = path,
         .identity = dtutl_identity (self, group),
     };
-    s_bounds (&options);
+    hard_state_value_t state = s_bounds (&options);
     self->vfs.hide_indexes = true; // read every record, also those a snapshot covers
     int rc = log_store_inspect (&options, &report);
     self->vfs.hide_indexes = false;
     json_t *object = dtutl_object ("log", &group);
     if (rc != DT_ERR_NOT_FOUND) {
         s_add_report (object, &report);
+    } else {
+        dtutl_note (self, s_check_lost (self, group, &state));
+    }
+    if (rc == 0) {
+        rc = s_check_repair (object, state.repair_until, options.snapshot_index, &report);
     }
     dtutl_add_result (self, object, rc, rc == DT_ERR_NOT_FOUND ? "there is no log" : report.why);
     dtutl_emit (self, object);

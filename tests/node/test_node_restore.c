@@ -460,6 +460,97 @@ START_TEST (a_data_directory_comes_back_with_its_whole_log_unless_a_loss_is_allo
 }
 END_TEST
 
+// Record a repair in the old node's hard state, as a node does before it cuts its log.
+static void s_begin_repair (uint64_t until)
+{
+    hard_state_t *hard_state = NULL;
+    hard_state_value_t value;
+    const hard_state_options_t file = {
+        .vfs = s_vfs, .env = &s_env, .path = "groups/1/hard_state", .identity = s_old};
+    ck_assert_int_eq (hard_state_open (&file, &hard_state, &value), 0);
+    value.repair_until = until;
+    value.commit = 0;
+    ck_assert_int_eq (hard_state_put (hard_state, &value), 0);
+    hard_state_close (&hard_state);
+}
+
+// How far a repair has to go, and what the restore says about its end; NULL if it has caught up.
+static const struct {
+    uint64_t until;
+    const char *end;
+} s_repairs[] = {
+    {5 + LOGGED, NULL},
+    {5 + LOGGED + 1, "to "},
+    {UINT64_MAX, "and later"},
+    {HARD_STATE_RETURNED, "and later"},
+};
+
+START_TEST (a_replica_that_has_not_fetched_its_lost_entries_needs_a_salvage)
+{
+    const bool salvage = _i % 2;
+    const char *end = s_repairs[_i / 2].end;
+    s_make_old_node (COMMIT, NULL, 0);
+    s_begin_repair (s_repairs[_i / 2].until);
+    s_export_old_node ();
+    const int rc = s_restore_old_node (salvage);
+    ck_assert_int_eq (rc, end && !salvage ? DT_ERR_CORRUPT : 0);
+    ck_assert_int_eq (quiet_env_said ("LOST: group 1"), end && salvage);
+    ck_assert (rc ? quiet_env_said ("--salvage") : s_restored_count () == LOGGED);
+    if (end) {
+        char entries[64];
+        snprintf (entries, sizeof entries, "entries %d %s", 5 + LOGGED + 1, end);
+        ck_assert_msg (quiet_env_said (entries), "%s", quiet_env_lines ());
+    }
+}
+END_TEST
+
+// Give the old node a log that begins at entry 1 and ends at `last`.
+static void s_replace_log (uint64_t last)
+{
+    log_store_t *log = NULL;
+    uint64_t durable;
+    const log_store_options_t options = {.vfs = s_vfs,
+                                         .env = &s_env,
+                                         .directory = "groups/1/log",
+                                         .identity = s_old,
+                                         .segment_bytes = LOG_SEGMENT_BYTES_MIN};
+    ck_assert_int_eq (s_vfs->ops->rename (s_vfs, "groups/1/log", "groups/1/aside"), 0);
+    ck_assert_int_eq (log_store_open (&options, &log, NULL), 0);
+    while (log_store_last (log) < last) {
+        const char *payload = log_store_last (log) < 5 ? "\x92\xc4\x01k\x01" : "\x92\xc4\x01n\x01";
+        s_append (log, (log_entry_t){.type = LOG_ENTRY_COMMAND,
+                                     .operation = PROTOCOL_INCREMENT,
+                                     .payload = (const uint8_t *) payload,
+                                     .payload_bytes = 5});
+    }
+    ck_assert_int_eq (log_store_flush (log, &durable), 0);
+    log_store_close (&log);
+}
+
+START_TEST (the_log_replaces_damaged_snapshots_only_if_it_has_all_their_entries)
+{
+    const bool is_whole = _i;
+    s_make_old_node (0, NULL, 0);
+    s_replace_log (is_whole ? 8 : 4);
+    s_export_old_node ();
+    s_in_old_node ("set -- groups/1/snapshots/* && " SPOIL ("$1", 100));
+    ck_assert_int_eq (s_restore_old_node (false), is_whole ? 0 : DT_ERR_CORRUPT);
+    ck_assert_int_eq (quiet_env_said ("from its log alone"), is_whole);
+    ck_assert (!is_whole || s_restored_count () == 3);
+}
+END_TEST
+
+START_TEST (a_returned_replica_that_is_still_empty_is_left_out)
+{
+    s_make_old_node (0, NULL, 0);
+    s_replace_log (0);
+    s_begin_repair (HARD_STATE_RETURNED);
+    s_export_old_node ();
+    s_in_old_node ("rm groups/1/snapshots/*");
+    ck_assert_int_eq (s_restore_old_node (false), DT_ERR_NOT_FOUND); // There is no other group.
+}
+END_TEST
+
 START_TEST (a_log_that_ends_before_its_commit_index_is_refused)
 {
     s_make_old_node (5 + LOGGED + 1, NULL, 0);
@@ -678,6 +769,11 @@ int main (void)
     tcase_add_loop_test (tcase,
                          a_data_directory_comes_back_with_its_whole_log_unless_a_loss_is_allowed, 0,
                          2 * sizeof s_mishaps / sizeof *s_mishaps);
+    tcase_add_loop_test (tcase, a_replica_that_has_not_fetched_its_lost_entries_needs_a_salvage, 0,
+                         2 * sizeof s_repairs / sizeof *s_repairs);
+    tcase_add_loop_test (tcase, the_log_replaces_damaged_snapshots_only_if_it_has_all_their_entries,
+                         0, 2);
+    tcase_add_test (tcase, a_returned_replica_that_is_still_empty_is_left_out);
     tcase_add_test (tcase, a_log_that_ends_before_its_commit_index_is_refused);
     tcase_add_test (tcase, a_log_with_an_entry_that_cannot_be_applied_is_refused);
     tcase_add_loop_test (tcase, the_copy_of_a_node_that_left_the_group_is_restored_only_by_name, 0,

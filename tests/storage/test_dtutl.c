@@ -421,6 +421,56 @@ START_TEST (damaged_log_is_corrupt_says_where_and_is_dumped_up_to_there)
 }
 END_TEST
 
+// Replace the hard state by one without a commit index, as a node does when it begins a repair.
+static void s_put_repair (uint64_t until)
+{
+    hard_state_t *state = NULL;
+    hard_state_value_t value;
+    ck_assert_int_eq (vfs_posix_new (s_root, &s_env, &s_posix), 0);
+    hard_state_options_t options = {.vfs = vfs_posix_vfs (s_posix),
+                                    .env = &s_env,
+                                    .path = "groups/7/hard_state",
+                                    .identity = s_identity ()};
+    ck_assert_int_eq (hard_state_open (&options, &state, &value), 0);
+    value.commit = 0;
+    value.repair_until = until;
+    ck_assert_int_eq (hard_state_put (state, &value), 0);
+    hard_state_close (&state);
+    vfs_posix_destroy (&s_posix);
+}
+
+static const struct {
+    uint64_t until;
+    int code;
+    const char *said;
+} s_repairs[] = {
+    {ENTRIES, 0, "verdict=clean"},
+    {ENTRIES + 2, 9, "a repair is unfinished: entries 31 to 32 may be missing"},
+    {UINT64_MAX, 9, "a repair is unfinished: entries 31 and later may be missing"},
+    {HARD_STATE_RETURNED, 0, "has not caught up"},
+};
+
+START_TEST (unfinished_repair_is_corrupt)
+{
+    s_put_repair (s_repairs[_i].until);
+    ck_assert_int_eq (s_run ("verify log --data-dir %D"), s_repairs[_i].code);
+    ck_assert_int_eq (s_run ("verify all --data-dir %D"), s_repairs[_i].code);
+    ck_assert_msg (strstr (s_output, s_repairs[_i].said), "%s", s_output);
+    ck_assert_int_eq (strstr (s_output, "ok=false") != NULL, s_repairs[_i].code != 0);
+}
+END_TEST
+
+START_TEST (deleted_log_is_corrupt)
+{
+    char command[256];
+    s_put_repair (0); // Now the snapshot covers the commit index.
+    snprintf (command, sizeof command, "rm -r '%s'/groups/7/log%s", s_root, _i ? "/*.log" : "");
+    ck_assert_int_eq (system (command), 0);
+    ck_assert_int_eq (s_run ("verify all --data-dir %D"), 9);
+    ck_assert_ptr_nonnull (strstr (s_output, "there is no log"));
+}
+END_TEST
+
 START_TEST (damaged_identity_is_corrupt)
 {
     s_flip ("identity", 20);
@@ -593,6 +643,9 @@ int main (void)
     tcase_add_test (tcase, damaged_hard_state_is_corrupt);
     tcase_add_test (tcase, damaged_snapshot_is_corrupt_and_says_where);
     tcase_add_test (tcase, damaged_log_is_corrupt_says_where_and_is_dumped_up_to_there);
+    tcase_add_loop_test (tcase, unfinished_repair_is_corrupt, 0,
+                         sizeof s_repairs / sizeof *s_repairs);
+    tcase_add_loop_test (tcase, deleted_log_is_corrupt, 0, 2);
     tcase_add_test (tcase, damaged_identity_is_corrupt);
     tcase_add_test (tcase, garbage_as_index_file_is_told_but_harms_nothing);
     tcase_add_test (tcase, index_files_of_sealed_segments_verify);
