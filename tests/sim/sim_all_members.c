@@ -28,7 +28,7 @@ static void s_prepare (sim_all_t *self, uint32_t group_id, sim_members_t members
         if (code == DTKV_CHANGE_BUSY && may_be_prepared) {
             sim_all_call (self, PROTOCOL_CONFIG_ABORT, (sim_fact_t){.group = group_id}, "[ ]");
         }
-        may_be_prepared |= code == -DT_ERR_OUTCOME_UNKNOWN;
+        may_be_prepared |= code == -DT_ERR_OUTCOME_UNKNOWN || code == -DT_ERR_TIMEOUT;
         if (attempts == ATTEMPTS_MAX) {
             sim_fail (self, "group %u answers config_prepare with code %u, without any fault",
                       group_id, self->reply.code);
