@@ -86,6 +86,7 @@ static void s_damage (const dt_buffer_t *stream, const size_t place[3], dt_rando
         const size_t span = kind == 0 && to - from > HEAD_BYTES ? HEAD_BYTES : to - from;
         dt_buffer_append (out, stream->data, stream->bytes);
         const size_t at = from + dt_random_below (random, span);
+        dt_assert (out->data && at < out->bytes);
         out->data[at] ^= (uint8_t) (1u << dt_random_below (random, 8));
         return;
     }
