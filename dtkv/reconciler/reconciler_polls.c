@@ -226,6 +226,7 @@ static void s_run_poller (void *argument)
     reconciler_t *self = node->reconciler;
     cluster_source_t *source = &node->source;
     uint32_t last_polls = 0;
+    bool was_joining = false;
     while (!self->is_over) {
         // A node that loses the catalog's trust is still sent the version that says so. It must not
         // go on receiving the catalog by claiming that it still lags.
@@ -241,11 +242,13 @@ static void s_run_poller (void *argument)
             continue;
         }
         node->failures = rc ? node->failures + 1 : 0;
-        if (rc == DT_ERR_DENIED && fiber_now_ns () < node->joining_until_ns) {
-            // A new node trusts the reconciler only once it has the catalog. It is not down, so a
-            // round of fresh reports must wait for it.
+        // A new node trusts the reconciler only once it has the catalog. It is not down, so a round
+        // of fresh reports must wait for it. It then makes a new link, which may lose the next call.
+        const bool is_joining = rc == DT_ERR_DENIED && fiber_now_ns () < node->joining_until_ns;
+        if (rc != 0 && (is_joining || was_joining)) {
             node->failures = FAILURES_DOWN - 1;
         }
+        was_joining = is_joining;
         if (node->failures >= FAILURES_DOWN && source->is_up && !source->is_stranger) {
             source->is_up = false;
             self->is_dirty = true;
