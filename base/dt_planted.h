@@ -255,6 +255,14 @@
        "a snapshot counts as received without its message files")                                  \
     X (TOPIC_BLOCK_UNVERIFIED, "topic-block-unverified",                                           \
        "blocks of a message file are read without their checksums")                                \
+    X (TIME_FORGOTTEN, "time-forgotten",                                                           \
+       "a restart forgets the time since the last entry")                                          \
+    X (OLD_ADDRESS_WINS, "old-address-wins",                                                       \
+       "an older announcement of an address replaces a newer one")                                 \
+    X (RESTORED_FOLLOWS_EMPTY, "restored-follows-empty",                                           \
+       "a restored replica follows a leader that was founded without the backup")                  \
+    X (REVIVED_TAKES_OLD, "revived-takes-old",                                                     \
+       "a revived group accepts a replica from before its revival")                                \
     X (FULL_IS_STALLED, "full-is-stalled",                                                         \
        "a leader whose entries wait for room gives up, as if its disk did not answer")
 
