@@ -33,6 +33,7 @@ dt_library (dt_storage
             node/catalog_file.c
             node/hidden_groups.c
             node/record_file.c
+            node/time_file.c
             node/rules_file.c node/seed_file.c
             node/data_dir_mark.c
             snapshot/snapshot_check.c

@@ -55,6 +55,8 @@ typedef struct {
                                // until the REPAIRED effect [DISK-12]
     bool has_returned; // The repair is that of a replica that has returned, not one of damage.
     raft_index_t damaged_index; // Of the newest snapshot, if its file is damaged; or 0.
+    uint64_t time_position;     // Of the raft_time_state_t that the host has kept; 0 if it has none.
+    uint64_t time_ms;           // How far that time had come.
 } raft_recovered_t;
 
 typedef struct {
@@ -172,6 +174,20 @@ void raft_core_catch_up_at (raft_core_t *self, uint64_t rate);
 
 // The group's time in ms as far as this node knows it, to tell people how long something lives.
 uint64_t raft_core_time_ms (const raft_core_t *self);
+
+// What a host has to keep so that the group's time survives a restart (raft_time.c).
+typedef struct {
+    // Names the log's last entry, for which alone `time_ms` holds. It is 0 if nothing new is to be kept:
+    // the machine has no deadline, that entry is not durable yet, or the group has failed here.
+    uint64_t position;
+    uint64_t entry_ms; // The time of that entry.
+    uint64_t time_ms;  // The group's time at `at_ns`.
+    int64_t at_ns;     // The last step.
+    bool is_running;   // The group has deadlines and a leader, so its time follows this node's clock.
+} raft_time_state_t;
+
+// Any step may change the result.
+raft_time_state_t raft_core_time_state (const raft_core_t *self);
 
 // How a leader sees a peer.
 typedef enum {

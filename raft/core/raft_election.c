@@ -335,6 +335,7 @@ void raft_election_start (raft_core_t *self, const raft_event_t *event, raft_eff
     self->started = true;
     self->begun_ns = self->now_ns;
     raft_replica_start (self);
+    raft_time_adopt (self, self->options.recovered.time_position, self->options.recovered.time_ms);
     if (s_was_always_alone (self)) {
         if (!s_may_not_campaign (self)) {
             s_campaign (self, false, effects);
@@ -408,6 +409,7 @@ static void s_answer_vote (raft_core_t *self, raft_node_id_t to, raft_term_t cam
     reply->directory_id = self->options.directory_id;
     reply->pre = pre;
     reply->granted = granted;
+    raft_time_tell_candidate (self, reply);
 }
 
 // Whether a candidate's log has everything that may be committed here [RAFT-4].
@@ -565,6 +567,7 @@ void raft_election_on_vote_reply (raft_core_t *self, const raft_message_t *messa
     if (!asks || !s_is_known_directory (self, message->from, reply->directory_id)) {
         return;
     }
+    raft_time_adopt (self, reply->time_position, reply->cluster_time_ms);
     raft_node_list_add (reply->granted ? &self->granted : &self->refused, message->from);
     raft_vote_result_t result = s_count (self);
     if (result == RAFT_VOTE_PENDING) {

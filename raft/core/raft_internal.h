@@ -465,6 +465,10 @@ void raft_time_hear (raft_core_t *self, uint64_t cluster_ms);
 void raft_time_note_slept (raft_core_t *self);
 // This leader ends: it may be the next one, too.
 void raft_time_note_led (raft_core_t *self);
+// Take a time that a voter or an earlier process knew, if `position` names the log's last entry.
+void raft_time_adopt (raft_core_t *self, uint64_t position, uint64_t cluster_ms);
+// Put what this node knows of the time into its answer to a candidate.
+void raft_time_tell_candidate (const raft_core_t *self, raft_vote_reply_t *reply);
 
 // raft_level.c
 // The highest level entries may have.

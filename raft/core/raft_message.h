@@ -51,6 +51,8 @@ typedef struct {
     uint64_t directory_id;     // of the voter's data directory [RAFT-29]
     bool pre;                  // the request's
     bool granted;
+    uint64_t cluster_time_ms; // The group's time as the voter has heard it (raft_time.c), or 0.
+    uint64_t time_position;   // Names the last entry of the log that it was heard with.
 } raft_vote_reply_t;
 
 typedef struct {

@@ -13,7 +13,11 @@
 // So for any two entries of a log the later one's time is ahead by no more than has passed between
 // them: nothing ends early, whoever leads. A follower's own clock adds nothing while it is awake
 // (the leader may be gone); a heartbeat is all that a change of leaders loses.
+//
+// A process that starts has heard nothing. Its host gives it the time that the last process knew
+// (ADR 0065), and voters tell it theirs. These times, too, count only with the same last entry.
 
+#include "base/dt_hash.h"
 #include "base/dt_planted.h"
 #include "raft/core/raft_internal.h"
 
@@ -72,7 +76,8 @@ void raft_time_note_slept (raft_core_t *self)
 void raft_time_note_led (raft_core_t *self)
 {
     // One that was cut off led nobody since it heard a quorum last.
-    int64_t led_ns = raft_lease_quorum_heard_ns (self) - self->lead.since_ns;
+    int64_t heard_ns = raft_lease_quorum_heard_ns (self); // INT64_MAX for a sole voter
+    int64_t led_ns = (heard_ns < self->now_ns ? heard_ns : self->now_ns) - self->lead.since_ns;
     if (led_ns > 0) {
         uint64_t led_ms = self->lead.since_cluster_ms + (uint64_t) led_ns / 1000000;
         uint64_t last_ms = raft_log_cluster_time_ms (self->log);
@@ -101,4 +106,45 @@ uint64_t raft_time_begin_ms (const raft_core_t *self)
     bool newer = s_counts (self) && self->time_heard.cluster_ms > last_ms &&
                  !dt_planted (DT_PLANTED_TIME_STANDS_STILL);
     return newer ? self->time_heard.cluster_ms : last_ms;
+}
+
+// The entry's time tells apart the logs of two groups that had the same id.
+static uint64_t s_position (const raft_core_t *self)
+{
+    const uint64_t hash =
+        dt_hash_mix (dt_hash_mix (raft_log_last (self->log)) + raft_log_last_term (self->log));
+    return dt_hash_mix (hash + raft_log_cluster_time_ms (self->log)) | 1;
+}
+
+void raft_time_adopt (raft_core_t *self, uint64_t position, uint64_t cluster_ms)
+{
+    if (position == s_position (self)) {
+        s_note (self, cluster_ms);
+    }
+}
+
+void raft_time_tell_candidate (const raft_core_t *self, raft_vote_reply_t *reply)
+{
+    if (s_counts (self)) {
+        reply->cluster_time_ms = self->time_heard.cluster_ms;
+        reply->time_position = s_position (self);
+    }
+}
+
+raft_time_state_t raft_core_time_state (const raft_core_t *self)
+{
+    raft_time_state_t state = {.at_ns = self->now_ns};
+    if (self->due_ms == 0 || self->role == RAFT_FAILED) {
+        return state;
+    }
+    // What was heard under an earlier leader has stood still since, for nobody knows how long.
+    const bool is_led = self->leader != 0 && s_counts (self) &&
+                        raft_log_last_term (self->log) == self->hard_state.term;
+    state.is_running = self->role == RAFT_LEADER || is_led;
+    if (self->durable == raft_log_last (self->log)) {
+        state.position = s_position (self);
+        state.entry_ms = raft_log_cluster_time_ms (self->log);
+        state.time_ms = state.is_running ? raft_core_time_ms (self) : raft_time_begin_ms (self);
+    }
+    return state;
 }

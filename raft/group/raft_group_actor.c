@@ -544,11 +544,13 @@ static void s_run (void *argument)
         s_tick_if_due (self);
         raft_group_carry_out (self);
         s_send_deadline (self);
+        raft_group_tell_time (self, false);
     }
     raft_group_leave_recovery (self);
     if (self->failed_rc != 0 && self->core) {
         s_let_go (self);
     }
+    raft_group_tell_time (self, true);
     atomic_store (&self->ready, false);
     atomic_store (&self->settled, self->failed_rc != 0 && !self->fatal);
     if (self->failed_rc != 0) {

@@ -17,6 +17,7 @@
 #include "raft/group/raft_measures.h"
 #include "raft/group/raft_memory.h"
 #include "raft/machine/raft_topic_gate.h"
+#include "raft/ttl/raft_times.h"
 #include "storage/node/disk_reserve.h"
 #include "transport/net/net_guard.h"
 
@@ -74,6 +75,7 @@ typedef struct {
     raft_needs_fn *needs;          // NULL: every write needs ANY
     net_guard_t guard;             // of the node
     actor_t *ttl;        // The ttl actor of the group's lane.
+    raft_times_t *times; // Borrowed from the node. It knows the group.
     const dt_env_t *env; // Borrowed. NULL selects that of the host.
     bool is_hidden;      // It holds the cluster's catalog. Its failure never ends the process.
     const raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.

@@ -96,6 +96,8 @@ struct raft_group {
     raft_group_tally_t tally;
     raft_group_backups_t backups;
     int64_t ttl_due_ns;          // The deadline that the ttl actor has, or RAFT_NEVER_NS.
+    time_record_t time_told;     // What raft_times was told last,
+    uint64_t time_told_entry_ms; // and the time of the entry that it names.
     raft_copies_t copies;        // of messages, for work queues
     raft_orphans_t orphans;      // sessions of removed principals that are still to be closed
     actor_message_t *held;       // oldest first
@@ -149,6 +151,10 @@ uint64_t raft_group_catch_up_rate (const raft_group_t *self);
 // The group cannot go on: it answers whoever waits, and refuses everything until it is stopped. The
 // last group of a node to fail ends the process, unless it is being closed. why: static.
 void raft_group_fail (raft_group_t *self, int rc, const char *why);
+
+// raft_group_time.c
+// Tell raft_times what has changed: after each round of events, and when the actor has ended.
+void raft_group_tell_time (raft_group_t *self, bool has_ended);
 
 // raft_group_effects.c
 void raft_group_carry_out (raft_group_t *self);

@@ -190,6 +190,9 @@ static raft_core_options_t s_options (raft_group_t *self, const log_writer_opene
     options.trace_argument = self;
     options.trace_level = dt_env_log_level (self->env);
     s_fill_recovered (&options.recovered, self->loaded, opened);
+    const time_record_t kept = raft_times_recall (self->options.times, self->options.group_id);
+    options.recovered.time_position = kept.position;
+    options.recovered.time_ms = kept.base_ms;
     return options;
 }
 

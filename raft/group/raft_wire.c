@@ -245,11 +245,14 @@ peer_message_t *raft_wire_encode (raft_wire_cache_t *cache, uint32_t group_id,
                message->vote.last_term, message->vote.bootstrap_hash,
                (message->vote.pre ? FLAG_PRE : 0) | (message->vote.transfer ? FLAG_TRANSFER : 0));
         break;
-    case RAFT_MESSAGE_VOTE_REPLY:
-        WRITE (head, "", message->vote_reply.campaign_term, message->vote_reply.directory_id,
-               (message->vote_reply.pre ? FLAG_PRE : 0) |
-                   (message->vote_reply.granted ? FLAG_GRANTED : 0));
+    case RAFT_MESSAGE_VOTE_REPLY: {
+        const raft_vote_reply_t *reply = &message->vote_reply;
+        const uint64_t flags = (reply->pre ? FLAG_PRE : 0) | (reply->granted ? FLAG_GRANTED : 0);
+        const uint64_t numbers[] = {reply->campaign_term, reply->directory_id, flags,
+                                    reply->cluster_time_ms, reply->time_position};
+        s_write (head, "", reply->cluster_time_ms > 0 ? 5 : 3, numbers);
         break;
+    }
     case RAFT_MESSAGE_APPEND:
         s_encode_append (cache, message, peer);
         break;
@@ -420,6 +423,8 @@ static void s_decode_body (s_body_t *body, raft_message_t *message, uint32_t *co
         uint64_t flags = s_number (body);
         message->vote_reply.pre = flags & FLAG_PRE;
         message->vote_reply.granted = flags & FLAG_GRANTED;
+        message->vote_reply.cluster_time_ms = body->left > 0 ? s_number (body) : 0;
+        message->vote_reply.time_position = body->left > 0 ? s_number (body) : 0;
         break;
     }
     case RAFT_MESSAGE_APPEND:

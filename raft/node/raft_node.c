@@ -133,6 +133,7 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     self->measures.plain = options->plain;
     s_take_lanes (self, options);
     s_new_lane_actors (self);
+    self->times = raft_times_new (self->lanes[0].disk, self->lanes[0].vfs, options->cluster_id);
     self->pace.bytes_per_second = options->catch_up_rate;
     raft_node_init_topic_budget (self, options->memory);
     pthread_mutex_init (&self->lock, NULL);
@@ -432,7 +433,7 @@ static void s_set_stop_order (raft_node_t *self)
 {
     size_t count = self->groups_count;
     self->stop_order =
-        dt_zalloc (count * RAFT_HOSTED_ACTORS + (size_t) 2 * RAFT_LANES_MAX + 2 + NETS_MAX,
+        dt_zalloc (count * RAFT_HOSTED_ACTORS + (size_t) 2 * RAFT_LANES_MAX + 3 + NETS_MAX,
                    sizeof (actor_t *));
     for (size_t i = 0; i < count; i++) {
         actor_t *actors[RAFT_HOSTED_ACTORS];
@@ -446,6 +447,7 @@ static void s_set_stop_order (raft_node_t *self)
         self->stop_order[self->stop_count++] = raft_ttl_actor (self->ttls[i]);
         self->stop_order[self->stop_count++] = raft_watch_actor (self->watches[i]);
     }
+    self->stop_order[self->stop_count++] = raft_times_actor (self->times);
     if (self->disk_keeper) {
         self->stop_order[self->stop_count++] = disk_keeper_actor (self->disk_keeper);
     }
@@ -545,6 +547,7 @@ void raft_node_destroy (raft_node_t **self_p)
         raft_ttl_destroy (&self->ttls[i]);
         raft_watch_destroy (&self->watches[i]);
     }
+    raft_times_destroy (&self->times);
     raft_calls_destroy (&self->calls);
     raft_keeper_destroy (&self->keeper);
     disk_keeper_destroy (&self->disk_keeper);

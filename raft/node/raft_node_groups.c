@@ -132,6 +132,7 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.closing = &self->closing;
     wanted.recoveries = &node->recoveries[self->lane];
     wanted.ttl = raft_ttl_actor (node->ttls[self->lane]);
+    wanted.times = node->times;
     wanted.node_id = options->node_id;
     wanted.directory_id = options->directory_id;
     pthread_mutex_lock (&node->lock);
@@ -435,6 +436,7 @@ void raft_node_host (raft_node_t *self, const raft_node_group_t *group)
         group->contacts ? dt_memdup (group->contacts, sizeof *group->contacts) : NULL;
     atomic_fetch_add (&self->alive, !group->is_hidden);
     hosted->topic_gate = s_new_topic_gate (self, group);
+    raft_times_add_group (self->times, hosted->group_id);
     s_new_raft_group (self, hosted, group);
     s_new_disk_actors (self, hosted, group->machine);
     s_new_machine (self, hosted, group->machine);

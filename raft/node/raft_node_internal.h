@@ -40,6 +40,7 @@ struct raft_node {
     uint32_t lane_groups[RAFT_LANES_MAX];         // lock: how many each has
     raft_ttl_t *ttls[RAFT_LANES_MAX];             // Owned: the ttl actor of each lane.
     raft_watch_t *watches[RAFT_LANES_MAX];        // Owned: the watch actor of each lane.
+    raft_times_t *times;                          // Owned.
     net_common_t common;                          // of the nets
     net_t *nets[NETS_MAX];                        // owned: one a front
     peers_t *peers;                               // NULL: no other nodes

@@ -9,6 +9,7 @@
 //     groups/removed-<group id>/   what a removed group has left; log_return.h
 //     cluster/                     hidden_groups.h
 //     cluster_catalog              catalog_file.h
+//     group_times*                 time_file.h
 //
 // A node that lost its disk must not start as if it had never voted [DISK-13]: an empty directory
 // is only taken when the caller says that the node is new. Every refusal is logged with the

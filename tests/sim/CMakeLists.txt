@@ -20,6 +20,7 @@ dt_library (dt_sim_few SOURCES few_nodes.c LINK dt_sim dt_raft PkgConfig::CHECK)
 dt_test (test_sim_hidden SOURCES test_sim_hidden.c LINK dt_sim_few)
 dt_test (test_sim_return SOURCES test_sim_return.c LINK dt_sim_few)
 dt_test (test_sim_history SOURCES test_sim_history.c LINK dt_sim_few)
+dt_test (test_sim_time SOURCES test_sim_time.c LINK dt_sim_few)
 dt_test (test_sim_spread SOURCES test_sim_spread.c LINK dt_sim_few)
 dt_test (test_sim_unloadable
     SOURCES test_sim_unloadable.c sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/dtkv_snapshot.c
@@ -135,7 +136,8 @@ set (store_bugs snapshot-without-sessions retry-happens-again lock-granted-twice
                 guard-not-checked ttl-early session-nodes-left watch-slow-loses watch-entry-split watch-resume-repeats
                 watch-initial-gap watch-progress-early mount-not-checked move-not-counted
                 ack-before-sync skip-directory-sync no-crc-chain retry-sync)
-sim_preset (all SAMPLE 16 MANY 50 LONG 2000 OPTIONS --once --cover PLANTED version-rename-misread)
+sim_preset (all SAMPLE 16 MANY 50 LONG 2000 OPTIONS --once --cover PLANTED version-rename-misread
+    time-forgotten)
 sim_preset (store SAMPLE 100 MANY 600 LONG 50000 OPTIONS --cover PLANTED version-rename-misread)
 sim_preset (node SAMPLE 30 MANY 90 LONG 1000
     PLANTED ${store_bugs} rot-cut-off durable-past-hole former-life-counts mute-sectors-left access-not-nested

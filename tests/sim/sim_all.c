@@ -31,7 +31,6 @@ static uint64_t s_who (uint32_t client)
 static dt_machine_t *s_tap (void *argument, dt_machine_t *machine)
 {
     sim_all_group_t *group = argument;
-    group->last_start_ns = sim_cluster_now_ns (group->all->cluster);
     return sim_ledger_tap (&group->ledger, machine);
 }
 

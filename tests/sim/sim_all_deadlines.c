@@ -83,30 +83,11 @@ static void s_see_pass (sim_all_t *self, sim_all_deadline_t *deadline)
     self->totals->deadlines++;
 }
 
-// A leader that has restarted continues from the time of the group's last entry.
-static void s_excuse_restart (sim_all_t *self, const sim_all_group_t *group)
-{
-    const int64_t forgotten_ns = sim_cluster_now_ns (self->cluster) - group->last_entry_ns;
-    for (uint32_t i = 0; i < self->deadlines_count; i++) {
-        sim_all_deadline_t *deadline = &self->deadlines[i];
-        if (deadline->group == group->ledger.group_id) {
-            deadline->served_ns -=
-                forgotten_ns < deadline->served_ns ? forgotten_ns : deadline->served_ns;
-        }
-    }
-}
-
 void sim_all_deadlines_see_entry (void *argument, const dtkv_store_t *store,
                                   const dt_entry_t *entry, bool is_applied)
 {
     sim_all_group_t *group = argument;
     sim_all_t *self = group->all;
-    if (entry->term != group->term && group->last_start_ns >= group->last_entry_ns &&
-        sim_excuses (SIM_KNOWN_RESTART_FORGETS_TIME)) {
-        s_excuse_restart (self, group);
-    }
-    group->term = entry->term;
-    group->last_entry_ns = sim_cluster_now_ns (self->cluster);
     for (uint32_t i = 0; i < self->deadlines_count; i++) {
         sim_all_deadline_t *deadline = &self->deadlines[i];
         const bool is_present = !deadline->has_passed && s_has (store, deadline);

@@ -59,9 +59,6 @@ typedef struct sim_all sim_all_t;
 typedef struct {
     sim_all_t *all;
     sim_ledger_t ledger;
-    uint64_t term;         // Of the last entry.
-    int64_t last_entry_ns; // When that was first applied.
-    int64_t last_start_ns; // When one of its replicas has last started.
     uint64_t switch_index; // Of the latest move out of the group.
 } sim_all_group_t;
 

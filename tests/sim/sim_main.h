@@ -19,8 +19,6 @@ typedef struct {
 // X (NAME, "name", "what is wrong"): faults of the product that are known and not yet fixed. The checks
 // excuse each of them, unless it is named with --known.
 #define SIM_KNOWN_TABLE(X)                                                                         \
-    X (RESTART_FORGETS_TIME, "restart-forgets-time",                                               \
-       "if a replica restarts and then leads, deadlines lose the time since the last entry") \
     X (OLD_ADDRESSES_RETURN, "old-addresses-return", \
        "after a node has changed its address, a change of members or a restart may bring the old one back") \
     X (QUIET_SESSION_HOLDS_MOVE, "quiet-session-holds-move", \

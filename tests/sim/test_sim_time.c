@@ -1,0 +1,202 @@
+// Deadlines of a quiet group across restarts, on whole nodes.
+
+#include <check.h>
+
+#include "base/dt_error.h"
+#include "tests/run_suite.h"
+#include "tests/sim/few_nodes.h"
+#include "transport/protocol/protocol_operation.h"
+
+enum { GROUP = 1, TTL_MS = 60000, QUIET_MS = 41000, OUTAGE_MS = 7000, LOST_MS = 4000 };
+
+static few_nodes_t s_world;
+static int64_t s_start_ms; // When the deadline was asked for.
+
+static int64_t s_now_ms (void)
+{
+    return sim_lan_now_ns (&s_world.lan) / 1000000;
+}
+
+static void s_end_all (void (*end) (sim_node_t **))
+{
+    for (uint32_t id = 1; id <= FEW_NODES; id++) {
+        sim_lan_end (&s_world.lan.nodes[id], end);
+    }
+}
+
+static void s_start_all (void)
+{
+    for (uint32_t id = 1; id <= FEW_NODES; id++) {
+        few_nodes_start (&s_world, id);
+    }
+}
+
+// Node 1 leads.
+static void s_setup (bool sleeps)
+{
+    few_nodes_init (&s_world, 1);
+    s_end_all (sim_node_kill);
+    for (uint32_t id = 1; id <= FEW_NODES; id++) {
+        s_world.nodes[id].sleep_after_ms = sleeps ? 1000 : 0;
+    }
+    s_start_all ();
+    few_nodes_pass (&s_world, 2000);
+    few_nodes_lead (&s_world, GROUP);
+}
+
+static void s_teardown (void)
+{
+    few_nodes_deinit (&s_world);
+}
+
+static void s_put_temporary (void)
+{
+    few_request_t request = {1, GROUP, PROTOCOL_PUT_TEMP, {0}, true};
+    msgpack_write_array (&request.body, 3);
+    msgpack_write_text (&request.body, "key");
+    msgpack_write_text (&request.body, "");
+    msgpack_write_uint (&request.body, TTL_MS);
+    s_start_ms = s_now_ms ();
+    ck_assert_uint_eq (few_nodes_ask (&s_world, request), DTKV_SUCCESS);
+}
+
+static const dtkv_store_t *s_store (uint32_t id)
+{
+    return sim_node_store (s_world.lan.nodes[id].node, GROUP);
+}
+
+// Wait until a node has removed the key, and return for how long the key has lived.
+static int64_t s_lifetime_ms (uint32_t id)
+{
+    few_nodes_pass (&s_world, 3000);
+    ck_assert_uint_eq (dtkv_store_nodes (s_store (id)), 1);
+    while (dtkv_store_nodes (s_store (id)) > 0) {
+        ck_assert_int_lt (s_now_ms () - s_start_ms, INT64_C (4) * TTL_MS);
+        few_nodes_pass (&s_world, 50);
+    }
+    return s_now_ms () - s_start_ms;
+}
+
+// An outage does not count against the key, and little more than the outage is lost.
+static void s_expect_late_by (uint32_t id, int64_t outage_ms)
+{
+    const int64_t lifetime_ms = s_lifetime_ms (id);
+    ck_assert_int_ge (lifetime_ms, TTL_MS + outage_ms);
+    ck_assert_int_le (lifetime_ms, TTL_MS + outage_ms + LOST_MS);
+}
+
+START_TEST (a_restart_costs_a_quiet_group_only_its_own_length)
+{
+    static void (*const ends[]) (sim_node_t **) = {sim_node_stop, sim_node_kill, sim_node_crash};
+    s_setup (_i % 2 == 1);
+    if (_i / 2 % 2 == 1) {
+        few_nodes_change (&s_world, GROUP, "1", "");
+    }
+    s_put_temporary ();
+    few_nodes_pass (&s_world, QUIET_MS);
+    sim_lan_end (&s_world.lan.nodes[2], sim_node_kill); // So that node 1 cannot hand over.
+    sim_lan_end (&s_world.lan.nodes[3], sim_node_kill);
+    s_end_all (ends[_i / 4]);
+    few_nodes_pass (&s_world, OUTAGE_MS);
+    s_start_all ();
+    s_expect_late_by (1, OUTAGE_MS);
+}
+END_TEST
+
+// Node 2 knows the time only as a follower, and carries it through two restarts. Node 3 has no record.
+START_TEST (a_follower_keeps_the_time_and_stops_it_without_a_leader)
+{
+    s_setup (_i == 1);
+    s_put_temporary ();
+    few_nodes_pass (&s_world, 200);
+    few_nodes_crash (&s_world, 3);
+    few_nodes_pass (&s_world, QUIET_MS);
+    few_nodes_crash (&s_world, 1);
+    for (int i = 0; i < 2; i++) {
+        few_nodes_pass (&s_world, OUTAGE_MS);
+        few_nodes_crash (&s_world, 2);
+        few_nodes_start (&s_world, 2);
+    }
+    few_nodes_start (&s_world, 3);
+    s_expect_late_by (2, INT64_C (2) * OUTAGE_MS);
+}
+END_TEST
+
+START_TEST (a_candidate_that_was_away_learns_the_time_from_its_voter)
+{
+    s_setup (false);
+    s_put_temporary ();
+    few_nodes_pass (&s_world, 200);
+    few_nodes_crash (&s_world, 2);
+    few_nodes_pass (&s_world, QUIET_MS);
+    s_end_all (sim_node_crash);
+    few_nodes_start (&s_world, 2);
+    few_nodes_start (&s_world, 3);
+    few_nodes_pass (&s_world, 2000);
+    ck_assert_int_eq (few_nodes_status (&s_world, 2, GROUP).role, RAFT_LEADER);
+    s_expect_late_by (2, 0);
+}
+END_TEST
+
+static uint64_t s_bytes_written_in (int64_t ms)
+{
+    uint64_t bytes = 0;
+    for (uint32_t id = 1; id <= FEW_NODES; id++) {
+        bytes -= vfs_sim_counters (s_world.lan.nodes[id].disk)->bytes_written;
+    }
+    few_nodes_pass (&s_world, ms);
+    for (uint32_t id = 1; id <= FEW_NODES; id++) {
+        bytes += vfs_sim_counters (s_world.lan.nodes[id].disk)->bytes_written;
+    }
+    return bytes;
+}
+
+START_TEST (a_sleeping_group_costs_writes_only_while_it_has_a_deadline)
+{
+    s_setup (true);
+    few_nodes_pass (&s_world, 5000);
+    ck_assert_uint_eq (s_bytes_written_in (20000), 0);
+    s_put_temporary ();
+    few_nodes_pass (&s_world, 5000);
+    ck_assert_uint_le (s_bytes_written_in (20000), UINT64_C (4096) * 10 * FEW_NODES);
+    ck_assert (few_nodes_status (&s_world, 1, GROUP).asleep);
+    s_expect_late_by (1, 0);
+    few_nodes_pass (&s_world, 5000);
+    ck_assert_uint_eq (s_bytes_written_in (20000), 0);
+}
+END_TEST
+
+START_TEST (a_node_serves_although_its_file_of_times_fails)
+{
+    s_setup (true);
+    few_nodes_change (&s_world, GROUP, "1", "");
+    s_put_temporary ();
+    few_nodes_pass (&s_world, 5000);
+    vfs_sim_disk_t *disk = s_world.lan.nodes[1].disk;
+    vfs_sim_fail_at (disk, VFS_SIM_WRITE, 1, DT_ERR_IO);
+    few_nodes_pass (&s_world, 5000);
+    ck_assert (few_nodes_logged (&s_world, "cannot write the file group_times"));
+    ck_assert (few_nodes_logged (&s_world, "group_times can be written again"));
+    few_nodes_crash (&s_world, 1);
+    ck_assert_int_eq (vfs_sim_rot (disk, "group_times", 50, 1), 0);
+    ck_assert_int_eq (vfs_sim_rot (disk, "group_times", 4096 + 50, 1), 0);
+    few_nodes_start (&s_world, 1);
+    s_expect_late_by (1, 10000);
+    ck_assert (few_nodes_logged (&s_world, "cannot read the file group_times"));
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("sim_time");
+    TCase *tests = tcase_create ("sim_time");
+    tcase_set_timeout (tests, 60);
+    tcase_add_checked_fixture (tests, NULL, s_teardown);
+    tcase_add_loop_test (tests, a_restart_costs_a_quiet_group_only_its_own_length, 0, 12);
+    tcase_add_loop_test (tests, a_follower_keeps_the_time_and_stops_it_without_a_leader, 0, 2);
+    tcase_add_test (tests, a_candidate_that_was_away_learns_the_time_from_its_voter);
+    tcase_add_test (tests, a_sleeping_group_costs_writes_only_while_it_has_a_deadline);
+    tcase_add_test (tests, a_node_serves_although_its_file_of_times_fails);
+    suite_add_tcase (suite, tests);
+    return run_suite (suite);
+}
