@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import grpc
@@ -243,6 +244,40 @@ def test_a_raised_revision_lasts_and_hides_all_older_ones(workspace: Workspace) 
     stream = client.watch(b"k", start_revision=raised + 1)
     later = client.put(b"k")
     check_equal(changes(stream, 1), [later], "events")
+
+
+def test_a_range_before_a_write_has_the_revision_before_it(workspace: Workspace) -> None:
+    _, client, _ = start(workspace)
+    before = client.put(b"k")
+    client.call("Lease", "LeaseGrant", TTL=600)
+    read = {"request_range": {"key": b"k"}}
+    answer = client.call("KV", "Txn", success=[read, {"request_put": {"key": b"k"}}, read])
+    early, _, late = (each.response_range.header.revision for each in answer.responses)
+    check(before <= early < late == answer.header.revision, answer)
+    check_equal(changes(client.watch(b"k", start_revision=early + 1), 1), [late])
+
+
+def test_a_branch_that_cannot_run_is_never_skipped(workspace: Workspace) -> None:
+    """Another client changes the condition between the gateway's attempts."""
+    _, client, other = start(workspace)
+    request = {
+        "compare": [{"key": b"flag", "target": "VALUE", "value": b"1"}],
+        "success": [{"request_put": {"key": b"k"}}],
+        "failure": [{"request_range": {"key": b"k", "revision": 10**12}}],
+    }
+    with ThreadPoolExecutor() as threads:
+        flips = threads.submit(lambda: [other.put(b"flag", b"%d" % (i % 2)) for i in range(300)])
+        applied = 0
+        is_last = False
+        while not is_last:
+            is_last = flips.done()  # The flag ends as 1.
+            try:
+                check(client.call("KV", "Txn", **request).succeeded, "the other branch has run")
+                applied += 1
+            except grpc.RpcError as error:
+                check_equal(error.details(), FUTURE)
+                check(not is_last, "the condition holds")
+    check_equal(client.call("KV", "Range", key=b"k").kvs[0].version, applied)
 
 
 if __name__ == "__main__":

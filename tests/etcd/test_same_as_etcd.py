@@ -109,18 +109,17 @@ class Twins:
                 for each in value if field.label == field.LABEL_REPEATED else [value]:
                     self._strip(each)
 
-    def _check_headers(self, answer: Any, revision: int) -> None:
-        """What was written says where."""
-        for response in answer.responses:
-            kind = response.WhichOneof("response")
+    def _check_headers(self, etcd: Any, gateway: Any, new: list[int]) -> None:
+        """Operations before the first change have an earlier revision, and the others the new one."""
+        for ours, theirs in zip(gateway.responses, etcd.responses):
+            kind = ours.WhichOneof("response")
             if kind == "response_txn":
-                self._check_headers(response.response_txn, revision)
-            elif kind == "response_put":
-                check_equal(
-                    response.response_put.header.revision,
-                    revision,
-                    "revision of a put in a transaction",
-                )
+                self._check_headers(theirs.response_txn, ours.response_txn, new)
+            elif getattr(theirs, kind).header.revision == new[0]:
+                check_equal(getattr(ours, kind).header.revision, new[1], f"revision of a {kind}")
+            else:
+                revision = getattr(ours, kind).header.revision
+                check(self.last[1] <= revision < new[1], f"{kind} has the revision {revision}")
 
     def ask(self, method: str, request: Any) -> Any:
         """Both must succeed with the same response, which is returned."""
@@ -169,7 +168,7 @@ class Twins:
             self.there[new[0]] = new[1]
             self.back[new[1]] = new[0]
             if method == "Txn":
-                self._check_headers(gateway, new[1])
+                self._check_headers(etcd, gateway, new)
         elif self.last[1]:
             check_equal(new[1], self.last[1], f"revision after a {method} that changed nothing")
         self.last = new
@@ -380,6 +379,48 @@ def test_ranges_of_many_keys_are_compared_and_removed_at_once(workspace: Workspa
     )
     answer = twins.ask("Txn", rpc.TxnRequest(compare=[there], success=[removal(b"k", b"l")]))
     check_equal(answer.responses[0].response_delete_range.deleted, 12000, "keys that were removed")
+
+
+def test_only_the_branch_that_is_taken_can_fail(workspace: Workspace) -> None:
+    twins = start(workspace)
+    for _ in range(3):
+        twins.ask("Put", rpc.PutRequest(key=b"k", value=b"v"))
+    compacted, kept, _ = twins.there
+    twins.ask("Compact", rpc.CompactionRequest(revision=kept))
+
+    def read(revision: int) -> Any:
+        return rpc.RequestOp(request_range=rpc.RangeRequest(key=b"k", revision=revision))
+
+    def branches(taken: list[Any], other: list[Any], holds: bool) -> Any:
+        exists = rpc.Compare(key=b"k", result=rpc.Compare.GREATER if holds else rpc.Compare.LESS)
+        success, failure = (taken, other) if holds else (other, taken)
+        return rpc.TxnRequest(compare=[exists], success=success, failure=failure)
+
+    def nest(request: Any) -> list[Any]:
+        return [rpc.RequestOp(request_txn=request)]
+
+    failing = {
+        "has been compacted": [read(compacted)],
+        "future revision": [read(10**9)],
+        "lease not found": [rpc.RequestOp(request_put=rpc.PutRequest(key=b"l", lease=5))],
+        "key not found": [rpc.RequestOp(request_put=rpc.PutRequest(key=b"m", ignore_value=True))],
+    }
+    # Only the gateway cannot carry these out.
+    long_key = rpc.TxnRequest(compare=[rpc.Compare(key=b"k" * 40000)])
+    deep = nest(rpc.TxnRequest())
+    for _ in range(4):
+        deep = nest(rpc.TxnRequest(success=deep))
+    others = [*failing.values(), [put(b"k" * 40000)], nest(long_key), deep]
+    for holds in (True, False):
+        for other in others:
+            twins.ask("Txn", branches([read(kept), put(b"p")], other, holds))
+            twins.ask("Txn", branches(nest(branches([read(0)], other, not holds)), [], holds))
+            for error, taken in failing.items():
+                request = branches([put(b"q"), *nest(branches(taken, other, holds))], [], holds)
+                compare(f"Txn {request}", error, *twins.outcomes("Txn", request))
+    check(not twins.ask("Range", rpc.RangeRequest(key=b"q")).kvs, "a failed transaction wrote")
+    twice = branches([], [put(b"p"), put(b"p")], True)
+    compare("a key twice in the other branch", "duplicate key", *twins.outcomes("Txn", twice))
 
 
 def send_random_request(twins: Twins, run: RandomRun, kind: str, request: Any) -> None:

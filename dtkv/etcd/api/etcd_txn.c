@@ -7,15 +7,17 @@
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/store/etcd_txn_check.h"
 #include "dtkv/etcd/store/etcd_txn_plan.h"
+#include "dtkv/etcd/store/etcd_txn_prune.h"
 
 enum {
-    S_ATTEMPTS_MAX = 100, // while others change a value that is to be kept
+    S_ATTEMPTS_MAX = 100, // while others change a value that is to be kept, or the branch to take
 };
 
 typedef struct {
     etcd_unary_t unary;
     etcd_store_t *store;
     Etcdserverpb__TxnRequest *request; // owned
+    Etcdserverpb__TxnRequest *pruned;  // owned; is tried instead if the request has failed; or NULL
     bool is_put;                       // of one put, and answered as that
     etcd_txn_plan_t plan;
     const dt_result_t *result; // kept while ranges are completed
@@ -30,6 +32,7 @@ static void s_destroy (s_txn_t *self)
         etcd_store_let_go (self->result);
     }
     etcdserverpb__txn_request__free_unpacked (self->request, NULL);
+    protobuf_c_message_free_unpacked ((ProtobufCMessage *) self->pruned, NULL);
     free (self);
 }
 
@@ -103,7 +106,51 @@ static void s_complete (s_txn_t *self)
     }
 }
 
+// --- trying again ----------------------------------------------------------------------------------
+
 static void s_begin (s_txn_t *self);
+
+static Etcdserverpb__TxnRequest *s_copy (const Etcdserverpb__TxnRequest *request)
+{
+    size_t bytes = etcdserverpb__txn_request__get_packed_size (request);
+    uint8_t *packed = dt_malloc (bytes);
+    etcdserverpb__txn_request__pack (request, packed);
+    Etcdserverpb__TxnRequest *copy = etcdserverpb__txn_request__unpack (NULL, bytes, packed);
+    free (packed);
+    return copy;
+}
+
+static void s_on_pruned (void *user, const dt_result_t *failure)
+{
+    s_txn_t *self = user;
+    if (failure) {
+        s_fail (self, etcd_error_of_result (failure));
+    } else if (self->unary.call) {
+        s_begin (self);
+    } else {
+        s_destroy (self);
+    }
+}
+
+static void s_prune (s_txn_t *self)
+{
+    etcd_txn_plan_deinit (&self->plan);
+    protobuf_c_message_free_unpacked ((ProtobufCMessage *) self->pruned, NULL);
+    self->pruned = s_copy (self->request);
+    etcd_txn_prune (self->store, self->pruned, s_on_pruned, self);
+}
+
+// Nothing was changed. These errors may come from a branch that is not taken.
+static void s_fail_or_prune (s_txn_t *self, etcd_error_t error)
+{
+    if (!self->pruned && !self->is_put &&
+        (error == ETCD_ERROR_COMPACTED || error == ETCD_ERROR_FUTURE_REVISION ||
+         error == ETCD_ERROR_REQUEST_TOO_LARGE || error == ETCD_ERROR_TOO_DEEP)) {
+        s_prune (self);
+    } else {
+        s_fail (self, error);
+    }
+}
 
 // A key is missing, or has changed since its value was read: which one, that shows when it is read again.
 static bool s_may_have_changed (s_txn_t *self, int code)
@@ -135,8 +182,12 @@ static void s_on_done (void *user, const dt_result_t *result)
         if (s_may_have_changed (self, result->code)) {
             etcd_txn_plan_deinit (&self->plan);
             s_begin (self);
+        } else if (!self->pruned || result->code != ETCD_TXN_PRUNED_CODE) {
+            s_fail_or_prune (self, s_error (self, result));
+        } else if (self->attempts++ < S_ATTEMPTS_MAX) {
+            s_prune (self);
         } else {
-            s_fail (self, s_error (self, result));
+            s_fail (self, ETCD_ERROR_TOO_MANY_REQUESTS);
         }
         return;
     }
@@ -159,7 +210,7 @@ static void s_on_read (void *user, bool done, etcd_error_t error)
     if (done) {
         s_prepare (self);
     } else {
-        s_fail (self, error);
+        s_fail_or_prune (self, error);
     }
 }
 
@@ -183,7 +234,7 @@ static void s_prepare (s_txn_t *self)
 
 static void s_begin (s_txn_t *self)
 {
-    etcd_txn_plan_init (&self->plan, self->store, self->request);
+    etcd_txn_plan_init (&self->plan, self->store, self->pruned ? self->pruned : self->request);
     s_prepare (self);
 }
 
@@ -199,11 +250,7 @@ static void s_start (etcd_call_t *call, const Etcdserverpb__TxnRequest *request,
     self->store = store;
     self->is_put = is_put;
     // The message is gone when this returns, and the answer has the request's shape.
-    size_t bytes = etcdserverpb__txn_request__get_packed_size (request);
-    uint8_t *packed = dt_malloc (bytes);
-    etcdserverpb__txn_request__pack (request, packed);
-    self->request = etcdserverpb__txn_request__unpack (NULL, bytes, packed);
-    free (packed);
+    self->request = s_copy (request);
     s_begin (self);
 }
 

@@ -33,6 +33,11 @@ bool etcd_head_hear (etcd_head_t *self, const dt_result_t *result,
         self->is_tracked = false;
         etcd_head_hear_change (self, result->index);
     }
+    if (result->group == 0 && result->index > self->latest[0].index) {
+        self->latest[1] = self->latest[0];
+        self->latest[0] =
+            (etcd_head_point_t){result->index, etcd_head_revision (self, result->index)};
+    }
     return true;
 }
 
@@ -53,6 +58,12 @@ uint64_t etcd_head_revision (const etcd_head_t *self, uint64_t index)
         return self->changed.index > 0 ? s_min (index, self->changed.index) : index;
     }
     return self->is_tracked ? s_min (index, self->revision) : index;
+}
+
+uint64_t etcd_head_before (const etcd_head_t *self, uint64_t index)
+{
+    const etcd_head_point_t *point = &self->latest[self->latest[0].index >= index];
+    return point->index == index - 1 ? point->revision : index - 1;
 }
 
 uint64_t etcd_head_same_until (const etcd_head_t *self, uint64_t revision)

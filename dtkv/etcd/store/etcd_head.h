@@ -10,11 +10,17 @@
 #include "dtkv/client/dt_client.h"
 #include "transport/protocol/protocol_changed.h"
 
+// The revision of the keys at an index.
+typedef struct {
+    uint64_t index, revision;
+} etcd_head_point_t;
+
 // Zeroed: nothing has been heard.
 typedef struct {
-    uint64_t index;             // Of the last reply that showed the state of a group.
-    protocol_changed_t changed; // What that reply said about the root.
-    uint64_t revision;          // The highest that has been heard of.
+    uint64_t index;              // Of the last reply that showed the state of a group.
+    protocol_changed_t changed;  // What that reply said about the root.
+    uint64_t revision;           // The highest that has been heard of.
+    etcd_head_point_t latest[2]; // Of the replies with the two highest indexes, highest first.
     bool is_tracked; // The gateway's group has reported on the root, and has not stopped.
 } etcd_head_t;
 
@@ -31,6 +37,10 @@ void etcd_head_hear_change (etcd_head_t *self, uint64_t index);
 // For the last reply this is exactly its revision. For an older index it may be the index itself, but
 // only if a later revision exists. Thus the result is never in the future.
 uint64_t etcd_head_revision (const etcd_head_t *self, uint64_t index);
+
+// A revision at which the keys were as they were just before the entry at `index`. It is that of the
+// previous change if a recent reply has shown it, and otherwise the previous index.
+uint64_t etcd_head_before (const etcd_head_t *self, uint64_t index);
 
 // The latest index at which the keys are known to be as they were at `revision`. A watch that begins
 // there misses nothing, and does not need the history in between.

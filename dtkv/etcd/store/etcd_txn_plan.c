@@ -197,6 +197,7 @@ void etcd_txn_plan_deinit (etcd_txn_plan_t *self)
         free (memory[i]);
     }
     dt_buffer_deinit (&self->memory);
+    dt_buffer_deinit (&self->early);
     *self = (etcd_txn_plan_t){0};
 }
 
@@ -288,19 +289,27 @@ static dt_comparison_t s_comparison (const Etcdserverpb__Compare *compare)
     return comparison;
 }
 
-static void s_add_compare (etcd_txn_plan_t *self, dt_txn_t *txn,
-                           const Etcdserverpb__Compare *compare)
+static void s_add_compare (etcd_store_t *store, dt_txn_t *txn, const Etcdserverpb__Compare *compare)
 {
     dt_comparison_t comparison = s_comparison (compare);
     if (compare->range_end.len == 0) {
-        dt_txn_compare (txn, etcd_store_path (self->store, compare->key.data, compare->key.len),
+        dt_txn_compare (txn, etcd_store_path (store, compare->key.data, compare->key.len),
                         &comparison);
         return;
     }
     dt_buffer_t names = {0};
     dt_range_t range = etcd_range_of (&compare->key, &compare->range_end, &names);
-    dt_txn_compare_range (txn, etcd_store_root (self->store), &range, &comparison);
+    dt_txn_compare_range (txn, etcd_store_root (store), &range, &comparison);
     dt_buffer_deinit (&names);
+}
+
+dt_txn_t *etcd_txn_conditions (etcd_store_t *store, const Etcdserverpb__TxnRequest *request)
+{
+    dt_txn_t *txn = dt_txn_new ();
+    for (size_t i = 0; i < request->n_compare; i++) {
+        s_add_compare (store, txn, request->compare[i]);
+    }
+    return txn;
 }
 
 static void s_add_put (dt_txn_t *txn, dt_bytes_t path, dt_bytes_t value,
@@ -379,19 +388,23 @@ static void s_add_operation (etcd_txn_plan_t *self, dt_txn_t *txn,
         dt_txn_range_remove (txn, root, &range,
                              DT_ABSENT_OK | (request->prev_kv ? DT_PREVIOUS | DT_META : 0));
         dt_buffer_deinit (&names);
-    } else {
+    } else if (S_IS (operation, TXN)) {
         dt_txn_t *inner = s_build (self, operation->request_txn);
         dt_txn_nested (txn, inner);
         dt_txn_destroy (&inner);
+    } else {
+        // This path is never valid. Reading it needs no permission, and is not a write.
+        dt_buffer_t path = {0};
+        dt_buffer_append (&path, root.data, root.bytes);
+        dt_buffer_append (&path, "..", 2);
+        dt_txn_get (txn, dt_bytes (path.data, path.bytes), 0);
+        dt_buffer_deinit (&path);
     }
 }
 
 static dt_txn_t *s_build (etcd_txn_plan_t *self, const Etcdserverpb__TxnRequest *request)
 {
-    dt_txn_t *txn = dt_txn_new ();
-    for (size_t i = 0; i < request->n_compare; i++) {
-        s_add_compare (self, txn, request->compare[i]);
-    }
+    dt_txn_t *txn = etcd_txn_conditions (self->store, request);
     if (request == self->request) {
         s_add_copy_checks (self, txn);
     }
@@ -429,7 +442,21 @@ static Etcdserverpb__ResponseHeader *s_header (etcd_txn_plan_t *self, uint64_t i
     Etcdserverpb__ResponseHeader *header = s_take (self, sizeof *header);
     etcdserverpb__response_header__init (header);
     header->revision = (int64_t) etcd_head_revision (etcd_store_head (self->store), index);
+    if (!self->has_changed) {
+        dt_buffer_append (&self->early, (const void *) &header, sizeof (void *));
+    }
     return header;
+}
+
+// The operations so far have not seen this change, so a watch from their revision must get it.
+static void s_note_change (etcd_txn_plan_t *self, uint64_t index)
+{
+    Etcdserverpb__ResponseHeader *const *early = (void *) self->early.data;
+    for (size_t i = 0; i < self->early.bytes / sizeof (void *); i++) {
+        early[i]->revision = (int64_t) etcd_head_before (etcd_store_head (self->store), index);
+    }
+    dt_buffer_clear (&self->early);
+    self->has_changed = true;
 }
 
 // A range of the past was read before; any other has its first page here.
@@ -476,6 +503,7 @@ static void s_take_put (etcd_txn_plan_t *self, const Etcdserverpb__PutRequest *r
 {
     Etcdserverpb__PutResponse *answer = s_take (self, sizeof *answer);
     etcdserverpb__put_response__init (answer);
+    s_note_change (self, result->index);
     answer->header = s_header (self, result->index);
     dt_node_t node;
     if (request->prev_kv && dt_result_node (result, &node)) {
@@ -492,10 +520,13 @@ static void s_take_removal (etcd_txn_plan_t *self, const dt_result_t *result,
 {
     Etcdserverpb__DeleteRangeResponse *answer = s_take (self, sizeof *answer);
     etcdserverpb__delete_range_response__init (answer);
-    answer->header = s_header (self, result->index);
     etcd_rows_t rows;
     etcd_rows_init (&rows, NULL);
     etcd_rows_answer_deleted (&rows, result, answer);
+    if (answer->deleted > 0) {
+        s_note_change (self, result->index);
+    }
+    answer->header = s_header (self, result->index);
     // The answer points at them.
     dt_buffer_append (&self->memory, &rows.rows, sizeof rows.rows);
     dt_buffer_append (&self->memory, &rows.order, sizeof rows.order);
@@ -560,7 +591,6 @@ static Etcdserverpb__TxnResponse *s_take_txn (etcd_txn_plan_t *self,
     Etcdserverpb__TxnResponse *answer = s_take (self, sizeof *answer);
     Etcdserverpb__ResponseOp *responses = s_take (self, (count + 1) * sizeof *responses);
     etcdserverpb__txn_response__init (answer);
-    answer->header = s_header (self, result->index);
     answer->succeeded = succeeded;
     answer->responses = s_take (self, (count + 1) * sizeof *answer->responses);
     answer->n_responses = count;
@@ -571,6 +601,7 @@ static Etcdserverpb__TxnResponse *s_take_txn (etcd_txn_plan_t *self,
             return NULL;
         }
     }
+    answer->header = s_header (self, result->index);
     return answer;
 }
 

@@ -10,11 +10,16 @@
 // - A range of a past revision is read before the transaction is sent: the past does not change.
 // - So is a value that a put is to keep. The put depends on its revision then; if that has changed meanwhile
 //   the whole transaction fails, and is planned anew.
+//
+// An empty operation stands for a branch that was pruned (etcd_txn_prune.h). A transaction that reaches it
+// fails with ETCD_TXN_PRUNED_CODE.
 
 #ifndef ETCD_TXN_PLAN_H
 #define ETCD_TXN_PLAN_H
 
 #include "dtkv/etcd/store/etcd_range.h"
+
+#define ETCD_TXN_PRUNED_CODE DT_INVALID_KEY
 
 typedef struct {
     const Etcdserverpb__RequestOp *operation; // that it is for
@@ -37,7 +42,12 @@ typedef struct {
     etcd_writes_t writes; // in the branches that were taken, if there are reads
     Etcdserverpb__TxnResponse *answer;
     dt_buffer_t memory; // void *, of the answer
+    dt_buffer_t early;  // Etcdserverpb__ResponseHeader *, of the operations before the first change
+    bool has_changed;   // an operation whose result was taken has changed a key
 } etcd_txn_plan_t;
+
+// A transaction of the store that has the request's own conditions and no operations. The caller's.
+dt_txn_t *etcd_txn_conditions (etcd_store_t *store, const Etcdserverpb__TxnRequest *request);
 
 // The request stays where it is until deinit.
 void etcd_txn_plan_init (etcd_txn_plan_t *self, etcd_store_t *store,
