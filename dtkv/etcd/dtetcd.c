@@ -37,21 +37,7 @@ enum {
     LAST_LINES_MS = 2000, // for those of the log to get out
 };
 
-static const etcd_method_t *const s_tables[] = {
-    etcd_auth_methods,
-    etcd_cluster_methods,
-    etcd_election_methods,
-    etcd_health_methods,
-    etcd_kv_methods,
-    etcd_lease_methods,
-    etcd_lock_methods,
-    etcd_maintenance_methods,
-    etcd_metrics_methods,
-    etcd_move_methods,
-    etcd_probe_methods,
-    etcd_watch_methods,
-    NULL,
-};
+static const etcd_method_t *const s_tables[] = {ETCD_METHOD_TABLES, NULL};
 
 typedef struct {
     tcp_source_t signals; // first

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/dt_random.h"
+#include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/auth/etcd_permit.h"
 #include "dtkv/etcd/auth/etcd_token.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
@@ -270,9 +271,33 @@ START_TEST (a_request_without_a_rule_needs_the_role_root)
     ck_assert_int_eq (s_permit (NULL, &snapshot.base), ETCD_ERROR_USER_EMPTY);
     ck_assert_int_eq (s_permit ("nobody", &snapshot.base), ETCD_ERROR_USER_NOT_FOUND);
     ck_assert_int_eq (s_permit ("root", &snapshot.base), DONE);
-    ck_assert (etcd_permit_is_open (&alarm.base));
+    ASSERT_MAY (alarm);
     alarm.action = ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__DEACTIVATE;
     ASSERT_MAY_NOT (alarm);
+    Etcdserverpb__PutResponse unknown = ETCDSERVERPB__PUT_RESPONSE__INIT;
+    ck_assert (!etcd_permit_has_rule (unknown.base.descriptor));
+    ASSERT_MAY_NOT (unknown);
+}
+END_TEST
+
+START_TEST (every_method_has_a_rule)
+{
+    const etcd_method_t *const tables[] = {ETCD_METHOD_TABLES};
+    for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {
+        for (const etcd_method_t *method = tables[i]; method->path; method++) {
+            ck_assert_msg (method->on_page || etcd_permit_has_rule (method->request),
+                           "%s has no row in etcd_permit.c", method->path);
+        }
+    }
+}
+END_TEST
+
+START_TEST (a_common_name_without_a_user_has_no_roles)
+{
+    Etcdserverpb__StatusRequest status = ETCDSERVERPB__STATUS_REQUEST__INIT;
+    Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
+    ck_assert_int_eq (s_permit ("nobody", &status.base), DONE);
+    ck_assert_int_eq (s_permit ("nobody", &put.base), ETCD_ERROR_PERMISSION_DENIED);
 }
 END_TEST
 
@@ -321,6 +346,27 @@ START_TEST (an_empty_or_newer_table_is_not_read)
     ck_assert_ptr_null (etcd_users_read (stored.data, stored.bytes));
     ck_assert_ptr_null (etcd_users_read (stored.data, 0));
     dt_buffer_deinit (&stored);
+}
+END_TEST
+
+START_TEST (a_damaged_table_is_not_taken_for_other_data)
+{
+    dt_buffer_t stored = {0};
+    etcd_users_write (s_users, &stored);
+    for (size_t at = 0; at < stored.bytes; at++) {
+        stored.data[at] ^= 0xff;
+        ck_assert (etcd_users_resemble (stored.data, stored.bytes));
+        stored.data[at] ^= 0xff;
+        ck_assert (etcd_users_resemble (stored.data, at + 1));
+    }
+    memset (stored.data, 0, 32);
+    ck_assert (etcd_users_resemble (stored.data, stored.bytes));
+    dt_buffer_deinit (&stored);
+    const char *const others[] = {"", "oidc", "{\"user\": \"root\"}", "\x08\x01\x12\x01x"};
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
+        ck_assert_ptr_null (etcd_users_read (others[i], strlen (others[i])));
+        ck_assert (!etcd_users_resemble (others[i], strlen (others[i])));
+    }
 }
 END_TEST
 
@@ -378,6 +424,9 @@ int main (void)
     tcase_add_test (tcase, a_transaction_needs_everything_in_it_at_every_depth);
     tcase_add_test (tcase, locks_and_elections_need_the_keys_of_their_queue);
     tcase_add_test (tcase, a_request_without_a_rule_needs_the_role_root);
+    tcase_add_test (tcase, every_method_has_a_rule);
+    tcase_add_test (tcase, a_common_name_without_a_user_has_no_roles);
+    tcase_add_test (tcase, a_damaged_table_is_not_taken_for_other_data);
     tcase_add_test (tcase, every_change_that_takes_something_away_is_recognized);
     tcase_add_test (tcase, a_permission_on_no_keys_is_refused);
     tcase_add_test (tcase, an_empty_or_newer_table_is_not_read);

@@ -167,8 +167,8 @@ ann:a put app/b 1 --lease LEASE => ok
 root:r put secret 1 --lease LEASE => ok
 ann:a put app/c 1 --lease LEASE => permission denied
 ann:a lease revoke LEASE => permission denied
-ann:a lease keep-alive --once LEASE => ok
 root:r del secret => ok
+ann:a lease keep-alive --once LEASE => ok
 ann:a lease revoke LEASE => ok
 root:r user delete root => invalid auth management
 root:r user revoke-role root root => invalid auth management
@@ -295,6 +295,7 @@ def test_every_call_needs_a_user_and_its_permission(workspace: Workspace) -> Non
         **dict.fromkeys(("election/proclaim", "election/resign"), {"leader": key}),
         "election/observe": name,
         "kv/txn": nested,
+        "kv/compaction": {"revision": 1},
         "maintenance/alarm": {"action": "DEACTIVATE"},
     }
     for service, calls in (
@@ -309,9 +310,8 @@ def test_every_call_needs_a_user_and_its_permission(workspace: Workspace) -> Non
         check_equal([anybody.error(path, **body), ann.error(path, **body)], [NO_USER, DENIED], path)
     for call in ("grant", "revoke", "keepalive", "timetolive", "leases"):
         check_equal(anybody.error(f"lease/{call}"), NO_USER, call)
-    check_equal(anybody.error("kv/compaction"), NO_USER)
     for path in ("maintenance/status", "maintenance/alarm", "cluster/member/list"):
-        anybody.do(path)
+        check_equal([anybody.error(path), ann.error(path)], [NO_USER, ""], path)
     check(gateway.answers(), "the health probe needs no user")
     root.do("maintenance/snapshot")
 
@@ -332,16 +332,20 @@ def test_every_call_needs_a_user_and_its_permission(workspace: Workspace) -> Non
     errors = [read(b"app0", as_ann), read(b"app1", as_ann), read(b"app0", ())]
     check_equal(errors, ["", DENIED, NO_USER], "RangeStream")
 
-    # A keep-alive stream that has begun outlives its token.
-    ann.do("lease/grant", ID=7, TTL=600)
-    renewals = wire.stream("/etcdserverpb.Lease/LeaseKeepAlive", as_ann)
-    renewals.send(rpc.LeaseKeepAliveRequest(ID=7))
-    lib.until(lambda: renewals.answers, "the first renewal")
+    # Each request of a keep-alive stream is checked.
+    for lease in (7, 8):
+        ann.do("lease/grant", ID=lease, TTL=600)
+    check_equal([ann.put("app/a", lease=7), root.put("secret", lease=8)], ["", ""])
+    foreign, own = (wire.stream("/etcdserverpb.Lease/LeaseKeepAlive", as_ann) for _ in range(2))
+    for _ in range(20):
+        for renewals in (foreign, own):
+            renewals.send(rpc.LeaseKeepAliveRequest(ID=7))
+    foreign.send(rpc.LeaseKeepAliveRequest(ID=8))
+    lib.until(lambda: len(own.answers) == 20 and foreign.error, "the renewals are answered")
     root.do("auth/user/delete", name="ann")
-    renewals.send(rpc.LeaseKeepAliveRequest(ID=7))
-    lib.until(lambda: len(renewals.answers) == 2, "the second renewal")
-    renewals.close()
-    check_equal(ann.error("lease/keepalive", ID=7), BAD_TOKEN)
+    own.send(rpc.LeaseKeepAliveRequest(ID=7))
+    lib.until(lambda: own.error, "the stream ends with its user")
+    check_equal([each.error.details() for each in (foreign, own)], [DENIED, BAD_TOKEN])
 
 
 def test_a_lease_needs_permission_on_its_keys(workspace: Workspace) -> None:
@@ -358,7 +362,10 @@ def test_a_lease_needs_permission_on_its_keys(workspace: Workspace) -> None:
     check_equal(bob.error("lease/revoke", ID=7), DENIED)
     check_equal(bob.error("lease/timetolive", ID=7, keys=True), DENIED)
     check_equal(bob.do("lease/timetolive", ID=7)["grantedTTL"], "600")
-    check_equal(bob.do("lease/keepalive", ID=7)["result"]["TTL"], "600")
+    check_equal([bob.error("lease/keepalive", ID=7), bob.error("lease/leases")], [DENIED, DENIED])
+    check_equal(ann.do("lease/keepalive", ID=7)["result"]["TTL"], "600")
+    bob.do("lease/grant", ID=8, TTL=600)
+    check_equal(ann.do("lease/leases")["leases"], [{"ID": "7"}, {"ID": "8"}])
     check_equal(ann.do("lease/timetolive", ID=7, keys=True)["keys"], [b64("a/1")])
     root.do("auth/user/grant", user="bob", role="ann")
     bob.do("lease/revoke", ID=7)
@@ -451,6 +458,34 @@ def test_a_gateway_that_does_not_know_the_users_permits_nothing(workspace: Works
     expect_unready(gateway, "the stored users are damaged or too new", "is damaged")
     guarded.admin("rm", "etcd-auth")
     check_equal(Client(gateway).put("a"), "", "removing the key disables authentication")
+
+
+def test_other_data_under_a_reserved_name_is_left_alone(workspace: Workspace) -> None:
+    node = workspace.node()
+    data = {"a-auth": "oidc", "a-members.1": "alice", "b-auth.provider": "oidc", "b-members": "3"}
+    for path, value in data.items():
+        node.ctl("put", "-p", path, value)
+    for root in ("b", "a"):
+        flags = ("--root", root, "--advertise", "http://db1.invalid:2379")
+        gateway = Gateway(workspace, node.endpoint, root, *flags).start()
+        anybody = Client(gateway)
+        check_equal(anybody.put("k"), "")
+        check("enabled" not in anybody.do("auth/status"), "authentication is disabled")
+        clash = f"{root}-auth, which holds other data"
+        check(clash in anybody.error("auth/role/add", name="r"), "the error explains the clash")
+        for words in (clash, f"{root}-members, which holds other data"):
+            lib.until(lambda: words in gateway.log(), f"the log says: {words}")  # noqa: B023
+    for path, value in data.items():
+        check_equal(node.ctl("get", path).text.strip(), value)
+    check_equal(len(node.ctl("ls", "a-members").lines), 1, "entries in the other directory")
+
+    node.ctl("mv", "a-auth", "a-login")
+    check_equal(anybody.enable().put("k"), "")
+    stored = base64.b64decode(node.ctl("get", "a-auth", "-o", "json").record()["value"]["base64"])
+    node.ctl("put", "a-auth", "-", stdin=b"\xff" + stored[1:])
+    later = Gateway(workspace, node.endpoint, "later", "--root", "a")
+    later.answers = lambda: "serves at" in later.log()  # type: ignore[method-assign]
+    check("damaged" in Client(later.start()).put("k"), "damaged users are not other data")
 
 
 def test_users_survive_a_restart_and_hold_without_a_quorum(workspace: Workspace) -> None:

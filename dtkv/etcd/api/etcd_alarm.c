@@ -11,6 +11,7 @@ typedef struct {
     etcd_unary_t unary;
     bool disarms;                 // The action is DEACTIVATE.
     Etcdserverpb__AlarmType type; // that is to be disarmed
+    bool has_waited;              // A survey has timed out.
 } s_alarm_t;
 
 static etcd_survey_t *s_survey (etcd_call_t *call)
@@ -65,6 +66,11 @@ static void s_on_surveyed (void *user)
     if (call) {
         // A gateway whose key has no permissions still knows of the writes that were refused.
         const int code = etcd_survey_findings (s_survey (call))->code;
+        if (code == DT_TIMEOUT && !self->has_waited) { // The own node may have failed just now.
+            self->has_waited = true;
+            etcd_survey_refresh (s_survey (call), s_on_surveyed, self);
+            return;
+        }
         if (code == DT_SUCCESS || code == DT_DENIED) {
             s_reply (self, call);
         } else {
@@ -99,7 +105,9 @@ void etcd_alarm_add_to_status (etcd_call_t *call, uint32_t node,
                   alarms[i].alarm == ETCDSERVERPB__ALARM_TYPE__NOSPACE ? "NOSPACE" : "CORRUPT");
         errors->list[answer->n_errors++] = errors->texts[i];
     }
-    if (!etcd_monitor_state (etcd_store_monitor (etcd_call_store (call)))->own_node_serves) {
+    const etcd_monitor_state_t *state =
+        etcd_monitor_state (etcd_store_monitor (etcd_call_store (call)));
+    if (!state->own_node_serves || (state->own_node != 0 && node != state->own_node)) {
         snprintf (errors->texts[2], sizeof errors->texts[2],
                   "the gateway's own node does not serve; this is the status of node %" PRIu32,
                   node);

@@ -21,6 +21,9 @@ static void s_on_list (void *user, const dt_result_t *result, etcd_members_t *me
         Etcdserverpb__MemberListResponse answer = ETCDSERVERPB__MEMBER_LIST_RESPONSE__INIT;
         Etcdserverpb__ResponseHeader header;
         etcd_store_header (self->store, &header, 0);
+        if (members->group.term < header.raft_term) { // The node may be cut off.
+            header.raft_term = members->group.term;
+        }
         answer.header = &header;
         answer.members = members->members;
         answer.n_members = members->count;

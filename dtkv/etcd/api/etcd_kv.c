@@ -16,7 +16,7 @@ typedef struct {
     Etcdserverpb__RangeRequest request; // but for its keys
     dt_buffer_t key;                    // of one key alone
     bool omits_value;                   // of that key: the store is asked to leave it out
-    etcd_range_t range;                 // of several
+    etcd_range_t range;                 // of several; its term is also that of one key
 } s_range_t;
 
 static void s_range_destroy (s_range_t *self)
@@ -34,6 +34,7 @@ static void s_answer_range (s_range_t *self, Etcdserverpb__RangeResponse *answer
 {
     Etcdserverpb__ResponseHeader header;
     etcd_store_header (self->store, &header, revision);
+    header.raft_term = self->range.term ? self->range.term : header.raft_term;
     answer->header = &header;
     etcd_call_reply (self->unary.call, &answer->base);
     answer->header = NULL;
@@ -100,11 +101,13 @@ static void s_get (s_range_t *self)
 {
     dt_call_options_t options = {
         .flags = DT_META | (self->omits_value ? DT_NO_VALUES : 0),
-        .read_mode = self->request.serializable ? DT_READ_STALE : DT_READ_LINEARIZABLE,
     };
     dt_bytes_t path = etcd_store_path (self->store, self->key.data, self->key.bytes);
-    etcd_store_t *source =
-        self->request.serializable ? etcd_store_nearest (self->store) : self->store;
+    etcd_store_t *source = self->store;
+    if (self->request.serializable) {
+        source = etcd_store_serializable (self->store, &options);
+        self->range.term = etcd_store_term (self->store);
+    }
     if (self->request.revision > 0) {
         ETCD_STORE_ASK (source, s_on_got, self, dt_client_get_at_async, path,
                         (uint64_t) self->request.revision, &options);

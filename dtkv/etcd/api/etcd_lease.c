@@ -10,17 +10,12 @@
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
-#include "dtkv/etcd/store/etcd_store.h"
-#include "transport/protocol/msgpack_cursor.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "dtkv/etcd/store/etcd_leases.h"
 
 #define S_TTL_MAX       INT64_C (9000000000) // seconds; etcd refuses more
 #define S_STORE_TTL_MAX INT64_C (3153600000) // what the store takes: 100 years
 
-enum {
-    S_TTL_MIN = 2, // what etcd makes of less
-    S_PAGE = 10000,
-};
+enum { S_TTL_MIN = 2 }; // what etcd makes of less
 
 etcd_error_t etcd_lease_error (const dt_result_t *result)
 {
@@ -401,92 +396,37 @@ static void s_time_to_live (etcd_call_t *call, const ProtobufCMessage *message)
 typedef struct {
     etcd_unary_t unary; // first
     etcd_store_t *store;
-    int64_t *ids;
-    size_t count, capacity;
 } s_list_t;
 
-static void s_free_list (s_list_t *self)
-{
-    free (self->ids);
-    free (self);
-}
-
-// [ [ [ session-id, ttl-ms, left-ms, owned ] ... ], next ]; next: 0 at the end.
-static bool s_take_sessions (s_list_t *self, const dt_result_t *result, uint64_t *next)
-{
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
-    if (msgpack_cursor_array (&cursor) < 2) {
-        return false;
-    }
-    uint32_t count = msgpack_cursor_array (&cursor);
-    for (; count && !cursor.rc; count--) {
-        uint32_t fields = msgpack_cursor_array (&cursor);
-        uint64_t id = msgpack_cursor_uint (&cursor);
-        for (; fields > 1 && !cursor.rc; fields--) {
-            msgpack_cursor_skip (&cursor, 2);
-        }
-        if (!(id & DT_SESSION_WISHED)) {
-            continue; // a client's of the store; no lease
-        }
-        if (self->count == self->capacity) {
-            self->capacity = self->capacity ? 2 * self->capacity : 64;
-            self->ids = dt_realloc (self->ids, self->capacity * sizeof *self->ids);
-        }
-        self->ids[self->count++] = etcd_lease_of (id);
-    }
-    *next = msgpack_cursor_take_nil (&cursor) ? 0 : msgpack_cursor_uint (&cursor);
-    return !cursor.rc;
-}
-
-static void s_tell_list (s_list_t *self, uint64_t index)
+static void s_tell_list (s_list_t *self, const etcd_leases_t *found, uint64_t index)
 {
     Etcdserverpb__LeaseLeasesResponse answer = ETCDSERVERPB__LEASE_LEASES_RESPONSE__INIT;
     Etcdserverpb__ResponseHeader header;
-    Etcdserverpb__LeaseStatus *leases = dt_malloc (self->count * sizeof *leases);
-    Etcdserverpb__LeaseStatus **pointers = dt_malloc (self->count * sizeof (void *));
-    for (size_t i = 0; i < self->count; i++) {
+    Etcdserverpb__LeaseStatus *leases = dt_malloc (found->count * sizeof *leases);
+    Etcdserverpb__LeaseStatus **pointers = dt_malloc (found->count * sizeof (void *));
+    for (size_t i = 0; i < found->count; i++) {
         etcdserverpb__lease_status__init (&leases[i]);
-        leases[i].id = self->ids[i];
+        leases[i].id = found->ids[i];
         pointers[i] = &leases[i];
     }
     etcd_store_header (self->store, &header, index);
     answer.header = &header;
     answer.leases = pointers;
-    answer.n_leases = self->count;
+    answer.n_leases = found->count;
     etcd_call_reply (self->unary.call, &answer.base);
     free (pointers);
     free (leases);
 }
 
-static void s_ask_list (s_list_t *self, uint64_t after);
-
-static void s_on_list (void *user, const dt_result_t *result)
+static void s_on_list (void *user, const dt_result_t *result, etcd_leases_t *found)
 {
     s_list_t *self = user;
-    uint64_t next;
-    if (!self->unary.call) {
-        s_free_list (self);
-    } else if (!dt_code_is_success (result->code) || !s_take_sessions (self, result, &next)) {
+    if (self->unary.call && found) {
+        s_tell_list (self, found, result->index);
+    } else if (self->unary.call) {
         etcd_error_end (self->unary.call, etcd_lease_error (result));
-        s_free_list (self);
-    } else if (next) {
-        s_ask_list (self, next);
-    } else {
-        s_tell_list (self, result->index);
-        s_free_list (self);
     }
-}
-
-static void s_ask_list (s_list_t *self, uint64_t after)
-{
-    dt_buffer_t body = {0};
-    msgpack_write_array (&body, 2);
-    msgpack_write_uint (&body, after);
-    msgpack_write_uint (&body, S_PAGE);
-    ETCD_STORE_ASK (self->store, s_on_list, self, dt_client_admin_async, DT_ADMIN_SESSION_LIST,
-                    dt_bytes (body.data, body.bytes), NULL);
-    dt_buffer_deinit (&body);
+    free (self);
 }
 
 static void s_leases (etcd_call_t *call, const ProtobufCMessage *message)
@@ -498,7 +438,7 @@ static void s_leases (etcd_call_t *call, const ProtobufCMessage *message)
     }
     s_list_t *self = etcd_unary_new (call, sizeof *self);
     self->store = store;
-    s_ask_list (self, 0);
+    etcd_leases_list (store, s_on_list, self);
 }
 
 // --- the service ---------------------------------------------------------------------------------

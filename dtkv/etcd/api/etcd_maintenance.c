@@ -12,24 +12,22 @@
 #include "dtkv/etcd/store/etcd_monitor.h"
 #include "transport/protocol/msgpack_writer.h"
 
-enum { S_PAGE_BYTES = 4096 };
+enum { S_PAGE_BYTES = 4096, S_STATUS_MS = 5000 };
 
 typedef struct {
     etcd_unary_t unary;
     etcd_store_t *store;
 } s_ask_t;
 
-// Ask the node for its status on behalf of a call.
-static void s_ask (etcd_call_t *call, etcd_store_t *(*whom) (etcd_store_t *),
-                   etcd_store_done_t *done)
+// NULL: the call was ended.
+static s_ask_t *s_new (etcd_call_t *call)
 {
     etcd_store_t *store = etcd_store_of (call);
-    if (store) {
-        s_ask_t *self = etcd_unary_new (call, sizeof *self);
+    s_ask_t *self = store ? etcd_unary_new (call, sizeof *self) : NULL;
+    if (self) {
         self->store = store;
-        store = whom (store);
-        ETCD_STORE_ASK (store, done, self, dt_client_status_async, NULL);
     }
+    return self;
 }
 
 // What it said, and who is to be told. NULL: nobody, or it was an error.
@@ -44,10 +42,18 @@ static etcd_call_t *s_read (s_ask_t *self, const dt_result_t *result, admin_node
     return self->unary.call;
 }
 
-// In a group that has received a subtree, revisions are higher than positions in the log.
-static uint64_t s_revision (const admin_node_t *node, const dt_result_t *result)
+// The header of a response that describes one node, which may be behind.
+static void s_header (const s_ask_t *self, Etcdserverpb__ResponseHeader *header,
+                      const admin_node_t *node, const dt_result_t *result)
 {
-    return node->applied_index + etcd_store_status_number (result, "index_offset");
+    // In a group that has received a subtree, revisions are higher than positions in the log.
+    etcd_store_header (self->store, header,
+                       node->applied_index + etcd_store_status_number (result, "index_offset"));
+    if (node->leader != 0) { // Other gateways may never see the term of a candidate.
+        etcd_store_note_term (self->store, node->term, (uint64_t) header->revision);
+    }
+    const uint64_t term = etcd_store_term (self->store);
+    header->raft_term = node->term < term ? node->term : term;
 }
 
 // --- Status --------------------------------------------------------------------------------------
@@ -62,10 +68,7 @@ static void s_on_status (void *user, const dt_result_t *result)
         Etcdserverpb__DowngradeInfo downgrade = ETCDSERVERPB__DOWNGRADE_INFO__INIT;
         Etcdserverpb__ResponseHeader header;
         etcd_status_errors_t errors;
-        if (node.leader != 0) { // Other gateways may never see the term of a candidate.
-            etcd_store_note_term (self->store, node.term);
-        }
-        etcd_store_header (self->store, &header, s_revision (&node, result));
+        s_header (self, &header, &node, result);
         answer.header = &header;
         answer.version = (char *) etcd_call_version (call)->server;
         answer.storageversion = (char *) etcd_call_version (call)->cluster;
@@ -95,7 +98,11 @@ static void s_on_status (void *user, const dt_result_t *result)
 static void s_status (etcd_call_t *call, const ProtobufCMessage *message)
 {
     (void) message;
-    s_ask (call, etcd_store_reporter, s_on_status);
+    s_ask_t *self = s_new (call);
+    if (self) {
+        etcd_monitor_ask_status (etcd_store_monitor (self->store), self->store, S_STATUS_MS,
+                                 s_on_status, self);
+    }
 }
 
 // --- Hash ----------------------------------------------------------------------------------------
@@ -113,7 +120,7 @@ static void s_on_hash (void *user, const dt_result_t *result)
     if (call) {
         Etcdserverpb__HashResponse answer = ETCDSERVERPB__HASH_RESPONSE__INIT;
         Etcdserverpb__ResponseHeader header;
-        etcd_store_header (self->store, &header, s_revision (&node, result));
+        s_header (self, &header, &node, result);
         answer.header = &header;
         answer.hash = s_fold (node.digest);
         etcd_call_reply (call, &answer.base);
@@ -124,7 +131,11 @@ static void s_on_hash (void *user, const dt_result_t *result)
 static void s_hash (etcd_call_t *call, const ProtobufCMessage *message)
 {
     (void) message;
-    s_ask (call, etcd_store_home, s_on_hash);
+    s_ask_t *self = s_new (call);
+    if (self) {
+        ETCD_STORE_ASK (etcd_store_home (self->store), s_on_hash, self, dt_client_status_async,
+                        NULL);
+    }
 }
 
 // --- what there is nothing to do for ---------------------------------------------------------------
@@ -201,16 +212,14 @@ static void s_move_leader (etcd_call_t *call, const ProtobufCMessage *message)
         etcd_error_end (call, ETCD_ERROR_BAD_LEADER_TRANSFEREE);
         return;
     }
-    etcd_store_t *store = etcd_store_of (call);
-    if (!store) {
+    s_ask_t *self = s_new (call);
+    if (!self) {
         return;
     }
-    s_ask_t *self = etcd_unary_new (call, sizeof *self);
-    self->store = store;
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 1);
     msgpack_write_uint (&body, target);
-    ETCD_STORE_ASK (store, s_on_moved, self, dt_client_admin_async, DT_ADMIN_TRANSFER_LEADER,
+    ETCD_STORE_ASK (self->store, s_on_moved, self, dt_client_admin_async, DT_ADMIN_TRANSFER_LEADER,
                     dt_bytes (body.data, body.bytes), NULL);
     dt_buffer_deinit (&body);
 }

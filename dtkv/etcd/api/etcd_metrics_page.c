@@ -30,7 +30,8 @@ static const char *s_help (const char *name)
          "Round-trip time of heartbeats to another node."},
         {"etcd_network_peer_sent_failures_total",
          "Pings that the gateway's own node has not answered."},
-        {"etcd_server_has_leader", "1 if the gateway's last linearizable read succeeded."},
+        {"etcd_server_has_leader",
+         "1 if the gateway's last linearizable read succeeded, and its node is not cut off."},
         {"etcd_server_id", "Always 1. The label gives the member's id in hexadecimal."},
         {"etcd_server_is_leader", "1 if the gateway's own node is the leader."},
         {"etcd_server_is_learner", "1 if the gateway's own node is an observer."},
@@ -61,7 +62,6 @@ static void s_add_state (metrics_text_t *text, const etcd_monitor_state_t *state
 {
     char labels[32];
     s_add (text, "dtetcd_node_up", "", state->own_node_serves && state->own_node != 0);
-    s_add (text, "etcd_server_has_leader", "", state->has_leader);
     s_add (text, "etcd_server_proposals_failed_total", "", state->failed_writes);
     snprintf (labels, sizeof labels, "To=\"%" PRIx32 "\"", state->own_node);
     s_add (text, "etcd_network_peer_sent_failures_total", labels, state->failed_pings);
@@ -133,6 +133,8 @@ static void s_show (etcd_call_t *call, const dt_result_t *latencies)
     const etcd_monitor_state_t *state = etcd_monitor_state (monitor);
     metrics_text_t text = {.prefix = "", .help = s_help};
     etcd_metrics_add (&text, call);
+    s_add (&text, "etcd_server_has_leader", "",
+           state->has_leader && !etcd_monitor_is_cut_off (monitor));
     s_add_state (&text, state, etcd_store_member (store));
     s_add_findings (&text, etcd_survey_findings (etcd_monitor_survey (monitor)), state);
     dt_iterator_t items;

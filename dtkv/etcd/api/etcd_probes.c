@@ -1,5 +1,6 @@
 // The pages /health, /livez and /readyz. They describe what a client of this gateway would get, so they
 // pass as long as any node can serve the gateway and its guard can admit users. They need no permission.
+// But a gateway whose own node is cut off has no leader, like a member of etcd in that situation.
 
 #include "dtkv/etcd/api/etcd_methods.h"
 
@@ -116,6 +117,9 @@ static void s_on_surveyed (void *user)
     s_probe_t *self = user;
     const etcd_findings_t *findings = etcd_survey_findings (etcd_monitor_survey (self->monitor));
     self->no_space = self->minds_space && findings->no_space;
+    if (self->wanted[ETCD_CHECK_LINEARIZABLE_READ] && etcd_monitor_is_cut_off (self->monitor)) {
+        self->failures[ETCD_CHECK_LINEARIZABLE_READ] = etcd_error_text (ETCD_ERROR_NO_LEADER);
+    }
     if (self->wanted[ETCD_CHECK_DATA_CORRUPTION] && findings->corrupt) {
         self->failures[ETCD_CHECK_DATA_CORRUPTION] = "alarm activated: CORRUPT";
     }
@@ -127,7 +131,11 @@ static void s_run (s_probe_t *self)
     self->monitor = etcd_store_monitor (etcd_call_store (self->unary.call));
     self->pending = 1;
     if (self->wanted[ETCD_CHECK_SERIALIZABLE_READ]) {
-        const dt_call_options_t options = {.timeout_ms = READ_MS, .read_mode = DT_READ_STALE};
+        dt_call_options_t options = {.timeout_ms = READ_MS, .read_mode = DT_READ_STALE};
+        // A node that is behind does not fail /livez, because restarting the gateway would not help.
+        if (!self->is_livez) {
+            (void) etcd_store_serializable (etcd_call_store (self->unary.call), &options);
+        }
         self->pending++;
         etcd_monitor_read (self->monitor, &options, s_on_serializable, self);
     }
@@ -140,7 +148,8 @@ static void s_run (s_probe_t *self)
     if (self->wanted[ETCD_CHECK_NON_LEARNER] && etcd_monitor_state (self->monitor)->is_learner) {
         self->failures[ETCD_CHECK_NON_LEARNER] = "not supported for learner";
     }
-    if (self->minds_space || self->wanted[ETCD_CHECK_DATA_CORRUPTION]) {
+    if (self->minds_space || self->wanted[ETCD_CHECK_DATA_CORRUPTION] ||
+        self->wanted[ETCD_CHECK_LINEARIZABLE_READ]) {
         self->pending++;
         etcd_survey_refresh_quickly (etcd_monitor_survey (self->monitor), s_on_surveyed, self);
     }

@@ -40,6 +40,7 @@ static void s_on_page (void *user, bool done, etcd_error_t error)
     etcd_range_answer (&self->range, &part);
     if (is_last) {
         etcd_store_header (self->range.store, &header, self->range.revision);
+        header.raft_term = self->range.term ? self->range.term : header.raft_term;
         part.header = &header;
     } else {
         part.count = 0;

@@ -1,6 +1,8 @@
 // A stream's requests are answered in their order. First the store is asked how far it is, once for all that
 // have come by then: that is the revision a watch "from now on" begins behind, and what a progress answer
 // promises. What a watch waits for comes by etcd_feed.h, what its client is told by etcd_watch_state.h.
+// Without a quorum, the last revision that the gateway has heard of is used, as a member of etcd uses its own.
+// But no node sends past events then, so a request for them ends the stream.
 //
 // A client that does not read is sent no more: a watch that has something to say then pauses. Once there is
 // room, the paused watches continue in turn, from the backlog of their feed or else from the nodes' history.
@@ -24,7 +26,7 @@ enum {
     S_FRAGMENT_BYTES = 2 * 1024 * 1024, // etcd's limit of a request, and what gRPC adds
     S_NOTIFY_MS = 5000,                 // between answers that say how far a watch is
     S_REQUEST_BYTES = 256,              // of memory for one, beside what is in it
-    S_RETRY_MS = 200,                   // the store did not say how far it is
+    S_ASK_MS = 2500,                    // for the store to say how far it is
 };
 
 typedef struct s_stream s_stream_t;
@@ -64,7 +66,7 @@ struct s_stream {
     s_reader_t *paused, **paused_end; // wait for the client to read; the longest waiting is first
     bool resumes;                     // the loop will call s_resume
     bool notifies;                    // The store will call s_notify.
-    tcp_timer_t retry, notify;
+    tcp_timer_t notify;
 };
 
 // Count what is kept for the client, or with a sign of -1 what is not any more.
@@ -390,14 +392,23 @@ static void s_free_stream (s_stream_t *self)
     free (self);
 }
 
-static int64_t s_last_revision (const s_stream_t *self)
+// Whether one of the first requests needs events that have already happened.
+static bool s_wants_past (const s_stream_t *self, size_t count)
 {
-    Etcdserverpb__ResponseHeader header;
-    etcd_store_header (self->store, &header, 0);
-    return header.revision;
+    const int64_t revision = (int64_t) etcd_head_revision (etcd_store_head (self->store), 0);
+    for (const s_request_t *request = self->first; count > 0; request = request->next, count--) {
+        const Etcdserverpb__WatchRequest *message = request->message;
+        if (message->request_union_case ==
+                ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST &&
+            !request->denial && message->create_request->start_revision > 0 &&
+            message->create_request->start_revision <= revision) {
+            return true;
+        }
+    }
+    return false;
 }
 
-static void s_ask (void *argument);
+static void s_ask (s_stream_t *self);
 
 static void s_on_revision (void *user, const dt_result_t *result)
 {
@@ -409,12 +420,15 @@ static void s_on_revision (void *user, const dt_result_t *result)
         return;
     }
     const etcd_head_t *head = etcd_store_head (self->store);
-    int64_t revision = result->index > 0 ? (int64_t) etcd_head_revision (head, result->index) : 0;
-    if (result->code == DT_DENIED) {
-        revision = s_last_revision (self); // each watch will hear whether it may be
-    }
-    if (revision == 0) {
-        tcp_timer_start (etcd_call_loop (self->call), &self->retry, S_RETRY_MS, s_ask, self);
+    // If the read is denied, each watch will hear whether it may be.
+    const int64_t revision = (int64_t) etcd_head_revision (head, result->index);
+    const etcd_error_t error = etcd_error_of_result (result);
+    const bool is_outage = error == ETCD_ERROR_TIMEOUT || error == ETCD_ERROR_NO_LEADER;
+    if (revision == 0 || (is_outage && s_wants_past (self, asked))) {
+        etcd_call_t *call = self->call;
+        s_on_gone (call);
+        // etcd's Go client opens the stream again after a timeout, but gives up after "no leader".
+        etcd_error_end (call, is_outage ? ETCD_ERROR_TIMEOUT : error);
         return;
     }
     for (; asked; asked--) {
@@ -431,12 +445,17 @@ static void s_on_revision (void *user, const dt_result_t *result)
 }
 
 // Ask how far the store is. Whatever is said about the directory, it has an index.
-static void s_ask (void *argument)
+static void s_ask (s_stream_t *self)
 {
-    s_stream_t *self = argument;
     self->asked = self->waiting;
-    ETCD_STORE_ASK (self->store, s_on_revision, self, dt_client_get_async,
-                    etcd_store_root (self->store), NULL);
+    const bool wants_past = s_wants_past (self, self->asked);
+    if (!wants_past && etcd_call_is_leaderless (self->call)) {
+        etcd_store_asked (etcd_store_ask (self->store, s_on_revision, self), DT_NOT_LEADER);
+    } else {
+        ETCD_STORE_ASK (self->store, s_on_revision, self, dt_client_get_async,
+                        etcd_store_root (self->store),
+                        &(dt_call_options_t){.timeout_ms = wants_past ? 0 : S_ASK_MS});
+    }
 }
 
 // --- the method ----------------------------------------------------------------------------------
@@ -493,7 +512,7 @@ static void s_on_message (etcd_call_t *call, const ProtobufCMessage *message)
     *self->end = request;
     self->end = &request->next;
     self->waiting++;
-    if (!self->asked && !tcp_timer_runs (&self->retry)) {
+    if (!self->asked) {
         s_ask (self);
     }
 }
@@ -511,7 +530,6 @@ static void s_on_gone (etcd_call_t *call)
         return;
     }
     self->call = NULL;
-    tcp_timer_stop (&self->retry);
     tcp_timer_stop (&self->notify);
     for (size_t i = 0; i < self->state.count; i++) {
         s_free_reader (self->state.items[i]->user);

@@ -1,6 +1,7 @@
 #include "dtkv/etcd/auth/etcd_guard.h"
 
 #include <sodium.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -12,10 +13,7 @@
 #include "dtkv/etcd/auth/etcd_token.h"
 #include "dtkv/etcd/store/etcd_txn_check.h"
 
-enum {
-    S_HELD_BYTES = 256, // of memory for a held request, besides its contents
-    S_RETRY_MS = 200,
-};
+enum { S_HELD_BYTES = 256 }; // of memory for a held request, besides its contents
 
 struct etcd_guard {
     etcd_gate_t gate; // first
@@ -56,13 +54,14 @@ static bool s_is_watch (const etcd_call_t *call)
     return call->route->method->request == &etcdserverpb__watch_request__descriptor;
 }
 
-// Only the first request of a keep-alive stream is checked. Otherwise a lease would end with its
-// holder's token. The method sets its context when it gets that request.
-static bool s_is_open (const etcd_call_t *call, const ProtobufCMessage *request)
+// The time at which a token must not have expired. For keep-alives that is the start of their stream,
+// because a lease would otherwise end with its holder's token.
+static int64_t s_token_time (const etcd_call_t *call)
 {
-    return request->descriptor == &etcdserverpb__lease_keep_alive_request__descriptor
-               ? etcd_call_context (call) != NULL
-               : etcd_permit_is_open (request);
+    const bool renews =
+        call->route->method->request == &etcdserverpb__lease_keep_alive_request__descriptor;
+    const int64_t age_ms = renews ? tcp_loop_now_ms (etcd_call_loop (call)) - call->begun_ms : 0;
+    return time (NULL) - (age_ms + 999) / 1000;
 }
 
 // Whether all clients are served alike, as far as the cache knows.
@@ -87,7 +86,8 @@ static s_verdict_t s_judge_user (const etcd_users_t *users, const etcd_call_t *c
     s_verdict_t verdict = {.kind = S_PERMITTED, .name = etcd_call_common_name (call)};
     const char *token = etcd_call_user_token (call);
     if (token || etcd_call_token (call)) {
-        const etcd_user_t *user = token ? etcd_token_user (users, token, time (NULL)) : NULL;
+        const etcd_user_t *user =
+            token ? etcd_token_user (users, token, s_token_time (call)) : NULL;
         if (!user) {
             return s_refusal (ETCD_ERROR_INVALID_AUTH_TOKEN);
         }
@@ -110,7 +110,7 @@ static s_verdict_t s_judge (const etcd_guard_t *self, const etcd_call_t *call,
     if (s_is_principal (self, call)) {
         return (s_verdict_t){.kind = S_PRINCIPAL};
     }
-    if (s_is_off (self) || s_is_open (call, request)) {
+    if (s_is_off (self) || etcd_permit_is_open (request)) {
         return (s_verdict_t){.kind = S_PERMITTED};
     }
     if (!users) {
@@ -120,9 +120,17 @@ static s_verdict_t s_judge (const etcd_guard_t *self, const etcd_call_t *call,
                                           : s_refusal (ETCD_ERROR_AUTH_REQUIRED);
 }
 
+// Clients open a stream again after these errors, but never repeat a watch that was cancelled.
+static bool s_may_pass (etcd_error_t error)
+{
+    return error == ETCD_ERROR_TIMEOUT || error == ETCD_ERROR_NO_LEADER ||
+           error == ETCD_ERROR_STOPPED || error == ETCD_ERROR_UNHEALTHY ||
+           error == ETCD_ERROR_TOO_MANY_REQUESTS || error == ETCD_ERROR_TOO_MANY_CONNECTIONS;
+}
+
 static void s_refuse (etcd_call_t *call, const ProtobufCMessage *request, etcd_error_t error)
 {
-    if (s_is_watch (call)) { // the stream's other watches continue
+    if (s_is_watch (call) && !s_may_pass (error)) { // the stream's other watches continue
         // Clients compare the reason with the text of Go's gRPC error.
         dt_buffer_t reason = {0};
         dt_buffer_printf (&reason, "rpc error: code = %s desc = %s",
@@ -134,10 +142,12 @@ static void s_refuse (etcd_call_t *call, const ProtobufCMessage *request, etcd_e
         dt_buffer_append (&reason, "", 1);
         etcd_call_deliver (call, request, (const char *) reason.data);
         dt_buffer_deinit (&reason);
+    } else if (s_is_watch (call) && error == ETCD_ERROR_NO_LEADER) {
+        etcd_error_refuse (call, ETCD_ERROR_TIMEOUT); // Go's client would give up all its watches.
     } else if (s_is_of (call, "/v3")) { // etcd's locks and elections give all errors this code
         etcd_call_end (call, ETCD_UNKNOWN, etcd_error_text (error));
     } else {
-        etcd_error_end (call, error);
+        etcd_error_refuse (call, error);
     }
 }
 
@@ -173,7 +183,6 @@ typedef struct {
     size_t covered;              // so many arrived before the waiter began to wait
     bool is_releasing;           // s_release runs, and frees the hold if need be
     etcd_lease_permit_t *leases; // checks the first request; or NULL
-    tcp_timer_t retry;
 } s_hold_t;
 
 static s_held_t *s_pop (s_hold_t *self)
@@ -212,7 +221,6 @@ static void s_on_gone (etcd_call_t *call)
     call->hold = NULL;
     self->call = NULL;
     etcd_users_waiter_cancel (&self->waiter);
-    tcp_timer_stop (&self->retry);
     if (self->leases) {
         etcd_lease_permit_cancel (self->leases);
     }
@@ -221,14 +229,13 @@ static void s_on_gone (etcd_call_t *call)
     }
 }
 
-static void s_wait (void *hold)
+static void s_wait (s_hold_t *self)
 {
-    s_hold_t *self = hold;
     self->covered = self->count;
     etcd_users_cache_t *cache = self->guard->cache;
     // A request that needs no quorum must not wait for one. Such calls have a single request.
     if (!etcd_users_cache_is_fresh (cache) && etcd_users_cache_table (cache) &&
-        etcd_permit_is_local (self->first->request)) {
+        etcd_permit_copy (self->first->request) == ETCD_COPY_OF_NODE) {
         etcd_users_cache_wait_locally (cache, &self->waiter);
     } else {
         etcd_users_cache_wait (cache, &self->waiter);
@@ -245,7 +252,8 @@ static void s_release (s_hold_t *self, const s_verdict_t *verdict)
     s_free_held (held);
 }
 
-// Only calls with a single request name leases.
+static void s_on_table (etcd_users_waiter_t *waiter, const dt_result_t *failure);
+
 static void s_on_leases (void *user, bool passed, etcd_error_t error)
 {
     s_hold_t *self = user;
@@ -255,14 +263,23 @@ static void s_on_leases (void *user, bool passed, etcd_error_t error)
         s_wait (self); // the table is older than the request
         return;
     }
+    self->covered -= self->covered > 0;
     s_release (self, &verdict);
-    s_free_hold (self);
+    s_on_table (&self->waiter, NULL); // for a stream's further requests
 }
 
 static void s_check_leases (s_hold_t *self, const s_verdict_t *verdict)
 {
     self->leases = etcd_lease_permit_start (self->guard->store, self->guard->cache, verdict->name,
                                             &verdict->leases, s_on_leases, self);
+}
+
+// Whether the last known table decides on a request if there is no quorum.
+static bool s_outlasts_quorum (const etcd_guard_t *self, const ProtobufCMessage *request)
+{
+    const etcd_copy_t copy = etcd_permit_copy (request);
+    return (copy == ETCD_COPY_BEST_EFFORT || copy == ETCD_COPY_LAST_KNOWN) &&
+           etcd_users_cache_state (self->cache) != ETCD_USERS_UNKNOWN;
 }
 
 // A backup job may drop the error, so the failure of a snapshot is logged too. The error is not
@@ -279,15 +296,12 @@ static s_verdict_t s_without_table (const s_hold_t *self, const dt_result_t *fai
 static void s_on_table (etcd_users_waiter_t *waiter, const dt_result_t *failure)
 {
     s_hold_t *self = (s_hold_t *) waiter;
-    if (failure && s_is_watch (self->call)) { // a watch stream outlasts an outage
-        tcp_timer_start (etcd_call_loop (self->call), &self->retry, S_RETRY_MS, s_wait, self);
-        return;
-    }
     for (; self->call && self->covered > 0; self->covered--) {
-        const s_verdict_t verdict = failure
+        const ProtobufCMessage *request = self->first->request;
+        const s_verdict_t verdict = failure && !s_outlasts_quorum (self->guard, request)
                                         ? s_without_table (self, failure)
-                                        : s_judge (self->guard, self->call, self->first->request);
-        if (verdict.leases.count > 0) {
+                                        : s_judge (self->guard, self->call, request);
+        if (verdict.leases.rights) {
             s_check_leases (self, &verdict);
             return;
         }
@@ -328,8 +342,10 @@ static void s_on_message (etcd_gate_t *gate, etcd_call_t *call, const ProtobufCM
         (void) s_hold (self, call, request);
         return;
     }
-    const bool uses_cache = etcd_users_cache_is_fresh (self->cache);
-    if ((uses_cache && s_is_off (self)) || s_is_open (call, request) ||
+    const bool is_final = etcd_call_is_leaderless (call) && s_outlasts_quorum (self, request);
+    const bool uses_cache = etcd_users_cache_is_fresh (self->cache) || is_final ||
+                            etcd_permit_copy (request) == ETCD_COPY_LAST_KNOWN;
+    if ((uses_cache && s_is_off (self)) || etcd_permit_is_open (request) ||
         s_is_of (call, "/etcdserverpb.Auth/")) {
         etcd_call_deliver (call, request, NULL);
         return;
@@ -338,9 +354,9 @@ static void s_on_message (etcd_gate_t *gate, etcd_call_t *call, const ProtobufCM
                                     ? s_judge (self, call, request)
                                     : s_refusal (ETCD_ERROR_TIMEOUT);
     const dt_client_t *client = etcd_store_client (self->store);
-    if (verdict.leases.count > 0) {
+    if (verdict.leases.rights) {
         s_check_leases (s_hold (self, call, request), &verdict);
-    } else if (verdict.kind != S_REFUSED) {
+    } else if (verdict.kind != S_REFUSED || is_final) {
         s_carry_out (call, request, &verdict);
     } else if (client && client_open_connection_limit (client) && !etcd_call_context (call)) {
         // The table cannot be read, and most clients would give up before the read times out.
@@ -429,6 +445,13 @@ const etcd_users_t *etcd_guard_admit (etcd_guard_t *self, etcd_call_t *call,
                                       const ProtobufCMessage *request)
 {
     const etcd_users_t *users = etcd_users_cache_table (self->cache);
+    const char *clash = etcd_users_cache_clash (self->cache);
+    if (clash && request->descriptor != &etcdserverpb__auth_status_request__descriptor) {
+        char text[ETCD_ERROR_TEXT_BYTES];
+        (void) snprintf (text, sizeof text, "etcdserver: %s", clash);
+        etcd_call_end (call, ETCD_FAILED_PRECONDITION, text);
+        return NULL;
+    }
     s_verdict_t verdict = {.kind = S_PERMITTED};
     if (!users) {
         verdict = s_refusal (s_why_no_table (self));

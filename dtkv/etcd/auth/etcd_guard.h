@@ -5,7 +5,8 @@
 //                                        `-> refused
 //
 // A request is refused only by a table that was read after the request arrived. So a new permission works
-// at once on all gateways. A stream's requests keep their order.
+// at once on all gateways. A stream's requests keep their order. Without a quorum, the last known table
+// decides on watches and on requests that show no keys (etcd_permit_copy).
 
 #ifndef ETCD_GUARD_H
 #define ETCD_GUARD_H

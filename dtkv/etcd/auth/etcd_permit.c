@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/etcd/proto/dongtingpb.pb-c.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/proto/healthpb.pb-c.h"
 #include "dtkv/etcd/proto/v3electionpb.pb-c.h"
@@ -139,6 +140,13 @@ static bool s_any_user (s_check_t *self, const void *message)
     return true;
 }
 
+static bool s_only_root (s_check_t *self, const void *message)
+{
+    (void) self;
+    (void) message;
+    return false;
+}
+
 static bool s_range (s_check_t *self, const void *message)
 {
     const Etcdserverpb__RangeRequest *request = message;
@@ -214,6 +222,20 @@ static bool s_revoke (s_check_t *self, const void *message)
 {
     return s_need_lease (self, ETCD_MAY_WRITE,
                          ((const Etcdserverpb__LeaseRevokeRequest *) message)->id);
+}
+
+static bool s_keep_alive (s_check_t *self, const void *message)
+{
+    return s_need_lease (self, ETCD_MAY_WRITE,
+                         ((const Etcdserverpb__LeaseKeepAliveRequest *) message)->id);
+}
+
+static bool s_list_leases (s_check_t *self, const void *message)
+{
+    static const ProtobufCBinaryData zero = {1, (uint8_t *) ""};
+    (void) message;
+    self->leases.rights = s_may (self, ETCD_MAY_READ, &zero, &zero) ? 0 : ETCD_MAY_READ;
+    return true;
 }
 
 static bool s_time_to_live (s_check_t *self, const void *message)
@@ -294,6 +316,13 @@ static bool s_observe (s_check_t *self, const void *message)
                         0);
 }
 
+static bool s_alarm (s_check_t *self, const void *message)
+{
+    (void) self;
+    return ((const Etcdserverpb__AlarmRequest *) message)->action ==
+           ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__GET;
+}
+
 static bool s_get_user (s_check_t *self, const void *message)
 {
     return strcmp (((const Etcdserverpb__AuthUserGetRequest *) message)->name, self->user->name) ==
@@ -308,39 +337,80 @@ static bool s_get_role (s_check_t *self, const void *message)
 
 typedef struct {
     const ProtobufCMessageDescriptor *request;
+    // For a user without the role root. NULL: the request needs no user.
     bool (*permits) (s_check_t *self, const void *message);
+    etcd_copy_t copy;
 } s_rule_t;
 
 static const s_rule_t s_rules[] = {
-    {&etcdserverpb__range_request__descriptor, s_range},
-    {&etcdserverpb__put_request__descriptor, s_put},
-    {&etcdserverpb__txn_request__descriptor, s_txn},
-    {&etcdserverpb__delete_range_request__descriptor, s_delete},
-    {&etcdserverpb__compaction_request__descriptor, s_any_user},
-    {&etcdserverpb__watch_request__descriptor, s_watch},
-    {&etcdserverpb__lease_revoke_request__descriptor, s_revoke},
-    {&etcdserverpb__lease_time_to_live_request__descriptor, s_time_to_live},
-    {&etcdserverpb__lease_grant_request__descriptor, s_any_user},
-    {&etcdserverpb__lease_keep_alive_request__descriptor, s_any_user},
-    {&etcdserverpb__lease_leases_request__descriptor, s_any_user},
-    {&v3lockpb__lock_request__descriptor, s_lock},
-    {&v3lockpb__unlock_request__descriptor, s_unlock},
-    {&v3electionpb__campaign_request__descriptor, s_campaign},
-    {&v3electionpb__proclaim_request__descriptor, s_proclaim},
-    {&v3electionpb__resign_request__descriptor, s_resign},
-    {&v3electionpb__leader_request__descriptor, s_observe},
-    {&etcdserverpb__auth_user_get_request__descriptor, s_get_user},
-    {&etcdserverpb__auth_role_get_request__descriptor, s_get_role},
+    {&etcdserverpb__range_request__descriptor, s_range, ETCD_COPY_OF_NODE},
+    {&etcdserverpb__put_request__descriptor, s_put, ETCD_COPY_CURRENT},
+    {&etcdserverpb__txn_request__descriptor, s_txn, ETCD_COPY_CURRENT},
+    {&etcdserverpb__delete_range_request__descriptor, s_delete, ETCD_COPY_CURRENT},
+    {&etcdserverpb__compaction_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__watch_request__descriptor, s_watch, ETCD_COPY_BEST_EFFORT},
+    {&etcdserverpb__lease_grant_request__descriptor, s_any_user, ETCD_COPY_CURRENT},
+    {&etcdserverpb__lease_revoke_request__descriptor, s_revoke, ETCD_COPY_CURRENT},
+    {&etcdserverpb__lease_keep_alive_request__descriptor, s_keep_alive, ETCD_COPY_CURRENT},
+    {&etcdserverpb__lease_time_to_live_request__descriptor, s_time_to_live, ETCD_COPY_CURRENT},
+    {&etcdserverpb__lease_leases_request__descriptor, s_list_leases, ETCD_COPY_CURRENT},
+    {&v3lockpb__lock_request__descriptor, s_lock, ETCD_COPY_CURRENT},
+    {&v3lockpb__unlock_request__descriptor, s_unlock, ETCD_COPY_CURRENT},
+    {&v3electionpb__campaign_request__descriptor, s_campaign, ETCD_COPY_CURRENT},
+    {&v3electionpb__proclaim_request__descriptor, s_proclaim, ETCD_COPY_CURRENT},
+    {&v3electionpb__resign_request__descriptor, s_resign, ETCD_COPY_CURRENT},
+    {&v3electionpb__leader_request__descriptor, s_observe, ETCD_COPY_CURRENT},
+    {&etcdserverpb__member_list_request__descriptor, s_any_user, ETCD_COPY_LAST_KNOWN},
+    {&etcdserverpb__member_add_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__member_remove_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__member_update_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__member_promote_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__status_request__descriptor, s_any_user, ETCD_COPY_LAST_KNOWN},
+    {&etcdserverpb__alarm_request__descriptor, s_alarm, ETCD_COPY_LAST_KNOWN},
+    {&etcdserverpb__defragment_request__descriptor, s_only_root, ETCD_COPY_OF_NODE},
+    {&etcdserverpb__hash_request__descriptor, s_only_root, ETCD_COPY_OF_NODE},
+    {&etcdserverpb__hash_kvrequest__descriptor, s_only_root, ETCD_COPY_OF_NODE},
+    {&etcdserverpb__snapshot_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__move_leader_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__downgrade_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__authenticate_request__descriptor, NULL, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_enable_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_disable_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_status_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_user_add_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_user_get_request__descriptor, s_get_user, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_user_list_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_user_delete_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_user_change_password_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_user_grant_role_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_user_revoke_role_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_role_add_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_role_get_request__descriptor, s_get_role, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_role_list_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_role_delete_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_role_grant_permission_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&etcdserverpb__auth_role_revoke_permission_request__descriptor, s_only_root,
+     ETCD_COPY_CURRENT},
+    {&dongtingpb__raise_revision_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&dongtingpb__limits_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&grpc__health__v1__health_check_request__descriptor, NULL, ETCD_COPY_CURRENT},
 };
 
-static const s_rule_t *s_rule_of (const ProtobufCMessage *request)
+static const s_rule_t s_no_rule = {NULL, s_only_root, ETCD_COPY_CURRENT};
+
+static const s_rule_t *s_rule_of (const ProtobufCMessageDescriptor *type)
 {
     for (size_t i = 0; i < sizeof s_rules / sizeof *s_rules; i++) {
-        if (s_rules[i].request == request->descriptor) {
+        if (s_rules[i].request == type) {
             return &s_rules[i];
         }
     }
-    return NULL;
+    return &s_no_rule;
+}
+
+bool etcd_permit_has_rule (const ProtobufCMessageDescriptor *type)
+{
+    return s_rule_of (type) != &s_no_rule;
 }
 
 bool etcd_permit (const etcd_users_t *users, const char *name, const ProtobufCMessage *request,
@@ -351,62 +421,37 @@ bool etcd_permit (const etcd_users_t *users, const char *name, const ProtobufCMe
         *error = ETCD_ERROR_USER_EMPTY;
         return false;
     }
-    const s_rule_t *rule = s_rule_of (request);
-    s_check_t check = {.users = users, .user = etcd_users_user (users, name)};
-    if (check.user && etcd_user_has_role (check.user, ETCD_ROOT)) {
-        return true;
-    }
-    if (check.user && rule && rule->permits (&check, request)) {
+    // As in etcd, a certificate whose common name is not a user's counts as a user without roles.
+    const etcd_user_t stranger = {.name = (char *) name};
+    const etcd_user_t *user = etcd_users_user (users, name);
+    const s_rule_t *rule = s_rule_of (request->descriptor);
+    s_check_t check = {.users = users, .user = user ? user : &stranger};
+    if (etcd_user_has_role (check.user, ETCD_ROOT) || !rule->permits ||
+        rule->permits (&check, request)) {
         *leases = check.leases;
         return true;
     }
     free (check.leases.ids);
-    *error = check.user || rule ? ETCD_ERROR_PERMISSION_DENIED : ETCD_ERROR_USER_NOT_FOUND;
+    *error = user || rule->permits != s_only_root ? ETCD_ERROR_PERMISSION_DENIED
+                                                  : ETCD_ERROR_USER_NOT_FOUND;
     return false;
 }
 
-// --- requests that need no user, or no quorum ------------------------------------------------------
-
 bool etcd_permit_is_open (const ProtobufCMessage *request)
 {
-    const ProtobufCMessageDescriptor *type = request->descriptor;
-    if (type == &etcdserverpb__watch_request__descriptor) {
+    if (request->descriptor == &etcdserverpb__watch_request__descriptor) {
         return ((const Etcdserverpb__WatchRequest *) request)->request_union_case !=
                ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
     }
-    if (type == &etcdserverpb__alarm_request__descriptor) {
-        return ((const Etcdserverpb__AlarmRequest *) request)->action ==
-               ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__GET;
-    }
-    return type == &etcdserverpb__status_request__descriptor ||
-           type == &etcdserverpb__member_list_request__descriptor ||
-           type == &etcdserverpb__authenticate_request__descriptor ||
-           type == &grpc__health__v1__health_check_request__descriptor;
+    return !s_rule_of (request->descriptor)->permits;
 }
 
-static bool s_are_local (Etcdserverpb__RequestOp *const *operations, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (operations[i]->request_case != ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE ||
-            !operations[i]->request_range->serializable) {
-            return false;
-        }
-    }
-    return true;
-}
-
-bool etcd_permit_is_local (const ProtobufCMessage *request)
+etcd_copy_t etcd_permit_copy (const ProtobufCMessage *request)
 {
     const ProtobufCMessageDescriptor *type = request->descriptor;
-    if (type == &etcdserverpb__range_request__descriptor) {
-        return ((const Etcdserverpb__RangeRequest *) request)->serializable;
-    }
-    if (type == &etcdserverpb__txn_request__descriptor) {
-        const Etcdserverpb__TxnRequest *txn = (const Etcdserverpb__TxnRequest *) request;
-        return txn->n_success + txn->n_failure > 0 && s_are_local (txn->success, txn->n_success) &&
-               s_are_local (txn->failure, txn->n_failure);
-    }
-    return type == &etcdserverpb__defragment_request__descriptor ||
-           type == &etcdserverpb__hash_request__descriptor ||
-           type == &etcdserverpb__hash_kvrequest__descriptor;
+    const bool needs_quorum =
+        (type == &etcdserverpb__range_request__descriptor &&
+         !((const Etcdserverpb__RangeRequest *) request)->serializable) ||
+        (type == &etcdserverpb__alarm_request__descriptor && !s_alarm (NULL, request));
+    return needs_quorum ? ETCD_COPY_CURRENT : s_rule_of (type)->copy;
 }

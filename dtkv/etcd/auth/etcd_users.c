@@ -98,7 +98,7 @@ etcd_users_t *etcd_users_new (void)
 
 static bool s_is_valid (const etcd_users_t *self)
 {
-    bool valid = self->format == ETCD_USERS_FORMAT &&
+    bool valid = self->format == ETCD_USERS_FORMAT && self->revision > 0 &&
                  (self->token_key.len == 0 || self->token_key.len == ETCD_TOKEN_KEY_BYTES) &&
                  s_is_sorted (self->users, self->n_users, s_user_name) &&
                  s_is_sorted (self->roles, self->n_roles, s_role_name);
@@ -115,6 +115,17 @@ etcd_users_t *etcd_users_read (const void *data, size_t bytes)
         etcd_users_destroy (&self);
     }
     return self;
+}
+
+// Every table begins with its format and its revision. One that enables authentication also names root,
+// both as a user and as that user's role. Damage in one place leaves one of these signs.
+bool etcd_users_resemble (const void *data, size_t bytes)
+{
+    static const char user[] = "\x0a\x04" ETCD_ROOT, role[] = "\x22\x04" ETCD_ROOT;
+    const uint8_t *at = data;
+    return bytes > 0 && ((at[0] == 0x08 && (bytes < 3 || at[2] == 0x10)) ||
+                         memmem (data, bytes, user, sizeof user - 1) ||
+                         memmem (data, bytes, role, sizeof role - 1));
 }
 
 void etcd_users_write (const etcd_users_t *self, dt_buffer_t *out)

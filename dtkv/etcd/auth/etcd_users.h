@@ -27,6 +27,9 @@ etcd_users_t *etcd_users_new (void);
 // Read a stored table. NULL: it is damaged, or has a newer format.
 etcd_users_t *etcd_users_read (const void *data, size_t bytes);
 
+// Whether a value that cannot be read may be a damaged or newer table, and not another application's data.
+bool etcd_users_resemble (const void *data, size_t bytes);
+
 // Append the table in its stored form.
 void etcd_users_write (const etcd_users_t *self, dt_buffer_t *out);
 

@@ -23,7 +23,9 @@ struct etcd_users_cache {
     const dt_env_t *env;
     etcd_store_t *store; // NULL: the cache is freed when its last read has ended
     tcp_loop_t *loop;
-    dt_buffer_t path; // with a zero byte
+    dt_buffer_t path;  // with a zero byte
+    dt_buffer_t clash; // the text of etcd_users_cache_clash, with a zero byte
+    bool is_foreign;   // When `table` was read, the key held another application's data.
     bool requires_auth;
     bool is_refusing; // The log has said that requests are refused.
     etcd_users_state_t state;
@@ -55,6 +57,7 @@ static void s_free_if_unused (etcd_users_cache_t *self)
     if (!self->store && self->reads == 0 && !self->reads_locally) {
         etcd_users_destroy (&self->table);
         dt_buffer_deinit (&self->path);
+        dt_buffer_deinit (&self->clash);
         free (self);
     }
 }
@@ -130,8 +133,17 @@ static void s_set_state (etcd_users_cache_t *self, etcd_users_state_t state)
 // `node` is NULL if there is no such key.
 static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node)
 {
-    etcd_users_t *table =
-        node ? etcd_users_read (node->value.data, node->value.bytes) : etcd_users_new ();
+    etcd_users_t *table = node ? etcd_users_read (node->value.data, node->value.bytes) : NULL;
+    // Whatever has replaced a table that enabled authentication counts as damage.
+    const bool is_foreign = node && !table && !s_was_enabled (self) &&
+                            !etcd_users_resemble (node->value.data, node->value.bytes);
+    if (!node || is_foreign) {
+        table = etcd_users_new ();
+    }
+    if (is_foreign && !self->is_foreign) {
+        dt_log_warn (self->env, s_part, "%s", (const char *) self->clash.data);
+    }
+    self->is_foreign = is_foreign;
     if (table && etcd_users_are_enabled (table) != s_was_enabled (self)) {
         dt_log_info (self->env, s_part, "authentication is %s",
                      etcd_users_are_enabled (table) ? "enabled" : "disabled");
@@ -153,7 +165,7 @@ static bool s_take_get (etcd_users_cache_t *self, const dt_result_t *result)
     } else if (result->code == DT_NOT_FOUND) {
         s_take_table (self, NULL);
     } else if (dt_code_is_success (result->code) && dt_result_node (result, &node)) {
-        s_take_table (self, node.has_value ? &node : NULL);
+        s_take_table (self, &node);
     } else {
         return false;
     }
@@ -278,9 +290,9 @@ static void s_read_locally (etcd_users_cache_t *self)
 {
     self->reads_locally = true;
     s_move (&self->local_readers, &self->local_waiters);
-    etcd_store_t *source = etcd_store_nearest (self->store);
-    ETCD_STORE_ASK (source, s_on_read_locally, self, dt_client_get_async, s_path (self),
-                    (&(dt_call_options_t){.flags = DT_META, .read_mode = DT_READ_STALE}));
+    dt_call_options_t options = {.flags = DT_META};
+    etcd_store_t *source = etcd_store_serializable (self->store, &options);
+    ETCD_STORE_ASK (source, s_on_read_locally, self, dt_client_get_async, s_path (self), &options);
 }
 
 static void s_on_time (void *argument)
@@ -338,6 +350,10 @@ etcd_users_cache_t *etcd_users_cache_new (const dt_env_t *env, etcd_store_t *sto
     self->loop = etcd_store_loop (store);
     dt_buffer_append (&self->path, etcd_store_root (store).data, etcd_store_root (store).bytes);
     dt_buffer_append (&self->path, suffix, sizeof suffix);
+    dt_buffer_printf (&self->clash,
+                      "etcd's users and roles cannot be used, because the gateway stores them in "
+                      "%s, which holds other data; to use them, rename it with dtctl mv%c",
+                      etcd_users_cache_path (self), 0);
     s_on_time (self);
     return self;
 }
@@ -369,6 +385,12 @@ const etcd_users_t *etcd_users_cache_table (const etcd_users_cache_t *self)
     return self->state == ETCD_USERS_KNOWN ? self->table : NULL;
 }
 
+const char *etcd_users_cache_clash (const etcd_users_cache_t *self)
+{
+    return self->state == ETCD_USERS_KNOWN && self->is_foreign ? (const char *) self->clash.data
+                                                               : NULL;
+}
+
 const char *etcd_users_cache_path (const etcd_users_cache_t *self)
 {
     return (const char *) self->path.data;
@@ -378,6 +400,7 @@ void etcd_users_cache_replace (etcd_users_cache_t *self, const etcd_users_t *tab
                                etcd_store_done_t *done, void *user)
 {
     dt_assert (self->state == ETCD_USERS_KNOWN);
+    dt_assert (!self->is_foreign);
     dt_buffer_t stored = {0};
     etcd_users_write (table, &stored);
     dt_txn_t *txn = dt_txn_new ();

@@ -506,6 +506,11 @@ const char *etcd_call_denial (const etcd_call_t *self)
     return self->denial;
 }
 
+bool etcd_call_is_leaderless (const etcd_call_t *self)
+{
+    return self->link->service->leaderless;
+}
+
 tcp_loop_t *etcd_call_loop (const etcd_call_t *self)
 {
     return self->link->service->loop;

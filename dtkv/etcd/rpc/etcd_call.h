@@ -146,6 +146,9 @@ const char *etcd_call_common_name (const etcd_call_t *call);
 // refuse this one. Other methods never see a request that is not permitted.
 const char *etcd_call_denial (const etcd_call_t *call);
 
+// Whether the gateway has found no leader for some seconds.
+bool etcd_call_is_leaderless (const etcd_call_t *call);
+
 tcp_loop_t *etcd_call_loop (const etcd_call_t *call);
 etcd_store_t *etcd_call_store (const etcd_call_t *call);
 

@@ -93,11 +93,21 @@ const char *etcd_error_report (etcd_call_t *call, etcd_error_t error,
     return text;
 }
 
+static etcd_code_t s_code (etcd_error_t error)
+{
+    return error < ETCD_ERROR_REFUSED ? s_rows[error].code : ETCD_INTERNAL;
+}
+
 void etcd_error_end (etcd_call_t *call, etcd_error_t error)
 {
     char text[ETCD_ERROR_TEXT_BYTES];
-    etcd_call_end (call, error < ETCD_ERROR_REFUSED ? s_rows[error].code : ETCD_INTERNAL,
-                   etcd_error_report (call, error, text));
+    etcd_call_end (call, s_code (error), etcd_error_report (call, error, text));
+}
+
+void etcd_error_refuse (etcd_call_t *call, etcd_error_t error)
+{
+    char text[ETCD_ERROR_TEXT_BYTES];
+    etcd_call_refuse (call, s_code (error), "%s", etcd_error_report (call, error, text));
 }
 
 static bool s_mentions (const dt_result_t *result, const char *words)

@@ -121,4 +121,7 @@ bool etcd_error_is_connection_limit (const dt_result_t *result);
 // End a call with it, and report it as etcd_error_report does.
 void etcd_error_end (etcd_call_t *call, etcd_error_t error);
 
+// The same for the gateway itself: a method that has the call is told that it is gone.
+void etcd_error_refuse (etcd_call_t *call, etcd_error_t error);
+
 #endif // ETCD_ERROR_H

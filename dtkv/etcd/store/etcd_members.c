@@ -82,6 +82,7 @@ static void s_on_group (void *user, const dt_result_t *result)
                result->node_id != members->group.leader) {
         s_begin (self);
     } else {
+        etcd_monitor_note_group (self->monitor, &members->group, result->node_id);
         const uint32_t count = members->group.members_count;
         members->members = dt_zalloc (count + 1, sizeof *members->members);
         for (uint32_t i = 0; i < count; i++) {

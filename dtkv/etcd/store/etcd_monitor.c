@@ -13,6 +13,7 @@ static const char s_part[] = "gateway"; // in log lines
 enum {
     PERIOD_MS = 1000,
     ANSWER_MS = 2000,
+    SILENCE_MS = 1000,         // after which another node is asked for its status as well
     DENIED_MS = 60000,         // until a request that was denied is tried again
     BEHIND_MS = 1000,          // for which the index must stay too low to prove another cluster
     SUBSTITUTE_NODES_MAX = 16, // as many endpoints as a client takes
@@ -32,7 +33,7 @@ struct etcd_monitor {
     bool own_node_answers; // at the last ping
     dt_group_t group;      // the last known members; none at first
     int64_t group_next_ms; // The members are not asked for before this time.
-    uint32_t serving_node; // the node that served the last read
+    uint32_t serving_node; // the node that served the last read, or reported the members
     bool knows_cluster;    // cluster_id is set
     uint64_t cluster_id;
     uint64_t index;           // the highest that a linearizable read has seen
@@ -81,6 +82,8 @@ static void s_on_read (void *user, const dt_result_t *result)
     self->serving_node = served ? result->node_id : self->serving_node;
     if (read->linearizable) {
         self->state.has_leader = served;
+        self->state.led_ms =
+            served ? tcp_loop_now_ms (etcd_store_loop (self->store)) : self->state.led_ms;
     }
     if (read->linearizable && served && result->index > 0) {
         s_note_index (self, read, result->index);
@@ -112,6 +115,72 @@ void etcd_monitor_note_failure (etcd_monitor_t *self, const dt_result_t *result)
                                  (code == DT_TIMEOUT || code == DT_OUTCOME_UNKNOWN ||
                                   code == DT_NOT_LEADER || code == DT_NOT_READY);
     etcd_survey_note_failure (self->survey, result);
+}
+
+// --- the status ----------------------------------------------------------------------------------
+
+typedef struct {
+    etcd_monitor_t *monitor;
+    etcd_store_done_t *done; // NULL once it has been called
+    void *user;
+    int64_t end_ms;
+    uint32_t pending; // requests
+    tcp_timer_t timer;
+} s_status_t;
+
+static void s_on_status (void *user, const dt_result_t *result)
+{
+    s_status_t *self = user;
+    etcd_store_done_t *done = self->done;
+    self->pending--;
+    if (done && (dt_code_is_success (result->code) || self->pending == 0)) {
+        self->done = NULL;
+        tcp_timer_stop (&self->timer);
+        done (self->user, result);
+    }
+    if (self->pending == 0) {
+        free (self);
+    }
+}
+
+static void s_on_silence (void *argument);
+
+static void s_ask_status (s_status_t *self, etcd_store_t *store)
+{
+    tcp_loop_t *loop = etcd_store_loop (store);
+    const int64_t left_ms = self->end_ms - tcp_loop_now_ms (loop);
+    self->pending++;
+    ETCD_STORE_ASK (store, s_on_status, self, dt_client_status_async,
+                    &(dt_call_options_t){.timeout_ms = left_ms > 0 ? (uint32_t) left_ms : 1});
+    if (left_ms > SILENCE_MS) {
+        tcp_timer_start (loop, &self->timer, SILENCE_MS, s_on_silence, self);
+    }
+}
+
+// The main store asks all of its endpoints, and the substitute all members.
+static void s_on_silence (void *argument)
+{
+    s_status_t *self = argument;
+    const etcd_monitor_t *monitor = self->monitor;
+    s_ask_status (self, monitor->substitute ? monitor->substitute : monitor->store);
+}
+
+void etcd_monitor_ask_status (etcd_monitor_t *self, etcd_store_t *store, uint32_t timeout_ms,
+                              etcd_store_done_t *done, void *user)
+{
+    s_status_t *status = dt_malloc (sizeof *status);
+    *status = (s_status_t){.monitor = self,
+                           .done = done,
+                           .user = user,
+                           .end_ms = tcp_loop_now_ms (etcd_store_loop (store)) + timeout_ms};
+    s_ask_status (status, etcd_store_reporter (store));
+}
+
+bool etcd_monitor_is_cut_off (const etcd_monitor_t *self)
+{
+    const etcd_findings_t *found = etcd_survey_findings (self->survey);
+    return self->state.own_node_serves && found->code == DT_SUCCESS &&
+           found->node_id == self->state.own_node && found->node.leader == 0;
 }
 
 // --- the own node --------------------------------------------------------------------------------
@@ -184,7 +253,7 @@ static void s_update_substitute (etcd_monitor_t *self)
 static void s_choose_member (etcd_monitor_t *self)
 {
     const uint32_t choices[] = {self->state.own_node, etcd_store_member (self->store),
-                                self->serving_node};
+                                self->serving_node, self->group.members[0].id};
     for (size_t i = 0; i < sizeof choices / sizeof *choices; i++) {
         if (s_is_member (self, choices[i])) {
             etcd_store_set_member (self->store, choices[i]);
@@ -235,6 +304,15 @@ static bool s_has_other_directories (const dt_group_t *before, const dt_group_t 
     return changed > before->members_count / 2;
 }
 
+void etcd_monitor_note_group (etcd_monitor_t *self, const dt_group_t *group, uint32_t node)
+{
+    self->state.is_replaced =
+        self->state.is_replaced || s_has_other_directories (&self->group, group);
+    self->group = *group;
+    self->serving_node = node;
+    s_choose_member (self);
+}
+
 static void s_on_group (void *user, const dt_result_t *result)
 {
     etcd_monitor_t *self = user;
@@ -243,11 +321,11 @@ static void s_on_group (void *user, const dt_result_t *result)
         return;
     }
     if (dt_code_is_success (result->code) && dt_result_group (result, &group)) {
-        self->state.is_replaced =
-            self->state.is_replaced || s_has_other_directories (&self->group, &group);
-        self->group = group;
-        if (group.leader != 0) { // Other gateways may never see the term of a candidate.
-            etcd_store_note_term (self->store, group.term);
+        etcd_monitor_note_group (self, &group, result->node_id);
+        // Other gateways may never see the term of a candidate. But without any term, a client
+        // could not tell that the data is old.
+        if (group.leader != 0 || etcd_store_term (self->store) == 0) {
+            etcd_store_confirm_term (self->store, group.term, result->node_id);
         }
     } else if (result->code == DT_DENIED) {
         self->group_next_ms = tcp_loop_now_ms (etcd_store_loop (self->store)) + DENIED_MS;
@@ -309,7 +387,7 @@ etcd_monitor_t *etcd_monitor_new (etcd_store_t *store, const etcd_store_options_
     self->env = options->env;
     self->key_file = options->key_file ? dt_strdup (options->key_file) : NULL;
     self->root = dt_strdup (options->root);
-    self->survey = etcd_survey_new (store, options->env);
+    self->survey = etcd_survey_new (self, store, options->env);
     self->registry = etcd_registry_new (store, options->is_advertised, options->env);
     self->state.own_node_serves = true;
     s_on_time (self);

@@ -6,6 +6,7 @@
 #ifndef ETCD_MONITOR_H
 #define ETCD_MONITOR_H
 
+#include "dtkv/client/dt_client_group.h"
 #include "dtkv/etcd/store/etcd_registry.h"
 #include "dtkv/etcd/store/etcd_store.h"
 #include "dtkv/etcd/store/etcd_survey.h"
@@ -19,6 +20,7 @@ typedef struct {
     bool is_learner;        // The own node serves, and is known not to be a voter.
     uint64_t failed_pings;  // To the own node.
     bool has_leader;        // The last linearizable read succeeded.
+    int64_t led_ms;         // When one last did.
     uint64_t failed_writes; // They found no leader, or their outcome is unknown.
     // Another cluster, or an older state of this one, now answers at the endpoints. All that the
     // gateway remembers is wrong then, so its store must be closed and opened again.
@@ -38,6 +40,17 @@ etcd_registry_t *etcd_monitor_registry (etcd_monitor_t *self);
 
 // A store that asks other nodes while the own node does not serve; NULL if there is none.
 etcd_store_t *etcd_monitor_substitute (etcd_monitor_t *self);
+
+// Whether the own node serves, but knew no leader in the last survey.
+bool etcd_monitor_is_cut_off (const etcd_monitor_t *self);
+
+// Ask for the status of the node that reports for the gateway. `store` is the caller's. The own node may
+// have failed just now, so other nodes are asked as well while it is silent. The first status counts.
+void etcd_monitor_ask_status (etcd_monitor_t *self, etcd_store_t *store, uint32_t timeout_ms,
+                              etcd_store_done_t *done, void *user);
+
+// Note the members that a node has reported. Afterwards, the gateway stands for one of them.
+void etcd_monitor_note_group (etcd_monitor_t *self, const dt_group_t *group, uint32_t node);
 
 // Note a failed request of any client.
 void etcd_monitor_note_failure (etcd_monitor_t *self, const dt_result_t *result);

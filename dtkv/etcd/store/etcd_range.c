@@ -128,11 +128,14 @@ static void s_ask (etcd_range_t *self)
     dt_range_t range = etcd_range_next (self);
     dt_call_options_t options = {
         .flags = etcd_range_flags (self),
-        .read_mode = request->serializable ? DT_READ_STALE : DT_READ_LINEARIZABLE,
         // Another node may answer the next page.
         .min_index = self->next.bytes > 0 ? self->index : 0,
     };
-    etcd_store_t *source = request->serializable ? etcd_store_nearest (self->store) : self->store;
+    etcd_store_t *source = self->store;
+    if (request->serializable) {
+        source = etcd_store_serializable (self->store, &options);
+        self->term = self->revision == 0 ? etcd_store_term (self->store) : self->term;
+    }
     ETCD_STORE_ASK (source, s_on_page, self, dt_client_range_list_async,
                     etcd_store_root (self->store), &range, &options);
 }

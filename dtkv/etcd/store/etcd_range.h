@@ -31,6 +31,7 @@ typedef struct {
     dt_buffer_t next;  // where the next page begins, with `reverse` ends; empty: the first
     uint64_t index;    // that the next page is to be of; 0: now
     uint64_t revision; // of the first page, for the answer's header
+    uint64_t term;     // of the gateway when a serializable range began, for its header; else 0
     uint64_t count;    // keys in the range
     dt_buffer_t pages; // dt_result_t *, kept: the rows point into them
     uint64_t bytes;    // in them

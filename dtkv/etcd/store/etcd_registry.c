@@ -31,6 +31,7 @@ struct etcd_registry {
     char *directory;    // owned
     s_entry_t *entries; // owned
     size_t count;
+    bool is_foreign;     // ROOT-members is a key, or has something that is not an entry.
     uint32_t written;    // the node under which the gateway has its entry; 0 if it has none yet
     uint32_t advertised; // likewise for the permanent entry
     bool is_advertised;
@@ -51,6 +52,20 @@ static bool s_is_missing (int code)
     return code == DT_NOT_FOUND || code == DT_PARENT_DIR_NOT_EXISTS;
 }
 
+static bool s_is_entry (const etcd_registry_t *self, const s_entry_t *entry)
+{
+    const size_t digits = strspn (entry->name, "0123456789");
+    const char *rest = entry->name + digits;
+    if (digits == 0 || !*entry->url || strpbrk (entry->url, " \n\"")) {
+        return false;
+    }
+    if (*rest) {
+        return *rest == '-' && strspn (rest + 1, "0123456789abcdef") == 16 && !rest[17];
+    }
+    return strchr (entry->url, ':') ||
+           strcmp (entry->url, etcd_store_client_url (self->store)) == 0;
+}
+
 // False: the result has no entries, because the request failed.
 static bool s_take (etcd_registry_t *self, const dt_result_t *result)
 {
@@ -58,17 +73,21 @@ static bool s_take (etcd_registry_t *self, const dt_result_t *result)
     dt_list_item_t item;
     const bool has_items =
         dt_code_is_success (result->code) && dt_result_list (result, &items, NULL, NULL);
-    if (!has_items && !s_is_missing (result->code)) {
+    if (!has_items && !s_is_missing (result->code) && result->code != DT_PARENT_NOT_DIR) {
         return false;
     }
     self->count = 0;
+    self->is_foreign = result->code == DT_PARENT_NOT_DIR;
     while (has_items && self->count < ENTRIES_MAX && dt_list_item_next (&items, &item)) {
-        if (item.node.value.bytes > 0 && item.node.value.bytes < URL_BYTES) {
-            self->entries = dt_realloc (self->entries, (self->count + 1) * sizeof *self->entries);
-            s_entry_t *entry = &self->entries[self->count++];
-            s_copy (entry->name, sizeof entry->name, item.name);
-            s_copy (entry->url, sizeof entry->url, item.node.value);
+        s_entry_t entry;
+        s_copy (entry.name, sizeof entry.name, item.name);
+        s_copy (entry.url, sizeof entry.url, item.node.value);
+        if (item.node.value.bytes >= URL_BYTES || !s_is_entry (self, &entry)) {
+            self->is_foreign = true;
+            continue;
         }
+        self->entries = dt_realloc (self->entries, (self->count + 1) * sizeof *self->entries);
+        self->entries[self->count++] = entry;
     }
     return true;
 }
@@ -176,7 +195,12 @@ static void s_fail (etcd_registry_t *self, const dt_result_t *result)
         code == DT_SESSION_UNKNOWN) {
         return;
     }
-    if (self->pause_ms == 0) {
+    if (self->pause_ms == 0 && self->is_foreign) {
+        dt_log_warn (self->env, s_part,
+                     "other gateways cannot list this one as a member, because gateways publish "
+                     "their URLs in %s, which holds other data; rename it with dtctl mv",
+                     self->directory);
+    } else if (self->pause_ms == 0) {
         dt_log_warn (self->env, s_part,
                      "other gateways cannot list this one as a member, because it cannot read and "
                      "write the directory %s: %s",
@@ -259,7 +283,7 @@ static void s_on_listed (void *user, const dt_result_t *result)
     if (!etcd_store_client (self->store)) {
         return; // The store is closing.
     }
-    if (!s_take (self, result)) {
+    if (!s_take (self, result) || self->is_foreign) {
         s_fail (self, result);
     } else if (s_is_missing (result->code)) {
         ETCD_STORE_ASK (self->store, s_on_written, self, dt_client_mkdir_async,

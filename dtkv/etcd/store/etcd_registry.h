@@ -7,6 +7,7 @@
 //                  and is used while no gateway of the node is running.
 //
 // A gateway writes an entry only if it is missing, so gateways never overwrite each other in turns.
+// It writes nothing while the directory has other contents, because it may be another application's.
 
 #ifndef ETCD_REGISTRY_H
 #define ETCD_REGISTRY_H

@@ -22,6 +22,10 @@
 enum {
     S_INLINE_BYTES = 384, // a longer answer takes an allocation more
     S_IN_FLIGHT_MAX = 100000,
+    // For the own node to catch up. The client library would turn to the silent nodes after 2 seconds.
+    S_CATCH_UP_MS = 1800,
+    S_LED_MS =
+        1500, // A linearizable read, of which there is one each second, proves a leader so long.
     S_TRACK_PAUSE_MS = 10000, // between attempts to have the root tracked
     // The client library allocates for this number in advance, and hundreds of logins may be open.
     S_SMALL_IN_FLIGHT_MAX = 16384,
@@ -287,11 +291,49 @@ static void s_attend (void *store)
 
 // --- who leads -----------------------------------------------------------------------------------
 
-void etcd_store_note_term (etcd_store_t *self, uint64_t term)
+uint64_t etcd_store_term (const etcd_store_t *self)
+{
+    return self->home->term;
+}
+
+void etcd_store_note_term (etcd_store_t *self, uint64_t term, uint64_t revision)
 {
     // The home of a store that is being closed may be gone.
     if (self->client && term > self->home->term) {
+        etcd_head_hear_change (&self->home->head, revision);
         self->home->term = term;
+    }
+}
+
+typedef struct {
+    etcd_store_t *store;
+    uint64_t term;
+    uint32_t node; // whose reply confirms the term; 0: any, because the read is linearizable
+} s_claim_t;
+
+static void s_on_confirmed (void *user, const dt_result_t *result)
+{
+    s_claim_t *claim = user;
+    if (etcd_monitor_was_served (result) && (claim->node == 0 || claim->node == result->node_id)) {
+        etcd_store_note_term (claim->store, claim->term, 0); // The reply's revision has been heard.
+    }
+    free (claim);
+}
+
+static void s_confirm (s_claim_t claim)
+{
+    const dt_call_options_t options = {.read_mode =
+                                           claim.node ? DT_READ_STALE : DT_READ_LINEARIZABLE};
+    ETCD_STORE_ASK (claim.store, s_on_confirmed, dt_memdup (&claim, sizeof claim),
+                    dt_client_get_async, dt_text (ETCD_MONITOR_READABLE), &options);
+}
+
+// The first read needs no quorum, but may reach another node.
+void etcd_store_confirm_term (etcd_store_t *self, uint64_t term, uint32_t node)
+{
+    if (self->client && term > self->home->term) {
+        s_confirm ((s_claim_t){self, term, node});
+        s_confirm ((s_claim_t){self, term, 0});
     }
 }
 
@@ -301,7 +343,7 @@ static void s_on_group (void *user, const dt_result_t *result)
     dt_group_t group;
     self->asks_term = false;
     if (dt_code_is_success (result->code) && dt_result_group (result, &group)) {
-        etcd_store_note_term (self, group.term);
+        etcd_store_confirm_term (self, group.term, result->node_id);
     }
 }
 
@@ -433,10 +475,23 @@ etcd_store_t *etcd_store_nearest (etcd_store_t *self)
         return self;
     }
     const etcd_monitor_state_t *state = etcd_monitor_state (self->monitor);
-    const etcd_findings_t *found = etcd_survey_findings (etcd_monitor_survey (self->monitor));
+    // The own node notices a lost quorum first, but it may also be the only one that is cut off.
     const bool has_leader =
-        state->has_leader && (found->code != DT_SUCCESS || found->node.leader != 0);
-    return state->own_node_serves && !has_leader ? self->own_home : self;
+        state->has_leader && (!etcd_monitor_is_cut_off (self->monitor) ||
+                              tcp_loop_now_ms (self->loop) < state->led_ms + S_LED_MS);
+    return state->own_node != 0 && state->own_node_serves && !has_leader ? self->own_home : self;
+}
+
+etcd_store_t *etcd_store_serializable (etcd_store_t *self, dt_call_options_t *options)
+{
+    etcd_store_t *source = etcd_store_nearest (self);
+    // If the keys are in another group, the gateway has heard the indexes of two groups.
+    const bool has_floor = self->client && self->home->other_group == 0;
+    const uint64_t floor = has_floor ? self->home->head.revision : 0;
+    options->read_mode = DT_READ_STALE;
+    options->min_index = floor > options->min_index ? floor : options->min_index;
+    options->timeout_ms = source != self ? S_CATCH_UP_MS : options->timeout_ms;
+    return source;
 }
 
 etcd_store_t *etcd_store_reporter (etcd_store_t *self)

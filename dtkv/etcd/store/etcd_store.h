@@ -118,6 +118,10 @@ etcd_store_t *etcd_store_home (etcd_store_t *self);
 // A login's store is never replaced, because the home has the gateway's permissions.
 etcd_store_t *etcd_store_nearest (etcd_store_t *self);
 
+// Set the options of a serializable read, and return the store to ask. Only a node that has every change
+// that the gateway has heard of answers it. That includes the writes that the gateway has acknowledged.
+etcd_store_t *etcd_store_serializable (etcd_store_t *self, dt_call_options_t *options);
+
 // The store to ask for a node's status. It is the home, unless the own node does not serve or the
 // gateway's own key may not ask. Use it at once, because it may be closed in a later turn.
 etcd_store_t *etcd_store_reporter (etcd_store_t *self);
@@ -172,8 +176,16 @@ etcd_head_t *etcd_store_head (const etcd_store_t *self);
 // Whether a client that asks for this revision is ahead of the reply that `done` was given.
 bool etcd_store_is_future (const etcd_store_t *self, const dt_result_t *result, int64_t revision);
 
-// Note a Raft term of the gateway's group. Headers have the highest one that any store of the gateway has noted.
-void etcd_store_note_term (etcd_store_t *self, uint64_t term);
+// The Raft term for headers; 0 if none is known yet. Clients such as Patroni recognize old data by its term.
+// So a term counts only once the gateway has heard of the revision of a node that is in that term, and the
+// response to a serializable read has the term from when the read began.
+uint64_t etcd_store_term (const etcd_store_t *self);
+
+// A node has reported its term, together with its revision.
+void etcd_store_note_term (etcd_store_t *self, uint64_t term, uint64_t revision);
+
+// A node has reported its term alone. The store reads a revision for it.
+void etcd_store_confirm_term (etcd_store_t *self, uint64_t term, uint32_t node);
 
 // Fill an answer's header, with the revision that belongs to `index`. That is dt_result_t.index of what
 // is answered, or a revision, or 0 for the last one heard of.

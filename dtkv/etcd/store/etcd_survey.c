@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/etcd/store/etcd_monitor.h"
 
 static const char s_part[] = "gateway"; // in log lines
 
@@ -26,6 +27,7 @@ typedef struct {
 } s_level_t;
 
 struct etcd_survey {
+    etcd_monitor_t *monitor;
     etcd_store_t *store;
     const dt_env_t *env;
     etcd_findings_t findings;
@@ -180,9 +182,7 @@ static void s_begin (etcd_survey_t *self)
         s_finish_request (self);
         return;
     }
-    etcd_store_t *reporter = etcd_store_reporter (self->store);
-    ETCD_STORE_ASK (reporter, s_on_status, self, dt_client_status_async,
-                    &(dt_call_options_t){.timeout_ms = ANSWER_MS});
+    etcd_monitor_ask_status (self->monitor, self->store, ANSWER_MS, s_on_status, self);
 }
 
 void etcd_survey_refresh (etcd_survey_t *self, tcp_loop_function_t done, void *user)
@@ -226,9 +226,10 @@ const etcd_findings_t *etcd_survey_findings (const etcd_survey_t *self)
     return &self->findings;
 }
 
-etcd_survey_t *etcd_survey_new (etcd_store_t *store, const dt_env_t *env)
+etcd_survey_t *etcd_survey_new (etcd_monitor_t *monitor, etcd_store_t *store, const dt_env_t *env)
 {
     etcd_survey_t *self = dt_zalloc (1, sizeof *self);
+    self->monitor = monitor;
     self->store = store;
     self->env = env;
     self->findings.code = DT_NOT_READY;

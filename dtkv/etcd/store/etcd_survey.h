@@ -25,8 +25,8 @@ typedef struct {
     bool no_space, corrupt; // The alarms.
 } etcd_findings_t;
 
-// `store` and `env` are borrowed. The status comes from etcd_store_reporter (store).
-etcd_survey_t *etcd_survey_new (etcd_store_t *store, const dt_env_t *env);
+// All three are borrowed. The status comes from etcd_monitor_ask_status.
+etcd_survey_t *etcd_survey_new (etcd_monitor_t *monitor, etcd_store_t *store, const dt_env_t *env);
 
 // Call it after the store has been closed, when no request is pending. Accepts a NULL survey.
 void etcd_survey_destroy (etcd_survey_t **self_p);
