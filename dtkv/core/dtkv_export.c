@@ -194,7 +194,12 @@ static void s_add_node (s_page_t *page, const dtkv_node_t *node, const uint8_t *
     static const dtkv_node_t absent[2]; // A node's name and value are behind it.
     const uint64_t owner = node ? dtkv_node_lifetime (node).owner : 0;
     if (owner == 0) {
+        const size_t start = page->records.bytes;
         dtkv_record_write_node (node ? node : absent, DEPTH, path, bytes, &page->records);
+        if (node && dtkv_node_is_temporary (node) &&
+            dtkv_node_expiry (node) == DTKV_EXPIRY_WALL_TIMERS) {
+            dtkv_record_mark_wall (page->records.data + start);
+        }
         return;
     }
     const dtkv_session_t *session = dtkv_sessions_find (&page->store->sessions, owner, 0);

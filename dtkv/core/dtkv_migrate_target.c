@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_level.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/topic/dtkv_timer.h"
@@ -61,10 +62,13 @@ static void s_end_arrival (dtkv_arrival_t *arrival)
 
 // Express a lifetime in this group's time and sessions. The source's clock was read before the page
 // travelled, so the node can only expire later than it would have there. False if its owner is unknown.
-static bool s_convert (const dtkv_stepping_t *self, dtkv_lifetime_t *lifetime)
+// A time of day is the same in every group.
+static bool s_convert (const dtkv_stepping_t *self, dtkv_node_record_t *record)
 {
     const dtkv_store_t *store = self->store;
-    if (lifetime->ttl_ms != 0 && !dt_planted (DT_PLANTED_SUBTREE_DEADLINE_KEPT)) {
+    dtkv_lifetime_t *lifetime = &record->lifetime;
+    if (lifetime->ttl_ms != 0 && !record->is_wall_marked &&
+        !dt_planted (DT_PLANTED_SUBTREE_DEADLINE_KEPT)) {
         const uint64_t then_ms = self->step.source_ms;
         const uint64_t left_ms =
             lifetime->deadline_ms > then_ms ? lifetime->deadline_ms - then_ms : 0;
@@ -86,7 +90,7 @@ static int s_put (dtkv_stepping_t *self, const dtkv_path_t *path, dtkv_node_reco
     dtkv_node_t *parent = path->parent_bytes == tree->hidden.path.bytes
                               ? &tree->hidden.top->node
                               : dtkv_tree_find (tree, path->data, path->parent_bytes);
-    if (!parent || !dtkv_node_is_directory (parent) || !s_convert (self, &record->lifetime)) {
+    if (!parent || !dtkv_node_is_directory (parent) || !s_convert (self, record)) {
         return DTKV_CLIENT_REQ_ERROR;
     }
     dtkv_node_t *node = dtkv_record_new_node (
@@ -122,6 +126,14 @@ static int s_take_record (dtkv_stepping_t *self, msgpack_slice_t *rest, uint64_t
         return DTKV_CLIENT_REQ_ERROR;
     }
     dtkv_record_read_node (start, &record);
+    if (record.is_wall_marked && !self->store->agreed.wall_timers) {
+        // Members that run 0.3.0 refuse the record with the same code.
+        return dtkv_migration_refuse (self->context.why, DTKV_CLIENT_REQ_ERROR,
+                                      "the subtree has a timer for a time of day, but the target "
+                                      "is below feature level %d; run dtctl level raise",
+                                      DT_LEVEL_WALL_TIME);
+    }
+    record.sound = record.sound || record.is_wall_marked;
     const size_t bytes = DTKV_NODE_BYTES + (size_t) record.name_bytes + record.value_bytes;
     if (rest->bytes < bytes || !dtkv_record_node_is_sound (&record, self->step.source_index) ||
         !dtkv_stepping_path (&path,

@@ -282,6 +282,7 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         .removals_left = self->limits.batch_items_max,
         .ranged_left = self->limits.range_items_max,
         .removes_any_number = self->agreed.large_removals,
+        .has_wall_timers = self->agreed.wall_timers,
         .session = entry->session_id,
         .now_ms = self->cluster_time_ms,
         .sessions = &self->sessions,
@@ -354,6 +355,7 @@ void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
     self->agreed.reply_shares =
         level >= DT_LEVEL_REPLY_SHARES && !dt_planted (DT_PLANTED_REPLY_SHARES_FORGOTTEN);
     self->agreed.large_removals = level >= DT_LEVEL_LARGE_REMOVALS;
+    self->agreed.wall_timers = level >= DT_LEVEL_WALL_TIME;
     s_follow_level (self);
 }
 
@@ -666,6 +668,17 @@ uint64_t dtkv_store_due_ms (const dtkv_store_t *self)
         due_ms = self->tree.versions->due_ms;
     }
     return migration->purge_ms != 0 && migration->purge_ms < due_ms ? migration->purge_ms : due_ms;
+}
+
+uint64_t dtkv_store_wall_due_ms (const dtkv_store_t *self)
+{
+    return dtkv_migrate_is_frozen (self) ? UINT64_MAX
+                                         : dtkv_temporaries_wall_due_ms (&self->tree.temporaries);
+}
+
+void dtkv_store_tell_wall_time (dtkv_store_t *self, uint64_t wall_ms)
+{
+    self->read_wall_ms = wall_ms;
 }
 
 uint64_t dtkv_store_nodes (const dtkv_store_t *self)

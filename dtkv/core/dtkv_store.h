@@ -167,6 +167,13 @@ uint64_t dtkv_store_cluster_time_ms (const dtkv_store_t *self);
 // The cluster time from which on a DT_ENTRY_CLOCK removes something; UINT64_MAX: none would.
 uint64_t dtkv_store_due_ms (const dtkv_store_t *self);
 
+// The same for timers that were set for a time of day, which that function leaves out: the wall time of
+// such an entry, in ms since 1970.
+uint64_t dtkv_store_wall_due_ms (const dtkv_store_t *self);
+
+// Tell the store this node's wall clock. Only reads use it, for the time that those timers have left.
+void dtkv_store_tell_wall_time (dtkv_store_t *self, uint64_t wall_ms);
+
 // Digest of the whole state (dtkv_digest.h): equal on replicas that applied the same entries.
 uint64_t dtkv_store_digest (const dtkv_store_t *self);
 

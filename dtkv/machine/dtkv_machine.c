@@ -461,6 +461,18 @@ bool dtkv_machine_tell_time (dt_machine_t *self, uint64_t cluster_ms)
     return true;
 }
 
+void dtkv_machine_tell_wall_time (dt_machine_t *self, uint64_t wall_ms)
+{
+    if (dtkv_machine_is (self)) {
+        dtkv_store_tell_wall_time (s_of (self)->store, wall_ms);
+    }
+}
+
+uint64_t dtkv_machine_wall_due_ms (const dt_machine_t *self)
+{
+    return dtkv_machine_is (self) ? dtkv_store_wall_due_ms (s_of_const (self)->store) : UINT64_MAX;
+}
+
 bool dtkv_machine_tell_who (dt_machine_t *self, uint64_t who)
 {
     if (!dtkv_machine_is (self)) {

@@ -29,6 +29,10 @@ void dtkv_machine_tell_history_inherited (dt_machine_t *self, bool is_inherited)
 // Tell it the group's time, for the reads to come. False: it is another kind of machine.
 bool dtkv_machine_tell_time (dt_machine_t *self, uint64_t cluster_ms);
 
+// As dtkv_store_tell_wall_time and dtkv_store_wall_due_ms. A machine of another kind has no such timers.
+void dtkv_machine_tell_wall_time (dt_machine_t *self, uint64_t wall_ms);
+uint64_t dtkv_machine_wall_due_ms (const dt_machine_t *self);
+
 // Tell it who asks what is read next (transport_message_t.who). False: it is another kind of
 // machine.
 bool dtkv_machine_tell_who (dt_machine_t *self, uint64_t who);

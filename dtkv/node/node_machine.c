@@ -254,6 +254,8 @@ static snapshot_check_new_fn *s_snapshot_check (const dt_machine_t *machine)
 
 const raft_machine_talk_t node_machine_talk = {
     .tell_time = s_tell_time,
+    .tell_wall_time = dtkv_machine_tell_wall_time,
+    .wall_due_ms = dtkv_machine_wall_due_ms,
     .tell_settings = s_tell_settings,
     .tell_who = s_tell_who,
     .why = s_why,

@@ -67,6 +67,7 @@ void raft_commit_applied (raft_core_t *self, const raft_event_t *event, raft_eff
     (void) effects;
     raft_commit_note_applied (self, event->applied.index);
     self->due_ms = event->applied.due_ms;
+    self->wall_due_ms = event->applied.wall_due_ms;
     raft_read_note_offset (self, event->applied.index_offset);
     raft_divergence_note (self, &event->applied.mark);
 }

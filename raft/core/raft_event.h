@@ -144,7 +144,7 @@ typedef struct {
     raft_event_kind_t kind;
     int64_t now_ns; // monotonic clock, sampled after the event was taken from its queue [LEASE-4]
     int64_t suspended_ns;    // that the machine was suspended and now_ns therefore lacks [LEASE-5]
-    uint64_t wall_ms;        // wall clock; stamped into entries, never used for a decision
+    uint64_t wall_ms;        // wall clock; stamped into entries, and compared with wall_due_ms
     raft_room_t memory_room; // what this node's memory has room for; never NONE
     raft_room_t disk_room;   // the same of its disk; DISK_FULL tells of NONE
     union {
@@ -167,6 +167,7 @@ typedef struct {
                                 // no wish
             raft_state_mark_t mark; // what the state was lately; index 0: not said
             uint64_t index_offset;  // clients see indexes that are this much higher
+            uint64_t wall_due_ms;   // As due_ms, but by the wall clock.
         } applied;
         struct {
             void *request;          // the host's; comes back in the READ effect

@@ -318,6 +318,7 @@ struct raft_core {
     uint64_t handed_cluster_ms; // cluster time of the entry at handed
     raft_index_t applied;       // the machine reported
     uint64_t due_ms;            // and wants a CLOCK entry then; 0: no wish
+    uint64_t wall_due_ms;       // The same by the wall clock.
 
     raft_index_t disk_last; // up to here the log was found on disk at the start
 

@@ -97,11 +97,23 @@ raft_index_t raft_propose_config (raft_core_t *self, const raft_config_t *config
 // this term, and there is never more than one on its way.
 static bool s_clock_may_come (const raft_core_t *self)
 {
-    return self->role == RAFT_LEADER && self->due_ms > 0 && !self->stopping &&
-           self->transfer.to == 0 && !self->disk_full &&
+    return self->role == RAFT_LEADER && (self->due_ms > 0 || self->wall_due_ms > 0) &&
+           !self->stopping && self->transfer.to == 0 && !self->disk_full &&
            !self->settings.values[GROUP_SETTING_READ_ONLY] &&
            self->applied >= self->lead.own_first && self->applied >= self->lead.clock &&
            !(dt_planted (DT_PLANTED_EXPIRY_FORGOTTEN) && self->lead.clock > 0);
+}
+
+// The machine's earliest deadline in the group's time, going by the wall clock of this step.
+static uint64_t s_due_ms (const raft_core_t *self)
+{
+    uint64_t due_ms = self->due_ms > 0 ? self->due_ms : UINT64_MAX;
+    if (self->wall_due_ms == 0) {
+        return due_ms;
+    }
+    uint64_t left_ms = self->wall_due_ms > self->wall_ms ? self->wall_due_ms - self->wall_ms : 0;
+    uint64_t wall_due_ms = raft_time_ms (self) + left_ms;
+    return wall_due_ms < due_ms ? wall_due_ms : due_ms;
 }
 
 int64_t raft_core_clock_due_ns (const raft_core_t *self)
@@ -109,10 +121,11 @@ int64_t raft_core_clock_due_ns (const raft_core_t *self)
     if (!s_clock_may_come (self)) {
         return RAFT_NEVER_NS;
     }
-    if (self->due_ms <= raft_time_ms (self)) {
+    uint64_t due_ms = s_due_ms (self);
+    if (due_ms <= raft_time_ms (self)) {
         return self->now_ns;
     }
-    uint64_t wait_ms = self->due_ms - self->lead.since_cluster_ms;
+    uint64_t wait_ms = due_ms - self->lead.since_cluster_ms;
     uint64_t wait_ms_max = (uint64_t) (RAFT_NEVER_NS - self->lead.since_ns) / 1000000;
     return wait_ms < wait_ms_max ? self->lead.since_ns + (int64_t) wait_ms * 1000000
                                  : RAFT_NEVER_NS;
@@ -121,7 +134,7 @@ int64_t raft_core_clock_due_ns (const raft_core_t *self)
 void raft_propose_clock (raft_core_t *self, const raft_event_t *event, raft_effects_t *effects)
 {
     (void) event;
-    if (!s_clock_may_come (self) || self->due_ms > raft_time_ms (self)) {
+    if (!s_clock_may_come (self) || s_due_ms (self) > raft_time_ms (self)) {
         return;
     }
     log_batch_t *batch = log_batch_new (1);

@@ -233,11 +233,12 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
     }
     self->applied = applied->index;
     uint64_t due_ms = applied->due_ms == UINT64_MAX ? 0 : applied->due_ms;
+    uint64_t wall_due_ms = applied->wall_due_ms == UINT64_MAX ? 0 : applied->wall_due_ms;
     raft_group_step (
         self, &(raft_event_t){
                   .kind = RAFT_EVENT_APPLIED,
                   .applied = {applied->index, due_ms, {applied->mark_index, applied->mark_digest},
-                              applied->index_offset},
+                              applied->index_offset, wall_due_ms},
               });
     raft_group_replay_more (self);
     raft_orphans_on_applied (self);

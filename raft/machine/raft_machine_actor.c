@@ -137,6 +137,8 @@ static void s_tell_applied (raft_machine_host_t *self, bool stopped)
     machine_applied_t *applied = raft_machine_message_new (MACHINE_APPLIED);
     applied->index = self->applied;
     applied->due_ms = self->machine->ops->due_ms (self->machine);
+    applied->wall_due_ms =
+        self->talk.wall_due_ms ? self->talk.wall_due_ms (self->machine) : UINT64_MAX;
     applied->index_offset = s_index_offset (self);
     applied->stopped = stopped;
     applied->may_want_copies =
@@ -516,6 +518,9 @@ static void s_on_reads (raft_machine_host_t *self, net_requests_t *requests)
     // Deferred reads get this time too, so no read sees a key that an earlier one saw expired.
     if (self->talk.tell_time) {
         self->talk.tell_time (self->machine, requests->cluster_ms);
+    }
+    if (self->talk.tell_wall_time) {
+        self->talk.tell_wall_time (self->machine, (uint64_t) self->env->wall_ms (self->env));
     }
     const int64_t limit_ns =
         dt_planted (DT_PLANTED_READS_UNSLICED) ? INT64_MAX : RAFT_MACHINE_SLICE_NS;

@@ -24,6 +24,10 @@ typedef enum {
 typedef struct {
     // The group's time, before reads.
     void (*tell_time) (dt_machine_t *machine, uint64_t cluster_ms);
+    // This node's wall clock, before reads.
+    void (*tell_wall_time) (dt_machine_t *machine, uint64_t wall_ms);
+    // As dt_machine_ops_t.due_ms, but by the leader's wall clock. It is never 0.
+    uint64_t (*wall_due_ms) (const dt_machine_t *machine);
     // The group's settings for it, at the start and when they have changed.
     void (*tell_settings) (dt_machine_t *machine, const group_settings_t *settings);
     // Who asks what is read or asked of streams next: transport_message_t.who.

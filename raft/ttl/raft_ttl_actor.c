@@ -10,6 +10,10 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 
+#define LOOK_NS INT64_C (1000000000) // Between two looks at the wall clock.
+
+enum { SHIFT_MS = 250 }; // The wall clock may move so much against the monotonic one unnoticed.
+
 typedef struct {
     fiber_timer_t timer; // First, so that a timer that is due leads to its group.
     uint32_t group_id;
@@ -28,6 +32,8 @@ struct raft_ttl {
     s_group_t **groups;       // Owned, and sorted by id.
     size_t count;             // The number of groups.
     fiber_timers_t deadlines; // The timers of the groups that have a deadline.
+    int64_t wall_lead_ms;     // The wall clock minus the monotonic one, when all were last asked.
+    int64_t look_ns;          // When that is next compared, if there is a deadline.
 };
 
 static void s_free_message (actor_message_t *message)
@@ -79,10 +85,29 @@ static void s_on_deadline (raft_ttl_t *self, const s_deadline_t *deadline)
     fiber_timers_arm (&self->deadlines, &group->timer, deadline->due_ns);
 }
 
+static bool s_has_wall_clock_shifted (raft_ttl_t *self, int64_t now_ns)
+{
+    if (now_ns < self->look_ns) {
+        return false;
+    }
+    self->look_ns = now_ns + LOOK_NS;
+    const int64_t lead_ms = self->env->wall_ms (self->env) - now_ns / 1000000;
+    const bool has_shifted = llabs (lead_ms - self->wall_lead_ms) > SHIFT_MS;
+    self->wall_lead_ms = has_shifted ? lead_ms : self->wall_lead_ms;
+    return has_shifted;
+}
+
+static int64_t s_next_ns (const raft_ttl_t *self)
+{
+    const int64_t due_ns = fiber_timers_next_ns (&self->deadlines);
+    return due_ns != FIBER_FOREVER && self->look_ns < due_ns ? self->look_ns : due_ns;
+}
+
 static void s_ask_due_groups (raft_ttl_t *self)
 {
     const int64_t now_ns = self->env->now_ns (self->env);
-    for (fiber_timer_t *timer; (timer = fiber_timers_due (&self->deadlines, now_ns));) {
+    const int64_t until_ns = s_has_wall_clock_shifted (self, now_ns) ? FIBER_FOREVER : now_ns;
+    for (fiber_timer_t *timer; (timer = fiber_timers_due (&self->deadlines, until_ns));) {
         actor_answer (self->actor, ((s_group_t *) timer)->actor,
                       s_new_message (RAFT_TTL_DUE, sizeof (actor_message_t)));
     }
@@ -93,8 +118,7 @@ static void s_run (void *argument)
     raft_ttl_t *self = argument;
     for (;;) {
         actor_message_t *message;
-        const int rc =
-            actor_receive (self->actor, &message, fiber_timers_next_ns (&self->deadlines));
+        const int rc = actor_receive (self->actor, &message, s_next_ns (self));
         if (rc == DT_ERR_CLOSED) {
             return;
         }
@@ -111,6 +135,7 @@ raft_ttl_t *raft_ttl_new (actor_host_t *host, const char *name)
 {
     raft_ttl_t *self = dt_zalloc (1, sizeof *self);
     self->env = actor_host_env (host);
+    self->wall_lead_ms = self->env->wall_ms (self->env) - self->env->now_ns (self->env) / 1000000;
     self->actor =
         actor_new (host, &(actor_options_t){.name = name, .run = s_run, .argument = self});
     return self;

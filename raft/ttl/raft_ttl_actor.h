@@ -7,6 +7,10 @@
 // A deadline is only ever replaced by an earlier one. A renewed lease therefore costs no
 // message: the actor asks at the old time, and the leader answers with its current deadline. Asking
 // too early is harmless, because the raft core checks the time and its own role again.
+//
+// A deadline may have been computed from a time of day. While the actor has deadlines, it therefore
+// looks at the wall clock once a second, and asks all their groups if that clock was set or the machine
+// was suspended.
 
 #ifndef RAFT_TTL_ACTOR_H
 #define RAFT_TTL_ACTOR_H
@@ -19,7 +23,7 @@ typedef struct raft_ttl raft_ttl_t;
 
 enum {
     RAFT_TTL_DEADLINE = 800, // From a group; see raft_ttl_send_deadline.
-    RAFT_TTL_DUE, // To a group, without fields: its deadline has passed and is forgotten.
+    RAFT_TTL_DUE, // To a group, without fields: its deadline may have passed, and is forgotten.
 };
 
 // Create the actor on a host. The name is copied.

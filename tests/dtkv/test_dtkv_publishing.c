@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/dt_level.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "storage/storage_bytes.h"
 #include "tests/dtkv/kv_request.h"
@@ -123,6 +124,61 @@ START_TEST (timers_fire_once_as_their_last_transaction_left_them)
     ck_assert_uint_eq (dtkv_store_due_ms (s_kv.store), UINT64_MAX);
     APPLY (TIMER_CANCEL, SUCCESS, "['t' 'kept']");
     ck_assert_str_eq (kv_reply (&s_kv), "false");
+}
+END_TEST
+
+// The wall clock shows 5000 at first.
+START_TEST (a_timer_for_a_time_of_day_follows_only_the_wall_clock)
+{
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_WALL_TIME);
+    APPLY (TIMER_SET, SUCCESS, "['t' 'at' [['at']] 1000 8000]");
+    APPLY (TIMER_SET, SUCCESS, "['t' 'in' [['in']] 100]");
+    APPLY (TRANSACTION, NOT_FOUND,
+           "[[] [[151 ['t' 'at' nil 1]] [151 ['t' 'in' nil 0 99000]] " FAILS "]]");
+    s_restart ();
+    s_pass (100000);
+    EXPECT ("in");
+    ck_assert_uint_eq (dtkv_store_due_ms (s_kv.store), UINT64_MAX);
+    ck_assert_uint_eq (dtkv_store_wall_due_ms (s_kv.store), 9000);
+    dtkv_store_tell_wall_time (s_kv.store, 8766);
+    ck_assert_int_eq (kv_read_text (&s_kv, PROTOCOL_TIMER_LIST, "['t']"), DTKV_SUCCESS);
+    ck_assert_ptr_nonnull (strstr (kv_reply (&s_kv), " 234 1 "));
+    s_kv.context.wall_ms = 8999;
+    s_pass (0);
+    EXPECT ("");
+    s_kv.context.wall_ms = 9000;
+    s_pass (0);
+    EXPECT ("at");
+    ck_assert_uint_eq (dtkv_store_wall_due_ms (s_kv.store), UINT64_MAX);
+}
+END_TEST
+
+START_TEST (delays_and_times_of_day_fire_in_one_order)
+{
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_WALL_TIME);
+    APPLY (TIMER_SET, SUCCESS, "['t' 'e' [['5']] 0 5400]");
+    APPLY (TIMER_SET, SUCCESS, "['t' 'd' [['3']] 300]");
+    APPLY (TIMER_SET, SUCCESS, "['t' 'c' [['4']] 0 5300]");
+    APPLY (TIMER_SET, SUCCESS, "['t' 'b' [['2']] 1]");
+    APPLY (TIMER_SET, SUCCESS, "['t' 'a' [['1']] 0 99000]");
+    APPLY (TIMER_SET, SUCCESS_OVERWRITE, "['t' 'b' nil 0 5200]");
+    APPLY (TIMER_SET, SUCCESS_OVERWRITE, "['t' 'a' nil 100]");
+    s_kv.context.wall_ms += 1000;
+    s_pass (1000);
+    EXPECT ("1, 2, 3, 4, 5");
+}
+END_TEST
+
+START_TEST (below_its_level_a_time_of_day_becomes_a_delay_and_stays_one)
+{
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_WALL_TIME - 1);
+    APPLY (TIMER_SET, SUCCESS, "['t' 'at' [['at']] 0 9000]");
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_WALL_TIME);
+    s_kv.context.wall_ms = 100000;
+    s_pass (3999);
+    EXPECT ("");
+    s_pass (1);
+    EXPECT ("at");
 }
 END_TEST
 
@@ -375,6 +431,9 @@ int main (void)
     tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, timers_fire_once_as_their_last_transaction_left_them);
+    tcase_add_test (tcase, a_timer_for_a_time_of_day_follows_only_the_wall_clock);
+    tcase_add_test (tcase, delays_and_times_of_day_fire_in_one_order);
+    tcase_add_test (tcase, below_its_level_a_time_of_day_becomes_a_delay_and_stays_one);
     tcase_add_test (tcase, a_full_topic_refuses_new_timers_and_fires_the_accepted_ones);
     tcase_add_test (tcase, the_publishes_of_a_transaction_must_fit_into_a_topic_together);
     tcase_add_test (tcase, many_timers_delay_no_other_expiry_and_go_with_their_topic);

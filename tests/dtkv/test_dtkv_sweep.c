@@ -328,12 +328,13 @@ START_TEST (removed_temporary_keys_do_not_expire_and_belong_to_no_session)
                 s_step_snapshot (1 + s_below (200000));
             } else {
                 const uint64_t epoch = index->epoch;
-                const bool has_backlog = index->deadlines.due.count > 512;
+                const bool has_backlog = index->deadlines[DTKV_EXPIRY_KEYS].due.count > 512;
                 const int code = s_transact_with_temporaries (*session, sessions[step % SESSIONS]);
                 at_limit += code == DTKV_TOO_MANY_OWNED;
                 removed_while_due += has_backlog && index->epoch != epoch;
             }
-            stale_steps += dtkv_deadlines_count (&index->deadlines) > index->count;
+            stale_steps +=
+                dtkv_deadlines_count (&index->deadlines[DTKV_EXPIRY_KEYS]) > index->count;
             s_read_both (PROTOCOL_SESSION_GET, body);
             s_compare ();
             dtkv_store_check (s_lazy.store);
@@ -358,11 +359,12 @@ START_TEST (any_number_of_temporary_keys_is_removed_without_a_visit)
                          : kv_apply_text (&s_lazy, PROTOCOL_RANGE_REMOVE, "['a' nil nil]"),
                       DTKV_SUCCESS);
     ck_assert_uint_eq (tree->temporaries.count, 0);
-    ck_assert_uint_eq (dtkv_deadlines_count (&tree->temporaries.deadlines), 30000);
+    ck_assert_uint_eq (dtkv_deadlines_count (&tree->temporaries.deadlines[DTKV_EXPIRY_KEYS]),
+                       30000);
     ck_assert_uint_eq (dtkv_store_due_ms (s_lazy.store), UINT64_MAX);
     while (dtkv_store_sweep (s_lazy.store)) {
     }
-    ck_assert_uint_eq (dtkv_deadlines_count (&tree->temporaries.deadlines), 0);
+    ck_assert_uint_eq (dtkv_deadlines_count (&tree->temporaries.deadlines[DTKV_EXPIRY_KEYS]), 0);
     dtkv_store_check (s_lazy.store);
 }
 END_TEST

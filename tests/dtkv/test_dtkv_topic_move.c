@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "tests/dtkv/kv_topic_move.h"
 #include "tests/run_suite.h"
@@ -108,6 +109,26 @@ START_TEST (a_held_job_keeps_its_token_and_the_rest_of_its_lease)
     APPLY (s_two, SETTLE, SUCCESS, "['a.q' %d 0 0]", token);
     kv_clock (&s_two.kv, 103000);
     APPLY (s_two, SETTLE, NOT_HELD, "['a.q' %d 0 1]", token);
+}
+END_TEST
+
+START_TEST (a_time_of_day_moves_as_it_is_and_only_to_a_group_that_knows_it)
+{
+    dtkv_store_tell_level (s_one.kv.store, DT_LEVEL_WALL_TIME);
+    dtkv_store_tell_level (s_two.kv.store, DT_LEVEL_WALL_TIME - (uint32_t) _i);
+    APPLY (s_one, TIMER_SET, SUCCESS, "['a' 'at' [['v']] 0 9000]");
+    if (_i == 1) {
+        kv_topic_move_begin (&s_move);
+        ck_assert_int_eq (kv_topic_move_advance (&s_move, 100000), DTKV_CLIENT_REQ_ERROR);
+        ck_assert_ptr_nonnull (strstr (dtkv_store_why (s_two.kv.store), "dtctl level raise"));
+        return;
+    }
+    s_move_all ();
+    kv_clock (&s_two.kv, 100000);
+    ck_assert_uint_eq (dtkv_store_wall_due_ms (s_two.kv.store), 9000);
+    s_two.kv.context.wall_ms = 9000;
+    kv_clock (&s_two.kv, 100000);
+    ck_assert_uint_eq (s_topic (&s_two)->end, 3);
 }
 END_TEST
 
@@ -258,6 +279,8 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, the_switch_wakes_readers_and_workers);
     tcase_add_test (tcase, a_held_job_keeps_its_token_and_the_rest_of_its_lease);
+    tcase_add_loop_test (tcase, a_time_of_day_moves_as_it_is_and_only_to_a_group_that_knows_it, 0,
+                         2);
     tcase_add_loop_test (tcase, messages_keep_an_age_that_is_above_that_of_the_target, 0, 2);
     tcase_add_test (tcase, two_topics_with_one_id_keep_their_own_files);
     tcase_add_test (tcase, a_hidden_topic_is_neither_listed_nor_counted_and_its_quota_follows_it);

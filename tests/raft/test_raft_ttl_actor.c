@@ -26,6 +26,11 @@ static int64_t s_now_ns (const dt_env_t *env)
     return fiber_backend_sim_now_ns (env->context);
 }
 
+static int64_t s_wall_ms (const dt_env_t *env)
+{
+    return s_now_ns (env) / MS;
+}
+
 // Ids in no particular order, so that the actor has to sort them.
 static uint32_t s_id (int group)
 {
@@ -61,6 +66,7 @@ static void s_run (fiber_fn *script)
     dt_env_t env;
     dt_env_posix_init (&env, 2, DT_LOG_ERROR);
     env.now_ns = s_now_ns;
+    env.wall_ms = s_wall_ms;
     env.context = backend;
     s_start_ns = s_now_ns (&env);
     fiber_dispatcher_t *dispatcher = fiber_dispatcher_new (&(fiber_dispatcher_options_t){

@@ -12,6 +12,7 @@ enum {
     SEGMENT_BYTES = 256 * 1024,
     MEMORY_MAX = 1024 * 1024, // In the seeds in which memory may run out.
     QUIET_MS_MAX = 40000,     // Before all nodes restart.
+    JUMP_MS_MAX = 20000,      // Of the wall clocks in that time.
     DEADLINES_AT_REST = 3,
 };
 
@@ -372,8 +373,13 @@ static void s_await_deadlines (sim_all_t *self)
 {
     self->deadlines_wanted = self->deadlines_count + DEADLINES_AT_REST;
     s_set_busy (self, false);
+    sim_all_deadlines_set_clocks (self, 0);
     sim_all_await (self, s_lacks_deadlines);
-    sim_cluster_pass (self->cluster, (int64_t) sim_all_below (self, MS (QUIET_MS_MAX)));
+    const int64_t quiet_ns = (int64_t) sim_all_below (self, MS (QUIET_MS_MAX));
+    sim_cluster_pass (self->cluster, quiet_ns / 2);
+    sim_all_deadlines_set_clocks (self, JUMP_MS_MAX -
+                                            (int64_t) sim_all_below (self, JUMP_MS_MAX * 3 / 2));
+    sim_cluster_pass (self->cluster, quiet_ns / 2);
     s_restart_all (self);
     sim_all_await (self, s_lacks_expiry);
 }

@@ -2,6 +2,8 @@
 //
 // None may end early. None may be late by more than the outages and LATE_MS. All the time with faults
 // counts as an outage, and so does the time in which the group has no leader that commits.
+//
+// A timer for a time of day goes by its leader's wall clock instead, and makes up for earlier outages.
 
 #include <stdio.h>
 
@@ -13,17 +15,33 @@ enum { LATE_MS = 5000, LOOK_EVERY_MS = 250, LONGEST_MS = 30000, PAUSE_MS = 3000 
 
 // --- the timekeeper ------------------------------------------------------------------------------
 
+static int64_t s_wall_ms (const sim_cluster_node_t *node)
+{
+    return node->env.wall_ms (&node->env);
+}
+
+void sim_all_deadlines_set_clocks (sim_all_t *self, int64_t ahead_ms)
+{
+    sim_cluster_say (self->cluster, "all wall clocks are set %ld ms ahead", (long) ahead_ms);
+    for (uint32_t i = 0; i < self->cluster->nodes_count; i++) {
+        self->cluster->nodes[i].wall_ms = ahead_ms;
+    }
+}
+
 void sim_all_deadlines_draw (sim_all_t *self, sim_all_user_t *user)
 {
     static const struct {
         uint32_t operation;
         const char *directory;
         const char *rule;
+        bool is_wall;
     } kinds[] = {
-        {PROTOCOL_PUT_TEMP, "", "[ $ 'alive $a ]"},
-        {PROTOCOL_LOCK, "", "[ $ 0 0 $a ]"},
+        {PROTOCOL_PUT_TEMP, "", "[ $ 'alive $a ]", false},
+        {PROTOCOL_LOCK, "", "[ $ 0 0 $a ]", false},
         {PROTOCOL_TIMER_SET, "mail.@timers.",
-         "[ '" SIM_ALL_DEADLINES_PATH ".mail $name [ [ 'due ] ] $a ]"},
+         "[ '" SIM_ALL_DEADLINES_PATH ".mail $name [ [ 'due ] ] $a ]", false},
+        {PROTOCOL_TIMER_SET, "mail.@timers.",
+         "[ '" SIM_ALL_DEADLINES_PATH ".mail $name [ [ 'due ] ] 0 $a ]", true},
     };
     if (self->deadlines_count >= self->deadlines_wanted) {
         return;
@@ -34,6 +52,11 @@ void sim_all_deadlines_draw (sim_all_t *self, sim_all_user_t *user)
     const uint64_t length_ms = (self->is_busy ? 1 : LONGEST_MS) + sim_all_below (self, LONGEST_MS);
     *deadline = (sim_all_deadline_t){.length_ns = MS ((int64_t) length_ms),
                                      .asked_ns = sim_cluster_now_ns (self->cluster)};
+    if (kinds[kind].is_wall) {
+        const sim_cluster_node_t *node = self->cluster->nodes;
+        deadline->wall_ms = s_wall_ms (node) - node->wall_ms + (int64_t) length_ms;
+        deadline->length_ns = 0;
+    }
     snprintf (deadline->path, sizeof deadline->path, SIM_ALL_DEADLINES_PATH ".%s%s-%u",
               kinds[kind].directory, protocol_operation_name (kinds[kind].operation),
               self->deadlines_count);
@@ -41,7 +64,7 @@ void sim_all_deadlines_draw (sim_all_t *self, sim_all_user_t *user)
                               .name = strrchr (deadline->path, '.') + 1,
                               .user = SIM_ALL_TIMEKEEPER,
                               .group = 1,
-                              .a = length_ms};
+                              .a = kinds[kind].is_wall ? (uint64_t) deadline->wall_ms : length_ms};
     sim_generator_compose (self->generator, kinds[kind].operation, about, kinds[kind].rule,
                            &user->request);
     sim_all_user_begin (self, user, UINT32_MAX / 2);
@@ -77,6 +100,9 @@ static void s_see_pass (sim_all_t *self, sim_all_deadline_t *deadline)
         sim_fail (self, "%s was to last %.3f s, and has ended after %.3f s", deadline->path,
                   (double) deadline->length_ns / 1e9, (double) lived_ns / 1e9);
     }
+    if (deadline->wall_ms != 0 && !deadline->was_due) {
+        sim_fail (self, "%s has fired before its time of day", deadline->path);
+    }
     sim_cluster_say (self->cluster, "%s has ended", deadline->path);
     deadline->has_passed = true;
     deadline->is_pending = false;
@@ -90,6 +116,11 @@ void sim_all_deadlines_see_entry (void *argument, const dtkv_store_t *store,
     sim_all_t *self = group->all;
     for (uint32_t i = 0; i < self->deadlines_count; i++) {
         sim_all_deadline_t *deadline = &self->deadlines[i];
+        // The hidden copy of a move counts too: once that is due, it only waits for the switch.
+        deadline->was_due |=
+            deadline->wall_ms != 0 && (int64_t) entry->wall_ms >= deadline->wall_ms &&
+            dtkv_tree_find (dtkv_store_tree (store), (const uint8_t *) deadline->path,
+                            strlen (deadline->path));
         const bool is_present = !deadline->has_passed && s_has (store, deadline);
         if (is_applied && deadline->is_present && !is_present && entry->type == DT_ENTRY_CLOCK) {
             s_see_pass (self, deadline);
@@ -118,7 +149,8 @@ int64_t sim_all_deadlines_act (sim_all_t *self)
         sim_all_deadline_t *deadline = &self->deadlines[i];
         raft_status_t status;
         if (deadline->is_pending && sim_cluster_leader (self->cluster, deadline->group, &status) &&
-            status.commit == status.last) {
+            status.commit == status.last &&
+            s_wall_ms (&self->cluster->nodes[status.leader - 1]) >= deadline->wall_ms) {
             deadline->served_ns += passed_ns;
         }
         if (deadline->served_ns > deadline->length_ns + MS (LATE_MS)) {

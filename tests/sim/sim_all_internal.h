@@ -45,6 +45,9 @@ typedef struct {
 typedef struct {
     char path[64]; // Of what disappears when the deadline passes.
     int64_t length_ns;
+    int64_t
+        wall_ms;  // When a timer for a time of day is due. Its length is 0, as is this for others.
+    bool was_due; // A group that had such a timer has applied an entry of that wall time.
     int64_t asked_ns; // When it was first asked for.
     int64_t
         served_ns;   // For how long its group has worked without faults since it was acknowledged.
@@ -120,6 +123,8 @@ void sim_all_deadlines_take (sim_all_t *self, sim_all_user_t *user, const protoc
 // A sim_ledger_entry_fn, whose argument is a sim_all_group_t.
 void sim_all_deadlines_see_entry (void *argument, const dtkv_store_t *store,
                                   const dt_entry_t *entry, bool is_applied);
+// Set all wall clocks so far ahead of the world's.
+void sim_all_deadlines_set_clocks (sim_all_t *self, int64_t ahead_ms);
 // Check that none is late, and return when to do so again.
 int64_t sim_all_deadlines_act (sim_all_t *self);
 

@@ -134,7 +134,7 @@
 #define RULE_SETTLE            QUEUES, 8, "?job [ $ $a settlement ] => -"
 #define RULE_DEAD_SETTLE       QUEUES, 1, "?queue [ $ 0|1 0 nil|1..20 ]"
 
-#define RULE_TIMER_SET         TIMERS, 6, "?topic [ $ name|name|nil [ 3*message ] 0|ttl|ttl 0 0|0|3 ] => timer name"
+#define RULE_TIMER_SET         TIMERS, 6, "?topic [ $ name|name|nil [ 3*message ] 0|ttl|ttl 0|0|1700000010000 0|0|3 ] => timer name"
 #define RULE_TIMER_CANCEL      TIMERS, 1, "?timer [ $ $name ] => -"
 #define RULE_TIMER_GET         TIMERS, 1, "?timer [ $ $name ]"
 #define RULE_TIMER_LIST        TIMERS, 1, "?topic [ $ 1..20 ]"
@@ -170,7 +170,7 @@ const sim_rule_t sim_rules[] = {
     RULE (PUT,          RULES,     4, "[ rule +PARENTS ] => rule")
     RULE (REMOVE,       RULES,     1, "?rule [ $ ] => -")
     RULE (PUBLISH,      PRODUCERS, 6, "?producer [ $ [ 4*message ] [ $name $a $b $b+ nil|name ] ] => producer")
-    RULE (TIMER_SET,    TIMERS,    1, "?timer [ $ $name nil ttl 0 2 ]")
+    RULE (TIMER_SET,    TIMERS,    1, "?timer [ $ $name nil ttl 0|1700000010000 2 ]")
     RULE (SUBTREE_MOVE, MOVES,     1, "?topic @ [ $ other-group $holder token ] => move")
     {0},
 };

@@ -186,6 +186,61 @@ START_TEST (a_node_serves_although_its_file_of_times_fails)
 }
 END_TEST
 
+static void s_set_timer_for (int64_t in_ms)
+{
+    few_request_t request = {1, GROUP, PROTOCOL_TOPIC_SET, {0}, true};
+    msgpack_write_array (&request.body, 3);
+    msgpack_write_text (&request.body, "t");
+    msgpack_write_uint (&request.body, 1);
+    msgpack_write_array (&request.body, 0);
+    ck_assert_uint_eq (few_nodes_ask (&s_world, request), DTKV_SUCCESS);
+    s_start_ms = s_now_ms ();
+    request = (few_request_t){1, GROUP, PROTOCOL_TIMER_SET, {0}, true};
+    msgpack_write_array (&request.body, 5);
+    msgpack_write_text (&request.body, "t");
+    msgpack_write_text (&request.body, "timer");
+    msgpack_write_array (&request.body, 1);
+    msgpack_write_array (&request.body, 1);
+    msgpack_write_text (&request.body, "due");
+    msgpack_write_uint (&request.body, 0);
+    msgpack_write_uint (&request.body, (uint64_t) (s_world.lan.epoch_ms + s_start_ms + in_ms));
+    ck_assert_uint_eq (few_nodes_ask (&s_world, request), DTKV_SUCCESS);
+}
+
+static void s_expect_firing (int64_t after_ms, int64_t tolerance_ms)
+{
+    few_nodes_pass (&s_world, s_start_ms + after_ms - 1 - s_now_ms ());
+    ck_assert_uint_ne (dtkv_store_wall_due_ms (s_store (2)), UINT64_MAX);
+    few_nodes_pass (&s_world, tolerance_ms);
+    ck_assert_uint_eq (dtkv_store_wall_due_ms (s_store (2)), UINT64_MAX);
+}
+
+START_TEST (a_timer_for_a_time_of_day_needs_no_writes_and_ignores_an_outage)
+{
+    s_setup (true);
+    s_set_timer_for (TTL_MS);
+    few_nodes_pass (&s_world, 5000);
+    ck_assert_uint_eq (s_bytes_written_in (10000), 0);
+    s_end_all (sim_node_crash);
+    few_nodes_pass (&s_world, 30000);
+    few_nodes_start (&s_world, 2);
+    few_nodes_start (&s_world, 3);
+    s_expect_firing (TTL_MS, 100);
+}
+END_TEST
+
+// The group sleeps when the clocks jump forward or back.
+START_TEST (a_jump_of_the_wall_clock_moves_a_timer_for_a_time_of_day)
+{
+    const int64_t jump_ms = _i == 0 ? 30000 : -30000;
+    s_setup (true);
+    s_set_timer_for (TTL_MS);
+    few_nodes_pass (&s_world, 5000);
+    s_world.lan.epoch_ms += jump_ms;
+    s_expect_firing (TTL_MS - jump_ms, 100);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("sim_time");
@@ -197,6 +252,8 @@ int main (void)
     tcase_add_test (tests, a_candidate_that_was_away_learns_the_time_from_its_voter);
     tcase_add_test (tests, a_sleeping_group_costs_writes_only_while_it_has_a_deadline);
     tcase_add_test (tests, a_node_serves_although_its_file_of_times_fails);
+    tcase_add_test (tests, a_timer_for_a_time_of_day_needs_no_writes_and_ignores_an_outage);
+    tcase_add_loop_test (tests, a_jump_of_the_wall_clock_moves_a_timer_for_a_time_of_day, 0, 2);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

@@ -106,10 +106,29 @@ static bool s_node_first (const dtkv_node_t *node, const dtkv_session_t *session
                                                : node->create_index < session->opened;
 }
 
+// The timer that has been due for longest, each by its own clock; NULL if none is due.
+static dtkv_node_t *s_next_timer (dtkv_tree_t *tree, uint64_t wall_ms, uint64_t now_ms)
+{
+    dtkv_temporaries_t *all = &tree->temporaries;
+    const uint64_t until_ms = DTKV_DEADLINE_WALL + wall_ms;
+    dtkv_node_t *delayed = dtkv_temporaries_first_due (all, DTKV_EXPIRY_TIMERS, now_ms, tree->pacer);
+    dtkv_node_t *timed =
+        dtkv_temporaries_first_due (all, DTKV_EXPIRY_WALL_TIMERS, until_ms, tree->pacer);
+    if (!delayed || !timed) {
+        return delayed ? delayed : timed;
+    }
+    const uint64_t delayed_for_ms = now_ms - dtkv_node_lifetime (delayed).deadline_ms;
+    const uint64_t timed_for_ms = until_ms - dtkv_node_lifetime (timed).deadline_ms;
+    if (delayed_for_ms != timed_for_ms) {
+        return delayed_for_ms > timed_for_ms ? delayed : timed;
+    }
+    return dtkv_deadlines_compare_created (delayed, timed) < 0 ? delayed : timed;
+}
+
 static void s_fire_timers (dtkv_tree_t *tree, const dtkv_change_t *change, uint64_t now_ms)
 {
     for (uint64_t work = 0; work < EXPIRE_MAX; work++) {
-        dtkv_node_t *node = dtkv_temporaries_first_due (&tree->temporaries, true, now_ms, tree->pacer);
+        dtkv_node_t *node = s_next_timer (tree, change->wall_ms, now_ms);
         if (!node) {
             return;
         }
@@ -130,7 +149,7 @@ void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_chang
     s_fire_timers (tree, change, now_ms);
     while (work < EXPIRE_MAX && dtkv_expire_due_ms (tree, sessions) <= until_ms) {
         dtkv_node_t *node =
-            dtkv_temporaries_first_due (&tree->temporaries, false, until_ms, tree->pacer);
+            dtkv_temporaries_first_due (&tree->temporaries, DTKV_EXPIRY_KEYS, until_ms, tree->pacer);
         dtkv_session_t *session = dtkv_sessions_first (sessions);
         if (!node && (!session || session->deadline_ms > until_ms)) {
             return; // Only timers and removed nodes were due.

@@ -15,7 +15,8 @@
 void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_change_t *change,
                   uint64_t now_ms);
 
-// The cluster time at which expire may have something to do; UINT64_MAX: never.
+// The cluster time at which expire may have something to do; UINT64_MAX: never. Timers for a time of
+// day are left out.
 uint64_t dtkv_expire_due_ms (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions);
 
 // End a session, take back its jobs, and remove what it owns, in order of creation. Returns the work,

@@ -13,8 +13,9 @@ static uint64_t s_left_ms (const dtkv_view_t *view, const dtkv_node_t *node)
     const dtkv_session_t *owner =
         lifetime.owner ? dtkv_sessions_find (view->sessions, lifetime.owner, 0) : NULL;
     const uint64_t owner_ms = owner ? dtkv_session_end_ms (owner, view->now_ms) : UINT64_MAX;
-    const uint64_t end_ms = owner_ms < lifetime.deadline_ms ? owner_ms : lifetime.deadline_ms;
-    return end_ms > view->now_ms ? end_ms - view->now_ms : 0;
+    const uint64_t owner_left_ms = owner_ms > view->now_ms ? owner_ms - view->now_ms : 0;
+    const uint64_t left_ms = dtkv_view_left_ms (view, node);
+    return owner_left_ms < left_ms ? owner_left_ms : left_ms;
 }
 
 void dtkv_show_node (const dtkv_view_t *view, const dtkv_node_t *node, uint32_t flags,

@@ -31,6 +31,7 @@ typedef struct {
     uint64_t removals_left; // nodes the request may still remove recursively
     uint64_t ranged_left;   // values of ranges it may still remove
     bool removes_any_number; // Those two limits do not apply to removals (ADR 0041).
+    bool has_wall_timers;    // A timer that is given a time keeps it, instead of a delay (ADR 0065).
     uint64_t session;       // on behalf of which it is done; 0: none
     uint64_t now_ms;        // cluster time
     const dtkv_sessions_t *sessions; // which of them live
@@ -50,11 +51,25 @@ typedef struct {
     struct dtkv_pasts *pasts; // what was found in it; NULL: the past is not to be had
     uint64_t applied_index;
     uint64_t now_ms;             // cluster time
+    uint64_t wall_ms;            // This node's wall clock; 0 if it is not known.
     bool shows_left;             // META says how long temporary nodes still live
     const dtkv_permit_t *permit; // by which who asks is judged; NULL: he is not
     dt_buffer_t *why;            // as in dtkv_context_t
     const dtkv_access_t *own_access; // The rules in this tree, whose numbers the sessions have.
 } dtkv_view_t;
+
+// The time until a temporary node's own deadline. Without a wall clock, a timer for a time of day has
+// the time that was left when it was set.
+static inline uint64_t dtkv_view_left_ms (const dtkv_view_t *view, const dtkv_node_t *node)
+{
+    const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
+    const bool is_wall = dtkv_node_expiry (node) == DTKV_EXPIRY_WALL_TIMERS;
+    if (is_wall && view->wall_ms == 0) {
+        return lifetime.ttl_ms;
+    }
+    const uint64_t now_ms = is_wall ? DTKV_DEADLINE_WALL + view->wall_ms : view->now_ms;
+    return lifetime.deadline_ms > now_ms ? lifetime.deadline_ms - now_ms : 0;
+}
 
 typedef int (dtkv_write_fn) (dtkv_context_t *self, const dtkv_request_t *request);
 typedef int (dtkv_read_fn) (const dtkv_view_t *view, const dtkv_request_t *request,

@@ -343,8 +343,9 @@ static uint64_t s_count_leased (const dtkv_view_t *view, const dtkv_path_t *path
     const dtkv_node_t *top = dtkv_tree_find (view->tree, path->data, path->bytes);
     const bool has_leases = temporaries->attached > 0 || view->sessions->client_chosen > 0;
     uint64_t count = 0;
-    for (uint32_t i = 0; has_leases && i < dtkv_deadlines_count (&temporaries->deadlines); i++) {
-        const dtkv_temporary_t *temporary = dtkv_deadlines_at (&temporaries->deadlines, i);
+    const dtkv_deadlines_t *keys = &temporaries->deadlines[DTKV_EXPIRY_KEYS];
+    for (uint32_t i = 0; has_leases && i < dtkv_deadlines_count (keys); i++) {
+        const dtkv_temporary_t *temporary = dtkv_deadlines_at (keys, i);
         if (dtkv_temporaries_is_in_tree (temporaries, temporary) &&
             s_is_leased (view->sessions, &temporary->lifetime)) {
             const dtkv_directory_t *above = temporary->node->parent;

@@ -50,7 +50,9 @@ static int s_lifetime (const dtkv_context_t *self, const dtkv_request_t *request
                                   "a timer must be due within 100 years");
     }
     lifetime->ttl_ms = due_ms > wall_ms ? due_ms - wall_ms : 1;
-    lifetime->deadline_ms = self->now_ms + lifetime->ttl_ms;
+    const bool is_wall =
+        request->number != 0 && self->has_wall_timers && due_ms < DTKV_DEADLINE_WALL;
+    lifetime->deadline_ms = is_wall ? DTKV_DEADLINE_WALL + due_ms : self->now_ms + lifetime->ttl_ms;
     return 0;
 }
 
@@ -158,11 +160,10 @@ int dtkv_timer_cancel (dtkv_context_t *self, const dtkv_request_t *request)
 
 static void s_describe (const dtkv_view_t *view, const dtkv_node_t *node, dt_buffer_t *out)
 {
-    const uint64_t due_ms = dtkv_node_lifetime (node).deadline_ms;
     msgpack_cursor_t messages;
     msgpack_write_array (out, 5);
     msgpack_write_bin (out, dtkv_node_name (node), node->name_bytes);
-    msgpack_write_uint (out, due_ms > view->now_ms ? due_ms - view->now_ms : 0);
+    msgpack_write_uint (out, dtkv_view_left_ms (view, node));
     msgpack_write_uint (out, dtkv_timer_messages (node, &messages));
     msgpack_write_uint (out, node->value_bytes);
     msgpack_write_uint (out, node->modify_ms);

@@ -22,6 +22,8 @@ typedef struct {
     bool reply_shares;
     // The group's level allows removals of any size (ADR 0041). It is kept like `reply_shares`.
     bool large_removals;
+    // The group's level has timers for a time of day (ADR 0065). It is kept in the same way.
+    bool wall_timers;
 } dtkv_agreed_t;
 
 static inline bool dtkv_agreed_is_empty (const dtkv_agreed_t *self)

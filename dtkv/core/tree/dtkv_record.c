@@ -12,7 +12,8 @@
 //     migration  as dtkv_migration.h encodes it. The applied index includes its offset
 //     node     u8 1, u8 flags, u16 depth, u16 name bytes, u16 0, u32 value bytes,
 //              u64 x 10: create index, modify index, version, child version, create ms, modify ms,
-//              writer, owner session, ttl ms, deadline (cluster time); then name and value
+//              writer, owner session, ttl ms, deadline (cluster time, or DTKV_DEADLINE_WALL and
+//              wall time); then name and value
 //     session  u8 2, u8 flags (1: owned, 2: client-chosen id, 4: identity), 2 bytes 0, u32 replies,
 //              u64 x 4: id, ttl ms, deadline ms, ack; if owned: u64 principal; if chosen: u64
 //              index at which it was opened; if it has an identity: u64 x 4: client id, home id,
@@ -51,6 +52,7 @@ enum {
     QUOTAS = 2,
     ATTACHED = 4,
     VERSIONS = 8,
+    WALL_MARK = 1,
 };
 
 static const char s_magic[8] = {'D', 'T', 'K', 'V', 'S', 'N', 'A', 'P'};
@@ -184,6 +186,11 @@ void dtkv_record_write_copy (const dtkv_node_t *node, const dtkv_node_t *origina
     out->bytes += DTKV_NODE_BYTES + name_bytes + original->value_bytes;
 }
 
+void dtkv_record_mark_wall (uint8_t *record)
+{
+    s_put_16 (record + 6, WALL_MARK);
+}
+
 static void s_write_reply (const dtkv_kept_reply_t *reply, dt_buffer_t *out)
 {
     uint8_t *place = dt_buffer_reserve (out, DTKV_REPLY_BYTES);
@@ -307,6 +314,7 @@ void dtkv_record_read_node (const uint8_t *data, dtkv_node_record_t *record)
 {
     *record = (dtkv_node_record_t){
         .sound = s_get_16 (data + 6) == 0,
+        .is_wall_marked = s_get_16 (data + 6) == WALL_MARK,
         .flags = data[1],
         .depth = s_get_16 (data + 2),
         .name_bytes = s_get_16 (data + 4),

@@ -55,6 +55,7 @@ typedef struct {
 // The fixed part of a node's record.
 typedef struct {
     bool sound; // the bytes that hold nothing are 0
+    bool is_wall_marked; // They hold the mark of dtkv_record_mark_wall instead.
     uint8_t flags;
     uint16_t depth; // 0: the root
     uint16_t name_bytes;
@@ -88,6 +89,9 @@ void dtkv_record_write_node (const dtkv_node_t *node, uint32_t depth, const uint
 // The same with the value of another node.
 void dtkv_record_write_copy (const dtkv_node_t *node, const dtkv_node_t *original, uint32_t depth,
                              const uint8_t *name, size_t name_bytes, dt_buffer_t *out);
+// In a page of a move, mark the record of a timer for a time of day. Older releases then refuse the
+// page, instead of taking the deadline for one in cluster time.
+void dtkv_record_mark_wall (uint8_t *record);
 void dtkv_record_write_session (const dtkv_session_t *session, dt_buffer_t *out);
 void dtkv_record_write_end (uint64_t digest, dt_buffer_t *out);
 

@@ -11,19 +11,20 @@ enum { OWNERS_MIN = 16, PURGED_AT_ONCE = 32 };
 
 static uint32_t s_records (const dtkv_temporaries_t *self)
 {
-    return dtkv_deadlines_count (&self->deadlines) + dtkv_deadlines_count (&self->timers);
+    uint32_t count = 0;
+    for (int kind = 0; kind < DTKV_EXPIRY_KINDS; kind++) {
+        count += dtkv_deadlines_count (&self->deadlines[kind]);
+    }
+    return count;
 }
 
 static dtkv_temporary_t *s_record_at (const dtkv_temporaries_t *self, uint32_t position)
 {
-    const uint32_t others = dtkv_deadlines_count (&self->deadlines);
-    return position < others ? dtkv_deadlines_at (&self->deadlines, position)
-                             : dtkv_deadlines_at (&self->timers, position - others);
-}
-
-static dtkv_deadlines_t *s_deadlines (dtkv_temporaries_t *self, bool of_timers)
-{
-    return of_timers ? &self->timers : &self->deadlines;
+    const dtkv_deadlines_t *deadlines = self->deadlines;
+    while (position >= dtkv_deadlines_count (deadlines)) {
+        position -= dtkv_deadlines_count (deadlines++);
+    }
+    return dtkv_deadlines_at (deadlines, position);
 }
 
 void dtkv_temporaries_deinit (dtkv_temporaries_t *self)
@@ -36,8 +37,9 @@ void dtkv_temporaries_deinit (dtkv_temporaries_t *self)
 
 void dtkv_temporaries_abandon (dtkv_temporaries_t *self)
 {
-    dtkv_deadlines_deinit (&self->deadlines);
-    dtkv_deadlines_deinit (&self->timers);
+    for (int kind = 0; kind < DTKV_EXPIRY_KINDS; kind++) {
+        dtkv_deadlines_deinit (&self->deadlines[kind]);
+    }
     free (self->owners);
     *self = (dtkv_temporaries_t){0};
 }
@@ -143,7 +145,7 @@ void dtkv_temporaries_add (dtkv_temporaries_t *self, dtkv_node_t *node)
 {
     dtkv_temporary_t *temporary = dtkv_node_temporary (node);
     temporary->node = node;
-    dtkv_deadlines_add (s_deadlines (self, node->flags & DTKV_NODE_TOPIC), temporary);
+    dtkv_deadlines_add (&self->deadlines[dtkv_node_expiry (node)], temporary);
     self->directories += dtkv_node_is_directory (node);
     s_count (self, dtkv_sums_of_temporary (node));
     if (temporary->lifetime.owner) {
@@ -158,7 +160,7 @@ static void s_take_out (dtkv_temporaries_t *self, dtkv_node_t *node)
     if (temporary->lifetime.owner) {
         s_owner_remove (self, temporary);
     }
-    dtkv_deadlines_remove (s_deadlines (self, node->flags & DTKV_NODE_TOPIC), temporary);
+    dtkv_deadlines_remove (&self->deadlines[dtkv_node_expiry (node)], temporary);
     self->directories -= dtkv_node_is_directory (node);
     temporary->node = NULL;
 }
@@ -174,8 +176,9 @@ void dtkv_temporaries_count_many (dtkv_temporaries_t *self, dtkv_sums_t sums)
     if (sums.temporaries != 0) {
         s_count (self, sums);
         self->epoch++;
-        dtkv_deadlines_forget_paths (&self->deadlines);
-        dtkv_deadlines_forget_paths (&self->timers);
+        for (int kind = 0; kind < DTKV_EXPIRY_KINDS; kind++) {
+            dtkv_deadlines_forget_paths (&self->deadlines[kind]);
+        }
     }
 }
 
@@ -193,7 +196,7 @@ void dtkv_temporaries_purge (dtkv_temporaries_t *self, dtkv_node_t *node)
 void dtkv_temporaries_purge_earliest (dtkv_temporaries_t *self)
 {
     for (int i = 0; i < PURGED_AT_ONCE && self->count > 0 && s_has_removed (self); i++) {
-        const dtkv_deadline_heap_t *heap = &self->deadlines.waiting;
+        const dtkv_deadline_heap_t *heap = &self->deadlines[DTKV_EXPIRY_KEYS].waiting;
         dtkv_node_t *node = heap->count > 0 ? heap->items[0]->node : NULL;
         if (!node || dtkv_node_is_in_tree (node)) {
             return;
@@ -207,17 +210,23 @@ uint64_t dtkv_temporaries_due_ms (const dtkv_temporaries_t *self)
     if (self->count == 0) {
         return UINT64_MAX;
     }
-    const uint64_t others_ms = dtkv_deadlines_earliest_ms (&self->deadlines);
-    const uint64_t timers_ms = dtkv_deadlines_earliest_ms (&self->timers);
+    const uint64_t others_ms = dtkv_deadlines_earliest_ms (&self->deadlines[DTKV_EXPIRY_KEYS]);
+    const uint64_t timers_ms = dtkv_deadlines_earliest_ms (&self->deadlines[DTKV_EXPIRY_TIMERS]);
     return others_ms < timers_ms ? others_ms : timers_ms;
 }
 
-dtkv_node_t *dtkv_temporaries_first_due (dtkv_temporaries_t *self, bool of_timers, uint64_t until_ms,
+uint64_t dtkv_temporaries_wall_due_ms (const dtkv_temporaries_t *self)
+{
+    const uint64_t due_ms = dtkv_deadlines_earliest_ms (&self->deadlines[DTKV_EXPIRY_WALL_TIMERS]);
+    return self->count == 0 || due_ms == UINT64_MAX ? UINT64_MAX : due_ms - DTKV_DEADLINE_WALL;
+}
+
+dtkv_node_t *dtkv_temporaries_first_due (dtkv_temporaries_t *self, dtkv_expiry_t kind, uint64_t until_ms,
                                          raft_pacer_t *pacer)
 {
     while (self->count > 0) {
         const dtkv_temporary_t *first =
-            dtkv_deadlines_next (s_deadlines (self, of_timers), until_ms, s_has_removed (self));
+            dtkv_deadlines_next (&self->deadlines[kind], until_ms, s_has_removed (self));
         if (!first || first->is_due) {
             return first ? first->node : NULL;
         }
@@ -308,8 +317,9 @@ void dtkv_temporaries_check (const dtkv_temporaries_t *self)
     uint32_t attached = 0;
     uint32_t owned = 0;
     uint32_t in_tree = 0;
-    dtkv_deadlines_check (&self->deadlines);
-    dtkv_deadlines_check (&self->timers);
+    for (int kind = 0; kind < DTKV_EXPIRY_KINDS; kind++) {
+        dtkv_deadlines_check (&self->deadlines[kind]);
+    }
     for (uint32_t i = 0; i < s_records (self); i++) {
         const dtkv_temporary_t *temporary = s_record_at (self, i);
         const bool is_in_tree = dtkv_node_is_in_tree (temporary->node);

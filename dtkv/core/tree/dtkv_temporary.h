@@ -36,9 +36,36 @@ typedef struct {
     uint64_t epoch;
 } dtkv_owner_t;
 
+// Added to the deadline of a timer that was set for a time of day. The rest of that deadline is then
+// in ms since 1970, and is compared with the wall time of entries instead of their cluster time.
+#define DTKV_DEADLINE_WALL (UINT64_C (1) << 62)
+
+static inline bool dtkv_deadline_is_wall (uint64_t deadline_ms)
+{
+    return deadline_ms / DTKV_DEADLINE_WALL == 1;
+}
+
+// Each kind has its own order of deadlines. Timers are apart, so that very many delay no lock.
+typedef enum {
+    DTKV_EXPIRY_KEYS,
+    DTKV_EXPIRY_TIMERS,
+    DTKV_EXPIRY_WALL_TIMERS,
+    DTKV_EXPIRY_KINDS,
+} dtkv_expiry_t;
+
+// The node must be temporary.
+static inline dtkv_expiry_t dtkv_node_expiry (const dtkv_node_t *node)
+{
+    if (!(node->flags & DTKV_NODE_TOPIC)) {
+        return DTKV_EXPIRY_KEYS;
+    }
+    return dtkv_deadline_is_wall (dtkv_node_temporary (node)->lifetime.deadline_ms)
+               ? DTKV_EXPIRY_WALL_TIMERS
+               : DTKV_EXPIRY_TIMERS;
+}
+
 typedef struct {
-    dtkv_deadlines_t deadlines;
-    dtkv_deadlines_t timers; // Those of topics are apart, so that very many delay no lock.
+    dtkv_deadlines_t deadlines[DTKV_EXPIRY_KINDS];
     uint64_t epoch; // Rises whenever a large removal is made or taken back.
     uint32_t count;
     uint32_t directories;     // Temporary ones, including those that are removed.
@@ -81,12 +108,16 @@ void dtkv_temporaries_abandon (dtkv_temporaries_t *self);
 // entry. Not during a transaction.
 void dtkv_temporaries_purge_earliest (dtkv_temporaries_t *self);
 
-// No node expires before this time. It may be the deadline of a removed node.
+// No node expires before this cluster time, apart from timers for a time of day. It may be the deadline
+// of a removed node.
 uint64_t dtkv_temporaries_due_ms (const dtkv_temporaries_t *self);
 
+// The same for those timers, in ms since 1970.
+uint64_t dtkv_temporaries_wall_due_ms (const dtkv_temporaries_t *self);
+
 // The node that expires first, or NULL if none does by `until_ms`. Not during a transaction. The work
-// is charged to `pacer`, which may be NULL. It looks either at the timers or at all other nodes.
-dtkv_node_t *dtkv_temporaries_first_due (dtkv_temporaries_t *self, bool of_timers, uint64_t until_ms,
+// is charged to `pacer`, which may be NULL. It looks only at the nodes of one kind.
+dtkv_node_t *dtkv_temporaries_first_due (dtkv_temporaries_t *self, dtkv_expiry_t kind, uint64_t until_ms,
                                          struct raft_pacer *pacer);
 
 // How many nodes a session owns. After a large removal, the first call has to visit them.
