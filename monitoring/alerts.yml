@@ -323,6 +323,13 @@ groups:
           summary: "The clocks of the members of group {{ $labels.group }} run at different rates"
           description: "Check time synchronization on the nodes named in the leader's log."
 
+      - alert: DongtingClockJumped
+        expr: dongting_clock_jump_seconds > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "The wall clock of {{ $labels.instance }} has jumped"
+          description: "Timers for a time of day may fire early or late. Check time synchronization on that node."
+
       - alert: DongtingRefusedConnections
         expr: rate(dongting_connections_refused_total[5m]) > 1 or rate(dongting_connections_unencrypted_total[5m]) > 1
         labels: {severity: ticket}

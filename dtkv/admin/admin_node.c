@@ -22,6 +22,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"topic_damaged_files", &self->damaged_files},
         {"topic_low_disk_node", &self->low_disk_node},
         {"snapshot_alarms", &self->snapshot_alarms},
+        {"clock_jump_ms", &self->clock_jump_ms},
         {"compared_index", &self->compared.index},
         {"compared_digest", &self->compared.digest},
     };
@@ -118,5 +119,6 @@ const char *admin_node_condition (const admin_node_t *self)
            : self->snapshot_rejected  ? "snapshot rejected"
            : self->damaged_files > 0  ? "damaged messages"
            : self->low_disk_node != 0 ? "publishes refused"
+           : self->clock_jump_ms > 0  ? "clock jumped"
                                       : health;
 }

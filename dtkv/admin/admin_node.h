@@ -33,6 +33,7 @@ typedef struct {
     uint64_t snapshot_alarms; // The node's groups whose last snapshot was rejected.
     char alarm_groups[200];   // Their ids, as a text.
     bool snapshot_rejected;   // This group is one of them.
+    uint64_t clock_jump_ms;   // The size of a recent jump of the node's wall clock, or 0.
     uint64_t low_disk_node;   // The member for whose disk publishes are refused, or 0.
     admin_state_t compared;   // what its state was lately
     bool differs;             // that is not what the others had
@@ -48,7 +49,7 @@ void admin_nodes_compare (admin_node_t *nodes, uint32_t count);
 const char *admin_node_health (const admin_node_t *self);
 
 // The health, or in place of "ok" a problem with which the node still counts towards the quorum:
-// "stale rules", "snapshot rejected", "damaged messages" or "publishes refused".
+// "stale rules", "snapshot rejected", "damaged messages", "publishes refused" or "clock jumped".
 const char *admin_node_condition (const admin_node_t *self);
 
 #endif // ADMIN_NODE_H

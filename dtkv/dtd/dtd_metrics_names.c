@@ -21,6 +21,8 @@ static const struct {
      "or if the setting allow-plain is not none."},
     {"snapshot_alarms", "Groups on this node, including the catalog's, whose last snapshot was "
                         "rejected because it cannot be loaded."},
+    {"clock_jump_seconds",
+     "Size of the last jump of this node's wall clock; 0 if there was none in ten minutes."},
     {"rules_stale", "1 if this node's access rules may be outdated because no other node has "
                     "answered its requests for them."},
     {"audit_failing",

@@ -39,6 +39,8 @@ static void s_add_process (metrics_text_t *text, const metrics_process_t *self)
     s_add (text, "memory_max_bytes", (double) bytes_max);
     s_add (text, "insecure", node_is_insecure (self->node));
     s_add (text, "snapshot_alarms", atomic_load (&node_measures (self->node)->snapshot_alarms));
+    s_add (text, "clock_jump_seconds",
+           (double) raft_wall_watch_alarm_ms (node_measures (self->node)->wall) / 1000);
     s_add (text, "rules_stale", atomic_load (&node_measures (self->node)->rules_stale));
     s_add_audit (text, self);
     s_add (text, "log_lines_lost_total", (double) dtd_log_lost (self->log));

@@ -32,6 +32,10 @@ void raft_group_step (raft_group_t *self, raft_event_t *event)
     }
     event->suspended_ns = dt_env_suspended_ns (self->env);
     event->wall_ms = (uint64_t) self->env->wall_ms (self->env);
+    if (self->options.measures) {
+        raft_wall_watch_see (self->options.measures->wall, event->now_ns + event->suspended_ns,
+                             (int64_t) event->wall_ms);
+    }
     if (self->options.memory) {
         self->memory_room = raft_memory_room (self->options.memory, self->memory_room);
         event->memory_room = self->memory_room;

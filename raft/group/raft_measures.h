@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "base/dt_histogram.h"
+#include "raft/group/raft_wall_watch.h"
 #include "transport/security/plain_access.h"
 
 enum { RAFT_MEASURES_PEERS = 32 }; // other nodes that are told apart; those that come later are not
@@ -32,6 +33,7 @@ typedef struct {
     atomic_bool rules_stale;
     atomic_uint snapshot_alarms; // Groups, hidden ones too, whose last snapshot was rejected.
     raft_alarmed_t alarmed;      // Which groups these are.
+    raft_wall_watch_t *wall;     // Borrowed from the node.
     const plain_access_t *plain; // Borrowed; NULL unless the node started with allow-plain.
 } raft_measures_t;               // all zero: empty
 

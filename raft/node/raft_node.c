@@ -131,6 +131,8 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     self->options.groups = NULL;
     self->options.fronts = NULL;
     self->measures.plain = options->plain;
+    self->measures.wall = &self->wall;
+    raft_wall_watch_init (&self->wall, self->env);
     s_take_lanes (self, options);
     s_new_lane_actors (self);
     self->times = raft_times_new (self->lanes[0].disk, self->lanes[0].vfs, options->cluster_id);

@@ -52,6 +52,7 @@ struct raft_node {
     atomic_size_t alive;                          // groups that have not failed
     atomic_uint group_changes;                    // How many groups were opened or closed.
     raft_measures_t measures;                     // that the groups add to
+    raft_wall_watch_t wall;                       // The measures point to it.
     atomic_bool stopping;                         // raft_node_stop_begin was called
     pthread_mutex_t lock;   // of groups and groups_count: the keeper changes them
     raft_hosted_t **groups; // owned, each too

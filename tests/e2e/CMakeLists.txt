@@ -29,6 +29,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               bystander
               unloadable
               spread
+              wall_clock
               turns topics queues versions
               wire topics_faults topics_large backup_publishing
               backup_protocol backup_topics audit_acts revocation)

@@ -262,6 +262,7 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
     ],
     "DongtingTopicsLeftOut": [("dongting_topic_series_complete", 'instance="db2"', "0")],
     "DongtingClocksDiffer": [("dongting_group_clocks_ok", "", "0")],
+    "DongtingClockJumped": [("dongting_clock_jump_seconds", 'instance="db1"', "3600")],
     "DongtingRefusedConnections": [("dongting_connections_refused_total", 'at="clients"', "+120")],
     "DongtingInsecure": [("dongting_insecure", 'instance="db1"', "1")],
     "DongtingSnapshotRejected": [("dongting_snapshot_alarms", 'instance="db1"', "1")],

@@ -64,6 +64,48 @@ START_TEST (cluster_time_goes_on_from_the_log_not_from_the_clock)
 }
 END_TEST
 
+// The position is that of entry 2 in term 1, at the time 0. Only the first run has this entry.
+START_TEST (a_saved_time_counts_only_with_the_entry_that_it_was_saved_with)
+{
+    one_core_new ((raft_core_options_t){0});
+    one_core_lead ();
+    one_core_step_at (9000, (raft_event_t){.kind = RAFT_EVENT_APPLIED,
+                                           .applied = {.index = 2, .due_ms = 60000}});
+    const raft_time_state_t saved = raft_core_time_state (core);
+    ck_assert (saved.is_running);
+    one_core_end ();
+    raft_config_t config = raft_config_sole (1);
+    one_core_new ((raft_core_options_t){.recovered = {.hard_state = {4, 1},
+                                                      .snapshot_index = 2 + (_i == 1),
+                                                      .snapshot_term = 1 + (_i == 2),
+                                                      .snapshot_cluster_time_ms = _i == 3,
+                                                      .snapshot_config_index = 1,
+                                                      .snapshot_config = &config,
+                                                      .time_position = saved.position,
+                                                      .time_ms = saved.time_ms}});
+    one_core_step_at (50000, (raft_event_t){.kind = RAFT_EVENT_START});
+    one_core_step_at (60000,
+                      (raft_event_t){.kind = RAFT_EVENT_HARD_STATE_DURABLE, .hard_state = {5, 1}});
+    ck_assert_uint_eq (raft_core_time_ms (core), _i == 0 ? 9000 : _i == 3);
+    one_core_end ();
+}
+END_TEST
+
+START_TEST (a_sole_voter_that_steps_down_keeps_its_time)
+{
+    one_core_new ((raft_core_options_t){0});
+    one_core_lead ();
+    raft_message_t *message = raft_message_new (RAFT_MESSAGE_VOTE_REPLY);
+    message->from = 2;
+    message->to = 1;
+    message->term = 2;
+    one_core_step_at (700, (raft_event_t){.kind = RAFT_EVENT_MESSAGE, .message = message});
+    ck_assert_ptr_nonnull (one_core_find (RAFT_EFFECT_PERSIST));
+    ck_assert_uint_eq (raft_core_time_ms (core), 700);
+    one_core_end ();
+}
+END_TEST
+
 START_TEST (clock_that_runs_backwards_does_not_turn_cluster_time_back)
 {
     one_core_new ((raft_core_options_t){0});
@@ -642,6 +684,8 @@ int main (void)
     tcase_add_test (tcase, first_entry_of_a_group_is_its_configuration);
     tcase_add_test (tcase, entries_are_stamped_with_index_term_and_both_times);
     tcase_add_test (tcase, cluster_time_goes_on_from_the_log_not_from_the_clock);
+    tcase_add_loop_test (tcase, a_saved_time_counts_only_with_the_entry_that_it_was_saved_with, 0, 4);
+    tcase_add_test (tcase, a_sole_voter_that_steps_down_keeps_its_time);
     tcase_add_test (tcase, clock_that_runs_backwards_does_not_turn_cluster_time_back);
     tcase_add_test (tcase, batch_lives_until_core_and_host_have_let_go);
     tcase_add_test (tcase, several_steps_may_share_one_list_of_effects);

@@ -45,9 +45,8 @@ typedef struct {
 typedef struct {
     char path[64]; // Of what disappears when the deadline passes.
     int64_t length_ns;
-    int64_t
-        wall_ms;  // When a timer for a time of day is due. Its length is 0, as is this for others.
-    bool was_due; // A group that had such a timer has applied an entry of that wall time.
+    int64_t wall_ms;  // The time of day of a timer whose length is 0. Otherwise 0.
+    bool was_due;     // A group that had such a timer has applied an entry of that wall time.
     int64_t asked_ns; // When it was first asked for.
     int64_t
         served_ns;   // For how long its group has worked without faults since it was acknowledged.

@@ -152,6 +152,12 @@ static bool s_is_led (s_world_t *self)
     return s_leader (self) != NULL;
 }
 
+// A new leader refuses clients until it has applied its log, and so knows the access rules.
+static bool s_serves (s_world_t *self)
+{
+    return s_is_led (self) && sim_node_ready (s_leader (self)->node);
+}
+
 static bool s_never (s_world_t *self)
 {
     (void) self;
@@ -215,7 +221,7 @@ static void s_ask (s_world_t *self, s_node_t *node, const char *key, const char 
 
 static void s_put (s_world_t *self, const char *key, const char *value)
 {
-    ck_assert (s_wait (self, s_is_led, WAIT_MS));
+    ck_assert (s_wait (self, s_serves, WAIT_MS));
     s_ask (self, s_leader (self), key, value);
     ck_assert (s_wait (self, s_is_answered, WAIT_MS));
     ck_assert_uint_le (self->code, 3); // made, or replaced

@@ -1,6 +1,7 @@
-// Deadlines of a quiet group across restarts, on whole nodes.
+// Deadlines of a quiet group across restarts and jumps of the wall clock, on whole nodes.
 
 #include <check.h>
+#include <string.h>
 
 #include "base/dt_error.h"
 #include "tests/run_suite.h"
@@ -127,14 +128,15 @@ START_TEST (a_candidate_that_was_away_learns_the_time_from_its_voter)
     s_setup (false);
     s_put_temporary ();
     few_nodes_pass (&s_world, 200);
-    few_nodes_crash (&s_world, 2);
+    few_nodes_crash (&s_world, 3);
     few_nodes_pass (&s_world, QUIET_MS);
     s_end_all (sim_node_crash);
     few_nodes_start (&s_world, 2);
     few_nodes_start (&s_world, 3);
     few_nodes_pass (&s_world, 2000);
-    ck_assert_int_eq (few_nodes_status (&s_world, 2, GROUP).role, RAFT_LEADER);
-    s_expect_late_by (2, 0);
+    ck_assert_int_eq (few_nodes_status (&s_world, 3, GROUP).role,
+                      RAFT_LEADER); // It has the first turn.
+    s_expect_late_by (3, 0);
 }
 END_TEST
 
@@ -241,6 +243,39 @@ START_TEST (a_jump_of_the_wall_clock_moves_a_timer_for_a_time_of_day)
 }
 END_TEST
 
+static uint64_t s_alarm_ms (void)
+{
+    ck_assert_uint_eq (
+        few_nodes_ask (&s_world, (few_request_t){1, GROUP, PROTOCOL_STATUS, {0}, true}), 0);
+    static const char name[] = "clock_jump_ms";
+    const uint8_t *end = s_world.body.data + s_world.body.bytes;
+    const uint8_t *at = memmem (s_world.body.data, s_world.body.bytes, name, strlen (name));
+    ck_assert_ptr_nonnull (at);
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, at + strlen (name), (size_t) (end - at) - strlen (name));
+    return msgpack_cursor_uint (&cursor);
+}
+
+START_TEST (a_jump_of_the_wall_clock_raises_an_alarm_and_ends_no_key)
+{
+    s_setup (true);
+    s_put_temporary ();
+    s_world.lan.epoch_ms += 1000; // A leap second is no reason.
+    few_nodes_pass (&s_world, 5000);
+    ck_assert_uint_eq (s_alarm_ms (), 0);
+    s_world.lan.epoch_ms += 3600000;
+    few_nodes_pass (&s_world, 1100);
+    ck_assert (
+        few_nodes_logged (&s_world, "1 warn clock: the wall clock has jumped forward by 3600.0"));
+    ck_assert_uint_eq ((s_alarm_ms () + 50) / 100, 36000);
+    s_expect_late_by (1, 0);
+    few_nodes_pass (&s_world, 540000);
+    ck_assert_uint_gt (s_alarm_ms (), 0);
+    few_nodes_pass (&s_world, 10000);
+    ck_assert_uint_eq (s_alarm_ms (), 0);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("sim_time");
@@ -254,6 +289,7 @@ int main (void)
     tcase_add_test (tests, a_node_serves_although_its_file_of_times_fails);
     tcase_add_test (tests, a_timer_for_a_time_of_day_needs_no_writes_and_ignores_an_outage);
     tcase_add_loop_test (tests, a_jump_of_the_wall_clock_moves_a_timer_for_a_time_of_day, 0, 2);
+    tcase_add_test (tests, a_jump_of_the_wall_clock_raises_an_alarm_and_ends_no_key);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

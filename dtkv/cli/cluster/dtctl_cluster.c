@@ -262,6 +262,21 @@ static bool s_complain_of_snapshots (const dt_group_t *config, const admin_node_
     return any;
 }
 
+static bool s_complain_of_clocks (const dt_group_t *config, const admin_node_t *states)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        if (states[i].clock_jump_ms > 0) {
+            dtctl_complain ("unhealthy: the wall clock of node %" PRIu32
+                            " has jumped by %.1f s in the last ten minutes, so timers for a time of "
+                            "day may fire early or late; check time synchronization",
+                            config->members[i].id, (double) states[i].clock_jump_ms / 1000);
+            any = true;
+        }
+    }
+    return any;
+}
+
 int dtctl_cluster (dtctl_t *self)
 {
     int rc;
@@ -301,6 +316,9 @@ int dtctl_cluster (dtctl_t *self)
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (s_complain_of_snapshots (config, states)) {
+        rc = DTCTL_EXIT_UNAVAILABLE;
+    }
+    if (s_complain_of_clocks (config, states)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (s_complain_of_topics (config, states)) {

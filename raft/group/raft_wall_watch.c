@@ -1,0 +1,69 @@
+#include "raft/group/raft_wall_watch.h"
+
+#include <stdlib.h>
+
+#define MS INT64_C (1000000)
+
+enum { NOISE_MS = 100 }; // Less than this may be the time between the two readings.
+
+static int64_t s_passed_ms (const dt_env_t *env)
+{
+    return (env->now_ns (env) + dt_env_suspended_ns (env)) / MS;
+}
+
+// False if the thread was paused between the readings, which would look like a jump.
+static bool s_measure (const dt_env_t *env, int64_t *lead_ms)
+{
+    const int64_t before_ms = s_passed_ms (env);
+    *lead_ms = env->wall_ms (env) - before_ms;
+    return s_passed_ms (env) - before_ms < NOISE_MS;
+}
+
+void raft_wall_watch_init (raft_wall_watch_t *self, const dt_env_t *env)
+{
+    int64_t lead_ms;
+    while (!s_measure (env, &lead_ms)) {
+    }
+    self->env = env;
+    atomic_init (&self->lead_ms, lead_ms);
+    atomic_init (&self->jump_ms, 0);
+    atomic_init (&self->end_ns, INT64_MIN);
+}
+
+static void s_look (raft_wall_watch_t *self)
+{
+    const dt_env_t *env = self->env;
+    int64_t known_ms = atomic_load (&self->lead_ms);
+    int64_t lead_ms;
+    // Of several threads that see a jump, only one replaces the old value.
+    if (!s_measure (env, &lead_ms) ||
+        !atomic_compare_exchange_strong (&self->lead_ms, &known_ms, lead_ms) ||
+        llabs (lead_ms - known_ms) < RAFT_WALL_JUMP_MS) {
+        return;
+    }
+    const int64_t jump_ms = llabs (lead_ms - known_ms);
+    const bool is_forward = lead_ms > known_ms;
+    atomic_store (&self->jump_ms, jump_ms);
+    atomic_store (&self->end_ns, env->now_ns (env) + RAFT_WALL_ALARM_MS * MS);
+    dt_log_warn (
+        env, "clock",
+        "the wall clock has jumped %s by %.1f s. In the groups that this node leads, timers "
+        "for a time of day follow it, and fire that much %s. Check time synchronization",
+        is_forward ? "forward" : "back", (double) jump_ms / 1000, is_forward ? "sooner" : "later");
+}
+
+void raft_wall_watch_see (raft_wall_watch_t *self, int64_t passed_ns, int64_t wall_ms)
+{
+    const int64_t known_ms = atomic_load_explicit (&self->lead_ms, memory_order_relaxed);
+    if (llabs (wall_ms - passed_ns / MS - known_ms) >= NOISE_MS) {
+        s_look (self);
+    }
+}
+
+uint64_t raft_wall_watch_alarm_ms (raft_wall_watch_t *self)
+{
+    s_look (self);
+    return self->env->now_ns (self->env) < atomic_load (&self->end_ns)
+               ? (uint64_t) atomic_load (&self->jump_ms)
+               : 0;
+}
