@@ -44,6 +44,8 @@ dt_test (test_dtkv_raise_index
 target_compile_definitions (test_dtkv_raise_index PRIVATE DT_PLANTED_BUGS)
 add_test (NAME dtkv_planted_raise-keeps-past COMMAND test_dtkv_raise_index)
 set_tests_properties (dtkv_planted_raise-keeps-past PROPERTIES ENVIRONMENT DT_PLANTED=raise-keeps-past)
+dt_test (test_dtkv_put_imported SOURCES test_dtkv_put_imported.c LINK dt_kv_model)
+dt_test (test_dtkv_history_seek SOURCES test_dtkv_history_seek.c LINK dt_kv_model)
 dt_test (test_dtkv_topic_move SOURCES test_dtkv_topic_move.c LINK dt_kv_model)
 dt_test (test_dtkv_topic_move_model SOURCES test_dtkv_topic_move_model.c LINK dt_kv_model)
 dt_test (test_dtkv_migrate_model SOURCES test_dtkv_migrate_model.c LINK dt_kv_model)

@@ -44,6 +44,8 @@ static const permit_case_t s_cases[] = {
     {PROTOCOL_RANGE_REMOVE, "['secret' nil nil]"},
     {PROTOCOL_PATCH, "['secret' nil nil [[0 'x' 'v']]]"},
     {PROTOCOL_PUT_ATTACHED, "['secret.x' 'v' 0]"},
+    {PROTOCOL_PUT_IMPORTED, "['secret.x' 'v' 0 7]"},
+    {PROTOCOL_HISTORY_SEEK, "['secret' 0]"},
     {PROTOCOL_FORGET, "[1]"},
     {PROTOCOL_RAISE_INDEX, "[1]"},
     {PROTOCOL_VERSIONS_SET, "['secret' 0 0]"},

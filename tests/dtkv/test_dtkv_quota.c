@@ -215,6 +215,7 @@ static const s_write_t s_growing[] = {
     {PROTOCOL_MKDIR_TEMP, "['q.new' 5000]"},
     {PROTOCOL_PUT_ATTACHED, "['q.new' 'v' 2]"},
     {PROTOCOL_PUT_ATTACHED, "['q.k' 'longer' 2]"},
+    {PROTOCOL_PUT_IMPORTED, "['q.new' 'v' 0 7]"},
     {PROTOCOL_LOCK, "['q.new' 0 0]"},
     {PROTOCOL_LOCK, "['q.lock' 0 5000]"},
     {PROTOCOL_MOVE, "['a' 'q.new']"},

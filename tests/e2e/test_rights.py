@@ -400,6 +400,8 @@ BODIES: dict[str, Any] = {  # of all operations that take more than a path
     "range_remove": [b"secret", None, None],
     "patch": [b"secret", None, None, [[0, b"x", b"2"]]],
     "put_attached": [PATH, b"2", 0],
+    "put_imported": [PATH, b"2", 0, 7],
+    "history_seek": [PATH, 0],
     "forget": [1],
     "raise_index": [1],
     "versions_set": [PATH, 1, 0],

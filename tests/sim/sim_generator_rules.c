@@ -69,6 +69,7 @@
 #define RULE_MKDIR_TEMP        TEMPORARY, 2, "[ new-directory ttl +PARENTS~OWNED+CONVERT~TAKE_OVER ] => directory"
 #define RULE_UPDATE_TTL        TEMPORARY, 2, "?temporary [ $ ttl ]"
 #define RULE_PUT_ATTACHED      TEMPORARY, 3, "?my-session [ key value $a +PARENTS~CONVERT ] => temporary"
+#define RULE_PUT_IMPORTED      TEMPORARY, 1, "?my-session [ key value 0|$a 1|1..1000|4503599627370496 +PARENTS~FORCE ] => key"
 
 #define RULE_PUT               KEYS, 12, "[ key value +PARENTS~PREVIOUS~KEEP_TTL~CONVERT ] => key"
 #define RULE_GET               KEYS, 3, "?key [ $ ~META~NO_VALUES ]"
@@ -94,6 +95,7 @@
 
 #define RULE_GET_AT            HISTORY, 2, "?key [ $ $index ~META ]"
 #define RULE_DIFF              HISTORY, 2, "?key [ $parent $index 0 ~KEYS_ONLY 1..100 ]"
+#define RULE_HISTORY_SEEK      HISTORY, 1, "?key [ $parent 0|0..5 0|0|9000000000000 0|$index ]"
 #define RULE_FORGET            HISTORY, 1, "?key @ [ $index ]"
 #define RULE_RAISE_INDEX       HISTORY, 1, "?key @ [ $index+ ]"
 #define RULE_TRACK             HISTORY, 2, "[ directory 0|0|0|1 ]"

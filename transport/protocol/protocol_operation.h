@@ -239,6 +239,10 @@ typedef enum {
        "only with action 0, a message of at most 1024 bytes") \
     X (PUT_ATTACHED,      113, put_attached,      WRITE,  WRITE,   SEQUENTIAL, ATTACHED, ONE,     BOTH,        YES,    ANY,     \
        "[ path, value, session-id, flags ? ]") \
+    X (PUT_IMPORTED,      180, put_imported,      WRITE,  WRITE,   SEQUENTIAL, IMPORTED_VERSIONS, ONE, BOTH,   YES,    ANY,     \
+       "[ path, value, session-id, version, flags ? ]; version 1 to 2^52") \
+    X (HISTORY_SEEK,      181, history_seek,      READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, writes, time-ms ?, index ? ]") \
     X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         ATTACHED, NONE,    GUARDED,     YES,    NONE,    \
        "[ index ]") \
     X (RAISE_INDEX,       166, raise_index,       WRITE,  ADMIN,   NO,         SUBTREES, NONE,    NO,          YES,    NONE,    \

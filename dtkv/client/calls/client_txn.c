@@ -256,6 +256,15 @@ void dt_txn_put_attached (dt_txn_t *self, dt_bytes_t path, dt_bytes_t value, uin
     msgpack_write_uint (packed, flags);
 }
 
+void client_txn_put_imported (dt_txn_t *self, const client_imported_t *key)
+{
+    dt_buffer_t *packed = s_operation (self, DT_OPERATION_PUT_IMPORTED, 5, key->path, key->flags);
+    s_add_bytes (self, packed, key->value);
+    msgpack_write_uint (packed, key->session_id);
+    msgpack_write_uint (packed, key->version);
+    msgpack_write_uint (packed, key->flags);
+}
+
 void dt_txn_put_temp (dt_txn_t *self, dt_bytes_t path, dt_bytes_t value, uint64_t ttl_ms,
                       uint32_t flags)
 {

@@ -31,7 +31,8 @@ static bool s_returns_one_key (uint16_t operation)
 {
     return operation == PROTOCOL_GET || operation == PROTOCOL_PUT ||
            operation == PROTOCOL_PUT_TEMP || operation == PROTOCOL_PUT_ATTACHED ||
-           operation == PROTOCOL_REMOVE || operation == PROTOCOL_COMPARE_AND_SET;
+           operation == PROTOCOL_PUT_IMPORTED || operation == PROTOCOL_REMOVE ||
+           operation == PROTOCOL_COMPARE_AND_SET;
 }
 
 // Both branches of a transaction count. This nests no deeper than decoding allows.

@@ -34,6 +34,7 @@ typedef struct {
         uint64_t topic_id; // The id that the topic must have; 0 accepts any.
         uint64_t queue_id; // Likewise.
         uint64_t next_sequence; // Of a named producer.
+        uint64_t version;  // put_imported
     };
     bool any_group;           // unmount: none is given in `number`
     uint64_t items_max;       // list, clamped to the limit

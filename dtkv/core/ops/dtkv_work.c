@@ -132,6 +132,7 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
     case PROTOCOL_PUT:
     case PROTOCOL_PUT_TEMP:
     case PROTOCOL_PUT_ATTACHED:
+    case PROTOCOL_PUT_IMPORTED:
     case PROTOCOL_MKDIR:
     case PROTOCOL_MKDIR_TEMP:
     case PROTOCOL_COMPARE_AND_SET:

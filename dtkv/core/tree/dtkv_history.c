@@ -455,7 +455,8 @@ void dtkv_image_write (dt_buffer_t *out, const uint8_t *image, size_t bytes, boo
     }
 }
 
-uint64_t dtkv_image_modify_index (const uint8_t *image, size_t bytes)
+// The number at a place of an image's meta.
+static uint64_t s_image_meta (const uint8_t *image, size_t bytes, unsigned place)
 {
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, image, bytes);
@@ -463,8 +464,20 @@ uint64_t dtkv_image_modify_index (const uint8_t *image, size_t bytes)
     msgpack_cursor_skip (&cursor, 0);
     msgpack_cursor_skip (&cursor, 0);
     msgpack_cursor_array (&cursor);
-    msgpack_cursor_uint (&cursor);
+    for (; place > 0; place--) {
+        msgpack_cursor_uint (&cursor);
+    }
     return msgpack_cursor_uint (&cursor);
+}
+
+uint64_t dtkv_image_modify_index (const uint8_t *image, size_t bytes)
+{
+    return s_image_meta (image, bytes, 1);
+}
+
+uint64_t dtkv_image_modify_ms (const uint8_t *image, size_t bytes)
+{
+    return s_image_meta (image, bytes, 5);
 }
 
 uint32_t dtkv_image_flags (const uint8_t *image, size_t bytes)

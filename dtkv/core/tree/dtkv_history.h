@@ -209,6 +209,9 @@ void dtkv_image_write (dt_buffer_t *out, const uint8_t *image, size_t bytes, boo
 // The modify index an image shows.
 uint64_t dtkv_image_modify_index (const uint8_t *image, size_t bytes);
 
+// The modify time that an image shows.
+uint64_t dtkv_image_modify_ms (const uint8_t *image, size_t bytes);
+
 // The node-flags an image shows.
 uint32_t dtkv_image_flags (const uint8_t *image, size_t bytes);
 

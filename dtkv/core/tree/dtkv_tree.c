@@ -427,7 +427,8 @@ void dtkv_tree_create (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_dire
     node->create_index = node->modify_index = change->index;
     node->create_ms = node->modify_ms = change->wall_ms;
     node->writer = change->writer;
-    node->version = 1;
+    node->version =
+        self->imported_version && !dtkv_node_is_directory (node) ? self->imported_version : 1;
     if (dtkv_node_is_directory (node)) {
         dtkv_node_directory (node)->changed_index = change->index;
     }
@@ -483,12 +484,12 @@ static inline bool s_set_value (dtkv_tree_t *self, dtkv_node_t *node, const dtkv
     return true;
 }
 
-static void s_stamp (dtkv_node_t *node, const dtkv_change_t *change)
+static void s_stamp (const dtkv_tree_t *self, dtkv_node_t *node, const dtkv_change_t *change)
 {
     node->modify_index = change->index;
     node->modify_ms = change->wall_ms;
     node->writer = change->writer;
-    node->version++;
+    node->version = self->imported_version ? self->imported_version : node->version + 1;
 }
 
 void dtkv_tree_overwrite (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t *node,
@@ -510,7 +511,7 @@ void dtkv_tree_overwrite_for (dtkv_tree_t *self, const dtkv_change_t *change, dt
     bool converted = dtkv_lifetime_ends (lifetime) != dtkv_node_is_temporary (node);
     if (converted || !s_set_value (self, node, path, value, value_bytes)) {
         dtkv_node_t *moved = dtkv_node_copy_with_value (node, value, value_bytes, lifetime);
-        s_stamp (moved, change);
+        s_stamp (self, moved, change);
         dtkv_tree_record_end (self, change, moved);
         s_notify (self, DTKV_TREE_UPDATED, change, moved, path);
         dtkv_tree_substitute (self, node, path->data, path->bytes, moved);
@@ -520,7 +521,7 @@ void dtkv_tree_overwrite_for (dtkv_tree_t *self, const dtkv_change_t *change, dt
         s_retire (self, DTKV_UNDO_REPLACED, node, path);
         return;
     }
-    s_stamp (node, change);
+    s_stamp (self, node, change);
     if (value_bytes != old_bytes) {
         dtkv_directory_count (node->parent, 0, value_bytes - old_bytes);
         if (node->tally) {
@@ -560,7 +561,7 @@ void dtkv_tree_convert (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_nod
     dtkv_versions_notice (self, node, path, false);
     s_set_lifetime (self, node, lifetime, change->index);
     dtkv_versions_notice (self, node, path, true);
-    s_stamp (node, change);
+    s_stamp (self, node, change);
     dtkv_node_directory (node)->changed_index = change->index;
     dtkv_tree_record_end (self, change, node);
     s_notify (self, DTKV_TREE_UPDATED, change, node, path);

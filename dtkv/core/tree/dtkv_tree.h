@@ -91,6 +91,7 @@ typedef struct dtkv_tree {
     dtkv_listener_fn *listener; // NULL unless the group has a change feed.
     struct dtkv_versions *versions; // Owned. NULL until a subtree keeps versions.
     struct dtkv_tracks *tracks;     // Owned. NULL unless a path is tracked.
+    uint64_t imported_version; // That of the value which is being put; 0: versions count as usual.
     bool had_empty_lock; // Since it was loaded. Releases 0.2.0 and 0.3.0 cannot load such a lock.
 } dtkv_tree_t;
 

@@ -1,0 +1,73 @@
+// history_seek: finds a past write by its age, or by the number of later writes (ADR 0064).
+//
+// Indexes cannot be subtracted to count writes, because most entries may change nothing at the path.
+// So the history is read backwards, one page for each request.
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+#include "transport/protocol/msgpack_writer.h"
+
+enum { PAGE_EVENTS = 20000 }; // A page ends with the entry that reaches this number.
+
+int dtkv_decode_history_seek (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 2);
+    dtkv_decoder_path (decoder, &request->path);
+    request->items_max = msgpack_cursor_uint (&decoder->cursor);
+    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->to_index = dtkv_decoder_optional (decoder, UINT64_MAX);
+    return dtkv_decoder_close (decoder);
+}
+
+// Only a put says when it was made: a removal leaves no key, and a moved key keeps its time.
+static bool s_was_made_by (const dtkv_event_t *event, uint64_t time_ms)
+{
+    const uint8_t *image = dtkv_event_after (event);
+    return event->after_bytes > 0 &&
+           dtkv_image_modify_index (image, event->after_bytes) == event->index &&
+           dtkv_image_modify_ms (image, event->after_bytes) <= time_ms;
+}
+
+static int s_reply (dt_buffer_t *reply, uint64_t index, const uint64_t *writes_left)
+{
+    msgpack_write_array (reply, 2);
+    msgpack_write_uint (reply, index);
+    if (writes_left) {
+        msgpack_write_uint (reply, *writes_left);
+    } else {
+        msgpack_write_nil (reply);
+    }
+    return DTKV_SUCCESS;
+}
+
+int dtkv_history_seek (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const dtkv_history_t *history = view->history;
+    const uint64_t time_ms = request->number;
+    const uint64_t first = dtkv_history_find (history, dtkv_history_oldest (history));
+    const uint64_t end =
+        request->to_index ? dtkv_history_find (history, request->to_index) : history->next;
+    uint64_t left = request->items_max; // Writes that are still to be passed.
+    uint64_t entry = 0, passed = 0;     // The last entry that was seen, and the last one passed.
+    for (uint64_t position = end; view->tree->history && position > first; position--) {
+        const dtkv_event_t *event = dtkv_history_at (history, position - 1);
+        if (event->index != entry && end - position >= PAGE_EVENTS) {
+            return s_reply (reply, event->index, &left);
+        }
+        entry = event->index;
+        raft_pacer_charge (view->tree->pacer, DTKV_COST_VISIT_NS);
+        if (entry == passed || !dtkv_path_is_below (event->path, event->path_bytes,
+                                                    request->path.data, request->path.bytes)) {
+            continue;
+        }
+        if (left > 0) {
+            left--;
+            passed = entry;
+        } else if (time_ms == 0 || s_was_made_by (event, time_ms)) {
+            return s_reply (reply, entry, NULL);
+        }
+    }
+    msgpack_write_nil (reply);
+    return DTKV_COMPACTED;
+}

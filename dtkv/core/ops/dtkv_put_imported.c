@@ -1,0 +1,36 @@
+// put_imported: put_attached for a key that is copied from another store, and keeps its version (ADR 0064).
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "transport/protocol/protocol.h"
+
+// JavaScript counts exactly up to 2^53. The other half is left for later writes.
+#define VERSION_MAX (UINT64_C (1) << 52)
+
+int dtkv_decode_put_imported (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 4);
+    dtkv_decoder_path (decoder, &request->path);
+    dtkv_decoder_value (decoder, &request->value);
+    request->number = msgpack_cursor_uint (&decoder->cursor);
+    request->version = msgpack_cursor_uint_max (&decoder->cursor, VERSION_MAX);
+    if (request->version == 0) {
+        msgpack_cursor_fail (&decoder->cursor);
+    }
+    request->flags = dtkv_decoder_flags (decoder);
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_put_imported (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_tree_t *tree = self->tree;
+    // With SEQUENTIAL, a key at the path is not the one that is written.
+    const dtkv_node_t *floor = request->flags & (PROTOCOL_FLAG_FORCE | PROTOCOL_FLAG_SEQUENTIAL)
+                                   ? NULL
+                                   : dtkv_tree_find (tree, request->path.data, request->path.bytes);
+    tree->imported_version =
+        floor && floor->version > request->version ? floor->version : request->version;
+    const int code = dtkv_put_attached (self, request);
+    tree->imported_version = 0;
+    return code;
+}
