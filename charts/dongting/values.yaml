@@ -1,5 +1,10 @@
 # docs/HELM.md explains how to install, grow and back up the cluster.
 
+# For a parent chart's `condition`. If this is false, the chart creates nothing.
+enabled: true
+# The name of the StatefulSet and the Services. Empty: the name of the release. Do not change it afterwards.
+fullnameOverride: ""
+
 # Required. The image that you built from the Containerfile, such as registry.example.com/dongting:0.4.0.
 image: ""
 imagePullSecrets: []
@@ -21,10 +26,26 @@ clusterDomain: cluster.local
 storage:
   size: 20Gi
   className: "" # empty: the default class
+  # Of the volume claims. Do not change them afterwards.
+  labels: {}
+  annotations: {}
 
 # Further settings of dtd, such as {memory-max: 8GiB}. See docs/SETTINGS.md.
 settings: {}
+# Empty: requests of 250m processors and 512Mi, and no limits. Set a memory limit: a node may fill half of it with data.
 resources: {}
+# Further variables of the node's container, as in a Pod.
+env: []
+envFrom: []
+
+# Create the cluster from a backup. A Pod that has data ignores this.
+restore:
+  # The file or directory within the volume. Empty: no restore.
+  path: ""
+  # A volume that every Pod can read, such as {persistentVolumeClaim: {claimName: backups}}.
+  volume: {}
+  # A Secret with the file backup.key, if the backup is encrypted.
+  keySecret: ""
 
 gateway:
   enabled: true
@@ -34,12 +55,33 @@ gateway:
   clientCertificates: true
   # Serve without TLS, to everyone who can reach the Pods.
   plain: false
-  # Further settings of dtetcd.
+  # Further settings of dtetcd, such as {auto-compaction-retention: 1h}.
   settings: {}
+  # Empty: requests of 100m processors and 128Mi, and no limits.
   resources: {}
+  env: []
+  envFrom: []
+
+# Of all objects and Pods, except the volume claims.
+commonLabels: {}
+commonAnnotations: {}
+podLabels: {}
+podAnnotations: {}
+# Of the Service for clients.
+service:
+  labels: {}
+  annotations: {}
+
+# A ServiceMonitor for the Prometheus operator, with the jobs dongting and dongting-etcd.
+serviceMonitor:
+  enabled: false
+  labels: {}
+  interval: "" # empty: Prometheus's default
 
 # By default, no two Pods run on the same machine.
 affinity: {}
+# By default, the Pods are spread over the zones where possible. A constraint without labelSelector selects these Pods.
+topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

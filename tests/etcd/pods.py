@@ -79,12 +79,14 @@ class Pod:
         self.metadata, self.spec = manifest["metadata"], manifest["spec"]
         self.name = self.metadata["name"]
         self.containers = {each["name"]: each for each in self.spec["containers"]}
+        self.first_steps = {each["name"]: each for each in self.spec.get("initContainers", [])}
         self.volumes = {each["name"]: self._volume(each) for each in self.spec["volumes"]}
         domain = f"{self.spec['subdomain']}.{self.metadata['namespace']}.svc.cluster.local"
         self.host = f"{self.spec['hostname']}.{domain}"
         self.holder, self.address = network.attach(self.host)
         self.log_path = os.path.join(network.workspace.path, f"{self.name}.log")
         self.processes = {}
+        self.first_output = "".join(lib.run(self._inside(name)).text for name in self.first_steps)
         for name in self.containers:
             self._start(name)
 
@@ -106,7 +108,8 @@ class Pod:
 
     def _inside(self, name, arguments=None):
         """The command line of a container, or of another program in it."""
-        container, variables = self.containers[name], {"PATH": f"{PROGRAMS}:/usr/bin:/bin"}
+        container = {**self.containers, **self.first_steps}[name]
+        variables = {"PATH": f"{PROGRAMS}:/usr/bin:/bin"}
 
         def expand(text):
             def value(found):

@@ -1,14 +1,19 @@
 """The Helm chart, by the steps of docs/HELM.md. A real apiserver and controller manager make its Pods."""
 
 import functools
+import json
 import os
+import re
 import shutil
+
+import yaml
 
 import etcd_lib
 import kube_lib
 import lib
 from lib import Failure, check, check_equal
 from pods import Network, Pod
+from test_logins import password
 
 CHART = os.path.join(lib.ROOT, "charts/dongting")
 VALUES = "image=dongting,keySecret=keys,gateway.tlsSecret=tls"
@@ -26,10 +31,78 @@ def test_wrong_values_are_refused_with_their_cause(workspace):
         f"{VALUES},gateway.plain=true": "set either gateway.tlsSecret or gateway.plain",
         f"{VALUES},replicas=1": "replicas is lower than initialMembers",
         f"{VALUES},replaced.2=3": "must be above replicas",
+        f"{VALUES},restore.path=monday": "set restore.volume",
+        f"{VALUES},restore.volume.nfs.path=/backups": "set restore.path",
+        f"{VALUES},podLabels.tier=1": "podLabels",
         f"{VALUES},gateway.clientCertificate=false": "clientCertificate",
     }.items():
         check(cause in render(values, 1).err, f"{values} is refused with '{cause}'")
     check("dtetcd" not in render(f"{VALUES},gateway.enabled=false", 0).text, "no gateway")
+
+
+def objects_of(workspace, chart, values):
+    """What a chart makes of some values, by kind and name."""
+    helm = [kube_lib.program("helm"), "template", "app", chart, "--kube-version", "1.34.0"]
+    file = workspace.file("values.json", json.dumps(values))
+    text = lib.run([*helm, "-f", file], env={"HOME": workspace.path}).text
+    return {(it["kind"], it["metadata"]["name"]): it for it in yaml.safe_load_all(text) if it}
+
+
+def test_the_chart_works_as_a_subchart(workspace):
+    dependency = {"name": "dongting", "version": "*", "condition": "dongting.enabled"}
+    chart = {"apiVersion": "v2", "name": "app", "version": "1.0.0", "dependencies": [dependency]}
+    parent = os.path.dirname(workspace.file("app/Chart.yaml", json.dumps(chart)))
+    shutil.copytree(CHART, f"{parent}/charts/dongting")
+    check_equal(objects_of(workspace, parent, {"dongting": {"enabled": False}}), {})
+    values = {
+        "image": "team/dongting:1",
+        "keySecret": "keys",
+        "fullnameOverride": "store",
+        "commonLabels": {"team": "a", "app.kubernetes.io/name": "other"},
+        "commonAnnotations": {"owner": "b"},
+        "podAnnotations": {"owner": "c"},
+        "env": [{"name": "DTD_ZONE", "value": "z"}],
+        "resources": {"limits": {"memory": "256Mi"}},
+        "gateway": {"plain": True, "envFrom": [{"configMapRef": {"name": "flags"}}]},
+        "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}},
+    }
+    shared = {"imageRegistry": "registry.invalid", "imagePullSecrets": ["pull"], "other": 1}
+    made = objects_of(workspace, parent, {"global": shared, "dongting": values})
+    check_equal({name for _, name in made}, {"store", "store-nodes"})
+    owner = made["StatefulSet", "store"]["spec"]
+    pod, selector = owner["template"], owner["selector"]["matchLabels"]
+    for each in (*made.values(), pod):
+        labels = each["metadata"]["labels"]
+        check({**selector, "team": "a"}.items() <= labels.items(), f"labels: {labels}")
+        check_equal(each["metadata"]["annotations"], {"owner": "c" if each is pod else "b"})
+    check_equal(owner["volumeClaimTemplates"][0]["metadata"], {"name": "data"})
+    node, gateway = pod["spec"]["containers"]
+    check_equal(node["image"], "registry.invalid/team/dongting:1")
+    check_equal(pod["spec"]["imagePullSecrets"], [{"name": "pull"}])
+    check_equal(node["env"][-1:], values["env"])
+    check_equal(gateway["envFrom"], values["gateway"]["envFrom"])
+    check_equal(node["resources"], values["resources"], "no default request exceeds a limit")
+    check_equal(list(gateway["resources"]), ["requests"])
+    (spread,) = pod["spec"]["topologySpreadConstraints"]
+    check_equal(spread["labelSelector"]["matchLabels"], selector)
+    ports = {port["name"] for port in made["Service", "store-nodes"]["spec"]["ports"]}
+    scraped = {each["port"] for each in made["ServiceMonitor", "store"]["spec"]["endpoints"]}
+    check_equal(scraped, ports - {"peer"})
+
+
+def test_the_values_of_the_first_chart_are_enough(workspace):
+    """`helm upgrade --reuse-values` replaces the chart's defaults by the older ones."""
+    names = "image imagePullSecrets keySecret replicas initialMembers clusterId created replaced"
+    names += " clusterDomain storage settings resources gateway affinity nodeSelector tolerations"
+    with open(f"{CHART}/values.yaml", encoding="utf-8") as file:
+        defaults = yaml.safe_load(file)
+    old = {name: defaults[name] for name in (*names.split(), "priorityClassName")}
+    del old["storage"]["labels"], old["storage"]["annotations"]
+    del old["gateway"]["env"], old["gateway"]["envFrom"]
+    chart = shutil.copytree(CHART, f"{workspace.path}/old")
+    workspace.file("old/values.yaml", json.dumps(old))
+    values = {"image": "dongting", "keySecret": "keys", "gateway": {"plain": True}}
+    check_equal(objects_of(workspace, chart, values), objects_of(workspace, CHART, values))
 
 
 class Release:
@@ -49,9 +122,13 @@ class Release:
             for name in ("tls.crt", "tls.key", "cluster.key", "gateway.key")
         )
         lib.run([workspace.program("dtctl"), "key", "new-cluster", cluster])
-        lib.run([workspace.program("dtctl"), "key", "new", gateway, "--cluster", cluster])
-        shown = lib.run([workspace.program("dtctl"), "key", "show", gateway])
-        self.gateway_public_key = dict(map(str.split, shown.lines))["public_key"]
+        self.backup_key = os.path.join(workspace.directory("secrets"), "backup.key")
+        self.public_keys = {}
+        for word, file in (("GATEWAY-KEY", gateway), ("BACKUP-KEY", self.backup_key)):
+            lib.run([workspace.program("dtctl"), "key", "new", file, "--cluster", cluster])
+            shown = lib.run([workspace.program("dtctl"), "key", "show", file])
+            self.public_keys[word] = dict(map(str.split, shown.lines))["public_key"]
+        self._secret("backup", self.backup_key)
         options = (
             f"-x509 -newkey rsa:2048 -nodes -subj /CN=db -addext subjectAltName=DNS:*.{DOMAIN}"
         )
@@ -133,14 +210,18 @@ def test_the_chart_creates_restarts_repairs_and_grows_a_cluster(workspace):
     check_equal(release.etcdctl(3, "get", "k").lines, ["k", "kept"])
 
     dtctl = functools.partial(release.pods[1].exec, "dtctl")
-    cluster_key = "--cluster=/run/dongting/keys/cluster.key"
-    dtctl("access", "init", "/var/lib/dongting/admin.key", cluster_key, "--open")
-    dtctl("access", "add", "gateway")
-    for path in ("etcd", "etcd-members", "etcd-auth"):
-        dtctl("access", "grant", "gateway", "all", path)
-    dtctl("access", "add", "gateway", release.gateway_public_key)
-    dtctl("access", "revoke", "anyone", "all", ".")
-    check_equal(release.etcdctl(2, "get", "k").lines, ["k", "kept"])
+    with open(os.path.join(lib.ROOT, "docs/HELM.md"), encoding="utf-8") as manual:
+        for command in re.findall(r"kubectl exec db-1 -- dtctl (access .*)", manual.read()):
+            dtctl(*(release.public_keys.get(word, word) for word in command.split()))
+    got = json.loads(release.etcdctl(2, "get", "k", "-w", "json").text)
+    release.etcdctl(2, "compact", str(got["header"]["revision"]))
+    backups = workspace.directory("backups")
+    save = ("snapshot", "save", f"{backups}/monday.db")
+    check("permission denied" in release.etcdctl(2, *save, code=5).err, "not every client may save")
+    release.etcdctl(2, "--user", f"backup:{password(release.backup_key)}", *save)
+    save = ("backup", "save", f"{backups}/monday", "--encrypt-to", release.backup_key)
+    as_backup = ("--endpoint", f"tcp://db-2.{DOMAIN}:9332", "--key", release.backup_key)
+    release.network.run(workspace.program("dtctl"), *as_backup, *save)
 
     release.pods[2].stop()
     shutil.rmtree(release.pods.pop(2).volumes["data"])
@@ -157,6 +238,39 @@ def test_the_chart_creates_restarts_repairs_and_grows_a_cluster(workspace):
     release.pods.pop(3).stop()
     release.etcdctl(4, "put", "with", "the votes of both new nodes")
     check_equal(release.etcdctl(2, "get", "k").lines, ["k", "kept"])
+    check_a_restore(release, backups)
+
+
+def check_a_restore(release, backups):
+    for ordinal in list(release.pods):
+        release.pods.pop(ordinal).stop()
+    for ordinal in (1, 2, 3):
+        shutil.rmtree(release.workspace.directory(f"data-db-{ordinal}"))
+    release.workspace.file("data-db-3/node-3.restoring/left", "by an interrupted attempt")
+    lib.run(["chown", "-R", "10001", backups, release.workspace.directory("data-db-3")])
+    values = "restore.path=monday,restore.volume.persistentVolumeClaim.claimName=backups"
+    release.plane.run("helm", "uninstall", "db")
+    release.upgrade(f"{VALUES},clusterId=2,restore.keySecret=backup,{values}")
+    for ordinal in (1, 2, 3):
+        release.start(ordinal)
+    release.wait("readinessProbe", 1, 2, 3)
+    check_equal(release.etcdctl(3, "get", "--prefix", "").lines, ["k", "kept"])
+
+    release.etcdctl(3, "put", "k", "later")
+    release.start(3)
+    check("nothing to restore" in release.pods[3].first_output, release.pods[3].first_output)
+    release.wait("readinessProbe", 3)
+    check_equal(release.etcdctl(3, "get", "k").lines, ["k", "later"])
+
+    release.upgrade("created=true")
+    release.pods[3].stop()
+    shutil.rmtree(release.pods.pop(3).volumes["data"])
+    try:
+        release.start(3)
+    except Failure as failure:
+        check("node 3 has no data, but created is true" in str(failure), str(failure))
+    else:
+        raise Failure("a backup was restored into a running cluster")
 
 
 if __name__ == "__main__":

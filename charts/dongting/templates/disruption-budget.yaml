@@ -1,12 +1,15 @@
+{{- if include "dongting.enabled" . }}
+{{- $name := include "dongting.name" . }}
 {{- if gt (int .Values.replicas) 1 }}
 # One Pod at a time, whatever their number: a group may have only three voters.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
-  labels: {{- include "dongting.labels" . | nindent 4 }}
+  name: {{ $name }}
+  {{- include "dongting.metadata" (dict "root" .) | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {{- include "dongting.labels" . | nindent 6 }}
+    matchLabels: {{- include "dongting.selector" . | nindent 6 }}
+{{- end }}
 {{- end }}

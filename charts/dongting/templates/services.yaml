@@ -1,13 +1,15 @@
+{{- if include "dongting.enabled" . }}
+{{- $name := include "dongting.name" . }}
 # Gives each Pod its name. The nodes must find each other before they can become ready.
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}-nodes
-  labels: {{- include "dongting.labels" . | nindent 4 }}
+  name: {{ $name }}-nodes
+  {{- include "dongting.metadata" (dict "root" .) | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "dongting.labels" . | nindent 4 }}
+  selector: {{- include "dongting.selector" . | nindent 4 }}
   ports:
     - {name: peer, port: 9331}
     - {name: metrics, port: 9333}
@@ -19,12 +21,13 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
-  labels: {{- include "dongting.labels" . | nindent 4 }}
+  name: {{ $name }}
+  {{- include "dongting.metadata" (dict "root" . "labels" (.Values.service).labels "annotations" (.Values.service).annotations) | nindent 2 }}
 spec:
-  selector: {{- include "dongting.labels" . | nindent 4 }}
+  selector: {{- include "dongting.selector" . | nindent 4 }}
   ports:
     - {name: client, port: 9332}
     {{- if .Values.gateway.enabled }}
     - {name: etcd, port: 2379}
     {{- end }}
+{{- end }}

@@ -1,6 +1,15 @@
+{{- if include "dongting.enabled" . }}
+{{- $name := include "dongting.name" . }}
 {{- $gateway := .Values.gateway }}
 {{- $keys := required "set keySecret to the Secret that has cluster.key; see docs/HELM.md" .Values.keySecret }}
-{{- $image := required "set image to the image that you built from the Containerfile" .Values.image }}
+{{- $image := include "dongting.image" . }}
+{{- $restore := .Values.restore | default dict }}
+{{- if and $restore.path (not $restore.volume) }}
+{{- fail "set restore.volume to the volume that has restore.path" }}
+{{- end }}
+{{- if and $restore.volume (not $restore.path) (not .Values.created) }}
+{{- fail "set restore.path to the backup's path within restore.volume" }}
+{{- end }}
 {{- if and (not .Values.created) (lt (int .Values.replicas) (int .Values.initialMembers)) }}
 {{- fail "replicas is lower than initialMembers; to create a smaller cluster, lower both" }}
 {{- end }}
@@ -10,26 +19,35 @@
 {{- $members := list }}
 {{- $endpoints := list "tcp://$(HOST):9332" }}
 {{- range until (int .Values.initialMembers) }}
-{{- $host := printf "%s-%d.%s" $.Release.Name (add1 .) (include "dongting.domain" $) }}
+{{- $host := printf "%s-%d.%s" $name (add1 .) (include "dongting.domain" $) }}
 {{- $members = append $members (printf "%d=tcp://%s:9331,tcp://%s:9332" (add1 .) $host $host) }}
 {{- $endpoints = append $endpoints (printf "tcp://%s:9332" $host) }}
 {{- end }}
+{{- $variables := list (dict "name" "MEMBERS" "value" (join " " $members)) (dict "name" "DTCTL_ENDPOINT" "value" "ipc:///var/lib/dongting/admin.sock") }}
+{{- $environment := include "dongting.environment" (dict "root" . "values" .Values "own" $variables) }}
+{{- /* There are no default limits: a node sizes its memory-max by them, and they would starve a running cluster. */}}
+{{- $resources := .Values.resources | default (dict "requests" (dict "cpu" "250m" "memory" "512Mi")) }}
+{{- $pullSecrets := list }}
+{{- range concat (.Values.imagePullSecrets | default list) ((.Values.global).imagePullSecrets | default list) }}
+{{- $pullSecrets = append $pullSecrets (kindIs "string" . | ternary (dict "name" .) .) | uniq }}
+{{- end }}
+{{- $zones := dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway" }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
-  labels: {{- include "dongting.labels" . | nindent 4 }}
+  name: {{ $name }}
+  {{- include "dongting.metadata" (dict "root" .) | nindent 2 }}
 spec:
-  serviceName: {{ .Release.Name }}-nodes
+  serviceName: {{ $name }}-nodes
   replicas: {{ int .Values.replicas }}
   ordinals: {start: 1}
   podManagementPolicy: Parallel # no node is ready until a quorum runs
   minReadySeconds: 5
   selector:
-    matchLabels: {{- include "dongting.labels" . | nindent 6 }}
+    matchLabels: {{- include "dongting.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "dongting.labels" . | nindent 8 }}
+      {{- include "dongting.metadata" (dict "root" . "labels" .Values.podLabels "annotations" .Values.podAnnotations) | nindent 6 }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -41,7 +59,8 @@ spec:
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch # a node refuses its own key file if the group may read it
         seccompProfile: {type: RuntimeDefault}
-      {{- with pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+      imagePullSecrets: {{- toYaml $pullSecrets | nindent 8 }}
+      {{- with pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
       affinity:
@@ -52,8 +71,57 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
-                matchLabels: {{- include "dongting.labels" . | nindent 18 }}
+                matchLabels: {{- include "dongting.selector" . | nindent 18 }}
         {{- end }}
+      topologySpreadConstraints:
+        {{- range .Values.topologySpreadConstraints | default (list $zones) }}
+        {{- $selector := .labelSelector | default (dict "matchLabels" (include "dongting.selector" $ | fromYaml)) }}
+        - {{ set (deepCopy .) "labelSelector" $selector | toJson }}
+        {{- end }}
+      {{- if $restore.path }}
+      initContainers:
+        - name: restore
+          image: {{ $image | quote }}
+          # The directory gets its name only when it is complete, so an interrupted restore starts again.
+          command:
+            - sh
+            - -c
+            - |
+              set -ef
+              {{- include "dongting.nodeId" . | nindent 14 }}
+              data=/var/lib/dongting/node-$id
+              if [ -e "$data" ] || [ "$id" -gt {{ int .Values.initialMembers }} ]; then
+                  echo "nothing to restore: node $id has its data, or gets it from the other nodes"
+                  exit 0
+              fi
+              {{- if .Values.created }}
+              echo "node $id has no data, but created is true: a backup must not be restored into a running cluster; see docs/HELM.md" >&2
+              exit 1
+              {{- else }}
+              rm -rf "$data.restoring"
+              dtd --node-id "$id" --data-dir "$data.restoring" --cluster-id {{ int64 .Values.clusterId }} --members "$MEMBERS" "$@"
+              mv "$data.restoring" "$data"
+              sync /var/lib/dongting
+              {{- end }}
+            - dtd
+          args:
+            - {{ printf "--restore=/run/dongting/backup/%s" $restore.path | replace "$" "$$" | quote }}
+            {{- if $restore.keySecret }}
+            - --decrypt-with=/run/dongting/backup-key/backup.key
+            {{- end }}
+            {{- /* As a flag, `groups` would leave the other groups out of the restore. */}}
+            {{- include "dongting.nodeFlags" (omit (.Values.settings | default dict) "groups") | nindent 12 }}
+          {{- $environment | nindent 10 }}
+          securityContext: {{- include "dongting.restrictions" . | nindent 12 }}
+          resources: {{- toYaml $resources | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/dongting}
+            - {name: cluster-key, mountPath: /run/dongting/keys, readOnly: true}
+            - {name: backup, mountPath: /run/dongting/backup, readOnly: true}
+            {{- if $restore.keySecret }}
+            - {name: backup-key, mountPath: /run/dongting/backup-key, readOnly: true}
+            {{- end }}
+      {{- end }}
       containers:
         - name: node
           image: {{ $image | quote }}
@@ -62,17 +130,11 @@ spec:
             - -c
             - |
               set -f
-              id=$ORDINAL
-              {{- range $ordinal, $id := .Values.replaced }}
-              {{- if le (int $id) (int $.Values.replicas) }}
-              {{- fail "a node id in replaced must be above replicas" }}
-              {{- end }}
-              [ "$ORDINAL" != {{ int $ordinal }} ] || id={{ int $id }}
-              {{- end }}
+              {{- include "dongting.nodeId" . | nindent 14 }}
               set -- --node-id "$id" --data-dir "/var/lib/dongting/node-$id" "$@"
               if [ "$id" -gt {{ int .Values.initialMembers }} ]; then
                   [ "$ORDINAL" = 1 ] && seed=2 || seed=1
-                  exec dtd --seed "tcp://{{ .Release.Name }}-$seed.{{ include "dongting.domain" . }}:9331" "$@"
+                  exec dtd --seed "tcp://{{ $name }}-$seed.{{ include "dongting.domain" . }}:9331" "$@"
               fi
               {{- if and .Values.created (gt (int .Values.initialMembers) 1) }}
               others=
@@ -84,24 +146,15 @@ spec:
               exec dtd --cluster-id {{ int64 .Values.clusterId }} --members "$MEMBERS" "$@"
               {{- end }}
             - dtd
-          args:
-            - --admin-socket=/var/lib/dongting/admin.sock
-            - --replicate=tcp://$(HOST):9331
-            - --service=tcp://$(HOST):9332
-            - --metrics=tcp://*:9333
-            - --cluster-key=/run/dongting/keys/cluster.key
-            {{- include "dongting.flags" .Values.settings | trim | nindent 12 }}
-          env:
-            {{- include "dongting.identity" . | nindent 12 }}
-            - {name: MEMBERS, value: {{ join " " $members | quote }}}
-            - {name: DTCTL_ENDPOINT, value: "ipc:///var/lib/dongting/admin.sock"}
+          args: {{- include "dongting.nodeFlags" .Values.settings | nindent 12 }}
+          {{- $environment | nindent 10 }}
           ports:
             - {name: peer, containerPort: 9331}
             - {name: client, containerPort: 9332}
             - {name: metrics, containerPort: 9333}
           {{- include "dongting.probes" (dict "port" "metrics" "live" "/livez" "ready" "/readyz") | nindent 10 }}
           securityContext: {{- include "dongting.restrictions" . | nindent 12 }}
-          resources: {{- toYaml .Values.resources | nindent 12 }}
+          resources: {{- toYaml $resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/dongting}
             - {name: cluster-key, mountPath: /run/dongting/keys, readOnly: true}
@@ -124,7 +177,7 @@ spec:
             {{- end }}
             {{- end }}
             {{- include "dongting.flags" $gateway.settings | trim | nindent 12 }}
-          env: {{- include "dongting.identity" . | nindent 12 }}
+          {{- include "dongting.environment" (dict "root" . "values" $gateway) | nindent 10 }}
           ports:
             - {name: etcd, containerPort: 2379}
             - {name: etcd-metrics, containerPort: 2381}
@@ -132,7 +185,7 @@ spec:
           # A fault in etcd's users affects every gateway, and must not take all nodes out of the Service.
           {{- include "dongting.probes" (dict "port" "etcd-metrics" "live" "/livez?exclude=serializable_read" "ready" "/readyz?exclude=auth") | nindent 10 }}
           securityContext: {{- include "dongting.restrictions" . | nindent 12 }}
-          resources: {{- toYaml $gateway.resources | nindent 12 }}
+          resources: {{- $gateway.resources | default (dict "requests" (dict "cpu" "100m" "memory" "128Mi")) | toYaml | nindent 12 }}
           volumeMounts:
             - {name: gateway-key, mountPath: /run/dongting/keys, readOnly: true}
             {{- if not $gateway.plain }}
@@ -150,8 +203,22 @@ spec:
           secret: {secretName: {{ $gateway.tlsSecret | quote }}, defaultMode: 288}
         {{- end }}
         {{- end }}
-  volumeClaimTemplates:
-    - metadata: {name: data}
+        {{- if $restore.path }}
+        - {{ merge (dict "name" "backup") $restore.volume | toJson }}
+        {{- with $restore.keySecret }}
+        - name: backup-key
+          secret: {secretName: {{ . | quote }}, defaultMode: 288, items: [{key: backup.key, path: backup.key}]}
+        {{- end }}
+        {{- end }}
+  volumeClaimTemplates: # Kubernetes refuses any change here, so the common labels and annotations stay out.
+    - metadata:
+        name: data
+        {{- with .Values.storage.labels }}
+        labels: {{- toYaml . | nindent 10 }}
+        {{- end }}
+        {{- with .Values.storage.annotations }}
+        annotations: {{- toYaml . | nindent 10 }}
+        {{- end }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.className }}
@@ -159,3 +226,4 @@ spec:
         {{- end }}
         resources:
           requests: {storage: {{ .Values.storage.size | quote }}}
+{{- end }}
