@@ -21,6 +21,7 @@
 #include "dtkv/etcd/dtetcd_options.h"
 #include "dtkv/etcd/etcd_gateway.h"
 #include "dtkv/etcd/rpc/etcd_version.h"
+#include "dtkv/etcd/store/etcd_compactor.h"
 #include "dtkv/etcd/store/etcd_limits.h"
 #include "dtkv/etcd/store/etcd_monitor.h"
 #include "transport/tcp/tcp_loop_run.h"
@@ -46,6 +47,7 @@ typedef struct {
     tcp_loop_t *loop;
     etcd_store_t *store;
     etcd_limits_t limits;
+    etcd_compactor_t compactor;
     etcd_gateway_t *gateway;
     etcd_guard_t *guard;
     int signal; // that asks it to stop; 0: none yet
@@ -96,7 +98,7 @@ static int s_read_certificates (dtetcd_t *self)
 // The first request may already need the limits. Clients that connect meanwhile wait in the backlog.
 static void s_raise_limits (dtetcd_t *self, const etcd_store_options_t *options)
 {
-    etcd_limits_start (&self->limits, self->store, options);
+    etcd_limits_start (&self->limits, self->store, options, &self->options.limits);
     const int64_t end_ms = tcp_loop_now_ms (self->loop) + LIMITS_MS;
     while (!self->limits.is_settled && !self->signal && tcp_loop_now_ms (self->loop) < end_ms) {
         tcp_loop_turn (self->loop, 10);
@@ -130,12 +132,15 @@ static int s_open (dtetcd_t *self)
     }
     self->gateway = etcd_gateway_new (&self->env, self->loop, self->store, s_tables);
     etcd_gateway_set_version (self->gateway, &self->options.reported);
+    etcd_gateway_set_limits (self->gateway, &self->options.limits);
+    etcd_gateway_set_compactor (self->gateway, &self->compactor);
     self->guard =
         etcd_guard_new (&self->env, self->store, strcmp (self->options.auth, "required") == 0);
     etcd_gateway_set_gate (self->gateway, etcd_guard_gate (self->guard));
     rc = s_read_certificates (self);
     if (rc == 0) {
         s_raise_limits (self, &store_options);
+        etcd_compactor_start (&self->compactor, self->store, &self->options.retention, &self->env);
     }
     for (size_t i = 0; rc == 0 && i < listen.count; i++) {
         rc = etcd_gateway_listen (self->gateway, listen.sockets[i], listen.secure[i], false);
@@ -156,6 +161,7 @@ static void s_close (dtetcd_t *self)
 {
     etcd_gateway_destroy (&self->gateway);
     etcd_limits_stop (&self->limits);
+    etcd_compactor_stop (&self->compactor);
     etcd_guard_destroy (&self->guard);
     etcd_store_close (&self->store);
 }

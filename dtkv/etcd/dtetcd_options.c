@@ -1,6 +1,7 @@
 #include "dtkv/etcd/dtetcd_options.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,8 +11,10 @@
 #include "base/dt_env.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_quantity.h"
 #include "base/dt_settings_posix.h"
 #include "base/dt_word.h"
+#include "transport/protocol/group_settings.h"
 #include "transport/protocol/protocol_endpoint.h"
 
 static const struct {
@@ -24,6 +27,15 @@ static const struct {
 };
 
 enum { ROOT_BYTES_MAX = 4096 }; // half of the default key-bytes-max
+
+enum { REQUEST_BYTES_MIN = 1024 };
+
+// The highest value of each setting of a group.
+static const uint64_t s_group_maxima[] = {
+#define S_MAXIMUM(NAME, name, kind, least, most, ...) [GROUP_SETTING_##NAME] = (most),
+    GROUP_SETTINGS_TABLE (S_MAXIMUM)
+#undef S_MAXIMUM
+};
 
 enum { SETTINGS = sizeof s_settings / sizeof *s_settings };
 
@@ -138,6 +150,46 @@ static bool s_parse_group (uint32_t *id, const char *text)
     return !*text || (number > 0 && number <= UINT32_MAX);
 }
 
+static int s_parse_limits (dtetcd_options_t *self)
+{
+    const uint64_t items_max = s_group_maxima[GROUP_SETTING_BATCH_ITEMS_MAX];
+    const uint64_t bytes_max = s_group_maxima[GROUP_SETTING_VALUE_BYTES_MAX];
+    const char *rest = self->max_txn_ops;
+    uint64_t operations = 0, bytes = 0;
+    if (dt_quantity_digits (&rest, items_max / ETCD_TXN_LISTS, &operations) != 0 || *rest ||
+        operations == 0) {
+        return s_complain ("max-txn-ops must be a number from 1 to %" PRIu64 ", not '%.60s': the "
+                           "store takes at most %" PRIu64 " comparisons and operations in a "
+                           "transaction, both branches included",
+                           items_max / ETCD_TXN_LISTS, self->max_txn_ops, items_max);
+    }
+    if (dt_quantity_size (self->max_request_bytes, &bytes) != 0 || bytes < REQUEST_BYTES_MIN ||
+        bytes > bytes_max) {
+        return s_complain ("max-request-bytes must be a size from %d to %" PRIu64 " bytes, not "
+                           "'%.60s': the store takes no value above %" PRIu64 " MiB",
+                           REQUEST_BYTES_MIN, bytes_max, self->max_request_bytes, bytes_max >> 20);
+    }
+    self->limits = (etcd_request_limits_t){.bytes = bytes, .txn_operations = operations};
+    return 0;
+}
+
+static int s_parse_retention (dtetcd_options_t *self)
+{
+    const char *mode = self->auto_compaction_mode, *text = self->auto_compaction_retention;
+    const bool counts = strcmp (mode, "revision") == 0;
+    if (!counts && strcmp (mode, "periodic") != 0) {
+        return s_complain ("auto-compaction-mode must be periodic or revision, not '%.60s'", mode);
+    }
+    if (counts ? etcd_retention_parse_changes (&self->retention, text)
+               : etcd_retention_parse_age (&self->retention, text)) {
+        return 0;
+    }
+    return s_complain ("auto-compaction-retention must be %s in the mode %s, not '%.60s'",
+                       counts ? "a number of changes"
+                              : "a whole number of hours or a duration like 30m or 1h30m",
+                       mode, text);
+}
+
 static int s_check (dtetcd_options_t *self)
 {
     const char *why = s_refuse_root (self->root);
@@ -176,7 +228,8 @@ static int s_check (dtetcd_options_t *self)
         return s_complain ("log-level must be debug, info, warn or error, not '%.60s'",
                            self->log_level);
     }
-    return 0;
+    const int rc = s_parse_limits (self);
+    return rc ? rc : s_parse_retention (self);
 }
 
 int dtetcd_options_read (dtetcd_options_t *self, int argc, char **argv)

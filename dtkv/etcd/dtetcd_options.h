@@ -9,7 +9,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dtkv/etcd/rpc/etcd_request_limits.h"
 #include "dtkv/etcd/rpc/etcd_version.h"
+#include "dtkv/etcd/store/etcd_retention.h"
 
 // X (member, name, default, help) for every setting.
 #define DTETCD_SETTINGS(X)                                                                         \
@@ -45,15 +47,28 @@
     X (etcd_version, "etcd-version", ETCD_VERSION,                                                 \
        "Version of etcd to report to clients, 3.4.0 or later. It does not change which calls are " \
        "served.")                                                                                  \
+    X (auto_compaction_mode, "auto-compaction-mode", "periodic",                                   \
+       "What auto-compaction-retention measures. periodic: the age of changes; revision: their "   \
+       "number.")                                                                                  \
+    X (auto_compaction_retention, "auto-compaction-retention", "0",                                \
+       "History to keep when compacting automatically: a number of hours or a duration like "      \
+       "30m, or a number of changes. 0: no automatic compaction.")                                 \
+    X (max_txn_ops, "max-txn-ops", "128",                                                          \
+       "Most comparisons in a transaction, and most operations in each of its branches. At most "  \
+       "33333.")                                                                                   \
+    X (max_request_bytes, "max-request-bytes", "1572864",                                          \
+       "Size of the largest request that a client may send, from 1KiB to 4MiB.")                   \
     X (log_level, "log-level", "info", "Lowest level that is logged: debug, info, warn or error.")
 
 typedef struct {
 #define DTETCD_MEMBER(member, ...) char *member; // owned, never NULL once read
     DTETCD_SETTINGS (DTETCD_MEMBER)
 #undef DTETCD_MEMBER
-    etcd_version_t reported; // The setting `etcd-version`, parsed.
-    uint32_t group_id;       // The setting `group`, parsed; 0 if it is empty.
-    bool help, version;      // print and exit
+    etcd_version_t reported;      // The setting `etcd-version`, parsed.
+    uint32_t group_id;            // The setting `group`, parsed; 0 if it is empty.
+    etcd_request_limits_t limits; // The settings `max-...`, parsed.
+    etcd_retention_t retention;   // The settings `auto-compaction-...`, parsed.
+    bool help, version;           // print and exit
 } dtetcd_options_t;
 
 // Read all sources. DT_ERR_USAGE: a setting is wrong; the reason is on standard error.

@@ -192,6 +192,7 @@ etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_st
     self->env = env;
     self->service =
         (etcd_service_t){.loop = loop, .store = store, .router = etcd_router_new (tables)};
+    self->service.limits = ETCD_REQUEST_LIMITS_DEFAULT;
     self->service.start_ms = env->wall_ms (env);
     self->service.refusals = store ? etcd_store_refusals (store) : NULL;
     etcd_arena_init (&self->service.arena);
@@ -205,6 +206,16 @@ etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_st
 void etcd_gateway_set_version (etcd_gateway_t *self, const etcd_version_t *version)
 {
     self->service.version = *version;
+}
+
+void etcd_gateway_set_limits (etcd_gateway_t *self, const etcd_request_limits_t *limits)
+{
+    self->service.limits = *limits;
+}
+
+void etcd_gateway_set_compactor (etcd_gateway_t *self, struct etcd_compactor *compactor)
+{
+    self->service.compactor = compactor;
 }
 
 int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure, bool pages_only)

@@ -18,6 +18,12 @@ etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_st
 // Set the version of etcd that it reports. Call this before it listens.
 void etcd_gateway_set_version (etcd_gateway_t *self, const etcd_version_t *version);
 
+// Set the limits on requests, instead of etcd's defaults. Call this before it listens.
+void etcd_gateway_set_limits (etcd_gateway_t *self, const etcd_request_limits_t *limits);
+
+// Report the clients' compactions to a compactor, which must outlive the gateway's calls.
+void etcd_gateway_set_compactor (etcd_gateway_t *self, struct etcd_compactor *compactor);
+
 // Take clients from a socket that listens, which is the gateway's from then on. `secure`: they speak TLS.
 // `pages_only`: they get probes and metrics, and cannot call any method.
 int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure, bool pages_only);

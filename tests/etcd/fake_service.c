@@ -25,6 +25,7 @@ void fake_service_init (fake_service_t *self,
     *self = (fake_service_t){0};
     self->service.loop = tcp_loop_new (fake_env ());
     self->service.router = etcd_router_new (fake_tables);
+    self->service.limits = ETCD_REQUEST_LIMITS_DEFAULT;
     (void) etcd_version_parse (&self->service.version, ETCD_VERSION);
     etcd_arena_init (&self->service.arena);
     self->session = begin (&self->service, s_on_more, self);

@@ -30,6 +30,7 @@ static int s_connect (void)
     ck_assert_int_eq (socketpair (AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
     s_service = (etcd_service_t){.loop = tcp_loop_new (fake_env ()),
                                  .router = etcd_router_new (fake_tables)};
+    s_service.limits = ETCD_REQUEST_LIMITS_DEFAULT;
     etcd_arena_init (&s_service.arena);
     s_buffers = (etcd_buffers_t){.in = dt_malloc (ETCD_GATEWAY_IN_BYTES)};
     s_connection = etcd_connection_new (&s_service, &s_buffers, NULL, ends[0]);

@@ -104,7 +104,7 @@ static int s_check (const char *text)
     s_text_t from = {text};
     Etcdserverpb__TxnRequest *txn = s_txn (&from);
     etcd_error_t error = 0;
-    int result = etcd_txn_check (txn, &error) ? -1 : (int) error;
+    int result = etcd_txn_check (txn, ETCD_TXN_OPERATIONS_DEFAULT, &error) ? -1 : (int) error;
     s_free (txn);
     return result;
 }

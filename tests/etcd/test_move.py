@@ -182,6 +182,51 @@ def test_a_new_copy_keeps_what_programs_wrote_to_the_destination(workspace: Work
     check_equal(copy.lines("get", "--prefix", ""), expected, "after a conflict")
 
 
+def versions(server: Server) -> dict[str, int]:
+    kvs = server.call("/v3/kv/range", {"key": "AA==", "range_end": "AA=="})["kvs"]
+    return {base64.b64decode(kv["key"]).decode(): int(kv["version"]) for kv in kvs}
+
+
+def test_keys_keep_their_versions(workspace: Workspace) -> None:
+    def draw(server: Server, key: str, times: int, lease: int = 0) -> None:
+        for _ in range(times):  # Only the version changes.
+            put_all(server, {key: ""}, lease)
+
+    source, node = Etcd(workspace, "old").start(), workspace.node()
+    copy = Gateway(workspace, node.endpoint, "dtetcd", "--max-request-bytes=1KiB").start()
+    source.call("/v3/lease/grant", {"ID": 7, "TTL": 600})
+    put_all(source, {f"filler/{number}": "x" * 300 for number in range(9)})  # Several requests.
+    for key, times, lease in (("ids", 5, 0), ("leased", 3, 7), ("again", 4, 0), ("moved", 2, 0)):
+        draw(source, key, times, lease)
+    importer = begin(workspace, source, copy)
+    check_equal((content(copy), versions(copy)), (content(source), versions(source)), "the copy")
+
+    draw(copy, "moved", 7)
+    draw(source, "moved", 1)
+    source.ctl("del", "again")
+    draw(source, "again", 2)
+    draw(source, "ids", 3)
+    until(lambda: versions(copy)["ids"] == 8, "the changes are followed", period_s=0.1)
+    check_equal(versions(copy), {**versions(source), "moved": 9}, "no change lowers a version")
+    importer.send_signal(signal.SIGINT)
+    check_equal(importer.communicate(timeout=lib.WAIT_S)[1], b"", "there is no warning")
+
+    draw(source, "ids", 2)
+    ran = ctl(workspace, source.address, "--to", copy.url, "--replace", "--once")
+    check("1 keys had a higher version" in ran.err, ran.err)
+    check_equal(versions(copy), versions(source), "a second run compares versions")
+
+    saved, restored = f"{workspace.path}/saved", workspace.node("new", start=False, cluster_id=8)
+    node.ctl("backup", "save", saved)
+    dtd = workspace.program("dtd")
+    lib.run([dtd, "--restore", saved, "--data-dir", restored.data_dir, "--cluster-id", "8"])
+    later = Gateway(workspace, restored.start().endpoint, "later").start()
+    draw(later, "ids", 1)
+    check_equal(versions(later), {**versions(source), "ids": 11}, "after a restore")
+    back = ctl(workspace, later.address, "--to", source.url, "--replace", "--once")
+    check("cannot keep the keys' versions" in back.err, back.err)
+
+
 def test_a_lease_follows_its_holder_to_the_destination(workspace: Workspace) -> None:
     source, copy = Etcd(workspace, "old").start(), serve(workspace)
     importer = begin(workspace, source, copy)
@@ -287,6 +332,25 @@ def test_each_side_has_its_own_certificates(workspace: Workspace) -> None:
     ctl(workspace, *command, *flags("from-", "from"), *flags("to-", "to"))
     ctl(workspace, *command, *flags("", "from"), *flags("to-", "to"))
     check_equal(content(servers["to"]), content(servers["from"]))
+    plain = ctl(
+        workspace, servers["from"].address, *command[1:], *flags("to-", "to"), "--from-ca=x"
+    )
+    check("--from-ca does not apply" in plain.err, plain.err)
+
+    # In a private view of the files, the system trusts both servers.
+    system = workspace.directory("system")
+    for cert, _ in files.values():
+        name = lib.run(["openssl", "x509", "-hash", "-noout", "-in", cert]).lines[0]
+        for link in (f"{name}.0", "ca-certificates.crt"):
+            shutil.copy(cert, os.path.join(system, link))
+    inside = [need("unshare"), "-m", "sh", "-c", 'mount --bind "$0" /etc/ssl/certs && exec "$@"']
+    if lib.run([*inside, system, "true"], code=None).code == 0:  # That needs root.
+        inside += [system, workspace.program("dtctl"), "import-etcd", *command]
+        inside += [*flags("from-", "from")[2:], *flags("to-", "to")[2:]]
+        lib.run(inside)
+        for flag, other in (("--to-ca", "from"), ("--from-ca", "to"), ("--ca", "to")):
+            ran = lib.run([*inside, flag, files[other][0]], code=6)
+            check("certificate" in ran.err, f"{flag} replaces the system's authorities: {ran.err}")
 
 
 def test_a_snapshot_of_etcd_is_imported(workspace: Workspace) -> None:

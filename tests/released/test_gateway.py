@@ -6,7 +6,8 @@ from typing import Any
 
 import release
 import etcd_lib
-from lib import Workspace, check, check_equal, until
+import gateway
+from lib import Cluster, Workspace, check, check_equal, run, until
 
 
 def _serve(workspace: Workspace) -> etcd_lib.Server:
@@ -92,6 +93,37 @@ def test_the_history_is_sized_only_once_the_node_is_upgraded(workspace: Workspac
     node.start(memory_max="1200MiB")
     until(lambda: "history-bytes-max=" in server.log(), "the gateway raises the history")
     check("history-bytes-max=300MiB" in server.log(), server.log())
+
+
+@release.only_if(release.VERSION == "0.3.0")
+def test_an_import_says_that_a_release_cannot_keep_versions(workspace: Workspace) -> None:
+    source = etcd_lib.Gateway(workspace, workspace.node("source").endpoint, "source-gw").start()
+    for _ in range(3):
+        source.call("/v3/kv/put", {"key": "aw=="})
+    cluster = Cluster(workspace)
+    old = cluster.nodes[3]
+    old.build = release.BUILD
+    cluster.start()
+
+    def check_import(to: etcd_lib.Server, cause: str | None, version: str) -> None:
+        command = [workspace.program("dtctl"), "import-etcd", source.address, "--to", to.url]
+        err = run([*command, "--once", "--replace"]).err
+        check("cannot keep the keys' versions" in err and cause in err if cause else not err, err)
+        check_equal(to.call("/v3/kv/range", {"key": "aw=="})["kvs"][0]["version"], version)
+
+    for leader, cause in ((3, "a node runs an older"), (1, "node 3 runs an older")):
+        cluster.ctl("transfer-leader", str(leader))
+        check_equal(cluster.leader(), leader)
+        copy = etcd_lib.Gateway(workspace, cluster.service[leader], f"copy{leader}").start()
+        check_import(copy, cause, "1")
+    if gateway.is_built(release.BUILD):
+        released = gateway.Gateway(workspace, release.BUILD, cluster.endpoints).start()
+        check_import(released, "Its gateway runs an older version", "1")
+    old.stop()
+    old.build = workspace.build
+    old.start()
+    cluster.settle()
+    check_import(copy, None, "3")
 
 
 if __name__ == "__main__":

@@ -144,6 +144,16 @@ void dtctl_etcd_destroy (dtctl_etcd_t **self_p)
     *self_p = NULL;
 }
 
+const char *dtctl_etcd_plain_url (const dtctl_etcd_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        if (strncasecmp (self->endpoints[i].url, "https://", 8) != 0) {
+            return self->endpoints[i].url;
+        }
+    }
+    return NULL;
+}
+
 const char *dtctl_etcd_error (const dtctl_etcd_t *self)
 {
     return self->error;
@@ -300,6 +310,8 @@ static void s_prepare (s_exchange_t *self, const char *method, uint32_t timeout_
     curl->easy_setopt (self->easy, CURLOPT_TCP_KEEPINTVL, (long) S_KEEPALIVE_S);
     if (owner->ca) {
         curl->easy_setopt (self->easy, CURLOPT_CAINFO, owner->ca);
+        // libcurl would otherwise also trust the system's directory of authorities.
+        curl->easy_setopt (self->easy, CURLOPT_CAPATH, (char *) NULL);
     }
     if (owner->cert) {
         curl->easy_setopt (self->easy, CURLOPT_SSLCERT, owner->cert);

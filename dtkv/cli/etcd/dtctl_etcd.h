@@ -55,6 +55,9 @@ int dtctl_etcd_call_many (dtctl_etcd_t *self, const char *method,
                           const ProtobufCMessageDescriptor *type, dtctl_etcd_answer_fn *each,
                           void *context);
 
+// An endpoint that is reached without TLS; NULL if there is none.
+const char *dtctl_etcd_plain_url (const dtctl_etcd_t *self);
+
 // Why the last call failed, and where; empty if it did not.
 const char *dtctl_etcd_error (const dtctl_etcd_t *self);
 

@@ -183,6 +183,25 @@ static void s_mention_users (const mirror_t *mirror)
     }
 }
 
+// Find out whether the destination takes the keys' versions, and warn if it does not.
+static int s_check_versions (mirror_t *mirror)
+{
+    const char *why = mirror->revisions.has_move
+                          ? "Its gateway runs an older version: upgrade the gateway and all nodes"
+                          : "It is etcd or an old gateway, and etcd's API cannot set a version";
+    if (mirror->has_import) {
+        const int code = mirror_batch_ask_for_versions (&mirror->batch, mirror->to);
+        if (code != DTCTL_ETCD_UNIMPLEMENTED) {
+            return code;
+        }
+        why = dtctl_etcd_error (mirror->to);
+    }
+    dtctl_complain ("import-etcd: warning: the destination cannot keep the keys' versions, so they "
+                    "may go back, and a program that draws ids from a version would repeat ids. %s",
+                    why);
+    return 0;
+}
+
 // Copying and following
 // ------------------------------------------------------------------------------------------
 
@@ -284,6 +303,12 @@ static int s_copy (s_import_t *self)
                         " keys as other programs have written or deleted them at the destination",
                         self->mirror.kept);
     }
+    if (code == 0 && self->mirror.lowered > 0) {
+        dtctl_progress_clear (&self->progress);
+        dtctl_complain ("import-etcd: warning: %" PRIu64 " keys had a higher version at the "
+                        "destination, and now have the source's",
+                        self->mirror.lowered);
+    }
     return code;
 }
 
@@ -322,6 +347,9 @@ static int s_run (s_import_t *self)
         dtctl_progress_init (&self->progress, "checked");
         code = mirror_check_limits (mirror);
         dtctl_progress_clear (&self->progress);
+    }
+    if (code == 0) {
+        code = s_check_versions (mirror);
     }
     if (code != 0) {
         dtctl_complain ("import-etcd: %s", mirror_error (mirror));
@@ -380,6 +408,12 @@ static int s_connect (dtctl_t *dtctl, const char *endpoints, s_tls_flags_t flags
     if (!*client) {
         dtctl_complain ("import-etcd needs libcurl, which is not installed (Debian: libcurl4)");
         return DTCTL_EXIT_ERROR;
+    }
+    const char *plain_url = dtctl_etcd_plain_url (*client);
+    if (plain_url && dtctl_args_has (args, flags.ca)) {
+        dtctl_complain ("import-etcd: warning: --%s does not apply to %s, which is reached without "
+                        "TLS; to verify that server, begin its address with https://",
+                        flags.ca, plain_url);
     }
     return 0;
 }

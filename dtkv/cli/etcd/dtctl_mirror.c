@@ -107,14 +107,26 @@ static int s_order (ProtobufCBinaryData a, ProtobufCBinaryData b)
     return order ? order : (a.len > b.len) - (a.len < b.len);
 }
 
-// Record what the destination has for a key. value NULL: nothing, or it is not known.
+// The version that the destination is to have for a key; 0 if it counts versions by itself.
+static int64_t s_version (const mirror_t *self, const Mvccpb__KeyValue *kv)
+{
+    return !self->batch.has_versions ? 0 : kv->version > 0 ? kv->version : 1;
+}
+
+// A put of the same value changes only the version, and programs draw ids in that way.
+static uint64_t s_hash (mirror_t *self, const Mvccpb__KeyValue *kv)
+{
+    return mirror_record_hash (&self->record, kv->value) + (uint64_t) s_version (self, kv);
+}
+
+// Record what the destination has for a key. kv NULL: nothing, or it is not known.
 static void s_record (mirror_t *self, ProtobufCBinaryData key, mirror_entry_state_t state,
-                      const ProtobufCBinaryData *value, int64_t lease)
+                      const Mvccpb__KeyValue *kv)
 {
     mirror_entry_t *entry = mirror_record_entry (&self->record, key);
     entry->state = state;
-    entry->value = value ? mirror_record_hash (&self->record, *value) : 0;
-    entry->lease = value ? lease : 0;
+    entry->value = kv ? s_hash (self, kv) : 0;
+    entry->lease = kv ? kv->lease : 0;
     entry->grants = self->leases.grants;
 }
 
@@ -124,11 +136,13 @@ static void s_record_batch (mirror_t *self, bool is_confirmed)
     for (size_t i = 0; i < batch->count; i++) {
         const mirror_change_t *item = &batch->items[i];
         const ProtobufCBinaryData key = {item->key_bytes, batch->bytes.data + item->key};
-        const ProtobufCBinaryData value = {item->value_bytes, batch->bytes.data + item->value};
+        const Mvccpb__KeyValue kv = {.value = {item->value_bytes, batch->bytes.data + item->value},
+                                     .version = item->version,
+                                     .lease = item->lease};
         if (is_confirmed && !item->remove) {
-            s_record (self, key, MIRROR_ENTRY_PRESENT, &value, item->lease);
+            s_record (self, key, MIRROR_ENTRY_PRESENT, &kv);
         } else {
-            s_record (self, key, is_confirmed ? MIRROR_ENTRY_ABSENT : MIRROR_ENTRY_UNSURE, NULL, 0);
+            s_record (self, key, is_confirmed ? MIRROR_ENTRY_ABSENT : MIRROR_ENTRY_UNSURE, NULL);
         }
     }
 }
@@ -166,7 +180,14 @@ static int s_change (mirror_t *self, const Mvccpb__KeyValue *kv, bool remove, in
     if (!mirror_batch_takes (&self->batch, kv->key, remove ? 0 : kv->value.len)) {
         code = s_send (self);
     }
-    mirror_batch_add (&self->batch, kv->key, remove ? NULL : &kv->value, lease);
+    mirror_change_t *item = mirror_batch_add (&self->batch, kv->key, remove ? NULL : &kv->value);
+    if (!remove) {
+        item->lease = lease;
+        item->version = s_version (self, kv);
+        // A copy has checked what it overwrites. A followed change has not, so it lowers a version only
+        // if the source has created the key again.
+        item->may_lower = self->seen == 0 || kv->version == 1;
+    }
     return code;
 }
 
@@ -207,8 +228,7 @@ static bool s_is_as_recorded (mirror_t *self, const mirror_entry_t *entry,
     const bool is_written =
         entry->state == MIRROR_ENTRY_PRESENT || entry->state == MIRROR_ENTRY_LEFT;
     return !kv ? entry->state == MIRROR_ENTRY_ABSENT
-               : is_written && entry->lease == kv->lease &&
-                     entry->value == mirror_record_hash (&self->record, kv->value);
+               : is_written && entry->lease == kv->lease && entry->value == s_hash (self, kv);
 }
 
 // Decide whether the source's state of a key replaces a different one at the destination.
@@ -247,13 +267,15 @@ static int s_copy_key (mirror_t *self, const Mvccpb__KeyValue *ours, const Mvccp
         return code;
     }
     if (theirs && (theirs->lease == lease || theirs->lease == ours->lease) &&
+        s_version (self, ours) == s_version (self, theirs) &&
         ours->value.len == theirs->value.len &&
         (ours->value.len == 0 ||
          memcmp (ours->value.data, theirs->value.data, ours->value.len) == 0)) {
-        s_record (self, ours->key, MIRROR_ENTRY_PRESENT, &ours->value, theirs->lease);
+        s_record (self, ours->key, MIRROR_ENTRY_PRESENT, theirs);
         writes = mirror_revisions_is_low (&self->revisions, revision, theirs->mod_revision);
     } else {
         code = s_may_overwrite (self, ours->key, ours, theirs, &writes);
+        self->lowered += writes && theirs && s_version (self, theirs) > s_version (self, ours);
     }
     return code == 0 && writes ? s_change (self, ours, false, lease) : code;
 }
@@ -305,7 +327,7 @@ int mirror_copy (mirror_t *self)
     mirror_cursor_t there = {.etcd = self->to};
     const Mvccpb__KeyValue *first;
     mirror_witness_t latest = {0};
-    self->keys = self->bytes = self->kept = 0;
+    self->keys = self->bytes = self->kept = self->lowered = 0;
     mirror_batch_clear (&self->batch); // of an attempt that failed
     mirror_record_begin_sweep (&self->record);
     int code = mirror_check_source (self);

@@ -37,6 +37,8 @@ typedef struct {
     mirror_witness_t witness;
     bool
         replaces; // The next copy overwrites what others have written. It clears this when complete.
+    bool has_import;            // The destination has the method Move/Import.
+    uint64_t lowered;           // The keys that the last copy gave a lower version than they had.
     uint64_t kept;              // The keys that the last copy left as others had written them.
     dtctl_progress_t *progress; // borrowed
     int64_t seen;               // all up to this revision is over there; 0: it has to be copied

@@ -3,12 +3,16 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/etcd/proto/dongtingpb.pb-c.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 
 bool mirror_batch_takes (const mirror_batch_t *self, ProtobufCBinaryData key, size_t value_bytes)
 {
-    if (self->count == MIRROR_BATCH_ITEMS ||
-        (self->count > 0 && self->bytes.bytes + key.len + value_bytes > MIRROR_BATCH_BYTES)) {
+    const size_t bytes = self->bytes.bytes + key.len + value_bytes;
+    const size_t request_bytes = bytes + (self->count + 1) * MIRROR_WRAPPING_BYTES;
+    const bool fits = bytes <= MIRROR_BATCH_BYTES &&
+                      (self->request_bytes_max == 0 || request_bytes <= self->request_bytes_max);
+    if (self->count == MIRROR_BATCH_ITEMS || (self->count > 0 && !fits)) {
         return false;
     }
     for (size_t i = 0; i < self->count; i++) {
@@ -21,30 +25,55 @@ bool mirror_batch_takes (const mirror_batch_t *self, ProtobufCBinaryData key, si
     return true;
 }
 
-void mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key,
-                       const ProtobufCBinaryData *value, int64_t lease)
+mirror_change_t *mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key,
+                                   const ProtobufCBinaryData *value)
 {
     dt_assert (self->count < MIRROR_BATCH_ITEMS);
     mirror_change_t *item = &self->items[self->count++];
-    *item = (mirror_change_t){
-        .lease = lease, .remove = !value, .key = self->bytes.bytes, .key_bytes = key.len};
+    *item = (mirror_change_t){.remove = !value, .key = self->bytes.bytes, .key_bytes = key.len};
     dt_buffer_append (&self->bytes, key.data, key.len);
     item->value = self->bytes.bytes;
     if (value) {
         item->value_bytes = value->len;
         dt_buffer_append (&self->bytes, value->data, value->len);
     }
+    return item;
 }
 
-int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to)
+static int s_send_import (const mirror_batch_t *self, dtctl_etcd_t *to)
+{
+    Dongtingpb__Change changes[MIRROR_BATCH_ITEMS], *pointers[MIRROR_BATCH_ITEMS];
+    Dongtingpb__ImportRequest request = DONGTINGPB__IMPORT_REQUEST__INIT;
+    for (size_t i = 0; i < self->count; i++) {
+        const mirror_change_t *item = &self->items[i];
+        Dongtingpb__Change *change = pointers[i] = &changes[i];
+        dongtingpb__change__init (change);
+        change->key = (ProtobufCBinaryData){item->key_bytes, self->bytes.data + item->key};
+        change->value = (ProtobufCBinaryData){item->value_bytes, self->bytes.data + item->value};
+        change->lease = item->lease;
+        change->version = item->version;
+        change->may_lower = item->may_lower;
+    }
+    request.n_changes = self->count;
+    request.changes = pointers;
+    return dtctl_etcd_do (to, "dongtingpb.Move/Import", &request.base,
+                          &dongtingpb__import_response__descriptor);
+}
+
+int mirror_batch_ask_for_versions (mirror_batch_t *self, dtctl_etcd_t *to)
+{
+    dt_assert (self->count == 0);
+    const int code = s_send_import (self, to);
+    self->has_versions = code == 0;
+    return code;
+}
+
+static int s_send_txn (const mirror_batch_t *self, dtctl_etcd_t *to)
 {
     Etcdserverpb__PutRequest puts[MIRROR_BATCH_ITEMS];
     Etcdserverpb__DeleteRangeRequest removals[MIRROR_BATCH_ITEMS];
     Etcdserverpb__RequestOp operations[MIRROR_BATCH_ITEMS], *pointers[MIRROR_BATCH_ITEMS];
     Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
-    if (self->count == 0) {
-        return 0;
-    }
     for (size_t i = 0; i < self->count; i++) {
         const mirror_change_t *item = &self->items[i];
         ProtobufCBinaryData key = {item->key_bytes, self->bytes.data + item->key};
@@ -69,6 +98,13 @@ int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to)
     request.success = pointers;
     return dtctl_etcd_do (to, "etcdserverpb.KV/Txn", &request.base,
                           &etcdserverpb__txn_response__descriptor);
+}
+
+int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to)
+{
+    return self->count == 0     ? 0
+           : self->has_versions ? s_send_import (self, to)
+                                : s_send_txn (self, to);
 }
 
 void mirror_batch_clear (mirror_batch_t *self)

@@ -13,11 +13,14 @@
 enum {
     MIRROR_BATCH_ITEMS = 100,         // etcd takes 128, unless it is told to take fewer
     MIRROR_BATCH_BYTES = 1024 * 1024, // etcd takes 1.5 MiB
+    MIRROR_WRAPPING_BYTES = 34, // What a change adds to its key and value in a request, at most.
 };
 
 typedef struct {
     size_t key, key_bytes, value, value_bytes; // in `bytes`
     int64_t lease;
+    int64_t version; // At least 1, unless the key is removed.
+    bool may_lower;  // The version replaces a higher one at the destination.
     bool remove;
 } mirror_change_t;
 
@@ -26,14 +29,21 @@ typedef struct {
     dt_buffer_t bytes;
     mirror_change_t items[MIRROR_BATCH_ITEMS];
     size_t count;
+    size_t request_bytes_max; // Of the destination; 0 if it is not known.
+    bool has_versions;        // The destination takes versions, through the method Move/Import.
 } mirror_batch_t;
 
 // May a change of this key, with so many bytes of value, go along? A key changes once in a transaction.
 bool mirror_batch_takes (const mirror_batch_t *self, ProtobufCBinaryData key, size_t value_bytes);
 
 // Add a change; the bytes are copied. value NULL: the key is removed. There must be a place left.
-void mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key,
-                       const ProtobufCBinaryData *value, int64_t lease);
+// The caller sets the lease and the version of a put in the result.
+mirror_change_t *mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key,
+                                   const ProtobufCBinaryData *value);
+
+// Ask a destination that has the method Move/Import whether its cluster takes versions, and set
+// has_versions if so. Returns gRPC's code, which is DTCTL_ETCD_UNIMPLEMENTED if it does not.
+int mirror_batch_ask_for_versions (mirror_batch_t *self, dtctl_etcd_t *to);
 
 // Have them made, all or none. Returns gRPC's code.
 int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to);

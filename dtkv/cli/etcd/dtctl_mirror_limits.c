@@ -9,10 +9,7 @@
 #include "dtkv/cli/etcd/dtctl_mirror_cursor.h"
 #include "dtkv/etcd/proto/dongtingpb.pb-c.h"
 
-enum {
-    NAMED_MAX = 20,     // Of each kind of finding. The rest are only counted.
-    WRAPPING_BYTES = 32 // What a transaction with one put adds to the key and the value, at most.
-};
+enum { NAMED_MAX = 20 }; // Of each kind of finding. The rest are only counted.
 
 typedef enum { KIND_KEY, KIND_VALUE, KIND_LEASE, KIND_TOTAL, KINDS } s_kind_t;
 
@@ -59,10 +56,10 @@ static void s_check_key (s_check_t *self, const Mvccpb__KeyValue *kv)
                 " (the group's key-bytes-max)",
                 mirror_key_text (kv->key).text, key_bytes, limits->key_bytes_max);
     }
-    if (kv->key.len + kv->value.len + WRAPPING_BYTES > limits->request_bytes_max) {
+    if (kv->key.len + kv->value.len + MIRROR_WRAPPING_BYTES > limits->request_bytes_max) {
         s_find (self, KIND_VALUE,
                 "the value of %s has %zu bytes, which does not fit in a request of at most %" PRIu64
-                " bytes",
+                " bytes (the gateway's max-request-bytes)",
                 mirror_key_text (kv->key).text, kv->value.len, limits->request_bytes_max);
     } else if (kv->value.len > limits->value_bytes_max) {
         s_find (self, KIND_VALUE,
@@ -185,6 +182,8 @@ int mirror_check_limits (mirror_t *mirror)
         return code;
     }
     s_check_t self = {.mirror = mirror, .limits = (const void *) answer};
+    mirror->batch.request_bytes_max = self.limits->request_bytes_max;
+    mirror->has_import = self.limits->has_import;
     code = s_check (&self);
     dt_buffer_deinit (&self.attached);
     protobuf_c_message_free_unpacked (answer, NULL);

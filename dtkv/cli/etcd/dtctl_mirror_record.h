@@ -21,10 +21,11 @@ typedef enum {
 } mirror_entry_state_t;
 
 typedef struct {
-    uint64_t key[2], value; // Hashes.
-    int64_t lease;          // 0 unless the key is present or left.
-    uint64_t grants;        // How many leases the mirror had granted when it wrote the key.
-    uint32_t sweeps;        // The record's count when the entry was last asked for.
+    uint64_t key[2],
+        value;       // Hashes. That of the value includes the version, if versions are copied.
+    int64_t lease;   // 0 unless the key is present or left.
+    uint64_t grants; // How many leases the mirror had granted when it wrote the key.
+    uint32_t sweeps; // The record's count when the entry was last asked for.
     mirror_entry_state_t state;
 } mirror_entry_t;
 

@@ -212,7 +212,7 @@ static const dtctl_command_t s_other_commands[] = {
      "copy a running etcd cluster, and mirror its changes until you switch over",
      "Copies the keys, values and leases of the etcd at FROM to the gateway dtetcd, or to any server\n"
      "with etcd's v3 API. It then mirrors each change, and keeps transactions atomic. FROM may also be\n"
-     "a file from etcdctl snapshot save. Versions, users and roles are not copied.\n"
+     "a file from etcdctl snapshot save. A gateway also gets the keys' versions. Users are not copied.\n"
      "\n"
      "Before it copies to a gateway, dtctl checks the limits, and raises the revision far above the\n"
      "source's. Programs that resume a watch there are then told to list again. To migrate back to\n"

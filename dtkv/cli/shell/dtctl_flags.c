@@ -477,7 +477,7 @@ const dtctl_flag_t dtctl_import_etcd_flags[] = {
     {"replace", 0, NULL,
      "allow a non-empty destination, and remove any keys there that the source lacks", false},
     {"once", 0, NULL, "exit as soon as the destination has caught up with the source", false},
-    {"ca", 0, "FILE", "CA certificates to verify the servers with (default: the system's)", false},
+    {"ca", 0, "FILE", "trust only these CA certificates (default: the system's)", false},
     {"cert", 0, "FILE", "client certificate, for servers that require one", false},
     {"cert-key", 0, "FILE",
      "private key of the client certificate (default: read from the --cert file)", false},

@@ -6,6 +6,7 @@
 #include "dtkv/etcd/api/etcd_download.h"
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/api/etcd_unary.h"
+#include "dtkv/etcd/store/etcd_compactor.h"
 #include "dtkv/etcd/store/etcd_key.h"
 #include "dtkv/etcd/store/etcd_range.h"
 #include "dtkv/etcd/store/etcd_txn_check.h"
@@ -268,6 +269,8 @@ static void s_on_compacted (void *user, const dt_result_t *result)
     if (self->unary.call && result->code == DT_CLIENT_REQ_ERROR) {
         etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
     } else if (s_was_done (self, result)) {
+        etcd_compactor_note_request (etcd_call_compactor (self->unary.call),
+                                     (uint64_t) self->revision);
         Etcdserverpb__CompactionResponse answer = ETCDSERVERPB__COMPACTION_RESPONSE__INIT;
         Etcdserverpb__ResponseHeader header;
         etcd_store_header (self->store, &header, result->index);

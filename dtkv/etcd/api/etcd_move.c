@@ -1,14 +1,18 @@
-// Move: the two calls that `dtctl import-etcd` needs at its destination, and that etcd does not have.
+// Move: the calls that `dtctl import-etcd` needs at its destination, and that etcd does not have.
 
+#include <stdio.h>
 #include <string.h>
 
 #include "dtkv/admin/admin_page.h"
+#include "dtkv/client/calls/client_txn.h"
 #include "dtkv/client/dt_client_lease.h"
+#include "dtkv/client/dt_client_txn.h"
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/proto/dongtingpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_call_internal.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/store/etcd_range.h"
 #include "dtkv/etcd/store/etcd_store.h"
 #include "transport/protocol/protocol_hello.h"
 
@@ -137,7 +141,8 @@ static void s_on_config (void *user, const dt_result_t *result)
     answer->key_bytes_max =
         limits.key_bytes_max > prefix_bytes ? limits.key_bytes_max - prefix_bytes : 0;
     answer->value_bytes_max = limits.value_bytes_max;
-    answer->request_bytes_max = ETCD_REQUEST_BYTES_MAX;
+    answer->request_bytes_max = etcd_call_limits (self->unary.call)->bytes;
+    answer->has_import = true;
     answer->leases_max = limits.sessions_max;
     answer->lease_keys_max = limits.session_nodes_max;
     answer->quota_keys_max = answer->quota_bytes_max = PROTOCOL_QUOTA_NONE;
@@ -160,7 +165,90 @@ static void s_limits (etcd_call_t *call, const ProtobufCMessage *message)
     }
 }
 
+// --- Import --------------------------------------------------------------------------------------
+
+#define S_VERSION_MAX (INT64_C (1) << 52) // Of put_imported.
+
+// An older node cannot decode the transaction. A newer leader names the member that holds the level back.
+static void s_on_imported (void *user, const dt_result_t *result)
+{
+    etcd_unary_t *self = user;
+    const int code = result->code;
+    if (!self->call) {
+        // The client has gone.
+    } else if (code == DT_CLIENT_REQ_ERROR || code == DT_UNKNOWN_OPERATION ||
+               code == DT_NO_QUORUM) {
+        const dt_bytes_t why = code == DT_CLIENT_REQ_ERROR
+                                   ? dt_text ("a node runs an older version: upgrade all nodes")
+                                   : result->message;
+        char text[ETCD_ERROR_TEXT_BYTES];
+        snprintf (text, sizeof text, "the cluster is below feature level 11: %.*s", (int) why.bytes,
+                  (const char *) why.data);
+        etcd_call_end (self->call, ETCD_UNIMPLEMENTED, text);
+    } else if (!dt_code_is_success (code)) {
+        etcd_error_end (self->call, etcd_error_of_result (result));
+    } else {
+        Dongtingpb__ImportResponse answer = DONGTINGPB__IMPORT_RESPONSE__INIT;
+        etcd_call_reply (self->call, &answer.base);
+    }
+    free (self);
+}
+
+static void s_add_change (dt_txn_t *txn, etcd_store_t *store, const Dongtingpb__Change *change)
+{
+    if (change->version == 0) {
+        dt_buffer_t names = {0};
+        const dt_range_t range = etcd_range_of (&change->key, &(ProtobufCBinaryData){0}, &names);
+        dt_txn_range_remove (txn, etcd_store_root (store), &range, DT_ABSENT_OK);
+        dt_buffer_deinit (&names);
+        return;
+    }
+    const client_imported_t key = {
+        .path = etcd_store_path (store, change->key.data, change->key.len),
+        .value = dt_bytes (change->value.data, change->value.len),
+        .session_id = etcd_store_session (change->lease),
+        .version = (uint64_t) change->version,
+        .flags = DT_PARENTS | (change->may_lower ? DT_FORCE : 0),
+    };
+    client_txn_put_imported (txn, &key);
+}
+
+static void s_import (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    const Dongtingpb__ImportRequest *request = (const void *) message;
+    for (size_t i = 0; i < request->n_changes; i++) {
+        const Dongtingpb__Change *change = request->changes[i];
+        if (change->key.len == 0 || change->version < 0 || change->version > S_VERSION_MAX) {
+            etcd_call_end (call, ETCD_INVALID_ARGUMENT,
+                           "etcdserver: a change needs a key, and a version between 0 and 2^52");
+            return;
+        }
+    }
+    etcd_store_t *store = etcd_store_of (call);
+    if (!store) {
+        return;
+    }
+    dt_txn_t *txn = dt_txn_new ();
+    for (size_t i = 0; i < request->n_changes; i++) {
+        s_add_change (txn, store, request->changes[i]);
+    }
+    if (request->n_changes == 0) { // This branch never runs, but it needs the feature level too.
+        dt_txn_else (txn);
+        s_add_change (txn, store, &(Dongtingpb__Change){.key = {1, (uint8_t *) "k"}, .version = 1});
+    }
+    ETCD_STORE_ASK (store, s_on_imported, etcd_unary_new (call, sizeof (etcd_unary_t)),
+                    dt_client_transaction_async, txn, NULL);
+    dt_txn_destroy (&txn);
+}
+
 const etcd_method_t etcd_move_methods[] = {
+    {
+        .path = "/dongtingpb.Move/Import",
+        .request = &dongtingpb__import_request__descriptor,
+        .answer = &dongtingpb__import_response__descriptor,
+        .on_message = s_import,
+        .on_gone = etcd_unary_gone,
+    },
     {
         .path = "/dongtingpb.Move/RaiseRevision",
         .request = &dongtingpb__raise_revision_request__descriptor,

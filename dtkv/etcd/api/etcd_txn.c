@@ -258,7 +258,7 @@ void etcd_txn (etcd_call_t *call, const ProtobufCMessage *message)
 {
     const Etcdserverpb__TxnRequest *request = (const Etcdserverpb__TxnRequest *) message;
     etcd_error_t error;
-    if (etcd_txn_check (request, &error)) {
+    if (etcd_txn_check (request, etcd_call_limits (call)->txn_operations, &error)) {
         s_start (call, request, false);
     } else {
         etcd_error_end (call, error);

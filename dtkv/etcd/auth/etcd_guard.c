@@ -95,7 +95,8 @@ static s_verdict_t s_judge_user (const etcd_users_t *users, const etcd_call_t *c
     }
     // The size of a transaction limits the work of checking it.
     if (request->descriptor == &etcdserverpb__txn_request__descriptor &&
-        !etcd_txn_check ((const Etcdserverpb__TxnRequest *) request, &verdict.error)) {
+        !etcd_txn_check ((const Etcdserverpb__TxnRequest *) request,
+                         etcd_call_limits (call)->txn_operations, &verdict.error)) {
         return s_refusal (verdict.error);
     }
     return etcd_permit (users, verdict.name, request, &verdict.leases, &verdict.error)

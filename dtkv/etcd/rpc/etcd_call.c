@@ -315,7 +315,7 @@ void etcd_call_hear (etcd_call_t *self, const void *data, size_t bytes)
     if (self->ended) {
         return;
     }
-    if (bytes > ETCD_REQUEST_BYTES_MAX) {
+    if (bytes > etcd_call_limits (self)->bytes) {
         etcd_call_refuse (self, ETCD_INVALID_ARGUMENT, "%s",
                           etcd_error_text (ETCD_ERROR_REQUEST_TOO_LARGE));
         return;
@@ -452,6 +452,16 @@ void etcd_call_reply (etcd_call_t *self, const ProtobufCMessage *answer)
     if (etcd_call_offer (self, answer)) {
         etcd_call_end (self, ETCD_OK, NULL);
     }
+}
+
+const etcd_request_limits_t *etcd_call_limits (const etcd_call_t *self)
+{
+    return &self->link->service->limits;
+}
+
+struct etcd_compactor *etcd_call_compactor (const etcd_call_t *self)
+{
+    return self->link->service->compactor;
 }
 
 const etcd_version_t *etcd_call_version (const etcd_call_t *self)

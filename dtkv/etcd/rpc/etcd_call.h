@@ -22,6 +22,7 @@
 #include <stddef.h>
 
 #include "base/dt_buffer.h"
+#include "dtkv/etcd/rpc/etcd_request_limits.h"
 #include "dtkv/etcd/rpc/etcd_version.h"
 #include "transport/tcp/tcp_loop.h"
 
@@ -130,6 +131,11 @@ void etcd_call_set_context (etcd_call_t *call, void *context);
 
 // The version of etcd that the gateway reports.
 const etcd_version_t *etcd_call_version (const etcd_call_t *call);
+
+const etcd_request_limits_t *etcd_call_limits (const etcd_call_t *call);
+
+// The gateway's compactor (store/etcd_compactor.h).
+struct etcd_compactor *etcd_call_compactor (const etcd_call_t *call);
 
 // Tokens of etcd's users begin with this. Those of the cluster's principals have no dot.
 #define ETCD_USER_TOKEN_PREFIX "user."

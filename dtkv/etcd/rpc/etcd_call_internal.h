@@ -16,8 +16,6 @@
 #include "dtkv/etcd/rpc/etcd_router.h"
 
 enum {
-    ETCD_REQUEST_BYTES_MAX = 1536 * 1024, // as etcd's default
-    ETCD_MESSAGE_BYTES_MAX = 2048 * 1024, // of what is read in order to refuse it in etcd's words
     // What clients have not taken of answers, requests that are not whole, and what methods keep for
     // streams. Above it new calls are refused, and those that would hold more are ended.
     ETCD_LINK_BYTES_MAX = 256 * 1024 * 1024,     // of one connection
@@ -41,10 +39,12 @@ typedef struct {
     struct etcd_refusals *refusals; // the store's (etcd_error.h); NULL: there is no store
     const etcd_router_t *router;
     etcd_version_t version;
-    etcd_arena_t arena;    // of the message that a method looks at
-    dt_buffer_t wire;      // of a message that came as JSON
-    size_t held_bytes;     // of all connections, see ETCD_GATEWAY_BYTES_MAX
-    size_t backlogs_bytes; // see etcd_call_backlogs_bytes
+    etcd_request_limits_t limits;
+    struct etcd_compactor *compactor; // NULL: there is none
+    etcd_arena_t arena;               // of the message that a method looks at
+    dt_buffer_t wire;                 // of a message that came as JSON
+    size_t held_bytes;                // of all connections, see ETCD_GATEWAY_BYTES_MAX
+    size_t backlogs_bytes;            // see etcd_call_backlogs_bytes
     size_t connections;
     etcd_probe_counts_t probes;
     int64_t start_ms;                              // of the wall clock, when the counting began

@@ -36,10 +36,11 @@ static bool s_read_prefix (etcd_call_t *call, const uint8_t *prefix, size_t *len
                           "grpc: compressed flag set with identity or empty encoding");
         return false;
     }
-    if (*length > ETCD_MESSAGE_BYTES_MAX) {
+    const size_t length_max = etcd_request_limits_message_bytes (etcd_call_limits (call));
+    if (*length > length_max) {
         etcd_call_refuse (call, ETCD_RESOURCE_EXHAUSTED,
-                          "grpc: received message larger than max (%zu vs. %d)", *length,
-                          ETCD_MESSAGE_BYTES_MAX);
+                          "grpc: received message larger than max (%zu vs. %zu)", *length,
+                          length_max);
         return false;
     }
     return true;

@@ -110,7 +110,9 @@ static void s_end (etcd_call_t *call)
 
 static void s_hear (etcd_call_t *call, const uint8_t *data, size_t bytes)
 {
-    if (bytes > ETCD_WEB_BODY_BYTES_MAX - call->in.bytes) {
+    // The largest message in base64, and the JSON around it.
+    const size_t bytes_max = 2 * etcd_request_limits_message_bytes (etcd_call_limits (call));
+    if (bytes > bytes_max - call->in.bytes) {
         etcd_call_refuse (call, ETCD_INVALID_ARGUMENT, "%s",
                           etcd_error_text (ETCD_ERROR_REQUEST_TOO_LARGE));
     } else {

@@ -6,8 +6,6 @@
 #include "dtkv/etcd/rpc/etcd_call_internal.h"
 #include "dtkv/etcd/rpc/etcd_http_head.h"
 
-enum { ETCD_WEB_BODY_BYTES_MAX = 4 * 1024 * 1024 }; // 2 MiB as base64, and what is around it
-
 // The call is for this path. `of_page`: a page in a browser asks.
 void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t path,
                      etcd_http_text_t query, bool of_page);

@@ -13,8 +13,6 @@
 #define S_KIB UINT64_C (1024)
 #define S_MIB (1024 * S_KIB)
 
-#define S_VALUE_BYTES (1536 * S_KIB) // The largest request that etcd accepts.
-
 // The history gets this part of memory-max, up to a ceiling (docs/adr/0055).
 #define S_HISTORY_DIVISOR   4
 #define S_HISTORY_BYTES_MAX (1024 * S_MIB)
@@ -31,10 +29,12 @@ enum {
     S_LOGGED_CHOSEN_HISTORY = 2,
     S_LOGGED_DENIED = 4,
     S_LOGGED_FAILED = 8,
+    S_LOGGED_FEW_ITEMS = 16,
 };
 
 static const char s_part[] = "dtetcd";
 static const char s_value_name[] = "value-bytes-max";
+static const char s_items_name[] = "batch-items-max";
 static const char s_history_name[] = "history-bytes-max";
 static const char s_separators[] = ", \t";
 
@@ -110,6 +110,22 @@ static bool s_may_raise (const dt_group_setting_t *setting, uint64_t value)
     return setting && !setting->given && setting->value > 0 && setting->value < value;
 }
 
+typedef struct {
+    char text[64];
+} s_text_t;
+
+// A setting as `dtctl group set` takes it.
+static s_text_t s_text (const char *name, uint64_t value)
+{
+    const uint64_t unit = name == s_items_name ? 1 : value % S_MIB == 0 ? S_MIB : S_KIB;
+    s_text_t out;
+    snprintf (out.text, sizeof out.text, "%s=%" PRIu64 "%s", name, value / unit,
+              unit == S_MIB   ? "MiB"
+              : unit == S_KIB ? "KiB"
+                              : "");
+    return out;
+}
+
 // The advice names only limits that nobody has chosen, as far as this key can know.
 static void s_give_up (etcd_limits_t *self)
 {
@@ -122,8 +138,7 @@ static void s_give_up (etcd_limits_t *self)
             "cannot raise the limits that programs for etcd rely on, because the gateway's "
             "key lacks the permission `operate`; as an administrator, run: dtctl group "
             "set %" PRIu32 "%s%s",
-            self->group, self->name == s_value_name ? " value-bytes-max=1536KiB" : "",
-            self->history_bytes ? history : "");
+            self->group, self->advice, self->history_bytes ? history : "");
     }
     s_settle (self);
 }
@@ -134,10 +149,8 @@ static void s_on_set (void *user, const dt_result_t *result)
     if (!self->store) {
         return;
     }
-    const bool in_mib = self->value % S_MIB == 0;
-    char setting[64];
-    snprintf (setting, sizeof setting, "%s=%" PRIu64 "%s", self->name,
-              self->value / (in_mib ? S_MIB : S_KIB), in_mib ? "MiB" : "KiB");
+    const s_text_t text = s_text (self->name, self->value);
+    const char *setting = text.text;
     if (dt_code_is_success (result->code)) {
         dt_log_info (self->options.env, s_part,
                      "raised a limit of group %" PRIu32 " for programs written for etcd: %s",
@@ -313,6 +326,47 @@ static void s_raise_history (etcd_limits_t *self, const dt_group_setting_t *hist
     }
 }
 
+// Begin to raise one of the limits on requests. False: none can be raised.
+static bool s_raise_for_requests (etcd_limits_t *self, const dt_group_setting_t *value,
+                                  const dt_group_setting_t *items)
+{
+    // A gateway that had the default --max-request-bytes has set this limit, so nobody has chosen it.
+    const bool is_default = value && value->value == ETCD_REQUEST_BYTES_DEFAULT;
+    const bool raises_value =
+        is_default ? value->value < self->value_bytes : s_may_raise (value, self->value_bytes);
+    const bool raises_items = s_may_raise (items, self->items);
+    snprintf (self->advice, sizeof self->advice, "%.*s%.38s%.*s%.38s", raises_value, " ",
+              raises_value ? s_text (s_value_name, self->value_bytes).text : "", raises_items, " ",
+              raises_items ? s_text (s_items_name, self->items).text : "");
+    if (raises_value) {
+        s_set (self, s_value_name, self->value_bytes);
+    } else if (raises_items) {
+        s_set (self, s_items_name, self->items);
+    }
+    return raises_value || raises_items;
+}
+
+static void s_warn_of_chosen_limits (etcd_limits_t *self, const dt_group_setting_t *value,
+                                     const dt_group_setting_t *items)
+{
+    if (value && value->value < self->value_bytes &&
+        s_is_first_time (self, S_LOGGED_SMALL_VALUES)) {
+        dt_log_warn (self->options.env, s_part,
+                     "the cluster refuses values above %" PRIu64
+                     " bytes, which etcd accepts, because that limit was set for the group; to "
+                     "allow such values, run: dtctl group set %" PRIu32 " %s",
+                     value->value, self->group, s_text (s_value_name, self->value_bytes).text);
+    }
+    if (items && items->value < self->items && s_is_first_time (self, S_LOGGED_FEW_ITEMS)) {
+        dt_log_warn (
+            self->options.env, s_part,
+            "the cluster refuses transactions with more than %" PRIu64
+            " comparisons and operations, which max-txn-ops allows, because that limit was "
+            "set for the group; to allow them, run: dtctl group set %" PRIu32 " %s",
+            items->value, self->group, s_text (s_items_name, self->items).text);
+    }
+}
+
 static void s_on_group (void *user, const dt_result_t *result)
 {
     etcd_limits_t *self = user;
@@ -326,21 +380,15 @@ static void s_on_group (void *user, const dt_result_t *result)
         return;
     }
     const dt_group_setting_t *value = s_setting (&group, s_value_name);
+    const dt_group_setting_t *items = s_setting (&group, s_items_name);
     const dt_group_setting_t *history = s_setting (&group, s_history_name);
     if (!s_may_raise (history, self->history_bytes)) {
         self->history_bytes = 0;
     }
-    if (s_may_raise (value, S_VALUE_BYTES)) {
-        s_set (self, s_value_name, S_VALUE_BYTES);
+    if (s_raise_for_requests (self, value, items)) {
         return;
     }
-    if (value && value->value < S_VALUE_BYTES && s_is_first_time (self, S_LOGGED_SMALL_VALUES)) {
-        dt_log_warn (self->options.env, s_part,
-                     "the cluster refuses values above %" PRIu64
-                     " bytes, which etcd accepts, because that limit was set for the group; to "
-                     "allow such values, run: dtctl group set %" PRIu32 " value-bytes-max=1536KiB",
-                     value->value, self->group);
-    }
+    s_warn_of_chosen_limits (self, value, items);
     if (self->history_bytes > 0) {
         s_raise_history (self, history);
     } else {
@@ -390,9 +438,11 @@ static void s_begin_round (void *user)
 }
 
 void etcd_limits_start (etcd_limits_t *self, etcd_store_t *store,
-                        const etcd_store_options_t *options)
+                        const etcd_store_options_t *options, const etcd_request_limits_t *requests)
 {
     *self = (etcd_limits_t){.store = store, .options = *options, .retry_ms = S_RETRY_MS_MIN};
+    self->value_bytes = (requests->bytes + S_KIB - 1) / S_KIB * S_KIB;
+    self->items = ETCD_TXN_LISTS * (uint64_t) requests->txn_operations;
     self->options.client_url = etcd_store_client_url (store);
     s_begin_round (self);
 }

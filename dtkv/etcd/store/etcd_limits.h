@@ -1,11 +1,12 @@
 // etcd_limits - gives the gateway's group the limits that programs written for etcd rely on.
 //
-// These are `value-bytes-max` and `history-bytes-max`. A limit is raised only if nobody has chosen one, for
-// the group or for one of the gateway's nodes. The log says what was raised, and what could not be.
+// These are `value-bytes-max`, `batch-items-max` and `history-bytes-max`. A limit is raised only if nobody
+// has chosen one, for the group or for one of the gateway's nodes. The log says what was raised, and what
+// could not be.
 //
 // Each round reads the group's settings, does one of the following, and is followed by the next round:
 //
-//     raise value-bytes-max  ->  ask each node about its memory  ->  raise history-bytes-max  ->  settled
+//     raise a limit on requests  ->  ask each node about its memory  ->  raise history-bytes-max  ->  settled
 //
 // A node that has just started may have old settings. So a round begins with a linearizable read, and
 // trusts only a node that has applied that read's index. After the gateway has connected to a node again,
@@ -31,6 +32,9 @@ typedef struct {
 typedef struct {
     etcd_store_t *store;          // Borrowed. NULL once this is stopped.
     etcd_store_options_t options; // Those of the store; their strings are borrowed.
+    uint64_t value_bytes;         // The value-bytes-max that the gateway's requests need,
+    uint64_t items;               // and the batch-items-max.
+    char advice[80];              // Those of the two that are too low, for `dtctl group set`.
     tcp_timer_t timer;            // Runs whenever no request is under way.
     int64_t retry_ms;             // The delay after the next failure.
     uint64_t read_index;          // Of this round's linearizable read.
@@ -46,7 +50,7 @@ typedef struct {
 
 // Begin the first round. `self` must stay in place until the store has been closed.
 void etcd_limits_start (etcd_limits_t *self, etcd_store_t *store,
-                        const etcd_store_options_t *options);
+                        const etcd_store_options_t *options, const etcd_request_limits_t *requests);
 
 // Call this before the store is closed. Accepts a zeroed struct.
 void etcd_limits_stop (etcd_limits_t *self);

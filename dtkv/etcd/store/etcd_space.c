@@ -31,7 +31,8 @@ void etcd_usage_add (etcd_usage_t *self, const admin_quota_t *quota)
     // Writes are refused before the last byte is used. The margin lets gateways that have seen no
     // refusal raise the alarm too.
     const uint64_t percent = quota->limits.bytes_max / 100;
-    const uint64_t margin = percent < ETCD_REQUEST_BYTES_MAX ? percent : ETCD_REQUEST_BYTES_MAX;
+    const uint64_t margin =
+        percent < ETCD_REQUEST_BYTES_DEFAULT ? percent : ETCD_REQUEST_BYTES_DEFAULT;
     self->has_quota = self->has_quota || keys != UINT64_MAX || bytes != UINT64_MAX;
     self->is_used_up = self->is_used_up || keys == 0 || bytes <= margin;
     self->is_nearly_full = self->is_nearly_full ||

@@ -269,9 +269,10 @@ static bool s_collect (s_writes_t *self, Etcdserverpb__RequestOp *const *operati
     return good;
 }
 
-bool etcd_txn_check (const Etcdserverpb__TxnRequest *request, etcd_error_t *error)
+bool etcd_txn_check (const Etcdserverpb__TxnRequest *request, size_t operations_max,
+                     etcd_error_t *error)
 {
-    if (!s_check_txn (request, ETCD_TXN_OPERATIONS_MAX, error)) {
+    if (!s_check_txn (request, operations_max, error)) {
         return false;
     }
     s_writes_t success = {0};

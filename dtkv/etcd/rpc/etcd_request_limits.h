@@ -1,0 +1,29 @@
+// etcd_request_limits - how large a client's request may be: etcd's --max-request-bytes and --max-txn-ops.
+
+#ifndef ETCD_REQUEST_LIMITS_H
+#define ETCD_REQUEST_LIMITS_H
+
+#include <stddef.h>
+
+enum {
+    ETCD_REQUEST_BYTES_DEFAULT = 1536 * 1024,
+    ETCD_TXN_OPERATIONS_DEFAULT = 128,
+    // A transaction may have its number of operations in each of these: the comparisons and two branches.
+    ETCD_TXN_LISTS = 3,
+};
+
+typedef struct {
+    size_t bytes;
+    size_t txn_operations;
+} etcd_request_limits_t;
+
+#define ETCD_REQUEST_LIMITS_DEFAULT                                                                \
+    ((etcd_request_limits_t){ETCD_REQUEST_BYTES_DEFAULT, ETCD_TXN_OPERATIONS_DEFAULT})
+
+// The largest gRPC message that is read at all. As in etcd, a larger one gets gRPC's error instead of etcd's.
+static inline size_t etcd_request_limits_message_bytes (const etcd_request_limits_t *self)
+{
+    return self->bytes + (size_t) 512 * 1024;
+}
+
+#endif // ETCD_REQUEST_LIMITS_H
