@@ -495,12 +495,29 @@ static int s_verify_message_file (backup_reader_t *self, const backup_group_t *g
     return rc == 0 && *why.text ? s_fail (self, DT_ERR_CORRUPT, name.text, why.text) : rc;
 }
 
+static int s_refuse_messages (const backup_reader_t *self, const backup_group_t *group)
+{
+    return s_fail (
+        self, DT_ERR_UNSUPPORTED, s_name (self, group->id).text,
+        "the group has topics, and only a backup from dtctl backup save has their messages");
+}
+
+int backup_reader_verify_topic (backup_reader_t *self, const backup_group_t *group, uint64_t topic)
+{
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < group->files_count; i++) {
+        if (group->files[i].extent.id.topic == topic) {
+            rc = self->has_manifest ? s_verify_message_file (self, group, &group->files[i])
+                                    : s_refuse_messages (self, group);
+        }
+    }
+    return rc;
+}
+
 int backup_reader_verify_messages (backup_reader_t *self, const backup_group_t *group)
 {
     if (!self->has_manifest && group->files_count > 0) {
-        return s_fail (
-            self, DT_ERR_UNSUPPORTED, s_name (self, group->id).text,
-            "the group has topics, and only a backup from dtctl backup save has their messages");
+        return s_refuse_messages (self, group);
     }
     int first_rc = 0;
     for (size_t i = 0; first_rc != DT_ERR_INTERRUPTED && i < group->files_count; i++) {

@@ -72,4 +72,7 @@ int backup_reader_read_blocks (backup_reader_t *self, const backup_group_t *grou
 // are logged. DT_ERR_UNSUPPORTED: the group has such files, but the backup has no manifest.
 int backup_reader_verify_messages (backup_reader_t *self, const backup_group_t *group);
 
+// The same for the files of the topic with this file_index. It stops at the first fault.
+int backup_reader_verify_topic (backup_reader_t *self, const backup_group_t *group, uint64_t topic);
+
 #endif // BACKUP_READER_H

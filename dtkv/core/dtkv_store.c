@@ -375,7 +375,8 @@ static void s_set_history_rests (dtkv_store_t *self, bool rests)
 static void s_pace_history (dtkv_store_t *self, const dt_entry_t *entry)
 {
     uint64_t passed_ms = self->cluster_time_ms - self->pace_from_ms;
-    if (entry->operation != PROTOCOL_PUBLISH && entry->operation != DTKV_JOB_COPY) {
+    if (entry->operation != PROTOCOL_PUBLISH && entry->operation != DTKV_JOB_COPY &&
+        entry->operation != PROTOCOL_TOPIC_FILL) {
         // A small value is in the history twice, and a large one once.
         const uint64_t bytes = entry->payload_bytes;
         self->pace_bytes += (bytes < DTKV_IMAGE_LARGE_BYTES ? 2 * bytes : bytes) + EVENT_BYTES;

@@ -82,6 +82,9 @@ static const permit_case_t s_cases[] = {
     {PROTOCOL_PRODUCER_REMOVE, "['secret.q' 'p']"},
     {PROTOCOL_TOPIC_SOURCE, "['secret.q' nil]"},
     {PROTOCOL_PARTITIONS_SET, "['secret' nil]"},
+    {PROTOCOL_TOPIC_BEGIN, "['secret.r' 0 0 0]"},
+    {PROTOCOL_TOPIC_FILL, "['secret.r' 0 0 [] []]"},
+    {PROTOCOL_TOPIC_FINISH, "['secret.r' nil 1 []]"},
     {PROTOCOL_TOPIC_TRIM, "['secret.q' 1]"},
     {PROTOCOL_TOPIC_REMOVE, "['secret.q']"},
     {PROTOCOL_SUBTREE_STATUS, "[]"},
@@ -143,6 +146,9 @@ static const char *s_allowing_verbs (uint16_t operation)
     case PROTOCOL_TOPIC_REMOVE:
     case PROTOCOL_TOPIC_TRIM:
     case PROTOCOL_TOPIC_SOURCE:
+    case PROTOCOL_TOPIC_BEGIN:
+    case PROTOCOL_TOPIC_FILL:
+    case PROTOCOL_TOPIC_FINISH:
     case PROTOCOL_PARTITIONS_SET:
     case PROTOCOL_QUEUE_SET:
     case PROTOCOL_QUEUE_REMOVE:
@@ -212,6 +218,10 @@ static const struct {
      "all x\nread y",
      {"all x\nlist y\nwrite y\nlock y", "watch x\nall y"}},
     {PROTOCOL_TOPIC_SOURCE, "['x' 'y']", "admin x\nwatch y", {"admin x\nread y", "all x\nadmin y"}},
+    {PROTOCOL_TOPIC_FINISH,
+     "['x' 'y' 1 []]",
+     "admin x\nwatch y",
+     {"admin x\nread y", "all x\nadmin y"}},
     {PROTOCOL_PATCH,
      "['x' nil [1 0] [[0 'k' 'v']]]",
      "read x\nwrite x",

@@ -238,6 +238,11 @@ static const s_write_t s_growing[] = {
     {PROTOCOL_PRODUCER_OPEN, "['q.bare' 'first']"},
     {PROTOCOL_PRODUCER_OPEN, "['q.topic' 'second']"},
     {PROTOCOL_PARTITIONS_SET, "['q.empty' 3]"},
+    {PROTOCOL_TOPIC_BEGIN, "['q.new' 0 0 0]"},
+    {PROTOCOL_TOPIC_FILL, "['q.half' 500 2 [] [['a' 0] ['b' 0]]]"},
+    {PROTOCOL_TOPIC_FILL, "['q.half' 500 3 ['queue'] []]"},
+    {PROTOCOL_TOPIC_FILL, "['q.half' 500 4 [] [['p' 0 nil nil]]]"},
+    {PROTOCOL_TOPIC_FILL, "['q.half' 500 5 [] [['a' 5000 <[[nil]]>]]]"},
 };
 
 // Each of them adds messages below `q`, at once or later.
@@ -249,6 +254,8 @@ static const s_write_t s_publishing[] = {
     {PROTOCOL_TRANSACTION, "[[] [[137 ['q.bare' [['v']]]]]]"},
     {PROTOCOL_TRANSACTION, "[[] [[151 ['q.bare' nil [['v']] 5000]]]]"},
     {PROTOCOL_GUARDED, "[[['q.lock' 2000]] 137 ['q.topic' [['v']]]]"},
+    {PROTOCOL_TOPIC_FILL, "['q.half' 500 1 [0 0 0] [[1 [nil]]]]"},
+    {PROTOCOL_TOPIC_FILL, "['q.half' 500 5 [] [['a' 5000 <[[nil]]>]]]"},
 };
 
 static void s_write (uint16_t operation, const char *body)
@@ -282,6 +289,8 @@ static void s_fill (void)
     s_write (PROTOCOL_TOPIC_SET, "['q.bare' 1 []]");
     s_write (PROTOCOL_TOPIC_SET, "['q.topic' 1 []]");
     s_write (PROTOCOL_TIMER_SET, "['q.topic' 'timer' [['v']] 5000]");
+    s_kv.context.index = 499;
+    s_write (PROTOCOL_TOPIC_BEGIN, "['q.half' 0 0 0]");
     s_kv.context.index = 999;
     s_write (PROTOCOL_PRODUCER_OPEN, "['q.topic' 'p']");
     s_kv.context.index = 1999;
@@ -350,7 +359,8 @@ START_TEST (every_write_that_may_add_data_is_tried_against_a_quota)
     for (int i = 0; i < COUNT (all); i++) {
         // Tracked paths and the sources of feeds have fixed limits instead.
         bool found = protocol_row (all[i])->space == PROTOCOL_SPACE_NONE ||
-                     all[i] == PROTOCOL_TRACK || all[i] == PROTOCOL_TOPIC_SOURCE;
+                     all[i] == PROTOCOL_TRACK || all[i] == PROTOCOL_TOPIC_SOURCE ||
+                     all[i] == PROTOCOL_TOPIC_FINISH;
         for (int j = 0; j < COUNT (s_growing); j++) {
             found |= s_growing[j].operation == all[i];
         }

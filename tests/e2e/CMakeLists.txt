@@ -32,6 +32,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               wall_clock
               turns topics queues versions
               wire topics_faults topics_large backup_publishing
+              restore_topics
               backup_protocol backup_topics audit_acts revocation)
     add_test (NAME e2e_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
@@ -152,6 +153,7 @@ set (quick any_name apply backup_cluster backup_protocol bad_input completion de
            handshakes hidden_group http_documents http_keys http_locks http_openapi http_tls keys kv lib limits metrics
            mounts one_endpoint overview publishing_http queues restore revocation settings shell take_over temporary
            unloadable watch wire)
+list (APPEND quick restore_topics)
 list (JOIN quick "|" quick)
 dt_schedule ("^e2e_(${quick})$" LABEL quick)
 dt_schedule ("^script_bench" LABEL benchmarks ALONE ON_DISK)

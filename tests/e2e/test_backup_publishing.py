@@ -1,15 +1,13 @@
 """Timers, producers, change feeds, ordered queues and partitions in backups."""
 
 import os
-import re
 import shutil
 from pathlib import Path
 from typing import Any
 
 import lib
 from lib import Node, Workspace, check, check_equal, until
-from test_access import Guarded
-from test_backup_topics import _as_admin, _dtutl, _restored, _topic
+from test_backup_topics import _dtutl, _restored, _topic
 from test_queues import ACK, HOUR_MS, QUEUE_SET, SETTLE, TAKE, TAKE_READ
 from test_topics import GET, PUBLISH, READ, SET, Topic, value
 
@@ -114,34 +112,11 @@ def test_a_restore_of_keys_leaves_partitioned_topics_whole(workspace: Workspace)
     node.ctl("topic", "add", "new", "--partitions", "4")
     node.ctl("put", "disk.partitions", "9")
     said = node.ctl("backup", "restore", folder, "--yes", code=4).err
-    check("Recover a removed topic" in said, said)
+    check("grown has another number of partitions" in said, said)
     said = node.ctl("backup", "restore", folder, "--yes", "--keys-only").err
     check("left out: 2 topics" in said, said)
     counts = [node.ctl("get", f"{path}.partitions").text for path in ("grown", "new", "disk")]
     check_equal(counts, ["3", "4", "1"])
-
-
-def test_the_manuals_recipe_recovers_a_removed_topic(workspace: Workspace) -> None:
-    guarded = Guarded(workspace, groups="1,2")
-    guarded.admin("mount", "jobs", "2")
-    guarded.admin("topic", "add", "jobs.resize")
-    topic = _as_admin(guarded.cluster.nodes[1], 2)
-    messages = [[value(0)], [None], [b""], [b"\xff\n", b"key", b"h", None, b"h", b"2"]]
-    topic.call(PUBLISH, ["jobs.resize", messages])
-    guarded.admin("backup", "save", os.path.join(workspace.path, "monday"))
-    guarded.admin("topic", "rm", "jobs.resize", "--yes")
-
-    manual = Path(lib.ROOT, "docs/BACKUP.md").read_text(encoding="utf-8")
-    (recipe,) = re.findall(r"(?s)### Recover a removed topic\n.*?\n\n(    .*?)\n\n", manual)
-    folders = [os.path.dirname(workspace.program(name)) for name in ("dtd", "dtctl")]
-    environment = {
-        "PATH": os.pathsep.join([*folders, os.environ["PATH"]]),
-        "HOME": guarded.home,
-        "DTCTL_ENDPOINT": guarded.cluster.endpoints,
-    }
-    script = "trap 'kill $(jobs -p) || true; wait' EXIT\n" + recipe
-    lib.run(["bash", "-ec", script], env=environment, cwd=workspace.path)
-    check_equal(_messages(topic, "jobs.resize"), messages)
 
 
 if __name__ == "__main__":

@@ -154,7 +154,9 @@ static void s_dump_consumer (dump_t *self, const char *path, msgpack_cursor_t *r
 static void s_dump_topic (dump_t *self, const char *path, msgpack_cursor_t *rest)
 {
     msgpack_cursor_array (rest);
-    msgpack_cursor_uint (rest);
+    if (msgpack_cursor_uint (rest) == 0) {
+        return; // Its restore is not finished, so only its keys and its line in the list can be read.
+    }
     uint64_t offset = msgpack_cursor_uint (rest);
     const uint64_t end = msgpack_cursor_uint (rest);
     while (offset < end && sim_is_fine (self->all)) {

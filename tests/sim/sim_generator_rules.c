@@ -125,6 +125,9 @@
 #define RULE_TOPIC_READ        TOPICS, 3, "?message [ $ 0..3 $a 1..50 1..60000 0|200 ]"
 #define RULE_POSITION_SET      TOPICS, 2, "?message [ $consumer $a|$a|nil ]"
 #define RULE_PARTITIONS_SET    TOPICS, 1, "?directory [ $ 1|2|256|nil|nil ]"
+#define RULE_TOPIC_BEGIN       TOPICS, 2, "[ topic 0 $b 0 ] => restore [ a"
+#define RULE_TOPIC_FILL        TOPICS, 4, "?restore [ $ $a 1 [ $b nil|0..30000 0..30000 ] [ 5*saved-message ] ] => restore b"
+#define RULE_TOPIC_FINISH      TOPICS, 2, "?restore [ $ nil|nil|nil|directory $a [ retention ] ] => - topic"
 
 #define RULE_QUEUE_SET         QUEUES, 2, "?message [ $queue 0|0|3 [ queue-settings ] nil|nil|$a ] => queue"
 #define RULE_QUEUE_REMOVE      QUEUES, 1, "?queue [ $ ] => -"
@@ -174,6 +177,9 @@ const sim_rule_t sim_rules[] = {
     RULE (PUBLISH,      PRODUCERS, 6, "?producer [ $ [ 4*message ] [ $name $a $b $b+ nil|name ] ] => producer")
     RULE (TIMER_SET,    TIMERS,    1, "?timer [ $ $name nil ttl 0|1700000010000 2 ]")
     RULE (SUBTREE_MOVE, MOVES,     1, "?topic @ [ $ other-group $holder token ] => move")
+    RULE (TOPIC_GET,    TOPICS,    1, "?topic [ $ ] => topic-id [ A b")
+    RULE (TOPIC_BEGIN,  TOPICS,    1, "?topic-id [ $ $a $b 0 ] => - restore [ a")
+    RULE (TOPIC_FILL,   TOPICS,    3, "?restore [ $ $a saved-keys ] => restore b")
     {0},
 };
 
@@ -187,6 +193,11 @@ const sim_phrase_t sim_phrases[] = {
     {"condition", "[ 0|1 key ] / [ 0 directory ] / [ 2|6 key 1..3 ] / [ 4 key value ] / [ 10 topic 0..9 ] / "
                   "[ 8 key [ 0|1|2|4 0..3 0..50 ] ] / [ 9 directory [ 0|1|2|4 0..3 0..50 nil nil|name ] ]"},
     {"message", "[ value ] / [ value name ] / [ value|nil name|nil name value|nil ] / [ value name 3*header ]"},
+    {"saved-message", "[ 0..2000000000000 [ bytes nil|name ] ] / [ 0..2000000000000 [ nil name 3*header ] ]"},
+    {"saved-keys", "2 [ ] [ [ name 0|$b ] ] / 4 [ ] [ [ name 0..9 nil|name nil ] ] / 5 [ ] [ [ name ttl timer-value ] ] / "
+                   "3 [ 'workers ] [ saved-job ] / "
+                   "3 [ 'workers $b 0..9 0..9 0 [ 100..3000 1..3 0..500 500..2000 1..20 0 0|1 ] ] [ saved-job ]"},
+    {"saved-job", " / [ 0..3 2|3 0..3 0 0 0..4 nil|name 0..3 nil|saved-message ] / [ 0..3 1 1 1..3000 0 1 nil 0..3 nil ]"},
     {"header", "name name|nil"},
     {"retention", " / 0|1000..20000 0|65536|200000 0|5..200 0|0|1 0|0|0|1"},
     {"queue-settings", " / 100..3000 1..3 0..500 500..2000 nil|1..20 0|0|0|0|1 nil|0|1"},

@@ -282,6 +282,13 @@ bool sim_generator_write_word (sim_generator_t *self, sim_word_t word)
         msgpack_write_uint (body, number);
     } else if (sim_word_is (word, "value")) {
         s_write_value (self);
+    } else if (sim_word_is (word, "bytes")) {
+        s_write_filled (self, "restored ", sim_generator_below (self, 3000));
+    } else if (sim_word_is (word, "timer-value")) {
+        msgpack_write_bin (body,
+                           "\x91\x91\xc4\x03"
+                           "due",
+                           7);
     } else if (sim_word_is (word, "name")) {
         s_write_name (self);
     } else if (sim_word_is (word, "$name")) {

@@ -322,7 +322,13 @@ typedef enum {
     X (TOPIC_SOURCE,      158, topic_source,      WRITE,  ADMIN,   NO,         TOPICS,   TWO,     NO,          YES,    SMALL,   \
        "[ path, source-path or nil ]") \
     X (PARTITIONS_SET,    159, partitions_set,    WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
-       "[ path, count or nil ]; count 1 to 256")
+       "[ path, count or nil ]; count 1 to 256") \
+    X (TOPIC_BEGIN,       192, topic_begin,       WRITE,  ADMIN,   NO,    TOPIC_RESTORE, ONE,     GUARDED,     YES,    SMALL,   \
+       "[ path, topic-id, first, time-ms ]; first and time-ms at most 2^53") \
+    X (TOPIC_FILL,        193, topic_fill,        WRITE,  WRITE,   NO,    TOPIC_RESTORE, ONE,     GUARDED,     FAILED, ANY,     \
+       "[ path, restore-id, kind, [ field ... ], [ item ... ] ]; kind 0 to 5, at most 1000 items") \
+    X (TOPIC_FINISH,      194, topic_finish,      WRITE,  ADMIN,   NO,    TOPIC_RESTORE, TWO,     GUARDED,     YES,    SMALL,   \
+       "[ path, source-path or nil, restore-id, settings ]")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \

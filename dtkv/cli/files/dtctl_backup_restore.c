@@ -24,6 +24,7 @@ typedef struct {
     const backup_group_t *saved; // The group that held it when the backup was taken.
     uint32_t group;              // The group that holds it now.
     bool is_mounted;             // The cluster has a mount point at `to`.
+    bool was_mounted;            // Only the backup has one there.
 } s_piece_t;
 
 // A tree that is restored, or a subtree of it.
@@ -45,7 +46,9 @@ typedef struct {
     dtkv_store_t *empty;     // Its root stands for a directory that the backup does not have.
     backup_queue_t covered;  // The groups of the cluster that pieces go into, or that are mounted.
     backup_queue_t separate; // The groups whose own tree is restored.
+    const cluster_catalog_t *catalog; // Of the cluster; empty with --group.
     dtctl_restore_t restore;
+    dtctl_restore_topics_t topics;
 } s_job_t;
 
 static dt_bytes_t s_bytes (const dt_buffer_t *buffer)
@@ -104,6 +107,7 @@ static int s_find_saved_group (const s_job_t *self, const s_tree_t *tree, s_piec
             dtctl_complain ("%s: nothing was done: %s", self->action, why.text);
             return DTCTL_EXIT_NOT_FOUND;
         }
+        piece->was_mounted = mount->path_bytes == piece->from.bytes;
         piece->saved = backup_manifest_group (self->manifest, mount->group);
     }
     return 0;
@@ -124,6 +128,8 @@ static int s_find_group (const s_job_t *self, const s_tree_t *tree, s_piece_t *p
         code = dt_client_get (self->ctl->client, s_bytes (&piece->to), &options, &result);
         if (code == DT_MOVED && !dt_result_moved (result, &mount, &next)) {
             next = 0;
+        } else if (code == DT_MOVED && mount.bytes == piece->to.bytes) {
+            piece->was_mounted = false;
         }
     }
     if (!dt_code_is_success (code) && code != DT_NOT_FOUND) {
@@ -256,6 +262,31 @@ static int s_plan_piece (s_job_t *self, const s_tree_t *tree, const s_piece_t *p
     return rc;
 }
 
+static int s_plan_topics (s_job_t *self, const s_tree_t *tree, const s_piece_t *piece,
+                          const dtkv_mounts_t *live)
+{
+    const dtkv_tree_t *saved = dtkv_store_tree (self->store);
+    const bool is_same_cluster = self->catalog->cluster_id == self->manifest->cluster_id;
+    const dtctl_topic_piece_t topics = {
+        .store = self->store,
+        .saved = piece->saved,
+        .top = piece->from.bytes ? dtkv_tree_find (saved, piece->from.data, piece->from.bytes)
+                                 : &saved->root->node,
+        .from = s_bytes (&piece->from),
+        .to = s_bytes (&piece->to),
+        .root_from = tree->from,
+        .root_to = tree->to,
+        .mounts = live,
+        .group = piece->group,
+        .names_group = tree->is_separate,
+        .is_same_cluster = is_same_cluster,
+        .may_mount = is_same_cluster && piece->was_mounted && piece->saved->id != piece->group &&
+                     cluster_catalog_group (self->catalog, piece->saved->id),
+    };
+    return self->restore.topics && topics.top ? dtctl_restore_topics_add (&self->topics, &topics)
+                                              : 0;
+}
+
 static int s_plan_tree (s_job_t *self, s_tree_t tree)
 {
     int rc = 0;
@@ -270,6 +301,7 @@ static int s_plan_tree (s_job_t *self, s_tree_t tree)
         }
         rc = rc ? rc : s_load (self, tree.pieces[i].saved);
         rc = rc ? rc : s_plan_piece (self, &tree, &tree.pieces[i]);
+        rc = rc ? rc : s_plan_topics (self, &tree, &tree.pieces[i], &live.mounts);
         rc = rc ? rc : s_check_cuts (self, &tree.pieces[i], &live);
         backup_group_deinit (&live);
     }
@@ -352,6 +384,7 @@ static int s_run (s_job_t *self, s_tree_t tree, bool wants_all)
     dtctl_source_t source;
     const cluster_catalog_t *catalog = &source.view.catalog;
     size_t left_out = 0;
+    self->catalog = catalog;
     dtctl_source_init (&source, self->ctl, self->action);
     int rc = tree.root ? 0 : dtctl_source_survey (&source);
     if (rc == 0 && tree.root == 0) {
@@ -362,10 +395,11 @@ static int s_run (s_job_t *self, s_tree_t tree, bool wants_all)
     if (rc == 0 && wants_all) {
         rc = s_plan_other_groups (self, catalog, tree.saved_root, &left_out);
     }
+    self->catalog = NULL;
     dtctl_source_deinit (&source);
     dtkv_store_destroy (&self->store);
     rc = rc ? rc : dtctl_restore_finish (&self->restore);
-    return rc == 0 && left_out > 0 ? DTCTL_EXIT_ERROR : rc;
+    return rc == 0 && (left_out > 0 || self->topics.is_incomplete) ? DTCTL_EXIT_ERROR : rc;
 }
 
 int dtctl_backup_restore (dtctl_t *ctl, const char *action, const char *directory, const char *path)
@@ -386,11 +420,14 @@ int dtctl_backup_restore (dtctl_t *ctl, const char *action, const char *director
     rc = rc ? rc : dtctl_backup_exit_of (backup_reader_require_key (self.reader));
     if (rc == 0) {
         self.manifest = backup_reader_manifest (self.reader);
+        self.topics = (dtctl_restore_topics_t){.ctl = ctl, .action = action, .reader = self.reader};
+        self.restore.topics = dtctl_args_has (&ctl->args, "keys-only") ? NULL : &self.topics;
         self.empty = dtkv_store_new (&(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT});
         rc = s_run (&self, tree, !path && !to && tree.root == 0);
     }
     ctl->group = tree.root;
     dtctl_restore_deinit (&self.restore);
+    dtctl_restore_topics_deinit (&self.topics);
     dtkv_store_destroy (&self.empty);
     backup_queue_deinit (&self.covered);
     backup_queue_deinit (&self.separate);

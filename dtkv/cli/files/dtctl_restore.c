@@ -74,12 +74,12 @@ static dt_bytes_t s_path (dtctl_restore_t *self, const dtctl_restore_step_t *ste
 // Count the steps, and hold them against the node's limits before the first is taken.
 static int s_check (dtctl_restore_t *self)
 {
-    if (self->plan->topics > 0 && !dtctl_args_has (&self->ctl->args, "keys-only")) {
-        dtctl_complain (
-            "%s: nothing was done: topics and their consumers cannot be restored into a "
-            "running cluster. Give --keys-only to leave them out, or use dtd --restore; see "
-            "\"Recover a removed topic\" in BACKUP.md",
-            self->action);
+    if (self->plan->topics > 0 && !self->topics &&
+        !dtctl_args_has (&self->ctl->args, "keys-only")) {
+        dtctl_complain ("%s: nothing was done: topics cannot be restored from a snapshot file. Use "
+                        "dtctl backup restore or dtd --restore, or give --keys-only to leave them "
+                        "out",
+                        self->action);
         return DTCTL_EXIT_PRECONDITION;
     }
     int rc = 0;
@@ -138,7 +138,7 @@ static void s_tell_left (const dtctl_restore_t *self)
         const dtctl_restore_plan_t *plan = &self->parts[i].plan;
         temporary += plan->temporary;
         locks += plan->locks;
-        topics += plan->topics;
+        topics += self->topics ? 0 : plan->topics;
         mounts += self->crosses_mounts ? 0 : plan->mounts;
         blocked += plan->blocked - (self->crosses_mounts ? plan->blocked_by_mounts : 0);
     }
@@ -182,19 +182,28 @@ static void s_show_plan (dtctl_restore_t *self, const dtctl_restore_part_t *part
 // Ask before anything goes that is there.
 static int s_permit (const dtctl_restore_t *self)
 {
-    if (self->set + self->removed == 0 || dtctl_args_has (&self->ctl->args, "yes")) {
+    const uint64_t replaced = self->topics ? self->topics->replaced : 0;
+    if (self->set + self->removed + replaced == 0 || dtctl_args_has (&self->ctl->args, "yes")) {
         return 0;
     }
     dt_buffer_t question = {0};
     if (self->other_group) {
         dt_buffer_printf (&question, "in group %" PRIu32 ": ", self->other_group);
     }
+    if (replaced > 0) {
+        dt_buffer_printf (&question, "replace %" PRIu64 " topics, ", replaced);
+    }
     dt_buffer_printf (&question,
                       "create %" PRIu64 " keys, change %" PRIu64 ", remove %" PRIu64 "?%c",
                       self->created, self->set, self->removed, 0);
     bool yes = dtctl_confirm ((const char *) question.data);
     dt_buffer_deinit (&question);
-    if (!yes) {
+    if (!yes && replaced > 0) {
+        dtctl_complain ("%s: nothing was done: it would replace %" PRIu64 " topics, change %" PRIu64
+                        " keys and remove %" PRIu64
+                        "; give --yes to proceed, or --dry-run to list them",
+                        self->action, replaced, self->set, self->removed);
+    } else if (!yes) {
         dtctl_complain ("%s: nothing was done: it would change %" PRIu64 " keys and remove %" PRIu64
                         "; give --yes to proceed, or --dry-run to list those keys",
                         self->action, self->set, self->removed);
@@ -345,6 +354,17 @@ static void s_report (const dtctl_restore_t *self)
     dtctl_output_number (out, "changed", self->set);
     dtctl_output_number (out, "removed", self->removed);
     dtctl_output_number (out, "same", same);
+    const dtctl_restore_topics_t *topics = self->topics;
+    if (topics && topics->topics > 0) {
+        dtctl_output_simple (out,
+                             "restored: %" PRIu64 " topics with %" PRIu64 " messages; %" PRIu64
+                             " topics replaced, %" PRIu64 " messages discarded\n",
+                             topics->topics, topics->messages, topics->replaced, topics->discarded);
+        dtctl_output_number (out, "topics", topics->topics);
+        dtctl_output_number (out, "messages", topics->messages);
+        dtctl_output_number (out, "replaced_topics", topics->replaced);
+        dtctl_output_number (out, "discarded_messages", topics->discarded);
+    }
     dtctl_output_end (out);
 }
 
@@ -352,7 +372,13 @@ int dtctl_restore_finish (dtctl_restore_t *self)
 {
     const bool is_dry_run = dtctl_args_has (&self->ctl->args, "dry-run");
     s_tell_left (self);
+    if (self->topics && !is_dry_run) {
+        dtctl_restore_topics_show (self->topics);
+    }
     int rc = is_dry_run ? 0 : s_permit (self);
+    if (rc == 0 && self->topics && !is_dry_run) {
+        rc = dtctl_restore_topics_check (self->topics);
+    }
     dtctl_progress_init (&self->progress, "restored");
     for (size_t i = 0; rc == 0 && i < self->parts_count; i++) {
         s_select (self, &self->parts[i]);
@@ -361,6 +387,11 @@ int dtctl_restore_finish (dtctl_restore_t *self)
         } else {
             rc = s_carry_out (self);
         }
+    }
+    if (self->topics && is_dry_run) {
+        dtctl_restore_topics_show (self->topics);
+    } else if (self->topics && rc == 0) {
+        rc = dtctl_restore_topics_run (self->topics);
     }
     if (rc == 0 && !is_dry_run) {
         s_report (self);

@@ -12,15 +12,17 @@
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_progress.h"
 #include "dtkv/cli/files/dtctl_restore_plan.h"
+#include "dtkv/cli/files/dtctl_restore_topics.h"
 
 typedef struct dtctl_restore_part dtctl_restore_part_t;
 
-// The caller sets the first four fields, and leaves the others zero.
+// The caller sets the first five fields, and leaves the others zero.
 typedef struct {
     dtctl_t *ctl;
     const char *action;   // For messages.
     bool crosses_mounts;  // What is behind mount points gets parts of its own, so it is not missed.
     uint32_t other_group; // If not 0, the question before the restore names this group.
+    dtctl_restore_topics_t *topics; // Borrowed; the caller plans them. NULL: they are left out.
 
     dtctl_restore_part_t *parts; // Owned.
     size_t parts_count;

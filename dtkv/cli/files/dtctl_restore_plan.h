@@ -7,7 +7,7 @@
 // What lives only for a while is not brought back: who held a lock does not hold it any more. Nor is
 // it taken away, with the directories it stands in; mount points are left as they are, too, and
 // so is everything at a path that was a mount point when the backup was taken.
-// Topics and their consumers are neither brought back nor taken away.
+// Topics and their consumers are neither brought back nor taken away (dtctl_restore_topics.h does that).
 
 #ifndef DTCTL_RESTORE_PLAN_H
 #define DTCTL_RESTORE_PLAN_H

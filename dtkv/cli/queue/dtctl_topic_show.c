@@ -181,7 +181,7 @@ static bool s_list_one (void *user, dt_bytes_t path, const dt_topic_t *topic)
         dtctl_output_simple (self->out, "\tsource ");
         dtctl_output_simple_bytes (self->out, topic->source.data, topic->source.bytes);
     }
-    dtctl_output_simple (self->out, "\n");
+    dtctl_output_simple (self->out, "%s\n", topic->id == 0 ? "\trestore not finished" : "");
     s_record (self, path, topic);
     return !dtctl_output_is_unread (self->out);
 }

@@ -133,8 +133,9 @@ const dtctl_flag_t dtctl_backup_flags[] = {
      false},
     {"to", 0, "PATH", "restore: write the subtree to PATH instead of its original path", false},
     {"dry-run", 'n', NULL, "restore: only show what would change", false},
-    {"keep-new", 0, NULL, "restore: keep keys that are not in the backup", false},
-    {"keys-only", 0, NULL, "leave out topics and their messages, instead of failing", false},
+    {"keep-new", 0, NULL, "restore: keep keys that are not in the backup, and existing topics",
+     false},
+    {"keys-only", 0, NULL, "restore: leave out topics and their messages", false},
     {"yes", 'y', NULL, "restore: do not ask for confirmation", false},
     {0},
 };

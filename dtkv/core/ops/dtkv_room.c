@@ -76,5 +76,6 @@ bool dtkv_room_publishes (uint16_t operation, const uint8_t *body, size_t bytes)
     }
     return inner.operation == PROTOCOL_TRANSACTION
                ? dtkv_transaction_publishes (inner.body.data, inner.body.bytes)
-               : inner.operation == PROTOCOL_PUBLISH || inner.operation == PROTOCOL_TIMER_SET;
+               : inner.operation == PROTOCOL_PUBLISH || inner.operation == PROTOCOL_TIMER_SET ||
+                     inner.operation == PROTOCOL_TOPIC_FILL;
 }

@@ -39,6 +39,8 @@ static int s_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
                dtkv_tree_temporary_above (node->parent)) {
         fault = "only a topic or a permanent directory can be moved, and not one in a temporary "
                 "directory";
+    } else if (dtkv_topic_is_unfinished_below (tree, path)) {
+        fault = "a topic there is being restored; finish the restore, or remove the topic";
     } else if (dtkv_feed_judge_leaving (tree, path, DTKV_BAD_CHANGE, why) ||
                dtkv_versions_judge_leaving (tree, path, DTKV_BAD_CHANGE, why)) {
         return DTKV_BAD_CHANGE;

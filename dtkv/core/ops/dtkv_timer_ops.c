@@ -121,13 +121,17 @@ int dtkv_timer_set (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_request_t named = *request;
     char name[40];
-    if (!request->name.data) {
-        const int bytes = snprintf (name, sizeof name, "@%" PRIu64 "-%06" PRIu32,
-                                    self->change.index, self->unnamed_timers++);
-        named.name = (msgpack_slice_t){(const uint8_t *) name, (size_t) bytes};
-    }
-    dtkv_member_t timer;
-    int code = dtkv_member_find (&timer, self->tree, &named, PROTOCOL_TOPIC_TIMERS, self->why);
+    dtkv_member_t timer = {0};
+    int code;
+    do { // A timer that was restored from another group may have the name that is made up here.
+        if (!request->name.data) {
+            const int bytes = snprintf (name, sizeof name, "@%" PRIu64 "-%06" PRIu32,
+                                        self->change.index, self->unnamed_timers++);
+            named.name = (msgpack_slice_t){(const uint8_t *) name, (size_t) bytes};
+        }
+        dtkv_member_deinit (&timer);
+        code = dtkv_member_find (&timer, self->tree, &named, PROTOCOL_TOPIC_TIMERS, self->why);
+    } while (!request->name.data && timer.node);
     code = code ? code : s_set (self, &timer, request);
     dtkv_member_deinit (&timer);
     if (code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE) {

@@ -1,11 +1,11 @@
 // topic_set, topic_trim and topic_remove. Transactions cannot contain them, so they are never undone.
 
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_topic_admin.h"
 
-// Replace the settings that the request gives. Returns what is wrong with one of them, or NULL.
-static const char *s_read_settings (msgpack_cursor_t *cursor,
-                                    uint64_t settings[static PROTOCOL_TOPIC_SETTINGS])
+#include "dtkv/core/ops/dtkv_decoder.h"
+
+const char *dtkv_topic_read_settings (msgpack_cursor_t *cursor,
+                                      uint64_t settings[static PROTOCOL_TOPIC_SETTINGS])
 {
     const uint32_t count = msgpack_cursor_array (cursor);
     const char *wrong = NULL;
@@ -36,7 +36,7 @@ int dtkv_decode_topic_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
     dtkv_decoder_path (decoder, &request->path);
     request->mode = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TOPIC_CREATE_OR_KEEP);
     request->items = decoder->cursor;
-    (void) s_read_settings (&decoder->cursor, settings);
+    (void) dtkv_topic_read_settings (&decoder->cursor, settings);
     request->flags = dtkv_decoder_flags (decoder);
     return dtkv_decoder_close (decoder);
 }
@@ -92,22 +92,41 @@ static int s_make_place (dtkv_context_t *self, const dtkv_request_t *request,
     return code;
 }
 
-static int s_create (dtkv_context_t *self, const dtkv_request_t *request)
+static void s_add (dtkv_context_t *self, dtkv_directory_t *parent, const dtkv_path_t *path)
 {
-    const dtkv_path_t *path = &request->path;
-    dtkv_directory_t *parent;
-    int code = s_may_create (self, path);
-    code = code ? code : s_make_place (self, request, &parent);
-    if (code) {
-        return code;
-    }
     dtkv_node_t *node =
         dtkv_node_new_directory (dtkv_path_name (path), dtkv_path_name_bytes (path));
     node->flags |= DTKV_NODE_TOPIC;
     dtkv_tree_create (self->tree, &self->change, parent, path, node);
     dtkv_topics_add (self->tree->topics,
                      dtkv_topic_new (self->change.index, path->data, path->bytes));
-    return 0;
+}
+
+static void s_remove (dtkv_context_t *self, const dtkv_topic_t *topic, const dtkv_path_t *path)
+{
+    dtkv_topic_count_disk (topic, self->tree, 0);
+    dtkv_topics_remove (self->tree->topics, topic);
+    dtkv_tree_remove (self->tree, &self->change,
+                      dtkv_tree_find (self->tree, path->data, path->bytes), path);
+    dtkv_feeds_update (self->tree, path->data, path->bytes);
+}
+
+int dtkv_topic_create (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_directory_t *parent = NULL;
+    int code = s_may_create (self, &request->path);
+    code = code ? code : s_make_place (self, request, &parent);
+    if (code == 0) {
+        s_add (self, parent, &request->path);
+    }
+    return code;
+}
+
+void dtkv_topic_replace (dtkv_context_t *self, const dtkv_topic_t *topic, const dtkv_path_t *path)
+{
+    dtkv_directory_t *parent = dtkv_topic_directory (topic, self->tree)->node.parent;
+    s_remove (self, topic, path);
+    s_add (self, parent, path);
 }
 
 int dtkv_topic_set (dtkv_context_t *self, const dtkv_request_t *request)
@@ -119,7 +138,7 @@ int dtkv_topic_set (dtkv_context_t *self, const dtkv_request_t *request)
         memcpy (settings, topic->settings, sizeof settings);
     }
     msgpack_cursor_t cursor = request->items;
-    const char *wrong = s_read_settings (&cursor, settings);
+    const char *wrong = dtkv_topic_read_settings (&cursor, settings);
     if (wrong) {
         return dtkv_reply_nil (self, dtkv_topic_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
                                                         "%s, or 0 for no limit", wrong));
@@ -129,7 +148,7 @@ int dtkv_topic_set (dtkv_context_t *self, const dtkv_request_t *request)
     }
     const bool creates = request->mode == PROTOCOL_TOPIC_CREATE ||
                          (request->mode != PROTOCOL_TOPIC_CHANGE && !topic);
-    int code = creates ? s_create (self, request) : 0;
+    int code = creates ? dtkv_topic_create (self, request) : 0;
     code = code ? code : dtkv_topic_lookup (self->tree, path, 0, self->why, &topic);
     if (code) {
         return dtkv_reply_nil (self, code);
@@ -181,12 +200,11 @@ int dtkv_topic_remove (dtkv_context_t *self, const dtkv_request_t *request)
     const dtkv_path_t *path = &request->path;
     const dtkv_topic_t *topic;
     const int code = dtkv_topic_lookup (self->tree, path, request->topic_id, self->why, &topic);
-    if (code == 0) {
-        dtkv_topic_count_disk (topic, self->tree, 0);
-        dtkv_topics_remove (self->tree->topics, topic);
-        dtkv_tree_remove (self->tree, &self->change,
-                          dtkv_tree_find (self->tree, path->data, path->bytes), path);
-        dtkv_feeds_update (self->tree, path->data, path->bytes);
+    const bool is_unfinished = code == DTKV_NOT_TOPIC && topic;
+    if (code && !is_unfinished) {
+        return dtkv_reply_nil (self, code);
     }
-    return dtkv_reply_nil (self, code);
+    dt_buffer_clear (self->why);
+    s_remove (self, topic, path);
+    return dtkv_reply_nil (self, DTKV_SUCCESS);
 }

@@ -53,7 +53,25 @@ int dtkv_topic_lookup (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_
             "the topic was removed and added again, or restored from a backup, "
             "so its offsets may now belong to other messages");
     }
+    if (dtkv_topic_is_unfinished (*topic)) {
+        return dtkv_topic_refuse (why, DTKV_NOT_TOPIC,
+                                  "the topic is being restored from a backup; if that was "
+                                  "interrupted, run dtctl backup restore again");
+    }
     return 0;
+}
+
+bool dtkv_topic_is_unfinished_below (const dtkv_tree_t *tree, const dtkv_path_t *path)
+{
+    const dtkv_topics_t *topics = tree->topics;
+    for (size_t at = dtkv_topics_before (topics, path->data, path->bytes); at < topics->count;
+         at++) {
+        const dtkv_topic_t *topic = topics->items[at];
+        if (dtkv_topic_is_unfinished (topic)) {
+            return dtkv_path_is_below (topic->path, topic->path_bytes, path->data, path->bytes);
+        }
+    }
+    return false;
 }
 
 int dtkv_topic_judge_offset (const dtkv_topic_t *topic, uint64_t offset, dt_buffer_t *why)

@@ -11,7 +11,7 @@ int dtkv_topic_refuse (dt_buffer_t *why, int code, const char *format, ...)
     __attribute__ ((format (printf, 3, 4)));
 
 // Find the topic at a path. Unless `id` is 0, the topic must have that id. Returns 0, DTKV_NOT_FOUND or
-// DTKV_NOT_TOPIC.
+// DTKV_NOT_TOPIC. The last is also for an unfinished topic, and *topic is set then.
 int dtkv_topic_lookup (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_t id,
                        dt_buffer_t *why, const dtkv_topic_t **topic);
 
@@ -26,6 +26,9 @@ static inline bool dtkv_topic_is_below (const dtkv_tree_t *tree, const dtkv_path
 {
     return tree->topics->count > 0 && dtkv_topics_below (tree->topics, path->data, path->bytes);
 }
+
+// The same for a topic whose restore is not finished.
+bool dtkv_topic_is_unfinished_below (const dtkv_tree_t *tree, const dtkv_path_t *path);
 
 static inline bool dtkv_topic_is_feed (const dtkv_tree_t *tree, const dtkv_topic_t *topic)
 {

@@ -15,12 +15,14 @@ static int s_refuse_path (dt_buffer_t *why)
 int dtkv_member_find (dtkv_member_t *self, const dtkv_tree_t *tree, const dtkv_request_t *request,
                       const char *directory, dt_buffer_t *why)
 {
-    const msgpack_slice_t name = request->name;
     *self = (dtkv_member_t){0};
     const int code = dtkv_topic_lookup (tree, &request->path, 0, why, &self->topic);
-    if (code) {
-        return code;
-    }
+    return code ? code : dtkv_member_locate (self, tree, request->name, directory, why);
+}
+
+int dtkv_member_locate (dtkv_member_t *self, const dtkv_tree_t *tree, msgpack_slice_t name,
+                        const char *directory, dt_buffer_t *why)
+{
     const bool is_long = name.bytes > PROTOCOL_TIMER_NAME_BYTES_MAX;
     if (is_long || name.bytes == 0 || memchr (name.data, '.', name.bytes)) {
         return dtkv_topic_refuse (
@@ -28,7 +30,7 @@ int dtkv_member_find (dtkv_member_t *self, const dtkv_tree_t *tree, const dtkv_r
             "the name of a timer or producer must have 1 to %d bytes, and no dot",
             PROTOCOL_TIMER_NAME_BYTES_MAX);
     }
-    dt_buffer_append (&self->text, request->path.data, request->path.bytes);
+    dt_buffer_append (&self->text, self->topic->path, self->topic->path_bytes);
     dt_buffer_printf (&self->text, ".%s.", directory);
     dt_buffer_append (&self->text, name.data, name.bytes);
     if (dtkv_path_parse (&self->path, self->text.data, self->text.bytes, &DTKV_LIMITS_WIDEST)) {

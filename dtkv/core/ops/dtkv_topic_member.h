@@ -18,6 +18,10 @@ typedef struct {
 int dtkv_member_find (dtkv_member_t *self, const dtkv_tree_t *tree, const dtkv_request_t *request,
                       const char *directory, dt_buffer_t *why);
 
+// The same for a member that is zeroed except for its topic.
+int dtkv_member_locate (dtkv_member_t *self, const dtkv_tree_t *tree, msgpack_slice_t name,
+                        const char *directory, dt_buffer_t *why);
+
 static inline void dtkv_member_deinit (dtkv_member_t *self)
 {
     dt_buffer_deinit (&self->text);

@@ -24,6 +24,8 @@ static uint32_t s_rights (uint16_t operation, uint32_t flags)
                                                                             : rights;
     case PROTOCOL_PATCH:
         return flags & DTKV_PATCH_CONDITIONAL ? rights | PROTOCOL_RIGHT_READ : rights;
+    case PROTOCOL_TOPIC_FILL: // With ADMIN in its row, its messages would be in the audit file.
+        return PROTOCOL_RIGHT_ADMIN;
     case PROTOCOL_UNLOCK:
         return flags & PROTOCOL_FLAG_FORCE ? PROTOCOL_RIGHT_ADMIN : rights;
     case PROTOCOL_COMPARE_AND_SET:
@@ -137,7 +139,7 @@ static void s_visit_request (s_visit_t *self, uint16_t operation, const dtkv_req
     case PROTOCOL_PATHS_TWO:
         dt_assert (request->paths <= 2);
         s_visit_path (self, operation, request->flags, &request->path, NULL);
-        if (operation != PROTOCOL_TOPIC_SOURCE) {
+        if (operation == PROTOCOL_MOVE) {
             s_visit_target (self, operation, request);
         } else if (!request->value_nil && request->to.bytes > 0) { // Any group refuses the root.
             s_visit_asked (self, operation, (msgpack_slice_t){request->to.data, request->to.bytes},

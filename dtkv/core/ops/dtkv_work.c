@@ -110,6 +110,8 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
     case PROTOCOL_MOVE:
     case PROTOCOL_TOPIC_GET:
     case PROTOCOL_TOPIC_REMOVE:
+    case PROTOCOL_TOPIC_BEGIN:
+    case PROTOCOL_TOPIC_FILL:
     case PROTOCOL_QUEUE_SET:
     case PROTOCOL_QUEUE_REMOVE:
     case PROTOCOL_DEAD_SETTLE:

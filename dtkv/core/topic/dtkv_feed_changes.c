@@ -214,6 +214,20 @@ void dtkv_feeds_listen (const dtkv_tree_t *tree, const dtkv_notice_t *notice)
     }
 }
 
+void dtkv_feeds_reload (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_t index)
+{
+    dtkv_feeds_t *self = &tree->topics->feeds;
+    for (dtkv_feed_t *feed = self->items; feed < self->items + self->count; feed++) {
+        if (dtkv_bytes_compare (feed->topic.data, feed->topic.bytes, path->data, path->bytes) ==
+            0) {
+            (void) s_open (tree, feed);
+            s_cover (feed, (msgpack_slice_t){feed->source.data, feed->source.bytes});
+            feed->collected.has_overflowed = true;
+            self->index = index;
+        }
+    }
+}
+
 static void s_replace_by_reload (const dtkv_tree_t *tree, dtkv_feed_t *feed)
 {
     const s_writer_t writer = s_writer (tree, feed, "reload");

@@ -60,6 +60,9 @@ const dtkv_feed_t *dtkv_feeds_separated (const dtkv_feeds_t *self, const dtkv_pa
 // It opens the topics of the feeds that a change concerns.
 dtkv_listener_fn dtkv_feeds_listen;
 
+// Make the entry with this index give the feed at a path a reload message for its whole source.
+void dtkv_feeds_reload (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_t index);
+
 // Append the entry's messages to their topics.
 void dtkv_feeds_flush (dtkv_feeds_t *self, const dtkv_tree_t *tree, dtkv_topic_now_t now);
 

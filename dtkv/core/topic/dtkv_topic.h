@@ -20,7 +20,7 @@ typedef struct {
 
 typedef struct {
     uint64_t file_index; // Its files are named after the index at which it was created or arrived.
-    uint64_t id;         // What clients see: the create index, raised by each restore.
+    uint64_t id;         // What clients see: the create index, raised by each restore. Or 0.
     uint8_t *path;       // Owned.
     size_t path_bytes;
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
@@ -55,6 +55,12 @@ typedef struct {
 // Each returns a topic with one reference.
 dtkv_topic_t *dtkv_topic_new (uint64_t file_index, const uint8_t *path, size_t path_bytes);
 dtkv_topic_t *dtkv_topic_copy (const dtkv_topic_t *self);
+
+// A topic has no id, and clients cannot use it, until its restore is finished (ADR 0069).
+static inline bool dtkv_topic_is_unfinished (const dtkv_topic_t *self)
+{
+    return self->id == 0;
+}
 
 // Drop a reference and null the pointer.
 void dtkv_topic_release (dtkv_topic_t **self_p);

@@ -170,7 +170,7 @@ void dtkv_topics_raise_ids (dtkv_topics_t *self, uint64_t step)
 {
     for (size_t i = 0; i < self->count; i++) {
         (void) s_withdraw (self, self->items[i]);
-        self->items[i]->id += step;
+        self->items[i]->id += dtkv_topic_is_unfinished (self->items[i]) ? 0 : step;
         s_end_takes (self->items[i], 0, self->items[i]->queue_count, NULL);
         s_sum (&self->sums, self->items[i], 1);
     }

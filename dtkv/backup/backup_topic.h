@@ -1,0 +1,27 @@
+// backup_topic - turns a topic of a backup into the pages of topic_fill. It does no I/O.
+//
+// It holds one page and one message at a time. Delays and ages are those at the moment of the
+// backup. A job that a worker held then becomes ready, and that attempt does not count.
+
+#ifndef BACKUP_TOPIC_H
+#define BACKUP_TOPIC_H
+
+#include "dtkv/backup/backup_scan.h"
+#include "dtkv/core/dtkv_store.h"
+#include "dtkv/core/topic/dtkv_topics.h"
+
+// Everything is borrowed. The callbacks return 0, or a DT_ERR_* code that ends the work.
+typedef struct {
+    const dtkv_store_t *store; // Loaded from the backup.
+    const dtkv_topic_t *topic; // One of its topics.
+    // Hand all blocks of a message file to `take`.
+    int (*read) (void *context, const topic_extent_t *file, backup_bytes_fn *take, void *taker);
+    // `page` has the last three elements of the body of a topic_fill.
+    int (*send) (void *context, msgpack_slice_t page);
+    void *context;
+} backup_topic_t;
+
+// Send all pages. Returns 0, a callback's code, or DT_ERR_CORRUPT if a file lacks messages.
+int backup_topic_send (const backup_topic_t *self);
+
+#endif // BACKUP_TOPIC_H

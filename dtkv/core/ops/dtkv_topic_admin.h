@@ -1,0 +1,23 @@
+// dtkv_topic_admin - what topic_set shares with the restore of a topic.
+
+#ifndef DTKV_TOPIC_ADMIN_H
+#define DTKV_TOPIC_ADMIN_H
+
+#include "dtkv/core/ops/dtkv_ops.h"
+
+// Replace the settings that a request gives. Returns what is wrong with one of them, or NULL.
+const char *dtkv_topic_read_settings (msgpack_cursor_t *cursor,
+                                      uint64_t settings[static PROTOCOL_TOPIC_SETTINGS]);
+
+// Create an empty topic at the request's path. Returns 0, or why that is refused.
+int dtkv_topic_create (dtkv_context_t *self, const dtkv_request_t *request);
+
+// Put an empty topic in the place of one that is not open.
+void dtkv_topic_replace (dtkv_context_t *self, const dtkv_topic_t *topic, const dtkv_path_t *path);
+
+// Open the unfinished topic that has the request's path and restore id. Returns 0 or DTKV_NOT_FOUND
+// (dtkv_topic_restore.c).
+int dtkv_topic_open_unfinished (dtkv_context_t *self, const dtkv_request_t *request,
+                                dtkv_topic_t **topic);
+
+#endif // DTKV_TOPIC_ADMIN_H

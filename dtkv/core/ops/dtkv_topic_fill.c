@@ -1,0 +1,476 @@
+// topic_fill: adds one page of messages, positions, jobs, producers or timers to an unfinished topic.
+//
+// The page comes from a client. So it is added as a whole or not at all, and the topic keeps all its
+// invariants after each page, in whatever order the pages come.
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/dt_assert.h"
+#include "dtkv/core/ops/dtkv_consumer.h"
+#include "dtkv/core/ops/dtkv_quota.h"
+#include "dtkv/core/ops/dtkv_topic_admin.h"
+#include "dtkv/core/ops/dtkv_topic_member.h"
+#include "dtkv/core/topic/dtkv_job_copy.h"
+#include "dtkv/core/topic/dtkv_message.h"
+#include "dtkv/core/topic/dtkv_producer.h"
+#include "dtkv/core/topic/dtkv_timer.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+#include "transport/protocol/protocol_fill.h"
+
+// A quota does not see the padding of a file. So only a few files may be smaller than those that the
+// lowest limit on a topic's size makes.
+enum { SMALL_FILES_MAX = 64, SMALL_FILE_BYTES = PROTOCOL_TOPIC_BYTES_MIN / 8 };
+
+typedef struct {
+    dtkv_context_t *context;
+    const dtkv_path_t *path;
+    dtkv_topic_t *topic;     // It is open.
+    msgpack_cursor_t fields; // At the array of fields.
+    msgpack_cursor_t items;  // At the next item.
+    uint32_t count;          // Of the items.
+} s_page_t;
+
+int dtkv_decode_topic_fill (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    msgpack_cursor_t *cursor = &decoder->cursor;
+    dtkv_decoder_open (decoder, 5);
+    dtkv_decoder_path (decoder, &request->path);
+    request->topic_id = msgpack_cursor_uint (cursor);
+    request->mode = msgpack_cursor_uint_max (cursor, PROTOCOL_FILL_TIMERS);
+    request->items = *cursor;
+    msgpack_cursor_skip (cursor, DTKV_INNER_DEPTH);
+    msgpack_cursor_t items = *cursor;
+    if (msgpack_cursor_array (&items) > PROTOCOL_FILL_ITEMS_MAX || items.rc != 0) {
+        msgpack_cursor_fail (cursor);
+    }
+    msgpack_cursor_skip (cursor, DTKV_INNER_DEPTH);
+    return dtkv_decoder_close (decoder);
+}
+
+static int s_refuse (const s_page_t *self, const char *what)
+{
+    return dtkv_topic_refuse (self->context->why, DTKV_CLIENT_REQ_ERROR,
+                              "the page has %s that is malformed, or does not fit the topic", what);
+}
+
+static void s_require (msgpack_cursor_t *cursor, bool holds)
+{
+    if (!holds) {
+        msgpack_cursor_fail (cursor);
+    }
+}
+
+static void s_open_array (msgpack_cursor_t *cursor, uint32_t elements)
+{
+    s_require (cursor, msgpack_cursor_array (cursor) == elements);
+}
+
+static msgpack_slice_t s_bytes_or_nil (msgpack_cursor_t *cursor, size_t bytes_max)
+{
+    const msgpack_slice_t bytes =
+        msgpack_cursor_take_nil (cursor) ? (msgpack_slice_t){0} : msgpack_cursor_bytes (cursor);
+    s_require (cursor, bytes.bytes <= bytes_max);
+    return bytes;
+}
+
+// --- messages ------------------------------------------------------------------------------------
+
+// Read a message that is to be stored as it is. Returns 0, or a refusal if it is over a limit.
+static int s_judge_message (const s_page_t *self, msgpack_cursor_t *cursor)
+{
+    const dtkv_message_t message = dtkv_message_read (cursor);
+    const uint32_t limit = self->context->limits->value_bytes_max;
+    s_require (cursor,
+               !message.has_text && message.other_bytes <= PROTOCOL_KEY_AND_HEADERS_BYTES_MAX);
+    raft_pacer_charge (self->context->tree->pacer,
+                       DTKV_COST_VISIT_NS + message.encoded.bytes / DTKV_COST_BYTES_PER_NS);
+    return message.value_bytes <= limit
+               ? 0
+               : dtkv_topic_refuse (self->context->why, DTKV_VALUE_TOO_LONG,
+                                    "a message has %zu bytes, but the group's value-bytes-max is "
+                                    "%" PRIu32,
+                                    message.value_bytes, limit);
+}
+
+// Read the beginning of [ time-ms, message ].
+static uint64_t s_read_time (msgpack_cursor_t *cursor)
+{
+    s_open_array (cursor, 2);
+    return msgpack_cursor_uint_max (cursor, PROTOCOL_FILL_NUMBER_MAX);
+}
+
+static int s_judge_messages (const s_page_t *self, uint64_t offset)
+{
+    msgpack_cursor_t items = self->items;
+    int code = 0;
+    for (uint32_t i = 0; code == 0 && i < self->count; i++) {
+        (void) s_read_time (&items);
+        code = s_judge_message (self, &items);
+    }
+    if (code == 0 && (self->fields.rc != 0 || items.rc != 0 || self->count == 0)) {
+        code = s_refuse (self, "a message");
+    }
+    if (code == 0 && offset != self->topic->end) {
+        code = dtkv_topic_refuse (self->context->why, DTKV_OUT_OF_SEQUENCE,
+                                  "the next offset is %" PRIu64 ", not %" PRIu64, self->topic->end,
+                                  offset);
+    }
+    return code ? code : dtkv_quota_judge_publish (self->context, self->path);
+}
+
+static int s_fill_messages (s_page_t *self)
+{
+    dtkv_topic_t *topic = self->topic;
+    raft_topic_outbox_t *outbox = self->context->tree->topics->outbox;
+    const uint64_t now_ms = self->context->now_ms;
+    s_open_array (&self->fields, 3);
+    const uint64_t offset = msgpack_cursor_uint (&self->fields);
+    const bool begins_file = !msgpack_cursor_take_nil (&self->fields);
+    const uint64_t opened_ms =
+        begins_file ? now_ms - msgpack_cursor_uint_max (&self->fields, DTKV_TTL_MS_MAX) : 0;
+    const uint64_t last_ms = now_ms - msgpack_cursor_uint_max (&self->fields, DTKV_TTL_MS_MAX);
+    const int code = s_judge_messages (self, offset);
+    if (code) {
+        return code;
+    }
+    if (begins_file && (topic->file_count < SMALL_FILES_MAX ||
+                        topic->files[topic->file_count - 1].bytes >= SMALL_FILE_BYTES)) {
+        dtkv_topic_begin_file (topic, opened_ms, outbox);
+    }
+    for (uint32_t i = 0; i < self->count; i++) {
+        const dtkv_topic_now_t then = {s_read_time (&self->items), last_ms};
+        const msgpack_slice_t message = dtkv_message_read (&self->items).encoded;
+        dtkv_topic_append (topic, message.data, message.bytes, then, outbox);
+    }
+    dt_assert (topic->end == offset + self->count);
+    return 0;
+}
+
+// --- queues --------------------------------------------------------------------------------------
+
+// Make the path of a consumer, which points into `text`. Returns 0, or why there can be none.
+static int s_consumer_path (const s_page_t *self, msgpack_slice_t name, dt_buffer_t *text,
+                            dtkv_path_t *path)
+{
+    dt_buffer_append (text, self->path->data, self->path->bytes);
+    dt_buffer_append (text, ".", 1);
+    dt_buffer_append (text, name.data, name.bytes);
+    const int code = dtkv_path_parse (path, text->data, text->bytes, self->context->limits);
+    if (code) {
+        return code;
+    }
+    return path->parent_bytes == self->path->bytes &&
+                   dtkv_consumer_has_valid_name (path, self->context->why)
+               ? 0
+               : DTKV_INVALID_KEY;
+}
+
+// A job of a page. It has no blobs yet.
+typedef struct {
+    dtkv_job_t job;
+    msgpack_slice_t reason;
+    msgpack_slice_t copy; // No bytes if there is none.
+} s_job_t;
+
+static int s_read_job (const s_page_t *self, msgpack_cursor_t *cursor, s_job_t *read)
+{
+    dtkv_job_t *job = &read->job;
+    *read = (s_job_t){.job.started_ms = self->context->now_ms};
+    s_open_array (cursor, 9);
+    job->offset = msgpack_cursor_uint (cursor);
+    job->state = (uint8_t) msgpack_cursor_uint_max (cursor, PROTOCOL_JOB_DEAD);
+    job->attempts = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
+    const uint64_t left_ms = msgpack_cursor_uint_max (cursor, PROTOCOL_QUEUE_MS_MAX);
+    job->due_ms = left_ms ? self->context->now_ms + left_ms : 0;
+    job->time_ms = msgpack_cursor_uint_max (cursor, PROTOCOL_FILL_NUMBER_MAX);
+    job->cause = (uint8_t) msgpack_cursor_uint_max (cursor, PROTOCOL_CAUSE_SESSION);
+    read->reason = s_bytes_or_nil (cursor, PROTOCOL_REASON_BYTES_MAX);
+    job->key = msgpack_cursor_uint (cursor);
+    s_require (cursor, job->state != PROTOCOL_JOB_HELD && job->offset < self->topic->end &&
+                           (left_ms > 0) == (job->state == PROTOCOL_JOB_DELAYED));
+    if (msgpack_cursor_take_nil (cursor)) {
+        s_require (cursor, job->offset >= self->topic->first);
+        return 0;
+    }
+    const uint8_t *start = cursor->place;
+    (void) s_read_time (cursor);
+    const int code = s_judge_message (self, cursor);
+    read->copy = (msgpack_slice_t){start, cursor->rc ? 0 : (size_t) (cursor->place - start)};
+    return code;
+}
+
+// The last copy that a leader makes may exceed the limits, and so may a restored one.
+static int s_judge_space (const s_page_t *self, const dtkv_queue_t *queue, uint64_t copied_bytes)
+{
+    const dtkv_topic_sums_t *totals = dtkv_topics_totals (self->context->tree->topics);
+    const uint64_t jobs = queue->jobs.end - queue->jobs.begin + self->count;
+    if (self->count > 0 && totals->jobs_and_takes >= PROTOCOL_GROUP_JOBS_MAX &&
+        jobs > PROTOCOL_QUEUE_JOBS_ASSURED) {
+        return dtkv_topic_refuse (self->context->why, DTKV_OVER_QUOTA,
+                                  "the group already has %d jobs, which is the limit",
+                                  PROTOCOL_GROUP_JOBS_MAX);
+    }
+    if (copied_bytes > 0 && (queue->jobs.sums.copied_bytes + copied_bytes >
+                                 DTKV_QUEUE_COPIED_BYTES_MAX + TOPIC_MESSAGE_BYTES_MAX ||
+                             totals->copied_bytes + copied_bytes >
+                                 DTKV_GROUP_COPIED_BYTES_MAX + TOPIC_MESSAGE_BYTES_MAX)) {
+        return dtkv_topic_refuse (self->context->why, DTKV_OVER_QUOTA,
+                                  "copies of jobs would take more than 64 MiB in the queue or 256 "
+                                  "MiB in the group, which is the limit");
+    }
+    return 0;
+}
+
+// Judge the page's jobs, and move draft->next past them.
+static int s_judge_jobs (const s_page_t *self, dtkv_queue_t *draft)
+{
+    const dtkv_jobs_t *jobs = &draft->jobs;
+    uint64_t lowest = jobs->end > jobs->begin ? jobs->items[jobs->end - 1].offset + 1 : 0;
+    uint64_t copied_bytes = 0;
+    msgpack_cursor_t items = self->items;
+    for (uint32_t i = 0; i < self->count; i++) {
+        s_job_t read;
+        const int code = s_read_job (self, &items, &read);
+        if (code || items.rc != 0 || read.job.offset < lowest) {
+            return code ? code : s_refuse (self, "a job");
+        }
+        lowest = read.job.offset + 1;
+        copied_bytes += read.copy.bytes;
+    }
+    draft->next = lowest > draft->next ? lowest : draft->next;
+    return s_judge_space (self, draft, copied_bytes);
+}
+
+// Read the fields after the queue's name.
+static void s_read_queue (s_page_t *self, dtkv_queue_t *draft)
+{
+    msgpack_cursor_t *fields = &self->fields;
+    const uint64_t next = msgpack_cursor_uint_max (fields, self->topic->end);
+    s_require (fields, next >= draft->next);
+    draft->next = next;
+    draft->acknowledged = msgpack_cursor_uint_max (fields, INT64_MAX);
+    draft->failures = msgpack_cursor_uint_max (fields, INT64_MAX);
+    draft->missed = msgpack_cursor_uint_max (fields, INT64_MAX);
+    s_open_array (fields, PROTOCOL_QUEUE_SETTINGS);
+    for (int i = 0; i < PROTOCOL_QUEUE_SETTINGS; i++) {
+        const protocol_queue_range_t range = protocol_queue_range (i);
+        draft->settings[i] = msgpack_cursor_uint_max (fields, range.max);
+        s_require (fields, draft->settings[i] >= range.min);
+    }
+}
+
+static void s_store_queue (s_page_t *self, dtkv_queue_t *queue, const dtkv_queue_t *draft)
+{
+    queue->next = draft->next;
+    queue->acknowledged = draft->acknowledged;
+    queue->failures = draft->failures;
+    queue->missed = draft->missed;
+    memcpy (queue->settings, draft->settings, sizeof queue->settings);
+    for (uint32_t i = 0; i < self->count; i++) {
+        s_job_t read;
+        (void) s_read_job (self, &self->items, &read);
+        read.job.reason = dtkv_job_blob (read.reason.data, read.reason.bytes);
+        dtkv_job_set_copy (&read.job, read.copy.data, read.copy.bytes);
+        dtkv_jobs_append (&queue->jobs, &read.job);
+        dtkv_queue_note_due (queue, read.job.due_ms);
+    }
+    dt_assert (self->items.rc == 0);
+}
+
+static int s_fill_queue_at (s_page_t *self, const dtkv_path_t *path, bool has_state)
+{
+    const dtkv_node_t *node = dtkv_tree_find (self->context->tree, path->data, path->bytes);
+    if (node && !dtkv_consumer_is_queue (node)) {
+        return DTKV_WRONG_CONSUMER;
+    }
+    dtkv_found_queue_t found = {.topic = self->topic};
+    found.at = node ? dtkv_topic_find_queue (self->topic, node->create_index) : 0;
+    dtkv_queue_t *empty = dtkv_queue_new (0, self->topic->first);
+    dtkv_queue_t draft = node ? *self->topic->queues[found.at] : *empty; // It owns nothing.
+    dtkv_queue_release (&empty);
+    int code = s_judge_jobs (self, &draft);
+    if (has_state) {
+        s_read_queue (self, &draft);
+    }
+    code = code || self->fields.rc == 0 ? code : s_refuse (self, "a queue");
+    code = code || node ? code : dtkv_consumer_add_queue (self->context, path, &found);
+    if (code == 0) {
+        s_store_queue (self, dtkv_consumer_open_queue (self->context, &found), &draft);
+    }
+    return code;
+}
+
+static int s_fill_queue (s_page_t *self)
+{
+    const uint32_t elements = msgpack_cursor_array (&self->fields);
+    const msgpack_slice_t name = msgpack_cursor_bytes (&self->fields);
+    if (self->fields.rc != 0 || (elements != 1 && elements != 6)) {
+        return s_refuse (self, "a queue");
+    }
+    dt_buffer_t text = {0};
+    dtkv_path_t path;
+    int code = s_consumer_path (self, name, &text, &path);
+    code = code ? code : s_fill_queue_at (self, &path, elements > 1);
+    dt_buffer_deinit (&text);
+    return code;
+}
+
+// --- keys ----------------------------------------------------------------------------------------
+
+static int s_add_position (s_page_t *self)
+{
+    s_open_array (&self->items, 2);
+    const msgpack_slice_t name = msgpack_cursor_bytes (&self->items);
+    const uint64_t position = msgpack_cursor_uint_max (&self->items, self->topic->end);
+    dt_buffer_t text = {0};
+    dtkv_path_t path = {0};
+    int code =
+        self->items.rc ? s_refuse (self, "a position") : s_consumer_path (self, name, &text, &path);
+    if (code == 0 && dtkv_tree_find (self->context->tree, path.data, path.bytes)) {
+        code = DTKV_VALUE_EXISTS;
+    }
+    char digits[24];
+    const int bytes = snprintf (digits, sizeof digits, "%" PRIu64, position);
+    code = code ? code : dtkv_consumer_add (self->context, &path, digits, (size_t) bytes);
+    dt_buffer_deinit (&text);
+    return code;
+}
+
+static int s_add_member (const s_page_t *self, const char *directory, msgpack_slice_t name,
+                         const dt_buffer_t *value, const dtkv_lifetime_t *lifetime)
+{
+    dtkv_context_t *context = self->context;
+    dtkv_member_t member = {.topic = self->topic};
+    int code = dtkv_member_locate (&member, context->tree, name, directory, context->why);
+    code = code || !member.node ? code : DTKV_VALUE_EXISTS;
+    code = code ? code : dtkv_member_store (&member, context, value, lifetime);
+    dtkv_member_deinit (&member);
+    return code;
+}
+
+// Nobody has been told this epoch, so a producer that is still running is fenced.
+static int s_add_producer (s_page_t *self)
+{
+    msgpack_cursor_t *items = &self->items;
+    dtkv_producer_t producer = {.epoch = self->context->change.index};
+    s_open_array (items, 4);
+    const msgpack_slice_t name = msgpack_cursor_bytes (items);
+    producer.sequence = msgpack_cursor_uint_max (items, INT64_MAX);
+    producer.checkpoint = s_bytes_or_nil (items, PROTOCOL_CHECKPOINT_BYTES_MAX);
+    producer.digest = s_bytes_or_nil (items, DTKV_PRODUCER_DIGEST_BYTES);
+    s_require (items, !producer.digest.data || producer.digest.bytes == DTKV_PRODUCER_DIGEST_BYTES);
+    if (items->rc != 0) {
+        return s_refuse (self, "a producer");
+    }
+    dt_buffer_t value = {0};
+    dtkv_producer_write (&producer, &value);
+    const int code =
+        s_add_member (self, PROTOCOL_TOPIC_PRODUCERS, name, &value, &(dtkv_lifetime_t){0});
+    dt_buffer_deinit (&value);
+    return code;
+}
+
+// The value is judged in a node, by the rule that the reader of a snapshot applies.
+static int s_judge_timer (const s_page_t *self, const dt_buffer_t *value,
+                          const dtkv_lifetime_t *lifetime)
+{
+    dtkv_node_t *timer = dtkv_node_new_value_for ("t", 1, value->data, value->bytes, lifetime);
+    timer->flags |= DTKV_NODE_TOPIC;
+    msgpack_cursor_t messages = {0};
+    const uint32_t count = dtkv_timer_is_sound (timer) ? dtkv_timer_messages (timer, &messages) : 0;
+    int code = count > self->context->limits->batch_items_max ? DTKV_BATCH_TOO_LARGE : 0;
+    for (uint32_t i = 0; code == 0 && i < count; i++) {
+        code = s_judge_message (self, &messages);
+    }
+    dtkv_node_destroy (&timer);
+    code = code || (count > 0 && messages.rc == 0) ? code : s_refuse (self, "a timer");
+    return code ? code : dtkv_quota_judge_publish (self->context, self->path);
+}
+
+static dtkv_lifetime_t s_read_due (const dtkv_context_t *context, msgpack_cursor_t *cursor)
+{
+    const uint64_t due = msgpack_cursor_uint (cursor);
+    if (due < PROTOCOL_FILL_TIME_OF_DAY) {
+        s_require (cursor, due > 0 && due <= DTKV_TTL_MS_MAX);
+        return (dtkv_lifetime_t){.ttl_ms = due, .deadline_ms = context->now_ms + due};
+    }
+    const uint64_t time_ms = due - PROTOCOL_FILL_TIME_OF_DAY;
+    const uint64_t left_ms =
+        time_ms > context->change.wall_ms ? time_ms - context->change.wall_ms : 1;
+    s_require (cursor, left_ms <= DTKV_TTL_MS_MAX);
+    return (dtkv_lifetime_t){.ttl_ms = left_ms, .deadline_ms = due};
+}
+
+static int s_add_timer (s_page_t *self)
+{
+    msgpack_cursor_t *items = &self->items;
+    s_open_array (items, 3);
+    const msgpack_slice_t name = msgpack_cursor_bytes (items);
+    const dtkv_lifetime_t lifetime = s_read_due (self->context, items);
+    const msgpack_slice_t stored = s_bytes_or_nil (items, DTKV_VALUE_BYTES_CEILING);
+    if (items->rc != 0 || stored.bytes == 0) {
+        return s_refuse (self, "a timer");
+    }
+    if (stored.bytes >
+        (size_t) self->context->limits->value_bytes_max + PROTOCOL_TIMER_EXTRA_BYTES) {
+        return DTKV_VALUE_TOO_LONG;
+    }
+    const dt_buffer_t value = {.data = (uint8_t *) stored.data, .bytes = stored.bytes};
+    const int code = s_judge_timer (self, &value, &lifetime);
+    return code ? code : s_add_member (self, PROTOCOL_TOPIC_TIMERS, name, &value, &lifetime);
+}
+
+// Add a key for each item, or none.
+static int s_fill_keys (s_page_t *self, int (*add) (s_page_t *))
+{
+    dtkv_tree_t *tree = self->context->tree;
+    dtkv_undo_t undo = {0};
+    dt_assert (!tree->undo);
+    tree->undo = &undo;
+    int code = 0;
+    for (uint32_t i = 0; code == 0 && i < self->count; i++) {
+        code = add (self);
+        raft_pacer_charge (tree->pacer, DTKV_COST_ITEM_NS);
+    }
+    tree->undo = NULL;
+    if (code) {
+        dtkv_undo_rollback (&undo, tree);
+    } else {
+        dtkv_undo_commit (&undo);
+    }
+    return code;
+}
+
+static int s_fill (s_page_t *self, protocol_fill_t kind)
+{
+    switch (kind) {
+    case PROTOCOL_FILL_MESSAGES:
+        return s_fill_messages (self);
+    case PROTOCOL_FILL_QUEUE:
+        return s_fill_queue (self);
+    case PROTOCOL_FILL_POSITIONS:
+        return s_fill_keys (self, s_add_position);
+    case PROTOCOL_FILL_PRODUCERS:
+        return s_fill_keys (self, s_add_producer);
+    default:
+        return s_fill_keys (self, s_add_timer);
+    }
+}
+
+int dtkv_topic_fill (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    s_page_t page = {self, &request->path, .fields = request->items, .items = request->items};
+    msgpack_cursor_skip (&page.items, DTKV_INNER_DEPTH);
+    page.count = msgpack_cursor_array (&page.items);
+    if (request->mode == PROTOCOL_FILL_NOTHING) {
+        return dtkv_reply_nil (self, page.count > 0 ? s_refuse (&page, "an item") : DTKV_SUCCESS);
+    }
+    int code = dtkv_topic_open_unfinished (self, request, &page.topic);
+    code = code ? code : s_fill (&page, (protocol_fill_t) request->mode);
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    msgpack_write_uint (self->body, page.topic->end);
+    return DTKV_SUCCESS;
+}
