@@ -84,6 +84,9 @@ def test_topics_come_back_and_survive_a_restart_and_a_backup(workspace: Workspac
     node.ctl(*restore, "app", "--to", "copy")
     node.ctl("put", "copy.key", "changed")
     check_equal(node.ctl("read", "copy.feed").lines, ["saved", "", "changed"])
+    node.ctl("mount", "far", "2")
+    said = node.ctl(*restore, "app.feed", "--to", "far.feed", code=1).err
+    check("left out: the source app.key" in said, said)
     node.ctl("snapshot", "take")
     node.restart()
     check_equal([_state(node, path) for path in TOPICS], saved)

@@ -328,7 +328,7 @@ typedef enum {
     X (TOPIC_FILL,        193, topic_fill,        WRITE,  WRITE,   NO,    TOPIC_RESTORE, ONE,     GUARDED,     FAILED, ANY,     \
        "[ path, restore-id, kind, [ field ... ], [ item ... ] ]; kind 0 to 5, at most 1000 items") \
     X (TOPIC_FINISH,      194, topic_finish,      WRITE,  ADMIN,   NO,    TOPIC_RESTORE, TWO,     GUARDED,     YES,    SMALL,   \
-       "[ path, source-path or nil, restore-id, settings ]")
+       "[ path, source-path or nil, restore-id, retention ]")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \

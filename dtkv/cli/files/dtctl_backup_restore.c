@@ -283,8 +283,19 @@ static int s_plan_topics (s_job_t *self, const s_tree_t *tree, const s_piece_t *
         .may_mount = is_same_cluster && piece->was_mounted && piece->saved->id != piece->group &&
                      cluster_catalog_group (self->catalog, piece->saved->id),
     };
-    return self->restore.topics && topics.top ? dtctl_restore_topics_add (&self->topics, &topics)
-                                              : 0;
+    const size_t before = self->topics.count;
+    int rc =
+        self->restore.topics && topics.top ? dtctl_restore_topics_add (&self->topics, &topics) : 0;
+    // A group that is asked directly takes the source of a feed for a path in its own tree.
+    for (size_t i = before; rc == 0 && i < self->topics.count; i++) {
+        dtctl_restored_topic_t *item = &self->topics.items[i];
+        s_piece_t source = {.to = item->source, .group = item->group};
+        rc = item->source.bytes > 0 ? s_find_group (self, tree, &source) : 0;
+        if (rc == 0 && source.group != item->group) {
+            dtctl_restore_topics_drop_source (&self->topics, item, "it is in another group");
+        }
+    }
+    return rc;
 }
 
 static int s_plan_tree (s_job_t *self, s_tree_t tree)

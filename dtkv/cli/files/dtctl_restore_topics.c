@@ -210,6 +210,17 @@ int dtctl_restore_topics_add (dtctl_restore_topics_t *self, const dtctl_topic_pi
     return rc;
 }
 
+void dtctl_restore_topics_drop_source (dtctl_restore_topics_t *self, dtctl_restored_topic_t *item,
+                                       const char *reason)
+{
+    dtctl_complain ("%s: left out: the source %.*s of the change feed %.*s, because %s; set a "
+                    "source with dtctl topic set --source",
+                    self->action, (int) item->source.bytes, (const char *) item->source.data,
+                    (int) item->to.bytes, (const char *) item->to.data, reason);
+    dt_buffer_clear (&item->source);
+    self->is_incomplete = true;
+}
+
 // --- showing the plan ----------------------------------------------------------------------------
 
 static void s_show (dtctl_output_t *out, const dtctl_restored_topic_t *item)

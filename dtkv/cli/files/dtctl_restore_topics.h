@@ -64,6 +64,10 @@ typedef struct {
 // Compare the topics of a piece with the cluster.
 int dtctl_restore_topics_add (dtctl_restore_topics_t *self, const dtctl_topic_piece_t *piece);
 
+// Let a change feed come back as an ordinary topic, and tell the user why.
+void dtctl_restore_topics_drop_source (dtctl_restore_topics_t *self, dtctl_restored_topic_t *item,
+                                       const char *reason);
+
 // Say what each replacement discards. In a dry run, also show each change.
 void dtctl_restore_topics_show (const dtctl_restore_topics_t *self);
 

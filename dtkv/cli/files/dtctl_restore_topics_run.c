@@ -244,10 +244,10 @@ static int s_fill_all (s_run_t *self)
 
 // --- finishing -----------------------------------------------------------------------------------
 
-static int s_send_finish (s_run_t *self, bool with_source)
+static int s_send_finish (s_run_t *self)
 {
     const dtctl_restored_topic_t *item = self->item;
-    if (with_source) {
+    if (item->source.bytes > 0) {
         msgpack_write_bin (&self->body, item->source.data, (uint32_t) item->source.bytes);
     } else {
         msgpack_write_nil (&self->body);
@@ -264,18 +264,14 @@ static int s_send_finish (s_run_t *self, bool with_source)
 static int s_finish (s_run_t *self)
 {
     const dtctl_restored_topic_t *item = self->item;
-    const int rc = item->partitions ? 0 : s_send_finish (self, item->source.bytes > 0);
+    const int rc = item->partitions ? 0 : s_send_finish (self);
     const bool is_refused = rc == DTCTL_EXIT_PRECONDITION || rc == DTCTL_EXIT_DENIED ||
                             rc == DTCTL_EXIT_LIMIT || rc == DTCTL_EXIT_USAGE;
     if (!is_refused || item->source.bytes == 0) {
         return rc;
     }
-    dtctl_complain ("%s: left out: the source %.*s of the change feed %.*s; set one with dtctl "
-                    "topic set --source",
-                    self->plan->action, (int) item->source.bytes, (const char *) item->source.data,
-                    (int) item->to.bytes, (const char *) item->to.data);
-    self->plan->is_incomplete = true;
-    return s_send_finish (self, false);
+    dtctl_restore_topics_drop_source (self->plan, self->item, "it was refused");
+    return s_send_finish (self);
 }
 
 // New topics come first, so that a path that is not free is found before a topic has been replaced.
