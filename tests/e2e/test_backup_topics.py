@@ -282,7 +282,7 @@ def test_a_restore_of_a_subtree_neither_skips_nor_harms_topics(workspace: Worksp
         node.ctl("put", "k", "changed")
         for path in (".", "t", "t.c") if command[0] == "snapshot" else ("t.c",):
             said = node.ctl(*command, path, "--yes", code=4).err
-            check("backup restore" in said and "nothing was done" in said, said)
+            check(("whole topic" if command[0] == "backup" else "dtd --restore") in said, said)
         check_equal(node.ctl("get", "k").text, "changed")
         check("occupied by topics" in node.ctl(*command, "d", "--yes").err, "d.taken is left out")
         node.ctl(*command, ".", "--yes", "--keys-only")
