@@ -388,6 +388,8 @@ static int s_judge_timer (const s_page_t *self, const dt_buffer_t *value,
     return code ? code : dtkv_quota_judge_publish (self->context, self->path);
 }
 
+_Static_assert(PROTOCOL_FILL_TIME_OF_DAY == DTKV_DEADLINE_WALL, "a time of day is stored as sent");
+
 static dtkv_lifetime_t s_read_due (const dtkv_context_t *context, msgpack_cursor_t *cursor)
 {
     const uint64_t due = msgpack_cursor_uint (cursor);

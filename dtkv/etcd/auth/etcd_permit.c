@@ -392,6 +392,7 @@ static const s_rule_t s_rules[] = {
     {&etcdserverpb__auth_role_revoke_permission_request__descriptor, s_only_root,
      ETCD_COPY_CURRENT},
     {&dongtingpb__raise_revision_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
+    {&dongtingpb__import_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
     {&dongtingpb__limits_request__descriptor, s_only_root, ETCD_COPY_CURRENT},
     {&grpc__health__v1__health_check_request__descriptor, NULL, ETCD_COPY_CURRENT},
 };
