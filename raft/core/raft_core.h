@@ -76,6 +76,7 @@ typedef struct {
     uint32_t clock_window_ms;        // clocks are compared over at least so long; 0: 60 000
     uint32_t lease_guard_ms;         // taken off every lease; 0: 5
     uint32_t level;                  // what this node can apply; 0: DT_LEVEL
+    uint32_t node_level;             // The highest of the node's other groups; 0 if it has none.
     uint32_t payload_bytes_max;      // the log takes no longer one; 0: LOG_ENTRY_PAYLOAD_BYTES_MAX
     uint64_t append_bytes_max;       // of entries in one message; 0: 512 KiB
     uint64_t in_flight_bytes_max;    // appended and not acknowledged, for each peer; 0: 16 MiB
@@ -251,6 +252,9 @@ int raft_core_judge_level (const raft_core_t *self, uint32_t level, raft_node_id
 // The level of the newest version in the group, as far as this node knows: the level that finishes
 // an upgrade. While any member is older, raft_core_judge_level refuses it and names that member.
 uint32_t raft_core_newest_level (const raft_core_t *self);
+
+// The level in force. 0 if the group is still being founded, or its configuration is not known.
+uint32_t raft_core_founded_level (const raft_core_t *self);
 
 // The term of the last entry of the log, or the current term if that one is not known.
 raft_term_t raft_core_last_term (const raft_core_t *self);

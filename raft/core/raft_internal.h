@@ -483,7 +483,7 @@ bool raft_level_is_outdated (const raft_core_t *self, const raft_peer_t *peer);
 uint32_t raft_level_of_members (const raft_core_t *self);
 // Whether a leader's group is new: it has not recorded the data directory of any member yet.
 bool raft_level_is_founding (const raft_core_t *self);
-// The highest level that this leader and all members that it has heard can apply.
+// The level at which a new group begins. This leader and all members that it has heard can apply it.
 uint32_t raft_level_of_founders (const raft_core_t *self);
 // Have entries of a level allowed, as LEADER, by an entry of their own if need be. 0, or why not.
 int raft_level_raise (raft_core_t *self, uint32_t level, const char **why, raft_effects_t *effects);

@@ -7,8 +7,8 @@
 // nor leads. Until then a node may go back to the older version. A setting of the group that older
 // versions do not know raises the level by the configuration it stands in.
 //
-// A new group does not wait for such an entry, because it has no older version to go back to, and
-// because it could not raise its level once a member is down. It begins at its founders' level:
+// A new group does not wait for such an entry, because it could not raise its level once a member
+// is down. It begins at its founders' level:
 //
 // - A node that founds a group alone writes its own level into the first entry.
 // - Several founders must agree on the first entry before they know each other's versions. Their
@@ -19,6 +19,8 @@
 // - A founder that is down from the start is left out after a short wait. It has no data that
 //   could become unreadable. If it arrives later with an older version, it is outdated: it gets no
 //   entries until it is upgraded.
+// - A group that is added beside others does not begin above the highest of them, so that it does
+//   not end their node's way back. It may always begin at the level of 0.3.0, as in that release.
 
 #include "base/dt_error.h"
 #include "base/dt_level.h"
@@ -28,6 +30,8 @@
 
 // A new leader gives its peers this many election timeouts to report their levels.
 enum { REPORT_TIMEOUTS = 2 };
+
+enum { LEVEL_OF_0_3_0 = DT_LEVEL_TOPICS };
 
 uint32_t raft_level_in_force (const raft_core_t *self)
 {
@@ -80,9 +84,17 @@ bool raft_level_is_founding (const raft_core_t *self)
     return config->nodes_count > 0;
 }
 
+uint32_t raft_core_founded_level (const raft_core_t *self)
+{
+    const bool is_founded = raft_core_config_now (self) && !raft_level_is_founding (self);
+    return is_founded ? raft_level_in_force (self) : 0;
+}
+
 uint32_t raft_level_of_founders (const raft_core_t *self)
 {
-    uint32_t level = self->options.level;
+    const uint32_t beside = self->options.node_level;
+    const uint32_t allowed = beside > LEVEL_OF_0_3_0 ? beside : LEVEL_OF_0_3_0;
+    uint32_t level = beside > 0 && allowed < self->options.level ? allowed : self->options.level;
     for (uint32_t i = 0; i < self->lead.peers_count; i++) {
         const raft_peer_t *peer = &self->lead.peers[i];
         if (!peer->leaving && peer->level > 0 && peer->level < level) {

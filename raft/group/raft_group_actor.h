@@ -64,6 +64,7 @@ typedef struct {
     uint64_t uncommitted_bytes_max;  //
     uint64_t unapplied_bytes_max;    //
     atomic_size_t *alive; // borrowed: the node's groups that have not failed; NULL: it is alone
+    atomic_uint *node_level;       // Borrowed, or NULL. The highest level of the node's groups.
     const atomic_bool *closing;    // borrowed: the node is closing the group; NULL: it never does
     raft_recoveries_t *recoveries; // borrowed: of the node
     const disk_reserve_t *reserve; // borrowed: of the disk; NULL: there is none

@@ -215,6 +215,8 @@ void raft_group_on_lost (raft_group_t *self, const peer_reached_t *lost);
 void raft_group_on_renews (raft_group_t *self, const peer_renews_t *renews);
 void raft_group_send (raft_group_t *self, const raft_message_t *message);
 void raft_group_new_config (raft_group_t *self, const raft_effect_t *effect);
+// Count the group's level in options.node_level.
+void raft_group_note_level (raft_group_t *self);
 // Have links made to whom this node talks.
 void raft_group_tell_nodes (raft_group_t *self);
 void raft_group_send_snapshot (raft_group_t *self, const raft_effect_t *effect);

@@ -216,6 +216,15 @@ void raft_group_tell_nodes (raft_group_t *self)
     actor_answer (self->actor, self->peers, &nodes->message);
 }
 
+void raft_group_note_level (raft_group_t *self)
+{
+    atomic_uint *highest = self->options.is_hidden ? NULL : self->options.node_level;
+    const unsigned level = highest ? raft_core_founded_level (self->core) : 0;
+    unsigned seen = 0;
+    while (seen < level && !atomic_compare_exchange_weak (highest, &seen, level)) {
+    }
+}
+
 void raft_group_new_config (raft_group_t *self, const raft_effect_t *effect)
 {
     const raft_config_t *config = effect->config.config;
@@ -227,6 +236,7 @@ void raft_group_new_config (raft_group_t *self, const raft_effect_t *effect)
     bool is_member = raft_config_is_member (config, self->options.node_id);
     atomic_store (&self->member_term, raft_core_last_term (self->core));
     atomic_store (&self->member_index, is_member ? effect->config.index : 0);
+    raft_group_note_level (self);
     raft_group_tell_nodes (self);
     raft_group_tell_members (self);
 }

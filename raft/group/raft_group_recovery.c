@@ -172,6 +172,7 @@ static raft_core_options_t s_options (raft_group_t *self, const log_writer_opene
     options.is_new = opened->hard_state.term == 0 && opened->last == 0 && !self->loaded->found;
     options.opened_ns = self->opened_ns;
     options.bootstrap = self->bootstrap;
+    options.node_level = self->options.node_level ? atomic_load (self->options.node_level) : 0;
     options.election_timeout_ms = self->options.election_timeout_ms;
     options.heartbeat_ms = self->options.heartbeat_ms;
     options.presets = self->options.presets;
@@ -279,6 +280,7 @@ static void s_start (raft_group_t *self, const log_writer_opened_t *opened)
         bool is_member = known && raft_config_is_member (&known->config, self->options.node_id);
         atomic_store (&self->member_term, raft_core_last_term (self->core));
         atomic_store (&self->member_index, is_member ? known->index : 0);
+        raft_group_note_level (self);
         self->has_returned = options.recovered.has_returned;
         s_compare_with_given (self);
         free (self->bootstrap);

@@ -129,6 +129,7 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.name = name;
     wanted.group_id = group->group_id;
     wanted.alive = &node->alive;
+    wanted.node_level = &node->level;
     wanted.closing = &self->closing;
     wanted.recoveries = &node->recoveries[self->lane];
     wanted.ttl = raft_ttl_actor (node->ttls[self->lane]);

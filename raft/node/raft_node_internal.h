@@ -50,6 +50,7 @@ struct raft_node {
     raft_pace_t pace;                             // of all groups' snapshots
     raft_topic_budget_t topic_budget;             // Of all groups' message files.
     atomic_size_t alive;                          // groups that have not failed
+    atomic_uint level;                            // The highest that its groups have had.
     atomic_uint group_changes;                    // How many groups were opened or closed.
     raft_measures_t measures;                     // that the groups add to
     raft_wall_watch_t wall;                       // The measures point to it.

@@ -197,36 +197,6 @@ def test_writes_outlive_damage_to_the_snapshots_of_all_members(workspace: Worksp
     check_equal(new.ctl("get", "last").text, "write")
 
 
-def test_a_node_cannot_go_back_to_a_release_that_would_not_load_its_renames(
-    workspace: Workspace,
-) -> None:
-    node = workspace.node()
-    node.ctl("versions", "shop", "--count", "20")
-    for old, can_go_back in (("shop.".ljust(23, "a"), True), ("shop.".ljust(24, "a"), False)):
-        node.ctl("put", "-p", old, "db1")
-        node.ctl("mv", old, f"shop.from{len(old)}")
-        check_equal(node.ctl("cluster", "-o", "json").record()["can_go_back"], can_go_back, old)
-    node.ctl("snapshot", "take")
-    node.restart()
-    check_equal(node.ctl("cluster", "-o", "json").record()["can_go_back"], False, "after loading")
-
-
-def test_a_node_cannot_go_back_while_it_has_an_empty_lock(workspace: Workspace) -> None:
-    node = workspace.node()
-    node.ctl("quota", "set", "nightly", "--bytes", "1")
-    node.ctl("lock", "nightly", "--", "true", code=8)
-    for _ in ("in memory", "after loading"):
-        said = node.ctl("cluster").text
-        check("cannot go back to an older version (empty lock in group 1)" in said, said)
-        node.ctl("snapshot", "take")
-        node.restart()
-    node.ctl("quota", "rm", "nightly")
-    node.ctl("lock", "nightly", "--", "true")
-    node.ctl("snapshot", "take")
-    node.restart()
-    check(node.ctl("cluster", "-o", "json").record()["can_go_back"], "the lock has gone")
-
-
 def test_a_restore_passes_over_a_rejected_snapshot(workspace: Workspace) -> None:
     node = workspace.node()
     for value in ("OLD-VALUE", "NEW-VALUE"):

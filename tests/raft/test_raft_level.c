@@ -233,6 +233,20 @@ START_TEST (new_group_does_not_begin_above_its_leader)
 }
 END_TEST
 
+START_TEST (new_group_does_not_begin_above_the_other_groups_of_its_node)
+{
+    const uint32_t beside = (uint32_t[]){DT_LEVEL_FIRST, DT_LEVEL_TOPICS, DT_LEVEL}[_i / 2];
+    const raft_core_options_t options = {.node_level = beside};
+    if (_i % 2) {
+        leader_open ((leader_setup_t){.voters = 123, .founding = true, .options = options});
+    } else {
+        one_core_new (options);
+        one_core_lead ();
+    }
+    ck_assert_uint_eq (s_level (), beside == DT_LEVEL ? DT_LEVEL : DT_LEVEL_TOPICS);
+}
+END_TEST
+
 START_TEST (founder_that_is_down_from_the_start_is_left_out)
 {
     leader_elect ((leader_setup_t){.voters = 123, .founding = true});
@@ -284,6 +298,7 @@ int main (void)
     tcase_add_test (tests, single_founder_begins_at_its_own_level);
     tcase_add_loop_test (tests, new_group_begins_at_the_level_of_its_oldest_founder, 0, 3);
     tcase_add_test (tests, new_group_does_not_begin_above_its_leader);
+    tcase_add_loop_test (tests, new_group_does_not_begin_above_the_other_groups_of_its_node, 0, 6);
     tcase_add_test (tests, founder_that_is_down_from_the_start_is_left_out);
     tcase_add_test (tests, request_does_not_wait_long_for_a_founder_that_is_down);
     tcase_add_test (tests, older_founder_counts_although_another_one_is_down);

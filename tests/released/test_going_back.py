@@ -1,0 +1,71 @@
+"""An upgraded node can go back to the last release until it uses something new, and says so."""
+
+import release
+from lib import Node, Workspace, check, check_equal
+
+
+def _switch(node: Node, build: str) -> None:
+    node.stop()
+    node.build = build
+    node.start()
+
+
+def _upgraded(workspace: Workspace) -> Node:
+    node = release.node(workspace)
+    node.ctl("put", "k", "v")
+    _switch(node, workspace.build)
+    return node
+
+
+def _oldest_version(node: Node) -> str:
+    return str(node.ctl("cluster", "-o", "json").record()["oldest_version"])
+
+
+def test_a_group_that_is_added_after_the_upgrade_leaves_the_way_back(workspace: Workspace) -> None:
+    node = _upgraded(workspace)
+    node.ctl("group", "add", "7")
+    node.ctl("--group", "7", "put", "k", "far")
+    check_equal(_oldest_version(node), release.VERSION)
+    _switch(node, release.BUILD)
+    check_equal(node.ctl("--group", "7", "get", "k").text, "far")
+
+    _switch(node, workspace.build)
+    node.ctl("level", "raise")
+    node.ctl("group", "add", "8")
+    levels = [row["level"] for row in node.ctl("level", "show", "-o", "json").records()]
+    check_equal(levels, [node.ctl("status", "-o", "json").record()["level_known"]] * 3)
+    check(_oldest_version(node) != release.VERSION, "the way back has ended")
+
+
+def test_a_node_cannot_go_back_to_a_release_that_would_not_load_its_renames(
+    workspace: Workspace,
+) -> None:
+    node = _upgraded(workspace)
+    node.ctl("versions", "shop", "--count", "20")
+    for old, can_go_back in (("shop.".ljust(23, "a"), True), ("shop.".ljust(24, "a"), False)):
+        node.ctl("put", "-p", old, "db1")
+        node.ctl("mv", old, f"shop.from{len(old)}")
+        check_equal(node.ctl("cluster", "-o", "json").record()["can_go_back"], can_go_back, old)
+    node.ctl("snapshot", "take")
+    node.restart()
+    check_equal(node.ctl("cluster", "-o", "json").record()["can_go_back"], False, "after loading")
+
+
+def test_a_node_cannot_go_back_while_it_has_an_empty_lock(workspace: Workspace) -> None:
+    node = _upgraded(workspace)
+    node.ctl("quota", "set", "nightly", "--bytes", "1")
+    node.ctl("lock", "nightly", "--", "true", code=8)
+    for _ in ("in memory", "after loading"):
+        said = node.ctl("cluster").text
+        check("cannot go back to an older version (empty lock in group 1)" in said, said)
+        node.ctl("snapshot", "take")
+        node.restart()
+    node.ctl("quota", "rm", "nightly")
+    node.ctl("lock", "nightly", "--", "true")
+    node.ctl("snapshot", "take")
+    node.restart()
+    check(node.ctl("cluster", "-o", "json").record()["can_go_back"], "the lock has gone")
+
+
+if __name__ == "__main__":
+    release.main(globals(), first="0.3.0")
