@@ -119,7 +119,7 @@ START_TEST (a_lock_is_made_whole_or_not_at_all)
 }
 END_TEST
 
-// Releases since 0.2.0 leave the lock's directory behind, and all replicas must do the same.
+// Releases 0.2.0 and 0.3.0 leave the lock's directory behind, so groups at their levels do the same.
 START_TEST (a_lock_refused_by_a_quota_on_its_own_path_is_saved_and_can_be_taken)
 {
     ck_assert_int_eq (kv_session (&s_kv, PROTOCOL_SESSION_OPEN, 5000), DTKV_SUCCESS);
@@ -143,6 +143,29 @@ START_TEST (a_lock_refused_by_a_quota_on_its_own_path_is_saved_and_can_be_taken)
     snprintf (unlock, sizeof unlock, "['a.l' %" PRIu64 "]", s_kv.outcome.index);
     ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_UNLOCK, unlock), DTKV_SUCCESS);
     ck_assert_int_eq (kv_get (&s_kv, "a.l", 0), DTKV_NOT_FOUND);
+}
+END_TEST
+
+START_TEST (a_refused_lock_leaves_nothing_behind_from_level_11_on)
+{
+    ck_assert_int_eq (kv_session (&s_kv, PROTOCOL_SESSION_OPEN, 5000), DTKV_SUCCESS);
+    s_kv.context.session_id = s_kv.outcome.index;
+    s_set ("a/old", "keys 0");
+    s_set ("a/new/l", "keys 0");
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_NO_EMPTY_LOCKS - 1);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_LOCK, "['a.old' 0 0]"), DTKV_OVER_QUOTA);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_REMOVE, "['a.old']"), DTKV_IS_LOCK_NODE);
+
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_NO_EMPTY_LOCKS);
+    const char *with_parents = "['a.new.l' 0 0 0 '' 0 1]";
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_LOCK, with_parents), DTKV_OVER_QUOTA);
+    ck_assert_int_eq (kv_get (&s_kv, "a.new", 0), DTKV_NOT_FOUND);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_REMOVE, "['a.old']"), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_get (&s_kv, "a.old", 0), DTKV_NOT_FOUND);
+
+    s_set ("a/new/l", "keys 1");
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_LOCK, with_parents), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_REMOVE, "['a.new.l' 4]"), DTKV_IS_LOCK_NODE);
 }
 END_TEST
 
@@ -536,6 +559,7 @@ int main (void)
     tcase_add_test (tcase, a_transaction_over_a_quota_does_nothing);
     tcase_add_test (tcase, a_lock_is_made_whole_or_not_at_all);
     tcase_add_test (tcase, a_lock_refused_by_a_quota_on_its_own_path_is_saved_and_can_be_taken);
+    tcase_add_test (tcase, a_refused_lock_leaves_nothing_behind_from_level_11_on);
     tcase_add_test (tcase, a_quota_that_says_nothing_is_refused);
     tcase_add_test (tcase, quotas_hold_only_once_the_members_agreed);
     tcase_add_test (tcase, who_sets_a_quota_asks_for_members_that_know_it);

@@ -335,6 +335,34 @@ static int s_create_lock (dtkv_context_t *self, const dtkv_request_t *request, s
     return 0;
 }
 
+// Whether the quotas allow a contender at this path, with the directories that it still lacks.
+static int s_judge_contender (const dtkv_context_t *self, const dtkv_path_t *lock_path,
+                              const dtkv_path_t *path, size_t value_bytes)
+{
+    dtkv_path_t above = *lock_path;
+    const dtkv_node_t *node;
+    while (!(node = dtkv_tree_find (self->tree, above.data, above.bytes))) {
+        above = dtkv_path_parent (&above);
+    }
+    const dtkv_load_t load = {.nodes = 1, .bytes = value_bytes};
+    return dtkv_node_is_directory (node)
+               ? dtkv_quota_judge_new (self, dtkv_node_directory (node), above.bytes, path, &load)
+               : 0;
+}
+
+// Make the lock ready for a contender at this path. *lock is NULL if it must be created.
+static int s_admit (dtkv_context_t *self, const dtkv_request_t *request, const dtkv_path_t *path,
+                    size_t value_bytes, dtkv_directory_t **lock)
+{
+    // Older versions create the lock before they look at a quota on its own path.
+    int code =
+        *lock || self->no_empty_locks ? 0 : s_create_lock (self, request, value_bytes, lock);
+    code = code ? code : s_judge_contender (self, &request->path, path, value_bytes);
+    self->tree->had_empty_lock |= code && *lock && (*lock)->descendants == 0;
+    return code || *lock ? code : s_create_lock (self, request, value_bytes, lock);
+}
+
+// `lock` is NULL if it does not exist yet.
 static int s_queue (dtkv_context_t *self, const dtkv_request_t *request, dtkv_directory_t *lock,
                     const s_contender_t *contender, const dt_buffer_t *value)
 {
@@ -348,10 +376,8 @@ static int s_queue (dtkv_context_t *self, const dtkv_request_t *request, dtkv_di
         .bytes = (uint32_t) bytes.bytes,
         .parent_bytes = request->path.bytes,
     };
-    const dtkv_load_t load = {.nodes = 1, .bytes = value->bytes};
-    int code = dtkv_quota_judge_new (self, lock, path.parent_bytes, &path, &load);
+    int code = s_admit (self, request, &path, value->bytes, &lock);
     if (code) {
-        self->tree->had_empty_lock |= lock->descendants == 0;
         dt_buffer_deinit (&bytes);
         return dtkv_reply_nil (self, code);
     }
@@ -476,8 +502,7 @@ int dtkv_lock (dtkv_context_t *self, const dtkv_request_t *request)
     dt_buffer_t value = {0};
     contender.token = contender.holds ? contender.token : 0;
     s_write (&contender, &value);
-    code = lock ? 0 : s_create_lock (self, request, value.bytes, &lock);
-    code = code ? dtkv_reply_nil (self, code) : s_queue (self, request, lock, &contender, &value);
+    code = s_queue (self, request, lock, &contender, &value);
     dt_buffer_deinit (&value);
     return code;
 }

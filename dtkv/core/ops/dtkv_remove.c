@@ -14,7 +14,9 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
         return dtkv_reply_nil (self,
                                flags & PROTOCOL_FLAG_ABSENT_OK ? DTKV_SUCCESS : DTKV_NOT_FOUND);
     }
-    if (dtkv_node_refusal (node)) {
+    const bool is_empty_lock = dtkv_node_is_lock (node) && dtkv_node_is_directory (node) &&
+                               dtkv_node_directory (node)->descendants == 0;
+    if (dtkv_node_refusal (node) && !(is_empty_lock && self->no_empty_locks)) {
         return dtkv_reply_nil (self, dtkv_node_refusal (node));
     }
     if (dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {
