@@ -17,6 +17,15 @@ def setting(node: lib.Node, name: str) -> tuple[str, str]:
     return record["value"]["text"], record["source"]["text"]
 
 
+def test_all_nodes_of_a_single_node_are_that_node(workspace: lib.Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    node.ctl("mount", "far", "2")
+    check_equal(node.ctl("node", "set", "--all", "slow-request", "750ms").err, "")
+    ran = node.ctl("node", "settings", "--all", "slow-request")
+    check("750ms" in ran.text and not ran.err, ran)
+    check_equal(node.ctl("slow").err, "")
+
+
 def test_what_is_set_holds_at_once_and_until_a_restart(workspace: lib.Workspace) -> None:
     node = workspace.node(client_writes_max=100000)
     check_equal(codes_of_a_burst(node, 300).count(dongting.BUSY), 0, "nobody is limited")

@@ -182,12 +182,14 @@ void dtctl_nodes_know (dtctl_nodes_t *work, const dt_group_t *config)
     }
 }
 
-// The view stays empty if no node answers. The endpoints are left out of a survey, because they
-// may name unrelated nodes that have the same cluster id.
-static void s_get_view (const dtctl_nodes_t *work, admin_cluster_t *view)
+// The view stays empty if no node answers. A survey starts at the connected node, whose group does
+// not have its address if it runs alone. The other endpoints are left out, because they may name
+// unrelated nodes that have the same cluster id.
+static void s_get_view (dtctl_nodes_t *work, admin_cluster_t *view)
 {
     admin_cluster_source_t source = dtctl_view_source (work->ctl, ADMIN_CLUSTER_FRESH);
-    source.endpoints = NULL;
+    const dt_group_node_t *connected = dtctl_nodes_find (work, work->ctl->limits.node_id);
+    source.endpoints = connected ? connected->service : NULL;
     source.group = work->group;
     (void) admin_cluster_view (view, &source);
 }
