@@ -16,6 +16,7 @@
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/document/document_census.h"
+#include "dtkv/document/document_revert_mounts.h"
 #include "dtkv/document/document_revert_moves.h"
 #include "dtkv/document/document_revert_rest.h"
 #include "dtkv/document/document_revert_types.h"
@@ -560,6 +561,7 @@ bool document_revert_say_rest (const document_revert_t *self)
     document_skipped_say (&self->unmounted, self->caller,
                           "subtrees that were in another group then are left out");
     // A subtree that keeps versions is in one group.
-    return (self->is_kept || document_revert_say_mounts (self->caller, self->options.path)) &&
+    return (self->is_kept ||
+            document_revert_say_mounts (self->caller, self->options.path, self->options.index)) &&
            has_types && self->unmounted.count == 0;
 }

@@ -55,8 +55,8 @@ bool document_revert_say_lost (const document_revert_t *self);
 // Check that the operations fit one write, and make it unless this is a dry run. *index is set to the index of the write, or to 0 if there was none.
 int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *index);
 
-// Note what lies outside the revert. Returns false if subtrees in other groups are left out, or if
-// the earlier type of a key is lost.
+// Note what lies outside the revert. Returns false if subtrees in other groups may have changed, or
+// if the earlier type of a key is lost.
 bool document_revert_say_rest (const document_revert_t *self);
 
 #endif // DOCUMENT_REVERT_H

@@ -1,7 +1,6 @@
 #include "dtkv/document/document_revert_rest.h"
 
 #include "base/dt_escape.h"
-#include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/document/document_log.h"
 #include "dtkv/document/document_revert_types.h"
@@ -62,35 +61,6 @@ int document_revert_check_path (document_caller_t *caller, dt_bytes_t path, bool
         document_note_at (caller, path, "does not exist, and there is nothing to bring back");
     }
     return rc;
-}
-
-bool document_revert_say_mounts (document_caller_t *caller, dt_bytes_t path)
-{
-    const dt_call_options_t options = caller->options (caller, DT_RECURSIVE | DT_MOUNTS_ONLY);
-    dt_list_t *list = dt_list_open (caller->client, path, 0, &options);
-    dt_list_item_t item;
-    int code;
-    bool is_whole = true;
-    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        uint32_t group = 0;
-        if (dt_node_group (&item.node, &group) && group != 0) {
-            dt_buffer_t name = {0};
-            dt_buffer_append (&name, path.data, path.bytes);
-            dt_buffer_append (&name, ".", path.bytes > 0);
-            dt_buffer_append (&name, item.name.data, item.name.bytes);
-            document_note_at (caller, dt_bytes (name.data, name.bytes),
-                              "is left out, because it is in another group; revert it separately, "
-                              "with an index of that group");
-            dt_buffer_deinit (&name);
-            is_whole = false;
-        }
-    }
-    if (!dt_list_done (list) && code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR) {
-        caller->note (caller, "could not look for mount points; other groups are left out");
-        is_whole &= code == DT_DENIED;
-    }
-    dt_list_close (&list);
-    return is_whole;
 }
 
 // Whether one path is at or below the other.

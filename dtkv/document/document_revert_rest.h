@@ -23,9 +23,6 @@ void document_skipped_say (const document_skipped_t *self, document_caller_t *ca
 // failure, DT_NOT_FOUND, if its subtree keeps versions and has none of it.
 int document_revert_check_path (document_caller_t *caller, dt_bytes_t path, bool keeps_versions);
 
-// Name the mount points below a path. Returns false if there are some, or if the search has failed.
-bool document_revert_say_mounts (document_caller_t *caller, dt_bytes_t path);
-
 // Name what the write at an index changed outside a path, apart from the paths in the map `undone`. If
 // the history cannot tell, warn if `may_be_move`.
 void document_revert_say_outside (document_caller_t *caller, dt_bytes_t path, uint64_t index,

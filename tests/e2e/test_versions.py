@@ -227,6 +227,30 @@ def test_revert_leaves_out_what_changed_its_group_since(workspace: Workspace) ->
     _says(ran, "in another group then are left out (1 skipped): z.new.m")
 
 
+def test_revert_fails_only_if_a_mounted_subtree_has_changed(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    _run(node, "mount -p app.m 2")
+    _run(node, "mount app.m.inner 3")
+    for key in ("app.m.gone", "app.m.inner.k", "app.m.k", "app.url"):
+        _put(node, f"{key} good")
+    _run(node, "rm app.m.gone")
+    for change, code in (
+        ("put --ttl 1h app.m.temporary 1", 0),
+        ("put app.m.k bad", 1),
+        ("rm app.m.k", 1),
+        ("put app.m.inner.new 1", 1),
+        ("rm app.m.inner.k", 1),
+    ):
+        _put(node, "app.m.k good")
+        index = _put(node, "elsewhere 1")
+        _put(node, "app.url bad")
+        _run(node, f"revert app {index}")
+        _run(node, change)
+        said = "app.m is left out" if code else "has not changed"
+        _says(_run(node, f"revert app {index}", code), said)
+    check_equal(_run(node, "get app.url").lines, ["good"])
+
+
 def test_a_busy_key_does_not_lower_the_limit_of_a_revert(workspace: Workspace) -> None:
     node = workspace.node()
     _run(node, "versions v --count 2")

@@ -1,0 +1,200 @@
+#include "dtkv/document/document_revert_mounts.h"
+
+#include <jansson.h>
+
+#include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/dt_client_past.h"
+#include "dtkv/core/tree/dtkv_path.h"
+
+// A revert leaves these alone in any group.
+enum { NOT_REVERTED = DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_TOPIC };
+
+enum { SPAN_FACTOR = 8 };
+
+static uint64_t s_most (uint64_t one, uint64_t other)
+{
+    return one > other ? one : other;
+}
+
+// The time of a late write below a path that is not after `index`; 0 if the history shows none.
+static uint64_t s_time_below (document_caller_t *caller, const dt_call_options_t *options,
+                              dt_bytes_t path, uint64_t index)
+{
+    uint64_t time_ms = 0;
+    dt_diff_range_t range = {.from_index = index, .to_index = index};
+    bool is_known = true;
+    for (uint64_t span = 1; is_known && time_ms == 0 && range.from_index > 0; span *= SPAN_FACTOR) {
+        range.from_index = index > span ? index - span : 0;
+        dt_result_t *result = NULL;
+        dt_iterator_t items;
+        is_known = dt_client_diff (caller->client, path, &range, options, &result) == DT_SUCCESS &&
+                   dt_result_diff (result, &items, NULL);
+        for (dt_diff_item_t item; is_known && dt_diff_item_next (&items, &item);) {
+            time_ms = s_most (time_ms, item.has_after ? item.after.meta.modify_time_ms : 0);
+        }
+        dt_result_free (&result);
+    }
+    return time_ms;
+}
+
+// The time of an index in the group of a path, or an earlier time. The write with that index may lie
+// outside the path, where the caller may have no permission.
+static uint64_t s_time_of (document_caller_t *caller, dt_bytes_t path, uint64_t index)
+{
+    dt_call_options_t options = caller->options (caller, DT_KEYS_ONLY | DT_META);
+    const uint64_t time_ms = s_time_below (caller, &options, path, index);
+    const dt_call_options_t plain = caller->options (caller, 0);
+    dt_result_t *result = NULL;
+    const bool has_group = dt_client_get (caller->client, path, &plain, &result) == DT_SUCCESS;
+    options.group = has_group ? result->group : 0;
+    dt_result_free (&result);
+    return s_most (time_ms, has_group ? s_time_below (caller, &options, dt_text (""), index) : 0);
+}
+
+// Add the path of an item that was listed below `path` to an array of strings.
+static void s_add_path (json_t *paths, dt_bytes_t path, dt_bytes_t name)
+{
+    dt_buffer_t whole = {0};
+    dt_buffer_append (&whole, path.data, path.bytes);
+    dt_buffer_append (&whole, ".", path.bytes > 0);
+    dt_buffer_append (&whole, name.data, name.bytes);
+    (void) json_array_append_new (paths, json_stringn_nocheck ((char *) whole.data, whole.bytes));
+    dt_buffer_deinit (&whole);
+}
+
+static dt_bytes_t s_path_at (const json_t *paths, size_t place)
+{
+    const json_t *path = json_array_get (paths, place);
+    return dt_bytes (json_string_value (path), json_string_length (path));
+}
+
+static bool s_leads_elsewhere (const dt_node_t *node)
+{
+    uint32_t group = 0;
+    return dt_node_group (node, &group) && group != 0;
+}
+
+// What one group has of a mounted subtree.
+typedef struct {
+    uint64_t time_ms;      // Writes from this time on are newer.
+    bool has_newer;        // One of them has made a key or directory that a revert would undo.
+    uint64_t older_index;  // Of the last older write that is still visible.
+    uint64_t entries;      // Keys and directories, with the top one.
+    uint64_t child_events; // Creations and removals in those directories.
+    json_t *mounts;        // Borrowed. The paths of further mount points are added to it.
+} s_scan_t;
+
+static void s_count (s_scan_t *self, const dt_node_t *node)
+{
+    if (node->meta.modify_time_ms < self->time_ms) {
+        self->older_index = s_most (self->older_index, node->meta.modify_index);
+    } else {
+        self->has_newer |= !(node->flags & NOT_REVERTED);
+    }
+    self->entries++;
+    self->child_events += node->meta.child_version;
+}
+
+// False if the subtree cannot be read, or has something newer. Other groups in it are skipped.
+static bool s_scan (s_scan_t *self, document_caller_t *caller, dt_bytes_t path)
+{
+    dt_call_options_t options = caller->options (caller, DT_META);
+    dt_result_t *result = NULL;
+    dt_node_t top;
+    const bool has_top = dt_client_get (caller->client, path, &options, &result) == DT_SUCCESS &&
+                         dt_result_node (result, &top);
+    if (has_top) {
+        s_count (self, &top);
+    }
+    dt_result_free (&result);
+    options.flags |= DT_RECURSIVE;
+    dt_list_t *list = dt_list_open (caller->client, path, 0, &options);
+    dt_buffer_t inner = {0}; // The last mount point.
+    dt_list_item_t item;
+    while (has_top && !self->has_newer && dt_list_next (list, &item) == DT_SUCCESS) {
+        if (inner.bytes > 0 &&
+            dtkv_path_is_below (item.name.data, item.name.bytes, inner.data, inner.bytes)) {
+            continue;
+        }
+        s_count (self, &item.node);
+        if (s_leads_elsewhere (&item.node)) {
+            s_add_path (self->mounts, path, item.name);
+            dt_buffer_clear (&inner);
+            dt_buffer_append (&inner, item.name.data, item.name.bytes);
+        }
+    }
+    const bool is_older = dt_list_done (list) && !self->has_newer;
+    dt_buffer_deinit (&inner);
+    dt_list_close (&list);
+    return is_older;
+}
+
+// Whether the history shows that nothing to revert was removed below a path after an index.
+static bool s_has_lost_nothing (document_caller_t *caller, dt_bytes_t path, uint64_t index)
+{
+    const dt_call_options_t options = caller->options (caller, DT_KEYS_ONLY);
+    dt_diff_range_t range = {.from_index = index};
+    dt_result_t *result = NULL;
+    bool is_whole = true;
+    for (bool more = true; more; more = is_whole && range.after.bytes > 0) {
+        dt_result_t *previous = result;
+        dt_iterator_t items;
+        is_whole = dt_client_diff (caller->client, path, &range, &options, &result) == DT_SUCCESS &&
+                   dt_result_diff (result, &items, &range.after);
+        dt_result_free (&previous);
+        for (dt_diff_item_t item; is_whole && dt_diff_item_next (&items, &item);) {
+            is_whole = !item.has_before || item.before.flags & NOT_REVERTED;
+        }
+    }
+    dt_result_free (&result);
+    return is_whole;
+}
+
+// A removal has no time. It is known to be older only if an older write has followed it.
+// `mounts` has the path of one mount point, and gets those of the mount points behind it.
+static bool s_is_unchanged (document_caller_t *caller, json_t *mounts, uint64_t time_ms)
+{
+    bool is_unchanged = true;
+    for (size_t i = 0; is_unchanged && i < json_array_size (mounts); i++) {
+        const dt_bytes_t path = s_path_at (mounts, i);
+        s_scan_t scan = {.time_ms = time_ms, .mounts = mounts};
+        is_unchanged = s_scan (&scan, caller, path);
+        const bool has_never_lost = scan.child_events + 1 == scan.entries;
+        is_unchanged =
+            is_unchanged && (has_never_lost || s_has_lost_nothing (caller, path, scan.older_index));
+    }
+    return is_unchanged;
+}
+
+bool document_revert_say_mounts (document_caller_t *caller, dt_bytes_t path, uint64_t index)
+{
+    const dt_call_options_t options =
+        caller->options (caller, DT_RECURSIVE | DT_MOUNTS_ONLY | DT_META);
+    dt_list_t *list = dt_list_open (caller->client, path, 0, &options);
+    dt_list_item_t item;
+    int code;
+    bool is_whole = true;
+    uint64_t time_ms = 0;
+    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
+        if (!s_leads_elsewhere (&item.node)) {
+            continue;
+        }
+        json_t *mounts = json_array ();
+        s_add_path (mounts, path, item.name);
+        time_ms = time_ms ? time_ms : s_time_of (caller, path, index);
+        const bool is_unchanged =
+            item.node.meta.modify_time_ms <= time_ms && s_is_unchanged (caller, mounts, time_ms);
+        document_note_at (caller, s_path_at (mounts, 0),
+                          is_unchanged ? "is in another group, and has not changed since then"
+                                       : "is left out, because it is in another group; revert it "
+                                         "separately, with an index of that group");
+        json_decref (mounts);
+        is_whole &= is_unchanged;
+    }
+    if (!dt_list_done (list) && code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR) {
+        caller->note (caller, "could not look for mount points; other groups are left out");
+        is_whole &= code == DT_DENIED;
+    }
+    dt_list_close (&list);
+    return is_whole;
+}
