@@ -99,7 +99,7 @@ static int s_choose_cluster_id (node_t *self)
     return 0;
 }
 
-static node_pools_t s_bound_memory (node_t *self)
+static node_pools_t s_bound_memory (node_t *self, uint64_t connection_bytes)
 {
     const node_memory_options_t options = {
         .found_bytes = node_memory_found (""),
@@ -107,6 +107,7 @@ static node_pools_t s_bound_memory (node_t *self)
         .history_bytes = self->config->history_bytes_total,
         .has_peers = *self->config->replicate != 0,
         .has_console = *self->config->console != 0,
+        .clients_bytes = self->config->max_clients * connection_bytes,
     };
     const node_memory_plan_t plan = node_memory_plan (&options);
     self->memory.bytes_max = plan.states_bytes;
@@ -127,6 +128,16 @@ static node_pools_t s_bound_memory (node_t *self)
                      "under load; give it more, or set memory-max to at most %llu MiB",
                      (unsigned long long) options.found_bytes >> 20,
                      (unsigned long long) plan.fitting_bytes >> 20);
+    }
+    const uint64_t connections = plan.pools.connection_bytes / connection_bytes;
+    const uint64_t share = client_share (connections, 0, 0);
+    if (share < self->config->max_clients) {
+        dt_log_warn (self->env, s_part,
+                     "the memory beside memory-max is enough for %llu connections, and for %llu of "
+                     "one principal, but max-clients is %llu; give the node more memory, or lower "
+                     "max-clients",
+                     (unsigned long long) connections, (unsigned long long) share,
+                     (unsigned long long) self->config->max_clients);
     }
     return plan.pools;
 }
@@ -408,9 +419,10 @@ static int s_start (node_t *self, const char **why)
         threads.fronts = 1;
     }
     if (rc == 0) {
+        const uint64_t connection_bytes = node_ports_connection_bytes (self->config, &threads);
         self->shares = node_shares_new (&(node_shares_options_t){
-            .pools = s_bound_memory (self),
-            .connection_bytes = node_ports_connection_bytes (self->config, &threads),
+            .pools = s_bound_memory (self, connection_bytes),
+            .connection_bytes = connection_bytes,
             .watches = self->watches,
         });
         rc = node_ports_open (&self->ports, self->config, &pairs, &threads, self->env,

@@ -119,7 +119,10 @@ static node_pools_t s_pools (const node_memory_options_t *options, uint64_t stat
         .unfinished_bytes = s_least (part, POOL_BYTES_MAX),
     };
     const uint64_t rest = s_minus (found, s_total (options, states, &pools));
-    pools.connection_bytes = s_most (s_least (most, rest), POOL_BYTES_MIN);
+    // One principal gets three quarters of the pool. Beyond its part of memory-max, the pool leaves
+    // half of the rest to what is not counted.
+    const uint64_t wanted = s_least (options->clients_bytes / 3 * 4 + MIB, rest / 2);
+    pools.connection_bytes = s_most (s_most (s_least (most, rest), wanted), POOL_BYTES_MIN);
     return pools;
 }
 

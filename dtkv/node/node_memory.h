@@ -21,6 +21,7 @@ typedef struct {
     uint64_t history_bytes; // The setting history-bytes-total.
     bool has_peers;         // The node has an endpoint for other nodes.
     bool has_console;       // It serves the console.
+    uint64_t clients_bytes; // What max-clients connections take.
 } node_memory_options_t;
 
 // The sizes of the pools for the traffic of clients.

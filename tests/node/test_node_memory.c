@@ -118,7 +118,8 @@ START_TEST (what_is_not_known_is_no_limit)
 }
 END_TEST
 
-#define MIB (UINT64_C (1) << 20)
+#define MIB           (UINT64_C (1) << 20)
+#define CLIENTS_BYTES (625 * MIB) // 10,000 encrypted connections.
 
 static uint64_t s_pool_bytes (const node_pools_t *pools)
 {
@@ -132,7 +133,8 @@ START_TEST (the_defaults_fit_into_the_memory_that_was_found)
     static const uint64_t least_mib[] = {559, 969, 1379, 1789};
     for (unsigned kind = 0; kind < 4; kind++) {
         for (uint64_t mib = least_mib[kind]; mib < 1000000; mib += 1 + mib / 100) {
-            const node_memory_options_t options = {mib * MIB, 0, 64 * MIB, kind & 1, kind & 2};
+            const node_memory_options_t options = {mib * MIB, 0,        64 * MIB,
+                                                   kind & 1,  kind & 2, CLIENTS_BYTES};
             const node_memory_plan_t plan = node_memory_plan (&options);
             ck_assert_uint_le (plan.total_bytes, options.found_bytes);
             ck_assert_uint_gt (plan.total_bytes,
@@ -145,7 +147,7 @@ END_TEST
 
 START_TEST (a_small_node_keeps_its_default_and_learns_which_memory_max_would_fit)
 {
-    node_memory_options_t options = {1024 * MIB, 0, 64 * MIB, true, true};
+    node_memory_options_t options = {1024 * MIB, 0, 64 * MIB, true, true, CLIENTS_BYTES};
     const node_memory_plan_t plan = node_memory_plan (&options);
     ck_assert_uint_eq (plan.states_bytes, 480 * MIB);
     ck_assert_uint_gt (plan.total_bytes, options.found_bytes);
@@ -156,9 +158,23 @@ START_TEST (a_small_node_keeps_its_default_and_learns_which_memory_max_would_fit
 }
 END_TEST
 
+START_TEST (a_small_memory_max_does_not_limit_connections_while_memory_is_spare)
+{
+    node_memory_options_t options = {4096 * MIB, 128 * MIB, 64 * MIB, true, false, CLIENTS_BYTES};
+    const uint64_t bytes = node_memory_plan (&options).pools.connection_bytes;
+    ck_assert_uint_ge (bytes / 4 * 3, CLIENTS_BYTES);
+    ck_assert_uint_lt (bytes / 4 * 3, CLIENTS_BYTES + MIB);
+
+    options.found_bytes = 1024 * MIB;
+    const node_memory_plan_t plan = node_memory_plan (&options);
+    ck_assert_uint_gt (plan.pools.connection_bytes, 128 * MIB);
+    ck_assert_uint_le (plan.total_bytes + plan.pools.connection_bytes, options.found_bytes);
+}
+END_TEST
+
 START_TEST (a_memory_max_that_was_set_is_kept_and_the_pools_shrink)
 {
-    node_memory_options_t options = {8192 * MIB, 7000 * MIB, 64 * MIB, true, false};
+    node_memory_options_t options = {8192 * MIB, 7000 * MIB, 64 * MIB, true, false, CLIENTS_BYTES};
     node_memory_plan_t plan = node_memory_plan (&options);
     ck_assert_uint_eq (plan.states_bytes, 7000 * MIB);
     ck_assert_uint_le (plan.total_bytes, options.found_bytes);
@@ -177,6 +193,7 @@ int main (void)
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, the_defaults_fit_into_the_memory_that_was_found);
     tcase_add_test (tests, a_small_node_keeps_its_default_and_learns_which_memory_max_would_fit);
+    tcase_add_test (tests, a_small_memory_max_does_not_limit_connections_while_memory_is_spare);
     tcase_add_test (tests, a_memory_max_that_was_set_is_kept_and_the_pools_shrink);
     tcase_add_test (tests, a_machine_without_containers_has_its_memory);
     tcase_add_test (tests, the_least_limit_of_the_groups_around_counts);
