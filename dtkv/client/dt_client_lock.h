@@ -25,6 +25,10 @@ extern "C" {
 // DT_KEEP_TTL (the value only) or DT_CONVERT (it becomes permanent); put_temp and mkdir_temp need
 // DT_CONVERT to make a permanent node temporary (NOT_TEMP_NODE). A node's owner and time to live
 // are in its meta data (DT_META).
+//
+// dt_client_put_temp with DT_KEEP_TTL changes only the value of a key that exists, and applies
+// ttl_ms and DT_OWNED only to a new key. It then needs the permission `read` too. DT_CONVERT and
+// DT_TAKE_OVER override DT_KEEP_TTL.
 
 DT_PUBLIC int dt_client_put_temp_async (dt_client_t *self, dt_bytes_t path, dt_bytes_t value,
                                         uint64_t ttl_ms, const dt_call_options_t *options,
@@ -45,7 +49,8 @@ DT_PUBLIC int dt_client_mkdir_temp (dt_client_t *self, dt_bytes_t path, uint64_t
 DT_PUBLIC int dt_client_update_ttl (dt_client_t *self, dt_bytes_t path, uint64_t ttl_ms,
                                     const dt_call_options_t *options, dt_result_t **result_p);
 
-// The same three operations in a transaction (dt_client.h).
+// The same three operations in a transaction (dt_client.h). DT_KEEP_TTL in dt_txn_put_temp makes
+// the transaction invalid: use dt_txn_if_exists, and dt_txn_put with that flag.
 DT_PUBLIC void dt_txn_put_temp (dt_txn_t *self, dt_bytes_t path, dt_bytes_t value, uint64_t ttl_ms,
                                 uint32_t flags);
 DT_PUBLIC void dt_txn_mkdir_temp (dt_txn_t *self, dt_bytes_t path, uint64_t ttl_ms, uint32_t flags);

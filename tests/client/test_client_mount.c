@@ -125,6 +125,28 @@ START_TEST (each_group_has_a_session_of_its_own)
 }
 END_TEST
 
+START_TEST (put_temp_with_keep_ttl_gives_its_ttl_only_to_a_new_key)
+{
+    const dt_call_options_t keeping = {.flags = DT_KEEP_TTL | DT_PREVIOUS};
+    const dt_bytes_t path = dt_text ("m.t");
+    dt_result_t *result;
+    dt_node_t key;
+    ck_assert_int_eq (dt_client_put_temp (client, path, dt_text ("1"), 100000, &keeping, NULL),
+                      DT_SUCCESS);
+    ck_assert_int_eq (dt_client_put_temp (client, path, dt_text ("2"), 900000, &keeping, &result),
+                      DT_SUCCESS_OVERWRITE);
+    ck_assert (dt_result_node (result, &key));
+    ck_assert_mem_eq (key.value.data, "1", 1);
+    dt_result_free (&result);
+    ck_assert_int_eq (dt_client_get (client, path, &(dt_call_options_t){.flags = DT_META}, &result),
+                      DT_SUCCESS);
+    ck_assert (dt_result_node (result, &key));
+    ck_assert_uint_eq (key.meta.ttl_ms, 100000);
+    ck_assert (s_holds (5, "m.t", "2"));
+    dt_result_free (&result);
+}
+END_TEST
+
 START_TEST (a_request_of_several_groups_is_refused_and_names_them)
 {
     dt_result_t *result;
@@ -552,6 +574,7 @@ int main (void)
     tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, keys_are_found_where_they_live_and_the_way_is_remembered);
     tcase_add_test (tcase, each_group_has_a_session_of_its_own);
+    tcase_add_test (tcase, put_temp_with_keep_ttl_gives_its_ttl_only_to_a_new_key);
     tcase_add_test (tcase, a_request_of_several_groups_is_refused_and_names_them);
     tcase_add_test (tcase, a_request_of_many_paths_in_one_group_goes_there);
     tcase_add_test (tcase, the_name_of_a_mount_point_belongs_to_its_directory);

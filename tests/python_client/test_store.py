@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The Python client at real nodes."""
 
+import asyncio
 import logging
 import os
 import subprocess
@@ -14,7 +15,7 @@ sys.path[:0] = [os.path.join(ROOT, "tests/e2e"), os.path.join(ROOT, "dtkv/client
 import lib  # noqa: E402
 
 import dongting  # noqa: E402
-from dongting import If, Range, do  # noqa: E402
+from dongting import If, Range, aio, do  # noqa: E402
 
 
 def connect(endpoints: Optional[str] = None, **options: Any) -> dongting.Store:
@@ -158,6 +159,33 @@ def test_a_tree_over_two_groups_is_one_tree(workspace: lib.Workspace) -> None:
         lib.check_equal(store.get("app.far.a"), None)
         store.put("app.far.a", "3")
         lib.check_equal(cluster.ctl("--group", "1", "get", "app.far.a").text.strip(), "3")
+
+
+def test_keep_ttl_applies_a_lifetime_only_to_a_new_key(workspace: lib.Workspace) -> None:
+    endpoint = workspace.node().endpoint
+
+    async def put_with_asyncio(path: str) -> None:
+        async with aio.connect(endpoint, timeout=60, connect_timeout=60) as other:
+            await other.put(path, "2", keep_ttl=True, ttl=900)
+
+    with connect(endpoint) as store:
+        for name, put in (
+            ("call", lambda path: store.put(path, "2", keep_ttl=True, ttl=900)),
+            ("owned", lambda path: store.put(path, "2", keep_ttl=True, ttl=900, owned=True)),
+            (
+                "nested",
+                lambda path: store.transaction([], [do.put(path, "2", keep_ttl=True, ttl=900)]),
+            ),
+            ("asyncio", lambda path: asyncio.run(put_with_asyncio(path))),
+        ):
+            store.put(f"{name}.old", "1", ttl=100)
+            for path, ttl_ms in ((f"{name}.old", 100000), (f"{name}.new.k", 900000)):
+                put(path)
+                node = store.node(path)
+                lib.check_equal((node.value, node.ttl_ms), (b"2", ttl_ms), path)
+                lib.check_equal(bool(node.session), path == "owned.new.k", f"{path} has an owner")
+        index = store.put("call.old", "3", keep_ttl=True, ttl=900)
+        lib.check_equal(store.node("call.old").modified, index)
 
 
 def test_what_is_temporary(workspace: lib.Workspace) -> None:

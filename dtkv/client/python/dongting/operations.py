@@ -524,6 +524,7 @@ def put(
         change the key, and a put without `session` detaches it. Raises NotFound if the session has ended.
     keep_ttl: if the key exists, change only its value. ttl, owned and session then apply only to a new key.
         Give one of them too, because otherwise a key that has expired is created as a permanent one.
+        With ttl or owned, the write is a transaction, which needs the permission `read` too.
     convert: allow the write to make a permanent key temporary, or a temporary key permanent.
     parents: create missing parent directories.
     """
@@ -555,6 +556,13 @@ def put(
         )
     if ttl is None and not owned:
         return Request(PUT, [key, to_value(value), flags], _index, places=[key])
+    if keep_ttl:  # Nodes ignore this flag in put_temp.
+        either = transaction(
+            [If.exists(key)],
+            [put(key, value, keep_ttl=True)],
+            [put(key, value, ttl=ttl, owned=owned, parents=parents)],
+        )
+        return Request(TRANSACTION, either.body, _index, places=[key], owns=bool(owned))
     return Request(
         PUT_TEMP,
         [key, to_value(value), 0 if ttl is None else to_ms(ttl), flags],
