@@ -86,7 +86,8 @@ bool raft_level_is_founding (const raft_core_t *self)
 
 uint32_t raft_core_founded_level (const raft_core_t *self)
 {
-    const bool is_founded = raft_core_config_now (self) && !raft_level_is_founding (self);
+    const raft_config_at_t *latest = raft_core_config (self);
+    const bool is_founded = latest && latest->index > 0 && !raft_level_is_founding (self);
     return is_founded ? raft_level_in_force (self) : 0;
 }
 

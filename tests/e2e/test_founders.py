@@ -60,6 +60,13 @@ def test_a_single_node_begins_at_the_highest_level(workspace: Workspace) -> None
     check_equal(node.ctl("status", "-o", "json").record()["level"], highest)
 
 
+def test_all_groups_of_a_new_node_begin_at_the_highest_level(workspace: Workspace) -> None:
+    node = workspace.node(groups="1-4")
+    node.ctl("group", "add", "5")
+    for group in range(1, 6):
+        _wait_for_level([node], _highest_level(node), group)
+
+
 def test_level_commands_find_groups_on_other_nodes_and_report_what_they_missed(
     workspace: Workspace,
 ) -> None:
