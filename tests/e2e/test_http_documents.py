@@ -312,6 +312,7 @@ def test_mount_points_are_read_but_not_written(workspace: Workspace) -> None:
     says(api.put("s", {"z": 2}, 409), "s.m is a mount point")
     index = api.put("other", {"a": 1})["index"]
     run(cluster, "put s.z 2")
+    api.put("s/m", [True])
     answer = api.back("revert", index)
     check_equal((answer["complete"], changes(answer)), (False, [("change", "s/z", "2", "1")]))
     check("s.m is left out" in answer["notes"][0], str(answer))

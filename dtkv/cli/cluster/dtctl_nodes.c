@@ -189,7 +189,7 @@ static void s_get_view (dtctl_nodes_t *work, admin_cluster_t *view)
 {
     admin_cluster_source_t source = dtctl_view_source (work->ctl, ADMIN_CLUSTER_FRESH);
     const dt_group_node_t *connected = dtctl_nodes_find (work, work->ctl->limits.node_id);
-    source.endpoints = connected ? connected->service : NULL;
+    source.endpoints = connected && !connected->peer[0] ? connected->service : NULL;
     source.group = work->group;
     (void) admin_cluster_view (view, &source);
 }
