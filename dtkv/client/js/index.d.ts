@@ -38,7 +38,7 @@ export interface ConnectOptions {
 
 /**
  * The options of every call. An option that is unknown, has the wrong type or cannot be honoured by the call is a
- * TypeError.
+ * TypeError. The README lists the cases that give a warning instead.
  */
 export interface CallOptions {
   /** The time limit for this call, in ms. */
@@ -56,8 +56,8 @@ export interface ReadOptions extends CallOptions {
 
 export interface WriteOptions extends CallOptions {
   /**
-   * Apply the write only while these locks are held, by any client; otherwise it fails with FENCED. `undefined` is a
-   * TypeError.
+   * Apply the write only while these locks are held, by any client; otherwise it fails with FENCED. `undefined` gives
+   * a warning and no guard, but is a TypeError once a tryLock of this store has failed.
    */
   guard?: { path: PathLike; token: number } | { path: PathLike; token: number }[];
   /** Create missing parent directories. Default: true. */
@@ -78,7 +78,7 @@ export interface PutOptions extends WriteOptions {
   takeOver?: boolean;
   /**
    * Replace only the value of a temporary key, without restarting its time to live. If the key has expired, `put`
-   * creates a permanent one. Use this option with `compareAndSet` to prevent that.
+   * creates a new one, to which `ttl` and `owned` apply. With one of those, `put` needs the permission `read` too.
    */
   keepTtl?: boolean;
   /** Allow the write to make a temporary key permanent, or a permanent key temporary. */
@@ -170,7 +170,7 @@ export interface ListOptions extends CountOptions {
 
 export type Item<V> = { name: string; path: string } & Partial<Stat<V>>;
 
-/** The condition of compareAndSet. null means that the key must not exist. */
+/** The condition of compareAndSet, such as the result of `put`. null means that the key must not exist. */
 export type Expected = null | { value: Value } | { version: number } | { index: number };
 
 /** The result of removeRange. With the option `previous`, it has the removed keys. */

@@ -1,8 +1,8 @@
 // The store's operations: what is asked, and how the answer reads.
 
 import { Buffer } from 'node:buffer';
-import process from 'node:process';
 import { decode } from '@msgpack/msgpack';
+import { OF_NEW_KEY, warnOnce } from './doubtful.js';
 import { DongtingError, codes } from './errors.js';
 import { joinPath } from './names.js';
 import {
@@ -97,6 +97,7 @@ const honoured = {
  * @property {boolean} write
  * @property {boolean} [plain] a write that no session makes happen once
  * @property {import('./job.js').Job[]} [jobs] that it may settle
+ * @property {unknown[]} [guards] the values of its options `guard`, which are for the whole request
  * @property {number} [also] a code that is no failure
  * @property {(body: any) => { items: any[][], paths: unknown[] }} [parts] of a reply to many
  * @property {(body: any, code: number, index: number, encoding?: BufferEncoding, applied?: boolean) => T} read
@@ -105,9 +106,12 @@ const honoured = {
 
 /** The flags among an operation's options, once all of them are checked. @param {string} operation @param {any} options */
 function flags(operation, options) {
-  checkOptions(operation, options, honoured[/** @type {keyof honoured} */ (operation)] ?? []);
+  const names = honoured[/** @type {keyof honoured} */ (operation)] ?? [];
+  checkOptions(operation, options, names);
   let sum = 0;
-  for (const name in options) if (options[name]) sum |= bits[/** @type {keyof bits} */ (name)] ?? 0;
+  for (const name in options) {
+    if (options[name] && names.includes(name)) sum |= bits[/** @type {keyof bits} */ (name)] ?? 0;
+  }
   return sum;
 }
 
@@ -261,7 +265,28 @@ function written(body, code, index, encoding) {
 /** @param {unknown} body @param {number} code @param {number} index */
 const done = (body, code, index) => ({ index });
 
-/** @param {Path} path @param {Value} bytes @param {Options & { session?: bigint }} options */
+/**
+ * One of two operations with results of one kind, chosen atomically by a condition.
+ * @template T @param {Condition} condition @param {Operation<T>} then @param {Operation<T>} otherwise
+ * @returns {Operation<T>}
+ */
+function either(condition, then, otherwise) {
+  const both = transaction({ if: [condition], then: [then], else: [otherwise] });
+  return {
+    ...both,
+    jobs: undefined,
+    also: then.also,
+    read: (body, code, ...rest) =>
+      code === then.also
+        ? then.read(null, code, ...rest)
+        : both.read(body, code, ...rest).results[0],
+  };
+}
+
+/**
+ * @param {Path} path @param {Value} bytes @param {Options & { session?: bigint }} options
+ * @returns {Operation<ReturnType<typeof written>>}
+ */
 export function put(path, bytes, options = {}) {
   checkSurplus(arguments, 2);
   const { ttl, owned, sequential, session } = options;
@@ -270,6 +295,15 @@ export function put(path, bytes, options = {}) {
   if (temporary && session !== undefined) {
     throw new TypeError(
       '"session" cannot be combined with "ttl" or "owned": an attached key lives as long as its session',
+    );
+  }
+  if (temporary && options.keepTtl && !sequential) {
+    flags('put', options);
+    // Nodes ignore keepTtl in a write that has a lifetime.
+    return either(
+      { path: at, exists: true },
+      put(at, bytes, { keepTtl: true, previous: options.previous }),
+      put(at, bytes, { ...options, keepTtl: false }),
     );
   }
   const [number, ...lifetime] = temporary
@@ -293,6 +327,9 @@ export function mkdir(path, options = {}) {
   const { ttl, owned, sequential } = options;
   const at = text(path);
   const temporary = ttl !== undefined || owned || options.takeOver;
+  if (temporary && options.keepTtl && !sequential) {
+    warnOnce('IGNORED_OPTION', 'mkdir ignores the option "keepTtl", and renews the directory');
+  }
   return {
     number: temporary ? 81 : 71,
     body: temporary ? [at, ttl ?? 0, making('mkdir', options)] : [at, making('mkdir', options)],
@@ -333,7 +370,10 @@ export function removeRange(path, range, options = {}) {
   for (const [name, end] of Object.entries(range)) {
     // An end that is undefined by mistake would remove more than was meant.
     if ((end ?? undefined) === undefined && !('prefix' in range)) {
-      throw new TypeError(`"${name}" of the range is ${end}; leave it out for an open end`);
+      warnOnce(
+        'UNDEFINED_RANGE',
+        `"${name}" of a range is ${end}, so removeRange takes that end as open; leave it out if you mean that`,
+      );
     }
   }
   return {
@@ -420,24 +460,54 @@ export function touch(path, ttl, options = {}) {
 /** What compareAndSet compares, in the order of the protocol's numbers. */
 const expectations = ['value', 'version', 'index'];
 
-/** The number and the operand of a condition of compareAndSet. @param {Expected} expected */
-function expectation(expected) {
-  if (expected === null) return [0, null];
-  checkObject(
-    expected,
-    'the condition of compareAndSet',
-    'null, { value }, { version } or { index }',
-  );
-  const [[name, operand] = ['', undefined], ...more] = Object.entries(expected);
-  if (more.length || !expectations.includes(name)) {
+/** The other members of what put, remove and list return. */
+const besideExpectations = [
+  'created',
+  'previous',
+  'path',
+  'name',
+  'directory',
+  'lock',
+  'temporary',
+];
+
+/**
+ * The conditions of compareAndSet, as names and operands. An object that has nothing but conditions gives all of them.
+ * The result of an earlier call gives only its first.
+ * @param {any} expected @returns {[string, any][]}
+ */
+function conditionsOf(expected) {
+  if (expected === null) return [['value', null]];
+  const form = 'null, { value }, { version } or { index }';
+  checkObject(expected, 'the condition of compareAndSet', form);
+  const present = expectations.filter((name) => name in expected);
+  if (!present.length) {
     throw new TypeError(
-      `compareAndSet takes exactly one of value, version and index, not { ${Object.keys(expected).join(', ')} }; a transaction takes several conditions`,
+      `the condition of compareAndSet must be ${form}, not { ${Object.keys(expected).join(', ')} }`,
     );
   }
-  return [
-    expectations.indexOf(name),
-    name === 'value' && operand === null ? null : operandOf(name, operand),
-  ];
+  const [first, ...more] = present;
+  const others = Object.keys(expected).filter((name) => !present.includes(name));
+  const names = others.length
+    ? [first]
+    : [first, ...more.filter((name) => expected[name] !== undefined)];
+  if (names.length < present.length || others.some((name) => !besideExpectations.includes(name))) {
+    warnOnce(
+      'DOUBTFUL_CONDITION',
+      `compareAndSet compares only ${names.join(' and ')}, and ignores the other members of its condition`,
+    );
+  }
+  if (first === 'value' && !more.length && expected.value === undefined) {
+    warnOnce(
+      'DOUBTFUL_CONDITION',
+      'compareAndSet takes "value: undefined" to mean that the key is missing',
+    );
+    return [['value', null]];
+  }
+  return names.map((name) => [
+    name,
+    name === 'value' && expected.value === null ? null : operandOf(name, expected[name]),
+  ]);
 }
 
 /** An operand that is missing must not travel as nil, which means "not there". @param {string} name @param {unknown} operand */
@@ -451,23 +521,33 @@ function operandOf(name, operand) {
 export function compareAndSet(path, expected, bytes, options = {}) {
   checkSurplus(arguments, 3);
   const at = text(path);
-  const [condition, operand] = expectation(expected);
-  return {
+  const asked = conditionsOf(expected);
+  const isRemoval = bytes === null;
+  if (isRemoval || (options.keepTtl && asked[0][1] !== null)) {
+    // No key can be created, and none gets a new lifetime.
+    options = Object.fromEntries(
+      Object.entries(options).filter(([name]) => !OF_NEW_KEY.includes(name)),
+    );
+  }
+  const rest = [isRemoval ? null : data(bytes), making('compareAndSet', options)];
+  /** @param {[string, any]} condition @returns {Operation<{ index: number, previous?: any } | false>} */
+  const comparing = ([name, operand]) => ({
     number: 76,
-    body: [
-      at,
-      condition,
-      operand,
-      bytes === null ? null : data(bytes),
-      making('compareAndSet', options),
-    ],
+    body: [at, expectations.indexOf(name), operand, ...rest],
     paths: [at],
     write: true,
     also: codes.CAS_MISMATCH,
-    /** @type {Operation<{ index: number, previous?: any } | false>['read']} */
     read: (body, code, index, encoding) =>
       code !== codes.CAS_MISMATCH && replaced(body, index, encoding),
-  };
+  });
+  // A further condition that does not hold is sent on its own, so that the write fails in the usual way.
+  return asked
+    .slice(1)
+    .reduce(
+      (sofar, each) =>
+        either(/** @type {Condition} */ ({ path: at, [each[0]]: each[1] }), sofar, comparing(each)),
+      comparing(asked[0]),
+    );
 }
 
 /** @param {Path[]} paths @param {Options} options */
@@ -572,19 +652,6 @@ function comparison(name, operand) {
   return [fields.indexOf(name), relations.indexOf(relation), operandOf(name, given)];
 }
 
-let warnedOfRange = false;
-
-/** It cannot be an error, because programs for 0.2.0 write `range: undefined` for a condition on one key. */
-function warnOfUndefinedRange() {
-  if (warnedOfRange) return;
-  warnedOfRange = true;
-  process.emitWarning(
-    'a condition has "range: undefined", so it checks the key at its path and none of its children; ' +
-      'write "range: {}" to check all children, or leave "range" out',
-    { code: 'DONGTING_UNDEFINED_RANGE' },
-  );
-}
-
 /** @param {Condition & { range?: Range }} condition */
 function holds(condition) {
   if ('position' in condition) {
@@ -593,7 +660,13 @@ function holds(condition) {
     return [11, `${text(path)}.${consumerName(consumer)}`, operandOf('position', position)];
   }
   const { path, range, ...asked } = condition;
-  if (range === undefined && 'range' in condition) warnOfUndefinedRange();
+  if (range === undefined && 'range' in condition) {
+    warnOnce(
+      'UNDEFINED_RANGE',
+      'a condition has "range: undefined", so it checks the key at its path and none of its children; ' +
+        'write "range: {}" to check all children, or leave "range" out',
+    );
+  }
   const [[name, operand] = ['', undefined], ...more] = Object.entries(asked);
   if (!name || more.length) {
     throw new TypeError(
@@ -616,7 +689,9 @@ function holds(condition) {
 function checkBranches(branches) {
   checkObject(branches, 'a transaction', '{ if, then, else }');
   know(branches, ['if', 'then', 'else']);
-  if ('if' in branches && !Array.isArray(branches.if)) {
+  if ('if' in branches && branches.if === undefined) {
+    warnOnce('DOUBTFUL_CONDITION', 'a transaction has "if: undefined", so it has no conditions');
+  } else if ('if' in branches && !Array.isArray(branches.if)) {
     throw new TypeError(
       `"if" must be a list of conditions, not ${branches.if}; leave it out for none`,
     );
@@ -643,7 +718,10 @@ export function transaction(branches, options = {}) {
   options = unlessIndex(options);
   checkBranches(branches);
   if (options.parents !== undefined && !options.parents) {
-    throw new TypeError('set "parents" on the individual operations, not on the transaction');
+    warnOnce(
+      'IGNORED_OPTION',
+      'transaction ignores the option "parents"; set it on the operations',
+    );
   }
   const { if: questions = [], then = [], else: otherwise = [] } = branches;
   const all = [...then, ...otherwise];
@@ -659,6 +737,7 @@ export function transaction(branches, options = {}) {
     paths: [...questions.map(({ path }) => text(path)), ...all.flatMap(({ paths }) => paths)],
     write,
     jobs: all.flatMap(({ jobs }) => jobs ?? []),
+    guards: all.flatMap(({ guards }) => guards ?? []),
     /** @type {Operation<any>['parts']} */
     parts: ([succeeded, items]) => ({ items, paths: branch(succeeded).map(({ body }) => body[0]) }),
     /** @type {Operation<{ succeeded: boolean, results: any[], index: number }>['read']} */
@@ -685,9 +764,7 @@ export function list(path, options = {}, after = undefined) {
   if (Number.isInteger(options)) [options, after] = [{}, undefined]; // the index and the array of map
   const { values = true, meta, count, mounts, range, reverse, at: past, limit: most } = options;
   const limit = most === Infinity ? undefined : most;
-  if (meta && !values) {
-    throw new TypeError('options "meta" and "values: false" contradict each other');
-  }
+  if (meta && !values) warnOnce('IGNORED_OPTION', 'list ignores "values: false" beside "meta"');
   // A node would read 0 as "now", whereas getAt reads the state before the first write.
   if (Number(past) === 0) {
     throw new TypeError(

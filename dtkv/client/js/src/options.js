@@ -1,7 +1,8 @@
-// Checks what callers pass as options. An option is either honoured or a TypeError; none is ignored.
+// Checks what callers pass as options. An option is honoured or a TypeError, apart from those in doubtful.js.
 
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
+import { mayIgnore, warnOnce } from './doubtful.js';
 import { joinPath } from './names.js';
 
 /** @typedef {[what: string, fits: (value: any) => boolean]} Kind */
@@ -21,7 +22,7 @@ const isBytes = (value) => typeof value === 'string' || value instanceof Uint8Ar
 /** @type {Kind} */ const WHOLE = ['a non-negative integer', isWhole];
 /** @type {Kind} */ const TIME = [
   'a number of milliseconds',
-  (value) => typeof value === 'number' && value >= 0,
+  (value) => typeof value === 'number' && !Number.isNaN(value), // a deadline may have passed
 ];
 /** @type {Kind} */ const BYTES = ['text or bytes', isBytes];
 /** @type {Kind} */ const CALLBACK = ['a function', (value) => typeof value === 'function'];
@@ -121,13 +122,15 @@ const OF_REQUEST = ['timeout', 'signal', 'encoding', 'guard', 'stale', 'minIndex
 
 /** Options that contradict each other. */
 const CONFLICTS = [
-  ['keepTtl', 'ttl'],
-  ['keepTtl', 'owned'],
   ['keepTtl', 'takeOver'],
   ['keepTtl', 'convert'],
-  ['shared', 'permits'],
+];
+
+/** Options of which the first overrides the second. */
+const OVERRIDES = [
+  ['permits', 'shared'],
   ['initial', 'after'],
-  ['key', 'keyFile'],
+  ['keyFile', 'key'],
 ];
 
 /** @param {unknown} value */
@@ -167,7 +170,8 @@ export function checkOptions(call, options, names) {
   checkObject(options, `the last argument of ${call}`, 'an object of options');
   /** @param {string} name */
   const asks = (name) =>
-    name === 'ttl' || name === 'after' ? options[name] !== undefined : Boolean(options[name]);
+    names.includes(name) &&
+    (name === 'after' ? options[name] !== undefined : Boolean(options[name]));
   let count = 0;
   for (const name in options) {
     count++;
@@ -179,6 +183,10 @@ export function checkOptions(call, options, names) {
     ) {
       continue;
     }
+    if (mayIgnore(call, name)) {
+      warnOnce('IGNORED_OPTION', `${call} ignores the option "${name}"`);
+      continue;
+    }
     const hint =
       OF_REQUEST.includes(name) && !names.includes('signal')
         ? '; in a transaction, pass this option to store.transaction'
@@ -188,6 +196,10 @@ export function checkOptions(call, options, names) {
   const conflict = count > 1 && CONFLICTS.find((pair) => pair.every(asks));
   if (conflict) {
     throw new TypeError(`options "${conflict[0]}" and "${conflict[1]}" contradict each other`);
+  }
+  const both = count > 1 && OVERRIDES.find((pair) => pair.every(asks));
+  if (both) {
+    warnOnce('IGNORED_OPTION', `${call} ignores the option "${both[1]}" beside "${both[0]}"`);
   }
 }
 
@@ -222,6 +234,7 @@ export function optionsAt(given, place) {
   const options = given[place];
   if (place === 1 && typeof options === 'number' && given[2]?.[options] === given[0]) return {};
   checkSurplus(given, place);
+  if (options instanceof AbortController) return { signal: options.signal };
   return options === undefined ? {} : options;
 }
 
@@ -293,6 +306,23 @@ export function guardsOf(options) {
     );
   }
   return /** @type {{ path: string, token: number }[]} */ (guards);
+}
+
+/**
+ * The locks that guard a request, from the values of all its options `guard`. One that is undefined stands for none,
+ * unless it may be the result of a tryLock that has failed.
+ * @param {any[]} given @param {boolean} hasMissedLock
+ */
+export function guardsAmong(given, hasMissedLock) {
+  /** @type {Map<string, { path: string, token: number }>} */ const guards = new Map();
+  for (const guard of given) {
+    if ((guard ?? undefined) === undefined && !hasMissedLock) {
+      warnOnce('UNDEFINED_GUARD', 'the option "guard" is undefined, so the write has no guard');
+      continue;
+    }
+    for (const each of guardsOf({ guard })) guards.set(`${each.token} ${each.path}`, each);
+  }
+  return [...guards.values()];
 }
 
 /** The protocol's options of a read. @param {import('../index.js').Options} options */

@@ -12,7 +12,7 @@ import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
 import { Mirror } from './mirror.js';
 import * as op from './operations.js';
-import { checkOptions, guardsOf, optionsAt, ownOptions, reading } from './options.js';
+import { checkOptions, guardsAmong, guardsOf, optionsAt, ownOptions, reading } from './options.js';
 import { Partitioned, partitionedAdd } from './partitions.js';
 import { PRODUCER_LIST, Producer, producerRemove, toProducer } from './producer.js';
 import { Publisher } from './publisher.js';
@@ -59,6 +59,7 @@ export class Store extends EventEmitter {
   #encoding;
   #timeout;
   #ttl;
+  #hasMissedLock = false; // A tryLock has returned undefined.
   /** @type {import('./publisher.js').Publishers} */
   #publishers = { unsettled: new Set(), closing: false };
   /** @type {import('./take.js').Workplace} */
@@ -114,7 +115,8 @@ export class Store extends EventEmitter {
     const options = optionsAt(given, place);
     const operation = make(ownOptions(options));
     const { number, body, paths, write, plain, also, read, jobs } = operation;
-    const guards = guardsOf(options);
+    const guarding = [...('guard' in options ? [options.guard] : []), ...(operation.guards ?? [])];
+    const guards = guarding.length ? guardsAmong(guarding, this.#hasMissedLock) : [];
     const { signal, timeout = this.#timeout, encoding = this.#encoding } = options;
     const request = {
       operation: number,
@@ -754,12 +756,13 @@ export class Store extends EventEmitter {
       shared = false,
       permits = 0,
       ttl = this.#ttl,
-      timeout = wait ? Infinity : this.#timeout,
+      timeout = wait ? Infinity : 0,
       signal,
     } = options;
     const mode = permits ? SEMAPHORE : Number(shared);
     const at = op.text(path);
-    const limit = this.#client.limit(timeout, signal, [at]);
+    // For tryLock, a timeout of 0 says only that it must not wait for the holder.
+    const limit = this.#client.limit(wait || timeout > 0 ? timeout : this.#timeout, signal, [at]);
     try {
       return await acquire(this.#client, at, {
         ttl,
@@ -783,7 +786,9 @@ export class Store extends EventEmitter {
   /** @type {Interface<any>['tryLock']} */
   async tryLock(path) {
     const options = optionsAt(arguments, 1);
-    return this.#lock(path, false, options);
+    const lock = await this.#lock(path, false, options);
+    this.#hasMissedLock ||= !lock;
+    return lock;
   }
 
   /** @type {Interface<any>['lead']} */

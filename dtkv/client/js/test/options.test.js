@@ -1,4 +1,4 @@
-// A condition or an option is honoured or throws. The store here has no node: a call that got through would time out.
+// A condition or an option is honoured, throws, or gives a warning. The store here has no node: a call that got through would time out.
 
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
@@ -122,7 +122,7 @@ test('every call refuses unknown names, wrong types and options that are not an 
     { iff: 1 },
     { iff: undefined },
     { constructor: 1 },
-    { guard: undefined },
+    { guard: false },
     { signal: {} },
     { timeout: NaN },
     { timeout: '1s' },
@@ -275,24 +275,43 @@ test('an option that the call cannot honour is refused', async () => {
     ['compareAndSet', { owned: true }, /"owned" for compareAndSet/],
     ['putMany', { ttl: 5000 }, /"ttl" for putMany/],
     ['increment', { ttl: 5000 }, /"ttl" for increment/],
-    ['move', { previous: true }, /"previous" for move/],
-    ['get', { recursive: true }, /"recursive" for get/],
+    ['publish', { recursive: true }, /"recursive" for publish/],
     ['list', { count: true }, /"count" for list/],
-    ['count', { limit: 1 }, /"limit" for count/],
-    ['transaction', { parents: false }, /on the individual operations/],
     ['remove', { recursive: 'false' }, /true or false, not 'false'/],
     ['put', { guard: [] }, /a lock or a list of locks/],
     ['put', { guard: [lock, undefined] }, /a lock or a list of locks/],
     ['put', { guard: { path: 'l' } }, /a lock or a list of locks/],
-    ['put', { ttl: 5000, keepTtl: true }, /contradict/],
     ['put', { convert: true, keepTtl: true }, /contradict/],
-    ['list', { meta: true, values: false }, /contradict/],
-    ['watch', { initial: true, after: 0 }, /contradict/],
-    ['lock', { shared: true, permits: 2 }, /contradict/],
   ])) {
     await assert.rejects(call(name, options), said);
   }
-  await assert.rejects(connect('ipc://none', { key: 'a', keyFile: 'b' }), /contradict/);
+});
+
+test('a doubtful call that 0.2.0 accepted goes ahead, and warns once', async () => {
+  /** @type {string[]} */ const said = [];
+  const listener = (/** @type {Error} */ warning) => said.push(warning.message);
+  process.on('warning', listener);
+  for (const [attempt, warning] of /** @type {[() => unknown, RegExp][]} */ ([
+    [() => call('move', { previous: true }), /move ignores the option "previous"/],
+    [() => call('get', { recursive: true }), /get ignores the option "recursive"/],
+    [() => call('count', { limit: 1 }), /count ignores the option "limit"/],
+    [() => call('transaction', { parents: false }), /set it on the operations/],
+    [() => call('list', { meta: true, values: false }), /beside "meta"/],
+    [() => call('tryLock', { shared: true, permits: 2 }), /"shared" beside "permits"/],
+    [() => call('put', { guard: undefined }), /has no guard/],
+    [() => store.transaction({ if: undefined, then }), /has no conditions/],
+    [() => store.transaction({ then: [op.put('k', 'v', { timeout: 5 })] }), /"timeout"/],
+    [() => store.removeRange('k', { from: 'a', to: undefined }), /"to" of a range/],
+    [() => store.compareAndSet('k', { value: undefined }, 'v'), /the key is missing/],
+    [() => store.compareAndSet('k', { index: 1, versoin: 1 }, 'v'), /compares only index/],
+  ])) {
+    said.length = 0;
+    await assert.rejects(async () => attempt(), { code: 'TIMEOUT' });
+    await assert.rejects(async () => attempt(), { code: 'TIMEOUT' });
+    assert.equal(said.length, 1, String(attempt));
+    assert.match(said[0], warning);
+  }
+  process.off('warning', listener);
 });
 
 test('an option that asks for nothing is accepted', async () => {
@@ -310,14 +329,11 @@ test('no condition is dropped', () => {
   const asking = (condition) => () => op.transaction({ if: [{ path: 'k', ...condition }], then });
   for (const wrong of [
     () => op.transaction({ compare: [], then }),
-    () => op.transaction({ if: undefined, then }),
     () => op.transaction({ if: { path: 'k', exists: true }, then }),
     () => op.transaction({ then, otherwise: [] }),
     () => op.transaction({ then }, { if: [] }),
     () => op.transaction({ then: [Promise.resolve()] }),
     () => op.transaction(then),
-    () => op.put('k', 'v', { guard: lock }),
-    () => op.removeRange('k', { from: 'a', to: undefined }),
     () => op.getAt('k', undefined),
     ...[
       { exists: undefined },
@@ -336,11 +352,9 @@ test('no condition is dropped', () => {
       undefined,
       {},
       'v',
-      { value: 'v', version: 1 },
-      { value: undefined },
+      { value: undefined, version: 1 },
       { version: undefined },
       { versoin: 1 },
-      { index: 1, x: 1 },
     ].map((expected) => () => op.compareAndSet('k', expected, 'v')),
   ]) {
     assert.throws(wrong, TypeError, String(wrong));

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import process from 'node:process';
-import { connect } from '../../src/index.js';
+import { connect, op } from '../../src/index.js';
 
 const open = () => connect(process.argv[2], { timeout: 60000, ttl: 600000 });
 const [store, other] = [await open(), await open()];
@@ -44,6 +44,54 @@ assert.deepEqual(await store.getJson('big'), {
   a: [-big, `"${big}`, Number(big), 9007199254740991, null],
   1: big,
 });
+
+// keepTtl leaves the lifetime of a key that exists.
+await store.put('kept.old', '1', { ttl: 100000 });
+const keeping = { keepTtl: true, ttl: 900000, previous: true };
+assert.equal(String((await store.put('kept.old', '2', keeping)).previous?.value), '1');
+const { results } = await store.transaction({ then: [op.put('kept.new', '2', keeping)] });
+assert.equal(results[0].created, true);
+assert.ok(await store.compareAndSet('kept.old', { value: '2' }, '3', keeping));
+assert.equal((await store.stat('kept.old'))?.ttl, 100000);
+assert.equal((await store.stat('kept.new'))?.ttl, 900000);
+
+// compareAndSet takes earlier results, and honours each of several conditions.
+for (const read of /** @type {(() => Promise<any>)[]} */ ([
+  () => store.put('seen.k', 'one'),
+  () => store.stat('seen.k'),
+  async () => (await store.list('seen').next()).value,
+  async () => ({ value: 'one', version: (await store.stat('seen.k'))?.version }),
+  async () => ({ value: 'one', version: 1, index: (await store.stat('seen.k'))?.modifyIndex }),
+])) {
+  await store.remove('seen.k');
+  await store.put('seen.k', 'one');
+  const seen = await read();
+  assert.ok(await store.compareAndSet('seen.k', seen, 'two'), String(read));
+  assert.equal(await store.compareAndSet('seen.k', seen, 'three'), false, String(read));
+  assert.equal(await store.getText('seen.k'), 'two');
+}
+for (const half of [
+  { value: 'two', version: 1 },
+  { value: 'one', version: 2 },
+]) {
+  assert.equal(await store.compareAndSet('seen.k', half, 'three'), false);
+  const then = [op.compareAndSet('seen.k', half, 'three')];
+  await assert.rejects(store.transaction({ then }), { code: 'CAS_MISMATCH' });
+}
+
+// The guard of an operation holds for its transaction. The result of a failed tryLock is not a guard.
+await store.put('seen.k', 'unguarded', { guard: undefined });
+const lock = await other.tryLock('seen.lock', { timeout: 0 });
+const guarded = { guard: lock };
+await store.transaction({ then: [op.put('seen.k', 'guarded', guarded)] }, guarded);
+const missed = { guard: await store.tryLock('seen.lock') };
+await assert.rejects(store.put('seen.k', 'wrong', missed), TypeError);
+await assert.rejects(store.transaction({ then: [op.put('seen.k', 'wrong', missed)] }), TypeError);
+await lock?.release();
+await assert.rejects(store.transaction({ then: [op.remove('seen.k', guarded)] }), {
+  code: 'FENCED',
+});
+assert.equal(await store.getText('seen.k'), 'guarded');
 
 assert.equal(await other.putIfAbsent('web', '1', { owned: true }), true);
 assert.equal(await store.putIfAbsent('web', '2', { ttl: 600000 }), false);
