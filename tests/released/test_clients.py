@@ -209,5 +209,12 @@ def test_todays_javascript_package_has_the_released_names_and_types(workspace: W
     run(["node_modules/.bin/tsc", "--project", "program.json"], cwd=os.path.join(source, JS))
 
 
+def test_calls_that_the_released_types_allow_are_still_accepted(workspace: Workspace) -> None:
+    released = os.path.join(_js_source(workspace), JS)
+    program = os.path.join(release.HERE, "typed_calls.js")
+    arguments = [released, os.path.join(ROOT, JS), workspace.node().endpoint]
+    print(f"  {run(['node', '--no-warnings', program, *arguments], wait_s=250).lines[-1]}")
+
+
 if __name__ == "__main__":
     release.main(globals(), first="0.2.0")

@@ -214,9 +214,30 @@ def _side_by_side(work: Callable[[str], object], names: Iterable[str]) -> None:
         list(pool.map(work, names))
 
 
+def _corrections(*programs: str) -> list[tuple[str, str, str]]:
+    """What must change in the released tests if these programs are today's."""
+    return [
+        correction
+        for table in (CORRECTED, REWORDED)
+        for program in programs
+        for correction in table.get(release.VERSION, {}).get(program, ())
+    ]
+
+
 def _run_tests(workspace: Workspace, today: str, mixture: str) -> None:
     """The released tests against a mixture in which one program is today's."""
     chosen = CHOSEN[release.VERSION][today]
+    _run_chosen(workspace, mixture, chosen, _corrections(today), has_released_node=today != "dtd")
+
+
+def _run_chosen(
+    workspace: Workspace,
+    mixture: str,
+    chosen: dict[str, str],
+    corrections: list[tuple[str, str, str]],
+    has_released_node: bool,
+    wait_s: int = 250,
+) -> None:
     source = os.path.join(workspace.path, "source")
     run(["cp", "-r", release.SOURCE, source])
     shutil.copy(os.path.join(release.HERE, "full_segments.py"), os.path.join(source, "tests/e2e"))
@@ -227,17 +248,12 @@ def _run_tests(workspace: Workspace, today: str, mixture: str) -> None:
         path = os.path.join(source, f"tests/{folder or 'e2e'}/test_{stem}.py")
         with open(path, encoding="utf-8") as file:
             text = file.read()
-        corrections = [
-            correction
-            for table in (CORRECTED, REWORDED)
-            for correction in table.get(release.VERSION, {}).get(today, ())
-        ]
         for _, expected, right in (
             correction for correction in corrections if correction[0] == name
         ):
             check(expected in text, f"test_{name}.py holds {expected}")
             text = text.replace(expected, right)
-        if release.VERSION == "0.1.0" and today != "dtd" and name in BULK_WRITERS:
+        if release.VERSION == "0.1.0" and has_released_node and name in BULK_WRITERS:
             check("workspace.node()" in text, f"test_{name}.py starts nodes")
             text = "import full_segments\n" + text.replace(
                 "workspace.node()", "full_segments.node(workspace)"
@@ -250,7 +266,7 @@ def _run_tests(workspace: Workspace, today: str, mixture: str) -> None:
             if re.search(chosen[name], test)
         ]
         check(tests, f"test_{name}.py has tests that match {chosen[name]}")
-        ran = run([sys.executable, "-B", path, mixture, *tests], code=None, wait_s=250)
+        ran = run([sys.executable, "-B", path, mixture, *tests], code=None, wait_s=wait_s)
         if ran.code != 0:
             failures = re.findall(
                 r"^(?:FAILED: |Traceback ).*?(?=^---|^test_)", ran.text, re.M | re.S

@@ -1,0 +1,139 @@
+"""The release's own end-to-end tests pass after a complete upgrade, when all programs are today's.
+
+test_programs.py runs fewer of them, with mixtures of both versions."""
+
+import release
+from lib import Workspace
+from test_programs import _corrections, _mixture, _run_chosen
+
+# Files of released tests, each with a pattern for the tests that are left out. Those take long, need
+# helper programs or fixed addresses, or expect messages, lists and limits that have changed since.
+LEFT_OUT: dict[str, dict[str, str]] = {
+    "0.2.0": {
+        "access": "",
+        "audit": "disk_holds|is_refused",
+        "backup": "",
+        "cluster": "",
+        "completion": "",
+        "console": "leaders_change|other_sites|others_cannot|the_examples",
+        "dtctl": "the_timeout|the_environment|output_that",
+        "dtctl_careful": "",
+        "dtctl_exit_codes": "",
+        "dtctl_life": "",
+        "dtctl_output": "",
+        "dtctl_requests": "",
+        "dtctl_typed": "found_wherever|endpoints_and",
+        "dtctl_watch": "container_leaves",
+        "groups": "stays_linearizable|group_removed|it_acknowledged|group_change|taken_from",
+        "import_export": "every_legal|no_acknowledged",
+        "kv": "",
+        "limits": "history_takes",
+        "lock": "",
+        "metrics": "",
+        "mounts": "anything_changes|stays_linearizable|mount_killed",
+        "node_set": "",
+        "one_endpoint": "",
+        "python_demo": "protocol_connects",
+        "quota": "",
+        "replicas": "stay_linearizable",
+        "restore": "",
+        "rights": "",
+        "security": "setting_helps|endpoint_without|cannot_encrypt|the_clusters|encrypted_cluster|heard_again",
+        "settings": "the_environment|shells_write|environment_shared|wrong_command",
+        "shell": "terminal_completes|are_completed",
+        "sleep": "",
+        "slow": "",
+        "start_stop": "gateway_runs|cluster_tells",
+        "temporary": "",
+        "watch": "client_that",
+    },
+    "0.3.0": {
+        "any_name": "",
+        "apply": "leader_dies",
+        "console": "large_values|large_directory|large_revision|watches_are|slow_requests|leaders_change|other_sites|others_cannot|the_examples",
+        "dtctl": "the_timeout|the_environment|output_that",
+        "dtctl_careful": "",
+        "dtctl_exit_codes": "",
+        "dtctl_life": "",
+        "dtctl_output": "",
+        "dtctl_programs": "temporary_keys",
+        "dtctl_queues": "",
+        "dtctl_requests": "",
+        "dtctl_topics": "",
+        "dtctl_typed": "found_wherever|endpoints_and",
+        "http_documents": "is_refused|large_writes",
+        "http_keys": "or_refused",
+        "http_locks": "",
+        "kv": "",
+        "lock": "",
+        "metrics": "",
+        "mounts": "anything_changes|stays_linearizable|mount_killed|fails_where",
+        "node_set": "",
+        "quota": "follows_nested",
+        "restore": "",
+        "settings": "shells_write|environment_shared",
+        "shell": "terminal_completes|are_completed",
+        "take_over": "",
+        "temporary": "",
+        "usage": "",
+        "versions": "logged_reverted|not_lower",
+        "wire": "",
+    },
+}
+
+# (file, what its test expects, what is right today), beside those in test_programs.py.
+CHANGED = {
+    "0.2.0": [
+        # A number beyond 2^53 is a string in JSON, as documented.
+        ("kv", '["number"], 9223372036854775799)', '["number"], "9223372036854775799")'),
+        # Without a path, quota show also lists the quotas in mounted groups.
+        (
+            "quota",
+            'node.ctl("quota", "show").out, b""',
+            'node.ctl("quota", "show").out[:3], b"eu\\t"',
+        ),
+        # The others are reworded messages.
+        ("backup", "is no snapshot, or damaged", "is not a snapshot, or is damaged"),
+        ("backup", "group-6.snapshot is missing", "has no file group-6.snapshot"),
+        (
+            "cluster",
+            "given voters 1,2,3, observers none; by",
+            "has voters 1,2,3, observers none, but log",
+        ),
+        ("cluster", "of the log, which counts, voters", "has voters"),
+        ("cluster", "has it take that place once it has", "will complete the replacement"),
+        ("dtctl_watch", "the store has come to", "the group is only at index"),
+        ("limits", "in the settings: that takes a restart", "in the configuration; restart"),
+        ("limits", "goes on with the settings it has", "keeps its current settings"),
+        ("node_set", "in the settings: it holds after", "in the configuration, but .* run"),
+        ("node_set", "takes a restart", "cannot be changed at run time"),
+        ("node_set", "is log-level meant?", "did you mean log-level?"),
+        ("node_set", "is not a value like 100ms", "is not a valid value; an example is 100ms"),
+        ("node_set", "settings is left out", "settings is ignored"),
+        ("settings", "is DTD_MEMBERS meant?", "did you mean DTD_MEMBERS?"),
+        ("start_stop", "the log goes on here", "the log continues here"),
+        ("start_stop", "STATUS=waits for a leader", "STATUS=waiting for a leader"),
+    ],
+    "0.3.0": [
+        # A revert is complete if the mounted subtree has not changed, so this changes it.
+        (
+            "http_documents",
+            'run(cluster, "put s.z 2")',
+            'run(cluster, "put s.z 2"); api.put("s/m", [True])',
+        ),
+    ],
+}
+
+
+def test_the_released_tests_pass_with_todays_programs(workspace: Workspace) -> None:
+    chosen = {
+        name: f"^(?!.*({pattern}))" if pattern else ""
+        for name, pattern in LEFT_OUT[release.VERSION].items()
+    }
+    corrections = _corrections("dtd", "dtctl") + CHANGED[release.VERSION]
+    mixture = _mixture(workspace, workspace.build)
+    _run_chosen(workspace, mixture, chosen, corrections, has_released_node=False, wait_s=900)
+
+
+if __name__ == "__main__":
+    release.main(globals(), first="0.2.0")
