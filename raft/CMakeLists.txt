@@ -2,7 +2,7 @@
 add_subdirectory (core)
 
 # Its messages as bytes; pure.
-dt_library (dt_raft_wire SOURCES hosting/raft_call_wire.c hosting/raft_hosts.c hosting/raft_seeds.c snapshot/raft_snapshot_wire.c group/raft_wire.c LINK dt_raft_core dt_protocol)
+dt_library (dt_raft_wire SOURCES hosting/raft_call_wire.c hosting/raft_hosts.c hosting/raft_seeds.c snapshot/raft_snapshot_wire.c group/raft_revival_wire.c group/raft_wire.c LINK dt_raft_core dt_protocol)
 
 # Its actors, and the node that wires them together.
 dt_library (dt_raft
@@ -22,6 +22,7 @@ dt_library (dt_raft
             machine/raft_watch_actor.c machine/raft_watch_messages.c machine/raft_watch_sender.c
             group/raft_group_copies.c
             group/raft_group_orphans.c
+            group/raft_group_revival.c
             hosting/raft_keeper_hidden.c hosting/raft_keeper_list.c
             snapshot/raft_snapshot_actor.c snapshot/raft_snapshot_check.c snapshot/raft_snapshot_history.c
             snapshot/raft_snapshot_disk.c snapshot/raft_snapshot_read.c snapshot/raft_snapshot_receive.c snapshot/raft_snapshot_send.c

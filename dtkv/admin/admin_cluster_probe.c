@@ -10,7 +10,8 @@
 #include "dtkv/admin/admin_node.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_mount.h"
-#include "transport/protocol/protocol_admin.h"
+#include "raft/core/raft_types.h"
+#include "transport/protocol/protocol_revival.h"
 
 enum {
     S_CONNECT_MS = 2000, // A dead node must not hold up the survey.
@@ -79,6 +80,7 @@ static void s_take_config (admin_probe_t *self, admin_replica_t *replica, const 
     cluster_group_t *group = &replica->group;
     replica->term = config->term;
     group->config_index = config->index;
+    group->revival = raft_term_revival (config->term);
     group->leader = config->leader;
     group->is_changing = config->joint;
     s_add_ids (&group->voters, &config->voters);
@@ -182,14 +184,16 @@ static bool s_list_replicas (admin_probe_t *self, dt_client_t *client)
         self->replicas = dt_zalloc ((size_t) groups.left + 1, sizeof *self->replicas);
     }
     for (dt_hosted_t hosted; listed && dt_hosted_next (&groups, &hosted);) {
-        if (!s_says (hosted.state, "is left over") && !s_says (hosted.state, "closed") &&
-            !s_says (hosted.state, PROTOCOL_GROUP_ELSEWHERE)) {
+        const bool is_superseded = s_says (hosted.failure, PROTOCOL_GROUP_SUPERSEDED);
+        if ((is_superseded || !s_says (hosted.state, "is left over")) &&
+            !s_says (hosted.state, "closed") && !s_says (hosted.state, PROTOCOL_GROUP_ELSEWHERE)) {
             bool leads = s_says (hosted.state, "leads");
             self->replicas[self->replicas_count++] = (admin_replica_t){
                 .group.id = hosted.group,
                 .node_id = self->node.id,
                 .runs = leads || s_says (hosted.state, "follows"),
                 .leads = leads,
+                .is_superseded = is_superseded,
             };
         }
     }

@@ -14,6 +14,7 @@ typedef struct {
     uint64_t term;          // In which `group.leader` leads.
     bool runs;              // The replica has started and has not failed.
     bool leads;             // The node itself says so.
+    bool is_superseded;     // It says that the group was revived without it.
     bool is_stranger;       // The catalog does not trust the node yet.
     bool is_healthy;        // As `dtctl cluster` judges a member.
     admin_state_t compared; // To find replicas that have diverged.

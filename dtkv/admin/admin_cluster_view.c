@@ -241,6 +241,9 @@ static void s_fold_group (cluster_group_t *group, const admin_replica_t *replica
     const admin_replica_t *best = replicas;
     for (size_t i = 1; i < count && best->group.leader == 0 && !replicas[i].is_stranger; i++) {
         const cluster_group_t *other = &replicas[i].group;
+        if (other->revival < best->group.revival) {
+            continue;
+        }
         if (other->config_index > best->group.config_index ||
             (other->config_index == best->group.config_index && replicas[i].leads)) {
             best = &replicas[i];
@@ -253,6 +256,15 @@ static void s_fold_group (cluster_group_t *group, const admin_replica_t *replica
         group->load = before.load;
         group->founders = before.founders;
         group->rivals = before.rivals;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const admin_replica_t *replica = &replicas[i];
+        // An older version, or a replica that is cut off, does not know it yet.
+        const bool is_unaware = replica->node_id != 0 && replica->group.voters.count > 0 &&
+                                replica->group.revival < group->revival;
+        if (replica->is_superseded || is_unaware) {
+            (void) cluster_ids_add (&group->superseded, replica->node_id);
+        }
     }
     admin_state_t states[2 * CLUSTER_MEMBERS_MAX];
     const admin_replica_t *members[2 * CLUSTER_MEMBERS_MAX];
@@ -383,6 +395,7 @@ static void s_begin (s_survey_t *self)
     for (size_t i = 0; i < catalog->groups_count; i++) {
         catalog->groups[i].leader = 0;
         catalog->groups[i].healthy = (cluster_ids_t){0};
+        catalog->groups[i].superseded = (cluster_ids_t){0};
     }
     if (catalog->nodes_count == 0) {
         s_refer (self, &(uint32_t){0}, 1); // The members of the client's own group.

@@ -30,13 +30,10 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         const char *name;
         bool *place;
     } truths[] = {
-        {"disk_full", &self->disk_full},
-        {"repairing", &self->repairing},
-        {"insecure", &self->insecure},
-        {"astray", &self->diverged},
-        {"ready", &self->ready},
-        {"rules_stale", &self->rules_stale},
-        {"snapshot_rejected", &self->snapshot_rejected},
+        {"disk_full", &self->disk_full},     {"repairing", &self->repairing},
+        {"superseded", &self->superseded},   {"insecure", &self->insecure},
+        {"astray", &self->diverged},         {"ready", &self->ready},
+        {"rules_stale", &self->rules_stale}, {"snapshot_rejected", &self->snapshot_rejected},
     };
     const struct {
         const char *name;
@@ -97,6 +94,9 @@ const char *admin_node_health (const admin_node_t *self)
 {
     if (!self->answers) {
         return self->why[0] ? self->why : "does not answer";
+    }
+    if (self->superseded) {
+        return "superseded";
     }
     if (self->disk_full && !self->diverged && !self->differs) {
         return "disk full";

@@ -24,6 +24,7 @@ typedef struct {
     bool ready; // linearizable requests are answered there
     bool disk_full;
     bool repairing;
+    bool superseded;        // The group was revived without this replica.
     bool insecure;          // whoever reaches it may do everything
     bool started_plain;     // It was started with allow-plain, so `insecure` is about that setting.
     uint64_t plain_peers;   // Open unencrypted connections from other nodes.

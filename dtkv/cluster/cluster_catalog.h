@@ -83,13 +83,15 @@ typedef struct {
 
 typedef struct {
     uint32_t id;
-    uint64_t config_index;   // Of the configuration that the lists come from.
-    cluster_ids_t voters;    // During a joint configuration, the old voters.
-    cluster_ids_t observers; // Includes those that wait to become voters.
-    bool is_tree;            // False if it runs the state machine of an application.
-    cluster_ids_t leftovers; // Former members whose replicas a plan has yet to delete.
-    uint64_t founders;       // Identifies the voters that it was created with; 0 if not known.
-    cluster_ids_t rivals;    // Nodes that host a different group with the same id. No members.
+    uint64_t config_index;    // Of the configuration that the lists come from.
+    cluster_ids_t voters;     // During a joint configuration, the old voters.
+    cluster_ids_t observers;  // Includes those that wait to become voters.
+    bool is_tree;             // False if it runs the state machine of an application.
+    cluster_ids_t leftovers;  // Former members whose replicas a plan has yet to delete.
+    uint64_t founders;        // Identifies the voters that it was created with; 0 if not known.
+    cluster_ids_t rivals;     // Nodes that host a different group with the same id. No members.
+    uint64_t revival;         // How often it has been revived. A later one outranks any index.
+    cluster_ids_t superseded; // Former members that may have a replica from before a revival.
 
     // Observed.
     uint32_t leader;           // 0 if it has none.

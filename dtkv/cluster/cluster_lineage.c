@@ -37,7 +37,8 @@ static const char *s_objection (const cluster_catalog_t *catalog, uint32_t group
         return "the cluster's catalog does not list it";
     }
     if (group_id == catalog->first_group || group_id == catalog->rules_group) {
-        return "it holds the root of the tree or the access rules; restore a new cluster instead";
+        return "it holds the root of the tree or the access rules; run `dtctl group revive` "
+               "instead";
     }
     if (group->leader != 0 && cluster_health_tolerates (group) >= 0) {
         return "it has a leader, so it is not lost; remove it without --force";

@@ -284,7 +284,7 @@ static void s_write_observed_group (const cluster_group_t *self, dt_buffer_t *ou
 void cluster_wire_write_group (const cluster_group_t *self, cluster_wire_form_t form,
                                dt_buffer_t *out)
 {
-    const bool has_lineage = self->founders != 0 || self->rivals.count > 0;
+    const bool has_lineage = self->founders != 0 || self->rivals.count > 0 || self->revival > 0;
     msgpack_write_array (out, has_lineage ? 8 : 7);
     msgpack_write_uint (out, self->id);
     msgpack_write_uint (out, self->config_index);
@@ -298,9 +298,13 @@ void cluster_wire_write_group (const cluster_group_t *self, cluster_wire_form_t 
         s_write_observed_group (self, out);
     }
     if (has_lineage) {
-        msgpack_write_array (out, 2);
+        msgpack_write_array (out, self->revival > 0 ? 4 : 2);
         msgpack_write_uint (out, self->founders);
         s_write_ids (&self->rivals, out);
+    }
+    if (self->revival > 0) {
+        msgpack_write_uint (out, self->revival);
+        s_write_ids (&self->superseded, out);
     }
 }
 
@@ -329,10 +333,17 @@ void cluster_wire_read_group (cluster_group_t *self, msgpack_cursor_t *cursor)
     }
     self->founders = 0;
     self->rivals = (cluster_ids_t){0};
+    self->revival = 0;
+    self->superseded = (cluster_ids_t){0};
     if (s_has_extra (cursor, &unknown)) {
         uint32_t unknown_lineage = cluster_wire_enter (cursor, 2);
         self->founders = msgpack_cursor_uint (cursor);
         s_read_ids (&self->rivals, cursor);
+        if (unknown_lineage >= 2) {
+            unknown_lineage -= 2;
+            self->revival = msgpack_cursor_uint (cursor);
+            s_read_ids (&self->superseded, cursor);
+        }
         cluster_wire_leave (cursor, unknown_lineage);
     }
     cluster_wire_leave (cursor, unknown);

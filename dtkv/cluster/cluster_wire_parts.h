@@ -8,7 +8,7 @@
 //                 nil or [ is-up, memory-bytes, memory-bytes-max, is-disk-full, groups-unlisted ] ]
 //     group     [ id, config-index, voters, observers, is-tree, leftovers,
 //                 nil or [ leader, is-changing, next-voters, healthy, bytes, load ],
-//                 [ founders, rivals ] ? ]
+//                 [ founders, rivals, revival ?, superseded ? ] ? ]
 //     mount     [ path, parent, group ]
 //     rules     [ group, index, in-force, content ]
 //     plan      [ id, token, goal, state, steps-done, steps-total, [ step ... ], created-ms,

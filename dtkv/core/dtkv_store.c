@@ -522,6 +522,10 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     const dt_entry_t *const sent = entry;
     dt_entry_t resolved;
     dt_buffer_clear (self->why);
+    if (__builtin_expect (entry->operation == PROTOCOL_GROUP_REVIVE, 0) &&
+        entry->type == DT_ENTRY_CONFIG) {
+        dtkv_store_revive (self, entry);
+    }
     bool local = entry->proven && entry->principal == DTKV_ACCESS_LOCAL;
     if (__builtin_expect (self->access.in_force || local || self->tree.migration.is_used, 0)) {
         resolved = *entry;

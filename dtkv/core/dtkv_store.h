@@ -148,6 +148,9 @@ uint64_t dtkv_store_applied_index (const dtkv_store_t *self);
 // That entry's position in the log.
 uint64_t dtkv_store_log_index (const dtkv_store_t *self);
 
+// What editions of the access rules add to positions in the log, so that a revival's are the latest.
+uint64_t dtkv_store_rules_offset (const dtkv_store_t *self);
+
 // What a reply says about the tracked path with this id (dtkv_tracks.h).
 protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t tracked_id);
 

@@ -111,4 +111,7 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
 void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uint64_t key,
                           const dtkv_outcome_t *outcome);
 
+// Call this before the entry that revives the group is applied.
+void dtkv_store_revive (dtkv_store_t *self, const dt_entry_t *entry);
+
 #endif // DTKV_STORE_PRIVATE_H

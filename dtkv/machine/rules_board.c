@@ -20,6 +20,7 @@ typedef struct {
     uint32_t source; // a copy of this group's; 0: none, or its own
     uint64_t index;  // of the copy
     bool own;        // rules that were made here
+    uint64_t offset; // As dtkv_store_rules_offset says.
 } s_group_t;
 
 struct rules_board {
@@ -141,7 +142,8 @@ void rules_board_note (rules_board_t *self, uint32_t group_id, const dtkv_store_
                    !known.in_force && version.group != group_id;
     bool is_news =
         is_back || ((version.in_force || group->own) && rules_version_outranks (&version, &known));
-    *group = (s_group_t){group_id, access->source, access->source_index, own};
+    *group = (s_group_t){group_id, access->source, access->source_index, own,
+                         dtkv_store_rules_offset (store)};
     pthread_mutex_unlock (&self->lock);
     rules_edition_t *edition = is_news ? rules_edition_of_store (group_id, store) : NULL;
     if (!edition) {
@@ -274,6 +276,7 @@ static void s_caught_up (void *argument, uint32_t group_id, uint64_t applied)
     self->has_caught_up = true;
     bool awaited = s_is_awaited (self, group_id);
     const rules_version_t known = s_version (self);
+    applied += awaited ? s_group (self, group_id)->offset : 0;
     if (awaited && known.group == 0) {
         s_replace (self, rules_edition_of_none (group_id, 0));
     } else if (awaited && known.in_force && !known.is_copy && applied > known.index &&

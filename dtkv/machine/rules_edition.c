@@ -58,7 +58,8 @@ rules_version_t rules_version_of_store (uint32_t group_id, const dtkv_store_t *s
     if (access->in_force && access->source != 0) {
         return (rules_version_t){access->source, access->source_index, true, true};
     }
-    return (rules_version_t){group_id, dtkv_store_log_index (store), access->in_force, false};
+    const uint64_t index = dtkv_store_log_index (store) + dtkv_store_rules_offset (store);
+    return (rules_version_t){group_id, index, access->in_force, false};
 }
 
 // `pacer` may be NULL. The edition does not keep it.

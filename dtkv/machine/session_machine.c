@@ -148,7 +148,9 @@ static void s_tick (session_machine_t *self, const dt_entry_t *entry, dt_buffer_
     const dt_machine_ops_t *ops = self->inner->ops;
     if (ops->due_ms && ops->due_ms (self->inner) <= entry->cluster_time_ms) {
         size_t before = body->bytes;
-        ops->apply (self->inner, entry, body);
+        dt_entry_t inner = *entry;
+        inner.index = dtkv_store_applied_index (self->sessions); // as for commands
+        ops->apply (self->inner, &inner, body);
         body->bytes = before;
     }
 }
@@ -200,7 +202,7 @@ static uint64_t s_reply_index (const dt_machine_t *machine)
 
 static uint64_t s_applied (const dt_machine_t *machine)
 {
-    return dtkv_store_applied_index (s_of_const (machine)->sessions);
+    return dtkv_store_log_index (s_of_const (machine)->sessions);
 }
 
 static uint64_t s_digest (const dt_machine_t *machine)
@@ -262,6 +264,12 @@ static const dt_machine_ops_t s_ops = {
 bool session_machine_is (const dt_machine_t *machine)
 {
     return machine->ops == &s_ops;
+}
+
+uint64_t session_machine_index_offset (const dt_machine_t *machine)
+{
+    const dtkv_store_t *store = machine->ops == &s_ops ? s_of_const (machine)->sessions : NULL;
+    return store ? dtkv_store_applied_index (store) - dtkv_store_log_index (store) : 0;
 }
 
 bool session_machine_tell_time (dt_machine_t *machine, uint64_t cluster_ms)

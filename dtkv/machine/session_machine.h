@@ -26,6 +26,9 @@ bool session_machine_is (const dt_machine_t *machine);
 // and the digest, because dt_machine_ops_t can read a snapshot only into the machine's state.
 snapshot_check_new_fn session_machine_check_new;
 
+// As dtkv_machine_index_offset. Only a revival raises it. 0 for another kind of machine.
+uint64_t session_machine_index_offset (const dt_machine_t *machine);
+
 // Tell it the group's time, for the reads to come. False: it is another kind of machine.
 bool session_machine_tell_time (dt_machine_t *machine, uint64_t cluster_ms);
 

@@ -252,6 +252,12 @@ static snapshot_check_new_fn *s_snapshot_check (const dt_machine_t *machine)
     return session_machine_is (machine) ? session_machine_check_new : NULL;
 }
 
+static uint64_t s_index_offset (const dt_machine_t *machine)
+{
+    return dtkv_machine_is (machine) ? dtkv_machine_index_offset (machine)
+                                     : session_machine_index_offset (machine);
+}
+
 const raft_machine_talk_t node_machine_talk = {
     .tell_time = s_tell_time,
     .tell_wall_time = dtkv_machine_tell_wall_time,
@@ -268,7 +274,7 @@ const raft_machine_talk_t node_machine_talk = {
     .restores_other_digest = dtkv_machine_restores_other_digest,
     .snapshot_check = s_snapshot_check,
     .tell_level = dtkv_machine_tell_level,
-    .index_offset = dtkv_machine_index_offset,
+    .index_offset = s_index_offset,
     .changed = dtkv_machine_changed,
     .history = &dtkv_machine_history_ops,
     .feed = dtkv_machine_feed,

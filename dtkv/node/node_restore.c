@@ -21,6 +21,7 @@
 #include "dtkv/node/node_backup_messages.h"
 #include "dtkv/node/node_backup_rules.h"
 #include "dtkv/node/node_spool.h"
+#include "dtkv/node/node_survivors.h"
 #include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/group_catalog.h"
@@ -42,6 +43,7 @@ typedef struct {
     backup_reader_t *reader;     // Of a backup with a manifest; otherwise NULL.
     node_backup_t backup;
     uint64_t origin;              // of the group
+    node_survivors_t survivors;   // Empty unless the backup is a directory without a manifest.
     node_backup_groups_t groups;  // Those that the backup has, and those that the settings name.
     node_backup_groups_t mounted; // Those that mount points of the restored groups lead to.
     rules_edition_t *rules; // The newest that the directory has; NULL: the groups need none.
@@ -446,6 +448,8 @@ static void s_note_rules_group (restore_t *self, uint64_t index)
     if (!self->rules || self->rules->version.group != self->backup.group_id) {
         return;
     }
+    dt_machine_t *machine = self->backup.machine;
+    index += dtkv_machine_is (machine) ? dtkv_store_rules_offset (dtkv_machine_store (machine)) : 0;
     if (self->rules->version.index > index) {
         dt_log_warn (self->env, s_part,
                      "the backed-up node had seen the access rules as of entry %" PRIu64
@@ -462,6 +466,12 @@ static void s_note_rules_group (restore_t *self, uint64_t index)
 static int s_restore_group (restore_t *self, const char *path, const node_backup_group_t *group)
 {
     node_backup_t *backup = &self->backup;
+    const int choice = self->survivors.count > 0
+                           ? node_survivors_choose (&self->survivors, group, self->salvage, &path)
+                           : 0;
+    if (choice != 0) {
+        return choice;
+    }
     int rc = self->reader && group
                  ? node_backup_load_listed (backup, self->config, self->reader, group, self->env)
                  : node_backup_load (backup, self->config, path, group, self->salvage, self->env);
@@ -503,9 +513,10 @@ static int s_restore_directory (restore_t *self, const char *path)
     if (self->reader) {
         node_backup_manifest_list (self->reader, self->config, &self->groups);
     } else {
-        rc = node_backup_groups_list (&self->groups, self->config, path, self->env);
+        self->survivors = (node_survivors_t){.config = self->config, .env = self->env};
+        rc = node_survivors_find (&self->survivors, path, &self->groups);
     }
-    self->rules = rc == 0 && !self->reader ? node_backup_rules_load (path, self->env) : NULL;
+    self->rules = rc == 0 ? node_survivors_rules (&self->survivors) : NULL;
     // The rules group comes first, because the other groups need the file's rules only without it.
     uint32_t rules_group = self->rules ? self->rules->version.group : 0;
     for (int pass = 0; pass < 2; pass++) {
@@ -567,8 +578,9 @@ static size_t s_name_missing (const restore_t *self)
             dt_log_warn (self->env, s_part,
                          "group %" PRIu32
                          " is left out: a mount point refers to the group, but the group is not in "
-                         "this backup; to restore it too, put the snapshots of all groups into one "
-                         "directory and name each file group-ID.snapshot",
+                         "this backup; to restore it too, put the data directories of several nodes "
+                         "into one directory, or the snapshots of all groups, each named "
+                         "group-ID.snapshot",
                          group_id);
             missing++;
         }
@@ -614,6 +626,7 @@ static int s_restore_into (vfs_t *vfs, const node_config_t *config, const char *
     if (rc == 0) {
         s_report (&self);
     }
+    node_survivors_deinit (&self.survivors);
     node_backup_groups_deinit (&self.groups);
     node_backup_groups_deinit (&self.mounted);
     return rc;

@@ -63,6 +63,7 @@ static void s_round (cluster_actor_t *self)
     cluster_actor_take_rules (self, false); // The board may not have been ready for them before.
     cluster_actor_remove_outdated (self);
     cluster_actor_leave (self);
+    cluster_actor_supersede (self);
     if (self->must_outgrow_rival) {
         cluster_actor_outgrow_rival (self);
         self->must_outgrow_rival = false;

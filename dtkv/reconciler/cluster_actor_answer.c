@@ -249,6 +249,10 @@ void cluster_actor_on_client (void *argument, const raft_call_asked_t *asked,
         cluster_actor_on_rebuild (self, asked, reply);
         return;
     }
+    if (asked->operation == PROTOCOL_GROUP_REVIVE) {
+        cluster_actor_on_revive (self, asked, reply);
+        return;
+    }
     int rc = s_forward (self, asked, reply);
     if (rc == DT_ERR_NOT_LEADER) {
         s_refuse_without_reconciler (self, reply);

@@ -182,6 +182,12 @@ void cluster_actor_dismiss (cluster_actor_t *self, uint32_t node_id);
 void cluster_actor_on_dismiss (cluster_actor_t *self, const raft_call_asked_t *asked,
                                raft_call_reply_t *reply);
 
+// cluster_actor_revive.c
+void cluster_actor_on_revive (cluster_actor_t *self, const raft_call_asked_t *asked,
+                              raft_call_reply_t *reply);
+// Tell this node's replicas of the revivals that the copy says have left them out.
+void cluster_actor_supersede (cluster_actor_t *self);
+
 // cluster_actor_answer.c
 raft_call_handler_fn cluster_actor_on_message;
 raft_call_handler_fn cluster_actor_on_client;

@@ -90,9 +90,11 @@ static void s_read_config (cluster_replica_t *replica, const raft_core_t *core,
     S_SET (replica, is_changing, is_changing);
     // A configuration that is not committed may still be rolled back.
     if (at && at->index <= status->commit &&
-        (!replica->config || replica->config->index != at->index)) {
+        (!replica->config || replica->config->index != at->index ||
+         replica->config->revival != status->revival)) {
         free (replica->config);
         replica->config = s_config_new (at);
+        replica->config->revival = status->revival;
         replica->is_dirty = true;
     }
 }

@@ -107,6 +107,11 @@ static bool s_looks_foreign (const cluster_group_t *group, s_word_t word)
         !cluster_config_member (config, word.source->node_id)) {
         return false;
     }
+    if (cluster_ids_has (&group->superseded, word.source->node_id)) {
+        // Both sides of a partition may have been revived, and neither is the later one then.
+        return config->revival == group->revival && !s_shares (&group->voters, config) &&
+               cluster_config_member (config, replica->leader);
+    }
     if (replica->founders != 0 && group->founders != 0) {
         return replica->founders != group->founders;
     }
@@ -145,12 +150,23 @@ static void s_fold_rivals (const cluster_catalog_t *catalog, cluster_group_t *gr
     }
 }
 
+static bool s_is_recorded (const cluster_group_t *group, const cluster_config_t *config)
+{
+    return config && config->revival == group->revival && config->index == group->config_index;
+}
+
+// The lost replicas of a revived group may have written more entries than it has since.
+static bool s_is_later (const cluster_config_t *config, uint64_t revival, uint64_t index)
+{
+    return config->revival != revival ? config->revival > revival : config->index > index;
+}
+
 static void s_take_founders (cluster_group_t *group, s_words_t said)
 {
     for (size_t i = 0; i < said.count && group->founders == 0; i++) {
         const s_word_t word = said.words[i];
         if (!word.source->is_stranger && word.replica->state == CLUSTER_REPLICA_RUNNING &&
-            word.replica->config && word.replica->config->index == group->config_index &&
+            s_is_recorded (group, word.replica->config) &&
             cluster_group_has (group, word.source->node_id)) {
             group->founders = word.replica->founders;
         }
@@ -188,11 +204,14 @@ static const cluster_replica_t *s_newest (const cluster_fold_t *fold,
     for (size_t i = 0; i < said.count; i++) {
         const cluster_replica_t *replica = said.words[i].replica;
         if (s_counts (fold, catalog, stored, said.words[i]) &&
-            (!newest || replica->config->index > newest->config->index)) {
+            (!newest ||
+             s_is_later (replica->config, newest->config->revival, newest->config->index))) {
             newest = replica;
         }
     }
-    return newest && stored && newest->config->index < stored->config_index ? NULL : newest;
+    const bool is_outdated = newest && stored && !s_is_recorded (stored, newest->config) &&
+                             !s_is_later (newest->config, stored->revival, stored->config_index);
+    return is_outdated ? NULL : newest;
 }
 
 static bool s_is_removed (const cluster_ids_t *voters, s_words_t said)
@@ -219,10 +238,42 @@ static void s_welcome (cluster_catalog_t *catalog, const cluster_group_t *before
     }
 }
 
+// The members that a revival drops stay nodes of the cluster until an operator removes them. They are
+// polled when they return, and so hear of the revival.
+static void s_supersede (cluster_catalog_t *catalog, cluster_group_t *group,
+                         const cluster_ids_t *members, const cluster_config_t *config)
+{
+    for (uint32_t i = 0; config->revival > group->revival && i < members->count; i++) {
+        cluster_node_t *node = cluster_catalog_node (catalog, members->ids[i]);
+        if (node && !cluster_config_member (config, node->id)) {
+            node->was_added |= node->state == CLUSTER_NODE_ACTIVE;
+            (void) cluster_ids_add (&group->superseded, node->id);
+        }
+    }
+}
+
+static void s_forget_superseded (const cluster_catalog_t *catalog, cluster_group_t *group,
+                                 s_words_t said)
+{
+    for (size_t i = 0; i < said.count; i++) {
+        if (said.words[i].replica->state == CLUSTER_REPLICA_REMOVED) {
+            cluster_ids_remove (&group->superseded, said.words[i].source->node_id);
+        }
+    }
+    for (uint32_t i = group->superseded.count; i-- > 0;) {
+        const uint32_t id = group->superseded.ids[i];
+        const cluster_node_t *node = cluster_catalog_node (catalog, id);
+        if (!node || node->state == CLUSTER_NODE_REMOVED || cluster_group_has (group, id)) {
+            cluster_ids_remove (&group->superseded, id);
+        }
+    }
+}
+
 static void s_take_config (cluster_group_t *group, const cluster_replica_t *replica)
 {
     const cluster_config_t *config = replica->config;
-    dt_assert (config->index >= group->config_index);
+    dt_assert (config->revival > group->revival || config->index >= group->config_index);
+    group->revival = config->revival;
     group->config_index = config->index;
     group->voters = config->voters;
     group->observers = config->observers;
@@ -337,12 +388,15 @@ static bool s_fold_members (const cluster_fold_t *fold, cluster_catalog_t *catal
         if (group && newest && !is_own) {
             s_welcome (catalog, group, &newest->config->voters);
             s_welcome (catalog, group, &newest->config->observers);
+            s_supersede (catalog, group, &group->voters, newest->config);
+            s_supersede (catalog, group, &group->observers, newest->config);
         }
         if (group && newest) {
             s_take_config (group, newest);
         }
         if (group && !is_own) {
             s_take_founders (group, merge.said);
+            s_forget_superseded (catalog, group, merge.said);
         }
     }
     return needs_fresh;
@@ -354,8 +408,7 @@ static const cluster_config_t *s_config_of (const cluster_catalog_t *catalog,
 {
     for (size_t i = 0; i < said.count; i++) {
         const cluster_config_t *config = said.words[i].replica->config;
-        if (config && config->index == group->config_index &&
-            !s_is_stranger (catalog, said.words[i].source) &&
+        if (s_is_recorded (group, config) && !s_is_stranger (catalog, said.words[i].source) &&
             !cluster_ids_has (&group->rivals, said.words[i].source->node_id)) {
             return config;
         }

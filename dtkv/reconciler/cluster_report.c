@@ -85,7 +85,7 @@ const cluster_member_t *cluster_config_member (const cluster_config_t *self, uin
 static void s_write_config (const cluster_config_t *config, dt_buffer_t *out)
 {
     static const uint8_t no_key[CLUSTER_KEY_BYTES];
-    msgpack_write_array (out, 5);
+    msgpack_write_array (out, config->revival > 0 ? 6 : 5);
     msgpack_write_uint (out, config->index);
     protocol_ids_write (out, config->voters.ids, config->voters.count);
     protocol_ids_write (out, config->observers.ids, config->observers.count);
@@ -100,6 +100,9 @@ static void s_write_config (const cluster_config_t *config, dt_buffer_t *out)
         msgpack_write_bin (out, member->key, has_key ? sizeof member->key : 0);
         msgpack_write_text (out, member->peer);
         msgpack_write_text (out, member->service);
+    }
+    if (config->revival > 0) {
+        msgpack_write_uint (out, config->revival);
     }
 }
 
@@ -216,6 +219,10 @@ static cluster_config_t *s_read_config (msgpack_cursor_t *cursor)
     *config = head;
     for (uint32_t i = 0; i < config->count; i++) {
         s_read_member (&config->members[i], cursor);
+    }
+    if (unknown > 0) {
+        unknown--;
+        config->revival = msgpack_cursor_uint (cursor);
     }
     cluster_wire_leave (cursor, unknown);
     return config;

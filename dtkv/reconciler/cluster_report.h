@@ -7,7 +7,7 @@
 //     replica  [ group, state, term, leader, is-changing, is-current, is-tree, healthy, bytes, load,
 //                config or nil, [ [ path, group ] ... ] or nil, is-hidden, founders ]
 //     config   [ index, voters, observers, next-voters,
-//                [ [ id, directory-id, key, peer, service ] ... ] ]
+//                [ [ id, directory-id, key, peer, service ] ... ], revival ? ]
 //
 // Later versions may append elements to any of these arrays.
 
@@ -28,6 +28,7 @@ typedef struct {
 // A committed configuration.
 typedef struct {
     uint64_t index;
+    uint64_t revival; // Of the entry that holds it.
     cluster_ids_t voters;
     cluster_ids_t observers; // All members that are not in `voters`.
     cluster_ids_t next_voters;

@@ -322,7 +322,9 @@ static bool s_is_of_reachable_term (const raft_core_t *self, const raft_message_
     if (message->kind == RAFT_MESSAGE_VOTE && message->vote.campaign_term > term) {
         term = message->vote.campaign_term;
     }
-    if (term <= self->hard_state.term || term - self->hard_state.term <= RAFT_TERM_LEAP_MAX) {
+    if (term <= self->hard_state.term ||
+        (term - self->hard_state.term <= RAFT_TERM_LEAP_MAX &&
+         raft_term_revival (term) == raft_term_revival (self->hard_state.term))) {
         return true;
     }
     raft_trace (
@@ -337,7 +339,8 @@ static void s_message (raft_core_t *self, const raft_event_t *event, raft_effect
     raft_message_t *message = event->message;
     bool meant = message->to == self->options.node_id && message->from != 0 &&
                  message->from != self->options.node_id;
-    if (meant && self->role != RAFT_FAILED && s_is_of_reachable_term (self, message)) {
+    if (meant && self->role != RAFT_FAILED && raft_revival_hear (self, message, effects) &&
+        s_is_of_reachable_term (self, message)) {
         switch (message->kind) {
         case RAFT_MESSAGE_VOTE:
             raft_election_on_vote (self, message, effects);
@@ -415,6 +418,7 @@ static raft_handler_fn *const s_handlers[RAFT_EVENT_KINDS] = {
     [RAFT_EVENT_SNAPSHOT_INSTALLED] = raft_install_done,
     [RAFT_EVENT_CONFIG_CHANGE] = raft_membership_change,
     [RAFT_EVENT_TRANSFER] = raft_transfer,
+    [RAFT_EVENT_REVIVE] = raft_revival_step,
     [RAFT_EVENT_STOP] = s_stop,
 };
 
@@ -561,6 +565,8 @@ void raft_core_status (const raft_core_t *self, raft_status_t *status)
         .transfer_to = self->transfer.to,
         .asleep = self->sleep.asleep,
         .retired = raft_retire_is_left (self),
+        .superseded = self->revival.is_superseded,
+        .revival = raft_term_revival (raft_log_last_term (self->log)),
     };
 }
 

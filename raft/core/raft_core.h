@@ -163,6 +163,8 @@ typedef struct {
     raft_node_id_t transfer_to; // leader: a transfer is under way; 0: none
     bool asleep;                // see raft_sleep.c
     bool retired;               // see raft_retire.c
+    bool superseded;            // the group was revived without this replica; it is retired too
+    uint64_t revival;           // of the log's last entry, and so of the configuration in force
 } raft_status_t;
 
 void raft_core_status (const raft_core_t *self, raft_status_t *status);
@@ -261,6 +263,9 @@ raft_term_t raft_core_last_term (const raft_core_t *self);
 
 // What the group was restored from, for the next snapshot; 0: not known (raft_origin.c).
 uint64_t raft_core_origin (const raft_core_t *self);
+
+// Describe this replica for the plan of a revival. `last_wall_ms` is left to the host.
+void raft_core_survivor (const raft_core_t *self, raft_survivor_t *survivor);
 
 // The whole invariant (asserted). Linear in what is in memory.
 void raft_core_check (const raft_core_t *self);

@@ -198,6 +198,7 @@ typedef struct {
             raft_term_t term;
             int failed_rc; // FAILED: why
             bool retired;  // this node has no part in the group any more (raft_retire.c)
+            bool superseded; // because the group was revived without it (raft_revival.c)
         } status;
     };
 } raft_effect_t;

@@ -222,6 +222,11 @@ static void s_campaign (raft_core_t *self, bool transfer, raft_effects_t *effect
     }
 }
 
+void raft_election_campaign (raft_core_t *self, raft_effects_t *effects)
+{
+    s_campaign (self, false, effects);
+}
+
 // Ask whether a campaign would be won; changes nothing but who is thought to lead [RAFT-7].
 static void s_ask_before (raft_core_t *self, raft_effects_t *effects)
 {
@@ -258,6 +263,10 @@ static void s_become_leader (raft_core_t *self, raft_effects_t *effects)
     raft_trace (self, DT_LOG_INFO, "become leader term=%lu own_first=%lu", self->hard_state.term,
                 self->lead.own_first);
     raft_sleep_end (self);
+    if (raft_revival_is_pending (self)) {
+        raft_revival_begin (self, effects);
+        return;
+    }
     raft_peers_begin (self);
     raft_propose_first (self, effects);
 }
@@ -290,6 +299,9 @@ static const char *s_may_not_lead (const raft_core_t *self)
     }
     if (self->retired) {
         return "retired";
+    }
+    if (raft_revival_is_pending (self)) {
+        return "this node's log is from before the group's revival";
     }
     if (self->stopping || self->install.index > 0 || self->repair_until > 0) {
         return "this node is stopping, installing a snapshot or repairing its log";
@@ -336,6 +348,9 @@ void raft_election_start (raft_core_t *self, const raft_event_t *event, raft_eff
     self->begun_ns = self->now_ns;
     raft_replica_start (self);
     raft_time_adopt (self, self->options.recovered.time_position, self->options.recovered.time_ms);
+    if (raft_revival_start (self, effects)) {
+        return;
+    }
     if (s_was_always_alone (self)) {
         if (!s_may_not_campaign (self)) {
             s_campaign (self, false, effects);
@@ -635,7 +650,7 @@ void raft_election_hard_state_durable (raft_core_t *self, const raft_event_t *ev
     }
     // The vote for oneself counts from now on.
     raft_node_list_add (&self->granted, self->options.node_id);
-    if (s_count (self) == RAFT_VOTE_WON) {
+    if (raft_revival_is_pending (self) || s_count (self) == RAFT_VOTE_WON) {
         s_become_leader (self, effects);
     } else {
         self->election_ns = s_draw_timeout_ns (self);
@@ -668,5 +683,6 @@ void raft_election_tell (raft_core_t *self, raft_effects_t *effects)
     effect->status.term = self->hard_state.term;
     effect->status.failed_rc = self->failed_rc;
     effect->status.retired = retired;
+    effect->status.superseded = self->revival.is_superseded;
     self->told = *effect;
 }

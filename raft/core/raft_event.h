@@ -7,6 +7,7 @@
 
 #include "raft/core/raft_config.h"
 #include "raft/core/raft_message.h"
+#include "raft/core/raft_revival.h"
 #include "raft/core/raft_room.h"
 #include "raft/core/raft_types.h"
 #include "storage/log/log_entry.h"
@@ -108,6 +109,9 @@ typedef enum {
 
     // transfer: make another voter the leader. Followed by one TRANSFER_ANSWER effect.
     RAFT_EVENT_TRANSFER,
+
+    // revive: one step of a revival. Followed by one CONFIG_ANSWER effect in the same step.
+    RAFT_EVENT_REVIVE,
 
     // Take nothing new; complete what is in flight; a DRAINED effect tells when that is done.
     RAFT_EVENT_STOP,
@@ -240,6 +244,10 @@ typedef struct {
             raft_node_id_t target; // 0: the voter that is furthest
             int64_t deadline_ns;   // given up from then on
         } transfer;
+        struct {
+            void *request;                   // the host's; comes back in the CONFIG_ANSWER effect
+            const raft_revival_step_t *step; // borrowed for the step
+        } revive;
     };
 } raft_event_t;
 

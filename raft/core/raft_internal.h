@@ -267,6 +267,13 @@ typedef struct {
     raft_index_t bad_index; // The file of this snapshot cannot be used any more; or 0.
 } raft_snapshot_t;
 
+// See raft_revival.c.
+typedef struct {
+    bool is_superseded;       // The group was revived without this replica.
+    raft_revival_step_t step; // The last INVITE or LEAD that was accepted; its revival is 0 if none.
+    int64_t invited_until_ns; // The invitation ends then.
+} raft_revival_t;
+
 struct raft_core {
     raft_core_options_t options; // limits with defaults filled in; recovered.configs is not valid
     group_settings_t settings;   // in force
@@ -354,6 +361,7 @@ struct raft_core {
     raft_index_t repair_until; // not 0: see raft_recovered_t
     raft_term_t repair_term;   // whose leader has said how far its log reaches
     raft_divergence_t astray;
+    raft_revival_t revival;
 
     raft_reads_t reads;
     raft_replica_t replica;
@@ -398,6 +406,8 @@ void raft_election_on_transfer (raft_core_t *self, const raft_message_t *message
 // Become follower of a term, which may be a new one, under a leader (0: not known).
 void raft_election_follow (raft_core_t *self, raft_term_t term, raft_node_id_t leader,
                            raft_effects_t *effects);
+// Begin the next term as a candidate, without asking first.
+void raft_election_campaign (raft_core_t *self, raft_effects_t *effects);
 // The leader was heard: put off the next campaign.
 void raft_election_heard (raft_core_t *self);
 // Wait a whole election time for the leader from now on.
@@ -445,6 +455,19 @@ raft_handler_fn raft_propose_clock;
 // Append a configuration as LEADER; it is in force at once. Returns its index.
 raft_index_t raft_propose_config (raft_core_t *self, const raft_config_t *config,
                                   raft_effects_t *effects);
+// The same for the entry that revives the group.
+void raft_propose_revival (raft_core_t *self, const raft_config_t *config, raft_effects_t *effects);
+
+// raft_revival.c
+raft_handler_fn raft_revival_step;
+// Go on from what the disk says of a revival. True: there is nothing else to start.
+bool raft_revival_start (raft_core_t *self, raft_effects_t *effects);
+// Whether the log is from before the revival that the term belongs to.
+bool raft_revival_is_pending (const raft_core_t *self);
+// Write the first entry of a revival, as a LEADER that has no peers yet.
+void raft_revival_begin (raft_core_t *self, raft_effects_t *effects);
+// Look at a message before anything else does. False: it must not be handled.
+bool raft_revival_hear (raft_core_t *self, const raft_message_t *message, raft_effects_t *effects);
 
 // raft_origin.c
 // Whether somebody's origin is known to be another one.

@@ -117,6 +117,7 @@ typedef struct {
 typedef struct {
     raft_index_t config_index; // of the committed configuration without the receiver; 0: the
                                // sender's node has let the group go for good
+    uint64_t revival;          // not 0: the group has been revived so often (raft_revival.c)
 } raft_gone_t;
 
 typedef struct raft_message {

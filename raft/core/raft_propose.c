@@ -9,6 +9,7 @@
 #include "base/dt_planted.h"
 #include "raft/core/raft_internal.h"
 #include "raft/core/raft_trace.h"
+#include "transport/protocol/protocol_operation.h"
 
 // Stamp a batch, put it behind the log and have it written.
 static void s_append (raft_core_t *self, log_batch_t *batch, uint64_t bytes,
@@ -91,6 +92,14 @@ raft_index_t raft_propose_config (raft_core_t *self, const raft_config_t *config
     s_append_own (self, s_config_batch (config, 1), effects);
     raft_membership_push (self, index, config, effects);
     return index;
+}
+
+void raft_propose_revival (raft_core_t *self, const raft_config_t *config, raft_effects_t *effects)
+{
+    log_batch_t *batch = s_config_batch (config, 1);
+    batch->entries[0].operation = PROTOCOL_GROUP_REVIVE;
+    s_append_own (self, batch, effects);
+    raft_membership_push (self, raft_log_last (self->log), config, effects);
 }
 
 // Whether a CLOCK entry may be appended once the machine wants one: what it wants is known as of

@@ -46,6 +46,7 @@ const char *raft_event_name (raft_event_kind_t kind)
         [RAFT_EVENT_SNAPSHOT_INSTALLED] = "snapshot_installed",
         [RAFT_EVENT_CONFIG_CHANGE] = "config_change",
         [RAFT_EVENT_TRANSFER] = "transfer",
+        [RAFT_EVENT_REVIVE] = "revive",
         [RAFT_EVENT_STOP] = "stop",
     };
     dt_assert ((unsigned) kind < RAFT_EVENT_KINDS);

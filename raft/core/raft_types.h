@@ -24,6 +24,15 @@ enum {
 // one broken message would have the node, and then all, follow to the last term there is.
 #define RAFT_TERM_LEAP_MAX (UINT64_C (1) << 32)
 
+// The high bits of a term count how often the group has been revived (raft_revival.c). Revivals are
+// further apart than any leap, so no version ever follows a term into another revival by itself.
+enum { RAFT_REVIVAL_SHIFT = 33, RAFT_REVIVALS_MAX = 1000 };
+
+static inline uint64_t raft_term_revival (raft_term_t term)
+{
+    return term >> RAFT_REVIVAL_SHIFT;
+}
+
 // Roles and their legal moves:
 //
 //     FOLLOWER --(campaign)--> CANDIDATE --(votes of a quorum)--> LEADER

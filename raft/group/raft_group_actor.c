@@ -157,6 +157,9 @@ static void s_on_requests (raft_group_t *self, net_requests_t *requests)
     if (!self->core) {
         raft_group_refuse_all (self, requests, DT_ERR_NOT_READY,
                                "the group is recovering; try again soon");
+    } else if (raft_group_is_out_of_service (self, requests)) {
+        raft_group_refuse_all (self, requests, DT_ERR_NOT_LEADER,
+                               "the group was revived without this node's replica; ask another node");
     } else if (requests->message.type == NET_WRITE) {
         s_propose (self, requests);
     } else if (requests->message.type == NET_READ) {

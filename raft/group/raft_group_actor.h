@@ -140,6 +140,9 @@ bool raft_group_has_entries (const raft_group_t *self);
 // Retired: this node has no part in the group any more. Any thread.
 bool raft_group_retired (const raft_group_t *self);
 
+// The latest revival that this replica knows of, and whether that has left it out. Any thread.
+uint64_t raft_group_revival (const raft_group_t *self, bool *is_superseded);
+
 // The index of the latest configuration, if this node is a member of that; otherwise 0. UINT64_MAX
 // while the group recovers. Any thread.
 // *term is that of the log's last entry when that configuration came into force.

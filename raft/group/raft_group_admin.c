@@ -168,6 +168,11 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     }
     s_add_alarmed (self->options.alarmed, pairs);
     message->count = 13 + sizeof numbers / sizeof *numbers;
+    if (raft_term_revival (status.hard_state.term) > 0) {
+        protocol_status_add_uint (pairs, "revival", raft_term_revival (status.hard_state.term));
+        protocol_status_add_bool (pairs, "superseded", status.superseded);
+        message->count += 2;
+    }
     if (plain) {
         protocol_status_add_uint (pairs, "plain_clients", atomic_load (&plain->clients.open));
         protocol_status_add_uint (pairs, "plain_peers", atomic_load (&plain->peers.open));
@@ -354,6 +359,9 @@ void raft_group_on_admin (raft_group_t *self, net_requests_t *requests)
         return;
     case PROTOCOL_TOPIC_FILE_READ:
         raft_group_on_topic_file_read (self, requests);
+        return;
+    case PROTOCOL_REPLICA_REVIVE:
+        raft_group_on_revive (self, requests);
         return;
     default: // PROTOCOL_SNAPSHOT_TAKE
         raft_group_on_snapshot_take (self, requests);

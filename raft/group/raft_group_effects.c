@@ -23,6 +23,7 @@ static void s_append (raft_group_t *self, raft_effect_t *effect)
     append->batch = effect->append.batch;
     append->first = effect->append.first;
     append->last = effect->append.last;
+    self->last_wall_ms = log_batch_entry (append->batch, append->last)->wall_ms;
     effect->append.batch = NULL;
     actor_answer (self->actor, self->log_writer, &append->message);
 }
@@ -219,6 +220,8 @@ static void s_status (raft_group_t *self, const raft_effect_t *effect)
     atomic_store (&self->ready, effect->status.ready);
     atomic_store (&self->settled, effect->status.ready || effect->status.retired ||
                                       (effect->status.role == RAFT_FOLLOWER && led));
+    atomic_store (&self->superseded, effect->status.superseded);
+    atomic_store (&self->revival, raft_term_revival (effect->status.term));
     s_tell_keeper (self, effect->status.retired);
     int rc = effect->status.failed_rc;
     if (atomic_exchange (&self->disk_failure, rc) != rc && rc != 0 && self->options.is_hidden &&

@@ -76,6 +76,9 @@ struct raft_group {
     atomic_bool settled;                            // there is a leader, here or elsewhere
     atomic_bool waits;                              // for other voters, who may not run yet
     atomic_bool retired;                            // this node has no part in the group any more
+    atomic_bool superseded;                         // It was revived without this replica.
+    atomic_uint_least64_t revival;                  // The revival of the current term.
+    uint64_t last_wall_ms;                          // Of the last entry appended or replayed; or 0.
     atomic_uint_least64_t member_index;             // See raft_group_member_index.
     atomic_uint_least64_t member_term;              // The same. It is stored before the index.
     bool has_returned;                              // See raft_recovered_t.
@@ -193,6 +196,14 @@ void raft_group_answer (raft_group_t *self, net_requests_t *requests, int rc, ui
 void raft_group_on_admin (raft_group_t *self, net_requests_t *requests);
 void raft_group_answer_change (raft_group_t *self, const raft_effect_t *effect);
 void raft_group_answer_transfer (raft_group_t *self, const raft_effect_t *effect);
+
+// raft_group_revival.c
+void raft_group_on_revive (raft_group_t *self, net_requests_t *requests);
+// Whether requests must be refused because a revival has left this replica out.
+bool raft_group_is_out_of_service (const raft_group_t *self, const net_requests_t *requests);
+// Whether a PEER_KIND_UNHEARD is from before a revival. It becomes an append then, which the core
+// only answers with a notice.
+bool raft_group_hears_stranger (const raft_group_t *self, peer_message_t *peer);
 
 // raft_group_backup.c: snapshots that clients ask for. Requests are taken over.
 void raft_group_on_snapshot_take (raft_group_t *self, net_requests_t *requests);

@@ -95,6 +95,10 @@ void raft_group_on_peer (raft_group_t *self, peer_message_t *peer)
         return;
     }
     peer->kind &= (uint8_t) ~PEER_KIND_HIDDEN;
+    if (peer->kind == PEER_KIND_UNHEARD && !raft_group_hears_stranger (self, peer)) {
+        peer_message_destroy (&peer);
+        return;
+    }
     if (s_is_from_wrong_directory (self, peer)) {
         s_ignore_wrong_directory (self, peer);
         return;

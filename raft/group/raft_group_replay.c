@@ -134,6 +134,8 @@ void raft_group_on_replay_read (raft_group_t *self, log_writer_read_done_t *done
     }
     dt_assert (log_batch_first (done->batch) == self->replay_next);
     uint64_t last = log_batch_last (done->batch);
+    const uint64_t wall_ms = log_batch_entry (done->batch, last)->wall_ms;
+    self->last_wall_ms = wall_ms > self->last_wall_ms ? wall_ms : self->last_wall_ms;
     machine_apply_t *apply = s_new_apply (done->batch, self->replay_next, last, true);
     actor_answer (self->actor, self->machine, &apply->message);
     done->batch = NULL;

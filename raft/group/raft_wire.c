@@ -273,7 +273,8 @@ peer_message_t *raft_wire_encode (raft_wire_cache_t *cache, uint32_t group_id,
         break;
     }
     case RAFT_MESSAGE_GONE:
-        WRITE (head, "", message->gone.config_index);
+        s_write (head, "", message->gone.revival > 0 ? 2 : 1,
+                 (uint64_t[]){message->gone.config_index, message->gone.revival});
         break;
     case RAFT_MESSAGE_TRANSFER:
         WRITE (head, "", message->transfer.cluster_time_ms);
@@ -469,6 +470,7 @@ static void s_decode_body (s_body_t *body, raft_message_t *message, uint32_t *co
     }
     case RAFT_MESSAGE_GONE:
         message->gone.config_index = s_number (body);
+        message->gone.revival = body->left > 0 ? s_number (body) : 0;
         break;
     case RAFT_MESSAGE_TRANSFER:
         message->transfer.cluster_time_ms = body->left > 0 ? s_number (body) : 0;

@@ -100,7 +100,7 @@ typedef struct {
     // The service's main fiber. It starts before any handler does. NULL: there is no such actor.
     void (*run) (void *argument, raft_calls_t *calls);
 
-    // Each message, and each client request with an operation from 121 to 126, gets a fiber of its
+    // Each message, and each client request of PROTOCOL_CLUSTER_TABLE, gets a fiber of its
     // own, so these may suspend. A message to this node itself runs in the fiber of its sender.
     raft_call_handler_fn *on_message;
     raft_call_handler_fn *on_client;

@@ -320,6 +320,13 @@ static int s_add_returning (raft_keeper_t *self, const raft_keeper_request_t *re
         *text = s_leads_text;
         return DT_ERR_CHANGE_BUSY;
     }
+    bool is_superseded;
+    (void) raft_node_group_revival (self->node, group_id, &is_superseded);
+    if (is_superseded) {
+        *text = "this node still has a replica from before the group's revival; first remove it "
+                "with dtctl group rm GROUP --on NODE";
+        return DT_ERR_BAD_CHANGE;
+    }
     if (state == GROUP_REMOVING) {
         *text = "the removal of this group from this node is not finished; repeat it first";
         return DT_ERR_CHANGE_BUSY;

@@ -102,6 +102,7 @@ void raft_keeper_on_told (raft_keeper_t *self, uint32_t node_id)
 }
 
 _Static_assert((int) RAFT_MESSAGE_VOTE == PEER_KIND_VOTE, "one number");
+_Static_assert((int) RAFT_MESSAGE_APPEND == PEER_KIND_APPEND, "one number");
 
 // Have a link made to who asks: perhaps no group here names it any more.
 static void s_name (raft_keeper_t *self, const raft_message_t *vote)

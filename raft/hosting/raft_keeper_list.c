@@ -3,6 +3,7 @@
 #include "base/dt_error.h"
 #include "raft/hosting/raft_keeper_internal.h"
 #include "transport/protocol/protocol_admin.h"
+#include "transport/protocol/protocol_revival.h"
 
 enum { ELSEWHERE_MAX = 65536 }; // As many groups as a cluster can have.
 
@@ -19,6 +20,11 @@ static const char *s_state_name (raft_node_group_state_t state)
 static const char *s_hint (const raft_keeper_t *self, uint32_t group_id,
                            raft_node_group_state_t state)
 {
+    bool is_superseded;
+    (void) raft_node_group_revival (self->node, group_id, &is_superseded);
+    if (is_superseded) {
+        return PROTOCOL_GROUP_SUPERSEDED;
+    }
     if (state == RAFT_NODE_GROUP_RETIRED) {
         return "this node is no longer a member of the group, or the group was removed; remove the "
                "leftover replica with dtctl group rm GROUP --on NODE";

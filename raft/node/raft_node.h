@@ -195,6 +195,9 @@ typedef enum {
 // Any thread. *failure: why it has failed, or 0.
 raft_node_group_state_t raft_node_group_state (raft_node_t *self, uint32_t group_id, int *failure);
 
+// See raft_group_revival; 0 and false if the group is not open. By the keeper.
+uint64_t raft_node_group_revival (raft_node_t *self, uint32_t group_id, bool *is_superseded);
+
 // See raft_group_member_index; 0 if the group is not open. By the keeper.
 raft_index_t raft_node_member_index (raft_node_t *self, uint32_t group_id, raft_term_t *term);
 

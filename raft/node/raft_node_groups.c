@@ -600,6 +600,13 @@ raft_node_group_state_t raft_node_group_state (raft_node_t *self, uint32_t group
     return raft_group_settled (hosted->group) ? RAFT_NODE_GROUP_FOLLOWS : RAFT_NODE_GROUP_STARTS;
 }
 
+uint64_t raft_node_group_revival (raft_node_t *self, uint32_t group_id, bool *is_superseded)
+{
+    const raft_hosted_t *hosted = s_find (self, group_id);
+    *is_superseded = false;
+    return hosted ? raft_group_revival (hosted->group, is_superseded) : 0;
+}
+
 raft_index_t raft_node_member_index (raft_node_t *self, uint32_t group_id, raft_term_t *term)
 {
     const raft_hosted_t *hosted = s_find (self, group_id);

@@ -282,6 +282,27 @@ START_TEST (snapshot_brings_back_sessions_and_machine_in_pieces_of_any_size)
 }
 END_TEST
 
+START_TEST (indexes_leap_at_a_revival_and_stay_there_after_a_snapshot)
+{
+    dt_random_t random;
+    dt_random_init (&random, 3);
+    s_fill ();
+    s_apply ((dt_entry_t){.type = DT_ENTRY_CONFIG, .operation = PROTOCOL_GROUP_REVIVE});
+    const uint64_t applied = s_index;
+    dt_buffer_t bytes = {0};
+    s_snapshot (&bytes, 100000);
+    s_machine->ops->destroy (s_machine);
+    s_machine = s_new ("tally");
+    ck_assert_int_eq (s_restore (s_machine, bytes.data, bytes.bytes, &random), 0);
+    dt_buffer_deinit (&bytes);
+    ck_assert_uint_eq (s_machine->ops->applied (s_machine), applied);
+
+    s_index = applied;
+    ck_assert_int_eq (s_command (TALLY_ADD, 0, 5, 0, 0), 0);
+    ck_assert_uint_gt (s_machine->ops->reply_index (s_machine), UINT64_C (1000000000000));
+}
+END_TEST
+
 START_TEST (snapshot_of_another_machine_is_refused)
 {
     dt_random_t random;
@@ -363,6 +384,7 @@ int main (void)
     tcase_add_test (tcase, entries_of_the_group_itself_do_not_reach_the_machine);
     tcase_add_test (tcase, requests_are_refused_with_the_reason);
     tcase_add_test (tcase, snapshot_brings_back_sessions_and_machine_in_pieces_of_any_size);
+    tcase_add_test (tcase, indexes_leap_at_a_revival_and_stay_there_after_a_snapshot);
     tcase_add_test (tcase, snapshot_of_another_machine_is_refused);
     tcase_add_test (tcase, snapshot_cut_anywhere_is_refused);
     tcase_add_test (tcase, reply_over_the_limit_is_left_out_and_said_so);

@@ -159,6 +159,25 @@ START_TEST (an_older_configuration_never_replaces_a_newer_one)
 }
 END_TEST
 
+START_TEST (a_revival_outranks_every_configuration_of_the_lost_replicas)
+{
+    s_host (1, 7, 9, "123");
+    s_fold ();
+    s_host (3, 7, 5, "3")->config->revival = 1;
+    s_fold ();
+    s_host (1, 7, 12, "12");
+    s_fold ();
+    ck_assert_str_eq (s_digits (&s_group (7)->voters), "3");
+    ck_assert_uint_eq (s_group (7)->leader, 3);
+    ck_assert_str_eq (s_digits (&s_group (7)->superseded), "12");
+    ck_assert_uint_eq (s_node (1)->state, CLUSTER_NODE_ACTIVE);
+
+    s_remove (1, 7);
+    s_fold ();
+    ck_assert_str_eq (s_digits (&s_group (7)->superseded), "2");
+}
+END_TEST
+
 START_TEST (the_leader_of_the_highest_term_counts)
 {
     s_host (1, 7, 3, "123");
@@ -512,6 +531,7 @@ int main (void)
     tcase_add_test (tests, members_that_do_not_report_appear_through_their_groups);
     tcase_add_test (tests, followers_speak_for_a_leader_that_does_not_report);
     tcase_add_test (tests, an_older_configuration_never_replaces_a_newer_one);
+    tcase_add_test (tests, a_revival_outranks_every_configuration_of_the_lost_replicas);
     tcase_add_test (tests, the_leader_of_the_highest_term_counts);
     tcase_add_test (tests, silence_drops_no_group_node_or_mount_point);
     tcase_add_test (tests, a_replica_that_replays_its_log_changes_no_mount_point);

@@ -41,7 +41,7 @@ static void s_configure (void *argument, const sim_cluster_node_t *node,
     sim_all_t *self = argument;
     for (size_t i = 0; i < options->groups_count; i++) {
         options->groups[i].later = i > 0;
-        options->groups[i].wrap = s_tap;
+        options->groups[i].wrap = node->is_left_out ? NULL : s_tap;
         options->groups[i].wrap_argument = &self->groups[i];
     }
     options->has_cluster_actor = options->has_migrator = true;
@@ -490,6 +490,27 @@ static void s_restore (sim_all_t *self, sim_cluster_t *cluster, const sim_node_o
     s_check_stores (self);
 }
 
+static void s_work (sim_all_t *self)
+{
+    s_set_busy (self, true);
+    sim_cluster_pass (self->cluster, MS (1000));
+    s_set_busy (self, false);
+    sim_all_await (self, s_lacks_rest);
+}
+
+// The users' indexes and fencing tokens must keep rising through all of this (sim_all_calls.c).
+static void s_revive (sim_all_t *self)
+{
+    s_set_busy (self, true);
+    const uint32_t survivor = sim_all_revive_cut_off (self);
+    s_set_busy (self, false);
+    sim_all_revive (self, survivor);
+    s_work (self);
+    sim_all_revive_return (self, survivor);
+    s_work (self);
+    s_check_stores (self);
+}
+
 static void s_deinit (sim_all_t *self)
 {
     sim_all_backup_delete (self);
@@ -527,6 +548,9 @@ void sim_all_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals
         sim_cluster_t *cluster =
             sim_cluster_new (seed, verbose, events, &self->totals->plans.cluster);
         s_restore (self, cluster, &options, &dump);
+        if (sim_is_fine (self) && cluster->nodes_count == 3) {
+            s_revive (self);
+        }
         sim_cluster_destroy (&cluster, result);
         result->trace = dt_hash_mix (result->trace + first.trace);
         result->virtual_ns += first.virtual_ns;

@@ -6,6 +6,7 @@
 //     sim_all_members.c    changes of members and of addresses by hand
 //     sim_all_backup.c     saves and restores backups
 //     sim_all_dump.c       reads all data through the protocol
+//     sim_all_revive.c     loses a majority of the nodes, revives the groups, and brings it back
 
 #ifndef SIM_ALL_INTERNAL_H
 #define SIM_ALL_INTERNAL_H
@@ -140,6 +141,15 @@ bool sim_all_backup_save (sim_all_t *self);
 void sim_all_backup_restore (sim_all_t *self, vfs_sim_disk_t *disk, raft_config_t *members,
                              uint32_t node_id);
 void sim_all_backup_delete (sim_all_t *self);
+
+// sim_all_revive.c
+// These are called in this order, in a cluster of three nodes without faults.
+// Cut one node off while the others go on, and return its id.
+uint32_t sim_all_revive_cut_off (sim_all_t *self);
+// Once the users have stopped, lose the other nodes and revive all groups.
+void sim_all_revive (sim_all_t *self, uint32_t survivor);
+// The lost nodes return while no user is busy.
+void sim_all_revive_return (sim_all_t *self, uint32_t survivor);
 
 // sim_all_dump.c
 // Append what all groups answer about their data, as lines of text. They must be read-only.

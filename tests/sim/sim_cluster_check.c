@@ -38,8 +38,17 @@ struct sim_cluster_check {
 
 enum { LOOKS_PER_CHECK = 64 }; // the core's invariant is linear in what is in memory
 
+enum { REVIVALS = 3 }; // The terms of so many take turns in `terms`.
+
+static raft_term_t s_base (raft_term_t term)
+{
+    return raft_term_revival (term) << RAFT_REVIVAL_SHIFT;
+}
+
 static s_term_t *s_term (sim_cluster_check_t *self, raft_term_t term)
 {
+    dt_assert (raft_term_revival (term) < REVIVALS);
+    term = (term - s_base (term)) * REVIVALS + raft_term_revival (term);
     if (term >= self->room) {
         uint64_t room = (term + 1) * 2;
         self->terms = dt_realloc (self->terms, room * sizeof *self->terms);
@@ -54,7 +63,7 @@ static s_term_t *s_term (sim_cluster_check_t *self, raft_term_t term)
 static void s_check_complete (sim_cluster_check_t *self, uint32_t node_id,
                               const raft_status_t *status)
 {
-    for (raft_term_t term = 0; term < status->hard_state.term; term++) {
+    for (raft_term_t term = s_base (status->hard_state.term); term < status->hard_state.term; term++) {
         uint64_t committed = s_term (self, term)->committed;
         if (committed > status->last) {
             sim_check_fail (self->check,

@@ -38,6 +38,7 @@ typedef struct {
     vfs_sim_faults_t disk_faults;
     bool lost;              // its disk is gone: its id never runs again
     bool joins;             // it waits to be added to the groups
+    bool is_left_out;       // Its groups were revived without it, so its replicas are not checked.
     int64_t wall_ms;        // offset of its wall clock
     int32_t ppm;            // of its monotonic clock
     sim_clock_t *clock;     // of this life; NULL: it is down

@@ -177,7 +177,7 @@ static void s_look (sim_cluster_node_t *self)
     for (uint32_t i = 0; i < cluster->groups_count; i++) {
         sim_cluster_group_t *group = &cluster->groups[i];
         const raft_core_t *core = sim_cluster_node_core (self, group->id);
-        if (core) {
+        if (core && !self->is_left_out) {
             sim_cluster_check_look (group->replicas, self->id, core, self->clock,
                                     sim_cluster_now_ns (cluster));
         } else { // it recovers: another life of the replica, if not of the node

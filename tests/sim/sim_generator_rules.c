@@ -46,6 +46,9 @@
 #define RULE_COMMAND           UNSERVED, 1, "[ 0..65535 value ]"
 #define RULE_QUERY             UNSERVED, 1, "[ 0..65535 value ]"
 
+// Only nodes may send this one.
+#define RULE_REPLICA_REVIVE    UNSERVED, 1, "[ 0..3 1 1 0 0 0 [ ] ]"
+
 // These must fit the state of the whole cluster (sim_plans_operator.c, sim_plans_hand.c, sim_all_*.c).
 #define RULE_GROUP_ADD         OPERATOR, 0, ""
 #define RULE_GROUP_REMOVE      OPERATOR, 0, ""
@@ -53,6 +56,7 @@
 #define RULE_PLAN_CANCEL       OPERATOR, 0, ""
 #define RULE_CLUSTER_SET       OPERATOR, 0, ""
 #define RULE_CATALOG_REBUILD   OPERATOR, 0, ""
+#define RULE_GROUP_REVIVE      OPERATOR, 0, ""
 #define RULE_CONFIG_PREPARE    OPERATOR, 0, ""
 #define RULE_CONFIG_COMMIT     OPERATOR, 0, ""
 #define RULE_CONFIG_ABORT      OPERATOR, 0, ""

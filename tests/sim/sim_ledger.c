@@ -80,6 +80,15 @@ uint64_t sim_ledger_last (const sim_ledger_t *self)
     return s_count (self) ? s_record (self, s_count (self) - 1)->position : 0;
 }
 
+uint64_t sim_ledger_forget_after (sim_ledger_t *self, uint64_t position)
+{
+    const uint64_t index = s_count (self) ? s_record (self, s_count (self) - 1)->index : 0;
+    while (sim_ledger_last (self) > position) {
+        self->records.bytes -= sizeof (record_t);
+    }
+    return index;
+}
+
 static void s_append (sim_ledger_t *self, const record_t *seen)
 {
     const record_t *last = s_find (self, sim_ledger_last (self));

@@ -38,6 +38,10 @@ dt_machine_t *sim_ledger_tap (sim_ledger_t *self, dt_machine_t *machine);
 // The position in the log of the last entry that any replica has applied.
 uint64_t sim_ledger_last (const sim_ledger_t *self);
 
+// The group is revived from a replica that has committed this much. Returns the highest index that
+// any replica has reached.
+uint64_t sim_ledger_forget_after (sim_ledger_t *self, uint64_t position);
+
 // A client has got this reply to a write.
 void sim_ledger_acknowledged (sim_ledger_t *self, uint32_t operation,
                               const protocol_reply_t *reply);

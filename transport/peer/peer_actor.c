@@ -108,6 +108,15 @@ static bool s_may_say (const peer_part_t *part, bool believed)
     return believed || (part->kind & ~PEER_KIND_HIDDEN) == PEER_KIND_VOTE;
 }
 
+// A former member's key may still be known here, but is no longer let in. Such a node can connect only
+// with the cluster key, and is then a stranger whoever vouches for it.
+static bool s_is_shut_out (const peer_link_t *peer, uint64_t who, int64_t now_ns)
+{
+    return peer->links->port->closed && who == 0 && peer->memberships == 0 &&
+           !peer->listing.is_trusted && peer_known_any (&peer->known) &&
+           now_ns >= peer->keyless_until_ns;
+}
+
 // An answer comes from a node that this one has chosen to ask, so the asker judges it.
 static void s_deliver (peers_t *self, peer_link_t *peer, const peer_part_t *part, dt_blob_t *frame,
                        bool is_answer, uint64_t directory_id, int64_t now_ns)
@@ -115,14 +124,18 @@ static void s_deliver (peers_t *self, peer_link_t *peer, const peer_part_t *part
     // Nodes without a cluster key do not vouch for new members, so all senders count while such
     // nodes are allowed, as they do in a cluster without encryption.
     bool believed =
-        peer_port_allows_plain (self->port) || peer_table_believes (&self->table, peer, now_ns);
-    if (!is_answer && !s_may_say (part, believed)) {
+        (peer_port_allows_plain (self->port) || peer_table_believes (&self->table, peer, now_ns)) &&
+        (is_answer || !s_is_shut_out (peer, peer->who, now_ns));
+    const bool is_unheard = !is_answer && !s_may_say (part, believed);
+    if (is_unheard) {
         peer->refused++;
         // A node that waits to be added offers its access rules as soon as it has a link.
         if (peer->listing.node_id == 0 || part->group != PEER_GROUP_OF_NODE) {
             peer_disbelieve (peer, now_ns);
         }
-        return;
+        if (part->kind != PEER_KIND_APPEND || part->group == PEER_GROUP_OF_NODE) {
+            return;
+        }
     }
     peer_group_t *group = peer_table_group (&self->table, part->group);
     if (!group) {
@@ -137,7 +150,7 @@ static void s_deliver (peers_t *self, peer_link_t *peer, const peer_part_t *part
     message->node_id = peer->node_id;
     message->group_id = part->group;
     message->term = part->term;
-    message->kind = part->kind;
+    message->kind = is_unheard ? PEER_KIND_UNHEARD : part->kind;
     message->stranger = !believed;
     message->directory_id = directory_id;
     message->blob = dt_blob_ref (frame);
@@ -325,7 +338,8 @@ static void s_on_life (peers_t *self, const transport_message_t *message, peer_f
     peer_link_t *peer = peer_table_add (&self->table, header->from);
     // A former member can connect only with the cluster key, because its node key is not accepted
     // any more. It may then ask what any stranger may ask, above all for the access rules.
-    bool is_stranger = message->who == 0 && !peer_table_believes (&self->table, peer, now_ns);
+    bool is_stranger = (message->who == 0 && !peer_table_believes (&self->table, peer, now_ns)) ||
+                       s_is_shut_out (peer, message->who, now_ns);
     if (!peer_link_is_proven (peer, message->who, header->boot_id, now_ns) && !is_stranger) {
         peer->refused++;
         peer_refuse_key (peer, route, now_ns);

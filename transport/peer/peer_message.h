@@ -48,6 +48,11 @@ typedef enum {
 // to the group of the node, which may know what became of it.
 #define PEER_KIND_VOTE 1
 
+// The append of a stranger is not heard. Its group gets it under another kind, so that it can tell
+// a leader from before a revival to stop.
+#define PEER_KIND_APPEND  3
+#define PEER_KIND_UNHEARD 0x7f
+
 // This bit is set in the kind of each message of a hidden group. Another node may have an ordinary
 // group with the same id (protocol_catalog.h), and the two must never take each other's messages.
 #define PEER_KIND_HIDDEN 0x80

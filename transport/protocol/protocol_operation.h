@@ -129,7 +129,9 @@ typedef enum {
     X (CATALOG_REBUILD,   125, catalog_rebuild,   NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ dry-run ? ]") \
     X (BACKUP_NOTE,       126, backup_note,       NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ node ? ]")
+       "[ node ? ]") \
+    X (GROUP_REVIVE,      189, group_revive,      NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ group, dry-run ?, source ?, last-index ? ]")
 
 // A group, whatever its state machine.
 #define PROTOCOL_GROUP_TABLE(X) \
@@ -152,6 +154,8 @@ typedef enum {
        "[ index, offset ]") \
     X (TOPIC_FILE_READ,   140, topic_file_read,   ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ index, create-index, first-offset, block, blocks ]; at most 128 blocks") \
+    X (REPLICA_REVIVE,    190, replica_revive,    ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ step, revival, source, commit-index, last-index, last-term, [ node ... ] ]") \
     X (SNAPSHOT_TAKE,     100, snapshot_take,     ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "nil")
 
@@ -371,7 +375,8 @@ enum {
 // Whether the operation is one of PROTOCOL_CLUSTER_TABLE.
 static inline bool protocol_is_of_cluster (uint32_t operation)
 {
-    return operation >= PROTOCOL_CLUSTER_GET && operation <= PROTOCOL_BACKUP_NOTE;
+    return (operation >= PROTOCOL_CLUSTER_GET && operation <= PROTOCOL_BACKUP_NOTE) ||
+           operation == PROTOCOL_GROUP_REVIVE;
 }
 
 // A row.

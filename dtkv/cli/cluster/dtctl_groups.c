@@ -271,6 +271,7 @@ static const s_verb_t s_verbs[] = {
     {"add", true, true, s_add, {"node", "voters", "observers", "waiting", "dry-run"}},
     {"rm", true, false, dtctl_group_remove, {"node", "on", "snapshot", "dry-run", "force", "yes"}},
     {"restart", true, false, s_restart, {"node", "on"}},
+    {"revive", true, false, NULL, {"all", "dry-run", "yes"}},
     {"set", true, true, NULL, {NULL}},
     {"show", true, false, NULL, {NULL}},
 };
@@ -294,12 +295,14 @@ static const s_verb_t *s_find_verb (dtctl_t *self, uint64_t *id)
     for (size_t i = 0; i < sizeof s_verbs / sizeof s_verbs[0]; i++) {
         verb = strcmp (s_verbs[i].name, self->args.arguments[0]) == 0 ? &s_verbs[i] : verb;
     }
-    if (!verb || count < 1u + verb->about_one ||
-        (count > 1u + verb->about_one && !verb->takes_settings) ||
-        (verb->about_one &&
+    const bool about_one = verb && verb->about_one &&
+                           !(dtctl_args_has (&self->args, "all") && s_takes_flag (verb, "all"));
+    if (!verb || count < 1u + about_one || (count > 1u + about_one && !verb->takes_settings) ||
+        (about_one &&
          (dtctl_parse_number (self->args.arguments[1], UINT32_MAX, id) != 0 || *id == 0))) {
         dtctl_usage (self, "use group ls, group rm|status|restart|show ID, group add ID "
-                           "[KEY=VALUE...] or group set ID KEY=VALUE...; ids start at 1");
+                           "[KEY=VALUE...], group set ID KEY=VALUE... or group revive ID|--all; "
+                           "ids start at 1");
         return NULL;
     }
     for (const dtctl_flag_t *flag = dtctl_group_flags; flag->name; flag++) {
@@ -317,6 +320,9 @@ int dtctl_groups (dtctl_t *self)
     const s_verb_t *verb = s_find_verb (self, &id);
     if (!verb) {
         return DTCTL_EXIT_USAGE;
+    }
+    if (strcmp (verb->name, "revive") == 0) {
+        return dtctl_revive (self, (uint32_t) id);
     }
     if (!verb->run) { // about the group, not about nodes
         self->group = (uint32_t) id;

@@ -22,4 +22,7 @@ bool dtctl_lineage_are_rivals (const dtctl_nodes_t *work, const dt_node_ids_t *i
 // group rm ID --force.
 int dtctl_lineage_abandon (dtctl_nodes_t *work);
 
+// group revive ID, or with the id 0, group revive --all. It is in dtctl_revive.c.
+int dtctl_revive (dtctl_t *self, uint32_t group_id);
+
 #endif // DTCTL_LINEAGE_H

@@ -23,6 +23,15 @@ void dtctl_others_deinit (dtctl_others_t *self)
     admin_cluster_deinit (&self->view);
 }
 
+static uint64_t s_count_superseded (const cluster_catalog_t *catalog)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < catalog->groups_count; i++) {
+        count += catalog->groups[i].superseded.count;
+    }
+    return count;
+}
+
 void dtctl_others_output (const dtctl_others_t *self, dtctl_output_t *out)
 {
     if (self->is_wanted && self->code == DT_SUCCESS &&
@@ -33,6 +42,8 @@ void dtctl_others_output (const dtctl_others_t *self, dtctl_output_t *out)
         dtctl_output_number (out, "cluster_nodes_down", self->health.nodes_down);
         dtctl_output_signed (out, "cluster_tolerates", self->health.tolerates);
         dtctl_output_bool (out, "cluster_complete", self->view.is_complete);
+        dtctl_output_number (out, "cluster_replicas_superseded",
+                             s_count_superseded (&self->view.catalog));
     }
 }
 
@@ -182,6 +193,20 @@ static bool s_tell_rivals (const cluster_catalog_t *catalog)
     return any;
 }
 
+static void s_tell_superseded (const cluster_catalog_t *catalog)
+{
+    for (size_t i = 0; i < catalog->groups_count; i++) {
+        const cluster_group_t *group = &catalog->groups[i];
+        for (uint32_t j = 0; j < group->superseded.count; j++) {
+            const uint32_t node = group->superseded.ids[j];
+            dtctl_view_remark ("note: group %" PRIu32 " was revived without the replica on node "
+                               "%" PRIu32 ", which is refused. Remove it with dtctl group rm "
+                               "%" PRIu32 " --on %" PRIu32,
+                               group->id, node, group->id, node);
+        }
+    }
+}
+
 int dtctl_others_tell (const dtctl_others_t *self)
 {
     if (!self->is_wanted) {
@@ -198,6 +223,11 @@ int dtctl_others_tell (const dtctl_others_t *self)
         s_tell_groups (catalog, false);
     }
     const bool has_rivals = s_tell_rivals (catalog);
+    s_tell_superseded (catalog);
+    if (health->groups_unavailable > 0) {
+        dtctl_view_remark ("note: if most voters of a group are lost for good, see dtctl group "
+                           "revive --all --dry-run");
+    }
     const uint32_t nodes = s_tell_nodes (catalog);
     dtctl_view_tell_gaps (&self->view);
     s_tell_notes (self);

@@ -420,7 +420,7 @@ static const dtctl_command_t s_other_commands[] = {
      "  dtctl level raise\n",
      dtctl_level_flags, 1, 1, dtctl_level},
     {"group", s_groups,
-     "ls | rm|status|restart|show ID | add ID [KEY=VALUE...] | set ID KEY=VALUE...",
+     "ls | rm|status|restart|show|revive ID | add ID [KEY=VALUE...] | set ID KEY=VALUE...",
      "add, remove, inspect or configure raft groups",
      "ls        list all groups: the nodes that host them, their leaders, and any failures\n"
      "status    show the nodes, the leader and any failures of one group\n"
@@ -435,6 +435,9 @@ static const dtctl_command_t s_other_commands[] = {
      "          give up a group that has lost its quorum for good, and its data\n"
      "restart   restart a group on the nodes where it has failed, once you have repaired the disk.\n"
      "          With --on 3, restart the group on node 3 even if it has not failed there\n"
+     "revive    continue a group that has lost its quorum for good from its best surviving replica.\n"
+     "          The latest writes may be lost; --dry-run says which. It needs the permission `admin`.\n"
+     "          With --all in place of ID, revive every group that has no quorum\n"
      "\n"
      "dtctl contacts each node directly, and learns the addresses from the cluster. Use --node for a\n"
      "node that the cluster does not know. With --group, `group ls` lists only that group's nodes. If a\n"
@@ -446,6 +449,7 @@ static const dtctl_command_t s_other_commands[] = {
      "  dtctl group add 103 --voters 1,2,3 history-bytes-max=1MiB\n"
      "  dtctl --group 103 put greeting hello\n"
      "  dtctl group set 103 sleep-after=0s history-bytes-max=default\n"
+     "  dtctl group revive --all --dry-run\n"
      "  dtctl group rm 103 --dry-run\n",
      dtctl_group_flags, 1, 2 + GROUP_SETTINGS, dtctl_groups},
     {"mount", s_groups, "PATH GROUP", "store a subtree in another raft group (shard)",

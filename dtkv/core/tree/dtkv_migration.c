@@ -38,7 +38,7 @@ void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
     if (!self->is_used) {
         return;
     }
-    msgpack_write_array (out, ELEMENTS);
+    msgpack_write_array (out, ELEMENTS + (self->revivals > 0));
     msgpack_write_uint (out, self->index_offset);
     msgpack_write_uint (out, self->switch_index);
     msgpack_write_uint (out, self->purge_ms);
@@ -59,6 +59,9 @@ void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
     s_write_bytes (out, &departure->note);
     s_write_bytes (out, &self->arrival.top);
     s_write_bytes (out, &tree->hidden.path);
+    if (self->revivals > 0) {
+        msgpack_write_uint (out, self->revivals);
+    }
 }
 
 static uint32_t s_read_32 (msgpack_cursor_t *cursor, uint32_t max)
@@ -107,7 +110,9 @@ bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, msgp
     s_read_bytes (&cursor, PROTOCOL_SUBTREE_NOTE_BYTES_MAX, &departure->note);
     s_read_bytes (&cursor, DTKV_NODE_BYTES, &self->arrival.top);
     s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, hidden_path);
-    return elements == ELEMENTS && msgpack_cursor_finished (&cursor);
+    self->revivals = elements > ELEMENTS ? msgpack_cursor_uint (&cursor) : 0;
+    return elements == ELEMENTS + (self->revivals > 0 ? 1u : 0u) &&
+           msgpack_cursor_finished (&cursor);
 }
 
 static bool s_departure_is_sound (const dtkv_tree_t *tree)

@@ -50,6 +50,7 @@ typedef struct {
 
 typedef struct {
     uint64_t index_offset; // An entry's index in the store is its position in the log plus this.
+    uint64_t revivals;     // How often the offset has risen for a revival (dtkv_revival.c).
     uint64_t switch_index; // The last entry by which a move changed who serves a path.
     uint64_t purge_ms;     // When the next slice of a leftover is deleted; 0 if there is none.
     dtkv_departure_t departure;

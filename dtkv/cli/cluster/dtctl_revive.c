@@ -1,0 +1,258 @@
+// dtctl_revive - group revive: shows what a revival would lose, asks, and has a node carry it out.
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/admin/admin_revival.h"
+#include "dtkv/cli/cluster/dtctl_lineage.h"
+#include "dtkv/cli/cluster/dtctl_view.h"
+#include "dtkv/cli/text/dtctl_text.h"
+
+enum { WAIT_FOR_LOST_MS = 2000 }; // The node spends about this long on those that do not answer.
+
+typedef struct {
+    dtctl_t *ctl;
+    admin_cluster_t view;
+    admin_revival_t *items; // Owned.
+    size_t count;
+    bool is_all;
+    int rc; // The exit code of the first failure.
+} s_work_t;
+
+// The node has the guards, but dtctl may reach a leader from which the node is cut off.
+static void s_add (s_work_t *work, uint32_t id)
+{
+    const cluster_group_t *group = cluster_catalog_group (&work->view.catalog, id);
+    const cluster_node_t *leader =
+        group ? cluster_catalog_node (&work->view.catalog, group->leader) : NULL;
+    admin_revival_t *item = &work->items[work->count++];
+    item->request = (protocol_revive_t){.group = id, .is_dry_run = true};
+    if (leader && leader->is_up && cluster_ids_has (&group->healthy, leader->id)) {
+        item->code = DT_BAD_CHANGE;
+        snprintf (item->why, sizeof item->why, "it is not lost: node %" PRIu32 " leads it",
+                  leader->id);
+    }
+}
+
+static int s_complain (const s_work_t *work, const admin_revival_t *item)
+{
+    char action[48];
+    snprintf (action, sizeof action, "group revive %" PRIu32, item->request.group);
+    if (item->code == DT_DENIED) {
+        return dtctl_fail_right (action, dt_bytes (NULL, 0), item->code, "admin");
+    }
+    if (item->code == DT_UNKNOWN_OPERATION) {
+        dtctl_complain ("%s: node %" PRIu32 " runs an older version, or runs alone without the "
+                        "setting `replicate`",
+                        action, work->ctl->limits.node_id);
+        return DTCTL_EXIT_PRECONDITION;
+    }
+    const bool is_open =
+        !item->request.is_dry_run && (item->code == DT_OUTCOME_UNKNOWN || item->code == DT_TIMEOUT);
+    dtctl_complain ("group %" PRIu32 " %s: %s", item->request.group,
+                    is_open ? "may have been revived; check with dtctl cluster" : "was not revived",
+                    item->why[0] ? item->why : dt_code_text (item->code));
+    if (is_open) {
+        return DTCTL_EXIT_UNKNOWN;
+    }
+    return item->code == DT_BAD_CHANGE || item->code == DT_CHANGE_BUSY ? DTCTL_EXIT_PRECONDITION
+                                                                       : DTCTL_EXIT_UNAVAILABLE;
+}
+
+// Send the requests, report those that fail, and keep the others.
+static void s_ask (s_work_t *work)
+{
+    admin_revive (work->ctl->client, work->ctl->timeout_ms + WAIT_FOR_LOST_MS, work->items,
+                  work->count);
+    size_t kept = 0;
+    for (size_t i = 0; i < work->count; i++) {
+        const admin_revival_t *item = &work->items[i];
+        if (item->code == DT_SUCCESS) {
+            work->items[kept++] = *item;
+        } else if (!work->is_all || item->code != DT_BAD_CHANGE || !item->request.is_dry_run) {
+            const int rc = s_complain (work, item);
+            work->rc = work->rc ? work->rc : rc;
+        }
+    }
+    work->count = kept;
+}
+
+static cluster_ids_t s_set_of (const protocol_revived_nodes_t *nodes)
+{
+    cluster_ids_t set = {0};
+    for (uint32_t i = 0; i < nodes->count; i++) {
+        (void) cluster_ids_add (&set, nodes->ids[i]);
+    }
+    return set;
+}
+
+static void s_describe_nodes (dt_buffer_t *text, const char *what,
+                              const protocol_revived_nodes_t *nodes)
+{
+    dtctl_ids_t ids = {0};
+    for (uint32_t i = 0; i < nodes->count; i++) {
+        dtctl_ids_add (&ids, nodes->ids[i]);
+    }
+    if (ids.count > 0) {
+        dt_buffer_printf (text, "  %s: %s\n", what, dtctl_ids_text (&ids, "node"));
+    }
+}
+
+static void s_describe (const s_work_t *work, const admin_revival_t *item, dt_buffer_t *text)
+{
+    const protocol_revived_t *revived = &item->revived;
+    dt_buffer_printf (
+        text, "group %" PRIu32 " %s from the replica on node %" PRIu32 "\n", item->request.group,
+        item->request.is_dry_run ? "would be revived" : "was revived", revived->source);
+    dt_buffer_printf (text, "  kept: all writes up to index %" PRIu64, revived->last_index);
+    if (revived->last_wall_ms != 0) {
+        dt_buffer_printf (text, ", which reach at least to ");
+        dtctl_text_time (text, revived->last_wall_ms);
+    }
+    dt_buffer_printf (text, "\n  %s\n",
+                      revived->drops_commits
+                          ? "lost: later writes that are known to have been acknowledged"
+                          : "may be lost: any later write that only the lost nodes had");
+    if (revived->commit_index < revived->last_index) {
+        dt_buffer_printf (text,
+                          "  the kept writes after index %" PRIu64
+                          " take effect even if their clients got no reply\n",
+                          revived->commit_index);
+    }
+    if (item->request.group == work->view.catalog.rules_group) {
+        dt_buffer_printf (text, "  it holds the access rules: a lost change is undone on every "
+                                "node, so check dtctl access show\n");
+    }
+    s_describe_nodes (text, "other members", &revived->invited);
+    s_describe_nodes (text, "refused from then on", &revived->left_out);
+}
+
+static void s_show (const s_work_t *work, const admin_revival_t *item)
+{
+    dtctl_output_t *out = work->ctl->out;
+    const protocol_revived_t *revived = &item->revived;
+    const cluster_ids_t invited = s_set_of (&revived->invited);
+    const cluster_ids_t left_out = s_set_of (&revived->left_out);
+    dt_buffer_t text = {0};
+    s_describe (work, item, &text);
+    dtctl_output_simple (out, "%.*s", (int) text.bytes, (const char *) text.data);
+    dt_buffer_deinit (&text);
+    dtctl_output_begin (out);
+    dtctl_output_number (out, "group", item->request.group);
+    dtctl_output_bool (out, "dry_run", item->request.is_dry_run);
+    dtctl_output_number (out, "revival", revived->revival);
+    dtctl_output_number (out, "source", revived->source);
+    dtctl_output_number (out, "last_index", revived->last_index);
+    if (revived->last_wall_ms != 0) {
+        dtctl_output_time (out, "last_write", revived->last_wall_ms);
+    } else {
+        dtctl_output_null (out, "last_write");
+    }
+    dtctl_output_number (out, "commit_index", revived->commit_index);
+    dtctl_output_bool (out, "loses_acknowledged_writes", revived->drops_commits);
+    dtctl_view_output_ids (out, "other_members", &invited);
+    dtctl_view_output_ids (out, "refused", &left_out);
+    dtctl_output_end (out);
+}
+
+static void s_warn (void)
+{
+    fputs (
+        "Make sure that the lost nodes are down: if they are only cut off, they serve clients\n"
+        "until they hear of the revival. After it:\n"
+        "  - Indexes and fencing tokens leap above all earlier ones. The history is discarded,\n"
+        "    so watchers are told of a gap and must read again.\n"
+        "  - A lock, lease or session that only the lost nodes knew is gone. Its holder may go on\n"
+        "    working until its next renewal fails, while the lock is granted again.\n"
+        "  - Topics get new ids, because the offsets of lost messages are given out again. "
+        "Readers\n"
+        "    must open them again, and jobs whose completion was lost are delivered again.\n"
+        "  - If a subtree was being moved from or to the group, check dtctl mounts.\n",
+        stderr);
+}
+
+static bool s_is_confirmed (s_work_t *work)
+{
+    if (dtctl_args_has (&work->ctl->args, "yes")) {
+        return true;
+    }
+    dt_buffer_t text = {0};
+    for (size_t i = 0; i < work->count; i++) {
+        s_describe (work, &work->items[i], &text);
+    }
+    fwrite (text.data, 1, text.bytes, stderr);
+    dt_buffer_deinit (&text);
+    s_warn ();
+    if (dtctl_confirm ("revive, and accept that writes may be lost?")) {
+        return true;
+    }
+    dtctl_complain ("nothing was revived; give --yes to confirm that writes may be lost");
+    work->rc = DTCTL_EXIT_USAGE;
+    return false;
+}
+
+static void s_tell_next_steps (const cluster_catalog_t *catalog)
+{
+    dtctl_view_remark ("next: %sremove the lost nodes with dtctl node remove, add replicas with "
+                       "dtctl node add ID --replicas 3, and take a new backup",
+                       catalog->reconciler == 0 ? "run dtctl catalog rebuild, " : "");
+}
+
+static void s_run (s_work_t *work)
+{
+    const bool is_dry_run = dtctl_args_has (&work->ctl->args, "dry-run");
+    s_ask (work);
+    if (work->count == 0) {
+        if (work->rc == 0) {
+            dtctl_view_remark ("no group has lost its quorum");
+        }
+        return;
+    }
+    if (!is_dry_run) {
+        if (!s_is_confirmed (work)) {
+            return;
+        }
+        for (size_t i = 0; i < work->count; i++) {
+            admin_revival_t *item = &work->items[i];
+            item->request = (protocol_revive_t){item->request.group, false, item->revived.source,
+                                                item->revived.last_index};
+        }
+        s_ask (work);
+    }
+    for (size_t i = 0; i < work->count; i++) {
+        s_show (work, &work->items[i]);
+    }
+    dtctl_output_flush (work->ctl->out);
+    if (is_dry_run) {
+        s_warn ();
+        dtctl_view_remark ("dry run: nothing was changed");
+    } else if (work->count > 0) {
+        s_tell_next_steps (&work->view.catalog);
+    }
+}
+
+int dtctl_revive (dtctl_t *self, uint32_t group_id)
+{
+    s_work_t work = {.ctl = self, .is_all = group_id == 0};
+    work.rc = dtctl_view_get (self, ADMIN_CLUSTER_SURVEY, &work.view);
+    const cluster_catalog_t *catalog = &work.view.catalog;
+    if (work.rc == 0 && work.view.removed_node != 0) {
+        dtctl_complain ("group revive: node %" PRIu32 " was removed from the cluster; use the "
+                        "endpoint of a member",
+                        work.view.removed_node);
+        work.rc = DTCTL_EXIT_PRECONDITION;
+    }
+    if (work.rc == 0) {
+        const size_t count = work.is_all ? catalog->groups_count : 1;
+        work.items = dt_zalloc (count + 1, sizeof *work.items);
+        for (size_t i = 0; i < count; i++) {
+            s_add (&work, work.is_all ? catalog->groups[i].id : group_id);
+        }
+        s_run (&work);
+    }
+    free (work.items);
+    admin_cluster_deinit (&work.view);
+    return work.rc;
+}

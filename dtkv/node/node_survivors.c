@@ -1,0 +1,176 @@
+#include "dtkv/node/node_survivors.h"
+
+#include <dirent.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+#include "storage/node/data_dir.h"
+#include "storage/vfs/vfs_posix.h"
+
+static const char s_part[] = "restore"; // In log lines.
+
+static char *s_join (const char *path, const char *name)
+{
+    dt_buffer_t joined = {0};
+    dt_buffer_printf (&joined, "%s/%s", path, name);
+    char *result = dt_zalloc (joined.bytes + 1, 1);
+    memcpy (result, joined.data, joined.bytes);
+    dt_buffer_deinit (&joined);
+    return result;
+}
+
+static bool s_is_data_directory (const char *path)
+{
+    char *groups = s_join (path, "groups");
+    const bool has_groups = node_backup_is_directory (groups);
+    free (groups);
+    return has_groups;
+}
+
+// Takes the path.
+static void s_add (node_survivors_t *self, char *path)
+{
+    self->items = dt_realloc (self->items, (self->count + 1) * sizeof *self->items);
+    self->items[self->count] = (node_survivor_t){0};
+    self->items[self->count++].path = path;
+}
+
+// If the folder cannot be listed, the listing of its groups says so.
+static void s_add_children (node_survivors_t *self, const char *path)
+{
+    struct dirent **names = NULL;
+    const int count = scandir (path, &names, NULL, alphasort);
+    for (int i = 0; i < count; i++) {
+        char *child = s_join (path, names[i]->d_name);
+        if (names[i]->d_name[0] != '.' && s_is_data_directory (child)) {
+            s_add (self, child);
+        } else {
+            free (child);
+        }
+        free (names[i]);
+    }
+    free (names);
+}
+
+// 0 if the identity is damaged, which the restore of the directory's groups then reports.
+static uint64_t s_cluster_id (const node_survivors_t *self, const char *path)
+{
+    vfs_posix_t *vfs = NULL;
+    data_dir_identity_t identity = {0};
+    const char *why = NULL;
+    const bool is_read = vfs_posix_new (path, self->env, &vfs) == 0 &&
+                         data_dir_read_identity (vfs_posix_vfs (vfs), &identity, &why) == 0;
+    vfs_posix_destroy (&vfs);
+    return is_read ? identity.cluster_id : 0;
+}
+
+static int s_check_one_cluster (const node_survivors_t *self)
+{
+    uint64_t first = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        const uint64_t id = s_cluster_id (self, self->items[i].path);
+        if (first != 0 && id != 0 && id != first) {
+            dt_log_error (self->env, s_part,
+                          "%s is from cluster %" PRIu64 ", but another directory next to it is "
+                          "from cluster %" PRIu64 "; keep only those of one cluster there",
+                          self->items[i].path, id, first);
+            return DT_ERR_INVALID;
+        }
+        first = first ? first : id;
+    }
+    return 0;
+}
+
+int node_survivors_find (node_survivors_t *self, const char *path, node_backup_groups_t *groups)
+{
+    int rc = node_backup_groups_list (groups, self->config, path, self->env);
+    node_backup_groups_t own = {0};
+    node_config_t *unnamed = dt_memdup (self->config, sizeof *unnamed);
+    unnamed->groups_count = 0;
+    rc = rc ? rc : node_backup_groups_list (&own, unnamed, path, self->env);
+    if (rc == 0 && own.count == 0) {
+        s_add_children (self, path);
+        rc = s_check_one_cluster (self);
+    }
+    for (size_t i = 0; rc == 0 && i < self->count; i++) {
+        node_survivor_t *item = &self->items[i];
+        rc = node_backup_groups_list (&item->groups, unnamed, item->path, self->env);
+        rc = rc ? rc : node_backup_groups_list (groups, self->config, item->path, self->env);
+    }
+    if (self->count == 0) {
+        s_add (self, dt_memdup (path, strlen (path) + 1));
+    }
+    node_backup_groups_deinit (&own);
+    free (unnamed);
+    return rc;
+}
+
+rules_edition_t *node_survivors_rules (const node_survivors_t *self)
+{
+    rules_edition_t *newest = NULL;
+    for (size_t i = 0; i < self->count; i++) {
+        rules_edition_t *rules = node_backup_rules_load (self->items[i].path, self->env);
+        if (rules && (!newest || rules_version_outranks (&rules->version, &newest->version))) {
+            rules_edition_release (&newest);
+            newest = rules;
+        } else {
+            rules_edition_release (&rules);
+        }
+    }
+    return newest;
+}
+
+// A member's replica beats a leftover. Otherwise the logs are compared as in an election.
+static bool s_is_better (const node_backup_t *backup, const node_backup_t *other)
+{
+    if (backup->is_leftover != other->is_leftover) {
+        return other->is_leftover;
+    }
+    return backup->term != other->term ? backup->term > other->term : backup->index > other->index;
+}
+
+int node_survivors_choose (const node_survivors_t *self, const node_backup_group_t *group,
+                           bool salvage, const char **path)
+{
+    size_t holders = 0;
+    *path = self->items[0].path;
+    for (size_t i = 0; i < self->count; i++) {
+        if (node_backup_groups_find (&self->items[i].groups, group->group_id)) {
+            *path = self->items[i].path;
+            holders++;
+        }
+    }
+    node_backup_t best = {.is_leftover = true};
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && holders > 1 && i < self->count; i++) {
+        if (node_backup_groups_find (&self->items[i].groups, group->group_id)) {
+            node_backup_t backup;
+            rc = node_backup_load (&backup, self->config, self->items[i].path, group, salvage,
+                                   self->env);
+            if (rc == 0 && backup.index > 0 && s_is_better (&backup, &best)) {
+                best = (node_backup_t){
+                    .is_leftover = backup.is_leftover, .term = backup.term, .index = backup.index};
+                *path = self->items[i].path;
+            }
+            node_backup_deinit (&backup);
+        }
+    }
+    if (rc == 0 && holders > 0) {
+        dt_log_info (self->env, s_part, "group %" PRIu32 " is taken from %s", group->group_id,
+                     *path);
+    }
+    return rc;
+}
+
+void node_survivors_deinit (node_survivors_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        free (self->items[i].path);
+        node_backup_groups_deinit (&self->items[i].groups);
+    }
+    free (self->items);
+    *self = (node_survivors_t){0};
+}

@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+"""Groups that have lost their quorum are revived, on real nodes with encryption and access rules."""
+
+import os
+import shutil
+
+import lib
+from lib import check, check_equal, until
+from test_access import DENIED
+from test_plans import World
+
+USAGE, REFUSED = 2, 4
+LEAP = 10**12
+
+
+def refused(world, words, *arguments, code=REFUSED):
+    ran = world.do(*arguments, code=code)
+    check(words in ran.err, ran.text + ran.err)
+
+
+def index_of_write(world, value):
+    return world.do("put", "app", value, "-o", "json").record()["index"]
+
+
+def is_superseded(world, number):
+    ran = world.ask_locally(number, "status", "-o", "json", code=None)
+    return ran.code == 0 and ran.record().get("superseded")
+
+
+def test_lost_groups_are_revived_and_the_old_majority_is_refused(workspace):
+    audit = os.path.join(workspace.path, "audit.log")
+    world = World(workspace)
+    world.catalog()
+    world.add_group(7, "--voters", "3")
+    operator = world.add("operator", "operate")
+    world.do("topic", "add", "log")
+    world.do("publish", "log", "kept")
+    world.ask_locally(3, "topic", "show", "log")
+    refused(world, "it is not lost", "group", "revive", 1, "--yes")
+
+    world.nodes[3].kill()
+    ghost = world.add("ghost", "all .")
+    lost_index = index_of_write(world, "lost")
+    for number in (1, 2):
+        world.nodes[number].kill()
+    world.nodes[3].start(wait=False, audit_file=audit)
+    check_equal(world.do("--group", 7, "get", "mark").text.strip(), "of 7")
+
+    check_equal(world.ask(operator, "group", "revive", "1", "-y", node=3, code=None).code, DENIED)
+    refused(world, "give --yes", "group", "revive", 1, code=USAGE)
+    revived = world.do("group", "revive", "--all", "--yes", "-o", "json").record()
+    check_equal((revived["group"], revived["source"], revived["refused"]), (1, 3, [1, 2]))
+    check(revived["last_index"] < lost_index, f"the last write is missing: {revived}")
+    check(index_of_write(world, "new") > lost_index + LEAP // 2, "the index has leapt")
+    check_equal(world.do("read", "log").lines, ["kept"])
+    check("group_revive" in world.run("audit", ".", audit).text, "it is audited")
+
+    # Nodes 1 and 2 have a quorum of group 1 and of the catalog, and later access rules.
+    for number in (1, 2):
+        world.nodes[number].start(wait=False)
+    until(lambda: is_superseded(world, 1) and is_superseded(world, 2), "they stop", period_s=0.2)
+    check_equal(world.do("get", "app", "--consistency", "stale").text.strip(), "new")
+    check("revived without the replica on node 2" in world.do("cluster").err, "it is shown")
+    check("ghost" not in world.do("access", "show").text, "the lost rule stays lost")
+    stale = ("get", "app", "--consistency", "stale")
+    until(
+        lambda: world.ask(ghost, *stale, node=1, code=None).code == DENIED,
+        "and is undone on the nodes that had it",
+        period_s=0.2,
+    )
+    check(1 in world.replicas(1), "the files are kept")
+
+    world.catalog()
+    world.do("group", "rm", 1, "--on", "1,2")
+    world.do("balance", "--replicas", 3)
+    check_equal(world.roles(1), dict.fromkeys((1, 2, 3), "voter"))
+    world.check_tidy()
+
+
+def test_a_restore_takes_each_group_from_its_best_survivor(workspace):
+    cluster = lib.Cluster(workspace, 3).start()
+    cluster.ctl("group", "add", "7", "--voters", "1")
+    cluster.ctl("--group", "7", "put", "mark", "only on node 1")
+    cluster.nodes[1].stop()
+    cluster.ctl("put", "app", "not on node 1")
+    folder = workspace.directory("survivors")
+    for number, node in cluster.nodes.items():
+        if node.alive():
+            node.stop()
+        shutil.move(node.data_dir, os.path.join(folder, f"node-{number}"))
+    node = workspace.node("restored", start=False)
+    lib.run([workspace.program("dtd"), "--restore", folder, "--data-dir", node.data_dir])
+    node.start()
+    check_equal(node.ctl("get", "app").text.strip(), "not on node 1")
+    check_equal(node.ctl("--group", "7", "get", "mark").text.strip(), "only on node 1")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
