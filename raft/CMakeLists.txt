@@ -11,6 +11,7 @@ dt_library (dt_raft
             machine/raft_machine_actor.c machine/raft_machine_messages.c machine/raft_machine_snapshots.c machine/raft_machine_streams.c node/raft_node.c node/raft_node_groups.c
             hosting/raft_calls.c hosting/raft_calls_serve.c hosting/raft_calls_thread.c hosting/raft_calls_trust.c
             hosting/raft_keeper_hubs.c hosting/raft_keeper_rules.c
+            group/raft_group_addresses.c
             group/raft_group_backup.c
             machine/raft_machine_pacing.c machine/raft_machine_reads.c machine/raft_turns.c
             node/raft_node_inspect.c

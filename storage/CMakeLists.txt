@@ -30,6 +30,7 @@ dt_library (dt_storage
             node/data_dir_identity.c
             node/group_catalog.c
             node/group_steps.c
+            node/address_file.c
             node/catalog_file.c
             node/hidden_groups.c
             node/record_file.c

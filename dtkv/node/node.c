@@ -246,18 +246,24 @@ static const char *s_lacks_machine (void *argument, const group_settings_t *sett
     return node_machine_lack (self->config, settings);
 }
 
+// NULL if nobody can be told to connect to the endpoint.
+static const char *s_if_address (const char *endpoint)
+{
+    size_t bytes = strlen (endpoint);
+    bool is_address =
+        bytes <= RAFT_ENDPOINT_BYTES_MAX && protocol_endpoint_is_address (endpoint, bytes);
+    return is_address ? endpoint : NULL;
+}
+
 // Where clients elsewhere reach this node: as the cluster's settings say, else its own endpoint if
 // that names a host.
 static const char *s_known_endpoint (const node_t *self)
 {
     const raft_node_info_t *me = raft_config_node (self->config->members, self->config->node_id);
-    if (me && me->service[0]) {
-        return me->service;
+    if (*self->config->advertise_service) {
+        return self->config->advertise_service;
     }
-    size_t bytes = strlen (self->ports.named);
-    bool known = bytes <= RAFT_ENDPOINT_BYTES_MAX &&
-                 protocol_endpoint_is_address (self->ports.named, bytes);
-    return known ? self->ports.named : NULL;
+    return me && me->service[0] ? me->service : s_if_address (self->ports.named);
 }
 
 // An empty variable in a script is easily taken for no members.
@@ -305,11 +311,13 @@ static bool s_lacks_cluster_key (const node_t *self)
 static void s_new_cluster_actor (node_t *self, raft_node_options_t *options)
 {
     const node_config_t *config = self->config;
-    const raft_node_info_t *me = raft_config_node (config->members, config->node_id);
-    bool is_address = protocol_endpoint_is_address (config->replicate, strlen (config->replicate));
     self->cluster = cluster_actor_new (
         &(cluster_actor_options_t){
-            .peer = me && me->peer[0] ? me->peer : is_address ? config->replicate : NULL,
+            .advertised = peer_address_of (config->advertise_peer, config->advertise_service),
+            .listening = peer_address_of (s_if_address (config->replicate),
+                                          s_if_address (self->ports.named)),
+            .members = config->members,
+            .seed = config->seed,
             .zone = config->zone,
             .is_embedded = !config->steered,
             .first_group = !config->join && config->groups_count > 0 ? config->groups[0] : 0,

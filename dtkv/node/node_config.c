@@ -74,6 +74,8 @@ enum {
     SET_SLOW_REQUEST,
     SET_ZONE,
     SET_SEED,
+    SET_ADVERTISE_PEER,
+    SET_ADVERTISE_SERVICE,
     SET_BACKUP_DIR,
     SET_BACKUP_EVERY,
     SET_BACKUP_KEEP,
@@ -135,6 +137,14 @@ static const node_setting_t s_settings[SETTINGS] = {
                   "Join the cluster of the node at this peer endpoint, like tcp://10.0.0.1:9331. "
                   "The node learns the cluster id and the members there and stores them, so "
                   "restarts need no seed. It hosts no group until `dtctl node add` gives it some."},
+    [SET_ADVERTISE_PEER] =
+        {"advertise-peer", KIND_ENDPOINT, "", 0, 0, NULL,
+         "Address at which other nodes reach this one, if that is not `replicate`: for a wildcard, "
+         "NAT or a proxy. It replaces any address that the cluster has for this node."},
+    [SET_ADVERTISE_SERVICE] =
+        {"advertise-service", KIND_ENDPOINT, "", 0, 0, NULL,
+         "Address to which clients are redirected for this node, if that is not `service`. It "
+         "replaces any address that the cluster has for this node."},
     [SET_ELECTION_TIMEOUT] = {"election-time", KIND_DURATION, "1s", 50, 60000, NULL,
                               "Election timeout: the minimum time without hearing from the leader "
                               "before a new election starts."},
@@ -494,6 +504,27 @@ static int s_convert_seed (const node_config_t *self, node_complaint_t *why)
     return 0;
 }
 
+static int s_convert_advertised (node_config_t *self, const node_texts_t *texts,
+                                 node_complaint_t *why)
+{
+    self->advertise_peer = dt_strdup (texts->values[SET_ADVERTISE_PEER]);
+    self->advertise_service = dt_strdup (texts->values[SET_ADVERTISE_SERVICE]);
+    for (int i = SET_ADVERTISE_PEER; i <= SET_ADVERTISE_SERVICE; i++) {
+        const char *endpoint = texts->values[i];
+        if (*endpoint && !s_is_address (endpoint)) {
+            return node_complain (why,
+                                  "%s: other machines cannot connect to %s; give a host and a "
+                                  "port, like tcp://10.0.0.1:9331, in at most 95 bytes",
+                                  s_settings[i].name, endpoint);
+        }
+        if (*endpoint && !*self->replicate) {
+            return node_complain (why, "%s: a node without the setting `replicate` runs alone, and "
+                                  "announces no address", s_settings[i].name);
+        }
+    }
+    return 0;
+}
+
 // Who begins a new group: the members named, or this node alone.
 static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
                               const uint64_t *numbers, node_complaint_t *why)
@@ -509,7 +540,8 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
         return node_complain (why, "heartbeat: must be at most a third of election-time, because "
                                    "otherwise one lost heartbeat could start an election");
     }
-    int rc = s_add_members (self, texts, SET_MEMBERS, why);
+    int rc = s_convert_advertised (self, texts, why);
+    rc = rc ? rc : s_add_members (self, texts, SET_MEMBERS, why);
     if (rc == 0) {
         rc = s_add_members (self, texts, SET_OBSERVERS, why);
     }
@@ -553,9 +585,11 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
     if (!named && !self->join) {
         raft_node_info_t me = {.id = self->node_id};
         raft_node_list_add (&self->members->voters, self->node_id);
-        const char *service = texts->values[SET_SERVICE];
-        if (s_is_address (self->replicate) && s_is_address (service)) {
-            strcpy (me.peer, self->replicate);
+        const char *peer = *self->advertise_peer ? self->advertise_peer : self->replicate;
+        const char *service =
+            *self->advertise_service ? self->advertise_service : texts->values[SET_SERVICE];
+        if (s_is_address (peer) && s_is_address (service)) {
+            strcpy (me.peer, peer);
             strcpy (me.service, service);
             raft_config_describe (self->members, &me);
         }
@@ -715,6 +749,8 @@ void node_config_deinit (node_config_t *self)
     free (self->cluster_key);
     free (self->members);
     free (self->seed);
+    free (self->advertise_peer);
+    free (self->advertise_service);
     free (self->backup_dir);
     free (self->backup_encrypt_to);
     free (self->audit_file);

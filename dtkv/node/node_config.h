@@ -90,6 +90,7 @@ typedef struct {
     bool restores_named_only;
     const char *restore_key_file; // Borrowed. It opens an encrypted backup, and may be NULL.
     char zone[NODE_ZONE_BYTES_MAX + 1]; // The node's failure domain; empty if it has none.
+    char *advertise_peer, *advertise_service; // Owned; may be empty.
     char *seed;         // Owned. The peer endpoint to join through (node_seed.h); may be empty.
     bool names_members; // The setting `members` lists nodes.
     bool names_groups;  // The setting `groups` was given, and is not just its default.

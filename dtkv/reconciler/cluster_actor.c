@@ -113,6 +113,7 @@ cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
     cluster_actor_t *self = dt_zalloc (1, sizeof *self);
     self->env = actor_host_env (node->lanes[0].disk);
     self->options = *node;
+    self->options.book = node->book = cluster_actor_new_book (self, options);
     self->vfs = node->lanes[0].vfs;
     self->first_group = options->first_group;
     self->unwrap = options->unwrap;
@@ -120,8 +121,6 @@ cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
     facts->id = node->node_id;
     facts->directory_id = node->directory_id;
     facts->is_embedded = options->is_embedded;
-    s_set_text (facts->peer, sizeof facts->peer, options->peer);
-    s_set_text (facts->service, sizeof facts->service, node->service);
     s_set_text (facts->zone, sizeof facts->zone, options->zone);
     s_set_text (facts->version, sizeof facts->version, node->server_version);
     self->report.boot_id = node->boot_id;
@@ -157,6 +156,8 @@ void cluster_actor_destroy (cluster_actor_t **self_p)
     pthread_mutex_destroy (&self->lock);
     cluster_report_deinit (&self->report);
     cluster_catalog_deinit (&self->copy);
+    peer_book_destroy (&self->options.book);
+    dt_buffer_deinit (&self->stored_book);
     free (self->listed);
     free (self);
 }

@@ -20,7 +20,9 @@ typedef struct cluster_actor cluster_actor_t;
 // The texts are copied, and NULL means empty. The node's id, keys, version, disk and memory are taken
 // from the node's options.
 typedef struct {
-    const char *peer; // Where other nodes reach this one. If empty, its groups' configurations say.
+    peer_address_t advertised, listening; // As in peer_own_settings_t.
+    const raft_config_t *members;         // The nodes that the settings name. May be NULL.
+    const char *seed;
     const char *zone;
     bool is_embedded;
     uint32_t first_group; // The group that holds the root of the tree; 0 if it is not known here.
@@ -29,8 +31,8 @@ typedef struct {
     dt_machine_t *(*unwrap) (dt_machine_t *machine);
 } cluster_actor_options_t;
 
-// Create the actor, and enter it in `node->cluster`. The other fields of `node` must be complete, with
-// a peer port and a catalog of groups.
+// Create the actor, and enter it in `node->cluster` and its address book in `node->book`. The other
+// fields of `node` must be complete, with a peer port and a catalog of groups.
 cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
                                     raft_node_options_t *node);
 

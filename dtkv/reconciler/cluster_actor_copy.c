@@ -290,6 +290,7 @@ static void s_measure_disk (cluster_actor_t *self)
 void cluster_actor_run_saver (void *argument)
 {
     cluster_actor_t *self = argument;
+    cluster_actor_load_book (self);
     s_load (self);
     if (!cluster_actor_spawn ("scanner", cluster_actor_run_scanner, self)) {
         fiber_fatal (DT_ERR_BUSY, "cannot start the fibers of the cluster actor");
@@ -300,6 +301,7 @@ void cluster_actor_run_saver (void *argument)
     while (!self->is_stopping) {
         // The scanner cannot do this, because a node whose disk hangs must still report.
         if (fiber_now_ns () >= measure_ns) {
+            cluster_actor_save_book (self);
             s_measure_disk (self);
             measure_ns = fiber_now_ns () + MEASURE_NS;
             continue;
@@ -319,6 +321,7 @@ void cluster_actor_run_saver (void *argument)
                          dt_error_text (rc));
         }
     }
+    cluster_actor_save_book (self);
     if (self->is_unsaved && rc == 0) {
         (void) s_save (self); // After a failure, the next start gets the changes from other nodes.
     }

@@ -80,8 +80,9 @@ int cluster_actor_known (cluster_actor_t *self, cluster_catalog_t *known)
         const cluster_node_t listed = *own;
         *own = self->report.node;
         own->state = listed.state;
-        memcpy (own->peer, listed.peer[0] ? listed.peer : self->facts.peer, sizeof own->peer);
-        memcpy (own->service, listed.service[0] ? listed.service : self->facts.service,
+        const cluster_node_t *reported = &self->report.node;
+        memcpy (own->peer, listed.peer[0] ? listed.peer : reported->peer, sizeof own->peer);
+        memcpy (own->service, listed.service[0] ? listed.service : reported->service,
                 sizeof own->service);
     }
     return 0;
@@ -121,10 +122,9 @@ static void s_warn_if_behind (cluster_actor_t *self, uint32_t node_id,
     self->next_warning_ns = fiber_now_ns () + WARN_NS;
     if (welcome->is_offer_lost) {
         dt_log_warn (self->env, CLUSTER_LOG_PART,
-                     "node %u has a newer copy of the catalog, but cannot reach this node. If this "
-                     "node has replicas and its address has changed, give the new address to dtctl "
-                     "member add %u",
-                     node_id, self->facts.id);
+                     "node %u has a newer copy of the catalog, but cannot reach this node. Check "
+                     "the firewall, and this node's settings replicate and advertise-peer",
+                     node_id);
     } else {
         dt_log_warn (self->env, CLUSTER_LOG_PART,
                      "node %u has a newer copy of the catalog, but has not proven its node key, so "
@@ -209,8 +209,8 @@ static void s_choose (s_round_t *round, const cluster_catalog_t *known, bool is_
     self->next_greeted += is_complete ? 0 : i;
 }
 
-// If this node has moved, every fetch times out, because the copy is sent to its old address. Only
-// another greeting can end that, so a search leaves the remaining nodes to its next round.
+// While the others cannot reach this node, every fetch times out. Another greeting may end that, so a
+// search leaves the remaining nodes to its next round.
 static void s_fetch_newer (s_round_t *round, bool is_complete)
 {
     cluster_actor_t *self = round->actor;

@@ -40,7 +40,7 @@ struct cluster_actor {
     vfs_t *vfs;
     uint32_t first_group;
     dt_machine_t *(*unwrap) (dt_machine_t *machine);
-    cluster_node_t facts; // What the settings say about this node.
+    cluster_node_t facts; // What the settings say about this node, but for its addresses.
     raft_calls_t *calls;
     raft_node_t *node;
 
@@ -92,6 +92,10 @@ struct cluster_actor {
     uint32_t dismissed;       // The removed node that this one has last told so; 0 if none.
     int64_t dismissed_ns;     // When that was. The link to that node is kept for a while.
 
+    dt_buffer_t stored_book;      // What the file of `options.book`, which is owned, holds.
+    uint64_t stored_book_version; // The book had this version then.
+    int64_t next_book_save_ns;    // After a failure, the file is not tried before this time; or 0.
+
     reconciler_t *reconciler; // NULL unless this node leads the catalog group.
     uint32_t failed_terms;    // Reconcilers in a row that could not write to their group.
     int64_t next_term_ns;     // No reconciler is started before this time.
@@ -105,6 +109,13 @@ uint32_t cluster_actor_first_group (const cluster_actor_t *self);
 // Send a message whose body is in a buffer. Returns the reply's code if there is a reply.
 int cluster_actor_send (cluster_actor_t *self, const raft_call_t *call, const dt_buffer_t *body,
                         raft_call_reply_t *reply);
+
+// cluster_actor_addresses.c
+peer_book_t *cluster_actor_new_book (const cluster_actor_t *self,
+                                     const cluster_actor_options_t *options);
+// Open the book, and save it if it has changed. Both wait for the disk, so only the saver calls them.
+void cluster_actor_load_book (cluster_actor_t *self);
+void cluster_actor_save_book (cluster_actor_t *self);
 
 // cluster_actor_copy.c
 void cluster_actor_run_saver (void *self);

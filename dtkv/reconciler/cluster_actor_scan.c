@@ -304,6 +304,9 @@ static void s_read_facts (cluster_actor_t *self, const s_scan_t *scan)
     const raft_node_options_t *options = &self->options;
     cluster_node_t *node = &self->report.node;
     *node = self->facts;
+    const peer_address_t address = peer_book_guess (options->book);
+    memcpy (node->peer, address.peer, strlen (address.peer));
+    memcpy (node->service, address.service, strlen (address.service));
     const raft_call_sender_t identity = raft_calls_identity (self->calls);
     memcpy (node->key, identity.key.bytes, sizeof node->key);
     node->memory_bytes = options->memory ? atomic_load (&options->memory->bytes) : 0;

@@ -19,6 +19,7 @@
 #define CLUSTER_FOLD_H
 
 #include "dtkv/reconciler/cluster_report.h"
+#include "transport/peer/peer_book.h"
 
 enum { CLUSTER_STRANGERS_MAX = 64 }; // No stranger is entered while this many nodes are NEW.
 
@@ -45,6 +46,8 @@ typedef struct {
     // The reconciler has run long enough to have heard from every NEW node that is alive. NEW nodes
     // without a source are dropped, unless they host unlisted groups.
     bool forgets;
+
+    peer_book_t *book; // Resolves the nodes' addresses. May be NULL.
 } cluster_fold_t;
 
 // Update the replicated and the observed fields of `catalog`. Returns true if a group looks removed,

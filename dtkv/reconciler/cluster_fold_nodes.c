@@ -1,6 +1,6 @@
 // The records of the nodes. A group's configuration is the authority on a member's data directory
-// and addresses, because operators set those with commands that change one group. A node is the
-// authority on its own zone, version and key.
+// and addresses, unless the node has announced that it has left them. A node is the authority on its
+// own zone, version and key.
 
 #include "dtkv/reconciler/cluster_fold.h"
 
@@ -232,6 +232,8 @@ void cluster_fold_nodes (const cluster_fold_t *self, cluster_catalog_t *catalog,
         if (has_reported) {
             s_take_report (node, facts);
         }
+        (void) peer_book_resolve (self->book, node->id, node->directory_id, node->peer,
+                                  node->service);
         node->is_up = s_is_heard (node, facts->source) || facts->is_healthy;
         node->is_unreachable = node->is_up && !s_is_heard (node, facts->source);
         // A node that has left its groups before any of them met it can never prove who it is. As a

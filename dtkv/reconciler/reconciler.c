@@ -8,10 +8,9 @@
 #include "base/dt_memory.h"
 #include "transport/protocol/msgpack_writer.h"
 
-#define REVIEW_NS    CLUSTER_MS (1000)
-#define RESTART_NS   CLUSTER_MS (300)
-#define READDRESS_NS CLUSTER_MS (2000)
-#define FORGET_NS    CLUSTER_MS (60000)
+#define REVIEW_NS  CLUSTER_MS (1000)
+#define RESTART_NS CLUSTER_MS (300)
+#define FORGET_NS  CLUSTER_MS (60000)
 
 // A fold takes time in proportion to the groups, and so does the pause after it.
 #define FOLD_PAUSE_NS       CLUSTER_MS (50)
@@ -190,18 +189,6 @@ static void s_run_plans (void *argument)
     reconciler_leave (self);
 }
 
-static void s_run_readdresser (void *argument)
-{
-    reconciler_t *self = argument;
-    while (!self->is_over) {
-        reconciler_readdress (self);
-        int64_t next_ns = fiber_now_ns () + READDRESS_NS;
-        while (reconciler_wait (self, next_ns) == 0) {
-        }
-    }
-    reconciler_leave (self);
-}
-
 static void s_become_ready (reconciler_t *self)
 {
     self->is_ready = true;
@@ -209,7 +196,7 @@ static void s_become_ready (reconciler_t *self)
     dt_log_info (self->actor->env, CLUSTER_LOG_PART, "this node is the reconciler of the cluster");
     s_summarize (self);
     self->plans_fiber = reconciler_spawn (self, "plans", s_run_plans, self);
-    if (!self->plans_fiber || !reconciler_spawn (self, "addresses", s_run_readdresser, self)) {
+    if (!self->plans_fiber) {
         reconciler_end (self);
     }
 }
@@ -248,8 +235,10 @@ static bool s_fold (void *argument, cluster_catalog_t *draft)
                       (!is_sure || own.in_force || draft->rules.in_force),
         .is_fresh = self->round_suspect && reconciler_round_polled (self) >= self->round_suspect,
         .forgets = fiber_now_ns () - self->started_ns > FORGET_NS,
+        .book = actor->options.book,
     };
     self->is_dirty = false;
+    self->book_version = peer_book_version (fold.book);
     bool needs_fresh = cluster_fold (&fold, draft);
     s_warn_of_returns (self, draft);
     if (!needs_fresh) {
@@ -271,6 +260,7 @@ static void s_review (reconciler_t *self, bool *forgets)
     bool forgets_now = fiber_now_ns () - self->started_ns > FORGET_NS;
     self->is_dirty |= is_sure && self->view.rules_group != (own.in_force ? own.group : 0);
     self->is_dirty |= forgets_now != *forgets;
+    self->is_dirty |= self->book_version != peer_book_version (self->actor->options.book);
     *forgets = forgets_now;
     reconciler_review_nodes (self);
 }

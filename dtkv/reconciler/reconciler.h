@@ -48,6 +48,7 @@ struct reconciler {
 
     cluster_source_t **sources; // Owned reconciler_node_t, ordered by node id.
     size_t sources_count;
+    uint64_t book_version;  // Of the address book at the last fold.
     bool is_dirty;          // There is something to fold.
     uint64_t round_wanted;  // The latest round of fresh reports that was asked for.
     uint64_t round_folded;  // The latest one that the view reflects.
@@ -85,8 +86,6 @@ int reconciler_load (reconciler_t *self);
 int reconciler_commit (reconciler_t *self, cluster_catalog_t *draft, bool is_forced);
 // Check with a quorum that this node still leads. Nothing is written.
 int reconciler_confirm (reconciler_t *self, int64_t deadline_ns);
-// Give the catalog group the address of a member that has moved, if there is one.
-void reconciler_readdress (reconciler_t *self);
 
 // reconciler_polls.c
 // Start pollers for the nodes that need one, and notice which nodes have fallen silent.

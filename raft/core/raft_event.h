@@ -127,6 +127,7 @@ typedef enum {
     RAFT_CHANGE_COMMIT, // leave the joint configuration for its next half
     RAFT_CHANGE_ABORT,  // leave it for its first half; plain: observers that are to vote stay so
     RAFT_CHANGE_SET,    // give or take settings; the members stay. Not while joint
+    RAFT_CHANGE_MOVE,   // Take the addresses from `target` if that is possible now. Not answered.
 } raft_change_kind_t;
 
 typedef struct {

@@ -373,13 +373,29 @@ static void s_leave (raft_core_t *self, void *request, const raft_change_t *chan
     s_append_change (self, &half, request, false, effects);
 }
 
+// A joint configuration is left alone, because its index names the change that is under way.
+static void s_move (raft_core_t *self, const raft_config_t *target, raft_effects_t *effects)
+{
+    const raft_config_t *now = &s_latest (self)->config;
+    raft_config_t next = *now;
+    if (!raft_config_is_joint (now) && s_describe (&next, target) &&
+        !raft_config_equal (&next, now)) {
+        raft_trace (self, DT_LOG_INFO, "note new addresses");
+        raft_propose_config (self, &next, effects);
+    }
+}
+
 void raft_membership_change (raft_core_t *self, const raft_event_t *event, raft_effects_t *effects)
 {
     void *request = event->config_change.request;
     const raft_change_t *change = &event->config_change.change;
     const char *why = NULL;
     int rc = s_may_change (self, &why);
-    if (rc != 0) {
+    if (change->kind == RAFT_CHANGE_MOVE) {
+        if (rc == 0) {
+            s_move (self, change->target, effects);
+        }
+    } else if (rc != 0) {
         raft_trace (self, DT_LOG_DEBUG, "refuse change rc=%s: %s", dt_error_name (rc), why);
         s_answer (request, rc, 0, why, effects);
     } else if (change->kind == RAFT_CHANGE_PREPARE) {

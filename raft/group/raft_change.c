@@ -232,10 +232,16 @@ static void s_tell_readers (dt_buffer_t *body, const raft_core_t *core)
     protocol_ids_write (body, ids, readers);
 }
 
-void raft_change_tell (dt_buffer_t *body, const raft_core_t *core, const group_settings_t *presets)
+void raft_change_tell (dt_buffer_t *body, const raft_core_t *core, const group_settings_t *presets,
+                       peer_book_t *book)
 {
     const raft_config_at_t *at = raft_core_config (core);
     raft_config_t *config = dt_memdup (&at->config, sizeof *config);
+    for (raft_node_info_t *node = config->nodes; node < config->nodes + config->nodes_count; node++) {
+        if (node->directory_id != 0) {
+            (void) peer_book_resolve (book, node->id, node->directory_id, node->peer, node->service);
+        }
+    }
     const struct {
         const char *name;
         const raft_node_list_t *list;

@@ -5,6 +5,7 @@
 #define RAFT_CHANGE_H
 
 #include "raft/core/raft_core.h"
+#include "transport/peer/peer_book.h"
 #include "transport/protocol/protocol_admin.h"
 
 // The body of prepare or group_add.
@@ -35,6 +36,8 @@ const char *raft_change_judge_places (const raft_config_t *config, const raft_co
 
 // Append config_get's reply: the configuration in force, what the core knows of its members, and
 // its settings where these are a node's presets.
-void raft_change_tell (dt_buffer_t *body, const raft_core_t *core, const group_settings_t *presets);
+// The members' addresses are resolved through the book, which may be NULL.
+void raft_change_tell (dt_buffer_t *body, const raft_core_t *core, const group_settings_t *presets,
+                       peer_book_t *book);
 
 #endif // RAFT_CHANGE_H

@@ -411,6 +411,9 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
     case PEER_LOST:
         raft_group_on_lost (self, (peer_reached_t *) message);
         break;
+    case PEER_MOVED:
+        raft_group_on_moved (self, (peer_nodes_t *) message);
+        break;
     case PEER_RENEWS:
         raft_group_on_renews (self, (peer_renews_t *) message);
         break;

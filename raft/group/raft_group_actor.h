@@ -75,6 +75,7 @@ typedef struct {
     bool closes_orphans;           // its machine can be asked for MACHINE_ORPHANS
     raft_needs_fn *needs;          // NULL: every write needs ANY
     net_guard_t guard;             // of the node
+    struct peer_book *book; // Borrowed: the node's address book. May be NULL.
     actor_t *ttl;        // The ttl actor of the group's lane.
     raft_times_t *times; // Borrowed from the node. It knows the group.
     const dt_env_t *env; // Borrowed. NULL selects that of the host.

@@ -206,7 +206,7 @@ static void s_on_config_get (raft_group_t *self, net_requests_t *requests)
     raft_status_t status;
     raft_core_status (self->core, &status);
     dt_buffer_t body = {0};
-    raft_change_tell (&body, self->core, &self->options.presets);
+    raft_change_tell (&body, self->core, &self->options.presets, self->options.book);
     raft_group_answer (self, requests, 0, status.applied, &body, NULL);
     dt_buffer_deinit (&body);
 }
@@ -217,6 +217,9 @@ static void s_on_prepare (raft_group_t *self, net_requests_t *requests)
     raft_config_t *target = &plan->config;
     const raft_config_at_t *at = raft_core_config (self->core);
     const char *why = raft_change_read (s_body (requests), plan);
+    if (!why) {
+        raft_group_resolve_target (self, target);
+    }
     why = why ? why : raft_change_judge (target, at ? &at->config : NULL);
     why = why ? why : raft_change_judge_places (target, self->core);
     if (!self->peers && target->nodes_count > 1) {

@@ -119,6 +119,7 @@ struct raft_group {
     bool unled;                               // the machine was told so
     int64_t leader_lost_ns;  // When the last period without a working leader began.
     int64_t leader_found_ns; // When that period ended; INT64_MAX while it lasts.
+    raft_node_info_t hinted;                  // The node to which a client was last referred.
     raft_node_info_t met[RAFT_GROUP_MET_MAX]; // who told where they are; id 0: nobody
     uint32_t met_next;                        // in the order in which they are replaced
     uint64_t install_index;                   // a snapshot is being installed; 0: not
@@ -224,6 +225,14 @@ void raft_group_on_lost (raft_group_t *self, const peer_reached_t *lost);
 
 // A node has another key of its own.
 void raft_group_on_renews (raft_group_t *self, const peer_renews_t *renews);
+
+// raft_group_addresses.c
+// Have the leader put new addresses into the configuration.
+void raft_group_on_moved (raft_group_t *self, const peer_nodes_t *moved);
+// Replace the addresses in the target of a change that present members have left.
+void raft_group_resolve_target (const raft_group_t *self, raft_config_t *target);
+// Where clients reach a member now. Valid until the next call.
+const char *raft_group_service_of (raft_group_t *self, const raft_node_info_t *node);
 void raft_group_send (raft_group_t *self, const raft_message_t *message);
 void raft_group_new_config (raft_group_t *self, const raft_effect_t *effect);
 // Count the group's level in options.node_level.

@@ -179,8 +179,8 @@ static void s_add_node (const raft_group_t *self, const raft_node_info_t *info, 
         node->node_id = info->id;
         node->member = member;
         node->key = info->key;
-        // Only the groups of users decide whether a founder has the wrong data directory.
-        node->directory_id = self->options.is_hidden ? 0 : info->directory_id;
+        node->directory_id = info->directory_id;
+        memcpy (node->service, info->service, sizeof node->service);
         memcpy (node->endpoint, info->peer, sizeof node->endpoint);
     }
 }
@@ -203,8 +203,13 @@ void raft_group_tell_nodes (raft_group_t *self)
     nodes->count = 0;
     for (uint32_t i = 0; i < self->nodes.count; i++) {
         const raft_node_info_t *node = &self->nodes.items[i];
-        nodes->me = node->id == self->options.node_id ? node->key : nodes->me;
+        if (node->id == self->options.node_id) {
+            nodes->me = node->key;
+            nodes->own = peer_address_of (node->peer, node->service);
+        }
     }
+    nodes->is_hidden = self->options.is_hidden;
+    nodes->config_index = self->nodes.index;
     nodes->tell = self->core && !self->nodes_told; // what was told before is lost
     self->nodes_told = self->core != NULL;
     s_add_nodes (self, self->nodes.items, self->nodes.count, true, nodes);

@@ -212,19 +212,6 @@ static void s_write_members (dt_buffer_t *text, const raft_config_t *config)
     s_write_ids (text, ", observers", &config->observers);
 }
 
-// The address of a node that is another in the two; NULL: there is none.
-static const raft_node_info_t *s_moved (const raft_config_t *given, const raft_config_t *now)
-{
-    for (uint32_t i = 0; i < given->nodes_count; i++) {
-        const raft_node_info_t *node = &given->nodes[i];
-        const raft_node_info_t *known = raft_config_node (now, node->id);
-        if (known && known->peer[0] && node->peer[0] && strcmp (known->peer, node->peer) != 0) {
-            return node;
-        }
-    }
-    return NULL;
-}
-
 // The configuration given to this node is for the group's first start; then the log counts. Whoever
 // still believes in what is given has to be told.
 static void s_compare_with_given (const raft_group_t *self)
@@ -238,7 +225,6 @@ static void s_compare_with_given (const raft_group_t *self)
     dt_buffer_t now = {0};
     s_write_members (&before, given);
     s_write_members (&now, &at->config);
-    const raft_node_info_t *moved = s_moved (given, &at->config);
     if (before.bytes != now.bytes || memcmp (before.data, now.data, now.bytes) != 0) {
         dt_log_warn (self->env, actor_name (self->actor),
                      "the members configured on this node differ from the group's members: this "
@@ -247,12 +233,6 @@ static void s_compare_with_given (const raft_group_t *self)
                      "`members` and `observers`",
                      (int) before.bytes, (const char *) before.data, at->index, (int) now.bytes,
                      (const char *) now.data);
-    } else if (moved) {
-        dt_log_warn (
-            self->env, actor_name (self->actor),
-            "node %" PRIu32 " is configured with the address %s, but log entry %" PRIu64
-            " has %s. The group uses the address in the log. Correct the setting `members`",
-            moved->id, moved->peer, at->index, raft_config_node (&at->config, moved->id)->peer);
     }
     dt_buffer_deinit (&before);
     dt_buffer_deinit (&now);

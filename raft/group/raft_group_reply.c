@@ -18,7 +18,8 @@ static net_hint_t s_refer (raft_group_t *self)
     for (uint32_t i = 0; i < self->nodes.count; i++) {
         const raft_node_info_t *node = &self->nodes.items[self->referred++ % self->nodes.count];
         if (node->id != self->options.node_id && node->service[0]) {
-            return (net_hint_t){.leader_id = node->id, .leader_address = node->service};
+            return (net_hint_t){.leader_id = node->id,
+                                .leader_address = raft_group_service_of (self, node)};
         }
     }
     return (net_hint_t){0};
@@ -34,7 +35,7 @@ static net_hint_t s_hint (raft_group_t *self)
     for (uint32_t i = 0; i < self->nodes.count && self->leader; i++) {
         const raft_node_info_t *node = &self->nodes.items[i];
         if (node->id == self->leader && node->service[0]) {
-            hint.leader_address = node->service;
+            hint.leader_address = raft_group_service_of (self, node);
         }
     }
     return hint;

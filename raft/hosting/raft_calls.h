@@ -109,7 +109,7 @@ typedef struct {
     // must not suspend. If it is NULL, such a node answers DT_ERR_UNKNOWN_OPERATION.
     raft_call_handler_fn *on_client_alone;
 
-    // A node that has moved cannot prove its incarnation, because the probes go to its old address.
+    // A node of 0.3.0 that has moved cannot prove its incarnation, because it offers no address.
     // A message with this operation is heard from a trusted node all the same. 0: none is.
     uint32_t greeting_operation;
 } raft_calls_service_t;
@@ -139,7 +139,7 @@ typedef struct {
 
 // Replace the list of further nodes. The list is copied, and an entry for this node is ignored.
 // Links that groups or the setting `members` have opened can be used without being listed, and a
-// reply needs no link. Where a group here has an address or a key for a node, that one is used.
+// reply needs no link. Where a group here has a key for a node, that one is used.
 // A node that renews its key keeps proving the old one until the new one is listed.
 void raft_calls_set_nodes (raft_calls_t *self, const raft_call_node_t *nodes, size_t count);
 

@@ -31,8 +31,10 @@ void raft_keeper_tell_hosted (raft_keeper_t *self, uint32_t node_id)
     dt_buffer_t question = {0};
     raft_keeper_write_question (self, &question);
     peer_message_t *message = raft_keeper_message (node_id, RAFT_KEEPER_TELLS_HOSTED);
-    raft_hosts_write (&message->head, self->options->service ? self->options->service : "", ids,
-                      hosted, &(msgpack_slice_t){question.data, question.bytes});
+    peer_address_t own = peer_address_of (NULL, self->options->service);
+    (void) peer_book_resolve (self->options->book, self->options->node_id, 0, own.peer, own.service);
+    raft_hosts_write (&message->head, own.service, ids, hosted,
+                      &(msgpack_slice_t){question.data, question.bytes});
     actor_answer (self->actor, self->peers, &message->message);
     dt_buffer_deinit (&question);
     free (ids);
@@ -194,7 +196,7 @@ void raft_keeper_refer (raft_keeper_t *self, const raft_keeper_request_t *reques
 {
     uint32_t asked = request->asked->group_id;
     uint32_t group_id = asked ? asked : self->options->default_group;
-    raft_node_info_t host;
+    raft_node_info_t host = {0};
     net_answer_t answer = {
         .code = DT_ERR_UNKNOWN_GROUP,
         .text = "this node has no such group, and does not know of any node that hosts it"};
@@ -208,12 +210,14 @@ void raft_keeper_refer (raft_keeper_t *self, const raft_keeper_request_t *reques
             answer.text = "this node has no such group; the node named in this reply may know "
                           "which nodes host it";
             answer.leader_id = node->id;
-            answer.leader_address = node->service;
+            host = *node;
+            answer.leader_address = host.service;
         } else if (s_may_hear_more (self)) {
             answer.code = DT_ERR_NOT_READY;
             answer.text = "this node has no such group; the node has just started and does not yet "
                           "know which groups the other nodes host";
         }
     }
+    (void) peer_book_resolve (self->options->book, host.id, 0, host.peer, host.service);
     raft_keeper_reply (self, request, &answer);
 }

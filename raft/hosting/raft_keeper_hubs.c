@@ -56,7 +56,8 @@ bool raft_keeper_is_hub (const raft_keeper_t *self, uint32_t node_id)
 static void s_add_hubs (raft_keeper_t *self, const raft_node_info_t *nodes, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        if (nodes[i].id != self->options->node_id && !raft_keeper_is_hub (self, nodes[i].id)) {
+        if (nodes[i].id != self->options->node_id && nodes[i].peer[0] &&
+            !raft_keeper_is_hub (self, nodes[i].id)) {
             self->hubs = dt_realloc (self->hubs, (self->hubs_count + 1) * sizeof *self->hubs);
             self->hubs[self->hubs_count++] = nodes[i];
         }
@@ -72,11 +73,12 @@ void raft_keeper_choose_hubs (raft_keeper_t *self)
     bool had_hubs = self->hubs_count > 0;
     self->hubs_count = 0;
     self->uses_seeds = s_needs_seeds (self);
-    if (configured) {
-        s_add_hubs (self, configured->nodes, configured->nodes_count);
-    }
+    // The seeds come first, because their addresses are kept up to date.
     if (self->uses_seeds) {
         s_add_hubs (self, self->seeds.nodes, self->seeds.count);
+    }
+    if (configured) {
+        s_add_hubs (self, configured->nodes, configured->nodes_count);
     }
     dt_assert (!raft_keeper_is_hub (self, self->options->node_id));
     if (had_hubs || self->hubs_count > 0) {
@@ -102,7 +104,8 @@ void raft_keeper_name (raft_keeper_t *self, uint32_t node_id, const char *endpoi
     uint32_t count = 0;
     for (uint32_t i = 0; i < self->hubs_count; i++) {
         const raft_node_info_t *hub = &self->hubs[i];
-        if (hub->id != node_id && hub->peer[0]) {
+        if (hub->id != node_id) {
+            nodes->nodes[count].directory_id = hub->directory_id;
             nodes->nodes[count].node_id = hub->id;
             nodes->nodes[count].member = joins && raft_config_is_member (configured, hub->id);
             memcpy (nodes->nodes[count++].endpoint, hub->peer, sizeof hub->peer);
@@ -157,6 +160,10 @@ void raft_keeper_answer_seed (raft_keeper_t *self, const peer_call_t *asked)
     }
     if (members->count == 0) {
         members->nodes[members->count++] = (raft_node_info_t){.id = self->options->node_id};
+    }
+    for (raft_node_info_t *node = members->nodes; node < members->nodes + members->count; node++) {
+        (void) peer_book_resolve (self->options->book, node->id, node->directory_id, node->peer,
+                                  node->service);
     }
     uint32_t node_id = asked->base.node_id;
     peer_call_t *answer = peer_call_new (node_id, PEER_LINK_SEED_ANSWER);

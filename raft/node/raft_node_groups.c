@@ -153,6 +153,7 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.topic_gate = self->topic_gate;
     wanted.publishes = options->talk.publishes;
     wanted.guard = options->guard;
+    wanted.book = options->book;
     wanted.memory = options->memory;
     wanted.measures = &node->measures;
     wanted.snapshot_alarms = &node->measures.snapshot_alarms;

@@ -24,6 +24,7 @@ endforeach ()
 
 # These speak the protocol themselves, with Debian's pyzmq and msgpack.
 foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests faults limits lock mounts node_set python_demo replicas rights security strangers temporary watch
+              addresses
               lineage rules_unknown
               revive
               seed shares usage move_topics
@@ -125,8 +126,7 @@ set (catalog /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_catalog.py ${C
 set (absences test_a_node_that_has_lost_its_key_cannot_report_another_one
               test_a_copy_is_taken_only_from_a_node_that_proves_its_key
               test_a_node_that_was_down_finds_the_catalog_after_its_founder_has_gone
-              test_an_added_node_without_replicas_announces_its_new_address
-              test_a_member_at_a_new_address_is_told_what_to_do)
+              test_a_member_that_cannot_be_reached_is_told_what_to_do)
 add_test (NAME e2e_catalog COMMAND ${catalog} --except ${absences})
 add_test (NAME e2e_catalog_absences COMMAND ${catalog} ${absences})
 set_tests_properties (e2e_catalog e2e_catalog_absences PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
@@ -149,7 +149,8 @@ foreach (script IN LISTS scripts)
 endforeach ()
 
 # The default suite tries each feature once, through the files that take a few seconds.
-set (quick any_name apply backup_cluster backup_protocol bad_input completion debug dtctl dtctl_careful dtctl_exit_codes
+set (quick addresses
+           any_name apply backup_cluster backup_protocol bad_input completion debug dtctl dtctl_careful dtctl_exit_codes
            dtctl_life dtctl_output dtctl_programs dtctl_queues dtctl_requests dtctl_topics dtctl_typed dtctl_watch
            handshakes hidden_group http_documents http_keys http_locks http_openapi http_tls keys kv lib limits metrics
            mounts one_endpoint overview publishing_http queues restore revocation settings shell take_over temporary

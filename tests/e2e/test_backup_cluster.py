@@ -136,7 +136,8 @@ def test_a_backup_through_a_node_without_a_reconciler_is_recorded(workspace: Wor
     waiting = cluster._node(4, seed=cluster.peer[1])
     back_up(waiting.start(), "not admitted")
     third.stop()
-    third.start(wait=False, replicate=cluster.peer[5])  # The others look for it at its old address.
+    # The others look for it at an address where nobody listens.
+    third.start(wait=False, replicate=cluster.peer[5], advertise_peer=cluster.peer[3])
     until(lambda: third.ctl("ping", code=None).code == 0, "clients reach the node")
     back_up(third, "cut off")
     third.restart()

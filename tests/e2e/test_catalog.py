@@ -341,28 +341,7 @@ def test_the_catalog_follows_a_member_to_its_new_address_and_zone(workspace):
     )
 
 
-def test_an_added_node_without_replicas_announces_its_new_address(workspace):
-    guarded = Guarded(workspace, 3, spare=2)
-    first = guarded.cluster.nodes[1]
-
-    def add_and_move(number, voters):
-        mover = join(guarded.cluster, number)
-        guarded.admin("node", "add", str(number), "--empty")
-        await_catalog(mover, lambda c: c.healthy == c.voters == voters, "the node is added")
-        mover.stop()
-        # With an outdated copy, the node also asks for a new one, which goes to its old address.
-        change = [["moves-max", str(10 + number)]]
-        until(lambda: ask(first, SET, change)[0] == 0, "a setting", period_s=0.1)
-        address = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
-        mover.start(wait=False, replicate=address)
-        await_catalog(mover, lambda c: c.peers[number] == address, "the node is polled again")
-        await_catalog(first, lambda c: c.healthy == voters, "all replicas of the catalog work")
-
-    add_and_move(4, [1, 2, 3])
-    add_and_move(5, [1, 2, 3, 4, 5])  # The catalog's group has the old address too.
-
-
-def test_a_member_at_a_new_address_is_told_what_to_do(workspace):
+def test_a_member_that_cannot_be_reached_is_told_what_to_do(workspace):
     cluster = Guarded(workspace, 3).cluster
     first, mover = cluster.nodes[1], cluster.nodes[3]
     await_catalog(
@@ -371,9 +350,10 @@ def test_a_member_at_a_new_address_is_told_what_to_do(workspace):
     mover.stop()
     until(lambda: ask(first, SET, [["moves-max", "9"]])[0] == 0, "a setting", period_s=0.1)
     start = os.path.getsize(mover.log_path)
-    mover.start(wait=False, replicate=f"tcp://127.0.0.1:{lib.free_ports(1)[0]}")
+    elsewhere = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
+    mover.start(wait=False, replicate=elsewhere, advertise_peer=cluster.peer[3])
     line = mover.wait_log(r"has a newer copy.*\n", start, wait_s=120).group()
-    check("dtctl member add 3" in line and "delete" not in line, line)
+    check("advertise-peer" in line and "delete" not in line, line)
 
 
 if __name__ == "__main__":

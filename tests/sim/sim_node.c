@@ -51,6 +51,7 @@ struct sim_node {
     raft_node_t *node;                        // NULL: the data directory could not be opened
     dt_machine_t *inner[SIM_NODE_GROUPS_MAX]; // the stores' machines; owned by the node
     cluster_actor_t *cluster;                 // NULL: it has none
+    peer_book_t *book;                        // of the cluster actor
     quota_sync_t *quotas;                     // NULL: it has no migrator
     migrator_t *migrator;                     // NULL: it has none
     int failure;                              // why, or the error an actor died of
@@ -237,11 +238,16 @@ static void s_add_cluster_actor (sim_node_t *self, raft_node_options_t *options)
 {
     options->default_group = 1;
     options->founds_no_group = self->config.groups_count == 0;
-    const cluster_actor_options_t actor = {.peer = self->options.endpoint,
+    const raft_config_t *members = self->options.members;
+    const cluster_actor_options_t actor = {.listening = peer_address_of (self->options.endpoint,
+                                                                         self->options.service),
+                                           .members = members ? members : self->config.members,
+                                           .seed = self->options.seed,
                                            .zone = self->options.zone,
                                            .unwrap = self->options.unwrap,
                                            .first_group = self->config.join ? 0 : 1};
     self->cluster = cluster_actor_new (&actor, options);
+    self->book = options->book;
     if (self->options.ignores_told_rules) { // The cluster actor has copied the real guard.
         options->guard.hear = options->guard.hear_record = s_ignore_rules;
     }
@@ -470,6 +476,11 @@ cluster_actor_t *sim_node_cluster_actor (sim_node_t *self)
 {
     dt_assert (self->cluster);
     return self->cluster;
+}
+
+peer_book_t *sim_node_book (const sim_node_t *self)
+{
+    return self->book;
 }
 
 typedef struct {

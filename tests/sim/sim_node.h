@@ -92,6 +92,8 @@ typedef struct {
     dt_machine_t *(*unwrap) (dt_machine_t *machine); // See cluster_actor_options_t.
     const char *zone;    // Borrowed; NULL if it has none.
     const char *service; // Borrowed: where clients are told that they reach it. May be NULL.
+    const raft_config_t *members; // Addresses in its settings. NULL: `bootstrap`, or `contacts`.
+    const char *seed;             // Its setting `seed`; may be NULL.
     raft_calls_service_t cluster; // The service that makes node calls; all zero if there is none.
     bool may_reject_snapshots; // Otherwise sim_node_failure asserts that none is rejected.
 } sim_node_options_t;
@@ -143,6 +145,9 @@ rules_version_t sim_node_rules (sim_node_t *self);
 
 // The cluster actor of a node that has one and has not failed.
 cluster_actor_t *sim_node_cluster_actor (sim_node_t *self);
+
+// NULL if it has no cluster actor.
+peer_book_t *sim_node_book (const sim_node_t *self);
 
 // Have the cluster actor send a request without a body. `fn` gets the reply, if one comes within a
 // second.

@@ -57,6 +57,8 @@ dt_test (test_net_slow SOURCES test_net_slow.c LINK dt_transport_actor)
 dt_test (test_tcp_timers SOURCES test_tcp_timers.c LINK dt_tcp)
 dt_test (test_peer_queue SOURCES test_peer_queue.c LINK dt_transport_actor)
 dt_test (test_peer_identity SOURCES test_peer_identity.c LINK dt_transport_actor)
+dt_test (test_peer_moves SOURCES test_peer_moves.c LINK dt_transport_actor)
+dt_test (test_peer_own SOURCES test_peer_own.c LINK dt_addresses)
 dt_test (test_peer_refusal SOURCES test_peer_refusal.c LINK dt_transport_actor)
 dt_test (test_peer_keys SOURCES test_peer_keys.c LINK dt_transport_zmq)
 

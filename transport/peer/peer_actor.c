@@ -9,6 +9,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "transport/peer/peer_moves.h"
 #include "transport/peer/peer_refusal.h"
 #include "transport/peer/peer_table.h"
 #include "transport/security/zap_rules.h"
@@ -239,6 +240,7 @@ static peer_life_t s_on_link_part (peers_t *self, peer_link_t *peer, const peer_
     if (part->kind == PEER_LINK_PROBE_ANSWER) {
         peer_life_t answered =
             peer_identity_answered (&peer->identity, frame->header.boot_id, nonce, now_ns);
+        peer->astray = peer->astray && answered == PEER_LIFE_STALE;
         if (answered == PEER_LIFE_NEW) {
             return answered;
         }
@@ -274,6 +276,20 @@ static void s_check_directory (peers_t *self, const peer_link_t *witness, uint64
     }
 }
 
+// A node to which there is no link may be looking for others that have moved.
+static void s_on_addresses (peers_t *self, peer_link_t *peer, const transport_route_t *route,
+                            const peer_part_t *part, peer_life_t life, int64_t now_ns)
+{
+    if (s_taken (life)) {
+        peer_moves_take_news (&self->table, peer, part, now_ns);
+    }
+    peer_message_t answer = {.node_id = peer->node_id, .kind = PEER_LINK_ADDRESSES};
+    if (!peer->open && peer_moves_write_answer (&self->links, &answer.head)) {
+        s_answer (self, route, &answer);
+    }
+    dt_buffer_deinit (&answer.head);
+}
+
 static void s_take_apart (peers_t *self, peer_link_t *peer, const transport_route_t *route,
                           peer_frame_t *frame, peer_life_t life, dt_blob_t *blob, int64_t now_ns)
 {
@@ -281,6 +297,8 @@ static void s_take_apart (peers_t *self, peer_link_t *peer, const transport_rout
         s_hear (self, peer, frame, life == PEER_LIFE_NEW, now_ns);
     }
     peer_part_t part;
+    peer_part_t addresses = {0};
+    bool is_impostor = false;
     uint64_t directory_id = 0; // see peer_message_t
     int rc;
     while ((rc = peer_frame_next (frame, &part)) == 1) {
@@ -288,6 +306,17 @@ static void s_take_apart (peers_t *self, peer_link_t *peer, const transport_rout
             const peer_directories_t told = peer_directories_read (&part);
             directory_id = told.receiver == 0 ? told.sender : 0;
             s_check_directory (self, peer, told.receiver);
+            is_impostor = peer_moves_is_impostor (peer, told.sender);
+            continue;
+        }
+        if (part.group == 0 && part.kind == PEER_LINK_ADDRESSES) {
+            addresses = part;
+            if (life != PEER_LIFE_CLAIMED) {
+                peer_moves_take_offers (peer, &part, frame->header.boot_id, now_ns);
+            }
+            continue;
+        }
+        if (part.group == 0 && part.kind == PEER_LINK_PROBE_ANSWER && is_impostor) {
             continue;
         }
         if (part.group != 0) {
@@ -312,6 +341,9 @@ static void s_take_apart (peers_t *self, peer_link_t *peer, const transport_rout
         if (!s_taken (before) && s_taken (life)) {
             s_hear (self, peer, frame, true, now_ns);
         }
+    }
+    if (addresses.bytes > 0) {
+        s_on_addresses (self, peer, route, &addresses, life, now_ns);
     }
     if (rc < 0) {
         self->counters.malformed++;
@@ -470,6 +502,13 @@ static bool s_take_answer (peers_t *self, peer_link_t *peer, dt_blob_t *blob, in
     while (peer_frame_next (&frame, &part) == 1) {
         if (part.group == 0 && part.kind == PEER_LINK_DIRECTORIES) {
             directory_id = peer_directories_read (&part).sender;
+            if (peer_moves_is_impostor (peer, directory_id)) {
+                return true;
+            }
+            peer->moves.answered_ns = now_ns;
+            peer->astray = false;
+        } else if (part.group == 0 && part.kind == PEER_LINK_ADDRESSES) {
+            peer_moves_take_answer (&self->table, &part);
         } else if (part.group == 0 && part.kind == PEER_LINK_CALL_REPLY) {
             s_deliver_call (self, s_new_call (peer, &part, blob));
         } else if (part.group == 0 && part.kind == PEER_LINK_ENCRYPT && self->port->encrypt) {
@@ -495,6 +534,8 @@ static void s_read_refusals (peers_t *self, int64_t now_ns)
             self->counters.refused_us++;
             if (peer) {
                 peer_refused_us (peer, dt_blob_data (blob), dt_blob_bytes (blob), now_ns);
+                peer_moves_take_refusal (&self->table, peer, dt_blob_data (blob),
+                                         dt_blob_bytes (blob));
             }
         }
         dt_blob_unref (&blob);
@@ -506,6 +547,7 @@ static void s_tick (peers_t *self, int64_t now_ns)
     self->tick_ns = now_ns + self->links.tick_ns;
     self->readable = true; // whatever else was done with the port may have taken its signal
     s_read_refusals (self, now_ns);
+    peer_moves_tick (&self->table, now_ns);
     for (size_t i = 0; i < self->table.peers_count; i++) {
         peer_link_tick (self->table.peers[i], now_ns);
         peer_table_watch (&self->table, self->table.peers[i], now_ns);
@@ -605,6 +647,7 @@ peers_t *peers_new (actor_host_t *host, const peers_options_t *options)
         .node_id = options->node_id,
         .boot_id = options->boot_id,
         .own = options->own,
+        .book = options->book,
         .directory_id = options->directory_id,
         .bytes_max = options->bytes_max ? options->bytes_max : BYTES_MAX_DEFAULT,
         .dead_after_ns = MS ((int64_t) dead_after_ms),

@@ -18,6 +18,7 @@
 #define PEER_ACTOR_H
 
 #include "actors/actor.h"
+#include "transport/peer/peer_book.h"
 #include "transport/peer/peer_message.h"
 #include "transport/peer/peer_port.h"
 
@@ -42,6 +43,7 @@ typedef struct {
     uint64_t directory_id;    // of this node's data directory; 0: it is not told
     peers_wrong_directory_fn *on_wrong_directory; // may be NULL
     void *argument;                               // of on_wrong_directory
+    peer_book_t *book; // Borrowed. NULL if the node neither makes nor takes announcements.
 } peers_options_t;
 
 peers_t *peers_new (actor_host_t *host, const peers_options_t *options);

@@ -7,6 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "transport/peer/peer_moves.h"
 #include "transport/security/zap_rules.h"
 
 #define MS(n) (INT64_C (1000000) * (n))
@@ -37,6 +38,7 @@ void peer_link_destroy (peer_link_t **self_p)
             dt_buffer_deinit (&self->frames[i]);
         }
         peer_queue_deinit (&self->queue);
+        peer_records_deinit (&self->search.records);
         free (self);
     }
 }
@@ -138,11 +140,6 @@ void peer_link_open (peer_link_t *self, const char *endpoint, int64_t now_ns)
     if (self->open && strcmp (self->endpoint, endpoint) == 0) {
         return;
     }
-    if (self->open) {
-        dt_log_info (self->links->env, "peers",
-                     "node %" PRIu32 " now has the address %s instead of %s", self->node_id,
-                     endpoint, self->endpoint);
-    }
     self->open = true;
     snprintf (self->endpoint, sizeof self->endpoint, "%s", endpoint);
     self->remake_wait_ns = self->links->dead_after_ns;
@@ -189,9 +186,19 @@ static bool s_members_due (const peer_link_t *self, int64_t now_ns)
            now_ns >= self->members_ns;
 }
 
+// Addresses go with every probe and its answer, so that a node is never verified without them.
+static bool s_addresses_due (const peer_link_t *self, int64_t now_ns)
+{
+    return self->links->book_version > 0 && (now_ns >= self->moves.due_ns || self->answer ||
+                                             peer_identity_probe_due (&self->identity, now_ns));
+}
+
 static void s_pack_link_parts (peer_link_t *self, dt_buffer_t *frame, int64_t now_ns)
 {
     const dt_env_t *env = self->links->env;
+    if (s_addresses_due (self, now_ns)) {
+        peer_moves_pack (self, frame, now_ns);
+    }
     if (self->hello_due) {
         peer_link_write (frame, PEER_LINK_HELLO, 0);
         self->hello_due = false;
@@ -223,7 +230,8 @@ static bool s_pack (peer_link_t *self, peer_channel_t channel, int64_t now_ns)
     }
     bool link = channel == PEER_CONTROL &&
                 (self->hello_due || self->answer || s_members_due (self, now_ns) ||
-                 peer_identity_probe_due (&self->identity, now_ns));
+                 peer_identity_probe_due (&self->identity, now_ns) ||
+                 s_addresses_due (self, now_ns));
     if (!link && self->queue.runs[channel].count == 0) {
         return false;
     }

@@ -14,12 +14,14 @@
 
 #include "base/dt_env.h"
 #include "base/dt_random.h"
+#include "transport/peer/peer_book.h"
 #include "transport/peer/peer_identity.h"
 #include "transport/peer/peer_known.h"
 #include "transport/peer/peer_message.h"
 #include "transport/peer/peer_port.h"
 #include "transport/peer/peer_protocol.h"
 #include "transport/peer/peer_queue.h"
+#include "transport/peer/peer_search.h"
 
 // What all links of a node share.
 typedef struct {
@@ -39,7 +41,24 @@ typedef struct {
     bool renews;                        // some group knows this node by another one
     dt_random_t random;                 // jitter
     uint64_t directory_id;              // of this node's data directory; 0: it is not told
+    peer_book_t *book;                  // Borrowed; may be NULL.
+    uint64_t book_version;              // The links have seen this one. 0: the book is not open.
+    int64_t begun_ns;                   // When it was opened.
+    bool is_seed_known;                 // Some node has answered at the address of the seed.
 } peer_links_t;
+
+// What peer_moves.h keeps of a link.
+typedef struct {
+    uint64_t directory_id; // As the catalog's group or the list of the rules group has it; or 0.
+    uint64_t boot_id;      // The incarnation whose offers were taken last.
+    uint64_t candidate;    // The unverified incarnation that was noticed last.
+    int64_t dialed_ns;     // When the link began to try its address.
+    int64_t answered_ns;   // When the node was last known to be there, or dialed_ns.
+    int64_t due_ns;        // When the next `addresses` part is sent.
+    uint32_t listed;       // The place of the listed endpoint among the records, if is_listed.
+    bool is_listed;
+    bool is_found; // The link worked at the last tick.
+} peer_moves_state_t;
 
 // A series of refusals of a kind that usually settles by itself. All zero: there has been none.
 typedef struct {
@@ -97,6 +116,9 @@ typedef struct {
 
     peer_listing_t listing; // Its entry in the last PEER_LISTED; all zero if it had none.
     uint8_t listed_key;     // Where `known` holds the listed key; PEER_KNOWN_KEYS if it does not.
+
+    peer_search_t search; // The addresses at which the node may be.
+    peer_moves_state_t moves;
 
     uint64_t keyed_boot_id; // The incarnation that last proved its node key; 0 if none has.
     int64_t offer_ns;       // Encryption is not offered to it again before this time.

@@ -17,6 +17,7 @@
 #include "actors/actor.h"
 #include "base/dt_blob.h"
 #include "base/dt_buffer.h"
+#include "transport/peer/peer_address.h"
 #include "transport/security/curve_key.h"
 #include "transport/transport_port.h"
 
@@ -31,6 +32,8 @@ enum {
     PEER_RENEWS,  // peer_renews_t: a node, perhaps this one, has another key of its own
     // The actor that makes node calls to the peer actor.
     PEER_LISTED, // peer_listed_t
+    // Peer actor to group, repeated until the group has the addresses.
+    PEER_MOVED, // peer_nodes_t: members, perhaps this node, with their new addresses
 };
 
 // The two one-way links to a peer. Bulk never delays control.
@@ -137,6 +140,7 @@ typedef struct {
     bool member;                                // now; others are only sent to
     curve_key_t key;                            // by which it is known; all zero: it has none yet
     uint64_t directory_id;                      // of its data directory; 0: not recorded yet
+    char service[PEER_ENDPOINT_BYTES_MAX + 1];  // Its endpoint for clients; may be empty.
 } peer_node_t;
 
 // The nodes a group talks to from now on, this node excepted; replaces what the group said before.
@@ -148,6 +152,9 @@ typedef struct {
     peer_node_t *nodes; // owned
     curve_key_t me;     // by which the group knows this node; all zero: by none
     bool tell;          // say of all of them whether they are there, not of new ones only
+    bool is_hidden;        // The group holds the cluster's catalog.
+    uint64_t config_index; // Of the configuration that has these addresses; 0 if none has.
+    peer_address_t own;    // What that configuration has for this node.
 } peer_nodes_t;
 
 peer_nodes_t *peer_nodes_new (uint32_t group_id, uint32_t count);

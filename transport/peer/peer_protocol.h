@@ -36,7 +36,8 @@ enum {
     X (CALL_REPLY, 8, "call-reply")                                                                \
     X (SEED, 9, "seed")                                                                            \
     X (SEED_ANSWER, 10, "seed-answer") \
-    X (ENCRYPT, 11, "encrypt")
+    X (ENCRYPT, 11, "encrypt") \
+    X (ADDRESSES, 12, "addresses")
 
 typedef enum {
 #define PEER_LINK_ENUM(NAME, number, name) PEER_LINK_##NAME = number,

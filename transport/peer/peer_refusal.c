@@ -59,7 +59,7 @@ static void s_log_foreign (const peer_links_t *links, peer_refusal_code_t code,
                       "refused node %" PRIu32 " because it mistook this node (node %" PRIu32
                       ") for node %" PRIu32 ". If this node replaces that one, run `dtctl node "
                       "replace %" PRIu32 " %" PRIu32 "`. Otherwise check the addresses in the "
-                      "configuration of node %" PRIu32,
+                      "configuration of node %" PRIu32 ", unless addresses have just changed",
                       header->from, links->node_id, header->to, header->to, links->node_id,
                       header->from);
         break;
@@ -265,7 +265,8 @@ void peer_refused_us (peer_link_t *peer, const uint8_t *data, size_t bytes, int6
         dt_log_error (links->env, "peers",
                       "node %" PRIu32 " refuses this node: nobody answers at the address that the "
                                       "cluster has recorded for node %" PRIu32
-                      "; check that this address matches this node's replicate endpoint",
+                      ", or at any that this node has offered; check the firewall, and the settings "
+                      "members, replicate and advertise-peer",
                       peer->node_id, links->node_id);
         break;
     case PEER_REFUSAL_KEY:

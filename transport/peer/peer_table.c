@@ -7,6 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "transport/peer/peer_moves.h"
 
 enum { STRANGERS_MAX = 64 }; // nodes remembered that no group names
 
@@ -163,24 +164,55 @@ static uint8_t s_add_key (peer_link_t *peer, const curve_key_t *key, int64_t now
     return peer_known_add (&peer->known, key);
 }
 
+// A link that works is moved only when a group changes its address for the node. A group that merely
+// begins to name the node may have the address from anywhere.
+static uint32_t s_add_record (const peer_group_t *group, peer_link_t *peer, const peer_node_t *node,
+                              int64_t now_ns)
+{
+    peer_records_t *records = &peer->search.records;
+    const peer_address_t address = peer_address_of (node->endpoint, node->service);
+    const uint32_t place = peer_records_add (records, &address);
+    const bool is_member = node->member && group->group_id != PEER_GROUP_OF_NODE;
+    bool is_preferred = is_member && !peer->moves.is_found && records->items[place].references == 1;
+    for (uint32_t i = 0; is_member && i < group->members; i++) {
+        if (group->nodes[i].node_id == node->node_id) {
+            const peer_record_t *before = &records->items[group->nodes[i].record];
+            is_preferred = strcmp (before->address.peer, address.peer) != 0;
+        }
+    }
+    records->items[place].is_unbound = is_member && node->directory_id == 0;
+    if (is_preferred) {
+        peer_moves_prefer (peer, place, now_ns);
+    } else {
+        peer_moves_review (peer, now_ns);
+    }
+    return place;
+}
+
 static peer_named_t s_name (peer_table_t *self, peer_group_t *group, const peer_node_t *node,
                             bool tell, int64_t now_ns)
 {
     peer_link_t *peer = peer_table_add (self, node->node_id);
     peer->references++;
     peer->may_know_our_key |= group->group_id != PEER_GROUP_OF_NODE;
-    peer_link_open (peer, node->endpoint, now_ns);
+    const uint32_t record = s_add_record (group, peer, node, now_ns);
     tell = tell || !s_names (group, node->node_id);
     if (tell && (peer->silent || peer_link_connected (peer, now_ns))) {
         s_tell (self, group, peer, false);
     }
-    bool has_directory = node->member && node->directory_id != 0;
+    // Only the groups of users decide whether a founder has the wrong data directory.
+    bool has_directory = node->member && node->directory_id != 0 && !group->is_hidden &&
+                         group->group_id != PEER_GROUP_OF_NODE;
+    if (!has_directory && node->directory_id != 0) {
+        peer->moves.directory_id = node->directory_id;
+    }
     if (has_directory) {
         peer->hello_due = peer->hello_due || peer->directory_id != node->directory_id;
         peer->directory_id = node->directory_id;
         peer->directory_groups++;
     }
-    return (peer_named_t){node->node_id, s_add_key (peer, &node->key, now_ns), has_directory};
+    return (peer_named_t){node->node_id, s_add_key (peer, &node->key, now_ns), has_directory,
+                          record};
 }
 
 static void s_unname (peer_table_t *self, const peer_named_t *named)
@@ -189,20 +221,35 @@ static void s_unname (peer_table_t *self, const peer_named_t *named)
     dt_assert (peer);
     dt_assert (peer->references > 0);
     peer_known_drop (&peer->known, named->key);
+    peer_records_drop (&peer->search.records, named->record);
     if (named->has_directory && --peer->directory_groups == 0) {
         peer->directory_id = 0;
     }
     peer->references--; // s_note_members closes the link if nobody else needs it
 }
 
-// Groups are the authority on a node's address and key, so the list only fills their gaps. A list
-// that is out of date must not keep a replaced key valid, nor lead a group's link astray.
+static void s_record_listing (peer_link_t *peer)
+{
+    const peer_moves_state_t before = peer->moves;
+    peer->moves.is_listed = peer->listing.endpoint[0] != 0;
+    if (peer->moves.is_listed) {
+        const peer_address_t address = peer_address_of (peer->listing.endpoint, NULL);
+        peer->moves.listed = peer_records_add (&peer->search.records, &address);
+    }
+    if (before.is_listed) {
+        peer_records_drop (&peer->search.records, before.listed);
+    }
+}
+
+// Groups are the authority on a node's key, so the list only fills their gaps. A list that is out of
+// date must not keep a replaced key valid.
 static void s_follow_listing (peer_link_t *peer, int64_t now_ns)
 {
     const peer_listing_t *listing = &peer->listing;
-    if (peer->references == 0 && listing->endpoint[0]) {
-        peer_link_open (peer, listing->endpoint, now_ns);
-    } else if (peer->references == 0) {
+    s_record_listing (peer);
+    if (peer->references > 0 || listing->endpoint[0]) {
+        peer_moves_review (peer, now_ns);
+    } else {
         peer_link_close (peer);
     }
     bool is_held = peer->listed_key < PEER_KNOWN_KEYS;
@@ -245,6 +292,7 @@ static void s_note_members (peer_table_t *self, int64_t now_ns)
         s_follow_listing (self->peers[i], now_ns);
     }
     s_pin (self, now_ns);
+    self->may_have_moves = true;
     links->members_count = 0;
     for (size_t i = 0; i < self->peers_count; i++) {
         self->peers[i]->members_ns = 0;
@@ -420,7 +468,11 @@ void peer_table_name (peer_table_t *self, const peer_nodes_t *nodes, int64_t now
     if (!group) {
         return;
     }
+    group->is_hidden = nodes->is_hidden;
     peer_group_t next = *group;
+    next.config_index = nodes->config_index;
+    next.own_record = peer_records_add (&self->own_records, &nodes->own);
+    peer_records_drop (&self->own_records, group->own_record);
     next.nodes = dt_malloc ((nodes->count + 1) * sizeof *next.nodes);
     next.count = 0;
     for (int members = 1; members >= 0; members--) {
@@ -454,6 +506,7 @@ void peer_table_add_group (peer_table_t *self, uint32_t group_id, actor_t *actor
     memmove (&self->groups[place + 1], &self->groups[place],
              (self->groups_count - place) * sizeof *self->groups);
     self->groups[place] = (peer_group_t){.group_id = group_id, .actor = actor};
+    self->groups[place].own_record = peer_records_add (&self->own_records, &(peer_address_t){0});
     self->groups_count++;
     if (self->has_renewed) { // the group may have been created just before the change
         s_tell_own (self, &self->groups[place]);
@@ -469,6 +522,7 @@ void peer_table_remove_group (peer_table_t *self, uint32_t group_id, int64_t now
         s_unname (self, &group->nodes[i]);
     }
     free (group->nodes);
+    peer_records_drop (&self->own_records, group->own_record);
     s_know_me (self, group, &(curve_key_t){{0}});
     size_t after = (size_t) (&self->groups[--self->groups_count] - group);
     memmove (group, group + 1, after * sizeof *group);
@@ -483,6 +537,7 @@ void peer_table_deinit (peer_table_t *self)
     for (size_t i = 0; i < self->groups_count; i++) {
         free (self->groups[i].nodes);
     }
+    peer_records_deinit (&self->own_records);
     free (self->peers);
     free (self->groups);
 }

@@ -14,6 +14,7 @@ typedef struct {
     uint32_t node_id;
     uint8_t key;        // its place in peer_link_t.known
     bool has_directory; // The group counts in peer_link_t.directory_groups.
+    uint32_t record;    // The place of its address in peer_link_t.search.
 } peer_named_t;
 
 typedef struct {
@@ -23,6 +24,9 @@ typedef struct {
     uint32_t count;      //
     uint32_t members;    // of them
     curve_key_t me;      // by which it knows this node; all zero: by none
+    uint64_t config_index; // As in peer_nodes_t.
+    uint32_t own_record;   // The place of this node's address in peer_table_t.own_records.
+    bool is_hidden;
 } peer_group_t;
 
 typedef struct {
@@ -36,6 +40,9 @@ typedef struct {
     bool has_renewed;     // this node has changed its key since it started
     int64_t remind_ns;    // when they are to be told again
     peer_link_t *last;    // found last by find_again
+    peer_records_t own_records; // The addresses that the groups have for this node.
+    bool may_have_moves;        // A group may have an outdated address.
+    int64_t tell_moves_ns;      // Groups are not told of that again before this time.
 } peer_table_t;
 
 void peer_table_deinit (peer_table_t *self);
