@@ -49,6 +49,7 @@ static void s_configure (void *argument, const sim_cluster_node_t *node,
     options->service = raft_config_node (&self->cluster->contacts, node->id)->service;
     if (self->plans) {
         self->plans->director.configure (self->plans, node, options);
+        sim_all_configure_addresses (self, node->id, options);
     }
 }
 
@@ -62,6 +63,7 @@ static void s_look (void *argument, const sim_cluster_node_t *node)
     }
     if (self->plans) {
         self->plans->director.look (self->plans, node);
+        sim_all_check_book (self, node);
     }
 }
 
@@ -312,6 +314,7 @@ static void s_storm (sim_all_t *self, int64_t ns)
     sim_cluster_t *cluster = self->cluster;
     const int64_t until_ns = sim_cluster_now_ns (cluster) + ns;
     const bool saves_backups = sim_all_below (self, 4) == 0;
+    const bool changes_addresses = sim_all_below (self, 3) == 0;
     self->plans->operator_ns = sim_all_below (self, 4) ? sim_cluster_now_ns (cluster) : INT64_MAX;
     s_set_busy (self, true);
     sim_cluster_storm_begin (cluster);
@@ -319,6 +322,9 @@ static void s_storm (sim_all_t *self, int64_t ns)
         sim_cluster_pass (cluster, (int64_t) sim_all_below (self, MS (3000)));
         if (sim_generator_has (self->generator, SIM_FEATURE_MOVES)) {
             s_plan_move (self);
+        }
+        if (changes_addresses && sim_all_below (self, 3) == 0) {
+            sim_all_change_addresses (self, false);
         }
         if (saves_backups && self->plans->newest.generation != 0 && sim_all_below (self, 3) == 0) {
             s_try_backup (self);
@@ -328,12 +334,19 @@ static void s_storm (sim_all_t *self, int64_t ns)
     self->plans->operator_ns = INT64_MAX;
 }
 
+static void s_change_addresses (sim_all_t *self)
+{
+    sim_all_await (self, sim_all_lacks_addresses);
+    sim_cluster_pass (self->cluster, MS (2000)); // The nodes save what they know.
+    sim_all_change_addresses (self, true);
+}
+
 static void s_come_to_order (sim_all_t *self)
 {
     sim_cluster_pass (self->cluster, MS (1000));
     s_set_busy (self, false);
     sim_plans_await_order (self->plans);
-    static void (*const chores[]) (sim_all_t *) = {sim_all_change_members, sim_all_change_address,
+    static void (*const chores[]) (sim_all_t *) = {sim_all_change_members, s_change_addresses,
                                                    sim_all_remove_spare_group, NULL};
     void (*const chore) (sim_all_t *) = chores[self->cluster->seed / 2 % 4];
     if (sim_is_fine (self) && chore) {
@@ -436,11 +449,6 @@ static void s_live (sim_all_t *self, dt_buffer_t *dump)
 {
     const bool has_deadlines = sim_all_below (self, 3) == 0;
     s_set_up (self);
-    if (!sim_excuses (SIM_KNOWN_OLD_ADDRESSES_RETURN)) {
-        sim_plans_await_order (self->plans);
-        sim_all_change_address (self);
-        sim_plans_await_order (self->plans);
-    }
     self->deadlines_wanted = has_deadlines ? SIM_ALL_DEADLINES_MAX - DEADLINES_AT_REST : 0;
     s_storm (self, (int64_t) dt_random_between (&self->random, MS (5000), MS (20000)));
     if (sim_is_fine (self) && self->cluster->seed % 7 == 3) {
@@ -457,6 +465,7 @@ static void s_live (sim_all_t *self, dt_buffer_t *dump)
     sim_all_compare (self, dump, "a restart of all nodes");
     s_check_stores (self);
     sim_plans_await_order (self->plans);
+    sim_all_await (self, sim_all_lacks_addresses);
     if (sim_is_fine (self)) {
         sim_all_backup_save (self);
     }

@@ -3,7 +3,8 @@
 //     sim_all.c            a run and its phases
 //     sim_all_calls.c      how a user gets a request answered, and what must hold for each reply
 //     sim_all_deadlines.c  timers, keys and leases whose end is timed by the world's clock
-//     sim_all_members.c    changes of members and of addresses by hand
+//     sim_all_members.c    changes of members by hand
+//     sim_all_addresses.c  nodes that come back at other addresses
 //     sim_all_backup.c     saves and restores backups
 //     sim_all_dump.c       reads all data through the protocol
 //     sim_all_revive.c     loses a majority of the nodes, revives the groups, and brings it back
@@ -57,6 +58,15 @@ typedef struct {
     bool is_present; // Before the entry that is being applied.
 } sim_all_deadline_t;
 
+// What a node's settings say about addresses, and what its book has held in this life.
+typedef struct {
+    raft_config_t members;   // Empty until the operator has corrected them.
+    raft_node_info_t seed;   // Its peer address is empty if there is none.
+    raft_node_info_t former; // An address that the node has left; its id is 0 if there is none.
+    uint64_t book_version;
+    uint64_t serials[SIM_CLUSTER_NODES_MAX + 1];
+} sim_all_settings_t;
+
 typedef struct sim_all sim_all_t;
 
 typedef struct {
@@ -90,6 +100,9 @@ struct sim_all {
     uint32_t deadlines_count;
     uint32_t deadlines_wanted; // The timekeeper sets deadlines until there are so many.
     int64_t timed_ns;          // When their `served_ns` was last brought up to date.
+
+    sim_all_settings_t settings[SIM_CLUSTER_NODES_MAX + 1]; // By id.
+    uint32_t moves_count;                                   // Times that addresses were changed.
 
     char directory[PATH_MAX / 2]; // A real one, for backups. Empty until it is made.
 };
@@ -132,7 +145,15 @@ int64_t sim_all_deadlines_act (sim_all_t *self);
 // These need a cluster that is in order and has no faults.
 void sim_all_remove_spare_group (sim_all_t *self);
 void sim_all_change_members (sim_all_t *self);
-void sim_all_change_address (sim_all_t *self);
+
+// sim_all_addresses.c
+// Restart one node, two or all at other addresses. It may be called during faults.
+void sim_all_change_addresses (sim_all_t *self, bool is_in_order);
+void sim_all_configure_addresses (sim_all_t *self, uint32_t id, sim_node_options_t *options);
+// Check that the node has not gone back to an older announcement.
+void sim_all_check_book (sim_all_t *self, const sim_cluster_node_t *node);
+// For sim_all_await: all groups and the catalog record the real addresses.
+const char *sim_all_lacks_addresses (sim_all_t *self);
 
 // sim_all_backup.c
 // Save a backup as a node does on its schedule. It may fail only while there are faults.

@@ -1,7 +1,5 @@
 // What an operator does by hand in several steps: a change of members that it commits or aborts itself,
-// and a change of a node's address as docs/CLUSTER.md describes it.
-
-#include <stdio.h>
+// and the removal of a group.
 
 #include "tests/sim/sim_all_internal.h"
 
@@ -65,52 +63,5 @@ void sim_all_remove_spare_group (sim_all_t *self)
         sim_plans_create_group (self->plans, sim_plans_in_state (self->plans, CLUSTER_NODE_ACTIVE));
         sim_plans_await_order (self->plans);
         self->cluster->groups[self->groups_count].is_gone = true; // The operator now removes it.
-    }
-}
-
-// The others must have a quorum without the node, because they cannot reach it at first.
-static bool s_can_spare (const sim_plans_group_t *group, sim_nodes_t node)
-{
-    const sim_nodes_t voters = group->committed.voters;
-    return !(voters & node) || sim_nodes_count (voters) >= VOTERS_LEAST;
-}
-
-void sim_all_change_address (sim_all_t *self)
-{
-    sim_plans_t *plans = self->plans;
-    sim_cluster_t *cluster = self->cluster;
-    const uint32_t id =
-        sim_cluster_any (&self->random, sim_plans_in_state (plans, CLUSTER_NODE_ACTIVE));
-    bool is_possible = !plans->newest.settings.balances &&
-                       s_can_spare (sim_plans_catalog_group (plans), sim_nodes_of (id));
-    for (uint32_t i = 0; i < cluster->groups_count; i++) {
-        is_possible = is_possible && s_can_spare (&plans->groups[i], sim_nodes_of (id));
-    }
-    if (!is_possible) {
-        return;
-    }
-    sim_cluster_node_t *node = &cluster->nodes[id - 1];
-    const raft_node_info_t old = *raft_config_node (&cluster->contacts, id);
-    raft_node_info_t info = {.id = id};
-    self->totals->addresses++;
-    sim_cluster_node_end (node, sim_node_kill, MS (500));
-    snprintf (node->endpoint, sizeof node->endpoint, "tcp://rack-2-node-%u:9331", id);
-    snprintf (info.peer, sizeof info.peer, "%s", node->endpoint);
-    snprintf (info.service, sizeof info.service, "tcp://rack-2-node-%u:9332", id);
-    sim_cluster_say (cluster, "node %u moves to %s", id, info.peer);
-    raft_config_describe (&cluster->contacts, &info);
-    if (raft_config_is_member (&cluster->config, id)) {
-        raft_config_describe (&cluster->config, &info);
-    }
-    sim_cluster_pass (cluster, MS (1000));
-    for (const sim_plans_group_t *group = plans->groups;
-         group < plans->groups + cluster->groups_count; group++) {
-        if (sim_plans_group_lives (plans, group) &&
-            (sim_members_all (&group->committed) & sim_nodes_of (id))) {
-            s_prepare (self, group->id, group->committed, PROTOCOL_CHANGE_AUTO_COMMIT);
-        }
-    }
-    if (sim_excuses (SIM_KNOWN_OLD_ADDRESSES_RETURN)) {
-        sim_net_forward (cluster->net, old.peer, info.peer);
     }
 }

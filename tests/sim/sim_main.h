@@ -19,8 +19,6 @@ typedef struct {
 // X (NAME, "name", "what is wrong"): faults of the product that are known and not yet fixed. The checks
 // excuse each of them, unless it is named with --known.
 #define SIM_KNOWN_TABLE(X)                                                                         \
-    X (OLD_ADDRESSES_RETURN, "old-addresses-return", \
-       "after a node has changed its address, a change of members or a restart may bring the old one back") \
     X (QUIET_SESSION_HOLDS_MOVE, "quiet-session-holds-move", \
        "a move waits for as long as a session that owns a key in the subtree is not renewed")
 

@@ -144,15 +144,8 @@ static sim_net_port_t *s_port_of_life (const sim_net_t *self, uint64_t life)
     return NULL;
 }
 
-void sim_net_forward (sim_net_t *self, const char *from, const char *to)
-{
-    snprintf (self->forwarded_from, sizeof self->forwarded_from, "%s", from);
-    snprintf (self->forwarded_to, sizeof self->forwarded_to, "%s", to);
-}
-
 sim_net_port_t *sim_net_port_at (const sim_net_t *self, const char *endpoint)
 {
-    endpoint = strcmp (endpoint, self->forwarded_from) == 0 ? self->forwarded_to : endpoint;
     for (sim_net_port_t *port = self->ports; port; port = port->next) {
         if (!port->killed && strcmp (port->endpoint, endpoint) == 0) {
             return port;
@@ -209,6 +202,7 @@ static void s_try_to_connect (sim_net_port_t *port, const sim_net_link_t *link,
     connection->id = ++self->connections << 32 | port->node_id;
     connection->from = port->node_id;
     connection->to = target->node_id;
+    connection->meant = link->node_id;
     connection->from_life = port->life;
     connection->to_life = target->life;
     channel->connection = connection;

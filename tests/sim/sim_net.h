@@ -91,9 +91,6 @@ void sim_net_set_faults (sim_net_t *self, const sim_net_faults_t *faults);
 // partitions go by.
 peer_port_t *sim_net_open (sim_net_t *self, uint32_t node_id, const char *endpoint);
 
-// From now on, connections to the endpoint `from` reach the port at `to`. It replaces an earlier call.
-void sim_net_forward (sim_net_t *self, const char *from, const char *to);
-
 // From now on nothing comes in and nothing goes out: the process is dead to the others.
 void sim_net_kill (peer_port_t *port);
 

@@ -22,6 +22,7 @@ typedef struct {
     unsigned references;
     uint64_t id;         // Its lower half is `from`.
     uint32_t from, to;   // node ids
+    uint32_t meant;      // The node that the link is for. Another one may have its address.
     uint64_t who;        // whose own key it proved; 0: nobody's
     uint64_t from_life;  // of the ports
     uint64_t to_life;    //
@@ -100,7 +101,6 @@ struct sim_net {
     sim_net_path_t paths[SIM_NET_NODES_MAX][SIM_NET_NODES_MAX];
     sim_net_flap_t flaps[SIM_NET_NODES_MAX][SIM_NET_NODES_MAX];
     sim_net_port_t *ports;
-    char forwarded_from[PEER_ENDPOINT_BYTES_MAX + 1], forwarded_to[PEER_ENDPOINT_BYTES_MAX + 1];
     uint64_t lives, connections; // numbers given
     sim_net_list_t under_way;    // frames with an event
     sim_net_list_t held;         // frames in a partition

@@ -105,7 +105,7 @@ static int s_take (sim_net_list_t *list, transport_message_t *message, uint32_t 
     memcpy (message->route.data, &connection->id, sizeof connection->id);
     message->who = connection->who;
     message->delimiter = false;
-    *to = connection->to;
+    *to = connection->meant;
     uint8_t *data = frame->bytes ? dt_memdup (frame->data, frame->bytes) : dt_malloc (1);
     message->data = data;
     message->bytes = frame->bytes;

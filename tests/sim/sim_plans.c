@@ -175,10 +175,22 @@ static bool s_needs_restart (const sim_plans_t *self, const sim_cluster_node_t *
     return is_missed || is_stranded || is_wanted || sim_node_list_has_failed (node->node);
 }
 
+// A node that has never had the catalog has nobody on record, so it believes no announcement.
+static bool s_needs_addresses (const sim_plans_t *self, const sim_cluster_node_t *node)
+{
+    const sim_plans_node_t *known = &self->nodes[node->id];
+    return sim_cluster_node_up (node) && node->joins && known->generation == 0 &&
+           known->has_old_addresses &&
+           !(sim_plans_in_state (self, CLUSTER_NODE_NEW) & sim_nodes_of (node->id));
+}
+
 void sim_plans_restart_failed (sim_plans_t *self)
 {
     for (uint32_t i = 0; i < self->cluster->nodes_count; i++) {
-        if (s_needs_restart (self, &self->cluster->nodes[i])) {
+        bool *gets_addresses = &self->nodes[i + 1].gets_addresses;
+        const bool needs_addresses = s_needs_addresses (self, &self->cluster->nodes[i]);
+        *gets_addresses = *gets_addresses || needs_addresses;
+        if (needs_addresses || s_needs_restart (self, &self->cluster->nodes[i])) {
             sim_director_restart (&self->cluster->nodes[i]);
         }
     }

@@ -51,6 +51,8 @@ typedef struct {
     bool is_reconciler;     // At the last look.
     sim_nodes_t contacts;   // For a node that joins: the members that its settings name.
     raft_config_t settings; // The same nodes, with their addresses.
+    bool has_old_addresses; // Other nodes have moved since its settings were written.
+    bool gets_addresses;    // The operator corrects its settings before its next start.
 } sim_plans_node_t;
 
 // A plan that the operator has submitted. Its token is its place in the list, counted from 1.
