@@ -135,6 +135,7 @@ typedef enum {
 
 enum {
     CLUSTER_PLAN_SHRINK = 1,       // DRAIN, REMOVE: drop a replica that no other node can take.
+                                   // BALANCE: drop the voters beyond `replicas`.
     CLUSTER_PLAN_EMPTY = 2,        // ADD: only admit the node.
     CLUSTER_PLAN_LEADERS_ONLY = 4, // BALANCE: move no replicas.
 };

@@ -18,7 +18,7 @@ static const struct {
     [CLUSTER_PLAN_DRAIN] = {CLUSTER_PLAN_SHRINK, true, false, false},
     [CLUSTER_PLAN_REMOVE] = {CLUSTER_PLAN_SHRINK, true, false, false},
     [CLUSTER_PLAN_REPLACE] = {0, true, true, false},
-    [CLUSTER_PLAN_BALANCE] = {CLUSTER_PLAN_LEADERS_ONLY, false, false, true},
+    [CLUSTER_PLAN_BALANCE] = {CLUSTER_PLAN_LEADERS_ONLY | CLUSTER_PLAN_SHRINK, false, false, true},
     [CLUSTER_PLAN_SUBTREE] = {0, false, false, false},
 };
 
@@ -38,7 +38,9 @@ static bool s_check_fields (const cluster_goal_t *goal, char *why)
                          goal->kind);
     }
     const char *name = cluster_plan_kind_name (goal->kind);
-    const uint32_t foreign = goal->flags & ~s_kinds[goal->kind].flags;
+    const bool lacks_number = goal->kind == CLUSTER_PLAN_BALANCE && goal->replicas == 0;
+    const uint32_t foreign =
+        goal->flags & (~s_kinds[goal->kind].flags | (lacks_number ? CLUSTER_PLAN_SHRINK : 0));
     if (foreign != 0) {
         return s_refuse (why, "%s does not take the flags 0x%" PRIx32 "; leave them out", name,
                          foreign);
@@ -55,7 +57,7 @@ static bool s_check_fields (const cluster_goal_t *goal, char *why)
         return s_refuse (why, "%s does not change the number of replicas; use `dtctl balance`",
                          name);
     }
-    if (goal->replicas != 0 && goal->flags != 0) {
+    if (goal->replicas != 0 && (goal->flags & ~(uint32_t) CLUSTER_PLAN_SHRINK) != 0) {
         return s_refuse (why, "a plan that moves no replicas cannot add any; leave out --replicas");
     }
     if (goal->replicas > CLUSTER_MEMBERS_MAX) {
@@ -215,7 +217,8 @@ void cluster_goal_describe (const cluster_goal_t *goal, dt_buffer_t *out)
     if (goal->replicas != 0) {
         dt_buffer_printf (out, " --replicas %" PRIu32, goal->replicas);
     }
-    dt_buffer_printf (out, "%s%s%s", goal->flags & CLUSTER_PLAN_SHRINK ? " --shrink" : "",
+    const bool has_shrink = goal->kind != CLUSTER_PLAN_BALANCE && goal->flags & CLUSTER_PLAN_SHRINK;
+    dt_buffer_printf (out, "%s%s%s", has_shrink ? " --shrink" : "",
                       goal->flags & CLUSTER_PLAN_EMPTY ? " --empty" : "",
                       goal->flags & CLUSTER_PLAN_LEADERS_ONLY ? " --leaders-only" : "");
 }

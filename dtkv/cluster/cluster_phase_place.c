@@ -64,6 +64,66 @@ void cluster_phase_grow (cluster_model_t *model)
     }
 }
 
+// The voter to drop: one of the zone with the most voters, on the fullest node. The leader stays, since
+// it is certain to have every entry.
+static uint16_t s_surplus_voter (const cluster_model_t *model, const cluster_model_group_t *group)
+{
+    uint16_t best = CLUSTER_NOBODY;
+    uint32_t best_crowd = 0;
+    double best_pressure = 0;
+    for (int place = 0; place < group->voters_count; place++) {
+        const uint16_t node = group->members[place];
+        const uint32_t crowd =
+            cluster_topology_in_zone (model->topology, group->members, group->voters_count, node);
+        const double pressure = cluster_score_pressure (model, CLUSTER_LAYER_REPLICAS, node);
+        if (node != group->leader && (best == CLUSTER_NOBODY || crowd > best_crowd ||
+                                      (crowd == best_crowd && pressure >= best_pressure))) {
+            best = node;
+            best_crowd = crowd;
+            best_pressure = pressure;
+        }
+    }
+    return best;
+}
+
+static void s_shrink (cluster_model_t *model, cluster_model_group_t *group)
+{
+    while (group->voters_count > model->goal.replicas) {
+        cluster_model_work (model, group->voters_count);
+        if (!cluster_model_step (model, CLUSTER_STEP_REMOVE, group, s_surplus_voter (model, group),
+                                 CLUSTER_NOBODY)) {
+            return;
+        }
+    }
+}
+
+void cluster_phase_shrink (cluster_model_t *model)
+{
+    const uint32_t wanted = model->goal.replicas;
+    if (!(model->goal.flags & CLUSTER_PLAN_SHRINK)) {
+        return;
+    }
+    cluster_score_rescale (model);
+    for (size_t i = 0; i < model->groups_count; i++) {
+        cluster_model_group_t *group = &model->groups[i];
+        // Only if all members are healthy are the remaining ones certain to be.
+        if (group->voters_count <= wanted || !cluster_model_is_settled (group)) {
+            continue;
+        }
+        if (!group->is_tree) {
+            cluster_model_report (model, CLUSTER_VERDICT_OK,
+                                  "group %" PRIu32 " runs an application's state machine and keeps "
+                                  "its voters; use `dtctl --group %" PRIu32
+                                  " member remove` for it",
+                                  group->id, group->id);
+        } else if (model->steps->more == 0) {
+            s_shrink (model, group);
+        } else {
+            model->steps->more += group->voters_count - wanted;
+        }
+    }
+}
+
 // The voter of the crowded zone to move: the one on the fullest node, but rather not the leader.
 static uint16_t s_crowding_voter (const cluster_model_t *model, const cluster_model_group_t *group)
 {

@@ -18,6 +18,9 @@ void cluster_phase_evacuate (cluster_model_t *model);
 // Add voters to groups that have fewer than the goal asks for.
 void cluster_phase_grow (cluster_model_t *model);
 
+// Remove voters from groups that have more than the goal asks for, if it has CLUSTER_PLAN_SHRINK.
+void cluster_phase_shrink (cluster_model_t *model);
+
 // Move voters out of a zone that holds a majority of their group, if the nodes can avoid that.
 void cluster_phase_separate_zones (cluster_model_t *model);
 

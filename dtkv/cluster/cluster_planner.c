@@ -61,6 +61,7 @@ static void s_arrange (cluster_model_t *model)
         steps->why[0] = 0;
         model->reports = 0;
         s_report_unsettled (model, evens_out);
+        cluster_phase_shrink (model);
         cluster_phase_grow (model);
         if (evens_out && moves_replicas) {
             cluster_phase_separate_zones (model);

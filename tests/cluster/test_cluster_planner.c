@@ -267,6 +267,17 @@ START_TEST (adding_a_node_leaves_a_single_group_alone)
 }
 END_TEST
 
+START_TEST (voters_are_lowered_only_on_request_and_in_healthy_groups)
+{
+    const cluster_goal_t three = GOAL (BALANCE, .replicas = 3, .flags = CLUSTER_PLAN_SHRINK);
+    s_make ("aaabc", "12345", 1);
+    EXPECT (GOAL (BALANCE, .replicas = 3), OK, "", "");
+    EXPECT (three, OK, "1:3>0 1:2>0", "");
+    made_down (&s_catalog, 5);
+    EXPECT (three, WAIT, "", "node 5");
+}
+END_TEST
+
 START_TEST (replicas_adds_voters_in_other_zones)
 {
     s_make ("aabbc", "1", 1);
@@ -425,6 +436,7 @@ int main (void)
     tcase_add_test (tcase, group_of_an_application_moves_only_to_an_embedded_node);
     tcase_add_test (tcase, group_with_32_members_has_no_space_for_a_move);
     tcase_add_test (tcase, adding_a_node_leaves_a_single_group_alone);
+    tcase_add_test (tcase, voters_are_lowered_only_on_request_and_in_healthy_groups);
     tcase_add_test (tcase, replicas_adds_voters_in_other_zones);
     tcase_add_test (tcase, drain_keeps_zones_apart_or_warns);
     tcase_add_test (tcase, unavoidable_zone_majority_moves_nothing);

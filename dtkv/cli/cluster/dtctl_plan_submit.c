@@ -16,8 +16,7 @@
 enum { S_POLL_MS = 200 };
 
 const dtctl_flag_t dtctl_balance_flags[] = {
-    {"replicas", 0, "NUMBER", "also add voters to each group that has fewer than this number",
-     false},
+    {"replicas", 0, "NUMBER", "also add or remove voters until each group has this number", false},
     {"leaders-only", 0, NULL, "only transfer leadership, and move no replicas", false},
     {"dry-run", 'n', NULL, "only show the steps, and the failures tolerated before and after",
      false},
@@ -218,6 +217,23 @@ static void s_warn_of_old_nodes (s_work_t *self)
     }
 }
 
+// The flag is sent only if it is needed, because a reconciler of 0.3.0 refuses it.
+static void s_allow_fewer_voters (s_work_t *self)
+{
+    const cluster_catalog_t *catalog = &self->reconciler.catalog;
+    const uint32_t wanted = self->goal.kind == CLUSTER_PLAN_BALANCE ? self->goal.replicas : 0;
+    size_t larger = 0;
+    for (size_t i = 0; wanted > 0 && i < catalog->groups_count; i++) {
+        larger += catalog->groups[i].is_tree && catalog->groups[i].voters.count > wanted;
+    }
+    if (larger > 0) {
+        self->goal.flags |= CLUSTER_PLAN_SHRINK;
+        dtctl_complain ("warning: the plan lowers the voters of %zu group%s to %" PRIu32
+                        ", of which %" PRIu32 " may fail",
+                        larger, dtctl_plural (larger), wanted, (wanted - 1) / 2);
+    }
+}
+
 static int s_submit (s_work_t *self)
 {
     dtctl_reconciler_t *reconciler = &self->reconciler;
@@ -226,6 +242,7 @@ static int s_submit (s_work_t *self)
         s_introduce (&self->admitted);
     }
     s_warn_of_old_nodes (self);
+    s_allow_fewer_voters (self);
     if (s_removes (self, reconciler->catalog.backup.node)) {
         dtctl_complain ("warning: node %" PRIu32
                         " took the latest scheduled backup. Make sure that "
