@@ -351,6 +351,21 @@ groups:
           summary: "{{ $labels.instance }} has rejected a snapshot that it cannot load"
           description: "Its log grows, and backups may fail. The node's log says why. See docs/TROUBLESHOOTING.md."
 
+      - alert: DongtingSettingAlarm
+        expr: dongting_setting_alarms > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} serves without a setting that it cannot use"
+          description: "`dtctl cluster` names the setting, and the node's log says why. See docs/RUNNING.md."
+
+      - alert: DongtingOriginConflict
+        expr: dongting_group_origin_conflict > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} refuses node {{ $value }}, whose log of group {{ $labels.group }} has another origin"
+          description: "The nodes were not all restored from the same backup. See docs/TROUBLESHOOTING.md."
+
       - alert: DongtingRulesStale
         expr: dongting_rules_stale == 1
         for: 5m

@@ -39,6 +39,7 @@ dt_library (dt_storage
             node/data_dir_mark.c
             snapshot/snapshot_check.c
             snapshot/snapshot_file.c
+            snapshot/snapshot_image.c
             snapshot/snapshot_reader.c
             snapshot/snapshot_store.c
             snapshot/snapshot_writer.c

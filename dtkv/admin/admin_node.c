@@ -5,6 +5,7 @@
 
 #include "base/dt_level.h"
 #include "dtkv/client/dt_client_group.h"
+#include "raft/core/raft_origin.h"
 
 static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
 {
@@ -17,6 +18,8 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"applied_index", &self->applied_index},
         {"digest", &self->digest},
         {"leader", &self->leader},
+        {"node", &self->id},
+        {"origin_conflict", &self->origin_conflict},
         {"level", &self->level},
         {"plain_peers", &self->plain_peers},
         {"topic_damaged_files", &self->damaged_files},
@@ -42,6 +45,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
     } texts[] = {
         {"role", self->role, sizeof self->role},
         {"disk", self->disk, sizeof self->disk},
+        {"setting_alarms", self->setting_alarms, sizeof self->setting_alarms},
         {"downgrade_obstacle", self->downgrade_obstacle, sizeof self->downgrade_obstacle},
         {"snapshot_alarm_groups", self->alarm_groups, sizeof self->alarm_groups},
     };
@@ -79,6 +83,19 @@ void admin_node_read (admin_node_t *self, const dt_result_t *result)
     }
 }
 
+// Nodes of 0.3.0 and before follow a leader whose log is not theirs, and report nothing.
+static bool s_has_other_log (const admin_node_t *self, const admin_node_t *nodes, uint32_t count)
+{
+    for (const admin_node_t *leader = nodes; self->leader != 0 && leader < nodes + count;
+         leader++) {
+        if (leader->answers && leader->id == self->leader) {
+            return leader->origin_conflict == self->id ||
+                   raft_origin_are_apart (leader->commit_index, self->commit_index);
+        }
+    }
+    return false;
+}
+
 void admin_nodes_compare (admin_node_t *nodes, uint32_t count)
 {
     admin_state_t compared[DT_GROUP_NODES_MAX];
@@ -86,7 +103,8 @@ void admin_nodes_compare (admin_node_t *nodes, uint32_t count)
         compared[i] = nodes[i].compared;
     }
     for (uint32_t i = 0; i < count; i++) {
-        nodes[i].differs = admin_states_differ (compared, count, i);
+        nodes[i].differs =
+            admin_states_differ (compared, count, i) || s_has_other_log (&nodes[i], nodes, count);
     }
 }
 
@@ -97,6 +115,9 @@ const char *admin_node_health (const admin_node_t *self)
     }
     if (self->superseded) {
         return "superseded";
+    }
+    if (self->origin_conflict != 0 && !self->ready) {
+        return "other origin";
     }
     if (self->disk_full && !self->diverged && !self->differs) {
         return "disk full";
@@ -120,5 +141,6 @@ const char *admin_node_condition (const admin_node_t *self)
            : self->damaged_files > 0  ? "damaged messages"
            : self->low_disk_node != 0 ? "publishes refused"
            : self->clock_jump_ms > 0  ? "clock jumped"
+           : self->setting_alarms[0]  ? "setting alarm"
                                       : health;
 }

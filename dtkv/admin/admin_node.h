@@ -36,6 +36,9 @@ typedef struct {
     bool snapshot_rejected;   // This group is one of them.
     uint64_t clock_jump_ms;   // The size of a recent jump of the node's wall clock, or 0.
     uint64_t low_disk_node;   // The member for whose disk publishes are refused, or 0.
+    uint64_t id;              // Of the node.
+    uint64_t origin_conflict; // The node that it refuses because their logs differ, or 0.
+    char setting_alarms[96];  // The names of the settings that it cannot follow.
     admin_state_t compared;   // what its state was lately
     bool differs;             // that is not what the others had
 } admin_node_t;
@@ -50,7 +53,8 @@ void admin_nodes_compare (admin_node_t *nodes, uint32_t count);
 const char *admin_node_health (const admin_node_t *self);
 
 // The health, or in place of "ok" a problem with which the node still counts towards the quorum:
-// "stale rules", "snapshot rejected", "damaged messages", "publishes refused" or "clock jumped".
+// "stale rules", "snapshot rejected", "damaged messages", "publishes refused", "clock jumped" or
+// "setting alarm".
 const char *admin_node_condition (const admin_node_t *self);
 
 #endif // ADMIN_NODE_H

@@ -179,6 +179,8 @@ DT_PUBLIC int dt_client_group_restart (dt_client_t *self, const dt_call_options_
 // that were acknowledged before it was requested; set read_mode to DT_READ_STALE to accept that.
 // Nodes older than 0.3.0 do not check this, so compare the snapshot's index with the index of an
 // earlier linearizable read. All pieces must come from the same node (result->node_id).
+// If the group has topics, the pieces lack their messages, and result->message of each piece says so.
+// Use `dtctl backup save` then, or fetch the message files too (docs/PROTOCOL.md, "Snapshots").
 DT_PUBLIC int dt_client_snapshot_read (dt_client_t *self, uint64_t index, uint64_t offset,
                                        const dt_call_options_t *options, dt_result_t **result_p);
 // *piece: at least one byte; points into the result. *bytes: of the whole file.

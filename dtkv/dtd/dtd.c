@@ -17,9 +17,9 @@
 #include "dtkv/dtd/dtd_backup.h"
 #include "dtkv/dtd/dtd_config.h"
 #include "dtkv/dtd/dtd_console.h"
+#include "dtkv/dtd/dtd_extras.h"
 #include "dtkv/dtd/dtd_gate.h"
 #include "dtkv/dtd/dtd_log.h"
-#include "dtkv/dtd/dtd_metrics.h"
 #include "dtkv/dtd/dtd_notify.h"
 #include "dtkv/dtd/dtd_pid_file.h"
 #include "dtkv/dtd/dtd_report.h"
@@ -49,27 +49,11 @@ typedef struct {
     bool ready;       // it was logged that the node serves
     bool serves;      // the service manager thinks so
     node_t *node;
-    dtd_metrics_t *metrics; // NULL: none
-    console_t *console;     // NULL: none
+    dtd_extras_t extras;
     dtd_backup_t *backup;   // NULL if the node takes no scheduled backups.
     dtd_gate_t *gate;
     dtd_report_t *report;
 } dtd_t;
-
-static int s_write_pid_file (const dtd_t *self)
-{
-    const char *name = self->config.node.pid_file;
-    int error = *name ? dtd_pid_file_write (name) : 0;
-    if (error && !dtd_pid_file_is_file (name)) {
-        dt_log_warn (&self->env, "dtd",
-                     "cannot write the process id to %s, which is not a regular file: %s", name,
-                     strerror (error));
-    } else if (error) {
-        dt_log_error (&self->env, "dtd", "cannot write pid file %s: %s", name, strerror (error));
-        return DT_ERR_IO;
-    }
-    return 0;
-}
 
 // --- while it runs -------------------------------------------------------------------------------
 
@@ -98,6 +82,7 @@ static void s_look_after (dtd_t *self)
     }
     dtd_gate_watch (self->gate);
     dtd_log_watch (self->log);
+    dtd_extras_watch (&self->extras);
     dtd_report_watch (self->report);
 }
 
@@ -107,7 +92,7 @@ static void s_read_keys (dtd_t *self)
     if (node_read_keys (self->node, &why) != 0) {
         dt_log_error (&self->env, "dtd", "%s; the node keeps its current cluster key", why.text);
     } else {
-        dtd_console_read_keys (self->console, &self->config.node, &self->env);
+        dtd_console_read_keys (self->extras.console, &self->config.node, &self->env);
     }
 }
 
@@ -175,8 +160,7 @@ static void s_leave (dtd_t *self, int code)
 
 static void s_stop (dtd_t *self)
 {
-    console_stop (&self->console);
-    dtd_metrics_stop (&self->metrics);
+    dtd_extras_stop (&self->extras);
     dtd_report_destroy (&self->report);
     const bool is_backup_stuck = dtd_backup_stop (&self->backup) != 0;
     if (node_stop (&self->node, self->config.node.stop_timeout_ms) != 0) {
@@ -247,15 +231,11 @@ static int s_run (dtd_t *self)
     actor_system_init_process ();
     fiber_stacks_report_overflows ();
     dt_env_posix_init (&self->env, STDERR_FILENO, self->config.node.log_level);
-    int rc = dtd_log_open (&self->log, &self->config.node, &self->env);
-    if (rc != 0) {
-        return rc;
-    }
+    self->log = dtd_log_open (&self->config.node, &self->env);
     dtd_config_remark (&self->config, &self->env);
     node_complaint_t complaint;
     dtd_backup_recipients_t recipients;
-    rc = dtd_backup_config_check (&self->config.node, &recipients, &complaint);
-    rc = rc ? rc : dtd_console_check (&self->config.node, &complaint);
+    int rc = dtd_backup_config_read_keys (&self->config.node, &recipients, &complaint);
     rc = rc ? rc : node_seed_resolve (&self->config.node, &self->env, &complaint);
     if (rc != 0) {
         dt_log_error (&self->env, "dtd", "cannot start: %s", complaint.text);
@@ -275,15 +255,13 @@ static int s_run (dtd_t *self)
         rc = dtd_backup_start (&self->backup, &self->config.node, &recipients, self->node,
                                &self->env);
     }
-    if (rc == 0 && *self->config.node.metrics) {
-        rc = dtd_metrics_start (&self->metrics, &self->config.node, self->node, self->log,
-                                self->backup, &self->env);
-    }
-    if (rc == 0 && *self->config.node.console) {
-        rc = dtd_console_start (&self->console, &self->config.node, self->node, &self->env);
-    }
-    rc = rc ? rc : s_write_pid_file (self);
     if (rc == 0) {
+        self->extras = (dtd_extras_t){.config = &self->config.node,
+                                      .env = &self->env,
+                                      .node = self->node,
+                                      .log = self->log,
+                                      .backup = self->backup};
+        dtd_extras_watch (&self->extras);
         rc = s_watch (self);
     }
     if (rc != 0) {
@@ -315,20 +293,26 @@ static int s_restore (dtd_t *self)
                          &self->env);
 }
 
-// What a start would refuse although every setting can be read.
+static bool s_passes (int rc, const node_complaint_t *why)
+{
+    if (rc != 0) {
+        fprintf (stderr, "dtd: %s\n", why->text);
+    }
+    return rc == 0;
+}
+
+// Report all that a start would refuse or raise an alarm for, although every setting can be read.
 static bool s_can_start (const node_config_t *config)
 {
     curve_keyring_t keys;
     node_complaint_t why;
-    int rc = node_keys_load (config, &keys, &why);
+    bool is_good = s_passes (node_keys_load (config, &keys, &why), &why);
     curve_wipe (&keys, sizeof keys);
     dtd_backup_recipients_t recipients;
-    rc = rc ? rc : dtd_backup_config_check (config, &recipients, &why);
-    rc = rc ? rc : dtd_console_check (config, &why);
-    if (rc != 0) {
-        fprintf (stderr, "dtd: %s\n", why.text);
-    }
-    return rc == 0;
+    is_good &= s_passes (dtd_backup_config_read_keys (config, &recipients, &why), &why);
+    is_good &= s_passes (dtd_backup_config_check_directory (config, &why), &why);
+    is_good &= s_passes (dtd_console_check (config, &why), &why);
+    return is_good;
 }
 
 int main (int argc, char **argv)

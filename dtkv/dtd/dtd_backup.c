@@ -20,6 +20,7 @@ enum {
     SETTLE_LOOK_MS = 100,
     NAP_MAX_MS = 60000, // The time for which the machine was suspended is noticed this late.
     STOP_MS = 2000,
+    DIRECTORY_LOOK_MS = 1000, // While backup-dir cannot be used. Otherwise it is NAP_MAX_MS.
 };
 
 struct dtd_backup {
@@ -30,6 +31,7 @@ struct dtd_backup {
     dtd_backup_store_t store;           // Only the thread uses it.
     pthread_t thread;
 
+    atomic_bool lacks_directory;
     atomic_bool is_stopping;
     pthread_mutex_t node_lock; // The thread holds it while it uses the node.
     node_t *node;              // NULL once the schedule has been stopped.
@@ -86,6 +88,50 @@ static int64_t s_first_wait_ms (const dtd_backup_t *self)
         return 0;
     }
     return every_ms - llabs (age_ms);
+}
+
+// --- the directory -------------------------------------------------------------------------------
+
+// A failure is logged if it is new, or if a backup needs the directory now.
+static int s_check_directory (dtd_backup_t *self, bool is_needed)
+{
+    node_complaint_t why;
+    const int rc = dtd_backup_config_check_directory (self->config, &why);
+    if (rc != 0 && (is_needed || !self->lacks_directory)) {
+        dt_log_error (self->env, BACKUP_LOG_PART, "%s", why.text);
+    }
+    self->lacks_directory = rc != 0;
+    return rc;
+}
+
+static int s_open_store (dtd_backup_t *self)
+{
+    const int rc = s_check_directory (self, true);
+    return rc ? rc : dtd_backup_store_open (&self->store);
+}
+
+// Sleep, and keep an eye on the directory. A backup that `is_overdue` waits no longer once the directory
+// has come back. Returns false if the node is stopping.
+static bool s_rest_until (dtd_backup_t *self, int64_t deadline_ms, bool is_overdue)
+{
+    for (;;) {
+        const bool lacked = self->lacks_directory;
+        const int64_t look_ms = s_now_ms (self) + (lacked ? DIRECTORY_LOOK_MS : NAP_MAX_MS);
+        if (look_ms >= deadline_ms) {
+            return s_sleep_until (self, deadline_ms);
+        }
+        if (!s_sleep_until (self, look_ms)) {
+            return false;
+        }
+        if (s_check_directory (self, false) == 0 && lacked && is_overdue) {
+            return true;
+        }
+    }
+}
+
+bool dtd_backup_lacks_directory (const dtd_backup_t *self)
+{
+    return self->lacks_directory;
 }
 
 // --- the node ------------------------------------------------------------------------------------
@@ -183,7 +229,7 @@ static int64_t s_persist (dtd_backup_t *self, dtd_backup_state_t *state)
     const uint64_t longest_ms = every_ms < RETRY_MAX_MS ? every_ms : RETRY_MAX_MS;
     for (uint64_t pause_ms = RETRY_FIRST_MS;; pause_ms *= 2) {
         const int64_t began_ms = s_now_ms (self);
-        int rc = dtd_backup_store_open (&self->store);
+        int rc = s_open_store (self);
         rc = rc ? rc : s_save (self);
         if (rc == 0) {
             return began_ms;
@@ -202,7 +248,7 @@ static int64_t s_persist (dtd_backup_t *self, dtd_backup_state_t *state)
             "the scheduled backup has failed for the reason above; the next attempt is in "
             "%" PRIu64 " s",
             pause_ms / 1000);
-        if (!s_pause (self, (uint32_t) pause_ms)) {
+        if (!s_rest_until (self, s_now_ms (self) + (int64_t) pause_ms, true)) {
             return -1;
         }
     }
@@ -212,7 +258,7 @@ static void s_follow_schedule (dtd_backup_t *self)
 {
     dtd_backup_state_t state = {0};
     // If the directory cannot be read, a backup is due at once, and its failure is reported.
-    (void) dtd_backup_store_open (&self->store);
+    (void) s_open_store (self);
     const int64_t wait_ms = s_first_wait_ms (self), settled_ms = s_now_ms (self) + SETTLE_MS;
     s_publish (self, &state, s_now_ms (self) + wait_ms);
     dt_log_info (self->env, BACKUP_LOG_PART, "the next backup to %s is due in %" PRId64 " s",
@@ -226,7 +272,7 @@ static void s_follow_schedule (dtd_backup_t *self)
     while (!self->is_stopping && s_now_ms (self) < settled_ms && !s_has_settled (self)) {
         (void) s_pause (self, SETTLE_LOOK_MS);
     }
-    while (s_sleep_until (self, self->due_ms)) {
+    while (s_rest_until (self, self->due_ms, false)) {
         const int64_t began_ms = s_persist (self, &state);
         if (began_ms < 0) {
             return;

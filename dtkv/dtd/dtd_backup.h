@@ -23,13 +23,16 @@ typedef struct {
     uint32_t count_kept;  // Those that it will not.
 } dtd_backup_state_t;
 
-// Start the schedule, whose settings have been checked. The node, config and env are borrowed until
+// Start the schedule, whose keys have been read. The node, config and env are borrowed until
 // dtd_backup_stop succeeds. DT_ERR_BUSY, which is logged: there is no thread for it.
 int dtd_backup_start (dtd_backup_t **self_p, const node_config_t *config,
                       const dtd_backup_recipients_t *recipients, node_t *node, const dt_env_t *env);
 
 // Any thread. It waits for no disk.
 dtd_backup_state_t dtd_backup_state (dtd_backup_t *self);
+
+// Whether backup-dir could not be used at the last look. Any thread. It waits for no disk.
+bool dtd_backup_lacks_directory (const dtd_backup_t *self);
 
 // Give up a backup that is in progress, and end the thread. Accepts NULL. In any case, the node is
 // not used afterwards. DT_ERR_TIMEOUT: the thread is stuck in the file system and still has the

@@ -71,8 +71,11 @@ static int s_check_access (char *resolved)
     return is_writable ? 0 : errno;
 }
 
-static int s_check_directory (const node_config_t *config, node_complaint_t *why)
+int dtd_backup_config_check_directory (const node_config_t *config, node_complaint_t *why)
 {
+    if (!*config->backup_dir) {
+        return 0;
+    }
     dt_buffer_t backups = {0}, data = {0};
     int rc = 0;
     int error = s_resolve (config->backup_dir, &backups);
@@ -96,13 +99,9 @@ static int s_check_directory (const node_config_t *config, node_complaint_t *why
     return rc;
 }
 
-int dtd_backup_config_check (const node_config_t *config, dtd_backup_recipients_t *recipients,
-                             node_complaint_t *why)
+int dtd_backup_config_read_keys (const node_config_t *config, dtd_backup_recipients_t *recipients,
+                                 node_complaint_t *why)
 {
     *recipients = (dtd_backup_recipients_t){0};
-    if (!*config->backup_dir) {
-        return 0;
-    }
-    int rc = s_read_recipients (recipients, config->backup_encrypt_to, why);
-    return rc ? rc : s_check_directory (config, why);
+    return *config->backup_dir ? s_read_recipients (recipients, config->backup_encrypt_to, why) : 0;
 }

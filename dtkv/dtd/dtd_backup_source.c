@@ -366,6 +366,9 @@ static int s_request_snapshot (dtd_backup_source_t *self, backup_replica_t repli
 {
     const dt_env_t *env = self->port.env;
     int code = s_ask (self, replica, PROTOCOL_SNAPSHOT_TAKE, NULL);
+    if (code == DT_ERR_NO_SPACE) {
+        code = s_ask_number (self, replica, PROTOCOL_SNAPSHOT_TAKE, 1); // In memory.
+    }
     // A large snapshot outlasts the request, and is adopted when it is finished.
     if (code == DT_ERR_SNAPSHOT_BUSY || code == DT_ERR_TIMEOUT || code == DT_ERR_OUTCOME_UNKNOWN) {
         return backup_why (

@@ -64,5 +64,5 @@ int dtd_console_start (console_t **console_p, const node_config_t *config, node_
         .watches_max = config->console_watches_max};
     const int rc = console_start (console_p, &options, env);
     dtd_console_read_keys (*console_p, config, env);
-    return rc == DT_ERR_IN_USE ? 0 : rc;
+    return rc;
 }

@@ -10,8 +10,8 @@
 // DT_ERR_USAGE: *why says what is wrong.
 int dtd_console_check (const node_config_t *config, node_complaint_t *why);
 
-// Start the console. All arguments are borrowed until console_stop. If its port is in use, that is
-// logged and *console_p stays NULL, because the node can serve without a console.
+// Start the console. All arguments are borrowed until console_stop. A failure is logged, and
+// *console_p stays NULL.
 int dtd_console_start (console_t **console_p, const node_config_t *config, node_t *node,
                        const dt_env_t *env);
 

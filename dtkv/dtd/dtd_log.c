@@ -20,7 +20,6 @@ enum {
     OPEN_MS = 2000, // how long a start waits for the log file
     CLOSE_MS = 2000,
     TAIL_BYTES = 64 * 1024,
-    OPENS = -1, // instead of an errno: nobody knows yet
 };
 
 struct dtd_log {
@@ -28,7 +27,8 @@ struct dtd_log {
     const dt_env_t *env;
     dt_log_queue_t *queue;
     atomic_bool reopens;             // the file is to be opened, for the first time or again
-    atomic_int open_error;           // of the first time: an errno, 0, or OPENS
+    atomic_bool is_awaited;          // the start waits for the first time
+    atomic_bool lacks_file;          // the log has said that the file cannot be made
     atomic_uint_least64_t unwritten; // lines
     pthread_mutex_t lock;            // of the tail
     dt_buffer_t tail;                // the last lines
@@ -38,7 +38,6 @@ struct dtd_log {
     uint64_t gap;          // lines that could not be written since the last that was
     int gap_error;         // why: an errno
     dt_file_watch_t watch; // whether the open file is still the one at log-file
-    bool lacks_file;       // it is not, and the log has said that a new one cannot be made
 };
 
 // --- writing, on the queue's thread --------------------------------------------------------------
@@ -131,29 +130,27 @@ static int s_open_file (const char *name)
 static void s_open (dtd_log_t *self)
 {
     int fd = s_open_file (self->config->log_file);
-    bool first = self->fd < 0;
     int error = fd < 0 ? errno : 0;
+    bool first = self->fd < 0;
+    bool has_file = self->fd > STDERR_FILENO;
     if (fd >= 0) {
-        if (!first) {
+        if (has_file) {
             close (self->fd);
         }
         self->fd = fd;
         self->torn = false;
         self->lacks_file = false;
         self->watch = (dt_file_watch_t){0};
-    }
-    int opens = OPENS;
-    if (first && atomic_compare_exchange_strong (&self->open_error, &opens, error)) {
-        return; // whoever waits for it tells
-    }
-    if (fd >= 0) {
-        (void) s_say (self, DT_LOG_INFO, "dtd: the log continues here");
-    } else {
+    } else if (first || has_file) {
         self->fd = first ? STDERR_FILENO : self->fd;
         char text[1000];
         snprintf (text, sizeof text, "dtd: cannot open log file %.800s%s: %s",
                   self->config->log_file, first ? "" : " again", strerror (error));
         (void) s_say (self, DT_LOG_ERROR, text);
+        self->lacks_file = self->lacks_file || first;
+    }
+    if (!atomic_exchange (&self->is_awaited, false) && fd >= 0) {
+        (void) s_say (self, DT_LOG_INFO, "dtd: the log continues here");
     }
 }
 
@@ -168,6 +165,7 @@ static bool s_follow_file (dtd_log_t *self)
     dt_file_fate_t fate =
         dt_file_watch (&self->watch, self->fd, name, self->env->now_ns (self->env));
     if (fate == DT_FILE_IN_PLACE) {
+        self->lacks_file = false;
         return true;
     }
     char text[1000];
@@ -196,7 +194,8 @@ static bool s_follow_file (dtd_log_t *self)
 static void s_take (void *argument, const dt_log_line_t *line)
 {
     dtd_log_t *self = argument;
-    if (atomic_exchange (&self->reopens, false)) {
+    const bool retries = !*line->text && self->lacks_file && self->fd == STDERR_FILENO;
+    if (atomic_exchange (&self->reopens, false) || retries) {
         s_open (self);
     }
     bool has_file = s_follow_file (self);
@@ -220,21 +219,15 @@ static void s_wake (dtd_log_t *self)
     dt_log_queue_put (self->queue, &(dt_log_line_t){.text = ""});
 }
 
-static int s_wait_open (dtd_log_t *self)
+static void s_wait_open (dtd_log_t *self)
 {
-    for (int i = 0; i < OPEN_MS && atomic_load (&self->open_error) == OPENS; i++) {
+    for (int i = 0; i < OPEN_MS && atomic_load (&self->is_awaited); i++) {
         (void) nanosleep (&(struct timespec){.tv_nsec = 1000000}, NULL);
     }
-    int error = OPENS;
-    if (!atomic_compare_exchange_strong (&self->open_error, &error, 0) && error != 0) {
-        fprintf (stderr, "dtd: cannot write log file %s: %s\n", self->config->log_file,
-                 strerror (error));
-        return DT_ERR_IO;
-    }
-    return 0;
+    atomic_store (&self->is_awaited, false);
 }
 
-int dtd_log_open (dtd_log_t **self_p, const node_config_t *config, dt_env_t *env)
+dtd_log_t *dtd_log_open (const node_config_t *config, dt_env_t *env)
 {
     dtd_log_t *self = dt_zalloc (1, sizeof *self);
     self->config = config;
@@ -243,20 +236,18 @@ int dtd_log_open (dtd_log_t **self_p, const node_config_t *config, dt_env_t *env
     pthread_mutex_init (&self->lock, NULL);
     self->queue = dt_log_queue_new (env, s_take, self);
     dt_env_posix_log_through (env, self->queue);
-    int rc = 0;
     if (*config->log_file) {
         self->fd = -1;
-        atomic_store (&self->open_error, OPENS);
+        atomic_store (&self->is_awaited, true);
         s_wake (self);
-        rc = s_wait_open (self);
+        s_wait_open (self);
     }
-    if (rc != 0) {
-        dtd_log_close (&self);
-        env->log = NULL;
-        return rc;
-    }
-    *self_p = self;
-    return 0;
+    return self;
+}
+
+bool dtd_log_lacks_file (const dtd_log_t *self)
+{
+    return self->lacks_file;
 }
 
 void dtd_log_reopen (dtd_log_t *self)

@@ -12,10 +12,13 @@
 
 typedef struct dtd_log dtd_log_t;
 
-// Have `env`, the real one, log as the settings say. Both are borrowed. DT_ERR_IO: the log file
-// cannot be written, as was said on standard error. A file that takes long to open is waited for in
-// the background.
-int dtd_log_open (dtd_log_t **self_p, const node_config_t *config, dt_env_t *env);
+// Have `env`, the real one, log as the settings say. Both are borrowed. While the log file cannot be
+// opened, the lines go to standard error. A file that takes long to open is waited for in the
+// background.
+dtd_log_t *dtd_log_open (const node_config_t *config, dt_env_t *env);
+
+// Whether the log file cannot be opened or created again, as was logged. Any thread.
+bool dtd_log_lacks_file (const dtd_log_t *self);
 
 // Somebody has moved the log file away: go on in a new one. Does nothing without a file.
 void dtd_log_reopen (dtd_log_t *self);

@@ -25,6 +25,8 @@ static const struct {
      "Size of the last jump of this node's wall clock; 0 if there was none in ten minutes."},
     {"rules_stale", "1 if this node's access rules may be outdated because no other node has "
                     "answered its requests for them."},
+    {"setting_alarms", "Settings that the node serves without, because it cannot use them: "
+                       "backup-dir, console, log-file, metrics or pid-file."},
     {"audit_failing",
      "1 if the audit file cannot be written and its lines are buffered in memory."},
     {"audit_lines_lost_total", "Audit lines missing from this node's audit file."},
@@ -147,6 +149,8 @@ static const struct {
     {"group_repairs_total", "Times that the log or state was repaired from other nodes."},
     {"group_snapshot_index",
      "Index of the last entry in the newest snapshot, or 0 if there is none."},
+    {"group_origin_conflict", "The id of a node that the replica refuses because their logs have "
+                              "different origins, or 0."},
     {"group_snapshot_rejected", "1 if the last snapshot was rejected because it cannot be loaded."},
     {"group_snapshot_bytes", "Size of the newest snapshot."},
     {"group_snapshot_timestamp_seconds",

@@ -42,6 +42,11 @@ static void s_add_process (metrics_text_t *text, const metrics_process_t *self)
     s_add (text, "clock_jump_seconds",
            (double) raft_wall_watch_alarm_ms (node_measures (self->node)->wall) / 1000);
     s_add (text, "rules_stale", atomic_load (&node_measures (self->node)->rules_stale));
+    unsigned alarms = 0;
+    for (size_t i = 0; i < RAFT_SETTING_ALARMS_MAX; i++) {
+        alarms += atomic_load (&node_measures (self->node)->setting_alarms[i]) != NULL;
+    }
+    s_add (text, "setting_alarms", alarms);
     s_add_audit (text, self);
     s_add (text, "log_lines_lost_total", (double) dtd_log_lost (self->log));
     if (statvfs (self->config->data_dir, &disk) == 0) {

@@ -590,6 +590,11 @@ const raft_measures_t *node_measures (const node_t *self)
     return raft_node_measures (self->node);
 }
 
+void node_set_setting_alarm (node_t *self, size_t place, const char *name)
+{
+    raft_node_set_setting_alarm (self->node, place, name);
+}
+
 net_report_t *node_reports (node_t *self)
 {
     return raft_node_reports (self->node);

@@ -57,6 +57,9 @@ void node_counters (const node_t *self, net_counters_t *counters);
 const dt_histogram_t *node_durations (const node_t *self, uint32_t operation);
 const raft_measures_t *node_measures (const node_t *self);
 
+// Have the status report that a setting cannot be followed. See raft_node_set_setting_alarm.
+void node_set_setting_alarm (node_t *self, size_t place, const char *name);
+
 // Where whoever runs the node finds out that an operator wants a report of the process, and leaves
 // it. Any thread; it lives as long as the node.
 net_report_t *node_reports (node_t *self);

@@ -7,7 +7,8 @@
 // names something else in the new one, and who watched is told what it missed.
 //
 // Of a directory all groups are restored, also those that the settings do not name, unless
-// config->restores_named_only. The log names each group that is left out.
+// config->restores_named_only. The log names each group that is left out. Of a backup directory, a node
+// gets only the groups that node_placement.h gives it.
 //
 // A directory with a manifest is checked against it before anything is written.
 //
@@ -18,9 +19,10 @@
 #define NODE_RESTORE_H
 
 #include "dtkv/node/node_config.h"
+#include "raft/core/raft_origin.h"
 #include "storage/vfs/vfs.h"
 
-#define NODE_RESTORE_STEP UINT64_C (1000000000000)
+#define NODE_RESTORE_STEP RAFT_RESTORE_STEP
 
 // Fill the data directory of the settings, which must be empty or missing. The backup may come
 // through a pipe, or from standard input: `-`. A crash, or an error, leaves a directory that no

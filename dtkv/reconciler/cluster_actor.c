@@ -133,7 +133,8 @@ cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
                                            .run = s_run,
                                            .on_message = cluster_actor_on_message,
                                            .on_client = cluster_actor_on_client,
-                                           .greeting_operation = CLUSTER_GREET};
+                                           .greeting_operation = CLUSTER_GREET,
+                                           .on_request = cluster_actor_on_request};
     node->cluster_view =
         (raft_node_cluster_view_t){.argument = self,
                                    .find_host = cluster_actor_find_host,

@@ -35,13 +35,28 @@ void cluster_actor_want_link (cluster_actor_t *self, uint32_t node)
     }
 }
 
-static bool s_needs_link (const cluster_actor_t *self, const cluster_node_t *node)
+static bool s_is_wanted (const cluster_actor_t *self, uint32_t node)
 {
     for (size_t i = 0; i < RAFT_CALLS_LINKS_MAX && self->wanted[i].node != 0; i++) {
-        if (self->wanted[i].node == node->id && self->wanted[i].until_ns > fiber_now_ns () &&
-            cluster_trust_has (&self->copy, node)) {
+        if (self->wanted[i].node == node && self->wanted[i].until_ns > fiber_now_ns ()) {
             return true;
         }
+    }
+    return false;
+}
+
+void cluster_actor_on_request (void *argument, uint32_t node)
+{
+    cluster_actor_t *self = argument;
+    if (self->has_held_links || s_is_wanted (self, node)) {
+        cluster_actor_want_link (self, node);
+    }
+}
+
+static bool s_needs_link (const cluster_actor_t *self, const cluster_node_t *node)
+{
+    if (s_is_wanted (self, node->id) && cluster_trust_has (&self->copy, node)) {
+        return true;
     }
     if (self->reconciler && reconciler_calls (self->reconciler, node->id)) {
         return true;
@@ -55,7 +70,7 @@ static bool s_needs_link (const cluster_actor_t *self, const cluster_node_t *nod
     // At rest, only the reconciler has links to all nodes.
     bool searches = !cluster_actor_poller (self, CLUSTER_LONELY_NS) &&
                     fiber_now_ns () - self->adopted_ns > CLUSTER_LONELY_NS;
-    return (searches || self->surveys > 0 || self->holds_links) &&
+    return (searches || self->surveys > 0 || self->has_held_links) &&
            cluster_trust_has (&self->copy, node);
 }
 
@@ -78,6 +93,7 @@ static void s_list (const cluster_actor_t *self, const cluster_node_t *node,
 void cluster_actor_relink (cluster_actor_t *self)
 {
     _Static_assert((int) CLUSTER_ENDPOINT_BYTES <= PEER_ENDPOINT_BYTES_MAX + 1, "endpoints fit");
+    self->has_held_links = self->holds_links;
     size_t count = self->copy.nodes_count;
     raft_call_node_t *list = dt_zalloc (count + 1, sizeof *list);
     for (size_t i = 0; i < count; i++) {

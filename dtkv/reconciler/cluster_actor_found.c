@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "dtkv/reconciler/reconciler.h"
+#include "raft/core/raft_origin.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"
@@ -93,6 +94,12 @@ static bool s_is_founder (cluster_actor_t *self, const cluster_catalog_t *known,
     const cluster_replica_t *first =
         cluster_report_find (&self->report, cluster_actor_first_group (self));
     if (!first || !first->config || first->leader != self->facts.id) {
+        return false;
+    }
+    // After a restore, the first group that this node lacks is on other nodes, and needs no stand-in.
+    const raft_config_t *founders = self->options.contacts;
+    if (self->first_group != 0 && first->group != self->first_group &&
+        first->config->index >= RAFT_RESTORE_STEP && founders && founders->nodes_count > 1) {
         return false;
     }
     *voters = first->config->voters;

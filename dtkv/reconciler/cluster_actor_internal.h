@@ -74,6 +74,7 @@ struct cluster_actor {
     raft_call_node_t *listed; // Owned: what raft_calls_set_nodes was given last.
     size_t listed_count;
     atomic_bool holds_links; // Set by cluster_actor_hold_links.
+    bool has_held_links;     // What that was when the links were last listed.
     cluster_wanted_t wanted[RAFT_CALLS_LINKS_MAX];
     uint32_t surveys;         // While there are any of all nodes, links to all nodes are kept.
     int64_t next_warning_ns;  // No copy without proof is logged before this time.
@@ -129,6 +130,9 @@ void cluster_actor_update (cluster_actor_t *self, msgpack_slice_t news);
 void cluster_actor_relink (cluster_actor_t *self);
 // Keep a link to a node for the next few seconds.
 void cluster_actor_want_link (cluster_actor_t *self, uint32_t node);
+
+// See raft_calls_service_t. Links that were made for a backup outlast it while other nodes use them.
+void cluster_actor_on_request (void *argument, uint32_t node);
 // Note that a reconciler is alive.
 void cluster_actor_hear_of (cluster_actor_t *self, uint32_t reconciler);
 // The reconciler that has polled this node within `age_ns`; 0 if none has.

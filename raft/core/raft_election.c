@@ -170,6 +170,11 @@ static void s_ask_voter (raft_core_t *self, raft_node_id_t to, bool pre, raft_ef
                                                  : raft_core_origin (self);
 }
 
+void raft_election_show_log (raft_core_t *self, raft_node_id_t to, raft_effects_t *effects)
+{
+    s_ask_voter (self, to, true, effects);
+}
+
 static void s_ask_voters (raft_core_t *self, bool pre, raft_effects_t *effects)
 {
     const raft_config_t *config = raft_core_config_now (self);
@@ -302,6 +307,9 @@ static const char *s_may_not_lead (const raft_core_t *self)
     }
     if (raft_revival_is_pending (self)) {
         return "this node's log is from before the group's revival";
+    }
+    if (raft_origin_awaits_backup (self)) {
+        return "another node has a restored log, and this node's is empty";
     }
     if (self->stopping || self->install.index > 0 || self->repair_until > 0) {
         return "this node is stopping, installing a snapshot or repairing its log";
@@ -449,10 +457,6 @@ static const char *s_refuses (raft_core_t *self, raft_node_id_t from, const raft
         vote->bootstrap_hash != raft_config_hash (config)) {
         return "the candidate's initial configuration differs from this node's";
     }
-    if (vote->last_index > 0 && raft_origin_differs (self, vote->bootstrap_hash)) {
-        raft_origin_tell_stranger (self, from);
-        return "the candidate was restored from a different backup";
-    }
     if (vote->transfer) {
         return NULL; // the leader to whom this node is bound renounced its lease [LEASE-2]
     }
@@ -509,6 +513,7 @@ void raft_election_on_vote (raft_core_t *self, const raft_message_t *message,
     if (self->stopping) {
         return;
     }
+    const char *why = raft_origin_judge_candidate (self, message, effects);
     if (raft_retire_turns_away (self, message, effects)) {
         return; // and the group goes on sleeping
     }
@@ -516,7 +521,9 @@ void raft_election_on_vote (raft_core_t *self, const raft_message_t *message,
         return; // it may have been taken out by an entry that is not here yet
     }
     bool trusts = raft_sleep_disturb (self);
-    const char *why = vote->campaign_term < self->hard_state.term ? "an older term" : NULL;
+    if (!why && vote->campaign_term < self->hard_state.term) {
+        why = "an older term";
+    }
     if (!why) {
         why = s_refuses (self, message->from, vote);
     }

@@ -235,6 +235,9 @@ void raft_follow_tell_term (raft_core_t *self, raft_node_id_t to, raft_effects_t
 
 void raft_follow_on_append (raft_core_t *self, raft_message_t *message, raft_effects_t *effects)
 {
+    if (raft_origin_refuses_leader (self, message, effects)) {
+        return;
+    }
     if (message->term < self->hard_state.term) {
         // A leader of the past: it has to learn the term, or it and this node stay apart for ever
         // [RAFT-9].
@@ -253,7 +256,7 @@ void raft_follow_on_append (raft_core_t *self, raft_message_t *message, raft_eff
                     message->from, message->term);
         return;
     }
-    if (!raft_origin_hear (self, message->from, message->append.origin, effects)) {
+    if (!raft_origin_hear (self, message, effects)) {
         return;
     }
     if (message->term > self->hard_state.term || self->role != RAFT_FOLLOWER ||

@@ -48,8 +48,10 @@ static const char *s_useless (const raft_core_t *self, raft_index_t index)
 
 void raft_install_received (raft_core_t *self, const raft_event_t *event, raft_effects_t *effects)
 {
-    (void) effects;
     raft_index_t index = event->snapshot_received.index;
+    if (raft_origin_fails_at (self, event->snapshot_received.from, index, effects)) {
+        return;
+    }
     const char *why = raft_level_knows (self, event->snapshot_received.config)
                           ? s_useless (self, index)
                           : "it needs a newer version";

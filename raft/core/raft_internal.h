@@ -118,6 +118,7 @@ typedef struct {
     uint64_t digest;             // what it was,
     raft_index_t differs;        // and since when they differ; 0: they do not
     raft_index_t astray;         // its state is wrong, by majority, since then; 0: it is not
+    bool is_foreign;             // Its log is not this one, so its answers do not count.
     bool waits_for_state;        // it says that it knows, and applies nothing more
     raft_peer_clock_t clock;     //
     raft_reader_t reader;        //
@@ -125,6 +126,14 @@ typedef struct {
     uint32_t flights_first, flights_count, flights_capacity;
     uint64_t flights_bytes;
 } raft_peer_t;
+
+// What a replica has seen of logs with another origin (raft_origin.c).
+typedef struct {
+    raft_node_id_t node;   // The one that was refused last; 0 if none was.
+    int64_t until_ns;      // That is reported until then.
+    int64_t log_ns;        // No refusal is logged before then.
+    bool has_met_restored; // Another node has shown a restored log.
+} raft_conflict_t;
 
 enum { RAFT_ROUNDS_KEPT = 64 };
 
@@ -345,7 +354,7 @@ struct raft_core {
     raft_index_t verified;          // log agrees with this term's leader up to here [RAFT-15]
     uint64_t round_heard;           // highest round of this term's leader
     uint64_t origin;                // what the group was restored from; 0: not known
-    raft_node_id_t origin_stranger; // node of another origin that was complained about last
+    raft_conflict_t conflict;       // with logs of another origin
     bool ack_due;                   // the leader is owed an answer as soon as the term is durable
     raft_index_t acked;             // match told last in this term
     int64_t replied_ns;             // when the leader was answered last
@@ -410,6 +419,8 @@ void raft_election_follow (raft_core_t *self, raft_term_t term, raft_node_id_t l
 void raft_election_campaign (raft_core_t *self, raft_effects_t *effects);
 // The leader was heard: put off the next campaign.
 void raft_election_heard (raft_core_t *self);
+// Send a pre-vote only so that a node sees where this log ends. The term must be durable.
+void raft_election_show_log (raft_core_t *self, raft_node_id_t to, raft_effects_t *effects);
 // Wait a whole election time for the leader from now on.
 void raft_election_wait (raft_core_t *self);
 // The leader is gone: campaign as soon as what it was promised allows.
@@ -470,13 +481,25 @@ void raft_revival_begin (raft_core_t *self, raft_effects_t *effects);
 bool raft_revival_hear (raft_core_t *self, const raft_message_t *message, raft_effects_t *effects);
 
 // raft_origin.c
-// Whether somebody's origin is known to be another one.
-bool raft_origin_differs (const raft_core_t *self, uint64_t origin);
-// Say once that a node of another origin asks for votes.
-void raft_origin_tell_stranger (raft_core_t *self, raft_node_id_t from);
-// The leader has this origin. False: another one, the group has failed.
-bool raft_origin_hear (raft_core_t *self, raft_node_id_t leader, uint64_t origin,
-                       raft_effects_t *effects);
+// Whether this log is empty and another node's is restored. The group must then not be founded again.
+bool raft_origin_awaits_backup (const raft_core_t *self);
+// Why a candidate gets no vote because of its origin; NULL if that is no reason.
+const char *raft_origin_judge_candidate (raft_core_t *self, const raft_message_t *message,
+                                         raft_effects_t *effects);
+// Whether an append of any term is from a log of another origin. The replica may have failed then.
+bool raft_origin_refuses_leader (raft_core_t *self, const raft_message_t *message,
+                                 raft_effects_t *effects);
+// Take a sound append of this term or a later one. False: it contradicts what is committed here, and
+// the replica has failed.
+bool raft_origin_hear (raft_core_t *self, const raft_message_t *message, raft_effects_t *effects);
+// Whether a leader must ignore this answer.
+bool raft_origin_refuses_follower (raft_core_t *self, raft_peer_t *peer,
+                                   const raft_append_reply_t *reply);
+// Whether a leader must give no read index to a node, whose log is foreign or may still prove to be.
+bool raft_origin_doubts_follower (raft_core_t *self, raft_node_id_t id);
+// Fail if this log was founded, and a node names an index of the group that is in a restored log.
+bool raft_origin_fails_at (raft_core_t *self, raft_node_id_t node, raft_index_t index,
+                           raft_effects_t *effects);
 
 // raft_time.c: the group's own time.
 // A leader's; never behind the last entry's.

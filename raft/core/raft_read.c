@@ -263,6 +263,8 @@ void raft_read_on_question (raft_core_t *self, const raft_message_t *message,
         rc = DT_ERR_BUSY;
     } else if (message->read.repairs) {
         rc = DT_ERR_NOT_READY; // no quorum may be needed: perhaps there is none without the asker
+    } else if (raft_origin_doubts_follower (self, message->from)) {
+        rc = DT_ERR_NOT_READY;
     }
     if (rc != 0) {
         s_answer_peer (self, &read, rc, effects);

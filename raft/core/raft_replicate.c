@@ -102,7 +102,8 @@ void raft_replicate_on_reply (raft_core_t *self, const raft_message_t *message,
         return;
     }
     raft_peer_t *peer = self->role == RAFT_LEADER ? raft_peers_find (self, message->from) : NULL;
-    if (!peer || message->term < self->hard_state.term) {
+    if (!peer || message->term < self->hard_state.term ||
+        raft_origin_refuses_follower (self, peer, reply)) {
         return;
     }
     bool known = s_is_known_directory (self, peer, reply->directory_id);
@@ -352,7 +353,8 @@ void raft_replicate_fetched (raft_core_t *self, const raft_event_t *event, raft_
 
 static void s_send_snapshot (raft_core_t *self, raft_peer_t *peer, raft_effects_t *effects)
 {
-    if (peer->sending_snapshot || self->now_ns < peer->retry_ns || self->astray.at > 0) {
+    if (peer->sending_snapshot || self->now_ns < peer->retry_ns || self->astray.at > 0 ||
+        peer->is_foreign) {
         return;
     }
     if (peer->waits_for_state && self->snapshot.index <= peer->applied) {

@@ -43,6 +43,9 @@ bool raft_retire_is_left (const raft_core_t *self)
 
 void raft_retire_on_gone (raft_core_t *self, const raft_message_t *message, raft_effects_t *effects)
 {
+    if (raft_origin_fails_at (self, message->from, message->gone.config_index, effects)) {
+        return;
+    }
     if (dt_planted (DT_PLANTED_STRANGER_NOT_TOLD) || !self->configs || self->role == RAFT_LEADER ||
         self->leader != 0 || self->retired) {
         return;

@@ -199,6 +199,8 @@ static void s_on_snapshot_saved (raft_group_t *self, const snapshot_saved_t *sav
                                    .snapshot_saved = {saved->index, saved->term, saved->bytes},
                                });
     } else {
+        self->backups.held_index = saved->index;
+        self->backups.held_bytes = saved->held_bytes;
         raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_FAILED,
                                                .failed = {saved->rc, saved->is_rejected}});
     }

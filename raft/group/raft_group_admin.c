@@ -7,6 +7,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "raft/core/raft_origin.h"
 #include "raft/group/raft_change.h"
 #include "raft/group/raft_group_internal.h"
 #include "transport/protocol/protocol_admin.h"
@@ -92,6 +93,22 @@ static void s_add_alarmed (const raft_alarmed_t *alarmed, dt_buffer_t *pairs)
     dt_buffer_deinit (&ids);
 }
 
+// Returns the number of fields that it has added.
+static uint32_t s_add_setting_alarms (const raft_measures_t *measures, dt_buffer_t *pairs)
+{
+    dt_buffer_t names = {0};
+    for (int i = 0; measures && i < RAFT_SETTING_ALARMS_MAX; i++) {
+        const char *name = atomic_load (&measures->setting_alarms[i]);
+        if (name) {
+            dt_buffer_printf (&names, "%s%s", names.bytes ? ", " : "", name);
+        }
+    }
+    dt_buffer_append (&names, "", 1);
+    protocol_status_add_text (pairs, "setting_alarms", (const char *) names.data);
+    dt_buffer_deinit (&names);
+    return 1;
+}
+
 static void s_on_status (raft_group_t *self, net_requests_t *requests)
 {
     raft_status_t status;
@@ -139,6 +156,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
         {"backup_taken_ms", self->tally.backup_taken_ms},
         {"lease_ms", (uint64_t) lease_ns / 1000000},
         {"transfer_to", status.transfer_to},
+        {"origin_conflict", raft_origin_conflict (self->core, now_ns)},
         {"compared_index", status.mark.index},
         {"compared_digest", status.mark.digest},
     };
@@ -173,6 +191,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
         protocol_status_add_bool (pairs, "superseded", status.superseded);
         message->count += 2;
     }
+    message->count += s_add_setting_alarms (self->options.measures, pairs);
     if (plain) {
         protocol_status_add_uint (pairs, "plain_clients", atomic_load (&plain->clients.open));
         protocol_status_add_uint (pairs, "plain_peers", atomic_load (&plain->peers.open));

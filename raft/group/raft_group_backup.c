@@ -5,6 +5,9 @@
 // its state takes the snapshot all the same, because operators also use snapshots to shorten the
 // log of a node without a quorum. It then refuses snapshot_read of that snapshot, unless the client
 // asks for stale data.
+//
+// A client can ask for a snapshot in memory, after the disk has had no space for one. The core takes that
+// for a snapshot that has failed, and only the client is told otherwise.
 
 #include "base/dt_error.h"
 #include "raft/group/raft_group_internal.h"
@@ -16,10 +19,27 @@ static bool s_accepts_stale (const net_requests_t *requests)
     return (raft_read_mode_t) requests->read_mode == RAFT_READ_STALE;
 }
 
+static bool s_wants_memory (const net_requests_t *requests)
+{
+    const msgpack_slice_t body = {requests->items[0].body, requests->items[0].body_bytes};
+    uint64_t in_memory = 0;
+    return protocol_number_read (body, &in_memory) == 0 && in_memory == 1;
+}
+
+static void s_take_unless_bad (raft_group_t *self, net_requests_t *requests, raft_index_t bad_index)
+{
+    const size_t before = self->effects.count;
+    raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE,
+                                           .snapshot_take = {requests, bad_index}});
+    // The first effect is the core's response: a new snapshot, or the answer.
+    if (self->effects.count > before && self->effects.items[before].kind == RAFT_EFFECT_SNAPSHOT) {
+        self->backups.is_holding = s_wants_memory (requests);
+    }
+}
+
 static void s_take (raft_group_t *self, net_requests_t *requests)
 {
-    raft_group_step (
-        self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE, .snapshot_take.request = requests});
+    s_take_unless_bad (self, requests, 0);
 }
 
 void raft_group_on_snapshot_take (raft_group_t *self, net_requests_t *requests)
@@ -77,31 +97,39 @@ void raft_group_answer_snapshot (raft_group_t *self, const raft_effect_t *effect
     if (!requests) {
         return; // It was taken to release message files.
     }
+    int rc = effect->snapshot_answer.rc;
+    uint64_t index = effect->snapshot_answer.index;
+    uint64_t bytes = effect->snapshot_answer.bytes;
+    if (rc == DT_ERR_NO_SPACE && self->backups.held_bytes > 0 && s_wants_memory (requests)) {
+        rc = 0;
+        index = self->backups.held_index;
+        bytes = self->backups.held_bytes;
+        self->backups.held_bytes = 0;
+    }
     // An idle node answers with the same snapshot again and again. One that was complete yesterday
     // is no backup of today if the node has been cut off since.
     bool confirmed = requests->passed.agreed_ns != 0;
-    if (effect->snapshot_answer.rc == 0 && !confirmed && !s_accepts_stale (requests)) {
-        self->backups.unconfirmed_index = effect->snapshot_answer.index;
+    if (rc == 0 && !confirmed && !s_accepts_stale (requests)) {
+        self->backups.unconfirmed_index = index;
         self->backups.confirmed_index = 0;
     }
     if (effect->snapshot_answer.is_reused) {
         snapshot_reuse_t *reuse = raft_snapshots_message_new (SNAPSHOT_REUSE);
-        reuse->index = effect->snapshot_answer.index;
+        reuse->index = index;
         reuse->requests = requests;
         actor_answer (self->actor, self->snapshot, &reuse->message);
         return;
     }
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 2);
-    msgpack_write_uint (&body, effect->snapshot_answer.index);
-    msgpack_write_uint (&body, effect->snapshot_answer.bytes);
+    msgpack_write_uint (&body, index);
+    msgpack_write_uint (&body, bytes);
     const char *why =
-        effect->snapshot_answer.rc == DT_ERR_CORRUPT
+        rc == DT_ERR_CORRUPT
             ? "the node has written a snapshot but cannot load it, so it has discarded "
               "the snapshot and kept its log; the node's log says why"
             : NULL;
-    raft_group_answer (self, requests, effect->snapshot_answer.rc, effect->snapshot_answer.index,
-                       &body, why);
+    raft_group_answer (self, requests, rc, index, &body, why);
     dt_buffer_deinit (&body);
 }
 
@@ -113,8 +141,7 @@ void raft_group_on_snapshot_unusable (raft_group_t *self, snapshot_reuse_t *reus
         raft_group_refuse_all (self, requests, DT_ERR_STOPPING, NULL);
         return;
     }
-    raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE,
-                                           .snapshot_take = {requests, reuse->index}});
+    s_take_unless_bad (self, requests, reuse->index);
 }
 
 void raft_group_on_snapshot_read (raft_group_t *self, net_requests_t *requests)

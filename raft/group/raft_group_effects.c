@@ -157,6 +157,8 @@ static void s_snapshot (raft_group_t *self, const raft_effect_t *effect)
         .config_index = effect->snapshot.config_index,
         .config = *effect->snapshot.config,
     };
+    snapshot->is_held = self->backups.is_holding;
+    self->backups.is_holding = false;
     raft_group_to_machine (self, &snapshot->message);
 }
 

@@ -51,6 +51,9 @@ typedef struct {
     actor_message_t *queued;    // Requests for a snapshot whose read has ended in this round.
     uint64_t confirmed_index;   // Snapshots from this index on satisfy the latest request; 0: none.
     uint64_t unconfirmed_index; // Snapshots up to this index are known or suspected to lack some.
+    bool is_holding;            // The snapshot that has just begun goes into memory.
+    uint64_t held_index;        // Of such a snapshot that is complete, until its request is answered.
+    uint64_t held_bytes;        // Its size; 0 if there is none.
 } raft_group_backups_t;
 
 struct raft_group {
@@ -122,6 +125,7 @@ struct raft_group {
     raft_node_info_t hinted;                  // The node to which a client was last referred.
     raft_node_info_t met[RAFT_GROUP_MET_MAX]; // who told where they are; id 0: nobody
     uint32_t met_next;                        // in the order in which they are replaced
+    uint64_t origin_told;                     // To the snapshot actor.
     uint64_t install_index;                   // a snapshot is being installed; 0: not
     uint64_t install_term;                    // of its last entry
     bool install_resets;                      // the log is still to be replaced for it

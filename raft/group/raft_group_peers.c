@@ -28,6 +28,11 @@ static void s_on_snapshot_message (raft_group_t *self, peer_message_t *peer)
     actor_message_t *message = &peer->message;
     bool wanted = peer->kind == RAFT_MESSAGE_SNAPSHOT_REPLY ||
                   raft_core_takes_snapshot (self->core, peer->node_id, peer->term);
+    if (wanted && self->origin_told != raft_core_origin (self->core)) {
+        snapshot_origin_t *told = raft_snapshots_message_new (SNAPSHOT_ORIGIN);
+        told->origin = self->origin_told = raft_core_origin (self->core);
+        actor_answer (self->actor, self->snapshot, &told->message);
+    }
     if (wanted && self->install_index == 0) {
         actor_answer (self->actor, self->snapshot, message);
     } else {

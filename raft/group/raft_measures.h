@@ -17,6 +17,8 @@ typedef struct {
     dt_histogram_t trips;
 } raft_trips_t;
 
+enum { RAFT_SETTING_ALARMS_MAX = 8 };
+
 enum { RAFT_ALARMED_MAX = 16 };
 
 // The ids of groups with a snapshot alarm, as far as they fit. A free place holds 0.
@@ -34,6 +36,8 @@ typedef struct {
     atomic_uint snapshot_alarms; // Groups, hidden ones too, whose last snapshot was rejected.
     raft_alarmed_t alarmed;      // Which groups these are.
     raft_wall_watch_t *wall;     // Borrowed from the node.
+    // The static names of the node's settings that it cannot follow at present. Other places are NULL.
+    _Atomic (const char *) setting_alarms[RAFT_SETTING_ALARMS_MAX];
     const plain_access_t *plain; // Borrowed; NULL unless the node started with allow-plain.
 } raft_measures_t;               // all zero: empty
 

@@ -112,6 +112,10 @@ typedef struct {
     // A node of 0.3.0 that has moved cannot prove its incarnation, because it offers no address.
     // A message with this operation is heard from a trusted node all the same. 0: none is.
     uint32_t greeting_operation;
+
+    // A trusted node has made a request, whose reply will go over this node's link to it. Closing that
+    // link would lose the reply. It must not suspend. May be NULL.
+    void (*on_request) (void *argument, uint32_t node_id);
 } raft_calls_service_t;
 
 // Send a request or a message, and suspend until its reply has come. Returns 0 if *reply is set,

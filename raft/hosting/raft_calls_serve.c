@@ -58,6 +58,10 @@ static void s_answer_node (raft_calls_t *self, const raft_calls_job_t *job)
     } else if (job->call.is_message) {
         raft_calls_hand_over (self, &job->sender, call, &reply);
     } else {
+        const raft_calls_service_t *service = &self->options->cluster;
+        if (service->on_request && ((const peer_call_t *) job->message)->has_link) {
+            service->on_request (service->argument, job->sender.node_id);
+        }
         rc = raft_calls_carry_out (self, job->sender.node_id, call, &reply);
     }
     if (rc == DT_ERR_CANCELLED) {

@@ -15,6 +15,14 @@
 #include "transport/peer/peer_protocol.h"
 #include "transport/protocol/msgpack_writer.h"
 
+// A restore has given the first group to other nodes, and this node has not learned yet which they are.
+static bool s_seeks_first_group (const raft_keeper_t *self)
+{
+    const group_entry_t *entry = group_catalog_find (self->catalog, self->options->default_group);
+    return self->rules.is_recalled && self->seeds.count == 0 && entry &&
+           entry->state == GROUP_REMOVED;
+}
+
 // The nodes of the setting `members`; NULL: they are not hubs.
 static const raft_config_t *s_configured (const raft_keeper_t *self)
 {
@@ -23,7 +31,7 @@ static const raft_config_t *s_configured (const raft_keeper_t *self)
         return NULL;
     }
     bool founds = raft_config_is_member (known, self->options->node_id);
-    return founds && !self->options->founds_no_group ? NULL : known;
+    return founds && !self->options->founds_no_group && !s_seeks_first_group (self) ? NULL : known;
 }
 
 bool raft_keeper_hosts (const raft_keeper_t *self, uint32_t group_id)
@@ -89,7 +97,8 @@ void raft_keeper_choose_hubs (raft_keeper_t *self)
 
 void raft_keeper_review_hubs (raft_keeper_t *self)
 {
-    if (self->peers && self->uses_seeds != s_needs_seeds (self)) {
+    if (self->peers && (self->uses_seeds != s_needs_seeds (self) ||
+                        (self->hubs_count == 0 && s_configured (self)))) {
         raft_keeper_choose_hubs (self);
     }
 }

@@ -99,6 +99,7 @@ typedef struct {
 typedef struct {
     actor_message_t message;
     raft_snapshot_meta_t meta;
+    bool is_held;    // It goes into memory, for a backup, and not to the disk.
     uint64_t digest; // BEGUN: of the machine's state
     bool has_history;            // BEGUN: the machine wants a history saved,
     raft_history_span_t history; // and this is how far it reaches.

@@ -280,6 +280,12 @@ const dt_histogram_t *raft_node_durations (const raft_node_t *self, uint32_t ope
     return net_common_durations (&self->common, operation);
 }
 
+void raft_node_set_setting_alarm (raft_node_t *self, size_t place, const char *name)
+{
+    dt_assert (place < RAFT_SETTING_ALARMS_MAX);
+    atomic_store (&self->measures.setting_alarms[place], name);
+}
+
 const raft_measures_t *raft_node_measures (const raft_node_t *self)
 {
     return &self->measures;

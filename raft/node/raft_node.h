@@ -223,6 +223,9 @@ void raft_node_counters (const raft_node_t *self, net_counters_t *counters);
 const dt_histogram_t *raft_node_durations (const raft_node_t *self, uint32_t operation);
 const raft_measures_t *raft_node_measures (const raft_node_t *self);
 
+// Put a static name, or NULL, into a place of `setting_alarms` there. Any thread.
+void raft_node_set_setting_alarm (raft_node_t *self, size_t place, const char *name);
+
 // Where the node's process finds out that a report is wanted, and leaves it. Any thread; it lives as
 // long as the node.
 net_report_t *raft_node_reports (raft_node_t *self);

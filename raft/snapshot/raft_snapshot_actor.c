@@ -44,6 +44,8 @@ static size_t s_message_bytes (uint16_t type)
         return sizeof (snapshot_cancel_t);
     case SNAPSHOT_REUSE:
         return sizeof (snapshot_reuse_t);
+    case SNAPSHOT_ORIGIN:
+        return sizeof (snapshot_origin_t);
     case SNAPSHOT_LOADED:
         return sizeof (snapshot_loaded_t);
     case SNAPSHOT_SAVED:
@@ -195,6 +197,9 @@ static void s_handle (raft_snapshots_t *self, actor_message_t *message)
     case SNAPSHOT_SEND:
         raft_snapshot_send_begin (self, (snapshot_send_t *) message);
         break;
+    case SNAPSHOT_ORIGIN:
+        self->origin = ((snapshot_origin_t *) message)->origin;
+        break;
     case SNAPSHOT_CANCEL:
         raft_snapshot_send_cancel (self, ((snapshot_cancel_t *) message)->node_id);
         break;
@@ -209,7 +214,7 @@ static void s_run (void *argument)
     raft_snapshots_t *self = argument;
     for (;;) {
         actor_message_t *message;
-        int rc = actor_receive (self->actor, &message, FIBER_FOREVER);
+        int rc = actor_receive (self->actor, &message, raft_snapshot_serving_expire (self->serving));
         if (rc == DT_ERR_CLOSED) {
             break;
         }

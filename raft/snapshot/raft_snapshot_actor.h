@@ -30,6 +30,7 @@ enum {
     SNAPSHOT_CANCEL,     // snapshot_cancel_t: no SNAPSHOT_SENT is sent any more
                          // also NET_ADMIN (net_requests_t), a client's snapshot_read: answered here
     SNAPSHOT_REUSE,      // snapshot_reuse_t: the client is answered here, or see SNAPSHOT_UNUSABLE
+    SNAPSHOT_ORIGIN,     // snapshot_origin_t: not answered
     // Snapshot actor to group.
     SNAPSHOT_LOADED = 450, // snapshot_loaded_t
     SNAPSHOT_SAVED,        // snapshot_saved_t
@@ -47,6 +48,12 @@ typedef struct {
     uint64_t index;           // Of that snapshot.
     net_requests_t *requests; // Owned; may be taken out.
 } snapshot_reuse_t;
+
+// What the group was restored from. Chunks do not say that, so the group does before it passes them on.
+typedef struct {
+    actor_message_t message;
+    uint64_t origin;
+} snapshot_origin_t;
 
 // At any time, but one after the other, and not while the machine takes a snapshot (one that is
 // being saved all the same is given up first). Its answer tells when the machine has the state.
@@ -71,6 +78,7 @@ typedef struct {
     bool is_rejected;     // rc is that of the check
     uint64_t index, term; // of the snapshot
     uint64_t bytes;       // on disk
+    uint64_t held_bytes;  // If not 0, it is only in memory, and rc is DT_ERR_NO_SPACE.
 } snapshot_saved_t;
 
 // A client has fetched the last piece of a snapshot, and did not ask for stale data.

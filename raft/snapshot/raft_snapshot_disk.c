@@ -19,6 +19,8 @@ struct snapshot_disk {
     bool stopping;               // no more will come
     // Saving; writer NULL: not saving, or it failed and the machine was told to end.
     snapshot_writer_t *writer;
+    snapshot_image_t *image;    // Takes the place of the writer if the snapshot is to be held.
+    uint64_t held_bytes;        // The size of such a snapshot, once it is complete.
     machine_snapshot_t *saving; // what is being saved
     bool is_rejected;           // It has failed its check.
     // Loading; reader NULL: not loading.
@@ -47,7 +49,7 @@ static void s_ask_machine (snapshot_disk_t *self, uint16_t type)
 static void s_end_saving (snapshot_disk_t *self, int rc, uint64_t bytes)
 {
     raft_snapshots_t *owner = self->snapshots;
-    if (rc != 0 && !self->is_rejected) {
+    if (rc != 0 && !self->is_rejected && self->held_bytes == 0) {
         // On a disk that is full it is tried again and again: that was said.
         bool expected = (rc == DT_ERR_NO_SPACE && raft_snapshots_lack_room (owner)) ||
                         rc == DT_ERR_STOPPING;
@@ -56,6 +58,7 @@ static void s_end_saving (snapshot_disk_t *self, int rc, uint64_t bytes)
                 (unsigned long long) self->saving->meta.index, dt_error_text (rc));
     }
     snapshot_writer_abort (&self->writer);
+    snapshot_image_destroy (&self->image);
     if (owner->files) {
         raft_files_end_snapshot (owner->files, rc == 0 ? bytes : 0);
     }
@@ -71,11 +74,51 @@ static void s_end_saving (snapshot_disk_t *self, int rc, uint64_t bytes)
     saved->index = self->saving->meta.index;
     saved->term = self->saving->meta.term;
     saved->bytes = bytes;
+    saved->held_bytes = self->held_bytes;
+    self->held_bytes = 0;
     actor_message_t *message = &self->saving->message;
     self->saving = NULL;
     actor_message_free (&message);
     actor_answer (owner->actor, owner->group, &saved->message);
     raft_snapshots_see_error (owner, rc);
+}
+
+// To the group, a snapshot that is only in memory has failed, so its log stays.
+static void s_begin_holding (snapshot_disk_t *self, const snapshot_meta_t *meta)
+{
+    raft_snapshots_t *owner = self->snapshots;
+    // Another backup may be reading the same snapshot, and a new one would have other bytes.
+    self->held_bytes = raft_snapshot_serving_renew (owner->serving, meta->index);
+    if (self->held_bytes > 0) {
+        s_end_saving (self, DT_ERR_NO_SPACE, 0);
+        return;
+    }
+    raft_snapshot_serving_hold (owner->serving, &(snapshot_image_t *){NULL});
+    self->image = snapshot_image_new (&(snapshot_header_t){
+        .identity = owner->options.identity,
+        .meta = *meta,
+        .created_ms = (uint64_t) owner->env->wall_ms (owner->env),
+        .salt = (uint32_t) owner->env->entropy (owner->env),
+    });
+    s_ask_machine (self, MACHINE_SNAPSHOT_NEXT);
+}
+
+static void s_hold_chunk (snapshot_disk_t *self, const machine_chunk_t *chunk)
+{
+    raft_snapshots_t *owner = self->snapshots;
+    snapshot_image_add (self->image, chunk->bytes.data, chunk->bytes.bytes);
+    if (!chunk->done) {
+        s_ask_machine (self, MACHINE_SNAPSHOT_NEXT);
+        return;
+    }
+    snapshot_image_finish (self->image, self->saving->digest);
+    self->held_bytes = snapshot_image_bytes (self->image);
+    dt_log_info (owner->env, actor_name (owner->actor),
+                 "snapshot %llu is held in memory for a backup, %llu bytes",
+                 (unsigned long long) self->saving->meta.index,
+                 (unsigned long long) self->held_bytes);
+    raft_snapshot_serving_hold (owner->serving, &self->image);
+    s_end_saving (self, DT_ERR_NO_SPACE, 0);
 }
 
 static void s_on_begun (snapshot_disk_t *self, machine_snapshot_t *begun)
@@ -96,6 +139,11 @@ static void s_on_begun (snapshot_disk_t *self, machine_snapshot_t *begun)
         .config = config.data,
         .config_bytes = (uint32_t) config.bytes,
     };
+    if (begun->is_held) {
+        s_begin_holding (self, &meta);
+        dt_buffer_deinit (&config);
+        return;
+    }
     int rc = snapshot_writer_begin (self->snapshots->store, &meta, &self->writer);
     dt_buffer_deinit (&config);
     if (rc != 0) {
@@ -433,7 +481,9 @@ static void s_handle (snapshot_disk_t *self, actor_message_t *message)
         s_on_begun (self, (machine_snapshot_t *) message);
         return;
     case MACHINE_SNAPSHOT_CHUNK:
-        if (self->saving) { // else it was given up
+        if (self->image) {
+            s_hold_chunk (self, (machine_chunk_t *) message);
+        } else if (self->saving) { // else it was given up
             s_on_chunk (self, (machine_chunk_t *) message);
         }
         break;
@@ -509,6 +559,7 @@ void raft_snapshot_disk_destroy (snapshot_disk_t **self_p)
         actor_message_free (&message);
     }
     raft_snapshot_history_destroy (&self->history);
+    snapshot_image_destroy (&self->image);
     topic_manifest_deinit (&self->manifest);
     fiber_channel_destroy (&self->messages);
     free (self);

@@ -13,6 +13,7 @@
 #include "actors/fiber/fiber_condition.h"
 #include "base/dt_env.h"
 #include "raft/snapshot/raft_snapshot_actor.h"
+#include "storage/snapshot/snapshot_image.h"
 #include "storage/snapshot/snapshot_store.h"
 #include "transport/net/net_messages.h"
 #include "transport/peer/peer_message.h"
@@ -32,6 +33,7 @@ struct raft_snapshots {
     actor_t *net;                     // the same; may be NULL
     snapshot_store_t *store;          // NULL until the first SNAPSHOT_LOAD
     uint64_t base;                    // index of what the group stands on: loaded or saved last
+    uint64_t origin;                  // Of the snapshots that it receives.
     bool pruning, prune_again;        // one fiber prunes, another wanted to
     bool disk_failed;                 // the group was told so
     snapshot_disk_t *disk;            // owned
@@ -132,5 +134,12 @@ snapshot_serving_t *raft_snapshot_serving_new (raft_snapshots_t *self);
 void raft_snapshot_serving_destroy (snapshot_serving_t **self_p);
 // Takes a SNAPSHOT_READ request of a client, or a SNAPSHOT_REUSE, over.
 void raft_snapshot_serving_take (snapshot_serving_t *self, actor_message_t *message);
+// Serve a finished snapshot from memory, for as long as clients keep reading it. This takes it over, and
+// frees the one that was held before. NULL only frees that one.
+void raft_snapshot_serving_hold (snapshot_serving_t *self, snapshot_image_t **image_p);
+// The size of the snapshot with this index if it is held, which it then stays for a while; otherwise 0.
+uint64_t raft_snapshot_serving_renew (snapshot_serving_t *self, uint64_t index);
+// Free a held snapshot that nobody reads. Returns when to call this again.
+int64_t raft_snapshot_serving_expire (snapshot_serving_t *self);
 
 #endif // RAFT_SNAPSHOT_INTERNAL_H

@@ -17,14 +17,58 @@
 enum {
     PIECE_BYTES = 256 * 1024,
     CODE_NOT_FOUND = 2, // docs/PROTOCOL.md, 6
+    CODE_REFUSED = 15,  // CLIENT_REQ_ERROR
 };
+
+#define HOLD_NS (30 * INT64_C (1000000000)) // After the last read of a snapshot that is in memory.
 
 struct snapshot_serving {
     raft_snapshots_t *snapshots; // whose it is
     fiber_channel_t *requests;   // net_requests_t * and snapshot_reuse_t *, not answered yet
     bool runs;                   // there is a fiber for them
     uint8_t *piece;              // while it runs
+    snapshot_image_t *held;      // Owned: a snapshot that is not on the disk, or NULL.
+    int64_t held_until_ns;
 };
+
+void raft_snapshot_serving_hold (snapshot_serving_t *self, snapshot_image_t **image_p)
+{
+    snapshot_image_destroy (&self->held);
+    self->held = *image_p;
+    *image_p = NULL;
+    self->held_until_ns = fiber_now_ns () + HOLD_NS;
+    actor_wake (self->snapshots->actor); // It has a deadline now.
+}
+
+uint64_t raft_snapshot_serving_renew (snapshot_serving_t *self, uint64_t index)
+{
+    if (!self->held || snapshot_image_index (self->held) != index) {
+        return 0;
+    }
+    self->held_until_ns = fiber_now_ns () + HOLD_NS;
+    return snapshot_image_bytes (self->held);
+}
+
+int64_t raft_snapshot_serving_expire (snapshot_serving_t *self)
+{
+    if (self->held && fiber_now_ns () >= self->held_until_ns) {
+        snapshot_image_destroy (&self->held);
+    }
+    return self->held ? self->held_until_ns : FIBER_FOREVER;
+}
+
+static int s_read (snapshot_serving_t *self, uint64_t index, uint64_t offset, size_t *got,
+                   uint64_t *total)
+{
+    snapshot_store_t *store = self->snapshots->store;
+    *total = raft_snapshot_serving_renew (self, index);
+    if (*total > 0) {
+        *got = snapshot_image_read (self->held, offset, self->piece, PIECE_BYTES);
+        return offset <= *total ? 0 : DT_ERR_INVALID;
+    }
+    return store ? snapshot_store_read (store, index, offset, self->piece, PIECE_BYTES, got, total)
+                 : DT_ERR_NOT_FOUND;
+}
 
 static int s_code (int rc)
 {
@@ -48,15 +92,20 @@ static void s_answer (snapshot_serving_t *self, const net_requests_t *requests)
     size_t got = 0;
     int rc = protocol_piece_read ((msgpack_slice_t){request->body, request->body_bytes}, &index,
                                   &offset);
-    if (rc == 0 && owner->files) {
+    const bool names_files = rc == 0 && owner->files && raft_files_are_named (owner->files, index);
+    const bool is_refused = names_files && requests->clients[0].predates_topics;
+    if (rc == 0 && owner->files && !is_refused) {
         raft_files_pin (owner->files, index);
     }
-    if (rc == 0) {
-        rc = owner->store ? snapshot_store_read (owner->store, index, offset, self->piece,
-                                                 PIECE_BYTES, &got, &total)
-                          : DT_ERR_NOT_FOUND;
+    if (rc == 0 && !is_refused) {
+        rc = s_read (self, index, offset, &got, &total);
     }
-    if (rc != 0) {
+    if (is_refused) {
+        const char *text = "the group has topics, and this client is too old to save their "
+                           "messages: use `dtctl backup save` of version 0.3.0 or later";
+        dt_log_warn (owner->env, actor_name (owner->actor), "refusing a backup: %s", text);
+        net_replies_add (replies, requests, 0, &(net_answer_t){.code = CODE_REFUSED, .text = text});
+    } else if (rc != 0) {
         const char *missing = "this node has no such snapshot, or has deleted it: take a new one";
         net_replies_add (replies, requests, 0,
                          &(net_answer_t){
@@ -68,12 +117,15 @@ static void s_answer (snapshot_serving_t *self, const net_requests_t *requests)
         msgpack_write_array (&body, 2);
         msgpack_write_uint (&body, total);
         msgpack_write_bin (&body, self->piece, (uint32_t) got);
-        net_replies_add (
-            replies, requests, 0,
-            &(net_answer_t){.index = index, .body = body.data, .body_bytes = body.bytes});
+        const char *note = "this snapshot is not a whole backup without its message files";
+        net_replies_add (replies, requests, 0,
+                         &(net_answer_t){.index = index,
+                                         .body = body.data,
+                                         .body_bytes = body.bytes,
+                                         .text = names_files ? note : NULL});
         dt_buffer_deinit (&body);
         if (got > 0 && offset + got == total && request->read_mode != PROTOCOL_READ_STALE &&
-            !(owner->files && raft_files_are_named (owner->files, index))) {
+            !names_files) {
             snapshot_backed_up_t *backed_up = raft_snapshots_message_new (SNAPSHOT_BACKED_UP);
             backed_up->index = index;
             actor_answer (owner->actor, owner->group, &backed_up->message);
@@ -155,6 +207,7 @@ void raft_snapshot_serving_destroy (snapshot_serving_t **self_p)
         actor_message_free (&message);
     }
     if (self) {
+        snapshot_image_destroy (&self->held);
         fiber_channel_destroy (&self->requests);
         free (self);
     }

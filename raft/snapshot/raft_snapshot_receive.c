@@ -261,6 +261,7 @@ static int s_open_writer (snapshot_receiver_t *self, const snapshot_chunk_t *chu
         .index = chunk->index,
         .term = chunk->term,
         .cluster_time_ms = chunk->cluster_time_ms,
+        .origin = self->snapshots->origin,
         .config_index = chunk->config_index,
         .config = chunk->config,
         .config_bytes = chunk->config_bytes,

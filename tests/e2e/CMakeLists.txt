@@ -30,6 +30,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               seed shares usage move_topics
               bystander
               unloadable
+              recovery
               spread
               wall_clock
               turns topics queues versions

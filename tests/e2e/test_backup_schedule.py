@@ -44,18 +44,19 @@ def _start_with_faults(node: Node, **variables: str) -> None:
 def test_settings_are_checked_at_the_start(workspace: Workspace) -> None:
     data, folder = Path(workspace.path, "data"), Path(workspace.path, "backups")
     good = ["--backup-dir", str(folder)]
-    for flags, said, code in (
-        (["--backup-every", "1h"], "unless backup-dir is set", 2),
-        ([*good, "--backup-keep", "0"], "backup-keep: 0 is outside", 2),
-        ([*good, "--backup-every", "0s"], "backup-every: 0s is outside", 2),
-        ([*good, "--backup-encrypt-to", "backup.key"], "key 1 is not a valid public key", 2),
-        ([*good, "--backup-encrypt-to", "0" * 64], "key 1 is not a valid public key", 2),
-        (["--backup-dir", str(data)], "is inside data-dir", 2),
-        (["--backup-dir", workspace.file("file")], "Not a directory", 1),
-        (["--backup-dir", str(folder / "a/b")], "No such file", 1),
+    for flags, said, stops in (
+        (["--backup-every", "1h"], "unless backup-dir is set", True),
+        ([*good, "--backup-keep", "0"], "backup-keep: 0 is outside", True),
+        ([*good, "--backup-every", "0s"], "backup-every: 0s is outside", True),
+        ([*good, "--backup-encrypt-to", "backup.key"], "key 1 is not a valid public key", True),
+        ([*good, "--backup-encrypt-to", "0" * 64], "key 1 is not a valid public key", True),
+        (["--backup-dir", str(data)], "is inside data-dir", False),
+        (["--backup-dir", workspace.file("file")], "Not a directory", False),
+        (["--backup-dir", str(folder / "a/b")], "No such file", False),
     ):
         dtd = [workspace.program("dtd"), "--data-dir", str(data), "--service", ANY_PORT, *flags]
-        check(said in lib.run(dtd, code=code).err, said)
+        if stops:
+            check(said in lib.run(dtd, code=2).err, said)
         check(said in lib.run([*dtd, "--check-config"], code=2).err, said)
     lib.run([workspace.program("dtd"), "--check-config", *good])
     check(not data.exists() and not folder.exists(), "nothing is created")
@@ -213,9 +214,7 @@ def test_a_node_saves_groups_of_other_nodes_without_a_client_key(workspace: Work
         "two groups",
     )
     taker, other = [node for node in voters if node is not reconciler]
-    # One after the other: a backup that ends closes its links, and the other one can lose a reply.
     apart.restart(backup_dir=folder)
-    _await(apart, "scheduled_backups_total")
     taker.restart(backup_dir=folder, backup_every="1s", backup_keep=99, backup_encrypt_to=public)
     for node in (taker, apart):
         _await(node, "scheduled_backups_total")

@@ -276,10 +276,8 @@ def test_a_node_that_its_clients_do_not_reach_is_not_alive(workspace):
 def test_an_address_in_use_is_named(workspace):
     node = workspace.node(metrics="tcp://127.0.0.1:*")
     other = workspace.node("other", start=False, metrics="tcp://" + where(node))
-    other.start(wait=False)
-    check_equal(other.process.wait(lib.WAIT_S), 10)
-    check("cannot listen on tcp://" in other.log(), "the address")
-    other.process = None
+    other.start().wait_log("cannot listen on tcp://")
+    other.ctl("put", "k", "v")
 
 
 if __name__ == "__main__":

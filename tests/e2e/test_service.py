@@ -186,12 +186,6 @@ def test_a_pid_file_is_removed_if_it_is_the_nodes_own(workspace: lib.Workspace) 
         other.bind(path)
         Bare(workspace, "--pid-file", path).serves().stop()
     check(os.path.exists(path), "a socket")
-    missing = os.path.join(workspace.path, "missing/pid")
-    check_equal(
-        Bare(workspace, "--pid-file", missing).process.wait(lib.WAIT_S),
-        1,
-        "exit code without a place for the file",
-    )
 
 
 def test_a_node_that_begins_alone_beside_others_says_so(workspace: lib.Workspace) -> None:

@@ -7,6 +7,7 @@ dt_test (test_node_memory SOURCES test_node_memory.c LINK dt_node)
 dt_test (test_node_threads SOURCES test_node_threads.c LINK dt_node)
 dt_test (test_node_options SOURCES test_node_options.c LINK dt_node)
 dt_test (test_node_groups SOURCES test_node_groups.c LINK dt_node dt_storage_quiet dt_storage_sim)
+dt_test (test_node_placement SOURCES test_node_placement.c LINK dt_node)
 dt_test (test_node_restore SOURCES test_node_restore.c LINK dt_node dt_storage_quiet dt_storage_sim)
 dt_test (test_dt_server SOURCES test_dt_server.c ../backup/fake_cluster.c LINK dt_node dt_client)
 

@@ -3,6 +3,7 @@
 #include <check.h>
 
 #include "base/dt_error.h"
+#include "raft/core/raft_origin.h"
 #include "tests/raft/one_core.h"
 #include "tests/run_suite.h"
 
@@ -137,6 +138,57 @@ START_TEST (origin_is_learnt_from_the_leader)
 }
 END_TEST
 
+// Node 1 of two, whose log ends with a snapshot at this index and the term 3.
+static void s_new_at (raft_index_t index)
+{
+    bootstrap = raft_config_sole (1);
+    raft_node_list_add (&bootstrap.voters, 2);
+    core = raft_core_new (&(raft_core_options_t){.node_id = 1,
+                                                 .recovered = {.hard_state = {3, 0},
+                                                               .snapshot_index = index,
+                                                               .snapshot_term = 3,
+                                                               .snapshot_config_index = index,
+                                                               .snapshot_config = &bootstrap}});
+    raft_effects_init (&effects);
+    one_core_step_at (0, (raft_event_t){.kind = RAFT_EVENT_START});
+}
+
+// A leader that tells no origin, like one of the first release, has committed `index` in `index_term`.
+static const struct {
+    raft_index_t own;
+    raft_term_t term;
+    raft_index_t index;
+    raft_term_t index_term;
+    raft_role_t role;
+    uint32_t conflict;
+} s_meetings[] = {
+    {RAFT_RESTORE_STEP + 10, 4, 5, 4, RAFT_FAILED, 2},   // Only this node was restored.
+    {RAFT_RESTORE_STEP + 10, 2, 5, 2, RAFT_FOLLOWER, 2}, // That leader may have been deposed.
+    {10, 4, RAFT_RESTORE_STEP + 10, 3, RAFT_FAILED, 2},  // Only the leader was restored.
+    {10, 4, 10, 4, RAFT_FAILED, 2},                      // The leader has lost committed entries.
+    {RAFT_RESTORE_STEP - 5, 4, RAFT_RESTORE_STEP + 5, 4, RAFT_FOLLOWER, 0}, // One long log.
+};
+
+START_TEST (leader_whose_log_does_not_continue_this_one_is_not_followed)
+{
+    s_new_at (s_meetings[_i].own);
+    raft_message_t *message = raft_message_new (RAFT_MESSAGE_APPEND);
+    message->from = 2;
+    message->to = 1;
+    message->term = s_meetings[_i].term;
+    message->append = (raft_append_t){.prev_index = s_meetings[_i].index,
+                                      .prev_term = s_meetings[_i].index_term,
+                                      .commit = s_meetings[_i].index,
+                                      .round = 1};
+    one_core_step_at (1, (raft_event_t){.kind = RAFT_EVENT_MESSAGE, .message = message});
+    raft_status_t status;
+    raft_core_status (core, &status);
+    ck_assert_int_eq (status.role, s_meetings[_i].role);
+    ck_assert_uint_eq (raft_origin_conflict (core, 1), s_meetings[_i].conflict);
+    one_core_end ();
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("votes");
@@ -144,6 +196,8 @@ int main (void)
     tcase_add_test (tcase, candidate_restored_from_another_backup_gets_no_vote);
     tcase_add_test (tcase, leader_restored_from_another_backup_is_not_followed);
     tcase_add_test (tcase, origin_is_learnt_from_the_leader);
+    tcase_add_loop_test (tcase, leader_whose_log_does_not_continue_this_one_is_not_followed, 0,
+                         sizeof s_meetings / sizeof *s_meetings);
     Suite *suite = suite_create ("raft_votes");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -6,7 +6,7 @@ import subprocess
 import release
 import lib  # after release, which finds its folder
 from lib import check, check_equal
-from test_backup import backup_time, cut_off_node
+from test_backup import _restore, backup_time, cut_off_node
 
 
 def test_todays_dtctl_refuses_the_old_data_of_a_released_node(workspace: lib.Workspace) -> None:
@@ -70,6 +70,45 @@ def test_todays_node_refuses_its_old_data_to_the_released_dtctl(workspace: lib.W
     check(" lack acknowledged writes" in said and not os.path.exists(path), said)
     release.ctl(node.endpoint, "--consistency", "stale", "snapshot", "save", path)
     check_equal(backup_time(node), 0, "the time of the last backup")
+
+
+def test_the_released_dtctl_never_saves_a_topic_without_its_messages(
+    workspace: lib.Workspace,
+) -> None:
+    node = workspace.node()
+    path = os.path.join(workspace.path, "backup")
+    node.ctl("topic", "add", "t")
+    node.ctl("publish", "t", "x" * 10000)
+    code = 4 if release.since("0.3.0") else 2  # Since then, dtctl refuses by itself.
+    said = release.ctl(node.endpoint, "snapshot", "save", path, code=code).err
+    check("backup save" in said and not os.path.exists(path), said)
+    if release.since("0.3.0"):
+        release.ctl(node.endpoint, "backup", "save", path)
+        check(any(name.endswith(".msg") for name in os.listdir(path)), "the messages are saved")
+
+
+def test_a_released_node_with_a_backup_does_not_count_among_empty_ones(
+    workspace: lib.Workspace,
+) -> None:
+    old = release.node(workspace, "old")
+    old.ctl("put", "k", "saved")
+    path = os.path.join(workspace.path, "backup")
+    old.ctl("snapshot", "save", path)
+    cluster = lib.Cluster(workspace)
+    restored = cluster.nodes[1]
+    restored.build = release.BUILD
+    _restore(restored, path)
+    for number in (2, 3):
+        cluster.nodes[number].start(wait=False)
+    cluster.ctl("put", "k", "new", timeout="30s")
+    number = cluster.leader()
+    leader = cluster.nodes[number]
+    restored.start(wait=False)
+    leader.wait_log("refuse node=1: that node was restored from a backup")
+    check(restored.ctl("-t", "1s", "get", "k", code=None).text != "saved", "the other store")
+    check("refuses node 1" in leader.ctl("cluster", code=6).err, "dtctl says why")
+    cluster.nodes[5 - number].kill()
+    check(leader.ctl("-t", "2s", "put", "k", "alone", code=None).code != 0, "a write on one disk")
 
 
 def test_todays_dtctl_backs_up_all_groups_of_released_nodes(workspace: lib.Workspace) -> None:

@@ -39,6 +39,12 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
                 "for line in text.splitlines():",  # Prometheus also has explanations and histograms
                 r'for line in re.findall(r"^(?!# HELP |\w+_(?:bucket|sum|count)\b).+", text, re.M):',
             ),
+            # A node serves even if its metrics port is in use.
+            (
+                "metrics",
+                "check_equal(other.process.wait(lib.WAIT_S), 10)",
+                'other.wait_log("cannot listen on"); other.kill()',
+            ),
             # The released dtbench fails if one slow sync outlasts its measurement.
             ("dtctl", '"--duration", "0.3"', '"--duration", "2"'),
         ),

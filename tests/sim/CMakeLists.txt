@@ -78,8 +78,8 @@ dt_library (dt_sim_all
     SOURCES sim_all.c sim_all_addresses.c sim_all_backup.c sim_all_calls.c sim_all_deadlines.c sim_all_dump.c sim_all_members.c
             sim_all_revive.c
             sim_coverage.c sim_generator.c sim_generator_rules.c sim_generator_words.c sim_generator_write.c
-            sim_ledger.c sim_store.c ${PROJECT_SOURCE_DIR}/dtkv/dtd/dtd_backup_source.c
-    LINK dt_sim_plans dt_admin)
+            sim_ledger.c sim_origins.c sim_store.c ${PROJECT_SOURCE_DIR}/dtkv/dtd/dtd_backup_source.c
+    LINK dt_sim_access dt_sim_plans dt_admin)
 
 # The simulator, and the same with planted bugs.
 set (worlds dt_sim_access dt_sim_all dt_sim_moves dt_sim_publishing dt_sim_queues)
@@ -139,7 +139,7 @@ set (store_bugs snapshot-without-sessions retry-happens-again lock-granted-twice
                 watch-initial-gap watch-progress-early mount-not-checked move-not-counted
                 ack-before-sync skip-directory-sync no-crc-chain retry-sync)
 sim_preset (all SAMPLE 16 MANY 50 LONG 2000 OPTIONS --once --cover PLANTED version-rename-misread
-    time-forgotten revived-takes-old old-address-wins)
+    time-forgotten revived-takes-old old-address-wins restored-follows-empty)
 sim_preset (store SAMPLE 100 MANY 600 LONG 50000 OPTIONS --cover PLANTED version-rename-misread)
 sim_preset (node SAMPLE 30 MANY 90 LONG 1000
     PLANTED ${store_bugs} rot-cut-off durable-past-hole former-life-counts mute-sectors-left access-not-nested

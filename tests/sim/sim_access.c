@@ -610,7 +610,7 @@ static void s_run_restore (s_world_t *self)
     node->disk = vfs_sim_disk_new (RESTORED, &node->env);
     self->restores_beside = s_chance (self, 2);
     int rc = sim_restore (self->lan.nodes[LONER].disk, LONE_GROUP, node->disk, &self->restored,
-                          &node->env);
+                          RESTORED, &node->env);
     if (rc != 0) {
         s_fail (self, "the group cannot be restored: %s", dt_error_text (rc));
         return;

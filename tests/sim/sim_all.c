@@ -4,6 +4,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "tests/sim/sim_all_internal.h"
+#include "tests/sim/sim_origins.h"
 #include "transport/protocol/protocol_admin.h"
 
 #define MS SIM_CLUSTER_MS
@@ -563,6 +564,9 @@ void sim_all_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals
         sim_cluster_destroy (&cluster, result);
         result->trace = dt_hash_mix (result->trace + first.trace);
         result->virtual_ns += first.virtual_ns;
+    }
+    if (!result->failure[0]) {
+        sim_origins_run (seed, verbose, result);
     }
     s_deinit (self);
     dt_buffer_deinit (&dump);

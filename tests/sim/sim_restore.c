@@ -47,7 +47,7 @@ static int s_copy_snapshot (vfs_t *vfs, uint32_t group_id, int fd)
 }
 
 int sim_restore (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
-                 raft_config_t *members, const dt_env_t *env)
+                 raft_config_t *members, uint32_t node_id, const dt_env_t *env)
 {
     char path[PATH_MAX];
     const char *temporary = getenv ("TMPDIR");
@@ -62,7 +62,7 @@ int sim_restore (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
     node_config_t *config = dt_zalloc (1, sizeof *config);
     config->data_dir = name;
     config->members = members;
-    config->node_id = members->voters.ids[0];
+    config->node_id = node_id;
     config->cluster_id = SIM_RESTORE_CLUSTER_ID;
     config->segment_bytes = SEGMENT_BYTES;
     config->sessions_max = SESSIONS_MAX;

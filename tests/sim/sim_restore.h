@@ -8,10 +8,10 @@
 
 enum { SIM_RESTORE_CLUSTER_ID = 78 };
 
-// Fill the empty disk `to` from the newest snapshot of a group on the disk `from`, for the first
-// voter of `members`. No node may run on either disk. The backup passes through a real temporary
+// Fill the empty disk `to` from the newest snapshot of a group on the disk `from`, for one
+// node of `members`. No node may run on either disk. The backup passes through a real temporary
 // file, because that is what a restore reads.
 int sim_restore (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
-                 raft_config_t *members, const dt_env_t *env);
+                 raft_config_t *members, uint32_t node_id, const dt_env_t *env);
 
 #endif // SIM_RESTORE_H

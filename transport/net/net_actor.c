@@ -343,6 +343,10 @@ static void s_on_request (net_t *self, const net_client_t *client,
         s_add_weighed (self, group, client, request, frame, is_charged);
     } else if (__builtin_expect (is_charged, 0) && kind == NET_READ) {
         s_add_charged_read (self, group, client, request);
+    } else if (__builtin_expect (request->operation == PROTOCOL_SNAPSHOT_READ, 0)) {
+        net_client_t reader = *client;
+        reader.predates_topics = net_old_clients_have (&self->old_clients, request, self->strict);
+        s_add (self, group, kind, &reader, request, NULL);
     } else { // A request that waits for an index must not keep its whole frame in memory.
         s_add (self, group, kind, client, request, request->min_index ? NULL : frame);
     }
@@ -353,6 +357,7 @@ static void s_on_frame (net_t *self, transport_message_t *message)
     net_client_t client;
     client.delimiter = message->delimiter;
     client.who = message->who;
+    client.predates_topics = false;
     transport_route_copy (&client.route, &message->route);
     client.route.door += self->options.number * TRANSPORT_DOORS_MAX;
     net_count (&self->counters.frames, 1);
@@ -691,6 +696,7 @@ void net_destroy (net_t **self_p)
         return;
     }
     net_free_groups (self);
+    net_old_clients_deinit (&self->old_clients);
     self->options.port->close (&self->options.port);
     free (self);
 }

@@ -105,6 +105,7 @@ void net_hello (net_t *self, const net_client_t *client, const protocol_request_
                     "this node supports only protocol version 1");
         return;
     }
+    net_old_clients_greet (&self->old_clients, request, self->strict);
     dt_log_debug (self->env, "net", "hello from a client named '%.*s'",
                   (int) (hello.client_name.bytes < 100 ? hello.client_name.bytes : 100),
                   hello.client_name.data ? (const char *) hello.client_name.data : "");

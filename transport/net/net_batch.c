@@ -67,6 +67,7 @@ static uint32_t s_client_of (net_batch_t *self, const net_client_t *client)
     }
     requests->clients[count].delimiter = client->delimiter;
     requests->clients[count].who = client->who;
+    requests->clients[count].predates_topics = client->predates_topics;
     transport_route_copy (&requests->clients[count].route, &client->route);
     requests->clients_count++;
     return count;

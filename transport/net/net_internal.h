@@ -10,6 +10,7 @@
 #include "transport/net/net_batch.h"
 #include "transport/net/net_calls.h"
 #include "transport/net/net_crowd.h"
+#include "transport/net/net_old_clients.h"
 #include "transport/net/net_windows.h"
 
 enum { NET_KINDS = 3 }; // NET_WRITE, NET_READ, NET_ADMIN
@@ -62,7 +63,8 @@ struct net {
     net_served_t *hidden;    // Owned: the list of hidden groups, which are not in `groups`.
     actor_t *calls;          // Gets the replies to node calls; NULL before the first call.
     const net_call_t *call;  // The node call that is being looked at, or NULL.
-    net_windows_t windows;   // The work that each owner has in the groups' logs.
+    net_old_clients_t old_clients;
+    net_windows_t windows; // The work that each owner has in the groups' logs.
 };
 
 static inline void net_count (atomic_uint_least64_t *counter, uint64_t more)

@@ -73,6 +73,9 @@ static void s_answer (peers_t *self, const transport_route_t *route, const peer_
 static void s_on_message (peers_t *self, peer_message_t *message)
 {
     peer_link_t *peer = peer_table_find_again (&self->table, message->node_id);
+    // The link may have been closed since the call came.
+    message->is_answer |=
+        peer && !peer->open && message->group_id == 0 && message->kind == PEER_LINK_CALL_REPLY;
     if (peer && !message->is_answer) {
         peer_link_push (peer, message);
         return;

@@ -157,7 +157,7 @@ typedef enum {
     X (REPLICA_REVIVE,    190, replica_revive,    ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ step, revival, source, commit-index, last-index, last-term, [ node ... ] ]") \
     X (SNAPSHOT_TAKE,     100, snapshot_take,     ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "nil")
+       "[ in-memory ? ]")
 
 // Sessions, which every group keeps.
 #define PROTOCOL_SESSION_TABLE(X) \

@@ -41,7 +41,8 @@ static void s_ask_status (dtctl_t *self, dt_client_t *client, uint32_t id, admin
     dt_result_free (&result);
 }
 
-// Ask the node that is said to be at an endpoint. It is added to `down` if nobody is there.
+// Ask the node that is said to be at an endpoint. It is added to `down` if nobody is there. `program`
+// may be NULL.
 static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint,
                                 s_program_t *program, cluster_ids_t *down)
 {
@@ -65,7 +66,7 @@ static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint
     }
     s_ask_status (self, client, id, &state);
     dt_limits_t limits;
-    if (state.answers && dt_client_limits (client, &limits) == DT_SUCCESS) {
+    if (program && state.answers && dt_client_limits (client, &limits) == DT_SUCCESS) {
         snprintf (program->version, sizeof program->version, "%s", limits.server_version);
         program->needs = dtctl_level_of_node (self, client, id);
     }
@@ -277,6 +278,65 @@ static bool s_complain_of_clocks (const dt_group_t *config, const admin_node_t *
     return any;
 }
 
+static bool s_complain_of_origins (const dt_group_t *config, const admin_node_t *states)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        if (states[i].origin_conflict != 0) {
+            dtctl_complain ("unhealthy: node %" PRIu32 " refuses node %" PRIu64
+                            ", because their logs have different origins: only one of them was "
+                            "restored from a backup, or they began with different backups or old "
+                            "copies. The log of node %" PRIu32 " says what to do",
+                            config->members[i].id, states[i].origin_conflict,
+                            config->members[i].id);
+            any = true;
+        }
+    }
+    return any;
+}
+
+static bool s_complain_of_settings_at (uint32_t id, const admin_node_t *state)
+{
+    if (state->setting_alarms[0]) {
+        dtctl_complain ("alarm: node %" PRIu32 " serves, but cannot use these settings: %s. Its "
+                        "log says why, and it recovers by itself once the cause is gone",
+                        id, state->setting_alarms);
+    }
+    return state->setting_alarms[0];
+}
+
+// A node has a status only for its own groups.
+static admin_node_t s_ask_elsewhere (const dtctl_t *self, const cluster_catalog_t *catalog,
+                                     const cluster_node_t *node)
+{
+    for (size_t i = 0; node->is_up && *node->service && i < catalog->groups_count; i++) {
+        if (cluster_group_has (&catalog->groups[i], node->id)) {
+            dtctl_t ctl = *self;
+            ctl.group = catalog->groups[i].id;
+            return s_ask_node (&ctl, node->id, node->service, NULL, &(cluster_ids_t){0});
+        }
+    }
+    return (admin_node_t){0};
+}
+
+static bool s_complain_of_settings (const dtctl_t *self, const dt_group_t *config,
+                                    const admin_node_t *states, const cluster_catalog_t *catalog)
+{
+    bool any = false;
+    cluster_ids_t members = {0};
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        any |= s_complain_of_settings_at (config->members[i].id, &states[i]);
+        (void) cluster_ids_add (&members, config->members[i].id);
+    }
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        if (!cluster_ids_has (&members, catalog->nodes[i].id)) {
+            const admin_node_t state = s_ask_elsewhere (self, catalog, &catalog->nodes[i]);
+            any |= s_complain_of_settings_at (catalog->nodes[i].id, &state);
+        }
+    }
+    return any;
+}
+
 int dtctl_cluster (dtctl_t *self)
 {
     int rc;
@@ -322,6 +382,12 @@ int dtctl_cluster (dtctl_t *self)
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (s_complain_of_topics (config, states)) {
+        rc = DTCTL_EXIT_UNAVAILABLE;
+    }
+    if (s_complain_of_origins (config, states)) {
+        rc = DTCTL_EXIT_UNAVAILABLE;
+    }
+    if (s_complain_of_settings (self, config, states, &others.view.catalog)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (well.count < config->members_count) {

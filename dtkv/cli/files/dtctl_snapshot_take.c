@@ -263,6 +263,30 @@ static bool s_adopt (dtctl_t *self, uint32_t node_id, uint64_t *wanted, backup_t
     return *wanted > 0 && taken->index >= *wanted;
 }
 
+// A node whose disk has no space can hold the snapshot of a backup in memory. *in_memory: that was
+// needed before.
+static int s_ask (const s_request_t *request, const dt_call_options_t *options, bool *in_memory,
+                  dt_result_t **result_p)
+{
+    static const uint8_t body[] = {0x91, 1};
+    dt_client_t *client = request->ctl->client;
+    if (!*in_memory) {
+        const int code = dt_client_snapshot_take (client, options, result_p);
+        if (code != DT_NO_SPACE || !request->is_backup) {
+            return code;
+        }
+        dt_result_free (result_p);
+        *in_memory = true;
+    }
+    const int code = dt_client_admin (client, (dt_admin_t) DT_OPERATION_SNAPSHOT_TAKE,
+                                      dt_bytes (body, sizeof body), options, result_p);
+    if (code == DT_MALFORMED) { // The node is too old for that.
+        dt_result_free (result_p);
+        return DT_NO_SPACE;
+    }
+    return code;
+}
+
 // Ask until the node is not busy with another snapshot. `node_checks`: only the node can tell
 // whether the snapshot is current, so each attempt must ask it to.
 static int s_take (const s_request_t *request, bool node_checks, backup_taken_t *taken)
@@ -272,6 +296,7 @@ static int s_take (const s_request_t *request, bool node_checks, backup_taken_t 
     uint64_t wait_ms = dtctl_args_has (&self->args, "timeout") ? self->timeout_ms : BUSY_WAIT_MS;
     uint64_t deadline_ms = dtctl_now_ms () + wait_ms;
     uint64_t wanted = 0;
+    bool in_memory = false;
     dt_result_t *result = NULL;
     int code;
     for (;;) {
@@ -279,7 +304,7 @@ static int s_take (const s_request_t *request, bool node_checks, backup_taken_t 
         // The node confirmed its state at the first attempt. Doing so again would raise the index
         // that it demands of a backup before it resets the alarm.
         options.read_mode = wanted > 0 || !request->is_backup ? DT_READ_STALE : self->read_mode;
-        code = dt_client_snapshot_take (self->client, &options, &result);
+        code = s_ask (request, &options, &in_memory, &result);
         if (code != DT_SNAPSHOT_BUSY) {
             break;
         }

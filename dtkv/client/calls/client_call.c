@@ -84,7 +84,8 @@ int dt_client_admin_async (dt_client_t *self, dt_admin_t operation, dt_bytes_t b
                  operation == DT_ADMIN_SUBTREE_CHECK || operation == DT_ADMIN_USAGE ||
                  operation == (dt_admin_t) DT_OPERATION_STATUS ||
                  operation == (dt_admin_t) DT_OPERATION_TOPIC_FILE_READ;
-    uint8_t flags = reads ? SLOT_SAFE : SLOT_WRITE;
+    const bool writes = operation != (dt_admin_t) DT_OPERATION_SNAPSHOT_TAKE;
+    uint8_t flags = reads ? SLOT_SAFE : writes ? SLOT_WRITE : 0;
     client_call_t call = {(uint8_t) operation, flags, options, callback, user, {0}};
     if (body.bytes == 0) {
         return s_call_nil (self, &call);

@@ -34,6 +34,7 @@ static const char *const s_labels[PROTOCOL_ROWS][LABELS_MAX] = {
     [PROTOCOL_CONFIG_PREPARE] = {"voters", "observers", "nodes", "flags", NULL, "made from"},
     [PROTOCOL_CONFIG_COMMIT] = {"joint index"},
     [PROTOCOL_CONFIG_ABORT] = {"joint index"},
+    [PROTOCOL_SNAPSHOT_TAKE] = {"in memory"},
     [PROTOCOL_SNAPSHOT_READ] = {"index", "offset"},
     [PROTOCOL_TOPIC_FILE_READ] = {"index", "topic", "first offset", "block"},
     [PROTOCOL_MOUNT] = {"path", "group", "flags"},

@@ -37,6 +37,7 @@ typedef struct {
     etcd_download_t download; // first
     s_step_t step;
     bool asks_home;       // The gateway's own node is asked, and no other.
+    bool in_memory;       // The node's disk has no space for the snapshot.
     int64_t deadline_ms;  // The node is not asked to take a snapshot after this time.
     uint64_t index_min;   // The group's index at the start of the call.
     uint64_t commit_min;  // A snapshot from this log position on is current; 0: not known yet.
@@ -245,6 +246,9 @@ static void s_on_taken (s_snapshot_t *self, const dt_result_t *result)
 {
     if (result->code == DT_SNAPSHOT_BUSY) {
         s_go_to (self, S_ADOPT);
+    } else if (result->code == DT_NO_SPACE && !self->in_memory) {
+        self->in_memory = true;
+        s_go_to (self, S_TAKE);
     } else if (!dt_code_is_success (result->code)) {
         s_fail_with (self, result);
     } else if (!dt_result_snapshot (result, &self->index, &self->bytes)) {
@@ -311,7 +315,10 @@ static void s_fetch (etcd_download_t *download, etcd_store_t *store)
                 "; use `dtctl snapshot save`, with the gateway's --group if it has one");
     } else if (self->step == S_TAKE) {
         const dt_call_options_t options = {.timeout_ms = S_TAKE_MS};
-        ETCD_STORE_ASK (store, s_on_answer, self, dt_client_snapshot_take_async, &options);
+        static const uint8_t in_memory[] = {0x91, 1};
+        ETCD_STORE_ASK (store, s_on_answer, self, dt_client_admin_async,
+                        (dt_admin_t) DT_OPERATION_SNAPSHOT_TAKE,
+                        dt_bytes (in_memory, self->in_memory ? sizeof in_memory : 0), &options);
     } else if (self->step == S_ADOPT) {
         ETCD_STORE_ASK (store, s_on_answer, self, dt_client_status_async, NULL);
     } else {

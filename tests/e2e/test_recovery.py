@@ -1,0 +1,147 @@
+"""Restores that go wrong or keep a placement, backups of a full disk, and alarms of settings."""
+
+import os
+import socket
+from pathlib import Path
+
+import lib
+from https import Authority
+from lib import Cluster, Node, Workspace, check, check_equal, until
+from test_backup_cluster import _offline, _restore
+from test_backup_schedule import _backups
+from test_overview import ANY_PORT, metrics
+from test_topics import Topic
+
+
+def _new_cluster(workspace: Workspace, count: int) -> Cluster:
+    cluster = Cluster(workspace, count, cluster_id=4242)
+    for node in cluster.nodes.values():
+        node.data_dir += "-new"
+    return cluster
+
+
+def _voters(cluster: Cluster, group: int) -> list[int]:
+    members = cluster.ctl("--group", str(group), "member", "ls", "-o", "json").records()
+    return [member["id"] for member in members if member["role"] in ("voter", "leader")]
+
+
+def test_a_restored_node_and_empty_ones_refuse_each_other(workspace: Workspace) -> None:
+    old = workspace.node("old")
+    old.ctl("put", "k", "saved")
+    backup = Path(workspace.path, "backup")
+    old.ctl("backup", "save", str(backup))
+    old.stop()
+    cluster = _new_cluster(workspace, 3)
+    restored, *empty = cluster.nodes.values()
+    _restore(restored, backup)
+    for node in empty:
+        node.start(wait=False)
+    cluster.ctl("put", "k", "new", timeout="30s")
+    restored.start(wait=False)
+    restored.wait_log("this node was restored from a backup, but th.* started without it")
+    check(restored.ctl("-t", "1s", "get", "k", code=None).text != "saved", "the other store")
+    said = empty[0].ctl("cluster", code=6).err
+    check("node 1 refuses node" in said and "different origins" in said, said)
+
+
+def test_a_restore_keeps_the_placement_and_a_plan_lowers_it(workspace: Workspace) -> None:
+    old = Cluster(workspace, 3).start()
+    old.ctl("group", "add", "5", "--voters", "2")
+    old.ctl("mount", "far", "5")
+    old.ctl("put", "far.k", "-", stdin=b"x" * 900_000)
+    old.ctl("put", "far.l", "-", stdin=b"x" * 900_000)
+    backup = Path(workspace.path, "backup")
+    old.ctl("backup", "save", str(backup))
+    for node in old.nodes.values():
+        node.kill()
+
+    new = _new_cluster(workspace, 3)
+    for number, node in new.nodes.items():
+        said = _restore(node, backup, "--memory-max", "1MiB")
+        check("is complete" in said, said)
+        check_equal("but memory-max is" in said, number == 2, f"a warning at node {number}")
+        check_equal(Path(node.data_dir, "groups/5").exists(), number == 2, f"node {number}")
+    new.start()
+    check_equal(len(new.nodes[1].ctl("-t", "30s", "get", "far.k").out), 900_000)
+    check_equal((_voters(new, 1), _voters(new, 5)), ([1, 2, 3], [2]), "voters")
+
+    def lower() -> lib.Ran | None:
+        ran = new.ctl("balance", "--replicas", "1", timeout="60s", code=None)
+        return ran if ran.code == 0 and len(_voters(new, 1)) == 1 else None
+
+    check("lowers the voters of 1 group" in until(lower, "a plan", period_s=0.5).err, "a warning")
+    check_equal(len(new.ctl("get", "far.l").out), 900_000)
+
+
+def _fill(path: Path) -> None:
+    with path.open("ab", buffering=0) as file:
+        for size in (1 << 20, 4096):
+            try:
+                while file.write(bytes(size)):
+                    pass
+            except OSError:
+                continue
+
+
+def test_a_full_disk_does_not_prevent_a_backup(workspace: Workspace) -> None:
+    folder = Path(workspace.path, "later/scheduled")  # The schedule waits for its parent.
+    node = workspace.node(start=False, segment_size="1MiB", snapshot_after="1GiB")
+    lib.mount_small(workspace.directory("node"), 128)
+    try:
+        Topic(node.start(backup_dir=folder)).publish(0, 20)
+        for number in range(24):  # The snapshot is larger than the disk's reserve.
+            node.ctl("put", f"k{number}", "-", stdin=os.urandom(900_000))
+        node.ctl("rm", "k1")
+        _fill(Path(node.data_dir, "filler"))
+        node.ctl("snapshot", "take", code=8)
+        backup = Path(workspace.path, "backup")
+        node.ctl("backup", "save", str(backup))
+        folder.parent.mkdir()
+        node.wait_log(r"the backup \S+ is complete")
+        node.kill()
+    finally:
+        lib.run(["umount", "-l", node.data_dir])
+    _offline(workspace, "backup", "verify", str(_backups(folder)[-1]))
+    new = workspace.node("new", start=False)
+    _restore(new, backup)
+    Topic(new.start()).verify(0, 20)
+    check_equal(len(new.ctl("get", "k0").out), 900_000)
+    new.ctl("get", "k1", code=3)
+
+
+def _alarms(node: Node) -> str:
+    return str(node.ctl("status", "-o", "json").record()["setting_alarms"])
+
+
+def test_a_node_serves_without_its_extras_and_gets_them_back(workspace: Workspace) -> None:
+    later = Path(workspace.path, "later")
+    pair = Authority(workspace).issue("console")
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        node = workspace.node(
+            start=False,
+            backup_dir=later / "backups",
+            log_file=later / "log",
+            pid_file=later / "pid",
+            metrics=f"tcp://127.0.0.1:{taken.getsockname()[1]}",
+            console=ANY_PORT,
+            console_cert=later / "cert",
+            console_key=pair["console_key"],
+        )
+        node.start().ctl("put", "k", "v")
+        all_of_them = "log-file, backup-dir, metrics, console, pid-file"
+        until(lambda: _alarms(node) == all_of_them, "every alarm is raised", period_s=0.1)
+        check(all_of_them in node.ctl("cluster", code=6).err, "dtctl names the settings")
+    until(lambda: "metrics" not in _alarms(node), "the port is free", period_s=0.1)
+    check_equal(metrics(node)["setting_alarms"], 4)
+    later.mkdir()
+    Path(pair["console_cert"]).rename(later / "cert")
+    until(lambda: _alarms(node) == "", "every alarm has ended", period_s=0.1)
+    node.ctl("cluster")
+    until(lambda: _backups(later / "backups"), "the backup that was due")
+    check_equal(int((later / "pid").read_text()), node.process.pid)
+    check_equal(node.log().count("alarm: the setting"), 5, "lines about alarms")
+    check("works now" in (later / "log").read_text(), "the log goes to its file")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
