@@ -22,8 +22,8 @@
 //        in transactions that write,
 //        shares of the replies that sessions keep, removals of any size, limits for one principal,
 //        the setting transaction-work-max, kept versions, tracked paths, and topics
-//    11  announced addresses, wall-clock time in entries, revived groups, restored topics, imported
-//        versions of keys, and refused locks that leave nothing behind
+//    11  timers for a time of day, revived groups, restored topics, imported versions of keys, and
+//        refused locks that leave nothing behind
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
 
@@ -51,7 +51,6 @@ enum {
     DT_LEVEL_TRANSACTION_WORK = 10,
     DT_LEVEL_TOPICS = 10,
     DT_LEVEL_TRACKS = 10,
-    DT_LEVEL_ADDRESSES = 11,
     DT_LEVEL_WALL_TIME = 11,
     DT_LEVEL_REVIVAL = 11,
     DT_LEVEL_TOPIC_RESTORE = 11,

@@ -217,8 +217,7 @@ void cluster_goal_describe (const cluster_goal_t *goal, dt_buffer_t *out)
     if (goal->replicas != 0) {
         dt_buffer_printf (out, " --replicas %" PRIu32, goal->replicas);
     }
-    const bool has_shrink = goal->kind != CLUSTER_PLAN_BALANCE && goal->flags & CLUSTER_PLAN_SHRINK;
-    dt_buffer_printf (out, "%s%s%s", has_shrink ? " --shrink" : "",
+    dt_buffer_printf (out, "%s%s%s", goal->flags & CLUSTER_PLAN_SHRINK ? " --shrink" : "",
                       goal->flags & CLUSTER_PLAN_EMPTY ? " --empty" : "",
                       goal->flags & CLUSTER_PLAN_LEADERS_ONLY ? " --leaders-only" : "");
 }

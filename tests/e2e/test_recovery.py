@@ -66,7 +66,7 @@ def test_a_restore_keeps_the_placement_and_a_plan_lowers_it(workspace: Workspace
     check_equal((_voters(new, 1), _voters(new, 5)), ([1, 2, 3], [2]), "voters")
 
     def lower() -> lib.Ran | None:
-        ran = new.ctl("balance", "--replicas", "1", timeout="60s", code=None)
+        ran = new.ctl("balance", "--replicas", "1", "--shrink", timeout="60s", code=None)
         return ran if ran.code == 0 and len(_voters(new, 1)) == 1 else None
 
     check("lowers the voters of 1 group" in until(lower, "a plan", period_s=0.5).err, "a warning")

@@ -16,7 +16,9 @@
 enum { S_POLL_MS = 200 };
 
 const dtctl_flag_t dtctl_balance_flags[] = {
-    {"replicas", 0, "NUMBER", "also add or remove voters until each group has this number", false},
+    {"replicas", 0, "NUMBER", "also add voters to each group that has fewer than this number",
+     false},
+    {"shrink", 0, NULL, "with --replicas: also remove voters from each group that has more", false},
     {"leaders-only", 0, NULL, "only transfer leadership, and move no replicas", false},
     {"dry-run", 'n', NULL, "only show the steps, and the failures tolerated before and after",
      false},
@@ -217,8 +219,7 @@ static void s_warn_of_old_nodes (s_work_t *self)
     }
 }
 
-// The flag is sent only if it is needed, because a reconciler of 0.3.0 refuses it.
-static void s_allow_fewer_voters (s_work_t *self)
+static void s_tell_of_larger_groups (const s_work_t *self)
 {
     const cluster_catalog_t *catalog = &self->reconciler.catalog;
     const uint32_t wanted = self->goal.kind == CLUSTER_PLAN_BALANCE ? self->goal.replicas : 0;
@@ -226,8 +227,11 @@ static void s_allow_fewer_voters (s_work_t *self)
     for (size_t i = 0; wanted > 0 && i < catalog->groups_count; i++) {
         larger += catalog->groups[i].is_tree && catalog->groups[i].voters.count > wanted;
     }
-    if (larger > 0) {
-        self->goal.flags |= CLUSTER_PLAN_SHRINK;
+    if (larger > 0 && !(self->goal.flags & CLUSTER_PLAN_SHRINK)) {
+        dtctl_view_remark ("note: the plan removes no voters from the %zu larger group%s; add "
+                           "--shrink for that",
+                           larger, dtctl_plural (larger));
+    } else if (larger > 0) {
         dtctl_complain ("warning: the plan lowers the voters of %zu group%s to %" PRIu32
                         ", of which %" PRIu32 " may fail",
                         larger, dtctl_plural (larger), wanted, (wanted - 1) / 2);
@@ -242,7 +246,7 @@ static int s_submit (s_work_t *self)
         s_introduce (&self->admitted);
     }
     s_warn_of_old_nodes (self);
-    s_allow_fewer_voters (self);
+    s_tell_of_larger_groups (self);
     if (s_removes (self, reconciler->catalog.backup.node)) {
         dtctl_complain ("warning: node %" PRIu32
                         " took the latest scheduled backup. Make sure that "
@@ -355,5 +359,12 @@ int dtctl_balance (dtctl_t *self)
         .flags = dtctl_args_has (&self->args, "leaders-only") ? CLUSTER_PLAN_LEADERS_ONLY : 0};
     int rc = dtctl_verb_refuse_group (self);
     rc = rc ? rc : s_take_replicas (self, "leaders-only", &goal.replicas);
+    if (rc == 0 && dtctl_args_has (&self->args, "shrink")) {
+        goal.flags |= CLUSTER_PLAN_SHRINK;
+        if (goal.replicas == 0) {
+            dtctl_complain ("--shrink needs --replicas, which says how many voters to keep");
+            rc = DTCTL_EXIT_USAGE;
+        }
+    }
     return rc ? rc : s_run (self, &goal);
 }

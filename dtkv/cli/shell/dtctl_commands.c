@@ -314,12 +314,12 @@ static const dtctl_command_t s_other_commands[] = {
      "  dtctl node set log-level default\n",
      dtctl_node_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_node},
     {"balance", s_cluster, "", "spread replicas and leaders evenly over the nodes and zones",
-     "Starts a plan and shows its progress; see dtctl plan --help. Only --replicas can lower a group's\n"
+     "Starts a plan and shows its progress; see dtctl plan --help. Only --shrink can lower a group's\n"
      "fault tolerance. To balance continuously, run `dtctl catalog set balance yes`.\n"
      "\n"
      "  dtctl balance --dry-run\n"
      "  dtctl balance --leaders-only\n"
-     "  dtctl balance --replicas 3         also give each group exactly three voters\n",
+     "  dtctl balance --replicas 3         also give three voters to each group that has fewer\n",
      dtctl_balance_flags, 0, 0, dtctl_balance},
     {"plan", s_cluster, "ls|show|follow|cancel [ID]",
      "list, follow or cancel the plans that move replicas and subtrees",
