@@ -136,6 +136,7 @@ static int s_parse_endpoint (const node_setting_t *setting, char **text, node_co
     }
     const char *reason = **text ? node_listen_read (*text, setting->high > 0, endpoint) : NULL;
     if (reason) {
+        reason = strstr (*text + 1, "tcp://") ? "it must be one endpoint, not a list" : reason;
         return node_complain (why,
                               "%s: '%.100s' is not a valid endpoint (like tcp://127.0.0.1:9332, "
                               "with a port up to 65535): %s",

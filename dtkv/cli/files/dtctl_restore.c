@@ -1,4 +1,5 @@
 #include "dtkv/cli/files/dtctl_restore.h"
+#include "dtkv/cli/cluster/dtctl_view.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -357,9 +358,11 @@ static void s_report (const dtctl_restore_t *self)
     const dtctl_restore_topics_t *topics = self->topics;
     if (topics && topics->topics > 0) {
         dtctl_output_simple (out,
-                             "restored: %" PRIu64 " topics with %" PRIu64 " messages; %" PRIu64
-                             " topics replaced, %" PRIu64 " messages discarded\n",
-                             topics->topics, topics->messages, topics->replaced, topics->discarded);
+                             "restored: %" PRIu64 " topic%s with %" PRIu64 " message%s; %" PRIu64
+                             " replaced, %" PRIu64 " newer message%s discarded\n",
+                             topics->topics, dtctl_plural (topics->topics), topics->messages,
+                             dtctl_plural (topics->messages), topics->replaced, topics->discarded,
+                             dtctl_plural (topics->discarded));
         dtctl_output_number (out, "topics", topics->topics);
         dtctl_output_number (out, "messages", topics->messages);
         dtctl_output_number (out, "replaced_topics", topics->replaced);
