@@ -514,6 +514,9 @@ static void s_revive (sim_all_t *self)
     s_set_busy (self, true);
     const uint32_t survivor = sim_all_revive_cut_off (self);
     s_set_busy (self, false);
+    if (survivor == 0) {
+        return;
+    }
     sim_all_revive (self, survivor);
     s_work (self);
     sim_all_revive_return (self, survivor);

@@ -73,6 +73,7 @@ typedef struct {
     sim_all_t *all;
     sim_ledger_t ledger;
     uint64_t switch_index; // Of the latest move out of the group.
+    sim_nodes_t left_out;  // The nodes whose replicas a revival has left out.
 } sim_all_group_t;
 
 struct sim_all {
@@ -165,9 +166,9 @@ void sim_all_backup_delete (sim_all_t *self);
 
 // sim_all_revive.c
 // These are called in this order, in a cluster of three nodes without faults.
-// Cut one node off while the others go on, and return its id.
+// Cut off a node that has every group while the others go on, and return its id; 0 if there is none.
 uint32_t sim_all_revive_cut_off (sim_all_t *self);
-// Once the users have stopped, lose the other nodes and revive all groups.
+// Once the users have stopped, lose the other nodes and revive the groups that needed them.
 void sim_all_revive (sim_all_t *self, uint32_t survivor);
 // The lost nodes return while no user is busy.
 void sim_all_revive_return (sim_all_t *self, uint32_t survivor);

@@ -29,9 +29,26 @@ static raft_status_t s_status (const sim_all_t *self, uint32_t node_id, uint32_t
     return status;
 }
 
+// A restore keeps the placement, so a node may lack some groups.
+static bool s_has_every_group (const sim_all_t *self, uint32_t node_id)
+{
+    bool has = true;
+    for (uint32_t id = 1; has && id <= self->groups_count; id++) {
+        has = sim_cluster_node_core (&self->cluster->nodes[node_id - 1], id) != NULL;
+    }
+    return has;
+}
+
 uint32_t sim_all_revive_cut_off (sim_all_t *self)
 {
-    const uint32_t survivor = 1 + (uint32_t) sim_all_below (self, self->cluster->nodes_count);
+    const uint32_t count = self->cluster->nodes_count;
+    uint32_t survivor = 1 + (uint32_t) sim_all_below (self, count);
+    for (uint32_t tried = 1; !s_has_every_group (self, survivor); tried++) {
+        if (tried == count) {
+            return 0;
+        }
+        survivor = survivor % count + 1;
+    }
     sim_cluster_pass (self->cluster, MS (300));
     sim_cluster_say (self->cluster, "node %u is cut off", survivor);
     s_cut (self, survivor, true);
@@ -88,28 +105,49 @@ static void s_revive_group (sim_all_t *self, uint32_t survivor, uint32_t group_i
     }
 }
 
+// The other members of a group; none if the survivor is its only voter, and so keeps its quorum.
+static sim_nodes_t s_left_out (const sim_all_t *self, uint32_t survivor, uint32_t group_id)
+{
+    const raft_core_t *core = sim_cluster_node_core (&self->cluster->nodes[survivor - 1], group_id);
+    const raft_config_t *config = &raft_core_config (core)->config;
+    if (config->voters.count == 1 && raft_config_is_voter (config, survivor)) {
+        return 0;
+    }
+    sim_nodes_t nodes = 0;
+    for (uint32_t id = 1; id <= self->cluster->nodes_count; id++) {
+        nodes |= id != survivor && raft_config_is_member (config, id) ? sim_nodes_of (id) : 0;
+    }
+    return nodes;
+}
+
 void sim_all_revive (sim_all_t *self, uint32_t survivor)
 {
     uint64_t reached[SIM_CLUSTER_GROUPS_MAX] = {0};
     sim_all_await (self, s_lacks_outcomes);
     s_lose_others (self, survivor);
     for (uint32_t id = 1; id <= self->groups_count; id++) {
-        reached[id - 1] = sim_ledger_forget_after (&self->groups[id - 1].ledger,
-                                                   s_status (self, survivor, id).commit);
+        sim_all_group_t *group = &self->groups[id - 1];
+        group->left_out = s_left_out (self, survivor, id);
+        if (group->left_out != 0) {
+            reached[id - 1] =
+                sim_ledger_forget_after (&group->ledger, s_status (self, survivor, id).commit);
+        }
     }
     for (uint32_t id = 1; id <= self->groups_count; id++) {
-        s_revive_group (self, survivor, id, reached[id - 1]);
+        if (self->groups[id - 1].left_out != 0) {
+            s_revive_group (self, survivor, id, reached[id - 1]);
+        }
     }
     vfs_sim_crash_at (self->cluster->nodes[survivor - 1].disk, 0);
 }
 
 // The id of a lost node whose replica has not stopped yet; 0 if there is none.
-static uint32_t s_find_unaware (sim_all_t *self, uint32_t survivor, uint32_t group_id)
+static uint32_t s_find_unaware (sim_all_t *self, uint32_t group_id)
 {
     uint32_t unaware = 0;
     for (uint32_t id = 1; id <= self->cluster->nodes_count; id++) {
         const raft_status_t status = s_status (self, id, group_id);
-        if (id == survivor || status.superseded) {
+        if (!(self->groups[group_id - 1].left_out & sim_nodes_of (id)) || status.superseded) {
             continue;
         }
         if (raft_term_revival (status.hard_state.term) > 0) {
@@ -136,7 +174,7 @@ void sim_all_revive_return (sim_all_t *self, uint32_t survivor)
     s_cut (self, survivor, false);
     sim_wait_t wait = sim_wait_begin (cluster, STOP_WITHIN_S);
     for (uint32_t id = 1; id <= self->groups_count; id++) {
-        for (uint32_t node; sim_is_fine (self) && (node = s_find_unaware (self, survivor, id));) {
+        for (uint32_t node; sim_is_fine (self) && (node = s_find_unaware (self, id));) {
             sim_wait_step (&wait, MS (100), "node %u has not heard that group %u was revived", node,
                            id);
         }
