@@ -156,6 +156,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
         {"backup_taken_ms", self->tally.backup_taken_ms},
         {"lease_ms", (uint64_t) lease_ns / 1000000},
         {"transfer_to", status.transfer_to},
+        {"revival", raft_term_revival (status.hard_state.term)},
         {"origin_conflict", raft_origin_conflict (self->core, now_ns)},
         {"compared_index", status.mark.index},
         {"compared_digest", status.mark.digest},
@@ -185,12 +186,8 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
         protocol_status_add_uint (pairs, numbers[i].name, numbers[i].value);
     }
     s_add_alarmed (self->options.alarmed, pairs);
-    message->count = 13 + sizeof numbers / sizeof *numbers;
-    if (raft_term_revival (status.hard_state.term) > 0) {
-        protocol_status_add_uint (pairs, "revival", raft_term_revival (status.hard_state.term));
-        protocol_status_add_bool (pairs, "superseded", status.superseded);
-        message->count += 2;
-    }
+    protocol_status_add_bool (pairs, "superseded", status.superseded);
+    message->count = 14 + sizeof numbers / sizeof *numbers;
     message->count += s_add_setting_alarms (self->options.measures, pairs);
     if (plain) {
         protocol_status_add_uint (pairs, "plain_clients", atomic_load (&plain->clients.open));
