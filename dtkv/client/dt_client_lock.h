@@ -26,9 +26,9 @@ extern "C" {
 // DT_CONVERT to make a permanent node temporary (NOT_TEMP_NODE). A node's owner and time to live
 // are in its meta data (DT_META).
 //
-// dt_client_put_temp with DT_KEEP_TTL changes only the value of a key that exists, and applies
-// ttl_ms and DT_OWNED only to a new key. It then needs the permission `read` too. DT_CONVERT and
-// DT_TAKE_OVER override DT_KEEP_TTL.
+// put_temp with DT_KEEP_TTL changes only the value of a temporary key that exists, and applies
+// ttl_ms and DT_OWNED only to a new key. DT_CONVERT and DT_TAKE_OVER override DT_KEEP_TTL. A group
+// below feature level 11 ignores the flag, and renews the key.
 
 DT_PUBLIC int dt_client_put_temp_async (dt_client_t *self, dt_bytes_t path, dt_bytes_t value,
                                         uint64_t ttl_ms, const dt_call_options_t *options,
@@ -49,8 +49,7 @@ DT_PUBLIC int dt_client_mkdir_temp (dt_client_t *self, dt_bytes_t path, uint64_t
 DT_PUBLIC int dt_client_update_ttl (dt_client_t *self, dt_bytes_t path, uint64_t ttl_ms,
                                     const dt_call_options_t *options, dt_result_t **result_p);
 
-// The same three operations in a transaction (dt_client.h). DT_KEEP_TTL in dt_txn_put_temp makes
-// the transaction invalid: use dt_txn_if_exists, and dt_txn_put with that flag.
+// The same three operations in a transaction (dt_client.h).
 DT_PUBLIC void dt_txn_put_temp (dt_txn_t *self, dt_bytes_t path, dt_bytes_t value, uint64_t ttl_ms,
                                 uint32_t flags);
 DT_PUBLIC void dt_txn_mkdir_temp (dt_txn_t *self, dt_bytes_t path, uint64_t ttl_ms, uint32_t flags);

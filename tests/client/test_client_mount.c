@@ -138,6 +138,10 @@ START_TEST (put_temp_with_keep_ttl_gives_its_ttl_only_to_a_new_key)
     ck_assert (dt_result_node (result, &key));
     ck_assert_mem_eq (key.value.data, "1", 1);
     dt_result_free (&result);
+    dt_txn_t *txn = dt_txn_new ();
+    dt_txn_put_temp (txn, path, dt_text ("2"), 900000, DT_KEEP_TTL);
+    ck_assert_int_eq (dt_client_transaction (client, txn, NULL, NULL), DT_SUCCESS);
+    dt_txn_destroy (&txn);
     ck_assert_int_eq (dt_client_get (client, path, &(dt_call_options_t){.flags = DT_META}, &result),
                       DT_SUCCESS);
     ck_assert (dt_result_node (result, &key));

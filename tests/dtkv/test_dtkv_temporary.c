@@ -120,6 +120,24 @@ START_TEST (plain_put_is_refused_unless_it_says_what_becomes_of_the_ttl)
 }
 END_TEST
 
+START_TEST (put_temp_honours_keep_ttl_from_level_11)
+{
+    dtkv_store_tell_level (s_kv.store, 10);
+    assert_code (kv_put_temp (&s_kv, "a", "1", 100, KEEP_TTL), SUCCESS);
+    assert_code (kv_put_temp (&s_kv, "a", "2", 500, KEEP_TTL), SUCCESS_OVERWRITE);
+    ck_assert_uint_eq (dtkv_store_due_ms (s_kv.store), 1500);
+    dtkv_store_tell_level (s_kv.store, 11);
+    assert_code (kv_put_temp (&s_kv, "a", "3", 900, KEEP_TTL), SUCCESS_OVERWRITE);
+    ck_assert_uint_eq (dtkv_store_due_ms (s_kv.store), 1500);
+    assert_code (kv_get (&s_kv, "a", 0), SUCCESS);
+    assert_reply ("[4 \"3\"]");
+    assert_code (kv_put_temp (&s_kv, "a", "4", 900, KEEP_TTL | CONVERT), SUCCESS_OVERWRITE);
+    ck_assert_uint_eq (dtkv_store_due_ms (s_kv.store), 1900);
+    assert_code (kv_put (&s_kv, "p", "1", 0), SUCCESS);
+    assert_code (kv_put_temp (&s_kv, "p", "2", 900, KEEP_TTL), NOT_TEMP_NODE);
+}
+END_TEST
+
 START_TEST (ttl_has_limits)
 {
     assert_code (kv_put_temp (&s_kv, "a", "1", 0, 0), INVALID_TTL);
@@ -338,6 +356,7 @@ int main (void)
         meta_tells_owner_and_ttl,
         putting_again_renews_and_so_does_update_ttl,
         plain_put_is_refused_unless_it_says_what_becomes_of_the_ttl,
+        put_temp_honours_keep_ttl_from_level_11,
         ttl_has_limits,
         only_the_owner_may_change_what_a_session_owns,
         what_is_taken_over_ends_with_the_new_session_only,

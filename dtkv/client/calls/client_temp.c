@@ -1,8 +1,5 @@
 // Bodies and results of temporary nodes.
 
-#include <stdlib.h>
-
-#include "base/dt_memory.h"
 #include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
@@ -45,61 +42,11 @@ static int s_call (dt_client_t *self, client_call_t *call, dt_bytes_t path, cons
     return 0;
 }
 
-typedef struct {
-    dt_callback_t *callback;
-    void *user;
-} s_caller_t;
-
-// Give the caller the result of a transaction's only operation: [ held, [ [ code, body ] ] ].
-static void s_unwrap (void *argument, const dt_result_t *result)
-{
-    s_caller_t *caller = argument;
-    dt_result_t inner = *result;
-    inner.operation = DT_OPERATION_PUT_TEMP;
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
-    (void) msgpack_cursor_array (&cursor);
-    (void) msgpack_cursor_bool (&cursor);
-    (void) msgpack_cursor_array (&cursor);
-    (void) msgpack_cursor_array (&cursor);
-    const int code = (int) msgpack_cursor_uint_max (&cursor, UINT16_MAX);
-    if (cursor.rc == 0 && dt_code_is_success (result->code)) {
-        inner.code = code;
-        inner.body = dt_bytes (cursor.place, (size_t) (cursor.end - cursor.place));
-    }
-    if (caller->callback) {
-        caller->callback (caller->user, &inner);
-    }
-    free (caller);
-}
-
-// Nodes ignore DT_KEEP_TTL in put_temp, so a transaction chooses between put and put_temp.
-static int s_put_keeping_ttl (dt_client_t *self, const client_call_t *call, dt_bytes_t path,
-                              dt_bytes_t value, uint64_t ttl_ms)
-{
-    const uint32_t flags = client_flags (call->options);
-    dt_txn_t *txn = dt_txn_new ();
-    dt_txn_if_exists (txn, path);
-    dt_txn_put (txn, path, value, flags & ~(uint32_t) DT_OWNED);
-    dt_txn_else (txn);
-    dt_txn_put_temp (txn, path, value, ttl_ms, flags & ~(uint32_t) DT_KEEP_TTL);
-    s_caller_t *caller = dt_memdup (&(s_caller_t){call->callback, call->user}, sizeof *caller);
-    const int rc = dt_client_transaction_async (self, txn, call->options, s_unwrap, caller);
-    if (rc != 0) {
-        free (caller);
-    }
-    dt_txn_destroy (&txn);
-    return rc;
-}
-
 int dt_client_put_temp_async (dt_client_t *self, dt_bytes_t path, dt_bytes_t value, uint64_t ttl_ms,
                               const dt_call_options_t *options, dt_callback_t *callback, void *user)
 {
     client_call_t call = {DT_OPERATION_PUT_TEMP, SLOT_WRITE, options, callback, user, {0}};
-    const uint32_t deciding = DT_KEEP_TTL | DT_CONVERT | DT_TAKE_OVER | DT_SEQUENTIAL;
-    return (client_flags (options) & deciding) == DT_KEEP_TTL
-               ? s_put_keeping_ttl (self, &call, path, value, ttl_ms)
-               : s_call (self, &call, path, &value, ttl_ms);
+    return s_call (self, &call, path, &value, ttl_ms);
 }
 
 int dt_client_mkdir_temp_async (dt_client_t *self, dt_bytes_t path, uint64_t ttl_ms,

@@ -269,7 +269,6 @@ void dt_txn_put_temp (dt_txn_t *self, dt_bytes_t path, dt_bytes_t value, uint64_
                       uint32_t flags)
 {
     dt_buffer_t *packed = s_operation (self, DT_OPERATION_PUT_TEMP, 4, path, flags);
-    self->invalid |= (flags & DT_KEEP_TTL) != 0;
     s_add_bytes (self, packed, value);
     msgpack_write_uint (packed, ttl_ms);
     msgpack_write_uint (packed, flags);

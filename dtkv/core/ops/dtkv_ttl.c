@@ -134,6 +134,14 @@ int dtkv_decode_put_temp (dtkv_request_t *request, dtkv_decoder_t *decoder)
     return dtkv_decoder_close (decoder);
 }
 
+// Whether put_temp leaves the lifetime of a temporary key alone. Older versions ignore KEEP_TTL
+// here, so it counts only from level 11, which `no_empty_locks` stands for.
+static bool s_keeps_ttl (const dtkv_context_t *self, uint32_t flags)
+{
+    const uint32_t overriding = PROTOCOL_FLAG_CONVERT | PROTOCOL_FLAG_TAKE_OVER;
+    return self->no_empty_locks && (flags & PROTOCOL_FLAG_KEEP_TTL) && !(flags & overriding);
+}
+
 int dtkv_put_temp (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const dtkv_path_t *path = &request->path;
@@ -146,6 +154,9 @@ int dtkv_put_temp (dtkv_context_t *self, const dtkv_request_t *request)
         return dtkv_reply_nil (self, DTKV_DIR_EXISTS);
     }
     int code = node ? s_may_renew (self, node, request->flags) : 0;
+    if (!code && node && s_keeps_ttl (self, request->flags)) {
+        return dtkv_put_value (self, path, request->value, request->flags);
+    }
     if (!code) {
         code = s_lifetime (self, request, node, &lifetime);
     }
