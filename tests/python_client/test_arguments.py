@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Conditions and options of the Python client are honoured, or the call raises before anything is sent."""
+"""Conditions and options of the Python client are honoured, or the call raises before anything is sent, or it warns."""
 
 import asyncio
 import inspect
@@ -75,19 +75,21 @@ class Conditions(unittest.TestCase):
             with self.assertRaises(TypeError):
                 make("a", None)
 
-    def test_compare_and_set_takes_one_condition_even_if_it_is_falsy(self) -> None:
+    def test_compare_and_set_drops_no_condition_that_is_falsy(self) -> None:
         for expected, version in (("old", 3), ("", 3), ("old", 0), ("", 0)):
-            with self.assertRaisesRegex(ValueError, "either expected or version"):
-                do.compare_and_set("a", "new", expected=expected, version=version)
+            body: Any = do.compare_and_set("a", "new", expected=expected, version=version).body
+            self.assertEqual(body[0], [If.value("a", expected).body])
+            self.assertEqual(body[1][0][1], do.compare_and_set("a", "new", version=version).body)
         self.assertEqual(
             do.compare_and_set("a", "", expected="").body, [b"a", 0, b"", b"", do.PARENTS]
         )
         self.assertEqual(do.compare_and_set("a", "", version=0).body, [b"a", 1, 0, b"", do.PARENTS])
 
-    def test_a_mkdir_that_must_create_cannot_be_part_of_a_transaction(self) -> None:
+    def test_a_mkdir_that_must_create_warns_in_a_transaction(self) -> None:
         for ttl in (None, 5):
-            with self.assertRaisesRegex(ValueError, "If.absent"):
-                do.transaction([], [do.mkdir("d", ttl=ttl, exist_ok=False), do.put("d.a", "1")])
+            with self.assertWarnsRegex(RuntimeWarning, "If.absent"):
+                made = do.transaction([], [do.mkdir("d", ttl=ttl, exist_ok=False)])
+            self.assertEqual(made.body, do.transaction([], [do.mkdir("d", ttl=ttl)]).body)
 
     def test_guards_add_up(self) -> None:
         view = View(Options()).using(guards=[("a", 1)]).using(guards=[("b", 2)]).using(timeout=1)
@@ -156,12 +158,25 @@ class Arguments(unittest.TestCase):
             with self.assertRaisesRegex(TypeError, "recursve"):
                 call(**given, recursve=True)
 
+    def test_doubtful_calls_go_ahead_with_a_warning(self) -> None:
+        with self.assertWarnsRegex(RuntimeWarning, "keep_ttl"):
+            do.put("a", "1", keep_ttl=True, convert=True)
+        with self.assertWarnsRegex(RuntimeWarning, "shared"):
+            self.assertEqual(Lock(self.engine, "l", shared=True, permits=2)._mode, 2)
+        with self.assertWarnsRegex(RuntimeWarning, "after"):
+            self.assertIsNone(Watch(self.engine, "w", initial=True, after=0)._reached)
+        self.world.do(do.get("a"))  # Lets the task of the watch start.
+        with self.assertWarnsRegex(RuntimeWarning, "current state"):
+            self.assertEqual(do.count("d", at=0).body, do.count("d").body)
+
+    def test_none_stands_for_the_default_group_and_session_ttl(self) -> None:
+        absent: Any = None
+        engine = Engine(self.world, ["a"], group=absent, session_ttl=absent)
+        self.assertEqual((engine.group, engine.session_ttl), (0, 30))
+
     def test_options_that_conflict_raise(self) -> None:
         for call in (
-            lambda: do.put("a", "1", keep_ttl=True, convert=True),
             lambda: do.put("a", "1", session=0, owned=True),
-            lambda: Lock(self.engine, "l", shared=True, permits=2),
-            lambda: Watch(self.engine, "w", initial=True, after=0),
             lambda: Listing(self.engine, Options(), "d", recursive=True, at=1),
         ):
             with self.assertRaises(ValueError):
@@ -177,8 +192,6 @@ class Arguments(unittest.TestCase):
             lambda: do.put("a", "1", ttl=float("inf")),
             lambda: do.open_session(-1, 5),
             lambda: do.count("d", at=-1),
-            lambda: do.count("d", at=0),
-            lambda: Listing(engine, Options(), "d", at=0),
             lambda: View(Options()).using(timeout=float("nan")),
             lambda: View(Options()).using(stale=-1),
             lambda: Engine(self.world, ["a"], session_ttl=0),

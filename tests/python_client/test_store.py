@@ -186,6 +186,15 @@ def test_keep_ttl_applies_a_lifetime_only_to_a_new_key(workspace: lib.Workspace)
                 lib.check_equal(bool(node.session), path == "owned.new.k", f"{path} has an owner")
         index = store.put("call.old", "3", keep_ttl=True, ttl=900)
         lib.check_equal(store.node("call.old").modified, index)
+        keeping = do.put("call.old", "4", keep_ttl=True, ttl=500)
+        store.transaction([], [do.remove("call", recursive=True), keeping])
+        lib.check_equal(store.node("call.old").ttl_ms, 500000)
+        store.remove("call.old")
+        store.transaction([], [do.put("call.old", "0", ttl=50), keeping])
+        lib.check_equal(store.node("call.old").ttl_ms, 50000)
+        store.put("permanent", "1")
+        raises(dongting.NotTempNode, lambda: store.put("permanent", "2", keep_ttl=True, ttl=2))
+        raises(dongting.NotTempNode, lambda: store.put("permanent", "2", keep_ttl=True, owned=True))
 
 
 def test_what_is_temporary(workspace: lib.Workspace) -> None:
@@ -217,11 +226,12 @@ def test_conditions_that_could_be_dropped_stop_the_write(workspace: lib.Workspac
             ).succeeded,
             "a generator",
         )
-        raises(
-            ValueError,
-            lambda: store.compare_and_set("x", "2", expected="other", version=1),
-            "either expected or version",
-        )
+        store.put("both", "1")
+        for expected, version, held in (("0", 1, False), ("1", 2, False), ("1", 1, True)):
+            found = store.compare_and_set("both", "2", expected=expected, version=version)
+            lib.check_equal((found, store.get("both")), (held, b"2" if held else b"1"))
+        both = do.compare_and_set("both", "3", expected="2", version=2)
+        lib.check_equal(store.transaction([], [both]).results, [True])
         with store.lock("a") as first:
             view = first.guarded
         with view.lock("b") as second:

@@ -15,8 +15,6 @@ const ts = createRequire(`${released}/`)('typescript');
 // Calls that 0.2.0 accepted, and then did something else than they asked for.
 const CORRECTED = [
   /^\w+\.(putMany|increment|compareAndSet)\(.*\b(ttl: \d|owned: true|sequential: true)/, // A permanent key.
-  /^\w+\.(list|count)\(.*\bat: 0\b/, // The current state.
-  /keepTtl: true, convert: true/, // The key did not keep its lifetime.
   /^store\.(command|query|status)\(.*\bLock \{.*\}\)$/, // A lock in place of the options was not a guard.
   /guard: \[\]/, // The node refused the request.
 ];

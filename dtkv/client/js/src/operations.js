@@ -297,15 +297,6 @@ export function put(path, bytes, options = {}) {
       '"session" cannot be combined with "ttl" or "owned": an attached key lives as long as its session',
     );
   }
-  if (temporary && options.keepTtl && !sequential) {
-    flags('put', options);
-    // Nodes ignore keepTtl in a write that has a lifetime.
-    return either(
-      { path: at, exists: true },
-      put(at, bytes, { keepTtl: true, previous: options.previous }),
-      put(at, bytes, { ...options, keepTtl: false }),
-    );
-  }
   const [number, ...lifetime] = temporary
     ? [80, ttl ?? 0]
     : session === undefined
@@ -396,7 +387,7 @@ export function move(from, to, options = {}) {
   const paths = [text(from), text(to)];
   return {
     number: 87,
-    body: [...paths, making('move', options)],
+    body: [...paths, making('move', options ?? {})],
     paths: paths.map(parent),
     write: true,
     read: done,
@@ -441,7 +432,7 @@ export function increment(path, delta = 1, options = {}) {
   const at = text(path);
   return {
     number: 88,
-    body: [at, delta, making('increment', options)],
+    body: [at, delta, making('increment', options ?? {})],
     paths: [at],
     write: true,
     /** @type {Operation<bigint>['read']} */
@@ -490,7 +481,7 @@ function conditionsOf(expected) {
   const others = Object.keys(expected).filter((name) => !present.includes(name));
   const names = others.length
     ? [first]
-    : [first, ...more.filter((name) => expected[name] !== undefined)];
+    : [first, ...more.filter((name) => (expected[name] ?? null) !== null)];
   if (names.length < present.length || others.some((name) => !besideExpectations.includes(name))) {
     warnOnce(
       'DOUBTFUL_CONDITION',
@@ -510,6 +501,9 @@ function conditionsOf(expected) {
   ]);
 }
 
+/** To a node, a version or index of 0 means that the key is missing. @param {[string, any]} condition */
+const expectsAbsence = ([name, operand]) => (name === 'value' ? operand === null : !operand);
+
 /** An operand that is missing must not travel as nil, which means "not there". @param {string} name @param {unknown} operand */
 function operandOf(name, operand) {
   return name === 'value'
@@ -523,8 +517,12 @@ export function compareAndSet(path, expected, bytes, options = {}) {
   const at = text(path);
   const asked = conditionsOf(expected);
   const isRemoval = bytes === null;
-  if (isRemoval || (options.keepTtl && asked[0][1] !== null)) {
+  options ??= {};
+  if (isRemoval || (options.keepTtl && !options.convert && !expectsAbsence(asked[0]))) {
     // No key can be created, and none gets a new lifetime.
+    if (!isRemoval && (options.ttl || options.owned)) {
+      warnOnce('IGNORED_OPTION', 'compareAndSet ignores "ttl" and "owned" beside "keepTtl"');
+    }
     options = Object.fromEntries(
       Object.entries(options).filter(([name]) => !OF_NEW_KEY.includes(name)),
     );
@@ -540,12 +538,13 @@ export function compareAndSet(path, expected, bytes, options = {}) {
     read: (body, code, index, encoding) =>
       code !== codes.CAS_MISMATCH && replaced(body, index, encoding),
   });
-  // A further condition that does not hold is sent on its own, so that the write fails in the usual way.
+  // No key has this index, so the write fails in the usual way if a further condition does not hold.
+  const failing = comparing(['index', Number.MAX_SAFE_INTEGER]);
   return asked
     .slice(1)
     .reduce(
       (sofar, each) =>
-        either(/** @type {Condition} */ ({ path: at, [each[0]]: each[1] }), sofar, comparing(each)),
+        either(/** @type {Condition} */ ({ path: at, [each[0]]: each[1] }), sofar, failing),
       comparing(asked[0]),
     );
 }
@@ -596,7 +595,7 @@ export function putMany(entries, options = {}) {
   const items = pairs.map(([, bytes], i) => [paths[i], data(bytes)]);
   return {
     number: 74,
-    body: [items, making('putMany', options) | ATOMIC],
+    body: [items, making('putMany', options ?? {}) | ATOMIC],
     paths,
     write: true,
     parts: (/** @type {any[][]} */ items) => ({ items, paths }),
@@ -762,14 +761,14 @@ export function transaction(branches, options = {}) {
 export function list(path, options = {}, after = undefined) {
   checkSurplus(arguments, 1);
   if (Number.isInteger(options)) [options, after] = [{}, undefined]; // the index and the array of map
-  const { values = true, meta, count, mounts, range, reverse, at: past, limit: most } = options;
-  const limit = most === Infinity ? undefined : most;
+  const { values = true, meta, count, mounts, reverse } = options;
+  const range = options.range ?? undefined;
+  const past = options.at || undefined;
+  const limit = options.limit === Infinity ? undefined : options.limit;
   if (meta && !values) warnOnce('IGNORED_OPTION', 'list ignores "values: false" beside "meta"');
-  // A node would read 0 as "now", whereas getAt reads the state before the first write.
-  if (Number(past) === 0) {
-    throw new TypeError(
-      'option "at" must be the index of a write, which is 1 or more; omit it to read the current state',
-    );
+  // In contrast, getAt with 0 reads the state before the first write.
+  if (!past && isWhole(options.at)) {
+    warnOnce('IGNORED_OPTION', 'list and count take "at: 0" to mean the current state');
   }
   const at = text(path);
   const what = count
@@ -819,7 +818,7 @@ export function diff(path, from, to = 0, options = {}, after = undefined) {
     body: [
       at,
       whole(from, 'an index'),
-      whole(to, 'an index'),
+      whole(to ?? 0, 'an index'),
       flags('diff', options),
       null,
       after ?? null,

@@ -121,17 +121,18 @@ const KINDS = new Map(
 const OF_REQUEST = ['timeout', 'signal', 'encoding', 'guard', 'stale', 'minIndex'];
 
 /** Options that contradict each other. */
-const CONFLICTS = [
-  ['keepTtl', 'takeOver'],
-  ['keepTtl', 'convert'],
-];
+const CONFLICTS = [['keepTtl', 'takeOver']];
 
 /** Options of which the first overrides the second. */
 const OVERRIDES = [
   ['permits', 'shared'],
   ['initial', 'after'],
   ['keyFile', 'key'],
+  ['convert', 'keepTtl'],
 ];
+
+/** Options for which null means the same as undefined. */
+const NULLABLE = ['range', 'at', 'limit', 'value', 'permits', 'group', 'timeout'];
 
 /** @param {unknown} value */
 const shown = (value) => inspect(value, { depth: 0, maxStringLength: 40, breakLength: Infinity });
@@ -172,8 +173,12 @@ export function checkOptions(call, options, names) {
   const asks = (name) =>
     names.includes(name) &&
     (name === 'after' ? options[name] !== undefined : Boolean(options[name]));
+  /** A ttl that is null by mistake must not lead to a permanent key. @param {string} name */
+  const isNullable = (name) =>
+    name === 'ttl' ? !names.includes(name) || options.owned : NULLABLE.includes(name);
   let count = 0;
   for (const name in options) {
+    if (options[name] === null && isNullable(name)) continue;
     count++;
     checkValue(name, options[name]);
     if (names.includes(name)) continue;
@@ -235,7 +240,18 @@ export function optionsAt(given, place) {
   if (place === 1 && typeof options === 'number' && given[2]?.[options] === given[0]) return {};
   checkSurplus(given, place);
   if (options instanceof AbortController) return { signal: options.signal };
-  return options === undefined ? {} : options;
+  return options === undefined ? {} : withoutNulls(options);
+}
+
+/** Lets the defaults apply to options that are null. @param {any} options */
+function withoutNulls(options) {
+  if (!NULLABLE.some((name) => options?.[name] === null)) return options;
+  /** @type {any} */
+  const rest = {};
+  for (const name in options) {
+    if (options[name] !== null || !NULLABLE.includes(name)) rest[name] = options[name];
+  }
+  return rest;
 }
 
 /**

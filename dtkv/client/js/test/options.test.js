@@ -193,10 +193,23 @@ test('what is not a collection is refused', async () => {
   assert.deepEqual(op.getMany(pairs.keys()).body, op.getMany(['k']).body);
 });
 
-test('index 0 is not taken for the current state', async () => {
-  for (const name of ['list', 'count']) {
-    for (const at of [0, 0n]) await assert.rejects(call(name, { at }), /1 or more/);
+test('null stands for an absent option where it did in 0.2.0', async () => {
+  for (const [name, options] of Object.entries({
+    list: { range: null, at: null, limit: null, ttl: null },
+    count: { range: null, at: null, limit: null },
+    put: { ttl: null, owned: true },
+    putMany: { ttl: null },
+    compareAndSet: { ttl: null },
+    tryLock: { value: null, permits: null, timeout: null },
+  })) {
+    await assert.rejects(call(name, options), { code: 'TIMEOUT' }, name);
   }
+  await assert.rejects(call('put', { ttl: null }), TypeError);
+  const anyConnect = /** @type {any} */ (connect);
+  await assert.rejects(anyConnect([], { group: null }), /no endpoint/);
+  assert.deepEqual(op.list('k', { range: null, at: null }).body, op.list('k').body);
+  assert.deepEqual(op.diff('k', 1, null).body, op.diff('k', 1).body);
+  assert.deepEqual(op.increment('k', 1, null).body, op.increment('k').body);
 });
 
 test('a condition whose range is undefined is about one key, with a warning', async () => {
@@ -281,7 +294,7 @@ test('an option that the call cannot honour is refused', async () => {
     ['put', { guard: [] }, /a lock or a list of locks/],
     ['put', { guard: [lock, undefined] }, /a lock or a list of locks/],
     ['put', { guard: { path: 'l' } }, /a lock or a list of locks/],
-    ['put', { convert: true, keepTtl: true }, /contradict/],
+    ['put', { takeOver: true, keepTtl: true }, /contradict/],
   ])) {
     await assert.rejects(call(name, options), said);
   }
@@ -295,6 +308,9 @@ test('a doubtful call that 0.2.0 accepted goes ahead, and warns once', async () 
     [() => call('move', { previous: true }), /move ignores the option "previous"/],
     [() => call('get', { recursive: true }), /get ignores the option "recursive"/],
     [() => call('count', { limit: 1 }), /count ignores the option "limit"/],
+    [() => call('list', { at: 0 }), /the current state/],
+    [() => call('put', { convert: true, keepTtl: true }), /"keepTtl" beside "convert"/],
+    [() => store.compareAndSet('k', { version: 1 }, 'v', { keepTtl: true, ttl: 5 }), /"ttl"/],
     [() => call('transaction', { parents: false }), /set it on the operations/],
     [() => call('list', { meta: true, values: false }), /beside "meta"/],
     [() => call('tryLock', { shared: true, permits: 2 }), /"shared" beside "permits"/],

@@ -80,7 +80,7 @@ class Engine:
         name: str = "python",
         now: float = 0.0,
     ) -> None:
-        group = to_number("group", group, high=(1 << 32) - 1)
+        group = to_number("group", 0 if group is None else group, high=(1 << 32) - 1)
         if not isinstance(name, (str, bytes, type(None))):
             raise TypeError(f"name must be a str, not {name!r}")
         self.kernel = Kernel(now)
@@ -89,7 +89,7 @@ class Engine:
             self.kernel, network, [to_address(endpoint) for endpoint in endpoints], group, name
         )
         self.group = group
-        self.session_ttl = to_ms(session_ttl, "session_ttl") / 1000
+        self.session_ttl = to_ms(30.0 if session_ttl is None else session_ttl, "session_ttl") / 1000
         self.closed = False
         self.closing = False  # publishers accept no more messages, and workers take no jobs
         self.publishers: Set[Publisher] = set()  # those that are sending, or have failed unnoticed

@@ -54,7 +54,7 @@ class Listing:
     meta: also fetch the metadata.
     within: only the children in this range.
     reverse: start with the last child.
-    at: list the children as they were at this index, which must be 1 or more.
+    at: list the children as they were at this index. 0 reads the current state, with a warning.
     limit: return at most this many items.
     """
 

@@ -12,7 +12,15 @@ from typing import TYPE_CHECKING, Any, Optional, Tuple
 
 import msgpack
 
-from .arguments import Duration, to_default_flag, to_flag, to_ms, to_number, to_seconds
+from .arguments import (
+    Duration,
+    to_default_flag,
+    to_flag,
+    to_ms,
+    to_number,
+    to_seconds,
+    warn_of_doubt,
+)
 from .call import Call, is_outage
 from .codes import (
     DENIED,
@@ -74,7 +82,7 @@ class Lock:
         """
         shared, permits = to_flag("shared", shared), to_number("permits", permits)
         if shared and permits:
-            raise ValueError("shared and permits cannot be combined: give only one of them")
+            warn_of_doubt("a lock ignores `shared` beside `permits`")
         self.path = to_path(path)
         self.token = 0  # of our grant, higher than any before; 0: not held
         self.until = 0.0  # it is held until then for sure

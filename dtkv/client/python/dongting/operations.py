@@ -41,6 +41,7 @@ from .arguments import (
     to_number,
     to_queue_ms,
     to_seconds,
+    warn_of_doubt,
 )
 from .codes import BATCH_TOO_LARGE, CAS_MISMATCH, DIR_EXISTS, NOT_FOUND, NOT_TEMP_NODE, VALUE_EXISTS
 from .names import Path as Path, join_path
@@ -399,7 +400,7 @@ def page(
             to_node(prefix + to_value(item[0]), item[1] if len(item) > 1 and item[1] else (0, None))
             for item in reply.body[0]
         ]
-        return Page(nodes, reply.body[1], reply.at if at is None else at)
+        return Page(nodes, reply.body[1], at or reply.at)
 
     operation, body = _listing(
         key, flags | REVERSE * to_flag("reverse", reverse), within, at, limit, after
@@ -437,12 +438,11 @@ def _listing(
     """Operation and body. Only list goes below the children, and only range_list goes backwards or into the past."""
     limit = to_number("limit", limit or 0)
     at = None if at is None else to_number("at", at)
-    if (
-        at == 0
-    ):  # a node would read it as "now", whereas get(at=0) reads the state before the first write
-        raise ValueError(
-            "`at` must be the index of a write (1 or more); omit it to read the current state"
+    if at == 0:  # In contrast, get(at=0) reads the state before the first write.
+        warn_of_doubt(
+            "list and count take `at=0` to mean the current state; omit it if you mean that"
         )
+        at = None
     if within is None and at is None and not flags & REVERSE:
         return LIST, [key, flags, limit or None, None, after]
     if flags & RECURSIVE:
@@ -524,7 +524,7 @@ def put(
         change the key, and a put without `session` detaches it. Raises NotFound if the session has ended.
     keep_ttl: if the key exists, change only its value. ttl, owned and session then apply only to a new key.
         Give one of them too, because otherwise a key that has expired is created as a permanent one.
-        With ttl or owned, the write is a transaction, which needs the permission `read` too.
+        With ttl or owned, a permanent key raises NotTempNode, and a group below feature level 11 renews the key.
     convert: allow the write to make a permanent key temporary, or a temporary key permanent.
     parents: create missing parent directories.
     """
@@ -540,9 +540,7 @@ def put(
             raise ValueError("keep_ttl keeps the owner and take_over changes it: give only one")
         owned, flags = True, flags | OWNED | TAKE_OVER
     if keep_ttl and convert:
-        raise ValueError(
-            "keep_ttl keeps the lifetime of a key and convert changes it: give only one of the two"
-        )
+        warn_of_doubt("put ignores `keep_ttl` beside `convert`")
     if session is not None:
         if ttl is not None or owned:
             raise ValueError(
@@ -556,13 +554,6 @@ def put(
         )
     if ttl is None and not owned:
         return Request(PUT, [key, to_value(value), flags], _index, places=[key])
-    if keep_ttl:  # Nodes ignore this flag in put_temp.
-        either = transaction(
-            [If.exists(key)],
-            [put(key, value, keep_ttl=True)],
-            [put(key, value, ttl=ttl, owned=owned, parents=parents)],
-        )
-        return Request(TRANSACTION, either.body, _index, places=[key], owns=bool(owned))
     return Request(
         PUT_TEMP,
         [key, to_value(value), 0 if ttl is None else to_ms(ttl), flags],
@@ -600,6 +591,13 @@ def swap(path: Path, value: Text, *, parents: bool = True) -> Request[Optional[b
     )
 
 
+_NO_VERSION = (1 << 63) - 1  # No key reaches it.
+
+
+def _matched(reply: Reply) -> bool:
+    return reply.code != CAS_MISMATCH
+
+
 def compare_and_set(
     path: Path,
     value: Optional[Text],
@@ -613,14 +611,16 @@ def compare_and_set(
     expected: the value that the key must have.
     version: the version that the key must have.
 
-    Without either, the key must not exist.
+    Without either, the key must not exist. With both, the write is a transaction, whose condition is `expected`.
     """
     key = to_path(path)
     if expected is not None and version is not None:
-        raise ValueError(
-            "compare_and_set takes either expected or version; to check both, use a transaction "
-            "with If.value and If.version"
+        both = transaction(
+            [If.value(key, expected)],
+            [compare_and_set(key, value, version=version, parents=parents)],
+            [compare_and_set(key, None, version=_NO_VERSION)],  # fails in the usual way
         )
+        return Request(TRANSACTION, both.body, _matched, places=[key], good=(0, CAS_MISMATCH))
     wanted = (
         to_number("version", version)
         if version is not None
@@ -637,7 +637,7 @@ def compare_and_set(
             None if value is None else to_value(value),
             _parents(parents) * (value is not None),
         ],
-        lambda reply: reply.code != CAS_MISMATCH,
+        _matched,
         places=[key],
         good=(0, 3, CAS_MISMATCH),
     )
@@ -1327,14 +1327,23 @@ class If:
         )
 
 
+def _as_part(request: Request[Any]) -> Request[Any]:
+    """A node lets a transaction continue after a mkdir whose directory exists, so exist_ok=False has no effect there."""
+    if request.good != ONLY_CREATED:
+        return request
+    warn_of_doubt(
+        "a transaction ignores `exist_ok=False`, and continues if the directory exists; "
+        "use the condition If.absent(path)"
+    )
+    if request.operation != TRANSACTION or request.body is None:
+        return request
+    # Its condition would not see the earlier operations of the transaction around it.
+    operation, body = request.body[1][0]
+    return Request(operation, body, _index, places=request.places, owns=request.owns)
+
+
 def _branch(name: str, requests: Iterable[Request[Any]]) -> List[Request[Any]]:
-    branch = to_list(name, requests, Request, "do.put(path, value)")
-    # A node lets a transaction continue after a mkdir whose directory exists.
-    if any(request.good == ONLY_CREATED for request in branch):
-        raise ValueError(
-            "mkdir(exist_ok=False) cannot be part of a transaction: use the condition If.absent(path)"
-        )
-    return branch
+    return [_as_part(each) for each in to_list(name, requests, Request, "do.put(path, value)")]
 
 
 def transaction(

@@ -13,7 +13,7 @@ arriving: it follows every MOVED, keeping its index, until a group accepts it.
 from collections import deque
 from typing import TYPE_CHECKING, Any, Callable, Deque, Dict, List, NamedTuple, Optional, Sequence
 
-from .arguments import to_flag, to_number
+from .arguments import to_flag, to_number, warn_of_doubt
 from .codes import (
     CLIENT_REQ_ERROR,
     COMPACTED,
@@ -149,9 +149,8 @@ class Watch:
         initial = to_flag("initial", initial)
         after = None if after is None else to_number("after", after)
         if initial and after is not None:
-            raise ValueError(
-                "a watch begins either with the current state (initial) or after an index: give only one of the two"
-            )
+            warn_of_doubt("a watch ignores `after` beside `initial`")
+            after = None
         self._ready: Promise[None] = Promise(engine.kernel)
         self._engine = engine
         self._path = to_path(path)

@@ -54,6 +54,17 @@ assert.equal(results[0].created, true);
 assert.ok(await store.compareAndSet('kept.old', { value: '2' }, '3', keeping));
 assert.equal((await store.stat('kept.old'))?.ttl, 100000);
 assert.equal((await store.stat('kept.new'))?.ttl, 900000);
+await store.transaction({
+  then: [op.remove('kept', { recursive: true }), op.put('kept.old', '3', keeping)],
+});
+assert.equal((await store.stat('kept.old'))?.ttl, 900000);
+await assert.rejects(store.put('big', '1', keeping), { code: 'NOT_TEMP_NODE' });
+
+// An earlier operation of a transaction cannot make compareAndSet skip its first condition.
+const late = op.compareAndSet('late', /** @type {any} */ ({ value: 'wrong', version: 1 }), '2');
+await assert.rejects(store.transaction({ then: [op.put('late', '1'), late] }), {
+  code: 'CAS_MISMATCH',
+});
 
 // compareAndSet takes earlier results, and honours each of several conditions.
 for (const read of /** @type {(() => Promise<any>)[]} */ ([
