@@ -78,7 +78,7 @@ serviceMonitor:
   labels: {}
   interval: "" # empty: Prometheus's default
 
-# By default, no two Pods run on the same machine.
+# No two Pods run on the same machine, unless this has a podAntiAffinity. `podAntiAffinity: {}` turns the rule off.
 affinity: {}
 # By default, the Pods are spread over the zones where possible. A constraint without labelSelector selects these Pods.
 topologySpreadConstraints: []

@@ -123,7 +123,7 @@ class Pod:
             else:
                 field = variable["valueFrom"]["fieldRef"]["fieldPath"]
                 label = re.fullmatch(r"metadata\.labels\['(.*)'\]", field)[1]
-                variables[variable["name"]] = self.metadata["labels"][label]
+                variables[variable["name"]] = self.metadata["labels"].get(label, "")  # as a kubelet
         mounts = [(self.network.programs, PROGRAMS, "ro")] + [
             (self.volumes[each["name"]], each["mountPath"], "ro" if each.get("readOnly") else "rw")
             for each in container["volumeMounts"]

@@ -66,7 +66,7 @@ def test_the_chart_works_as_a_subchart(workspace):
         "gateway": {"plain": True, "envFrom": [{"configMapRef": {"name": "flags"}}]},
         "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}},
     }
-    shared = {"imageRegistry": "registry.invalid", "imagePullSecrets": ["pull"], "other": 1}
+    shared = {"imageRegistry": "registry.invalid/", "imagePullSecrets": ["pull"], "other": 1}
     made = objects_of(workspace, parent, {"global": shared, "dongting": values})
     check_equal({name for _, name in made}, {"store", "store-nodes"})
     owner = made["StatefulSet", "store"]["spec"]
@@ -79,7 +79,7 @@ def test_the_chart_works_as_a_subchart(workspace):
     node, gateway = pod["spec"]["containers"]
     check_equal(node["image"], "registry.invalid/team/dongting:1")
     check_equal(pod["spec"]["imagePullSecrets"], [{"name": "pull"}])
-    check_equal(node["env"][-1:], values["env"])
+    check_equal([each for each in node["env"] if each["name"] == "DTD_ZONE"], values["env"])
     check_equal(gateway["envFrom"], values["gateway"]["envFrom"])
     check_equal(node["resources"], values["resources"], "no default request exceeds a limit")
     check_equal(list(gateway["resources"]), ["requests"])
@@ -88,6 +88,31 @@ def test_the_chart_works_as_a_subchart(workspace):
     ports = {port["name"] for port in made["Service", "store-nodes"]["spec"]["ports"]}
     scraped = {each["port"] for each in made["ServiceMonitor", "store"]["spec"]["endpoints"]}
     check_equal(scraped, ports - {"peer"})
+
+
+def test_a_value_keeps_the_defaults_that_it_does_not_replace(workspace):
+    def pod(**values):
+        values.update(image="dongting", keySecret="keys", gateway={"plain": True})
+        made = objects_of(workspace, CHART, values)
+        return made["StatefulSet", "app"]["spec"]["template"]["spec"]
+
+    default = pod()
+    check_equal(list(default["affinity"]), ["podAntiAffinity"])
+    check_equal(default["terminationGracePeriodSeconds"], 45)
+    (zone,) = (each for each in default["containers"][0]["env"] if each["name"] == "DTD_ZONE")
+    check("topology.kubernetes.io/zone" in zone["valueFrom"]["fieldRef"]["fieldPath"], zone)
+    rules = {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 1}]}
+    for given, expected in (
+        ({"nodeAffinity": rules}, {"nodeAffinity": rules, **default["affinity"]}),
+        ({"podAntiAffinity": rules}, {"podAntiAffinity": rules}),
+        ({"podAntiAffinity": {}}, {}),
+    ):
+        check_equal(pod(affinity=given)["affinity"], expected)
+    for timeout, seconds in (("120s", 135), (90, 105), ("1.5m500ms", 106), ("5s", 45)):
+        made = pod(settings={"stop-timeout": timeout})
+        check_equal(made["terminationGracePeriodSeconds"], seconds, f"for {timeout}")
+    made = pod(env=[{"name": "DTD_STOP_TIMEOUT", "value": "2m"}])
+    check_equal(made["terminationGracePeriodSeconds"], 135)
 
 
 def test_the_values_of_the_first_chart_are_enough(workspace):

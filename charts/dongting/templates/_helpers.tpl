@@ -33,8 +33,34 @@ annotations: {{- toYaml . | nindent 2 }}
 {{/* The image. global.imageRegistry applies unless the image's name begins with a registry. */}}
 {{- define "dongting.image" -}}
 {{- $image := required "set image to the image that you built from the Containerfile" .Values.image }}
-{{- $registry := (.Values.global).imageRegistry }}
+{{- $registry := (.Values.global).imageRegistry | default "" | trimAll "/" }}
 {{- if and $registry (not (regexMatch "^([^/]*[.:][^/]*|localhost)/" $image)) }}{{ $registry }}/{{ end }}{{ $image }}
+{{- end }}
+
+{{/* The seconds that a Pod gets to stop: 15 more than stop-timeout, and at least 45. */}}
+{{- define "dongting.gracePeriod" -}}
+{{- $timeout := "" }}
+{{- range .Values.env }}{{ if eq .name "DTD_STOP_TIMEOUT" }}{{ $timeout = .value }}{{ end }}{{ end }}
+{{- $timeout = get (.Values.settings | default dict) "stop-timeout" | default $timeout | toString }}
+{{- $units := dict "ms" 0.001 "" 1 "s" 1 "m" 60 "h" 3600 "d" 86400 }}
+{{- $seconds := 0 }}
+{{- range regexFindAll "[0-9.]+[a-z]*" $timeout -1 }}
+{{- $seconds = mulf (regexFind "[0-9.]+" .) (get $units (regexFind "[a-z]+" .)) | addf $seconds }}
+{{- end }}
+{{- ceil $seconds | int | add 15 | max 45 }}
+{{- end }}
+
+{{/* The value `affinity`, with one Pod on each machine unless it has a podAntiAffinity, which may be empty. */}}
+{{- define "dongting.affinity" -}}
+{{- $affinity := .Values.affinity | default dict }}
+{{- $selector := dict "matchLabels" (include "dongting.selector" . | fromYaml) }}
+{{- $rule := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
+{{- $default := dict "requiredDuringSchedulingIgnoredDuringExecution" (list $rule) }}
+{{- $result := omit $affinity "podAntiAffinity" }}
+{{- with hasKey $affinity "podAntiAffinity" | ternary $affinity.podAntiAffinity $default }}
+{{- $result = set $result "podAntiAffinity" . }}
+{{- end }}
+{{- toYaml $result }}
 {{- end }}
 
 {{/* The flags that dtd gets both for a restore and for a start. */}}

@@ -24,6 +24,10 @@
 {{- $endpoints = append $endpoints (printf "tcp://%s:9332" $host) }}
 {{- end }}
 {{- $variables := list (dict "name" "MEMBERS" "value" (join " " $members)) (dict "name" "DTCTL_ENDPOINT" "value" "ipc:///var/lib/dongting/admin.sock") }}
+{{- /* The variable is empty if the Pod lacks the label, and the node is then in no zone. */}}
+{{- $zone := list (dict "name" "DTD_ZONE" "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.labels['topology.kubernetes.io/zone']"))) }}
+{{- range .Values.env }}{{ if eq .name "DTD_ZONE" }}{{ $zone = list }}{{ end }}{{ end }}
+{{- $variables = concat $variables $zone }}
 {{- $environment := include "dongting.environment" (dict "root" . "values" .Values "own" $variables) }}
 {{- /* There are no default limits: a node sizes its memory-max by them, and they would starve a running cluster. */}}
 {{- $resources := .Values.resources | default (dict "requests" (dict "cpu" "250m" "memory" "512Mi")) }}
@@ -51,7 +55,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 45 # above stop-timeout
+      terminationGracePeriodSeconds: {{ include "dongting.gracePeriod" . }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -63,16 +67,7 @@ spec:
       {{- with pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
-      affinity:
-        {{- if .Values.affinity }}
-        {{- toYaml .Values.affinity | nindent 8 }}
-        {{- else }}
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {{- include "dongting.selector" . | nindent 18 }}
-        {{- end }}
+      affinity: {{- include "dongting.affinity" . | nindent 8 }}
       topologySpreadConstraints:
         {{- range .Values.topologySpreadConstraints | default (list $zones) }}
         {{- $selector := .labelSelector | default (dict "matchLabels" (include "dongting.selector" $ | fromYaml)) }}
