@@ -186,6 +186,13 @@ static int s_follow_cluster (dtetcd_t *self)
     dt_log_warn (&self->env, s_part,
                  "the cluster was created again or restored from a backup; disconnecting all "
                  "clients and starting again");
+    if (etcd_users_cache_was_enabled (etcd_guard_cache (self->guard)) &&
+        strcmp (self->options.auth, "required") != 0) {
+        dt_log_warn (&self->env, s_part,
+                     "authentication was enabled in the former cluster; unless it is enabled in "
+                     "this one too, every client is now served without a login; check with etcdctl "
+                     "user list, and use --auth required to refuse such clients");
+    }
     s_close (self);
     return s_open (self);
 }

@@ -8,6 +8,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import signal
 import urllib.error
 import urllib.request
@@ -458,6 +459,52 @@ def test_a_gateway_that_does_not_know_the_users_permits_nothing(workspace: Works
     expect_unready(gateway, "the stored users are damaged or too new", "is damaged")
     guarded.admin("rm", "etcd-auth")
     check_equal(Client(gateway).put("a"), "", "removing the key disables authentication")
+
+
+def test_lost_changes_do_not_disable_authentication(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    cluster = lib.Cluster(workspace, 3).start()
+    # The survivor has the users of the root `a`, but not their switch. Of the root `b` it has nothing.
+    a, b = (
+        Gateway(workspace, cluster.endpoints, name, "--root", name).start() for name in ("a", "b")
+    )
+    Client(a).add("root")
+    survivor = cluster.nodes[3]
+    survivor.ctl("get", "a-auth")
+    survivor.kill()
+    Client(a).do("auth/enable")
+    Client(b).enable()
+    check_equal([Client(a).put("k"), Client(b).put("k")], [NO_USER, NO_USER])
+    for number in (1, 2):
+        cluster.nodes[number].kill()
+    survivor.start(wait=False)
+    lib.until(
+        lambda: survivor.ctl("group", "revive", "1", "--yes", code=None).code == 0, "it is revived"
+    )
+    for gateway in (a, b):
+        why = "the cluster has lost the change that enabled authentication"
+        expect_unready(gateway, why, "run etcdctl auth enable")
+        check("has lost that change" in Client(gateway).put("k"), "nobody is let in")
+
+    other = Client(Gateway(workspace, survivor.endpoint, "other", "--root", "a").start())
+    other.add("ann")
+    check("has lost that change" in Client(a).put("k"), "a later change is not a way in")
+    other.do("auth/enable")
+    check_equal(Client(a).put("k"), NO_USER)
+    other.log_in("root").do("auth/disable")
+    check_equal(Client(a).put("k"), "", "it was disabled on purpose")
+
+
+def test_a_gateway_warns_if_a_cluster_with_users_was_replaced(workspace: Workspace) -> None:
+    node = workspace.node()
+    (gateway,) = gateways(workspace, node.endpoint, 1)
+    Client(gateway).enable()
+    node.kill()
+    shutil.rmtree(node.data_dir)
+    node.start()
+    lib.until(lambda: gateway.log().count("serves at") == 2, "the gateway starts again")
+    check("was enabled in the former cluster" in gateway.log(), gateway.log())
+    check_equal(Client(gateway).put("k"), "")
 
 
 def test_other_data_under_a_reserved_name_is_left_alone(workspace: Workspace) -> None:

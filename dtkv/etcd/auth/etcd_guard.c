@@ -75,8 +75,10 @@ static bool s_is_off (const etcd_guard_t *self)
 
 static etcd_error_t s_why_no_table (const etcd_guard_t *self)
 {
-    return etcd_users_cache_state (self->cache) == ETCD_USERS_DAMAGED ? ETCD_ERROR_USERS_DAMAGED
-                                                                      : ETCD_ERROR_USE_ACCESS;
+    const etcd_users_state_t state = etcd_users_cache_state (self->cache);
+    return state == ETCD_USERS_DAMAGED    ? ETCD_ERROR_USERS_DAMAGED
+           : state == ETCD_USERS_REVERTED ? ETCD_ERROR_USERS_REVERTED
+                                          : ETCD_ERROR_USE_ACCESS;
 }
 
 // As in etcd, a token takes precedence over a certificate.

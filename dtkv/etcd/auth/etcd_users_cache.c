@@ -12,6 +12,9 @@ enum {
     S_HIDDEN_PERIOD_MS = 5000, // nodes count every denied read
 };
 
+// Half of what a revival or a restore adds to the index. The other half is for the lost entries.
+#define S_LEAP_MIN UINT64_C (500000000000)
+
 typedef struct {
     etcd_users_cache_t *cache;
     uint64_t number;
@@ -28,9 +31,11 @@ struct etcd_users_cache {
     bool is_foreign;   // When `table` was read, the key held another application's data.
     bool requires_auth;
     bool is_refusing; // The log has said that requests are refused.
+    bool is_reverted; // See ETCD_USERS_REVERTED. This outlasts other states.
     etcd_users_state_t state;
     etcd_users_t *table;  // owned; the last one that was read, or NULL
     uint64_t index;       // at which the key was modified; 0: it does not exist
+    uint64_t read_index;  // of the group, when a read last showed `table`
     int64_t fresh_ms;     // the state is fresh before this time
     int64_t sent_ms;      // of the last read
     uint64_t sent, taken; // the numbers of the last read that was sent, and whose result was used
@@ -64,7 +69,7 @@ static void s_free_if_unused (etcd_users_cache_t *self)
 
 // --- results -------------------------------------------------------------------------------------
 
-static bool s_was_enabled (const etcd_users_cache_t *self)
+bool etcd_users_cache_was_enabled (const etcd_users_cache_t *self)
 {
     return self->table && etcd_users_are_enabled (self->table);
 }
@@ -73,7 +78,7 @@ const char *etcd_users_cache_obstacle (const etcd_users_cache_t *self)
 {
     switch (self->state) {
     case ETCD_USERS_KNOWN:
-        return self->requires_auth && !s_was_enabled (self)
+        return self->requires_auth && !etcd_users_cache_was_enabled (self)
                    ? "authentication is required but disabled"
                    : NULL;
     case ETCD_USERS_DAMAGED:
@@ -82,6 +87,8 @@ const char *etcd_users_cache_obstacle (const etcd_users_cache_t *self)
         return self->requires_auth ? "the gateway may not read the users" : NULL;
     case ETCD_USERS_LOST:
         return "the gateway may no longer read the users";
+    case ETCD_USERS_REVERTED:
+        return "the cluster has lost the change that enabled authentication";
     default:
         return "the gateway has not read the users yet";
     }
@@ -111,6 +118,13 @@ static void s_set_state (etcd_users_cache_t *self, etcd_users_state_t state)
                       "requests are refused, because authentication was enabled and the gateway's "
                       "client key may no longer read %s; see dtctl access show",
                       path);
+    } else if (state == ETCD_USERS_REVERTED) {
+        dt_log_error (
+            self->env, s_part,
+            "requests are refused, because authentication was enabled and the cluster has "
+            "lost that change, as in a revival or a restore; start another gateway, check "
+            "the users there and run etcdctl auth enable, or restart this gateway to "
+            "serve without authentication");
     } else if (state == ETCD_USERS_KNOWN && obstacle) {
         dt_log_error (self->env, s_part,
                       "requests are refused, because this gateway runs with --auth required and "
@@ -130,21 +144,41 @@ static void s_set_state (etcd_users_cache_t *self, etcd_users_state_t state)
     }
 }
 
-// `node` is NULL if there is no such key.
-static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node)
+// Whether a change at this index came after the cached table, with no revival or restore in between.
+static bool s_follows_table (const etcd_users_cache_t *self, uint64_t index)
+{
+    return index > self->index && index < self->read_index + S_LEAP_MIN;
+}
+
+// Whether a table would disable authentication although nobody may have asked for that. `index` is that of
+// the table's change. With --auth required, such a table lets nobody in anyway.
+static bool s_reverts (const etcd_users_cache_t *self, const etcd_users_t *table, uint64_t index)
+{
+    return !self->requires_auth && etcd_users_cache_was_enabled (self) &&
+           !etcd_users_are_enabled (table) && (self->is_reverted || !s_follows_table (self, index));
+}
+
+// `node` is NULL if there is no such key at `read_index`.
+static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node, uint64_t read_index)
 {
     etcd_users_t *table = node ? etcd_users_read (node->value.data, node->value.bytes) : NULL;
     // Whatever has replaced a table that enabled authentication counts as damage.
-    const bool is_foreign = node && !table && !s_was_enabled (self) &&
+    const bool is_foreign = node && !table && !etcd_users_cache_was_enabled (self) &&
                             !etcd_users_resemble (node->value.data, node->value.bytes);
     if (!node || is_foreign) {
         table = etcd_users_new ();
+    }
+    if (table && s_reverts (self, table, node ? node->meta.modify_index : read_index)) {
+        etcd_users_destroy (&table);
+        self->is_reverted = true;
+        s_set_state (self, ETCD_USERS_REVERTED);
+        return;
     }
     if (is_foreign && !self->is_foreign) {
         dt_log_warn (self->env, s_part, "%s", (const char *) self->clash.data);
     }
     self->is_foreign = is_foreign;
-    if (table && etcd_users_are_enabled (table) != s_was_enabled (self)) {
+    if (table && etcd_users_are_enabled (table) != etcd_users_cache_was_enabled (self)) {
         dt_log_info (self->env, s_part, "authentication is %s",
                      etcd_users_are_enabled (table) ? "enabled" : "disabled");
     }
@@ -152,20 +186,23 @@ static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node)
         etcd_users_destroy (&self->table);
         self->table = table;
         self->index = node ? node->meta.modify_index : 0;
+        self->read_index = read_index;
+        self->is_reverted = false;
     }
     s_set_state (self, table ? ETCD_USERS_KNOWN : ETCD_USERS_DAMAGED);
 }
 
 // Use the result of a get. False: it says nothing about the key.
-static bool s_take_get (etcd_users_cache_t *self, const dt_result_t *result)
+static bool s_take_get (etcd_users_cache_t *self, const dt_result_t *result, uint64_t read_index)
 {
     dt_node_t node;
     if (result->code == DT_DENIED) {
-        s_set_state (self, s_was_enabled (self) ? ETCD_USERS_LOST : ETCD_USERS_HIDDEN);
+        s_set_state (self,
+                     etcd_users_cache_was_enabled (self) ? ETCD_USERS_LOST : ETCD_USERS_HIDDEN);
     } else if (result->code == DT_NOT_FOUND) {
-        s_take_table (self, NULL);
+        s_take_table (self, NULL, read_index);
     } else if (dt_code_is_success (result->code) && dt_result_node (result, &node)) {
-        s_take_table (self, &node);
+        s_take_table (self, &node, read_index);
     } else {
         return false;
     }
@@ -179,10 +216,16 @@ static bool s_take (etcd_users_cache_t *self, const dt_result_t *result)
     dt_iterator_t results;
     dt_result_t got;
     if (result->operation != DT_OPERATION_TRANSACTION || !dt_code_is_success (result->code)) {
-        return s_take_get (self, result);
+        return s_take_get (self, result, result->index);
     }
-    return dt_result_txn (result, &is_same, &results) &&
-           (is_same || (dt_txn_result_next (&results, &got) && s_take_get (self, &got)));
+    if (!dt_result_txn (result, &is_same, &results)) {
+        return false;
+    }
+    if (is_same) {
+        self->read_index = result->index;
+        return true;
+    }
+    return dt_txn_result_next (&results, &got) && s_take_get (self, &got, result->index);
 }
 
 // --- reads ---------------------------------------------------------------------------------------
@@ -275,7 +318,7 @@ static void s_on_read_locally (void *user, const dt_result_t *result)
     etcd_users_cache_t *self = user;
     const bool is_known = dt_code_is_success (result->code) || result->code == DT_NOT_FOUND;
     if (self->store && is_known && s_is_newer (self, result)) {
-        (void) s_take_get (self, result);
+        (void) s_take_get (self, result, result->index);
     }
     s_wake (&self->local_readers, is_known ? NULL : result);
     self->reads_locally = false;

@@ -20,6 +20,9 @@ typedef enum {
     // cluster, unless it has seen authentication enabled: then the state is ETCD_USERS_LOST.
     ETCD_USERS_HIDDEN,
     ETCD_USERS_LOST,
+    // Authentication was enabled, and is now disabled because the cluster has lost changes, as in a revival.
+    // This lasts until it is enabled again.
+    ETCD_USERS_REVERTED,
 } etcd_users_state_t;
 
 typedef struct etcd_users_cache etcd_users_cache_t;
@@ -35,6 +38,9 @@ etcd_users_state_t etcd_users_cache_state (const etcd_users_cache_t *self);
 
 // Why no user's request can be served in this state, as a static text without quotes. NULL: they can.
 const char *etcd_users_cache_obstacle (const etcd_users_cache_t *self);
+
+// Whether the last table that the cache has accepted enables authentication, whatever the state is now.
+bool etcd_users_cache_was_enabled (const etcd_users_cache_t *self);
 
 // Whether the state may be acted on without another read. ETCD_USERS_HIDDEN always may.
 bool etcd_users_cache_is_fresh (const etcd_users_cache_t *self);

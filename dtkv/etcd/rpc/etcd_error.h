@@ -75,6 +75,9 @@
        "and roles (etcd-auth by default); see `dtctl access`")                                     \
     X (USERS_DAMAGED, FAILED_PRECONDITION,                                                         \
        "etcdserver: the stored users and roles are damaged or too new; see the gateway's log")     \
+    X (USERS_REVERTED, FAILED_PRECONDITION,                                                        \
+       "etcdserver: authentication was enabled, but the cluster has lost that change; see the "    \
+       "gateway's log")                                                                            \
     X (AUTH_REQUIRED, FAILED_PRECONDITION,                                                         \
        "etcdserver: this gateway runs with --auth required, but authentication is disabled")       \
     X (NO_SNAPSHOT, FAILED_PRECONDITION,                                                           \
