@@ -10,9 +10,10 @@
 
 enum { TTL_S = 10, ROUNDS = 500, HELD = 1 };
 
-// A server has only leases, whose ids are below ROUNDS.
+// A server has only leases, whose ids are below ROUNDS. The key of lease N is put at revision N.
 struct dtctl_etcd {
     bool has[ROUNDS];
+    int64_t revision;
 };
 
 static dtctl_etcd_t s_from, s_to;
@@ -39,6 +40,11 @@ void dtctl_progress_show (dtctl_progress_t *self, uint64_t keys, uint64_t bytes)
     (void) self, (void) keys, (void) bytes;
 }
 
+void dtctl_progress_clear (dtctl_progress_t *self)
+{
+    (void) self;
+}
+
 const char *dtctl_etcd_error (const dtctl_etcd_t *self)
 {
     (void) self;
@@ -53,6 +59,32 @@ static ProtobufCMessage *s_copy (const ProtobufCMessage *message)
     return protobuf_c_message_unpack (message->descriptor, NULL, bytes, packed);
 }
 
+static ProtobufCMessage *s_answer_for_keys (dtctl_etcd_t *self, const ProtobufCMessage *request)
+{
+    Etcdserverpb__ResponseHeader header = ETCDSERVERPB__RESPONSE_HEADER__INIT;
+    if (request->descriptor == &etcdserverpb__txn_request__descriptor) {
+        const Etcdserverpb__RequestOp *op =
+            ((const Etcdserverpb__TxnRequest *) request)->success[0];
+        Etcdserverpb__TxnResponse written = ETCDSERVERPB__TXN_RESPONSE__INIT;
+        ck_assert_int_eq (op->request_case, ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT);
+        header.revision = ++self->revision;
+        written.header = &header;
+        return s_copy (&written.base);
+    }
+    int64_t lease = 0;
+    const ProtobufCBinaryData key = ((const Etcdserverpb__RangeRequest *) request)->key;
+    memcpy (&lease, key.data, key.len);
+    Mvccpb__KeyValue kv = MVCCPB__KEY_VALUE__INIT, *kvs = &kv;
+    Etcdserverpb__RangeResponse found = ETCDSERVERPB__RANGE_RESPONSE__INIT;
+    kv.key = kv.value = key;
+    kv.mod_revision = lease;
+    header.revision = self->revision;
+    found.header = &header;
+    found.kvs = &kvs;
+    found.n_kvs = lease > 0 && lease <= self->revision;
+    return s_copy (&found.base);
+}
+
 int dtctl_etcd_call (dtctl_etcd_t *self, const char *method, const ProtobufCMessage *request,
                      const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer)
 {
@@ -63,6 +95,8 @@ int dtctl_etcd_call (dtctl_etcd_t *self, const char *method, const ProtobufCMess
         left.ttl = self->has[id] ? TTL_S : -1;
         left.grantedttl = TTL_S;
         *answer = s_copy (&left.base);
+    } else if (strstr (method, ".KV/")) {
+        *answer = s_answer_for_keys (self, request);
     } else { // An empty list makes the mirror ask for each lease.
         ck_assert_str_eq (method, "etcdserverpb.Lease/LeaseLeases");
         *answer = protobuf_c_message_unpack (type, NULL, 0, NULL);
@@ -74,11 +108,8 @@ int dtctl_etcd_do (dtctl_etcd_t *self, const char *method, const ProtobufCMessag
                    const ProtobufCMessageDescriptor *type)
 {
     (void) type;
-    if (strcmp (method, "etcdserverpb.Lease/LeaseGrant") == 0) {
-        self->has[((const Etcdserverpb__LeaseGrantRequest *) request)->id] = true;
-    } else {
-        ck_assert_str_eq (method, "etcdserverpb.KV/Txn");
-    }
+    ck_assert_str_eq (method, "etcdserverpb.Lease/LeaseGrant");
+    self->has[((const Etcdserverpb__LeaseGrantRequest *) request)->id] = true;
     return 0;
 }
 

@@ -267,6 +267,72 @@ def test_a_source_that_was_restored_ends_the_mirror(workspace: Workspace) -> Non
         check_equal(content(copy), before, "the destination is left alone")
 
 
+def wait_for_a_check(copy: Server) -> None:
+    """Wait until the mirror has made a whole check of the destination, which takes up to two reads."""
+    ranges = copy.calls("handled", "Range")
+    until(lambda: copy.calls("handled", "Range") > ranges + 3, "it is checked", period_s=0.1)
+
+
+def test_a_destination_that_has_lost_changes_ends_the_mirror(workspace: Workspace) -> None:
+    source, node = Etcd(workspace, "old").start(), workspace.node()
+    copy = Gateway(workspace, node.endpoint).start()
+    saved, dtd = f"{workspace.path}/saved", workspace.program("dtd")
+
+    def replace_the_node(importer: subprocess.Popen[bytes], is_restored: bool) -> None:
+        importer.send_signal(signal.SIGSTOP)
+        copy.kill()
+        node.kill()
+        shutil.rmtree(node.data_dir)
+        if is_restored:
+            lib.run([dtd, "--restore", saved, "--data-dir", node.data_dir])
+        node.start(service=node.endpoint)
+        copy.start()
+        importer.send_signal(signal.SIGCONT)
+
+    put_all(source, {"gone": "1", "k": "old"})
+    importer = begin(workspace, source, copy)
+    node.ctl("snapshot", "save", saved)
+    replace_the_node(importer, True)  # It loses nothing, so the mirror continues.
+    source.ctl("del", "gone")
+    same(source, copy)
+    wait_for_a_check(copy)  # A write that was not confirmed would simply be repeated.
+    replace_the_node(importer, True)
+    check_fails(importer, "the key gone is not as it was copied")
+
+    importer = begin(workspace, source, copy, "--replace")
+    replace_the_node(importer, False)
+    check_fails(importer, "the key k is not as it was copied")
+    ctl(workspace, source.address, "--to", copy.url, "--replace", "--once")
+    check_equal(content(copy), content(source))
+    check_is_ahead(copy, revision(source))
+
+
+def test_a_later_write_does_not_hide_what_the_destination_has_lost(workspace: Workspace) -> None:
+    source, copy = serve(workspace), Etcd(workspace, "old").start()
+    put_all(source, {"lost": "1"})
+    importer = begin(workspace, source, copy)
+    importer.send_signal(signal.SIGSTOP)
+    copy.kill()
+    shutil.rmtree(os.path.join(workspace.path, "old"))
+    copy.start()
+    put_all(copy, {"other": "1"})  # The revision is as high as before.
+    put_all(source, {"later": "1"})
+    importer.send_signal(signal.SIGCONT)
+    check_fails(importer, "the key lost is not as it was copied")
+
+
+def test_writes_and_compactions_at_the_destination_are_not_a_loss(workspace: Workspace) -> None:
+    source, copy = Etcd(workspace, "old").start(), serve(workspace)
+    put_all(source, {"k": "old"})
+    importer = begin(workspace, source, copy)
+    copy.ctl("del", "k")
+    put_all(copy, {"other": "1"})
+    wait_for_a_check(copy)
+    copy.ctl("compact", str(revision(copy)))
+    importer.send_signal(signal.SIGINT)
+    check_equal((importer.communicate(timeout=lib.WAIT_S)[1], importer.returncode), (b"", 0))
+
+
 def test_what_is_over_a_limit_is_named_before_anything_is_copied(workspace: Workspace) -> None:
     program(workspace)
     source, node = Etcd(workspace, "old").start(), workspace.node()

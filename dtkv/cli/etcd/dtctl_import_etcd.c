@@ -227,6 +227,9 @@ static int s_fail (s_import_t *self, int code)
     self->waiting = true;
     self->equal = false;
     mirror_leases_renew (&mirror->leases);
+    if (mirror->receipt.revision != 0) { // It must not be compacted while the source is away.
+        mirror_check_destination (mirror);
+    }
     usleep (S_AGAIN_MS * 1000);
     return 0;
 }
@@ -237,9 +240,6 @@ static int s_compare (s_import_t *self)
     bool thorough = !self->told && self->changes == self->mirror.changes;
     self->changes = self->mirror.changes;
     int code = mirror_is_equal (&self->mirror, thorough, &self->equal, &self->revision);
-    if (code == 0 && self->waiting) { // The comparison may have asked only the source.
-        code = mirror_check_destination (&self->mirror);
-    }
     if (code == 0 && self->waiting) {
         dtctl_complain ("import-etcd: the server is reachable again");
         self->waiting = false;
@@ -316,7 +316,7 @@ static int s_copy (s_import_t *self)
 static int s_end_snapshot (s_import_t *self)
 {
     const int code = s_compare (self);
-    if (!self->equal) {
+    if (code == 0 && !self->equal) {
         self->mirror.seen = 0;
     }
     return code;

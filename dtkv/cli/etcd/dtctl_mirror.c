@@ -8,6 +8,8 @@
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/etcd/dtctl_mirror_cursor.h"
 
+enum { S_CHECK_MS = 500 }; // How often a copy checks the destination, even if it writes nothing.
+
 mirror_key_text_t mirror_key_text (ProtobufCBinaryData key)
 {
     mirror_key_text_t out;
@@ -21,7 +23,7 @@ mirror_key_text_t mirror_key_text (ProtobufCBinaryData key)
     return out;
 }
 
-// The source's history
+// The history of both sides
 // ------------------------------------------------------------------------------------------
 
 static void s_witness (mirror_t *self, mirror_witness_t *witness, const Mvccpb__KeyValue *kv,
@@ -62,12 +64,18 @@ static int s_source_revision (mirror_t *self, int64_t *revision)
 
 int mirror_check_destination (mirror_t *self)
 {
-    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    Etcdserverpb__RangeResponse *answer = NULL;
-    request.key = MIRROR_ZERO;
-    const int code = mirror_range (self->to, &request, &answer);
-    mirror_range_free (&answer);
-    return code;
+    bool holds = false;
+    const int code = mirror_receipt_check (&self->receipt, self->to, &holds);
+    if (code != 0 || holds) {
+        return code;
+    }
+    dtctl_progress_clear (self->progress);
+    dtctl_complain ("import-etcd: warning: the destination may have lost changes that were already "
+                    "copied, so all keys must be compared again");
+    mirror_receipt_deinit (&self->receipt);
+    self->is_in_doubt = true;
+    self->seen = 0;
+    return DTCTL_ETCD_OUT_OF_RANGE;
 }
 
 int mirror_check_source (mirror_t *self)
@@ -147,11 +155,25 @@ static void s_record_batch (mirror_t *self, bool is_confirmed)
     }
 }
 
+// Write the batch, and get a receipt for it. The old receipt is checked after the write, which may have
+// waited through a loss.
+static int s_write (mirror_t *self)
+{
+    int64_t revision = 0;
+    int code = mirror_receipt_is_strong (&self->receipt) ? 0 : mirror_check_destination (self);
+    code = code ? code : mirror_batch_send (&self->batch, self->to, &revision);
+    code = code ? code : mirror_check_destination (self);
+    if (code == 0) {
+        mirror_receipt_take (&self->receipt, &self->batch, revision);
+    }
+    return code;
+}
+
 // Send the batch. If the destination refuses its content, say which keys it had.
 static int s_send (mirror_t *self)
 {
     mirror_batch_t *batch = &self->batch;
-    const int code = mirror_batch_send (batch, self->to);
+    const int code = batch->count > 0 ? s_write (self) : 0;
     s_record_batch (self, code == 0);
     if (code == DTCTL_ETCD_INVALID || code == DTCTL_ETCD_EXHAUSTED) {
         const mirror_change_t *largest = &batch->items[0];
@@ -244,6 +266,16 @@ static int s_may_overwrite (mirror_t *self, ProtobufCBinaryData key, const Mvccp
     if (*may) {
         return 0;
     }
+    if (self->is_in_doubt) {
+        snprintf (
+            self->refusal, sizeof self->refusal,
+            "the key %s is not as it was copied, and the destination cannot show that a "
+            "program has changed it. The destination has probably lost changes, because it was "
+            "revived, restored or created again. To copy the source again, run the command "
+            "with --replace, which discards what programs have written to the destination",
+            mirror_key_text (key).text);
+        return DTCTL_ETCD_PRECONDITION;
+    }
     if (s_is_as_recorded (self, entry, ours)) {
         self->kept++;
         return 0;
@@ -321,6 +353,27 @@ static int s_merge (mirror_t *self, mirror_cursor_t *here, mirror_cursor_t *ther
     return s_copy_key (self, ours, order == 0 ? theirs : NULL, here->revision);
 }
 
+// Go through all keys of both sides.
+static int s_merge_all (mirror_t *self, mirror_cursor_t *here, mirror_cursor_t *there,
+                        mirror_witness_t *latest)
+{
+    int code = mirror_check_destination (self);
+    self->receipt.needed = self->receipt.revision; // What is there already is not written again.
+    uint64_t check_ms = dtctl_now_ms () + S_CHECK_MS;
+    for (bool more = true; code == 0 && more && !dtctl_interrupted ();) {
+        code = s_merge (self, here, there, latest, &more);
+        dtctl_progress_show (self->progress, self->keys, self->bytes);
+        if (code == 0) {
+            code = mirror_leases_renew (&self->leases);
+        }
+        if (code == 0 && dtctl_now_ms () >= check_ms) {
+            code = mirror_check_destination (self);
+            check_ms = dtctl_now_ms () + S_CHECK_MS;
+        }
+    }
+    return code;
+}
+
 int mirror_copy (mirror_t *self)
 {
     mirror_cursor_t here = {.etcd = self->from, .db = self->db, .is_consistent = true};
@@ -330,6 +383,9 @@ int mirror_copy (mirror_t *self)
     self->keys = self->bytes = self->kept = self->lowered = 0;
     mirror_batch_clear (&self->batch); // of an attempt that failed
     mirror_record_begin_sweep (&self->record);
+    if (self->receipt.revision == 0) {
+        self->revisions.floor = 0; // Nothing shows that an earlier raise has lasted.
+    }
     int code = mirror_check_source (self);
     if (code == 0 && self->leases.kept.count > 0) {
         self->leases.next_ms = 0; // Find the leases that have ended at the destination.
@@ -345,12 +401,8 @@ int mirror_copy (mirror_t *self)
     if (code == 0 && self->db) {
         code = mirror_leases_take_snapshot (&self->leases);
     }
-    for (bool more = true; code == 0 && more && !dtctl_interrupted ();) {
-        code = s_merge (self, &here, &there, &latest, &more);
-        dtctl_progress_show (self->progress, self->keys, self->bytes);
-        if (code == 0) {
-            code = mirror_leases_renew (&self->leases);
-        }
+    if (code == 0) {
+        code = s_merge_all (self, &here, &there, &latest);
     }
     if (code == 0 && !dtctl_interrupted ()) {
         code = s_send (self);
@@ -358,7 +410,7 @@ int mirror_copy (mirror_t *self)
     }
     if (self->seen != 0) {
         mirror_record_end_sweep (&self->record);
-        self->replaces = false;
+        self->replaces = self->is_in_doubt = false;
         dt_buffer_deinit (&self->witness.key);
         self->witness = latest;
         self->witness.revision = self->seen;
@@ -499,12 +551,17 @@ static int s_is_unchanged (mirror_t *self, int64_t revision, bool *unchanged)
 
 int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revision)
 {
+    *equal = false;
+    int code = mirror_check_destination (self);
+    if (code != 0) {
+        return code;
+    }
     if (self->db) {
         *revision = self->db->revision;
         *equal = self->seen != 0 && !self->leases.lost;
         return 0;
     }
-    int code = s_source_revision (self, revision);
+    code = s_source_revision (self, revision);
     if (code == 0) {
         *equal = self->seen >= *revision;
         if (mirror_revisions_are_due (&self->revisions, *revision)) {
@@ -528,6 +585,7 @@ void mirror_deinit (mirror_t *self)
 {
     mirror_batch_deinit (&self->batch);
     mirror_record_deinit (&self->record);
+    mirror_receipt_deinit (&self->receipt);
     dt_buffer_deinit (&self->witness.key);
     mirror_leases_deinit (&self->leases);
 }

@@ -16,6 +16,7 @@
 #include "dtkv/cli/etcd/dtctl_etcd.h"
 #include "dtkv/cli/etcd/dtctl_mirror_batch.h"
 #include "dtkv/cli/etcd/dtctl_mirror_lease.h"
+#include "dtkv/cli/etcd/dtctl_mirror_receipt.h"
 #include "dtkv/cli/etcd/dtctl_mirror_record.h"
 #include "dtkv/cli/etcd/dtctl_mirror_revision.h"
 
@@ -35,6 +36,8 @@ typedef struct {
     mirror_batch_t batch;
     mirror_record_t record;
     mirror_witness_t witness;
+    mirror_receipt_t receipt;
+    bool is_in_doubt; // The receipt has failed, and no copy has been completed since.
     bool
         replaces; // The next copy overwrites what others have written. It clears this when complete.
     bool has_import;            // The destination has the method Move/Import.
@@ -52,7 +55,8 @@ typedef struct {
 // `seen` 0, when the user interrupts it.
 int mirror_copy (mirror_t *self);
 
-// Fail if the destination does not answer. As mirror_copy.
+// Fail if the destination does not answer. If it may have lost changes, set `seen` to 0 and fail with
+// DTCTL_ETCD_OUT_OF_RANGE. The new copy then fails at any key that may be one of them. As mirror_copy.
 int mirror_check_destination (mirror_t *self);
 
 // Fail if the source has lost changes that were mirrored, as after a restore. As mirror_copy.
@@ -66,7 +70,7 @@ int mirror_follow (mirror_t *self, dtctl_etcd_watch_t *watch, uint32_t wait_ms);
 // Is everything over there that was here when this was called? *revision is that of this moment.
 // thorough: if the revision has risen, look at all keys to see whether one has changed.
 // It sets `seen` to 0 if the destination's revision is no longer far enough ahead.
-// It also passes on the revocations of leases.
+// It also checks the destination, and passes on the revocations of leases.
 int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revision);
 
 // A key for a message: bytes that are not printable are escaped, and a long key is cut.

@@ -40,7 +40,7 @@ mirror_change_t *mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key
     return item;
 }
 
-static int s_send_import (const mirror_batch_t *self, dtctl_etcd_t *to)
+static int s_send_import (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t *revision)
 {
     Dongtingpb__Change changes[MIRROR_BATCH_ITEMS], *pointers[MIRROR_BATCH_ITEMS];
     Dongtingpb__ImportRequest request = DONGTINGPB__IMPORT_REQUEST__INIT;
@@ -56,19 +56,25 @@ static int s_send_import (const mirror_batch_t *self, dtctl_etcd_t *to)
     }
     request.n_changes = self->count;
     request.changes = pointers;
-    return dtctl_etcd_do (to, "dongtingpb.Move/Import", &request.base,
-                          &dongtingpb__import_response__descriptor);
+    ProtobufCMessage *answer = NULL;
+    const int code = dtctl_etcd_call (to, "dongtingpb.Move/Import", &request.base,
+                                      &dongtingpb__import_response__descriptor, &answer);
+    if (code == 0) {
+        *revision = ((const Dongtingpb__ImportResponse *) answer)->revision;
+        protobuf_c_message_free_unpacked (answer, NULL);
+    }
+    return code;
 }
 
 int mirror_batch_ask_for_versions (mirror_batch_t *self, dtctl_etcd_t *to)
 {
     dt_assert (self->count == 0);
-    const int code = s_send_import (self, to);
+    const int code = s_send_import (self, to, &(int64_t){0});
     self->has_versions = code == 0;
     return code;
 }
 
-static int s_send_txn (const mirror_batch_t *self, dtctl_etcd_t *to)
+static int s_send_txn (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t *revision)
 {
     Etcdserverpb__PutRequest puts[MIRROR_BATCH_ITEMS];
     Etcdserverpb__DeleteRangeRequest removals[MIRROR_BATCH_ITEMS];
@@ -96,15 +102,21 @@ static int s_send_txn (const mirror_batch_t *self, dtctl_etcd_t *to)
     }
     request.n_success = self->count;
     request.success = pointers;
-    return dtctl_etcd_do (to, "etcdserverpb.KV/Txn", &request.base,
-                          &etcdserverpb__txn_response__descriptor);
+    ProtobufCMessage *answer = NULL;
+    const int code = dtctl_etcd_call (to, "etcdserverpb.KV/Txn", &request.base,
+                                      &etcdserverpb__txn_response__descriptor, &answer);
+    if (code == 0) {
+        *revision = ((const Etcdserverpb__TxnResponse *) answer)->header->revision;
+        protobuf_c_message_free_unpacked (answer, NULL);
+    }
+    return code;
 }
 
-int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to)
+int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t *revision)
 {
-    return self->count == 0     ? 0
-           : self->has_versions ? s_send_import (self, to)
-                                : s_send_txn (self, to);
+    dt_assert (self->count > 0);
+    return self->has_versions ? s_send_import (self, to, revision)
+                              : s_send_txn (self, to, revision);
 }
 
 void mirror_batch_clear (mirror_batch_t *self)

@@ -45,8 +45,9 @@ mirror_change_t *mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key
 // has_versions if so. Returns gRPC's code, which is DTCTL_ETCD_UNIMPLEMENTED if it does not.
 int mirror_batch_ask_for_versions (mirror_batch_t *self, dtctl_etcd_t *to);
 
-// Have them made, all or none. Returns gRPC's code.
-int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to);
+// Have them made, all or none. There must be some. *revision is the destination's after them.
+// Returns gRPC's code.
+int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t *revision);
 
 void mirror_batch_clear (mirror_batch_t *self);
 void mirror_batch_deinit (mirror_batch_t *self);

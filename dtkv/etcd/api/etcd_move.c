@@ -189,6 +189,9 @@ static void s_on_imported (void *user, const dt_result_t *result)
         etcd_error_end (self->call, etcd_error_of_result (result));
     } else {
         Dongtingpb__ImportResponse answer = DONGTINGPB__IMPORT_RESPONSE__INIT;
+        Etcdserverpb__ResponseHeader header;
+        etcd_store_header (etcd_call_store (self->call), &header, result->index);
+        answer.revision = header.revision;
         etcd_call_reply (self->call, &answer.base);
     }
     free (self);
