@@ -105,9 +105,10 @@ void cluster_model_report_group (cluster_model_t *self, cluster_verdict_t verdic
                               "that node, or replace or remove it, and then run `dtctl balance`",
                               id, self->topology->ids[group->sick]);
     } else {
-        cluster_model_report (self, verdict,
-                              "group %" PRIu32 " is degraded because its replica on node %" PRIu32
-                              " has not caught up; if that lasts, check the log of that node",
-                              id, self->topology->ids[group->sick]);
+        cluster_model_report (
+            self, verdict,
+            "group %" PRIu32 " is degraded because its replica on node %" PRIu32
+            " has not caught up; if that lasts, check dtctl cluster and the log of that node",
+            id, self->topology->ids[group->sick]);
     }
 }

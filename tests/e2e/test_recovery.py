@@ -73,6 +73,65 @@ def test_a_restore_keeps_the_placement_and_a_plan_lowers_it(workspace: Workspace
     check_equal(len(new.ctl("get", "far.l").out), 900_000)
 
 
+def _sharded_backup(workspace: Workspace) -> Path:
+    """Group 1 is on nodes 1 and 2, group 5 on all three nodes, and group 6 on nodes 2 and 3."""
+    old = Cluster(workspace, 3).start()
+    for group, voters in (("5", "1,2,3"), ("6", "2,3")):
+        old.ctl("group", "add", group, "--voters", voters)
+        old.ctl("mount", f"in{group}", group)
+        old.ctl("put", f"in{group}.k", "saved")
+    for _ in range(12):  # The command's client is connected to other nodes too.
+        old.nodes[1].ctl("--group", "6", "member", "add", "1", "--dry-run")
+    old.ctl("member", "remove", "3")
+    backup = Path(workspace.path, "backup")
+    old.nodes[1].ctl("backup", "save", str(backup))
+    for node in old.nodes.values():
+        node.kill()
+    return backup
+
+
+def _cluster_says(node: Node, words: str) -> lib.Ran:
+    def ask() -> lib.Ran | None:
+        ran = node.ctl("cluster", code=None)
+        return ran if words in ran.err else None
+
+    return until(ask, f"dtctl cluster says: {words}", period_s=0.3)
+
+
+def test_nodes_that_missed_a_sharded_restore_are_named_and_mended(workspace: Workspace) -> None:
+    backup = _sharded_backup(workspace)
+    new = _new_cluster(workspace, 3)
+    first, empty, last = new.nodes.values()
+    for node in (first, last):
+        _restore(node, backup)
+    for node in (first, last, empty):
+        node.start(wait=False)
+    said = _cluster_says(first, "too few voters of group 6 have a replica").err
+    check("node 2 is a member of groups 5 and 6, but has no replica" in said, said)
+    check("dtctl --group 5 member add 2" in said and "lost for good" not in said, said)
+    check("no replica to restart" in first.ctl("group", "restart", "5").err, "group restart")
+    first.ctl("--group", "5", "member", "add", "2", "--dry-run")
+    check_equal(_voters(new, 5), [1, 2, 3], "voters after the dry run")
+    first.ctl("--group", "5", "member", "add", "2")
+    until(lambda: last.log().count("has generation 1") == 2, "the new catalog has the last node")
+    first.ctl("group", "revive", "6", "--yes")
+    first.ctl("--group", "6", "member", "add", "2")
+    for group in ("5", "6"):
+        check_equal(empty.ctl("get", f"in{group}.k").text, "saved")
+    until(lambda: first.ctl("cluster", code=None).code == 0, "health", period_s=0.3)
+
+    for node in new.nodes.values():  # Now the restored node shares no group with the founders.
+        node.kill()
+        node.data_dir += "er"
+    _restore(last, backup)
+    for node in (last, first, empty):
+        node.start(wait=False)
+    ran = _cluster_says(first, "a backup was restored on node 3, but other nodes started without")
+    check("has no replica" in ran.text and "does not answer" not in ran.text, ran.text)
+    check("revive --all" not in ran.err and "member add" not in ran.err, ran.err)
+    first.ctl("member", "add", "3", code=4)
+
+
 def _fill(path: Path) -> None:
     with path.open("ab", buffering=0) as file:
         for size in (1 << 20, 4096):

@@ -9,6 +9,7 @@
 #include "dtkv/admin/admin_group.h"
 #include "dtkv/admin/admin_level.h"
 #include "dtkv/admin/admin_node.h"
+#include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_level.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
@@ -52,7 +53,7 @@ static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint
     dt_client_options_init (&options);
     uint32_t wait_ms = self->timeout_ms < ASK_MS_MAX ? self->timeout_ms : ASK_MS_MAX;
     options.endpoints = endpoint;
-    options.name = "dtctl";
+    options.name = DTCTL_NODES_CLIENT_NAME;
     options.group = self->group;
     options.timeout_ms = wait_ms;
     options.connect_timeout_ms = wait_ms;
@@ -354,6 +355,10 @@ int dtctl_cluster (dtctl_t *self)
         bool alone = config->members_count == 1 && !*endpoint; // then it never said where it is
         states[i] = s_ask_node (self, config->members[i].id, alone ? self->endpoints : endpoint,
                                 &programs[i], &down);
+        if (!states[i].answers && !cluster_ids_has (&down, config->members[i].id) &&
+            dtctl_absent_ask (self, &config->members[i], self->group) != DTCTL_ABSENT_NO) {
+            snprintf (states[i].why, sizeof states[i].why, "has no replica");
+        }
         reach = states[i].applied_index > reach ? states[i].applied_index : reach;
     }
     dtctl_others_t others = {0};
@@ -384,7 +389,8 @@ int dtctl_cluster (dtctl_t *self)
     if (s_complain_of_topics (config, states)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
-    if (s_complain_of_origins (config, states)) {
+    others.has_origin_conflict = s_complain_of_origins (config, states);
+    if (others.has_origin_conflict) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (s_complain_of_settings (self, config, states, &others.view.catalog)) {

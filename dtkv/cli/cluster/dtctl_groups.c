@@ -9,6 +9,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/admin/admin_change.h"
+#include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_lineage.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
@@ -238,6 +239,12 @@ static int s_restart (dtctl_nodes_t *work, const dt_group_t *config)
                                 : dtctl_nodes_list (work, node, false, &found) &&
                                       strcmp (found.state, "has failed") == 0;
         here = here || found.state[0];
+        if (ids.count == 0 && !found.state[0] && s_is_wanted (work, node) &&
+            dtctl_absent_ask (work->ctl, node, work->group) != DTCTL_ABSENT_NO) {
+            dtctl_complain ("note: node %" PRIu32 " is a member of the group, but has no replica "
+                            "to restart; dtctl cluster says what to do",
+                            node->id);
+        }
         if (wanted) {
             done++;
             dtctl_left_add (&left, s_restart_on (work, node));

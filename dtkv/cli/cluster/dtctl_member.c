@@ -10,6 +10,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/admin/admin_change.h"
+#include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_others.h"
 #include "dtkv/cli/dtctl.h"
@@ -432,6 +433,37 @@ static dt_group_node_t s_find_member (const dt_group_t *config, uint32_t id)
     return (dt_group_node_t){.id = id};
 }
 
+// A voter without a replica may have voted and acknowledged writes with an earlier data directory.
+// So it leaves the group, and does not count again until it has caught up like any new member.
+static int s_remove_absent (dtctl_t *self, const dt_group_t *config, uint32_t id,
+                            dtctl_absent_t absence)
+{
+    if (absence == DTCTL_ABSENT_REMOVED) {
+        dtctl_complain ("node %" PRIu32 " is a voter, but has given up its replica of the group; "
+                        "dtctl cluster says what to do",
+                        id);
+        return DTCTL_EXIT_PRECONDITION;
+    }
+    if (!dtctl_group_is_from_leader (config)) {
+        dtctl_complain ("node %" PRIu32 " is a voter without a replica, and cannot get one while "
+                        "the group has no leader; dtctl cluster says what to do",
+                        id);
+        return DTCTL_EXIT_UNAVAILABLE;
+    }
+    const bool dry_run = dtctl_args_has (&self->args, "dry-run");
+    if (!dry_run && !s_leaves_it_to_group (self)) {
+        dtctl_complain ("node %" PRIu32 " is a voter without a replica; to give it one, run this "
+                        "command without --force and --prepare",
+                        id);
+        return DTCTL_EXIT_PRECONDITION;
+    }
+    fprintf (stderr, "node %" PRIu32 " is a voter without a replica, so it %s removed and added again\n",
+             id, dry_run ? "would be" : "is");
+    bool done;
+    const admin_change_t removal = {.kind = ADMIN_CHANGE_REMOVE, .id = id};
+    return dry_run ? 0 : s_change (self, &removal, &done);
+}
+
 static int s_member_add (dtctl_t *self, uint32_t id)
 {
     admin_change_t change = {.kind = ADMIN_CHANGE_ADD_OBSERVER,
@@ -447,6 +479,20 @@ static int s_member_add (dtctl_t *self, uint32_t id)
                   (change.service && strcmp (change.service, member.service) != 0));
     if (change.service) {
         snprintf (member.service, sizeof member.service, "%s", change.service);
+    }
+    const dtctl_absent_t absence = voter && !dtctl_args_has (&self->args, "observer")
+                                       ? dtctl_absent_ask (self, &member, self->group)
+                                       : DTCTL_ABSENT_NO;
+    if (absence != DTCTL_ABSENT_NO) {
+        rc = s_remove_absent (self, config, id, absence);
+        free (config);
+        if (rc != 0 || !s_carries_out (self)) {
+            return rc;
+        }
+        change.peer = change.peer ? change.peer : member.peer; // The group has forgotten them.
+        change.service = member.service;
+        config = dtctl_group_latest (self, &rc);
+        voter = false;
     }
     if (rc == 0 && !voter) {
         rc = s_add (self, config, &change);

@@ -78,7 +78,7 @@ bool dtctl_nodes_open (const dtctl_nodes_t *work, const dt_group_node_t *node, u
     dt_client_options_t options;
     dt_client_options_init (&options);
     options.endpoints = node->service;
-    options.name = "dtctl";
+    options.name = DTCTL_NODES_CLIENT_NAME;
     options.group = work->group;
     options.timeout_ms = wait_ms;
     uint32_t most_ms = s_least (work->ctl->timeout_ms, DTCTL_NODES_ASK_MS);

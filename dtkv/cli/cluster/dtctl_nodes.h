@@ -10,6 +10,10 @@
 
 enum { DTCTL_NODES_ASK_MS = 2000 }; // a dead node must not hold up the others
 
+// The name of a client that asks one node. With the name of the command's own client it would share
+// that client's connections if the endpoint is the same, and any connected node could answer.
+#define DTCTL_NODES_CLIENT_NAME "dtctl node"
+
 // The nodes that are asked, and about what.
 typedef struct {
     dtctl_t *ctl;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cluster/cluster_lineage.h"
 
@@ -13,7 +14,7 @@ void dtctl_others_init (dtctl_others_t *self, dtctl_t *ctl, const cluster_ids_t 
     // The reconciler's reports may be a moment old, and this command promises to ask each node.
     admin_cluster_source_t source = dtctl_view_source (ctl, ADMIN_CLUSTER_SURVEY);
     source.down = *down;
-    *self = (dtctl_others_t){.is_wanted = true};
+    *self = (dtctl_others_t){.is_wanted = true, .ctl = ctl};
     self->code = dtctl_view_take (ctl, &source, &self->view);
     self->health = cluster_health (&self->view.catalog);
 }
@@ -224,7 +225,8 @@ int dtctl_others_tell (const dtctl_others_t *self)
     }
     const bool has_rivals = s_tell_rivals (catalog);
     s_tell_superseded (catalog);
-    if (health->groups_unavailable > 0) {
+    const bool is_explained = self->has_origin_conflict || dtctl_absent_tell (self->ctl, catalog);
+    if (health->groups_unavailable > 0 && !is_explained) {
         dtctl_view_remark ("note: if most voters of a group are lost for good, see dtctl group "
                            "revive --all --dry-run");
     }

@@ -12,7 +12,9 @@
 // The judgement of all groups, for `dtctl cluster`. All zero means that none was asked for.
 typedef struct {
     bool is_wanted;
-    int code; // Of the survey. The rest is valid if it has succeeded.
+    dtctl_t *ctl;
+    bool has_origin_conflict; // The caller has named one, and other remedies would mislead.
+    int code;                 // Of the survey. The rest is valid if it has succeeded.
     admin_cluster_t view;
     cluster_health_t health;
 } dtctl_others_t;
