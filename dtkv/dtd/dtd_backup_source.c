@@ -388,6 +388,18 @@ static int s_request_snapshot (dtd_backup_source_t *self, backup_replica_t repli
     return taken->index >= self->wanted_index ? 0 : backup_why (why, DT_ERR_AGAIN, "it is behind");
 }
 
+// The request may have made a quiet group write its time into the log. A snapshot that was there
+// before lacks that entry, and must not be adopted.
+static void s_want_next_entry (dtd_backup_source_t *self, backup_replica_t replica)
+{
+    backup_why_t why;
+    uint64_t index = 0;
+    if (self->wanted_index > 0 && s_confirm (self, replica, &index, &why) == 0 &&
+        s_position (self, replica, index) > self->wanted_index) {
+        self->wanted_index++;
+    }
+}
+
 static int s_take (void *context, backup_replica_t replica, backup_taken_t *taken,
                    backup_why_t *why)
 {
@@ -407,6 +419,9 @@ static int s_take (void *context, backup_replica_t replica, backup_taken_t *take
     }
     if (rc == 0 && !(is_repeated && s_adopt (self, replica, taken))) {
         rc = s_request_snapshot (self, replica, taken, why);
+    }
+    if (rc == DT_ERR_SNAPSHOT_BUSY && !is_repeated) {
+        s_want_next_entry (self, replica);
     }
     self->waiting_for = rc == DT_ERR_SNAPSHOT_BUSY ? replica : (backup_replica_t){0};
     return rc;

@@ -15,10 +15,12 @@
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_backup_messages.h"
 #include "dtkv/node/node_machine.h"
+#include "raft/core/raft_core.h"
 #include "storage/log/log_segment.h"
 #include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/hard_state.h"
+#include "storage/node/time_file.h"
 #include "storage/snapshot/snapshot_store.h"
 #include "storage/topic/topic_check.h"
 #include "storage/vfs/vfs_posix.h"
@@ -474,6 +476,27 @@ static int s_load_log (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
     return rc;
 }
 
+static void s_note_time (void *argument, const time_record_t *record)
+{
+    node_backup_t *self = argument;
+    if (record->group_id == self->group_id &&
+        record->position == raft_time_position (self->index, self->term, self->cluster_time_ms)) {
+        self->saved_time_ms = record->base_ms;
+    }
+}
+
+static void s_load_time (node_backup_t *self, vfs_t *vfs, const dt_env_t *env)
+{
+    time_file_t file = {.vfs = vfs, .env = env, .cluster_id = self->cluster_id};
+    const int rc = time_file_load (&file, s_note_time, self);
+    if (rc != 0) {
+        dt_log_warn (env, s_part,
+                     "cannot read the file " TIME_FILE_NAME " (%s); the timers and times to live "
+                     "of group %" PRIu32 " may continue from its last write",
+                     dt_error_text (rc), self->group_id);
+    }
+}
+
 // Whose files those of the group are. The identity file may be lost.
 static int s_find_owner (node_backup_t *self, vfs_t *vfs, bool salvage,
                          storage_identity_t *identity)
@@ -548,6 +571,9 @@ static int s_load_directory (node_backup_t *self, const node_config_t *config, u
                 " cannot be restored without the rejected snapshot",
                 group_id, self->index + 1, rejected.index);
         rc = salvage ? 0 : DT_ERR_CORRUPT;
+    }
+    if (rc == 0) {
+        s_load_time (self, vfs, env);
     }
     return rc;
 }

@@ -22,6 +22,7 @@ typedef struct {
     uint64_t index;           // last entry it contains
     uint64_t term;            // of that entry
     uint64_t cluster_time_ms; //
+    uint64_t saved_time_ms;   // How far a data directory says the time ran after that entry; or 0.
     uint64_t wall_ms;         // when that entry was proposed, or the snapshot taken
     // Of the group.
     group_settings_t settings;

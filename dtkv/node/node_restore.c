@@ -24,11 +24,13 @@
 #include "dtkv/node/node_memory.h"
 #include "dtkv/node/node_spool.h"
 #include "dtkv/node/node_survivors.h"
+#include "raft/core/raft_core.h"
 #include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/group_catalog.h"
 #include "storage/node/hard_state.h"
 #include "storage/node/rules_file.h"
+#include "storage/node/time_file.h"
 #include "storage/snapshot/snapshot_store.h"
 #include "storage/vfs/vfs_posix.h"
 
@@ -53,6 +55,7 @@ typedef struct {
     size_t placed_count;
     size_t elsewhere;      // So many groups are restored only on other nodes.
     uint64_t memory_bytes; // What the restored groups take.
+    dt_buffer_t times;     // A time_record_t for each restored group that has a saved time.
 } restore_t;
 
 // --- members -------------------------------------------------------------------------------------
@@ -327,6 +330,28 @@ static int s_write_hard_state (restore_t *self)
     return rc;
 }
 
+// The time goes into the node's file, not into the state. Nodes that are restored from equal logs
+// then have equal states, although each of the old nodes saved its time at another moment.
+static void s_keep_time (restore_t *self)
+{
+    const node_backup_t *backup = &self->backup;
+    const time_record_t record = {
+        .group_id = backup->group_id,
+        .position = raft_time_position (backup->index, backup->term, backup->cluster_time_ms),
+        .base_ms = backup->saved_time_ms,
+    };
+    if (backup->saved_time_ms > backup->cluster_time_ms) {
+        dt_buffer_append (&self->times, &record, sizeof record);
+    }
+}
+
+static int s_write_times (restore_t *self)
+{
+    time_file_t file = {.vfs = self->vfs, .env = self->env, .cluster_id = self->identity.cluster_id};
+    const size_t count = self->times.bytes / sizeof (time_record_t);
+    return count > 0 ? time_file_save_table (&file, 0, (const void *) self->times.data, count) : 0;
+}
+
 static int s_make_group (restore_t *self)
 {
     char path[DATA_DIR_PATH_BYTES];
@@ -569,6 +594,7 @@ static int s_restore_group (restore_t *self, const char *path, const node_backup
     }
     if (rc == 0 && index > 0) {
         s_note_restored (self);
+        s_keep_time (self);
         s_note_rules_group (self, index);
         dt_log_info (self->env, s_part,
                      "group %" PRIu32 " is as it was at entry %" PRIu64
@@ -636,6 +662,10 @@ static int s_restore (restore_t *self, const char *backup)
     if (rc == 0) {
         rc = s_write_catalog (self);
     }
+    if (rc == 0) {
+        rc = s_write_times (self);
+    }
+    dt_buffer_deinit (&self->times);
     if (rc == 0) {
         rc = s_finish (self);
     }

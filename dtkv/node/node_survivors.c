@@ -123,13 +123,18 @@ rules_edition_t *node_survivors_rules (const node_survivors_t *self)
     return newest;
 }
 
-// A member's replica beats a leftover. Otherwise the logs are compared as in an election.
+// A member's replica beats a leftover. Otherwise the logs are compared as in an election. Of equal logs,
+// the one that saw the time run furthest is best.
 static bool s_is_better (const node_backup_t *backup, const node_backup_t *other)
 {
     if (backup->is_leftover != other->is_leftover) {
         return other->is_leftover;
     }
-    return backup->term != other->term ? backup->term > other->term : backup->index > other->index;
+    if (backup->term != other->term) {
+        return backup->term > other->term;
+    }
+    return backup->index != other->index ? backup->index > other->index
+                                         : backup->saved_time_ms > other->saved_time_ms;
 }
 
 int node_survivors_choose (const node_survivors_t *self, const node_backup_group_t *group,
@@ -151,8 +156,10 @@ int node_survivors_choose (const node_survivors_t *self, const node_backup_group
             rc = node_backup_load (&backup, self->config, self->items[i].path, group, salvage,
                                    self->env);
             if (rc == 0 && backup.index > 0 && s_is_better (&backup, &best)) {
-                best = (node_backup_t){
-                    .is_leftover = backup.is_leftover, .term = backup.term, .index = backup.index};
+                best = (node_backup_t){.is_leftover = backup.is_leftover,
+                                       .term = backup.term,
+                                       .index = backup.index,
+                                       .saved_time_ms = backup.saved_time_ms};
                 *path = self->items[i].path;
             }
             node_backup_deinit (&backup);

@@ -189,6 +189,9 @@ typedef struct {
     bool is_running;   // The group has deadlines and a leader, so its time follows this node's clock.
 } raft_time_state_t;
 
+// The position of a log whose last entry has this index, term and time.
+uint64_t raft_time_position (raft_index_t index, raft_term_t term, uint64_t entry_ms);
+
 // Any step may change the result.
 raft_time_state_t raft_core_time_state (const raft_core_t *self);
 

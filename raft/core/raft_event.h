@@ -181,6 +181,7 @@ typedef struct {
             int64_t deadline_ns;    // answered with TIMEOUT from then on; RAFT_NEVER_NS: never
             uint32_t age_ms_max;    // STALE: since this node was last known to have everything
                                     // committed; 0: no bound. Older: TOO_STALE
+            bool wants_time;        // For a backup: if possible, also see the group's present time.
         } read;
         struct {
             void *request; // the host's; comes back in the SNAPSHOT_ANSWER effect

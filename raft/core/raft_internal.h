@@ -31,6 +31,10 @@ typedef struct {
     bool lease_will_do;  // ROUND: a lease confirms it too
     bool wants_lease;    // a peer's question: it would answer reads by itself
     bool bounded;        // STALE with a bound: fails with TOO_STALE
+    // The read also waits for an entry with the group's present time. At deadline_ns it gives that
+    // up, and goes on as an ordinary read until last_deadline_ns.
+    bool wants_time;
+    int64_t last_deadline_ns;
 } raft_pending_read_t;
 
 typedef struct {
@@ -459,6 +463,9 @@ void raft_divergence_settle (raft_core_t *self, raft_effects_t *effects);
 raft_handler_fn raft_propose;
 // Begin a leader's term: append the bootstrap configuration if it is due, then the NOOP [RAFT-6].
 void raft_propose_first (raft_core_t *self, raft_effects_t *effects);
+// The entry that a snapshot needs in order to have the group's present time, which is appended if the
+// log lacks one. 0: no deadline depends on that time, or nothing can be appended.
+raft_index_t raft_propose_time (raft_core_t *self, raft_effects_t *effects);
 // Append an entry that does nothing.
 void raft_propose_noop (raft_core_t *self, raft_effects_t *effects);
 // A leader appends a CLOCK entry if its machine wants one by now.

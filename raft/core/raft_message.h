@@ -100,6 +100,7 @@ typedef struct {
     bool no_lease;     // ask a quorum though the leader has a lease
     bool wants_lease;  // so that reads need no questions (raft_replica.c)
     bool repairs;      // say at once how far the log reaches, and nothing else [DISK-12]
+    bool wants_time;   // For a backup: name an entry that has the group's present time.
 } raft_read_message_t;
 
 typedef struct {

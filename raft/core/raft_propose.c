@@ -85,6 +85,21 @@ void raft_propose_noop (raft_core_t *self, raft_effects_t *effects)
     s_append_own (self, batch, effects);
 }
 
+// The entry expires nothing, so a read-only group can have it too.
+raft_index_t raft_propose_time (raft_core_t *self, raft_effects_t *effects)
+{
+    enum { QUIET_MS = 1000 };
+    if (self->role != RAFT_LEADER || self->due_ms == 0 || self->disk_full || self->stopping ||
+        self->transfer.to != 0 || self->astray.at > 0) {
+        return 0;
+    }
+    if (raft_time_ms (self) - raft_log_cluster_time_ms (self->log) >= QUIET_MS) {
+        raft_sleep_wake (self, "a backup");
+        raft_propose_noop (self, effects);
+    }
+    return raft_log_last (self->log);
+}
+
 raft_index_t raft_propose_config (raft_core_t *self, const raft_config_t *config,
                                   raft_effects_t *effects)
 {

@@ -5,6 +5,8 @@
 // question confirms only reads that arrived before it was sent. A leader waits until an entry of
 // its own term is committed [RAFT-11]. The only voter needs neither lease nor round: nobody else
 // can have committed anything.
+//
+// The read before a backup also waits for an entry that has the group's present time (ADR 0065).
 
 #include <stdlib.h>
 
@@ -192,7 +194,7 @@ static int s_stage (raft_core_t *self, const raft_event_t *event, raft_pending_r
         s_stage_at_leader (self, read);
         return 0;
     }
-    if (self->role == RAFT_FOLLOWER && read->lease_will_do) {
+    if (self->role == RAFT_FOLLOWER && read->lease_will_do && !read->wants_time) {
         raft_replica_note_read (self);
         if (raft_replica_serves (self)) {
             raft_index_t told = raft_replica_told (self);
@@ -212,6 +214,18 @@ static int s_stage (raft_core_t *self, const raft_event_t *event, raft_pending_r
     return 0;
 }
 
+// The entry may never be committed, for example if the other disks are full. So the read spends only a
+// part of its time on it.
+static void s_want_time (raft_core_t *self, raft_pending_read_t *read, raft_effects_t *effects)
+{
+    const int64_t half_ns = (read->deadline_ns - self->now_ns) / 2 + 1;
+    const int64_t most_ns = raft_core_promise_ns (self);
+    read->wants_time = true;
+    read->last_deadline_ns = read->deadline_ns;
+    read->deadline_ns = self->now_ns + (half_ns < most_ns ? half_ns : most_ns);
+    read->index = raft_propose_time (self, effects);
+}
+
 void raft_read (raft_core_t *self, const raft_event_t *event, raft_effects_t *effects)
 {
     raft_pending_read_t read = {
@@ -220,6 +234,10 @@ void raft_read (raft_core_t *self, const raft_event_t *event, raft_effects_t *ef
         .deadline_ns = event->read.deadline_ns,
         .lease_will_do = event->read.mode != RAFT_READ_INDEX,
     };
+    // A node whose disk is full would fall behind by that entry, and could give no backup at all.
+    if (event->read.wants_time && !self->disk_full && read.deadline_ns > self->now_ns) {
+        s_want_time (self, &read, effects);
+    }
     const char *why = NULL;
     int rc = s_stage (self, event, &read, &why);
     if (rc == 0 && event->read.deadline_ns <= self->now_ns) {
@@ -270,6 +288,7 @@ void raft_read_on_question (raft_core_t *self, const raft_message_t *message,
         s_answer_peer (self, &read, rc, effects);
         return;
     }
+    read.index = message->read.wants_time ? raft_propose_time (self, effects) : 0;
     s_stage_at_leader (self, &read);
     if (read.stage == RAFT_STAGE_APPLY && read.index <= self->commit) {
         s_answer_peer (self, &read, 0, effects);
@@ -346,6 +365,7 @@ static void s_ask_leader (raft_core_t *self, raft_effects_t *effects)
         const raft_pending_read_t *read = &reads->items[i];
         question->no_lease =
             question->no_lease || (read->stage == RAFT_STAGE_LEADER && !read->lease_will_do);
+        question->wants_time |= read->stage == RAFT_STAGE_LEADER && read->wants_time;
     }
 }
 
@@ -402,6 +422,32 @@ static void s_confirm (raft_core_t *self)
     s_ask_quorum (self, confirmed);
 }
 
+// Reads that have waited in vain for the group's time go on as ordinary ones. A follower's next
+// question is then an ordinary one.
+static void s_give_up_time (raft_core_t *self)
+{
+    raft_reads_t *reads = &self->reads;
+    if (reads->nearest_deadline_ns > self->now_ns) {
+        return;
+    }
+    uint32_t count = s_sort_out (reads);
+    for (uint32_t i = 0; i < count; i++) {
+        raft_pending_read_t read = reads->items[i];
+        if (read.wants_time && read.deadline_ns <= self->now_ns) {
+            raft_trace (self, DT_LOG_INFO,
+                        "the group's time could not be written to the log, so a backup may have "
+                        "the time of the last write");
+            read.wants_time = false;
+            read.deadline_ns = read.last_deadline_ns;
+            if (self->role == RAFT_LEADER) {
+                read.index = 0;
+                s_stage_at_leader (self, &read);
+            }
+        }
+        s_wait (self, &read);
+    }
+}
+
 // Whether this node has left the group and has no committed entry left to apply. No more will come.
 static bool s_is_abandoned (const raft_core_t *self)
 {
@@ -429,6 +475,7 @@ void raft_read_settle (raft_core_t *self, raft_effects_t *effects)
     if (reads->count == 0 && !s_has_question (self)) {
         return;
     }
+    s_give_up_time (self);
     s_confirm (self);
     s_ask_leader (self, effects);
     bool peers_wait = self->role == RAFT_LEADER && reads->lowest_index <= self->commit;

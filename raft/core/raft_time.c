@@ -109,11 +109,15 @@ uint64_t raft_time_begin_ms (const raft_core_t *self)
 }
 
 // The entry's time tells apart the logs of two groups that had the same id.
+uint64_t raft_time_position (raft_index_t index, raft_term_t term, uint64_t entry_ms)
+{
+    return dt_hash_mix (dt_hash_mix (dt_hash_mix (index) + term) + entry_ms) | 1;
+}
+
 static uint64_t s_position (const raft_core_t *self)
 {
-    const uint64_t hash =
-        dt_hash_mix (dt_hash_mix (raft_log_last (self->log)) + raft_log_last_term (self->log));
-    return dt_hash_mix (hash + raft_log_cluster_time_ms (self->log)) | 1;
+    return raft_time_position (raft_log_last (self->log), raft_log_last_term (self->log),
+                               raft_log_cluster_time_ms (self->log));
 }
 
 void raft_time_adopt (raft_core_t *self, uint64_t position, uint64_t cluster_ms)

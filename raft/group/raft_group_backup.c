@@ -4,7 +4,8 @@
 // waits as a linearizable read does, and takes the snapshot after that. A node that cannot confirm
 // its state takes the snapshot all the same, because operators also use snapshots to shorten the
 // log of a node without a quorum. It then refuses snapshot_read of that snapshot, unless the client
-// asks for stale data.
+// asks for stale data. The read also brings the group's present time into the log, because a snapshot
+// has only the time of its last entry.
 //
 // A client can ask for a snapshot in memory, after the disk has had no space for one. The core takes that
 // for a snapshot that has failed, and only the client is told otherwise.
@@ -56,7 +57,8 @@ void raft_group_on_snapshot_take (raft_group_t *self, net_requests_t *requests)
                                .read = {.request = requests,
                                         .mode = (raft_read_mode_t) requests->read_mode,
                                         .min_index = requests->min_index,
-                                        .deadline_ns = deadline_ns},
+                                        .deadline_ns = deadline_ns,
+                                        .wants_time = true},
                            });
 }
 

@@ -26,6 +26,7 @@ enum {
     FLAG_NO_LEASE = 1,
     FLAG_REPAIRS = 2,
     FLAG_WANTS_LEASE = 4,
+    FLAG_WANTS_TIME = 8,
     BODY_DEPTH_MAX = 2,
     CODE_MAX = 255,
     LEASE_MS_MAX = 60000, // of a replica's; longer ones cannot be meant
@@ -263,6 +264,7 @@ peer_message_t *raft_wire_encode (raft_wire_cache_t *cache, uint32_t group_id,
         WRITE (head, "", message->read.sequence,
                (message->read.no_lease ? FLAG_NO_LEASE : 0) |
                    (message->read.repairs ? FLAG_REPAIRS : 0) |
+                   (message->read.wants_time ? FLAG_WANTS_TIME : 0) |
                    (message->read.wants_lease ? FLAG_WANTS_LEASE : 0));
         break;
     case RAFT_MESSAGE_READ_REPLY: {
@@ -456,6 +458,7 @@ static void s_decode_body (s_body_t *body, raft_message_t *message, uint32_t *co
         message->read.no_lease = flags & FLAG_NO_LEASE;
         message->read.repairs = flags & FLAG_REPAIRS;
         message->read.wants_lease = flags & FLAG_WANTS_LEASE;
+        message->read.wants_time = flags & FLAG_WANTS_TIME;
         break;
     }
     case RAFT_MESSAGE_READ_REPLY: {

@@ -8,6 +8,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "storage/node/group_catalog.h"
+#include "storage/node/time_file.h"
 
 static const char s_identity_tmp[] = "identity.tmp";
 static const char s_groups[] = "groups";
@@ -52,7 +53,7 @@ bool data_dir_is_no_data (const char *name)
 typedef struct {
     bool identity;  // the file that says whose it is
     bool groups;    // the directory of the groups
-    bool restored;  // it was made of a backup, so it may have a catalog
+    bool restored;  // it was made of a backup, so it may have a catalog and saved times
     char other[64]; // one of the other names; "" if there is none
 } content_t;
 
@@ -64,7 +65,8 @@ static void s_note_name (void *argument, const char *name, bool is_directory)
     } else if (strcmp (name, DATA_DIR_IDENTITY_NAME) == 0) {
         content->identity = true;
     } else if (strcmp (name, s_identity_tmp) != 0 && !data_dir_is_no_data (name) &&
-               !(content->restored && strcmp (name, GROUP_CATALOG_NAME) == 0)) {
+               !(content->restored && (strcmp (name, GROUP_CATALOG_NAME) == 0 ||
+                                       strcmp (name, TIME_FILE_NAME ".table") == 0))) {
         snprintf (content->other, sizeof content->other, "%s", name);
     }
 }

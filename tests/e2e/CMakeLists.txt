@@ -35,7 +35,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               wall_clock
               turns topics queues versions
               wire topics_faults topics_large backup_publishing
-              restore_topics
+              restore_topics backup_time
               backup_protocol backup_topics audit_acts revocation)
     add_test (NAME e2e_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
