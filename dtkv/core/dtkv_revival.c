@@ -19,11 +19,12 @@ static uint64_t s_index_of_time (uint64_t wall_ms)
     return is_plausible ? (wall_ms - EPOCH_MS) * 1000 : 0;
 }
 
-// Offsets are given out again, so a reader that names the former id must be refused.
+// Offsets are given out again, so a reader that names the former id must be refused. An unfinished
+// topic has no id, and would become usable if it got one.
 static void s_renew_topics (dtkv_topics_t *topics, uint64_t rise)
 {
     for (size_t i = 0; i < topics->count; i++) {
-        if (!topics->items[i]->is_hidden) {
+        if (!topics->items[i]->is_hidden && !dtkv_topic_is_unfinished (topics->items[i])) {
             dtkv_topic_t *topic = dtkv_topics_edit (topics, topics->items[i]);
             dtkv_topics_end_waits (topics, topic);
             topic->id += rise;

@@ -134,5 +134,30 @@ def test_todays_dtctl_backs_up_all_groups_of_released_nodes(workspace: lib.Works
     check_equal(new.ctl("--group", "104", "get", "k").text, "far")
 
 
+@release.only_if(release.since("0.3.0"))
+def test_the_released_dtctl_backs_up_a_revived_group(workspace: lib.Workspace) -> None:
+    cluster = lib.Cluster(workspace).start()
+    first, old, new = (os.path.join(workspace.path, name) for name in ("first", "old", "new"))
+    cluster.ctl("topic", "add", "jobs")
+    cluster.ctl("publish", "jobs", stdin=(b"x" * 1000 + b"\n") * 600)
+    cluster.ctl("backup", "save", first)
+    cluster.ctl("quota", "set", "jobs", "--disk", "100KiB")
+    cluster.ctl("backup", "restore", first, "jobs", "--yes", code=8)
+    cluster.caught_up()
+    cluster.nodes[1].kill()
+    cluster.nodes[2].kill()
+    node = cluster.nodes[3]
+    lib.until(
+        lambda: node.ctl("group", "revive", "1", "--yes", code=None).code == 0,
+        "the group is lost, and can be revived",
+        period_s=0.2,
+    )
+    check("restore not finished" in node.ctl("topic", "list", ".").text, "half a topic has no id")
+    node.ctl("backup", "save", new)
+    release.ctl(node.endpoint, "backup", "verify", new)
+    release.ctl(node.endpoint, "backup", "save", old)
+    node.ctl("backup", "verify", old)
+
+
 if __name__ == "__main__":
     release.main(globals())

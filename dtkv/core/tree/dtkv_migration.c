@@ -8,6 +8,10 @@
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "transport/protocol/msgpack_writer.h"
 
+// The number of revivals shares a word with the pages of an arrival. The tools of 0.3.0 refuse a
+// further element, but accept any count of pages. Its nodes never open a group that was revived.
+enum { REVIVALS_SHIFT = 48 };
+
 enum { ELEMENTS = 20 };
 
 void dtkv_migration_deinit (dtkv_migration_t *self)
@@ -38,7 +42,7 @@ void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
     if (!self->is_used) {
         return;
     }
-    msgpack_write_array (out, ELEMENTS + (self->revivals > 0));
+    msgpack_write_array (out, ELEMENTS);
     msgpack_write_uint (out, self->index_offset);
     msgpack_write_uint (out, self->switch_index);
     msgpack_write_uint (out, self->purge_ms);
@@ -52,16 +56,13 @@ void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
     msgpack_write_uint (out, departure->target);
     msgpack_write_uint (out, departure->holder);
     msgpack_write_uint (out, self->arrival.attempt);
-    msgpack_write_uint (out, self->arrival.pages);
+    msgpack_write_uint (out, self->arrival.pages | self->revivals << REVIVALS_SHIFT);
     msgpack_write_uint (out, self->arrival.source);
     msgpack_write_bool (out, self->arrival.is_complete);
     s_write_bytes (out, &departure->path);
     s_write_bytes (out, &departure->note);
     s_write_bytes (out, &self->arrival.top);
     s_write_bytes (out, &tree->hidden.path);
-    if (self->revivals > 0) {
-        msgpack_write_uint (out, self->revivals);
-    }
 }
 
 static uint32_t s_read_32 (msgpack_cursor_t *cursor, uint32_t max)
@@ -103,16 +104,16 @@ bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, msgp
     departure->target = s_read_32 (&cursor, UINT32_MAX);
     departure->holder = s_read_32 (&cursor, UINT32_MAX);
     self->arrival.attempt = msgpack_cursor_uint (&cursor);
-    self->arrival.pages = msgpack_cursor_uint (&cursor);
+    const uint64_t counts = msgpack_cursor_uint (&cursor);
+    self->revivals = counts >> REVIVALS_SHIFT;
+    self->arrival.pages = counts - (self->revivals << REVIVALS_SHIFT);
     self->arrival.source = s_read_32 (&cursor, UINT32_MAX);
     self->arrival.is_complete = msgpack_cursor_bool (&cursor);
     s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, &departure->path);
     s_read_bytes (&cursor, PROTOCOL_SUBTREE_NOTE_BYTES_MAX, &departure->note);
     s_read_bytes (&cursor, DTKV_NODE_BYTES, &self->arrival.top);
     s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, hidden_path);
-    self->revivals = elements > ELEMENTS ? msgpack_cursor_uint (&cursor) : 0;
-    return elements == ELEMENTS + (self->revivals > 0 ? 1u : 0u) &&
-           msgpack_cursor_finished (&cursor);
+    return elements == ELEMENTS && msgpack_cursor_finished (&cursor);
 }
 
 static bool s_departure_is_sound (const dtkv_tree_t *tree)
