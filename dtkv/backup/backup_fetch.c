@@ -5,6 +5,8 @@
 #include <stdio.h>
 
 #include "base/dt_error.h"
+#include "dtkv/backup/backup_topic.h"
+#include "dtkv/core/dtkv_snapshot_check.h"
 
 enum {
     ATTEMPTS_MAX = 5, // At one replica whose snapshots keep disappearing.
@@ -70,6 +72,12 @@ static int s_copy_piece (s_attempts_t *self, dt_buffer_t *piece)
     return self->sink_rc;
 }
 
+static void s_warn (const s_attempts_t *self, const backup_scan_t *scan, uint32_t group)
+{
+    backup_topic_warn_unfinished (dtkv_snapshot_check_topics (backup_scan_check (scan)), group,
+                                  self->fetch->env);
+}
+
 // Whether the file is intact, and is the snapshot that was asked for.
 static int s_judge (s_attempts_t *self, backup_scan_t *scan)
 {
@@ -88,6 +96,8 @@ static int s_judge (s_attempts_t *self, backup_scan_t *scan)
                          " at index %" PRIu64 " instead",
                          found->id, found->cluster_id, found->index);
         backup_group_deinit (found);
+    } else {
+        s_warn (self, scan, found->id);
     }
     return rc;
 }
@@ -97,6 +107,9 @@ static int s_judge_leniently (s_attempts_t *self, backup_scan_t *scan)
 {
     backup_group_t found = {0};
     const int rc = backup_scan_finish (scan, &found);
+    if (rc == 0) {
+        s_warn (self, scan, found.id);
+    }
     backup_group_deinit (&found);
     return rc == DT_ERR_CORRUPT ? backup_why (&self->why, rc, "its snapshot cannot be used: %s",
                                               backup_scan_why (scan))

@@ -24,7 +24,8 @@ typedef struct {
     backup_group_t
         *found; // Filled on success; the caller deinits it. NULL: the file is not checked.
     backup_messages_t *messages; // Gets the message files, and needs `found`. May be NULL.
-    bool is_keys_only; // A snapshot that names message files is accepted without `messages`.
+    bool is_keys_only;   // A snapshot that names message files is accepted without `messages`.
+    const dt_env_t *env; // Takes warnings about topics that cannot be restored.
 
     backup_taken_t taken; // Set on success.
     backup_why_t why;     // Set on failure. It names each node that was tried.

@@ -12,6 +12,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_dir.h"
+#include "dtkv/backup/backup_topic.h"
 #include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "storage/topic/topic_check.h"
@@ -417,6 +418,10 @@ int backup_reader_verify (backup_reader_t *self, const backup_group_t *group)
     int rc = backup_reader_is_locked (self) ? backup_reader_check_file (self, group)
              : group->is_tree               ? backup_reader_load (self, group, &store)
                                             : backup_reader_read (self, group, NULL);
+    if (store) {
+        backup_topic_warn_unfinished (dtkv_store_tree (store)->topics, group->id,
+                                      self->options.env);
+    }
     dtkv_store_destroy (&store);
     return rc;
 }

@@ -112,7 +112,8 @@ static int s_save_group (s_save_t *self, uint32_t id)
                             .group = id,
                             .sink = &sink,
                             .found = &fresh,
-                            .messages = &self->messages};
+                            .messages = &self->messages,
+                            .env = self->env};
     self->name = s_name (self, id);
     int rc = backup_fetch (&fetch);
     if (rc == DT_ERR_NO_QUORUM) {

@@ -318,6 +318,11 @@ void backup_scan_check_state (backup_scan_t *self)
     self->checks_state = true;
 }
 
+const snapshot_check_t *backup_scan_check (const backup_scan_t *self)
+{
+    return self->check;
+}
+
 void backup_scan_destroy (backup_scan_t **self_p)
 {
     backup_scan_t *self = *self_p;

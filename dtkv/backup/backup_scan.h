@@ -8,6 +8,7 @@
 #define BACKUP_SCAN_H
 
 #include "dtkv/backup/backup_group.h"
+#include "storage/snapshot/snapshot_check.h"
 
 // Takes the next bytes of a stream. An error, DT_ERR_*, ends the stream and is passed on.
 typedef int (backup_bytes_fn) (void *context, const void *data, size_t bytes);
@@ -27,6 +28,9 @@ backup_scan_t *backup_scan_new (uint64_t file_bytes, const backup_consumer_t *co
 // Also require that the store's own reader accepts the state, if it is a tree. Call this before the
 // first byte is fed.
 void backup_scan_check_state (backup_scan_t *self);
+
+// The check that this has begun, which the scan owns. NULL until the header has been fed.
+const snapshot_check_t *backup_scan_check (const backup_scan_t *self);
 
 void backup_scan_destroy (backup_scan_t **self_p);
 

@@ -1,7 +1,10 @@
 #include "dtkv/backup/backup_topic.h"
 
+#include <inttypes.h>
+
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/backup/backup_dir.h"
 #include "dtkv/core/topic/dtkv_producer.h"
 #include "storage/storage_bytes.h"
 #include "transport/protocol/protocol_fill.h"
@@ -313,4 +316,18 @@ int backup_topic_send (const backup_topic_t *self)
     dt_buffer_deinit (&pager.item);
     dt_buffer_deinit (&pager.unread);
     return pager.rc;
+}
+
+void backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group, const dt_env_t *env)
+{
+    for (size_t i = 0; i < topics->count; i++) {
+        const dtkv_topic_t *topic = topics->items[i];
+        if (dtkv_topic_is_unfinished (topic)) {
+            dt_log_warn (env, BACKUP_LOG_PART,
+                         "the topic %.*s cannot be restored from this backup of group %" PRIu32
+                         ", because its own restore was not finished. Keep the backup that it was "
+                         "being restored from",
+                         (int) topic->path_bytes, (const char *) topic->path, group);
+        }
+    }
 }

@@ -6,6 +6,7 @@
 #ifndef BACKUP_TOPIC_H
 #define BACKUP_TOPIC_H
 
+#include "base/dt_env.h"
 #include "dtkv/backup/backup_scan.h"
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/core/topic/dtkv_topics.h"
@@ -23,5 +24,9 @@ typedef struct {
 
 // Send all pages. Returns 0, a callback's code, or DT_ERR_CORRUPT if a file lacks messages.
 int backup_topic_send (const backup_topic_t *self);
+
+// Log a warning for each topic of a saved group that cannot be restored from it.
+void backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group,
+                                   const dt_env_t *env);
 
 #endif // BACKUP_TOPIC_H

@@ -16,6 +16,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/dtkv_snapshot.h"
+#include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_lock.h"
@@ -670,6 +671,11 @@ int dtkv_restore_verdict (const dtkv_restore_t *self)
 bool dtkv_restore_is_of_store (const dtkv_restore_t *self)
 {
     return self->is_of_store;
+}
+
+const dtkv_topics_t *dtkv_restore_topics (const dtkv_restore_t *self)
+{
+    return &self->store->topics;
 }
 
 uint64_t dtkv_restore_offset (const dtkv_restore_t *self)

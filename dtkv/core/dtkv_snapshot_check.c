@@ -67,3 +67,8 @@ snapshot_check_t *dtkv_snapshot_check_new (uint64_t seed)
     self->restore = dtkv_restore_new_checking (seed);
     return &self->base;
 }
+
+const dtkv_topics_t *dtkv_snapshot_check_topics (const snapshot_check_t *check)
+{
+    return dtkv_restore_topics (((const s_check_t *) check)->restore);
+}

@@ -75,11 +75,24 @@ def test_topics_come_back_and_survive_a_restart_and_a_backup(workspace: Workspac
     for path in TOPICS:
         check("being restored" in node.ctl("read", path, code=4).err, path)
     check("restore not finished" in node.ctl("topic", "list", "app.jobs").text, "the list")
+    file_of_keys = folder + ".snapshot"
+    for command in (
+        ("backup", "save", folder + "1"),
+        ("backup", "verify", folder + "1"),
+        ("snapshot", "save", file_of_keys, "--keys-only"),
+        ("snapshot", "status", file_of_keys, "--keys-only"),
+    ):
+        check("the topic app.jobs cannot be restored" in node.ctl(*command).err, str(command))
     node.restart()
     node.ctl("quota", "rm", "app.jobs")
     report = node.ctl(*restore, "app", "-ojson").record()
     check_equal([report["topics"], report["messages"]], [4, 203])
     check_equal(Topic(node).ask(READ, ["app.jobs", 0, 201, 0, 0, 0, old_id]).code, NOT_FOUND)
+
+    # A topic that was restored has another id, but nothing that is newer than the backup.
+    again = node.ctl(*restore, "app.jobs", "--yes", "-ojson")
+    check("also replaces 198 messages" in again.err, again.err)
+    check_equal([again.record()[f"{how}_messages"] for how in ("discarded", "replaced")], [0, 198])
 
     node.ctl(*restore, "app", "--to", "copy")
     node.ctl("put", "copy.key", "changed")
@@ -94,7 +107,7 @@ def test_topics_come_back_and_survive_a_restart_and_a_backup(workspace: Workspac
     job = node.ctl("work", "app.jobs", "--consumer", "q", "-n1", "--", "cut", "-c1-2")
     check_equal(job.lines, ["4 "], "the job that was held")
     node.ctl("backup", "save", folder + "2")
-    node.ctl("backup", "verify", folder + "2")
+    check_equal(node.ctl("backup", "verify", folder + "2").err, "")
 
 
 if __name__ == "__main__":

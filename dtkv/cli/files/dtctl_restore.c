@@ -357,16 +357,18 @@ static void s_report (const dtctl_restore_t *self)
     dtctl_output_number (out, "same", same);
     const dtctl_restore_topics_t *topics = self->topics;
     if (topics && topics->topics > 0) {
+        const dtctl_old_messages_t old = dtctl_restore_topics_old (topics->items, topics->count);
         dtctl_output_simple (out,
                              "restored: %" PRIu64 " topic%s with %" PRIu64 " message%s; %" PRIu64
-                             " replaced, %" PRIu64 " newer message%s discarded\n",
+                             " replaced, %" PRIu64 " message%s beyond the backup's end discarded\n",
                              topics->topics, dtctl_plural (topics->topics), topics->messages,
-                             dtctl_plural (topics->messages), topics->replaced, topics->discarded,
-                             dtctl_plural (topics->discarded));
+                             dtctl_plural (topics->messages), topics->replaced, old.discarded,
+                             dtctl_plural (old.discarded));
         dtctl_output_number (out, "topics", topics->topics);
         dtctl_output_number (out, "messages", topics->messages);
         dtctl_output_number (out, "replaced_topics", topics->replaced);
-        dtctl_output_number (out, "discarded_messages", topics->discarded);
+        dtctl_output_number (out, "discarded_messages", old.discarded);
+        dtctl_output_number (out, "replaced_messages", old.replaced);
     }
     dtctl_output_end (out);
 }

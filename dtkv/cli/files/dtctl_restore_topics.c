@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/client/dt_client_partition.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_walk.h"
@@ -36,7 +37,6 @@ static void s_keep (dtctl_restore_topics_t *self, dtctl_restored_topic_t *item)
     self->topics += item->partitions == 0;
     self->replaced += item->old_id != 0;
     self->messages += item->end - item->first;
-    self->discarded += item->discarded;
     *item = (dtctl_restored_topic_t){0};
 }
 
@@ -110,13 +110,17 @@ static void s_note_saved (dtctl_restored_topic_t *item, const dtctl_topic_piece_
     }
 }
 
-// Only the topic that was saved is known to have the same message at an offset as the backup.
-static void s_note_old (dtctl_restored_topic_t *item, const dt_topic_t *old, bool is_same_topic)
+dtctl_old_messages_t dtctl_restore_topics_old (const dtctl_restored_topic_t *items, size_t count)
 {
-    item->old_id = old->id;
-    item->old_end = old->end;
-    const uint64_t known = is_same_topic && item->end > old->first ? item->end : old->first;
-    item->discarded = old->end > known ? old->end - known : 0;
+    dtctl_old_messages_t sum = {0};
+    for (size_t i = 0; i < count; i++) {
+        const dtctl_restored_topic_t *item = &items[i];
+        const uint64_t all = item->old_end - item->old_first;
+        const uint64_t beyond = item->old_end > item->end ? item->old_end - item->end : 0;
+        sum.discarded += beyond < all ? beyond : all;
+        sum.replaced += beyond < all ? all - beyond : 0;
+    }
+    return sum;
 }
 
 static int s_plan_topic (dtctl_restore_topics_t *self, dtctl_restored_topic_t *item,
@@ -148,8 +152,11 @@ static int s_plan_topic (dtctl_restore_topics_t *self, dtctl_restored_topic_t *i
                         self->action, (int) to.bytes, (const char *) to.data);
         return 0;
     }
-    if (exists) {
-        s_note_old (item, &old, piece->is_same_cluster && stays && old.id == topic->id);
+    if (exists && old.id != 0) {
+        item->old_id = old.id;
+        item->old_first = old.first;
+        item->old_end = old.end;
+        item->is_same_topic = piece->is_same_cluster && stays && old.id == topic->id;
     }
     // Removing a partitioned topic also removes the mount points that spread it over the groups.
     if (code == DT_NOT_FOUND && piece->may_mount && stays && to.bytes == piece->to.bytes) {
@@ -241,8 +248,27 @@ static void s_show (dtctl_output_t *out, const dtctl_restored_topic_t *item)
         dtctl_output_number (out, "group", item->group);
     }
     dtctl_output_number (out, "messages", item->end - item->first);
-    dtctl_output_number (out, "discarded_messages", item->discarded);
+    const dtctl_old_messages_t old = dtctl_restore_topics_old (item, 1);
+    dtctl_output_number (out, "discarded_messages", old.discarded);
+    dtctl_output_number (out, "replaced_messages", old.replaced);
     dtctl_output_end (out);
+}
+
+static void s_warn (const dtctl_restored_topic_t *item)
+{
+    const dtctl_old_messages_t old = dtctl_restore_topics_old (item, 1);
+    dtctl_complain ("warning: the topic %.*s exists. Restoring it discards %" PRIu64
+                    " message%s beyond the backup's end, resets its consumers, queues, timers and "
+                    "producers, and gives the offsets from %" PRIu64
+                    " on to new messages. To keep it, use --to or --keep-new",
+                    (int) item->to.bytes, (const char *) item->to.data, old.discarded,
+                    dtctl_plural (old.discarded), item->end);
+    if (old.replaced > 0 && !item->is_same_topic) {
+        dtctl_complain ("warning: it also replaces %" PRIu64 " message%s before that offset, which "
+                        "may differ from the saved messages: the topic is not the one that was "
+                        "saved, or has been restored or revived since",
+                        old.replaced, dtctl_plural (old.replaced));
+    }
 }
 
 void dtctl_restore_topics_show (const dtctl_restore_topics_t *self)
@@ -251,12 +277,7 @@ void dtctl_restore_topics_show (const dtctl_restore_topics_t *self)
     for (const dtctl_restored_topic_t *item = self->items; item < self->items + self->count;
          item++) {
         if (item->old_id) {
-            dtctl_complain ("warning: the topic %.*s exists. Restoring it discards %" PRIu64
-                            " messages that may not be in the backup, resets its consumers, "
-                            "queues, timers and producers, and gives the offsets from %" PRIu64
-                            " on to new messages. To keep it, use --to or --keep-new",
-                            (int) item->to.bytes, (const char *) item->to.data, item->discarded,
-                            item->end);
+            s_warn (item);
         }
         if (is_dry_run && item->partitions == 0) {
             s_show (self->ctl->out, item);

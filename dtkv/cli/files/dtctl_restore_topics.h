@@ -26,10 +26,10 @@ typedef struct {
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
     dt_buffer_t source; // Of a change feed, as a path in the cluster. Otherwise it is empty.
 
-    uint64_t old_id;    // Of the topic that is replaced, or 0.
-    uint64_t old_end;   // Of that topic.
-    uint64_t discarded; // How many of its messages the backup may lack.
-    uint64_t id;        // Of the restore, once it has begun.
+    uint64_t old_id;             // Of the topic that is replaced, or 0.
+    uint64_t old_first, old_end; // The offsets of that topic.
+    bool is_same_topic;          // It is known to have the same message at an offset as the backup.
+    uint64_t id;                 // Of the restore, once it has begun.
 } dtctl_restored_topic_t;
 
 // The caller sets the first three fields, and leaves the others zero.
@@ -40,9 +40,9 @@ typedef struct {
 
     dtctl_restored_topic_t *items; // Owned.
     size_t count;
-    uint64_t topics, replaced;    // How many items are topics, and how many of those exist.
-    uint64_t messages, discarded; // Sums over the items.
-    bool is_incomplete;           // Something is left out, and the user has been told.
+    uint64_t topics, replaced; // How many items are topics, and how many of those exist.
+    uint64_t messages;         // The sum over the items.
+    bool is_incomplete;        // Something is left out, and the user has been told.
 } dtctl_restore_topics_t;
 
 // A subtree that is in one group of the backup, and goes into one group of the cluster.
@@ -63,6 +63,14 @@ typedef struct {
 
 // Compare the topics of a piece with the cluster.
 int dtctl_restore_topics_add (dtctl_restore_topics_t *self, const dtctl_topic_piece_t *piece);
+
+// What becomes of the messages of existing topics.
+typedef struct {
+    uint64_t discarded; // So many are beyond the end of the saved topic.
+    uint64_t replaced;  // The others give way to the saved messages.
+} dtctl_old_messages_t;
+
+dtctl_old_messages_t dtctl_restore_topics_old (const dtctl_restored_topic_t *items, size_t count);
 
 // Let a change feed come back as an ordinary topic, and tell the user why.
 void dtctl_restore_topics_drop_source (dtctl_restore_topics_t *self, dtctl_restored_topic_t *item,

@@ -144,11 +144,11 @@ static int s_begin (s_run_t *self)
     item->id = msgpack_cursor_uint (&reply);
     const uint64_t old_end = msgpack_cursor_uint (&reply);
     if (old_end > item->old_end) {
-        dtctl_complain ("warning: %" PRIu64 " more messages of %.*s were discarded, which were "
+        dtctl_complain ("warning: %" PRIu64 " more messages of %.*s are gone, which were "
                         "published after this command had started",
                         old_end - item->old_end, (int) item->to.bytes,
                         (const char *) item->to.data);
-        self->plan->discarded += old_end - item->old_end;
+        item->old_end = old_end;
     }
     return reply.rc == 0 ? 0 : dtctl_fail_written (self->plan->action);
 }

@@ -72,12 +72,16 @@ static int s_fill (dtctl_source_t *source, backup_fetch_t *fetch, s_backup_t *ba
                    const char *name)
 {
     const backup_sink_t sink = {backup, backup->target.draft ? s_start_over : NULL, s_write};
+    dt_env_t env;
+    dtctl_backup_env (&env, s_save);
     fetch->source = &source->source;
     fetch->sink = &sink;
+    fetch->env = &env;
     fetch->is_keys_only = dtctl_args_has (&source->ctl->args, "keys-only");
     source->exit_code = 0;
     int rc = backup_fetch (fetch);
     fetch->sink = NULL;
+    fetch->env = NULL;
     dtctl_progress_clear (&source->progress);
     if (backup->error || (dtctl_interrupted () && source->exit_code != DTCTL_EXIT_SIGNAL)) {
         return s_fail (name, backup->error);

@@ -4,6 +4,8 @@
 #include <inttypes.h>
 
 #include "base/dt_error.h"
+#include "dtkv/backup/backup_topic.h"
+#include "dtkv/cli/files/dtctl_backup.h"
 #include "dtkv/cli/files/dtctl_snapshot_file.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "storage/topic/topic_manifest.h"
@@ -47,6 +49,12 @@ static int s_read (const char *file, topic_manifest_t *list, snapshot_info_t *in
     if (rc != 0) {
         dtctl_complain ("snapshot status: %s: %s", file, readers.check->why);
         code = rc == DT_ERR_CORRUPT ? DTCTL_EXIT_CORRUPT : DTCTL_EXIT_ERROR;
+    }
+    if (code == 0) {
+        dt_env_t env;
+        dtctl_backup_env (&env, "snapshot status");
+        backup_topic_warn_unfinished (dtkv_snapshot_check_topics (readers.check),
+                                      identity->group_id, &env);
     }
     snapshot_check_destroy (&readers.check);
     return code;

@@ -119,7 +119,7 @@ static const dtctl_command_t s_other_commands[] = {
      "`dtd --restore DIR` on each new node instead. See docs/BACKUP.md.\n"
      "\n"
      "`restore` also brings back topics, with their offsets, consumers, queues, timers and producers.\n"
-     "It asks before it replaces a topic, and says how many newer messages that discards. A partition\n"
+     "It asks before it replaces a topic, and says how many messages that discards. A partition\n"
      "that was removed with its mount point is mounted again. Topics that the backup lacks are kept.\n"
      "\n"
      "  dtctl backup save monday\n"
