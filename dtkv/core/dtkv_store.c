@@ -283,7 +283,7 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         .ranged_left = self->limits.range_items_max,
         .removes_any_number = self->agreed.large_removals,
         .has_wall_timers = self->agreed.wall_timers,
-        .no_empty_locks = self->agreed.no_empty_locks,
+        .has_corrections = self->agreed.has_corrections,
         .session = entry->session_id,
         .now_ms = self->cluster_time_ms,
         .sessions = &self->sessions,
@@ -357,7 +357,7 @@ void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
         level >= DT_LEVEL_REPLY_SHARES && !dt_planted (DT_PLANTED_REPLY_SHARES_FORGOTTEN);
     self->agreed.large_removals = level >= DT_LEVEL_LARGE_REMOVALS;
     self->agreed.wall_timers = level >= DT_LEVEL_WALL_TIME;
-    self->agreed.no_empty_locks = level >= DT_LEVEL_NO_EMPTY_LOCKS;
+    self->agreed.has_corrections = level >= DT_LEVEL_CORRECTIONS;
     s_follow_level (self);
 }
 

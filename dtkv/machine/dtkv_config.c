@@ -17,7 +17,7 @@ bool dtkv_config_read (const dt_entry_t *entry, dtkv_agreed_t *agreed)
             .reply_shares = config->level >= DT_LEVEL_REPLY_SHARES,
             .large_removals = config->level >= DT_LEVEL_LARGE_REMOVALS,
             .wall_timers = config->level >= DT_LEVEL_WALL_TIME,
-            .no_empty_locks = config->level >= DT_LEVEL_NO_EMPTY_LOCKS,
+            .has_corrections = config->level >= DT_LEVEL_CORRECTIONS,
             .key_bytes_max = (uint32_t) values[GROUP_SETTING_KEY_BYTES_MAX],
             .value_bytes_max = (uint32_t) values[GROUP_SETTING_VALUE_BYTES_MAX],
             .depth_max = (uint32_t) values[GROUP_SETTING_DEPTH_MAX],

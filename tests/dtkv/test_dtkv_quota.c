@@ -152,11 +152,11 @@ START_TEST (a_refused_lock_leaves_nothing_behind_from_level_11_on)
     s_kv.context.session_id = s_kv.outcome.index;
     s_set ("a/old", "keys 0");
     s_set ("a/new/l", "keys 0");
-    dtkv_store_tell_level (s_kv.store, DT_LEVEL_NO_EMPTY_LOCKS - 1);
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_CORRECTIONS - 1);
     ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_LOCK, "['a.old' 0 0]"), DTKV_OVER_QUOTA);
     ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_REMOVE, "['a.old']"), DTKV_IS_LOCK_NODE);
 
-    dtkv_store_tell_level (s_kv.store, DT_LEVEL_NO_EMPTY_LOCKS);
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_CORRECTIONS);
     const char *with_parents = "['a.new.l' 0 0 0 '' 0 1]";
     ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_LOCK, with_parents), DTKV_OVER_QUOTA);
     ck_assert_int_eq (kv_get (&s_kv, "a.new", 0), DTKV_NOT_FOUND);

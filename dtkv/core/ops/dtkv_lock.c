@@ -356,7 +356,7 @@ static int s_admit (dtkv_context_t *self, const dtkv_request_t *request, const d
 {
     // Older versions create the lock before they look at a quota on its own path.
     int code =
-        *lock || self->no_empty_locks ? 0 : s_create_lock (self, request, value_bytes, lock);
+        *lock || self->has_corrections ? 0 : s_create_lock (self, request, value_bytes, lock);
     code = code ? code : s_judge_contender (self, &request->path, path, value_bytes);
     self->tree->had_empty_lock |= code && *lock && (*lock)->descendants == 0;
     return code || *lock ? code : s_create_lock (self, request, value_bytes, lock);

@@ -32,7 +32,7 @@ typedef struct {
     uint64_t ranged_left;   // values of ranges it may still remove
     bool removes_any_number; // Those two limits do not apply to removals (ADR 0041).
     bool has_wall_timers;    // A timer that is given a time keeps it, instead of a delay (ADR 0065).
-    bool no_empty_locks;     // As in dtkv_agreed_t.
+    bool has_corrections;    // As in dtkv_agreed_t.
     uint64_t session;       // on behalf of which it is done; 0: none
     uint64_t now_ms;        // cluster time
     const dtkv_sessions_t *sessions; // which of them live

@@ -16,7 +16,7 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
     }
     const bool is_empty_lock = dtkv_node_is_lock (node) && dtkv_node_is_directory (node) &&
                                dtkv_node_directory (node)->descendants == 0;
-    if (dtkv_node_refusal (node) && !(is_empty_lock && self->no_empty_locks)) {
+    if (dtkv_node_refusal (node) && !(is_empty_lock && self->has_corrections)) {
         return dtkv_reply_nil (self, dtkv_node_refusal (node));
     }
     if (dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {

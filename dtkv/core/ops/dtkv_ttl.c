@@ -135,11 +135,11 @@ int dtkv_decode_put_temp (dtkv_request_t *request, dtkv_decoder_t *decoder)
 }
 
 // Whether put_temp leaves the lifetime of a temporary key alone. Older versions ignore KEEP_TTL
-// here, so it counts only from level 11, which `no_empty_locks` stands for.
+// here, so it counts only from DT_LEVEL_CORRECTIONS on.
 static bool s_keeps_ttl (const dtkv_context_t *self, uint32_t flags)
 {
     const uint32_t overriding = PROTOCOL_FLAG_CONVERT | PROTOCOL_FLAG_TAKE_OVER;
-    return self->no_empty_locks && (flags & PROTOCOL_FLAG_KEEP_TTL) && !(flags & overriding);
+    return self->has_corrections && (flags & PROTOCOL_FLAG_KEEP_TTL) && !(flags & overriding);
 }
 
 int dtkv_put_temp (dtkv_context_t *self, const dtkv_request_t *request)

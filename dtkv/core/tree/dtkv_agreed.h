@@ -24,8 +24,9 @@ typedef struct {
     bool large_removals;
     // The group's level has timers for a time of day (ADR 0065). It is kept in the same way.
     bool wall_timers;
-    // A refused lock leaves nothing behind, and an empty one can be removed. Kept likewise.
-    bool no_empty_locks;
+    // The group's level corrects results of older versions: a refused lock leaves nothing behind, an
+    // empty one can be removed, and put_temp honours KEEP_TTL. It is kept in the same way.
+    bool has_corrections;
 } dtkv_agreed_t;
 
 static inline bool dtkv_agreed_is_empty (const dtkv_agreed_t *self)
