@@ -49,7 +49,8 @@ static const char *s_objection (const cluster_catalog_t *catalog, uint32_t group
     }
     for (size_t i = 0; i < catalog->mounts_count; i++) {
         if (catalog->mounts[i].group == group_id) {
-            return "it is mounted; run `dtctl unmount --force` first";
+            return "it is mounted. If a replica survives, run `dtctl group revive` to keep the "
+                   "data; otherwise run `dtctl unmount --force` first";
         }
     }
     return catalog->abandoned.count == CLUSTER_ABANDONED_MAX

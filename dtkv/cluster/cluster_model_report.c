@@ -86,8 +86,8 @@ void cluster_model_report_group (cluster_model_t *self, cluster_verdict_t verdic
         cluster_model_report (self, verdict,
                               "group %" PRIu32 " has no quorum or no leader; start the voters that "
                               "`dtctl --group %" PRIu32 " cluster` shows as down. If they are lost "
-                              "for good, see `dtctl group rm --force`",
-                              id, id);
+                              "for good, run `dtctl group revive %" PRIu32 "`",
+                              id, id, id);
     } else if (group->is_changing) {
         cluster_model_report (self, verdict,
                               "group %" PRIu32 " is changing its members; if that does not finish, "

@@ -8,7 +8,7 @@ add_library (dt_node_objects OBJECT
     node_backup_groups.c node_backup_manifest.c node_backup_messages.c node_backup_rules.c
     node_backup_members.c node_placement.c
     node_cgroup.c
-    node_seed.c node_shares.c node_survivors.c
+    node_seed.c node_shares.c node_survivors.c node_backup_outline.c
     node_acts.c node_acts_limit.c
     dt_server.c node.c node_address.c node_audit.c node_audit_file.c node_audit_progress.c node_backup.c node_config.c node_console.c node_file.c node_groups.c node_hosts.c node_keys.c node_listen.c node_machine.c node_members.c node_memory.c node_options.c node_own_key.c node_plan.c node_ports.c node_restore.c node_rules.c node_spool.c node_threads.c node_value.c node_wrong_directory.c)
 target_compile_options (dt_node_objects PRIVATE -fvisibility=hidden)

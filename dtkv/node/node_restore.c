@@ -20,6 +20,7 @@
 #include "dtkv/node/node_backup_manifest.h"
 #include "dtkv/node/node_backup_members.h"
 #include "dtkv/node/node_backup_messages.h"
+#include "dtkv/node/node_backup_outline.h"
 #include "dtkv/node/node_backup_rules.h"
 #include "dtkv/node/node_memory.h"
 #include "dtkv/node/node_spool.h"
@@ -56,6 +57,7 @@ typedef struct {
     size_t elsewhere;      // So many groups are restored only on other nodes.
     uint64_t memory_bytes; // What the restored groups take.
     dt_buffer_t times;     // A time_record_t for each restored group that has a saved time.
+    backup_outlines_t outlines; // Of the restored groups. A manifest vouches for them instead.
 } restore_t;
 
 // --- members -------------------------------------------------------------------------------------
@@ -595,6 +597,9 @@ static int s_restore_group (restore_t *self, const char *path, const node_backup
     if (rc == 0 && index > 0) {
         s_note_restored (self);
         s_keep_time (self);
+        if (!self->reader) {
+            node_backup_outline_add (&self->outlines, backup);
+        }
         s_note_rules_group (self, index);
         dt_log_info (self->env, s_part,
                      "group %" PRIu32 " is as it was at entry %" PRIu64
@@ -735,7 +740,13 @@ static void s_report (const restore_t *self)
                      self->identity.node_id);
     }
     size_t missing = s_name_missing (self);
-    if (missing == 0) {
+    const size_t disputed = node_backup_outline_tell (&self->outlines, self->env);
+    if (missing == 0 && disputed > 0) {
+        dt_log_warn (self->env, s_part,
+                     "%s has all groups, but they disagree about %zu of the subtrees, as listed "
+                     "above; start the cluster, and repair those before you let clients connect",
+                     self->config->data_dir, disputed);
+    } else if (missing == 0) {
         dt_log_info (self->env, s_part, "%s is complete: start the node", self->config->data_dir);
     } else {
         dt_log_warn (self->env, s_part,
@@ -754,6 +765,7 @@ static int s_restore_into (vfs_t *vfs, const node_config_t *config, const char *
         .env = env,
         .salvage = salvage,
         .vfs = vfs,
+        .outlines = {.first_group = config->groups_count > 0 ? config->groups[0] : 1},
         .identity = {.cluster_id = config->cluster_id, .node_id = config->node_id},
     };
     if (config->join) {
@@ -771,6 +783,7 @@ static int s_restore_into (vfs_t *vfs, const node_config_t *config, const char *
         s_report (&self);
     }
     node_survivors_deinit (&self.survivors);
+    backup_outlines_deinit (&self.outlines);
     free (self.placed);
     node_backup_groups_deinit (&self.groups);
     node_backup_groups_deinit (&self.mounted);

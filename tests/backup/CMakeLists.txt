@@ -3,6 +3,7 @@ dt_test (test_backup SOURCES test_backup.c fake_cluster.c LINK dt_backup dt_base
 target_link_options (test_backup PRIVATE
     LINKER:--wrap=renameat,--wrap=unlinkat,--wrap=linkat,--wrap=mkdirat,--wrap=fsync)
 dt_test (test_backup_messages SOURCES test_backup_messages.c fake_cluster.c LINK dt_node dt_storage_quiet dt_storage_sim)
+dt_test (test_backup_dispute SOURCES test_backup_dispute.c LINK dt_backup)
 dt_test (test_backup_topic SOURCES test_backup_topic.c LINK dt_backup dt_kv_model)
 dt_fuzz (fuzz_backup_manifest SOURCES fuzz_backup_manifest.c LINK dt_backup)
 dt_fuzz (fuzz_backup_scan SOURCES fuzz_backup_scan.c LINK dt_backup)

@@ -206,6 +206,7 @@ START_TEST (most_endangered_group_is_repaired_first)
     EXPECT (GOAL (REPLACE, .node = 3, .successor = 6), OK, "2:3>6 1:3>6", "");
     made_down (&s_catalog, 2);
     EXPECT (GOAL (REPLACE, .node = 3, .successor = 6), WAIT, "1:3>6", "group 2 has no quorum");
+    EXPECT (GOAL (REPLACE, .node = 3, .successor = 6), WAIT, "1:3>6", "dtctl group revive 2");
 }
 END_TEST
 

@@ -9,7 +9,7 @@ from lib import check, check_equal, until
 from test_access import DENIED
 from test_plans import World
 
-USAGE, REFUSED = 2, 4
+USAGE, REFUSED, UNAVAILABLE = 2, 4, 6
 LEAP = 10**12
 
 
@@ -75,6 +75,40 @@ def test_lost_groups_are_revived_and_the_old_majority_is_refused(workspace):
     world.do("balance", "--replicas", 3)
     check_equal(world.roles(1), dict.fromkeys((1, 2, 3), "voter"))
     world.check_tidy()
+
+
+def test_a_move_that_the_survivor_has_missed_is_named_until_it_is_repaired(workspace):
+    world = World(workspace)
+    world.catalog()
+    world.admit(4)
+    world.add_group(7, "--voters", "4")
+    world.do("put", "-p", "app.db.host", "old")
+    world.ask_locally(3, "get", "app.db.host")
+    world.nodes[3].stop()
+    world.do("move-subtree", "app.db", "--to", 7)
+    world.do("put", "app.db.host", "new")
+    for number in (1, 2, 4):
+        world.nodes[number].kill()
+    repair = "`dtctl mount --replace app.db 7`"
+
+    folder = workspace.directory("survivors")
+    for number in (3, 4):
+        source, copy = world.nodes[number].data_dir, os.path.join(folder, f"node-{number}")
+        shutil.copytree(source, copy, ignore=shutil.ignore_patterns("*.sock"))
+    restored = os.path.join(workspace.path, "restored")
+    said = lib.run([workspace.program("dtd"), "--restore", folder, "--data-dir", restored]).err
+    check(repair in said and "is complete" not in said, said)
+
+    for number in (3, 4):
+        world.nodes[number].start(wait=False)
+    world.do("--group", 7, "get", "mark")
+    for flag in ("--dry-run", "--yes"):
+        said = world.do("group", "revive", 1, flag).err
+        check(repair in said, said)
+    refused(world, repair, "mounts", code=UNAVAILABLE)
+    world.do("mount", "--replace", "app.db", 7)
+    check_equal(world.do("get", "app.db.host").text.strip(), "new")
+    check_equal(world.do("mounts").err, "")
 
 
 def test_a_restore_takes_each_group_from_its_best_survivor(workspace):

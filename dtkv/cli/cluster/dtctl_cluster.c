@@ -10,6 +10,7 @@
 #include "dtkv/admin/admin_level.h"
 #include "dtkv/admin/admin_node.h"
 #include "dtkv/cli/cluster/dtctl_absent.h"
+#include "dtkv/cli/cluster/dtctl_dispute.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_level.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
@@ -398,6 +399,9 @@ int dtctl_cluster (dtctl_t *self)
     }
     if (well.count < config->members_count) {
         s_complain (config, &well, full);
+        rc = DTCTL_EXIT_UNAVAILABLE;
+    }
+    if (dtctl_dispute_tell (self, &others.view)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (dtctl_others_tell (&others) != 0) {

@@ -236,8 +236,8 @@ int dtctl_group_remove (dtctl_nodes_t *work, const dt_group_t *config)
     }
     rc = dtctl_nodes_tell_left (&left);
     if (rc == DTCTL_EXIT_UNAVAILABLE && places.count == 0) {
-        dtctl_complain ("if most of the group's voters are lost for good, give it up with --force, "
-                        "or keep its data with dtctl group revive");
+        dtctl_complain ("if most of the group's voters are lost for good, keep its data with dtctl "
+                        "group revive, or give it up with --force");
     }
     return rc;
 }

@@ -177,6 +177,8 @@ static int s_permit (const dtctl_nodes_t *work, const cluster_catalog_t *catalog
         dtctl_complain ("%s", text);
         return DTCTL_EXIT_PRECONDITION;
     }
+    dtctl_view_remark ("note: if a replica survives, dtctl group revive %" PRIu32 " keeps its data",
+                       work->group);
     snprintf (text, sizeof text, "give up group %" PRIu32 " and all its data for good?",
               work->group);
     if (dtctl_args_has (args, "dry-run") || dtctl_args_has (args, "yes") || dtctl_confirm (text)) {

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/cli/cluster/dtctl_dispute.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_subtree.h"
 #include "dtkv/cli/dtctl.h"
@@ -137,8 +138,9 @@ int dtctl_unmount (dtctl_t *self)
     }
     if (!dt_code_is_success (code)) {
         if (code == DT_UNKNOWN_GROUP) {
-            dtctl_complain ("unmount %s: if the mounted group and all its data are permanently "
-                            "lost, give --force to remove the mount point anyway",
+            dtctl_complain ("unmount %s: if a replica of the mounted group survives, see dtctl group "
+                            "revive. If the group and all its data are permanently lost, give "
+                            "--force to remove the mount point anyway",
                             self->args.arguments[0]);
         }
         return dtctl_fail_free ("unmount", path, code, &result);
@@ -220,9 +222,9 @@ static int s_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtctl_e
         *next = may_follow ? s_next_group (ctl, &self->places[number], dt_list_result (list)) : 0;
         if (*next == 0) {
             dtctl_complain ("%.*s: group %" PRIu32
-                            " does not have this subtree, because a mount or "
-                            "unmount was interrupted; run that command again. If the subtree is "
-                            "being moved, try again later",
+                            " does not have this subtree. If a mount or unmount was interrupted, "
+                            "run that command again. If the subtree is being moved, try again "
+                            "later. After a revival or a restore, dtctl cluster names the repair",
                             (int) top.bytes, (const char *) top.data, options.group);
         }
     } else if (!dt_list_done (list) && !is_no_directory) {
@@ -265,7 +267,8 @@ static int s_walk (dtctl_t *self, dtctl_places_t *places)
     return rc;
 }
 
-static void s_tell_moves (dtctl_t *self, const dtctl_places_t *places)
+// False if the principal lacks the permission to ask.
+static bool s_tell_moves (dtctl_t *self, const dtctl_places_t *places)
 {
     bool may_ask = dtctl_subtree_tell_move (self, self->group);
     for (size_t i = 1; may_ask && i < places->count; i++) {
@@ -276,6 +279,17 @@ static void s_tell_moves (dtctl_t *self, const dtctl_places_t *places)
         }
         may_ask = first < i || group == self->group || dtctl_subtree_tell_move (self, group);
     }
+    return may_ask;
+}
+
+static int s_tell_disputes (dtctl_t *self)
+{
+    const admin_cluster_source_t source = dtctl_view_source (self, 0);
+    admin_cluster_t view = {0};
+    const bool has_any =
+        admin_cluster_view (&view, &source) == DT_SUCCESS && dtctl_dispute_tell (self, &view);
+    admin_cluster_deinit (&view);
+    return has_any ? DTCTL_EXIT_UNAVAILABLE : 0;
 }
 
 int dtctl_mounts (dtctl_t *self)
@@ -289,8 +303,8 @@ int dtctl_mounts (dtctl_t *self)
     for (size_t i = 1; i < places.count; i++) {
         s_print_place (self, &places.places[i]);
     }
-    if (rc == 0) {
-        s_tell_moves (self, &places);
+    if (rc == 0 && s_tell_moves (self, &places) && self->group == 0) {
+        rc = s_tell_disputes (self);
     }
     dtctl_places_deinit (&places);
     return rc;

@@ -179,6 +179,18 @@ static void s_tell_notes (const dtctl_others_t *self)
     }
 }
 
+// Both sides may have acknowledged writes, so only the operator can choose.
+static void s_tell_second_revival (const cluster_group_t *group)
+{
+    if (group->revival != 0) {
+        dtctl_view_remark ("note: group %" PRIu32 " was revived. If node %" PRIu32 " was down then "
+                           "and revived it separately, both sides now accept writes that the other "
+                           "lacks. Keep clients away from that node until you have removed its "
+                           "replica; dtctl --endpoint with its address reads its data",
+                           group->id, group->rivals.ids[0]);
+    }
+}
+
 // Returns whether any group has rivals.
 static bool s_tell_rivals (const cluster_catalog_t *catalog)
 {
@@ -188,6 +200,7 @@ static bool s_tell_rivals (const cluster_catalog_t *catalog)
             char why[CLUSTER_TEXT_BYTES];
             cluster_lineage_describe (&catalog->groups[i], why);
             dtctl_complain ("%s", why);
+            s_tell_second_revival (&catalog->groups[i]);
             any = true;
         }
     }

@@ -6,9 +6,14 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/admin/admin_revival.h"
+#include "dtkv/cli/cluster/dtctl_dispute.h"
 #include "dtkv/cli/cluster/dtctl_lineage.h"
+#include "dtkv/cli/cluster/dtctl_mount.h"
+#include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/text/dtctl_text.h"
+
+#define RULES_LEAP UINT64_C (1000000000000) // Each revival adds this to the index of the rules.
 
 enum { WAIT_FOR_LOST_MS = 2000 }; // The node spends about this long on those that do not answer.
 
@@ -18,7 +23,8 @@ typedef struct {
     admin_revival_t *items; // Owned.
     size_t count;
     bool is_all;
-    int rc; // The exit code of the first failure.
+    bool undoes_rules; // A node knows of access rules that the revived group lacks.
+    int rc;            // The exit code of the first failure.
 } s_work_t;
 
 // The node has the guards, but dtctl may reach a leader from which the node is cut off.
@@ -79,6 +85,48 @@ static void s_ask (s_work_t *work)
     work->count = kept;
 }
 
+// The command's node may have missed what other nodes know about the mount points and the rules.
+static void s_take_newest_records (s_work_t *work)
+{
+    cluster_catalog_t *own = &work->view.catalog;
+    for (size_t i = 0; own->reconciler == 0 && i < own->nodes_count; i++) {
+        const cluster_node_t *node = &own->nodes[i];
+        admin_cluster_call_t call = {
+            .client = node->is_up ? dtctl_peers_open (work->ctl, node->service) : NULL,
+            .timeout_ms = WAIT_FOR_LOST_MS};
+        cluster_catalog_t copy = {0};
+        if (call.client && admin_cluster_get (&call, ADMIN_CLUSTER_LOCAL, &copy) == DT_SUCCESS &&
+            copy.founding_id == own->founding_id && copy.version > own->version) {
+            cluster_mount_t *mounts = own->mounts;
+            const size_t mounts_count = own->mounts_count;
+            own->mounts = copy.mounts;
+            own->mounts_count = copy.mounts_count;
+            copy.mounts = mounts;
+            copy.mounts_count = mounts_count;
+            own->version = copy.version;
+            cluster_access_copy (&own->rules, &copy.rules);
+        }
+        cluster_catalog_deinit (&copy);
+        dt_client_close (&call.client);
+    }
+}
+
+// Call this after the dry run, while the source is as it was.
+static bool s_undoes_rules (const s_work_t *work, const admin_revival_t *item)
+{
+    const cluster_catalog_t *catalog = &work->view.catalog;
+    uint64_t offset = 0;
+    return catalog->rules.group == item->request.group &&
+           dtctl_dispute_index_offset (work->ctl, catalog, item, &offset) &&
+           catalog->rules.index >
+               item->revived.last_index - offset + (item->revived.revival - 1) * RULES_LEAP;
+}
+
+static bool s_tell_disputes (const s_work_t *work)
+{
+    return dtctl_dispute_tell_revived (work->ctl, &work->view.catalog, work->items, work->count);
+}
+
 static cluster_ids_t s_set_of (const protocol_revived_nodes_t *nodes)
 {
     cluster_ids_t set = {0};
@@ -121,7 +169,10 @@ static void s_describe (const s_work_t *work, const admin_revival_t *item, dt_bu
                           " take effect even if their clients got no reply\n",
                           revived->commit_index);
     }
-    if (item->request.group == work->view.catalog.rules_group) {
+    if (work->undoes_rules && item->request.group == work->view.catalog.rules.group) {
+        dt_buffer_printf (text, "  lost: the cluster has had later access rules than this replica, "
+                                "so revoked permissions may return; check dtctl access show\n");
+    } else if (item->request.group == work->view.catalog.rules_group) {
         dt_buffer_printf (text, "  it holds the access rules: a lost change is undone on every "
                                 "node, so check dtctl access show\n");
     }
@@ -152,6 +203,8 @@ static void s_show (const s_work_t *work, const admin_revival_t *item)
     }
     dtctl_output_number (out, "commit_index", revived->commit_index);
     dtctl_output_bool (out, "loses_acknowledged_writes", revived->drops_commits);
+    dtctl_output_bool (out, "undoes_access_rules",
+                       work->undoes_rules && item->request.group == work->view.catalog.rules.group);
     dtctl_view_output_ids (out, "other_members", &invited);
     dtctl_view_output_ids (out, "refused", &left_out);
     dtctl_output_end (out);
@@ -169,7 +222,8 @@ static void s_warn (void)
         "  - Topics get new ids, because the offsets of lost messages are given out again. "
         "Readers\n"
         "    must open them again, and jobs whose completion was lost are delivered again.\n"
-        "  - If a subtree was being moved from or to the group, check dtctl mounts.\n",
+        "  - A move or mount that only the lost nodes knew is undone. dtctl cluster then names\n"
+        "    the subtree, and the commands that repair it.\n",
         stderr);
 }
 
@@ -184,6 +238,7 @@ static bool s_is_confirmed (s_work_t *work)
     }
     fwrite (text.data, 1, text.bytes, stderr);
     dt_buffer_deinit (&text);
+    (void) s_tell_disputes (work);
     s_warn ();
     if (dtctl_confirm ("revive, and accept that writes may be lost?")) {
         return true;
@@ -195,8 +250,9 @@ static bool s_is_confirmed (s_work_t *work)
 
 static void s_tell_next_steps (const cluster_catalog_t *catalog)
 {
-    dtctl_view_remark ("next: %sremove the lost nodes with dtctl node remove, add replicas with "
-                       "dtctl node add ID --replicas 3, and take a new backup",
+    dtctl_view_remark ("next: %sadmit each new node with dtctl node add ID --empty, remove each "
+                       "lost node with dtctl node remove ID, run dtctl balance --replicas 3, and "
+                       "take a new backup",
                        catalog->reconciler == 0 ? "run dtctl catalog rebuild, " : "");
 }
 
@@ -209,6 +265,10 @@ static void s_run (s_work_t *work)
             dtctl_view_remark ("no group has lost its quorum");
         }
         return;
+    }
+    s_take_newest_records (work);
+    for (size_t i = 0; i < work->count; i++) {
+        work->undoes_rules |= s_undoes_rules (work, &work->items[i]);
     }
     if (!is_dry_run) {
         if (!s_is_confirmed (work)) {
@@ -225,10 +285,16 @@ static void s_run (s_work_t *work)
         s_show (work, &work->items[i]);
     }
     dtctl_output_flush (work->ctl->out);
+    if (s_tell_disputes (work)) {
+        dtctl_view_remark ("%s", is_dry_run ? "run those commands only after the revival"
+                                            : "repair those subtrees first, because clients get "
+                                              "errors or old data there");
+    }
     if (is_dry_run) {
         s_warn ();
         dtctl_view_remark ("dry run: nothing was changed");
     } else if (work->count > 0) {
+        dtctl_mount_update_catalog (work->ctl); // dtctl mounts learns of the revival from it.
         s_tell_next_steps (&work->view.catalog);
     }
 }

@@ -471,6 +471,7 @@ static const dtctl_command_t s_other_commands[] = {
      "Prints one line per mount point: the path, a tab, and the group. If a line shows group 0,\n"
      "that subtree is no longer stored in the group that dtctl queried (see --group).\n"
      "If you have the permission `operate`, moves that are running are listed on standard error.\n"
+     "So are subtrees about which groups disagree after a revival or a restore; the exit code is then 6.\n"
      "\n"
      "  dtctl mounts\n"
      "  dtctl mounts -o table\n",

@@ -163,7 +163,7 @@ const dtctl_flag_t dtctl_group_flags[] = {
      false},
     {"on", 0, "IDS",
      "restart, rm: act only on these nodes (restart default: where the group failed)", false},
-    {"force", 0, NULL, "rm: give up a group whose voters are lost for good", false},
+    {"force", 0, NULL, "rm: give up a lost group and its data; try revive first", false},
     {"all", 0, NULL, "revive: every group that has lost its quorum", false},
     {"yes", 'y', NULL, "rm --force, revive: do not ask for confirmation", false},
     {"dry-run", 'n', NULL, "only show what would be done on each node", false},

@@ -1,0 +1,354 @@
+#include "dtkv/backup/backup_dispute.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/dt_escape.h"
+#include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_path.h"
+
+enum { HOPS_MAX = 64 }; // More mount points on the way to one path form a circle.
+
+typedef struct {
+    const backup_outlines_t *all;
+    dt_buffer_t *lines;
+    dt_buffer_t shown; // The path of the line that is being written.
+    size_t count;
+} s_search_t;
+
+// Where a client ends up that asks for a path.
+typedef struct {
+    const backup_outline_t *group; // NULL if that is not known.
+    const dtkv_mount_t *entry;     // The first mount point at the path itself; NULL if none is.
+    bool is_dead_end;              // The group says that the subtree has left it.
+} s_route_t;
+
+backup_outline_t *backup_outlines_add (backup_outlines_t *self, uint32_t id)
+{
+    self->groups = dt_realloc (self->groups, (self->count + 1) * sizeof *self->groups);
+    self->groups[self->count] = (backup_outline_t){.id = id};
+    return &self->groups[self->count++];
+}
+
+static size_t s_directories_count (const backup_outline_t *group)
+{
+    return group->directories.bytes / sizeof (backup_directory_t);
+}
+
+static backup_directory_t *s_directory (const backup_outline_t *group, size_t i)
+{
+    return (backup_directory_t *) group->directories.data + i;
+}
+
+void backup_outlines_deinit (backup_outlines_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        backup_outline_t *group = &self->groups[i];
+        for (size_t j = 0; j < s_directories_count (group); j++) {
+            dt_buffer_deinit (&s_directory (group, j)->path);
+        }
+        dt_buffer_deinit (&group->directories);
+        dtkv_mounts_deinit (&group->mounts);
+    }
+    free (self->groups);
+    *self = (backup_outlines_t){0};
+}
+
+bool backup_outline_add (backup_outline_t *self, const backup_directory_t *directory)
+{
+    self->is_cut_short = s_directories_count (self) == BACKUP_OUTLINE_DIRECTORIES_MAX;
+    if (!self->is_cut_short) {
+        backup_directory_t copy = *directory;
+        copy.path = (dt_buffer_t){0};
+        dt_buffer_append (&copy.path, directory->path.data, directory->path.bytes);
+        dt_buffer_append (&self->directories, &copy, sizeof copy);
+    }
+    return !self->is_cut_short;
+}
+
+static int s_compare (const void *path, const void *directory)
+{
+    const dt_buffer_t *a = path, *b = &((const backup_directory_t *) directory)->path;
+    return dtkv_path_compare (a->data, a->bytes, b->data, b->bytes);
+}
+
+static const backup_directory_t *s_find (const backup_outline_t *group, const dt_buffer_t *path)
+{
+    const size_t count = s_directories_count (group);
+    return count > 0 ? bsearch (path, group->directories.data, count, sizeof (backup_directory_t),
+                                s_compare)
+                     : NULL;
+}
+
+static bool s_surely_lacks (const backup_outline_t *group, const dt_buffer_t *path)
+{
+    return !s_find (group, path) &&
+           (!group->is_cut_short ||
+            s_compare (path, s_directory (group, s_directories_count (group) - 1)) < 0);
+}
+
+static const backup_outline_t *s_group (const backup_outlines_t *all, uint32_t id)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        if (all->groups[i].id == id) {
+            return all->groups[i].is_known ? &all->groups[i] : NULL;
+        }
+    }
+    return NULL;
+}
+
+static s_route_t s_route (const backup_outlines_t *all, const dt_buffer_t *path)
+{
+    s_route_t route = {.group = s_group (all, all->first_group)};
+    for (int hops = 0; route.group; hops++) {
+        const dtkv_mount_t *mount =
+            dtkv_mounts_above (&route.group->mounts, path->data, path->bytes);
+        if (!mount || mount->group == 0 || hops == HOPS_MAX) {
+            route.is_dead_end = mount != NULL;
+            break;
+        }
+        route.entry = !route.entry && mount->path_bytes == path->bytes ? mount : route.entry;
+        route.group = s_group (all, mount->group);
+    }
+    return route;
+}
+
+// Begin a line, and return its path as text.
+static const char *s_begin (s_search_t *self, const dt_buffer_t *path)
+{
+    dt_buffer_clear (&self->shown);
+    dt_escape (&self->shown, path->data, path->bytes, "");
+    dt_buffer_append (&self->shown, "", 1);
+    dt_buffer_printf (self->lines, "the groups disagree about %s: ", self->shown.data);
+    return (const char *) self->shown.data;
+}
+
+static void s_end (s_search_t *self)
+{
+    dt_buffer_append (self->lines, "", 1);
+    self->count++;
+}
+
+// Whether `group` certainly has the newer of two copies. A target's switch has a higher index than all
+// switches of the source before it. But a source that has gone back may have switched again since.
+static bool s_is_newer (const backup_outline_t *group, const backup_outline_t *other)
+{
+    return group->switch_index > other->switch_index &&
+           (group->switch_index < BACKUP_DISPUTE_LEAP || (other->is_revived && !group->is_revived));
+}
+
+static bool s_is_below (const void *path, size_t bytes, const dt_buffer_t *top)
+{
+    return dtkv_path_is_below (path, bytes, top->data, top->bytes);
+}
+
+// Whether the directory may exist only as the parent of a subtree that the group holds or has held.
+static bool s_is_parent (const backup_outlines_t *all, const backup_outline_t *group,
+                         const dt_buffer_t *path)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        const backup_outline_t *other = &all->groups[i];
+        for (uint32_t j = 0; j < other->mounts.count; j++) {
+            const dtkv_mount_t *mount = &other->mounts.items[j];
+            if (mount->group == (other == group ? 0 : group->id) &&
+                mount->path_bytes > path->bytes &&
+                s_is_below (mount->path, mount->path_bytes, path)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+// The group with the newest copy of a subtree that clients cannot reach; NULL if there is none.
+static const backup_outline_t *s_holder (const backup_outlines_t *all, const dt_buffer_t *path)
+{
+    const backup_outline_t *best = NULL;
+    for (size_t i = 0; i < all->count; i++) {
+        const backup_outline_t *group = &all->groups[i];
+        const backup_directory_t *found = group->is_known ? s_find (group, path) : NULL;
+        if (found && found->has_content && !s_is_parent (all, group, path) &&
+            (!best || s_is_newer (group, best))) {
+            best = group;
+        }
+    }
+    return best;
+}
+
+static void s_check_mount (s_search_t *self, const dtkv_mount_t *mount)
+{
+    const dt_buffer_t path = {.data = mount->path, .bytes = mount->path_bytes};
+    const s_route_t route = s_route (self->all, &path);
+    if (route.entry != mount || !route.group || !s_surely_lacks (route.group, &path)) {
+        return;
+    }
+    const backup_outline_t *holder = s_holder (self->all, &path);
+    const char *shown = s_begin (self, &path);
+    dt_buffer_printf (self->lines,
+                      "its mount point leads to group %" PRIu32 ", which does not hold it. ",
+                      mount->group);
+    if (holder) {
+        dt_buffer_printf (self->lines,
+                          "Group %" PRIu32 " does. Run `dtctl unmount --force %s`, then `dtctl "
+                          "mount %s %" PRIu32 "`",
+                          holder->id, shown, shown, holder->id);
+    } else {
+        dt_buffer_printf (self->lines,
+                          "No group that could be read does. Run `dtctl unmount --force %s`, then "
+                          "`dtctl backup restore BACKUP %s`",
+                          shown, shown);
+    }
+    s_end (self);
+}
+
+// The length of a path at or below `top` at which a revived group used to mount the group; or 0.
+static size_t s_former_mount (const backup_outlines_t *all, uint32_t id, const dt_buffer_t *top)
+{
+    for (size_t i = 0; all->before && i < all->before->mounts_count; i++) {
+        const cluster_mount_t *mount = &all->before->mounts[i];
+        if (mount->group == id && s_is_below (mount->path, mount->path_bytes, top)) {
+            const backup_outline_t *parent = s_group (all, mount->parent);
+            if (parent && parent->is_revived) {
+                return mount->path_bytes;
+            }
+        }
+    }
+    return 0;
+}
+
+// Only a target has switched without having sent a subtree or holding a mount point.
+static bool s_is_forgotten_target (const backup_outlines_t *all, const backup_outline_t *group)
+{
+    bool is_forgotten = group->switch_index != 0 && !group->has_sent && group->mounts.count == 0;
+    for (size_t i = 0; is_forgotten && i < all->count; i++) {
+        const backup_outline_t *other = &all->groups[i];
+        is_forgotten = other->is_known;
+        for (uint32_t j = 0; is_forgotten && j < other->mounts.count; j++) {
+            is_forgotten = other->mounts.items[j].group != group->id;
+        }
+    }
+    return is_forgotten;
+}
+
+// The commands that lead clients to `group` instead of `served`.
+static void s_advise_mount (s_search_t *self, const backup_outline_t *group, s_route_t served,
+                            bool has_copy)
+{
+    const char *shown = (const char *) self->shown.data;
+    if (served.entry) {
+        dt_buffer_printf (self->lines, "`dtctl unmount --force %s`, then ", shown);
+    } else if (has_copy) {
+        dt_buffer_printf (self->lines,
+                          "`dtctl export %s FOLDER` if clients have written to the older copy, "
+                          "`dtctl topic rm` for each topic in it, then ",
+                          shown);
+    }
+    dt_buffer_printf (self->lines, "`dtctl mount %s %s %" PRIu32 "`",
+                      has_copy && !served.entry ? "--replace" : "-p", shown, group->id);
+}
+
+static void s_advise_removal (s_search_t *self, const backup_outline_t *group)
+{
+    dt_buffer_printf (self->lines,
+                      "`dtctl --group %" PRIu32 " topic rm` for each topic in it, then `dtctl "
+                      "--group %" PRIu32 " rm -r %s`",
+                      group->id, group->id, self->shown.data);
+}
+
+// Clients reach `served`, although the subtree belongs in `group`.
+static void s_tell_unreached (s_search_t *self, const backup_outline_t *group, s_route_t served,
+                              const dt_buffer_t *path)
+{
+    const bool has_copy = s_find (served.group, path) != NULL;
+    (void) s_begin (self, path);
+    dt_buffer_printf (
+        self->lines,
+        "its newest data is in group %" PRIu32 ", but clients %s group %" PRIu32 ". Run ",
+        group->id, has_copy ? "reach an older copy in" : "look for it in", served.group->id);
+    s_advise_mount (self, group, served, has_copy);
+    s_end (self);
+}
+
+// Clients reach `served`, and `group` has a copy too, which is not known to be newer.
+static void s_tell_second_copy (s_search_t *self, const backup_outline_t *group, s_route_t served,
+                                const dt_buffer_t *path)
+{
+    (void) s_begin (self, path);
+    dt_buffer_printf (self->lines, "clients reach it in group %" PRIu32 ", but group %" PRIu32,
+                      served.group->id, group->id);
+    if (s_is_newer (served.group, group)) {
+        dt_buffer_printf (self->lines,
+                          " has an older copy, which clients that remember it may use. Run ");
+    } else {
+        dt_buffer_printf (self->lines,
+                          " has a copy too. Compare them. If that of group %" PRIu32
+                          " is newer, run ",
+                          group->id);
+        s_advise_mount (self, group, served, true);
+        dt_buffer_printf (self->lines, ". Otherwise run ");
+    }
+    s_advise_removal (self, group);
+    s_end (self);
+}
+
+// Returns whether the directory is in dispute.
+static bool s_check_directory (s_search_t *self, const backup_outline_t *group,
+                               const backup_directory_t *directory, bool is_forgotten)
+{
+    const dt_buffer_t *path = &directory->path;
+    const s_route_t route = s_route (self->all, path);
+    if (!route.group || route.group == group || route.is_dead_end) {
+        return false;
+    }
+    const bool is_missing = s_surely_lacks (route.group, path);
+    if (is_missing && route.entry) {
+        return true; // s_check_mount reports it.
+    }
+    const backup_directory_t *other = s_find (route.group, path);
+    const bool is_same = other && other->create_index == directory->create_index &&
+                         other->create_ms == directory->create_ms &&
+                         (group->switch_index != 0 || route.group->switch_index != 0);
+    if (is_same && !s_is_newer (group, route.group)) {
+        s_tell_second_copy (self, group, route, path);
+        return true;
+    }
+    const size_t former = s_former_mount (self->all, group->id, path);
+    const bool is_unreached =
+        is_same || (former != 0 ? former == path->bytes && !route.entry
+                                : is_forgotten && is_missing && directory->has_content);
+    if (is_unreached) {
+        s_tell_unreached (self, group, route, path);
+    }
+    return is_unreached;
+}
+
+static void s_check_group (s_search_t *self, const backup_outline_t *group)
+{
+    for (uint32_t i = 0; i < group->mounts.count; i++) {
+        s_check_mount (self, &group->mounts.items[i]);
+    }
+    const bool is_forgotten = s_is_forgotten_target (self->all, group);
+    const dt_buffer_t *disputed = NULL;
+    for (size_t i = 0; i < s_directories_count (group); i++) {
+        const backup_directory_t *directory = s_directory (group, i);
+        const dt_buffer_t *path = &directory->path;
+        const bool is_covered = disputed && s_is_below (path->data, path->bytes, disputed);
+        // Each group has its own paths that begin with @.
+        if (!is_covered && *path->data != '@' &&
+            s_check_directory (self, group, directory, is_forgotten)) {
+            disputed = path;
+        }
+    }
+}
+
+size_t backup_dispute_find (const backup_outlines_t *self, dt_buffer_t *lines)
+{
+    s_search_t search = {.all = self, .lines = lines};
+    for (size_t i = 0; i < self->count; i++) {
+        if (self->groups[i].is_known) {
+            s_check_group (&search, &self->groups[i]);
+        }
+    }
+    dt_buffer_deinit (&search.shown);
+    return search.count;
+}

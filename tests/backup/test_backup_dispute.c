@@ -1,0 +1,125 @@
+// Which subtrees are in dispute after a group has gone back, and which repair is advised.
+
+#include <check.h>
+#include <string.h>
+
+#include "dtkv/backup/backup_dispute.h"
+#include "tests/run_suite.h"
+
+enum { GROUPS = 3, MOVED = 5 }; // MOVED is the index at which the moved directory was created.
+
+static backup_outlines_t s_all;
+static dt_buffer_t s_lines;
+
+static void s_setup (void)
+{
+    s_all.first_group = 1;
+    for (uint32_t id = 1; id <= GROUPS; id++) {
+        backup_outlines_add (&s_all, id)->is_known = true;
+    }
+}
+
+static void s_teardown (void)
+{
+    backup_outlines_deinit (&s_all);
+    dt_buffer_deinit (&s_lines);
+}
+
+static backup_outline_t *s_group (uint32_t id)
+{
+    return &s_all.groups[id - 1];
+}
+
+static void s_directory (uint32_t id, const char *path, uint64_t created)
+{
+    const backup_directory_t directory = {
+        .path = {.data = (uint8_t *) path, .bytes = strlen (path)},
+        .create_index = MOVED,
+        .create_ms = created,
+        .has_content = true};
+    ck_assert (backup_outline_add (s_group (id), &directory));
+}
+
+static void s_mount (uint32_t id, const char *path, uint32_t target)
+{
+    dtkv_mounts_add (&s_group (id)->mounts, (const uint8_t *) path, strlen (path), target);
+}
+
+// There is one dispute, whose line has these words; none if they are NULL.
+static void s_expect (const char *words)
+{
+    dt_buffer_clear (&s_lines);
+    ck_assert_uint_eq (backup_dispute_find (&s_all, &s_lines), words != NULL);
+    ck_assert_msg (!words || strstr ((const char *) s_lines.data, words), "%s", s_lines.data);
+}
+
+START_TEST (a_source_that_missed_the_move_serves_an_older_copy)
+{
+    for (uint32_t id = 1; id <= 2; id++) {
+        s_directory (id, "app", id);
+        s_directory (id, "app.db", MOVED);
+        s_directory (id, "app.db.inner", MOVED);
+    }
+    s_group (2)->switch_index = 20;
+    s_expect ("then `dtctl mount --replace app.db 2`");
+    s_group (1)->switch_index = BACKUP_DISPUTE_LEAP + 9; // It has moved something else since.
+    s_expect ("Compare them");
+    s_group (1)->is_known = false;
+    s_expect (NULL);
+}
+END_TEST
+
+START_TEST (a_mounted_source_that_missed_the_move_keeps_an_older_copy)
+{
+    s_mount (1, "db", 3);
+    s_directory (2, "db", MOVED);
+    s_directory (3, "db", MOVED);
+    s_group (3)->switch_index = 20;
+    s_expect ("may use. Run `dtctl --group 2 topic rm`");
+}
+END_TEST
+
+START_TEST (a_mount_point_leads_to_a_group_that_lacks_the_subtree)
+{
+    s_mount (1, "db", 2);
+    s_expect ("`dtctl backup restore BACKUP db`");
+    s_mount (2, "db", 0);
+    s_expect ("`dtctl backup restore BACKUP db`");
+    s_directory (3, "db", MOVED);
+    s_expect ("`dtctl mount db 3`");
+    s_mount (3, "db.gone", 0); // The directory is only what an unmount has left.
+    s_expect ("`dtctl backup restore BACKUP db`");
+}
+END_TEST
+
+START_TEST (a_tree_of_its_own_is_no_dispute_but_a_forgotten_subtree_is)
+{
+    s_directory (2, "db", MOVED);
+    s_expect (NULL);
+    s_group (2)->switch_index = 20;
+    s_expect ("`dtctl mount -p db 2`");
+    s_mount (1, "other", 2);
+    s_directory (2, "other", 1);
+    s_expect (NULL);
+
+    cluster_catalog_t before = {0};
+    cluster_catalog_put_mount (&before, 1, "db", 2)->group = 2;
+    s_all.before = &before;
+    s_group (1)->is_revived = true;
+    s_expect ("`dtctl mount -p db 2`");
+    cluster_catalog_deinit (&before);
+}
+END_TEST
+
+int main (void)
+{
+    TCase *tcase = tcase_create ("dispute");
+    tcase_add_checked_fixture (tcase, s_setup, s_teardown);
+    tcase_add_test (tcase, a_source_that_missed_the_move_serves_an_older_copy);
+    tcase_add_test (tcase, a_mounted_source_that_missed_the_move_keeps_an_older_copy);
+    tcase_add_test (tcase, a_mount_point_leads_to_a_group_that_lacks_the_subtree);
+    tcase_add_test (tcase, a_tree_of_its_own_is_no_dispute_but_a_forgotten_subtree_is);
+    Suite *suite = suite_create ("backup_dispute");
+    suite_add_tcase (suite, tcase);
+    return run_suite (suite);
+}
