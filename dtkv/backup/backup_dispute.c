@@ -307,7 +307,8 @@ static bool s_check_directory (s_search_t *self, const backup_outline_t *group,
     const backup_directory_t *other = s_find (route.group, path);
     const bool is_same = other && other->create_index == directory->create_index &&
                          other->create_ms == directory->create_ms &&
-                         (group->switch_index != 0 || route.group->switch_index != 0);
+                         (group->switch_index != 0 || route.group->switch_index != 0) &&
+                         !s_is_parent (self->all, group, path);
     if (is_same && !s_is_newer (group, route.group)) {
         s_tell_second_copy (self, group, route, path);
         return true;

@@ -79,6 +79,18 @@ START_TEST (a_mounted_source_that_missed_the_move_keeps_an_older_copy)
 }
 END_TEST
 
+// `mount -p` creates the parents in both groups, which may happen at the same index and time.
+START_TEST (the_parents_of_a_mounted_subtree_are_no_copies)
+{
+    s_directory (1, "eu", MOVED);
+    s_mount (1, "eu.orders", 2);
+    s_directory (2, "eu", MOVED);
+    s_directory (2, "eu.orders", MOVED);
+    s_group (2)->switch_index = 20;
+    s_expect (NULL);
+}
+END_TEST
+
 START_TEST (a_mount_point_leads_to_a_group_that_lacks_the_subtree)
 {
     s_mount (1, "db", 2);
@@ -117,6 +129,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_source_that_missed_the_move_serves_an_older_copy);
     tcase_add_test (tcase, a_mounted_source_that_missed_the_move_keeps_an_older_copy);
+    tcase_add_test (tcase, the_parents_of_a_mounted_subtree_are_no_copies);
     tcase_add_test (tcase, a_mount_point_leads_to_a_group_that_lacks_the_subtree);
     tcase_add_test (tcase, a_tree_of_its_own_is_no_dispute_but_a_forgotten_subtree_is);
     Suite *suite = suite_create ("backup_dispute");
