@@ -42,6 +42,7 @@ typedef struct {
     uint32_t node_id;
     char endpoint[PEER_ENDPOINT_BYTES_MAX + 1];
     sim_net_channel_t channels[PEER_CHANNELS];
+    uint64_t moved_after; // The number of the net's last connection before the endpoint changed.
 } sim_net_link_t;
 
 // A frame, or a refusal, under way or received.

@@ -49,6 +49,9 @@ static int s_connect (peer_port_t *base, uint32_t node_id, const char *endpoint)
     sim_net_link_t *link = s_find_link (self, node_id);
     if (link) {
         s_end_link (self, link);
+        if (strcmp (link->endpoint, endpoint) != 0) {
+            link->moved_after = self->net->connections;
+        }
     } else {
         self->links = dt_realloc (self->links, (self->links_count + 1) * sizeof *self->links);
         link = &self->links[self->links_count++];
@@ -127,9 +130,19 @@ static int s_receive (peer_port_t *base, transport_message_t *message)
     return rc;
 }
 
+// A real link closes its sockets when it moves, so no answer from its former endpoint arrives.
 static int s_receive_refusal (peer_port_t *base, uint32_t *node_id, transport_message_t *message)
 {
-    return s_take (&((sim_net_port_t *) base)->refusals, message, node_id);
+    sim_net_port_t *self = (sim_net_port_t *) base;
+    for (sim_net_frame_t *frame; (frame = self->refusals.head);) {
+        const sim_net_link_t *link = s_find_link (self, frame->connection->meant);
+        if (!link || frame->connection->id >> 32 > link->moved_after) {
+            break;
+        }
+        sim_net_list_remove (&self->refusals, frame);
+        sim_net_frame_free (frame);
+    }
+    return s_take (&self->refusals, message, node_id);
 }
 
 // The connection with an id that goes to a port.
