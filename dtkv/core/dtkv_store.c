@@ -9,6 +9,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_export.h"
+#include "dtkv/core/dtkv_fallback.h"
 #include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/ops/dtkv_audit.h"
@@ -293,7 +294,17 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     if (code == DTKV_BATCH_TOO_LARGE) {
         dtkv_explain_full_reply (&context);
     }
+    if (code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE) {
+        self->fallbacks |= context.fallbacks;
+    }
     return code;
+}
+
+uint32_t dtkv_store_take_fallbacks (dtkv_store_t *self)
+{
+    const uint32_t fallbacks = self->fallbacks;
+    self->fallbacks = 0;
+    return fallbacks;
 }
 
 static __attribute__ ((noinline)) void s_build_quotas (dtkv_store_t *self)

@@ -14,6 +14,7 @@
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/machine/dtkv_config.h"
 #include "dtkv/machine/machine_history.h"
+#include "dtkv/machine/machine_warnings.h"
 #include "dtkv/machine/watch_feed.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -45,6 +46,7 @@ typedef struct {
     raft_memory_t *memory;         // borrowed: of the node; NULL: nobody counts
     uint64_t memory_told;          // bytes that are counted there for this state
     raft_topic_outbox_t outbox;    // Every store made here writes to it.
+    machine_warnings_t warnings;   // Its env is NULL if nothing is to be logged.
 } s_machine_t;
 
 static s_machine_t *s_of (dt_machine_t *machine)
@@ -115,6 +117,9 @@ static int s_apply (dt_machine_t *self, const dt_entry_t *entry, dt_buffer_t *bo
         s_follow_limits (s_of (self));
     }
     s_of (self)->reply_index = outcome.index;
+    if (s_of (self)->warnings.env) {
+        machine_warnings_see (&s_of (self)->warnings, s_of (self)->store, entry);
+    }
     rules_reader_note (&s_of (self)->rules, s_of (self)->store, entry);
     s_count_memory (s_of (self), dtkv_store_memory (s_of (self)->store), MEMORY_STEP);
     return code;
@@ -411,6 +416,11 @@ void dtkv_machine_let_save_history (dt_machine_t *self, const dt_env_t *env)
 {
     dt_assert (!s_of (self)->history);
     s_of (self)->history = machine_history_new (env);
+}
+
+void dtkv_machine_let_warn (dt_machine_t *self, const dt_env_t *env)
+{
+    machine_warnings_init (&s_of (self)->warnings, env, s_of (self)->options.group_id);
 }
 
 raft_topic_outbox_t *dtkv_machine_outbox (dt_machine_t *self)

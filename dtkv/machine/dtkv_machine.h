@@ -23,6 +23,9 @@ void dtkv_machine_let_watch (dt_machine_t *self, const dtkv_watches_options_t *o
 // clock. Once, before it is used.
 void dtkv_machine_let_save_history (dt_machine_t *self, const dt_env_t *env);
 
+// Let it log to this borrowed env what machine_warnings.h describes. Once, before it is used.
+void dtkv_machine_let_warn (dt_machine_t *self, const dt_env_t *env);
+
 // As dtkv_store_tell_history_inherited. Does nothing for a machine of another kind.
 void dtkv_machine_tell_history_inherited (dt_machine_t *self, bool is_inherited);
 

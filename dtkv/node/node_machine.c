@@ -160,6 +160,7 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
     if (shares) {
         dtkv_machine_count_memory (machine, shares->memory);
         dtkv_machine_heed (machine, shares->rules);
+        dtkv_machine_let_warn (machine, env);
     }
     if (store.history_bytes_max) {
         const dtkv_watches_options_t watches = {config->watches_max, WATCH_STREAMS_MAX,

@@ -8,5 +8,6 @@ dt_test (test_divergence SOURCES test_divergence.c LINK dt_tally dt_node dt_clie
 dt_test (test_machine_check SOURCES test_machine_check.c LINK dt_machine_check dt_tally dt_dtkv dt_kv_model)
 
 dt_test (test_watch_memory SOURCES test_watch_memory.c LINK dt_dtkv dt_kv_model)
+dt_test (test_machine_warnings SOURCES test_machine_warnings.c LINK dt_dtkv dt_kv_model)
 dt_test (test_rules_board SOURCES test_rules_board.c LINK dt_dtkv dt_kv_model)
 dt_test (test_machine_rights SOURCES test_machine_rights.c LINK dt_tally dt_dtkv dt_kv_model)

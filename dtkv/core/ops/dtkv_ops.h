@@ -41,6 +41,7 @@ typedef struct {
                                      // is attached in place of what was there
     bool is_reply_full; // The current operation has hit body_bytes_max.
     uint32_t unnamed_timers; // How many names the request has made up for timers.
+    uint32_t fallbacks;      // The request's DTKV_FALLBACK_* bits (dtkv_level.h).
 } dtkv_context_t;
 
 // What a read works on.

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_publish.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 #include "dtkv/core/ops/dtkv_topic_member.h"
@@ -38,7 +39,7 @@ static int s_refuse_missing (dt_buffer_t *why)
                               "the topic has no such timer; it may have fired or been cancelled");
 }
 
-static int s_lifetime (const dtkv_context_t *self, const dtkv_request_t *request,
+static int s_lifetime (dtkv_context_t *self, const dtkv_request_t *request,
                        dtkv_lifetime_t *lifetime)
 {
     const uint64_t wall_ms = self->change.wall_ms;
@@ -53,6 +54,7 @@ static int s_lifetime (const dtkv_context_t *self, const dtkv_request_t *request
     const bool is_wall =
         request->number != 0 && self->has_wall_timers && due_ms < DTKV_DEADLINE_WALL;
     lifetime->deadline_ms = is_wall ? DTKV_DEADLINE_WALL + due_ms : self->now_ms + lifetime->ttl_ms;
+    self->fallbacks |= request->number != 0 && !self->has_wall_timers ? DTKV_FALLBACK_DELAY : 0;
     return 0;
 }
 

@@ -400,7 +400,7 @@ static dtkv_lifetime_t s_read_due (const dtkv_context_t *context, msgpack_cursor
     const uint64_t time_ms = due - PROTOCOL_FILL_TIME_OF_DAY;
     const uint64_t left_ms =
         time_ms > context->change.wall_ms ? time_ms - context->change.wall_ms : 1;
-    s_require (cursor, left_ms <= DTKV_TTL_MS_MAX);
+    s_require (cursor, time_ms > 0 && left_ms <= DTKV_TTL_MS_MAX); // To raft, 0 means no deadline.
     return (dtkv_lifetime_t){.ttl_ms = left_ms, .deadline_ms = due};
 }
 

@@ -1,6 +1,7 @@
 // put_temp, mkdir_temp, update_ttl: nodes that end by themselves, and who may change them.
 
 #include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -134,12 +135,11 @@ int dtkv_decode_put_temp (dtkv_request_t *request, dtkv_decoder_t *decoder)
     return dtkv_decoder_close (decoder);
 }
 
-// Whether put_temp leaves the lifetime of a temporary key alone. Older versions ignore KEEP_TTL
-// here, so it counts only from DT_LEVEL_CORRECTIONS on.
-static bool s_keeps_ttl (const dtkv_context_t *self, uint32_t flags)
+// Whether put_temp is asked to leave the lifetime of a temporary key alone.
+static bool s_keeps_ttl (uint32_t flags)
 {
     const uint32_t overriding = PROTOCOL_FLAG_CONVERT | PROTOCOL_FLAG_TAKE_OVER;
-    return self->has_corrections && (flags & PROTOCOL_FLAG_KEEP_TTL) && !(flags & overriding);
+    return (flags & PROTOCOL_FLAG_KEEP_TTL) && !(flags & overriding);
 }
 
 int dtkv_put_temp (dtkv_context_t *self, const dtkv_request_t *request)
@@ -154,8 +154,11 @@ int dtkv_put_temp (dtkv_context_t *self, const dtkv_request_t *request)
         return dtkv_reply_nil (self, DTKV_DIR_EXISTS);
     }
     int code = node ? s_may_renew (self, node, request->flags) : 0;
-    if (!code && node && s_keeps_ttl (self, request->flags)) {
-        return dtkv_put_value (self, path, request->value, request->flags);
+    if (!code && node && s_keeps_ttl (request->flags)) {
+        if (self->has_corrections) {
+            return dtkv_put_value (self, path, request->value, request->flags);
+        }
+        self->fallbacks |= DTKV_FALLBACK_RENEWED; // Older versions ignore the flag here.
     }
     if (!code) {
         code = s_lifetime (self, request, node, &lifetime);

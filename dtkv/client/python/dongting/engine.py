@@ -15,7 +15,7 @@ from typing import (
     TypeVar,
 )
 
-from . import operations
+from . import keep_ttl, operations
 from .arguments import Duration, to_ms, to_number, to_seconds
 from .call import PASSING, Call, is_outage
 from .codes import (
@@ -96,6 +96,7 @@ class Engine:
         self.takes: Set[Take] = set()  # those of workers that have not ended
         self._sessions: Dict[Tuple[int, int], Session] = {}  # by group and lane
         self.watches: Set[Watch] = set()  # those that have not ended
+        self._keep_ttl = keep_ttl.KeepTtl(self)
         self._gate = Gate(self.kernel, UNDER_WAY)
         self._naps: Set[Promise[None]] = set()
         self._lanes: Dict[bytes, Set[int]] = {}  # by path of a lock: those taken
@@ -211,6 +212,8 @@ class Engine:
                 f"the request was not sent in time, because {UNDER_WAY} other requests are in flight",
             )
         try:
+            if keep_ttl.is_asked(request):
+                request = await self._keep_ttl.adapt(request, deadline)
             return await self._do(request, options._replace(timeout=deadline - self.kernel.now))
         finally:
             self._gate.leave()

@@ -524,7 +524,7 @@ def put(
         change the key, and a put without `session` detaches it. Raises NotFound if the session has ended.
     keep_ttl: if the key exists, change only its value. ttl, owned and session then apply only to a new key.
         Give one of them too, because otherwise a key that has expired is created as a permanent one.
-        With ttl or owned, a permanent key raises NotTempNode, and a group below feature level 11 renews the key.
+        With ttl or owned, a permanent key raises NotTempNode. In a transaction, this needs feature level 11.
     convert: allow the write to make a permanent key temporary, or a temporary key permanent.
     parents: create missing parent directories.
     """

@@ -1,0 +1,25 @@
+// machine_warnings - logs when a group's deadlines may not be what its clients asked for.
+//
+// There are two causes: a feature level that is too low for a request (dtkv_fallback.h), and a leader
+// whose wall clock differs from this node's. The state does not depend on any of this.
+
+#ifndef MACHINE_WARNINGS_H
+#define MACHINE_WARNINGS_H
+
+#include "base/dt_env.h"
+#include "dtkv/core/dtkv_store.h"
+
+typedef struct {
+    const dt_env_t *env; // Borrowed.
+    uint32_t group_id;
+    uint32_t fallbacks;     // Those that have been logged.
+    uint64_t started_ms;    // By the wall clock.
+    int64_t clock_quiet_ns; // Clocks are not mentioned again before this time.
+} machine_warnings_t;
+
+void machine_warnings_init (machine_warnings_t *self, const dt_env_t *env, uint32_t group_id);
+
+// Call this after the store has applied an entry.
+void machine_warnings_see (machine_warnings_t *self, dtkv_store_t *store, const dt_entry_t *entry);
+
+#endif // MACHINE_WARNINGS_H

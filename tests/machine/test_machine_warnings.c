@@ -1,0 +1,119 @@
+// What a node logs when deadlines may not be what clients asked for.
+
+#include <check.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/dt_level.h"
+#include "dtkv/machine/machine_warnings.h"
+#include "tests/dtkv/kv_request.h"
+#include "tests/run_suite.h"
+#include "transport/protocol/protocol_operation.h"
+
+#define KEEP_TTL "['a' '' 900 256]"
+#define AT_TIME  "['t' 'at' [['x']] 0 9000000]"
+
+static kv_fixture_t s_kv;
+static machine_warnings_t s_warnings;
+static int64_t s_time_ms; // Both of the node's clocks show it.
+static char s_line[1024];
+
+static int64_t s_now_ns (const dt_env_t *env)
+{
+    (void) env;
+    return s_time_ms * 1000000;
+}
+
+static int64_t s_wall_ms (const dt_env_t *env)
+{
+    (void) env;
+    return s_time_ms;
+}
+
+static void s_log (const dt_env_t *env, dt_log_level_t level, const char *line)
+{
+    (void) env;
+    ck_assert_int_eq (level, DT_LOG_WARN);
+    (void) snprintf (s_line, sizeof s_line, "%s", line);
+}
+
+static const dt_env_t s_env = {.now_ns = s_now_ns, .wall_ms = s_wall_ms, .log = s_log};
+
+// Returns what was logged.
+static const char *s_apply (uint16_t operation, const char *body, int code)
+{
+    s_line[0] = 0;
+    ck_assert_int_eq (kv_apply_text (&s_kv, operation, body), code);
+    machine_warnings_see (&s_warnings, s_kv.store, &s_kv.context);
+    return s_line;
+}
+
+#define QUIET(operation, body, code)                                                               \
+    ck_assert_str_eq (s_apply (PROTOCOL_##operation, body, DTKV_##code), "")
+#define WARNS(operation, body, code, text)                                                         \
+    ck_assert_ptr_nonnull (strstr (s_apply (PROTOCOL_##operation, body, DTKV_##code), text))
+
+static void s_set_up (void)
+{
+    kv_fixture_init (&s_kv, &DTKV_LIMITS_DEFAULT);
+    s_time_ms = (int64_t) s_kv.context.wall_ms;
+    machine_warnings_init (&s_warnings, &s_env, 7);
+    dtkv_store_tell_level (s_kv.store, 10);
+    QUIET (TOPIC_SET, "['t' 1 []]", SUCCESS);
+    QUIET (PUT_TEMP, KEEP_TTL, SUCCESS);
+}
+
+static void s_tear_down (void)
+{
+    kv_fixture_deinit (&s_kv);
+}
+
+START_TEST (each_fallback_is_logged_once_with_the_command)
+{
+    QUIET (PUT_TEMP, "['a' '' 900]", SUCCESS_OVERWRITE);
+    QUIET (TIMER_SET, "['t' 'in' [['x']] 100]", SUCCESS);
+    QUIET (TRANSACTION, "[[] [[80 " KEEP_TTL "] [70 ['none']]]]", NOT_FOUND);
+    WARNS (TRANSACTION, "[[] [[80 " KEEP_TTL "]]]", SUCCESS, "keep_ttl");
+    QUIET (PUT_TEMP, KEEP_TTL, SUCCESS_OVERWRITE);
+    WARNS (TIMER_SET, AT_TIME, SUCCESS, "group 7 is below feature level 11, so a timer");
+    ck_assert_ptr_nonnull (strstr (s_line, "dtctl level raise"));
+    QUIET (TIMER_SET, AT_TIME, SUCCESS_OVERWRITE);
+}
+END_TEST
+
+START_TEST (neither_a_replay_nor_a_raised_group_warns)
+{
+    s_kv.context.wall_ms--;
+    QUIET (PUT_TEMP, KEEP_TTL, SUCCESS_OVERWRITE);
+    s_kv.context.wall_ms++;
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
+    QUIET (PUT_TEMP, KEEP_TTL, SUCCESS_OVERWRITE);
+    QUIET (TIMER_SET, AT_TIME, SUCCESS);
+}
+END_TEST
+
+START_TEST (a_leader_whose_clock_is_ahead_is_logged_if_timers_follow_it)
+{
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
+    s_kv.context.wall_ms += 3600000;
+    QUIET (PUT, "['k' '']", SUCCESS);
+    WARNS (TIMER_SET, AT_TIME, SUCCESS, "group 7 was 3600.0 s ahead");
+    QUIET (PUT, "['k' '']", SUCCESS_OVERWRITE);
+    s_time_ms += 600000;
+    WARNS (PUT, "['k' '']", SUCCESS_OVERWRITE, "3000.0 s ahead");
+    s_time_ms += 2999000;
+    QUIET (PUT, "['k' '']", SUCCESS_OVERWRITE);
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("machine_warnings");
+    TCase *tests = tcase_create ("machine_warnings");
+    tcase_add_checked_fixture (tests, s_set_up, s_tear_down);
+    tcase_add_test (tests, each_fallback_is_logged_once_with_the_command);
+    tcase_add_test (tests, neither_a_replay_nor_a_raised_group_warns);
+    tcase_add_test (tests, a_leader_whose_clock_is_ahead_is_logged_if_timers_follow_it);
+    suite_add_tcase (suite, tests);
+    return run_suite (suite);
+}
