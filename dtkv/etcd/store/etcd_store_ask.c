@@ -1,0 +1,204 @@
+// Requests to the cluster, and the way of their replies from the client library to the methods.
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/client/calls/client_track.h"
+#include "dtkv/client/dt_client_poll.h"
+#include "dtkv/etcd/store/etcd_monitor.h"
+#include "dtkv/etcd/store/etcd_store_internal.h"
+
+enum { S_INLINE_BYTES = 384 }; // a longer answer takes an allocation more
+
+struct etcd_store_ask {
+    struct etcd_store_ask *next; // among those that are answered
+    etcd_store_t *store;
+    etcd_store_done_t *done;
+    void *user;
+    dt_result_t result;         // points into `bytes`
+    protocol_changed_t changed; // What the reply says about the root.
+    uint8_t *bytes;             // `inline_bytes`, or owned
+    bool handed_out;            // `done` runs
+    bool kept;                  // longer than that
+    uint8_t inline_bytes[S_INLINE_BYTES];
+};
+
+static void s_attend (void *store);
+
+void etcd_store_attend_soon (etcd_store_t *self)
+{
+    if (!self->attends) {
+        self->attends = true;
+        tcp_loop_defer (self->loop, s_attend, self);
+    }
+}
+
+etcd_store_ask_t *etcd_store_ask (etcd_store_t *self, etcd_store_done_t *done, void *user)
+{
+    self->has_asked = true;
+    self->asks++;
+    etcd_store_attend_soon (self);
+    etcd_store_ask_t *ask = dt_malloc (sizeof *ask);
+    ask->next = NULL;
+    ask->store = self;
+    ask->done = done;
+    ask->user = user;
+    ask->bytes = ask->inline_bytes;
+    ask->changed = (protocol_changed_t){0};
+    ask->handed_out = false;
+    ask->kept = false;
+    return ask;
+}
+
+static void s_send (etcd_store_ask_t *ask)
+{
+    etcd_store_t *self = ask->store;
+    *self->answered_end = ask;
+    self->answered_end = &ask->next;
+    etcd_store_attend_soon (self);
+}
+
+static dt_bytes_t s_copy (uint8_t **to, dt_bytes_t bytes)
+{
+    dt_bytes_t copy = dt_bytes (*to, bytes.bytes);
+    if (bytes.bytes > 0) {
+        memcpy (*to, bytes.data, bytes.bytes);
+        *to += bytes.bytes;
+    }
+    return copy;
+}
+
+void etcd_store_answered (void *user, const dt_result_t *result)
+{
+    etcd_store_ask_t *ask = user;
+    size_t bytes = result->body.bytes + result->message.bytes + result->leader_address.bytes;
+    if (bytes > sizeof ask->inline_bytes) {
+        ask->bytes = dt_malloc (bytes);
+    }
+    uint8_t *to = ask->bytes;
+    ask->result = *result;
+    // Within the gateway, 0 stands for the gateway's own group.
+    ask->result.group = result->group == ask->store->group ? 0 : result->group;
+    ask->changed = client_track_result (result);
+    ask->result.tail_bytes = 0;
+    ask->result.body = s_copy (&to, result->body);
+    ask->result.message = s_copy (&to, result->message);
+    ask->result.leader_address = s_copy (&to, result->leader_address);
+    s_send (ask);
+}
+
+void etcd_store_asked (etcd_store_ask_t *ask, int rc)
+{
+    if (rc) {
+        ask->result = (dt_result_t){.code = rc, .outcome = DT_OUTCOME_NOT_DONE};
+        if (rc == DT_INVALID || rc == DT_TOO_BIG) {
+            ask->result.message = dt_text (dt_client_why ());
+        }
+        s_send (ask);
+    }
+}
+
+static void s_ask_destroy (etcd_store_ask_t *ask)
+{
+    ask->store->asks--;
+    if (ask->bytes != ask->inline_bytes) {
+        free (ask->bytes);
+    }
+    free (ask);
+}
+
+static etcd_store_ask_t *s_ask_of (const dt_result_t *result)
+{
+    return (etcd_store_ask_t *) ((uint8_t *) result - offsetof (etcd_store_ask_t, result));
+}
+
+void etcd_store_keep (const dt_result_t *result)
+{
+    etcd_store_ask_t *ask = s_ask_of (result);
+    ask->kept = true;
+    ask->store->kept_bytes += result->body.bytes;
+}
+
+uint64_t etcd_store_kept_bytes (const etcd_store_t *self)
+{
+    return self->kept_bytes + (self->own_home ? self->own_home->kept_bytes : 0);
+}
+
+void etcd_store_let_go (const dt_result_t *result)
+{
+    etcd_store_ask_t *ask = s_ask_of (result);
+    ask->kept = false;
+    ask->store->kept_bytes -= result->body.bytes;
+    if (!ask->handed_out) {
+        s_ask_destroy (ask);
+    }
+}
+
+// While a method handles a failure, etcd_error_end can find the node's message.
+static void s_hand_out_failure (etcd_store_t *self, etcd_store_ask_t *ask)
+{
+    etcd_refusals_t *refusals = self->home->refusals;
+    refusals->result = &ask->result;
+    ask->done (ask->user, &ask->result);
+    refusals->result = NULL;
+}
+
+void etcd_store_hand_out (etcd_store_t *self)
+{
+    etcd_store_ask_t *ask = self->answered;
+    self->answered = NULL;
+    self->answered_end = &self->answered;
+    while (ask) {
+        etcd_store_ask_t *next = ask->next;
+        etcd_store_hear (self, &ask->result, &ask->changed);
+        if (etcd_error_is_connection_limit (&ask->result)) {
+            etcd_store_log_refused_connection (self, ask->result.message);
+        } else if (ask->result.code == DT_BATCH_TOO_LARGE) {
+            etcd_store_log_too_large (self, ask->result.message);
+        }
+        if (!dt_code_is_success (ask->result.code) && self->client && self->home->monitor) {
+            etcd_monitor_note_failure (self->home->monitor, &ask->result);
+        }
+        ask->handed_out = true;
+        if (!dt_code_is_success (ask->result.code) && self->client) {
+            s_hand_out_failure (self, ask);
+        } else {
+            ask->done (ask->user, &ask->result);
+        }
+        ask->handed_out = false;
+        if (!ask->kept) {
+            s_ask_destroy (ask);
+        }
+        ask = next;
+    }
+}
+
+static void s_run_client (etcd_store_t *self)
+{
+    self->has_asked = false;
+    int rc = dt_client_run (self->client);
+    dt_assert (rc == 0);
+}
+
+void etcd_store_on_ready (tcp_source_t *source, uint32_t events)
+{
+    (void) events;
+    s_run_client ((etcd_store_t *) source);
+}
+
+// Requests leave before anything is written to clients: the nodes work meanwhile.
+static void s_attend (void *store)
+{
+    etcd_store_t *self = store;
+    self->attends = false;
+    if (self->is_closed) { // this turn may have an event for it yet
+        tcp_loop_finish (self->loop, free, self);
+        return;
+    }
+    if (self->has_asked && self->client) {
+        s_run_client (self);
+    }
+    etcd_store_hand_out (self);
+}
