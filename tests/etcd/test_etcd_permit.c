@@ -229,6 +229,31 @@ START_TEST (a_transaction_needs_everything_in_it_at_every_depth)
 }
 END_TEST
 
+START_TEST (each_lease_of_a_transaction_is_checked_once)
+{
+    enum { PUTS = 6 };
+    static const int64_t ids[PUTS] = {9, 0, INT64_MAX, 9, 3, INT64_MAX};
+    Etcdserverpb__PutRequest puts[PUTS];
+    Etcdserverpb__RequestOp operations[PUTS], *pointers[PUTS];
+    Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
+    s_grant ("one", WRITE, s_key ("w"), s_key (""));
+    for (size_t i = 0; i < PUTS; i++) {
+        puts[i] = (Etcdserverpb__PutRequest){.key = s_key ("w"), .lease = ids[i]};
+        operations[i] = (Etcdserverpb__RequestOp){
+            .request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT, .request_put = &puts[i]};
+        pointers[i] = &operations[i];
+    }
+    txn.success = pointers;
+    txn.n_success = PUTS;
+    etcd_lease_needs_t leases;
+    ck_assert (etcd_permit (s_users, "ann", &txn.base, &leases, &(etcd_error_t){0}));
+    ck_assert_uint_eq (leases.rights, ETCD_MAY_WRITE);
+    ck_assert_uint_eq (leases.count, 3);
+    ck_assert_mem_eq (leases.ids, ((const int64_t[]){3, 9, INT64_MAX}), 3 * sizeof (int64_t));
+    free (leases.ids);
+}
+END_TEST
+
 START_TEST (locks_and_elections_need_the_keys_of_their_queue)
 {
     V3lockpb__LockRequest lock = V3LOCKPB__LOCK_REQUEST__INIT;
@@ -422,6 +447,7 @@ int main (void)
     tcase_set_timeout (tcase, 60);
     tcase_add_loop_test (tcase, a_range_is_permitted_if_each_of_its_keys_is, 1, 4);
     tcase_add_test (tcase, a_transaction_needs_everything_in_it_at_every_depth);
+    tcase_add_test (tcase, each_lease_of_a_transaction_is_checked_once);
     tcase_add_test (tcase, locks_and_elections_need_the_keys_of_their_queue);
     tcase_add_test (tcase, a_request_without_a_rule_needs_the_role_root);
     tcase_add_test (tcase, every_method_has_a_rule);

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/dt_memory.h"
 #include "dtkv/etcd/proto/dongtingpb.pb-c.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/proto/healthpb.pb-c.h"
@@ -109,7 +108,8 @@ bool etcd_permit_range (const etcd_users_t *users, const etcd_user_t *user, unsi
 typedef struct {
     const etcd_users_t *users;
     const etcd_user_t *user; // does not have the role root
-    etcd_lease_needs_t leases;
+    dt_buffer_t lease_ids;   // int64_t, as often as the request names them
+    unsigned lease_rights;
 } s_check_t;
 
 static bool s_may (const s_check_t *self, unsigned rights, const ProtobufCBinaryData *key,
@@ -120,17 +120,34 @@ static bool s_may (const s_check_t *self, unsigned rights, const ProtobufCBinary
 
 static bool s_need_lease (s_check_t *self, unsigned rights, int64_t id)
 {
-    etcd_lease_needs_t *leases = &self->leases;
-    bool is_new = id > 0;
-    for (size_t i = 0; is_new && i < leases->count; i++) {
-        is_new = leases->ids[i] != id;
-    }
-    if (is_new) {
-        leases->ids = dt_realloc (leases->ids, (leases->count + 1) * sizeof *leases->ids);
-        leases->ids[leases->count++] = id;
-        leases->rights |= rights;
+    if (id > 0) {
+        dt_buffer_append (&self->lease_ids, &id, sizeof id);
+        self->lease_rights |= rights;
     }
     return true;
+}
+
+static int s_compare_ids (const void *one, const void *other)
+{
+    const int64_t a = *(const int64_t *) one, b = *(const int64_t *) other;
+    return (a > b) - (a < b);
+}
+
+// One transaction can name tens of thousands of leases, so repetitions are found by sorting.
+static etcd_lease_needs_t s_take_leases (s_check_t *self)
+{
+    etcd_lease_needs_t leases = {.rights = self->lease_rights};
+    size_t bytes = self->lease_ids.bytes;
+    if (bytes > 0) {
+        leases.ids = (void *) dt_buffer_detach (&self->lease_ids, &bytes);
+        qsort (leases.ids, bytes / sizeof *leases.ids, sizeof *leases.ids, s_compare_ids);
+    }
+    for (size_t i = 0; i < bytes / sizeof *leases.ids; i++) {
+        if (i == 0 || leases.ids[i] != leases.ids[leases.count - 1]) {
+            leases.ids[leases.count++] = leases.ids[i];
+        }
+    }
+    return leases;
 }
 
 static bool s_any_user (s_check_t *self, const void *message)
@@ -234,7 +251,7 @@ static bool s_list_leases (s_check_t *self, const void *message)
 {
     static const ProtobufCBinaryData zero = {1, (uint8_t *) ""};
     (void) message;
-    self->leases.rights = s_may (self, ETCD_MAY_READ, &zero, &zero) ? 0 : ETCD_MAY_READ;
+    self->lease_rights = s_may (self, ETCD_MAY_READ, &zero, &zero) ? 0 : ETCD_MAY_READ;
     return true;
 }
 
@@ -429,10 +446,10 @@ bool etcd_permit (const etcd_users_t *users, const char *name, const ProtobufCMe
     s_check_t check = {.users = users, .user = user ? user : &stranger};
     if (etcd_user_has_role (check.user, ETCD_ROOT) || !rule->permits ||
         rule->permits (&check, request)) {
-        *leases = check.leases;
+        *leases = s_take_leases (&check);
         return true;
     }
-    free (check.leases.ids);
+    dt_buffer_deinit (&check.lease_ids);
     *error = user || rule->permits != s_only_root ? ETCD_ERROR_PERMISSION_DENIED
                                                   : ETCD_ERROR_USER_NOT_FOUND;
     return false;
