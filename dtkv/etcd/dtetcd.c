@@ -243,6 +243,7 @@ static int s_run (dtetcd_t *self)
     // One thread serves everybody: it must not wait for whoever reads the log.
     dt_log_queue_t *lines = dt_log_queue_new (&self->env, dt_log_take_to_stderr, NULL);
     dt_env_posix_log_through (&self->env, lines);
+    dtetcd_options_warn (&self->options, &self->env);
     int rc = s_start (self);
     if (rc == 0) {
         rc = s_serve (self);

@@ -1,7 +1,6 @@
 #include "dtkv/etcd/dtetcd_options.h"
 
 #include <ctype.h>
-#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +14,7 @@
 #include "base/dt_settings_posix.h"
 #include "base/dt_word.h"
 #include "transport/protocol/group_settings.h"
+#include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_endpoint.h"
 
 static const struct {
@@ -150,27 +150,52 @@ static bool s_parse_group (uint32_t *id, const char *text)
     return !*text || (number > 0 && number <= UINT32_MAX);
 }
 
+static uint64_t s_min (uint64_t one, uint64_t other)
+{
+    return one < other ? one : other;
+}
+
+// A limit above the cluster's is not refused, because such flags are often copied from etcd.
 static int s_parse_limits (dtetcd_options_t *self)
 {
-    const uint64_t items_max = s_group_maxima[GROUP_SETTING_BATCH_ITEMS_MAX];
-    const uint64_t bytes_max = s_group_maxima[GROUP_SETTING_VALUE_BYTES_MAX];
     const char *rest = self->max_txn_ops;
     uint64_t operations = 0, bytes = 0;
-    if (dt_quantity_digits (&rest, items_max / ETCD_TXN_LISTS, &operations) != 0 || *rest ||
-        operations == 0) {
-        return s_complain ("max-txn-ops must be a number from 1 to %" PRIu64 ", not '%.60s': the "
-                           "store takes at most %" PRIu64 " comparisons and operations in a "
-                           "transaction, both branches included",
-                           items_max / ETCD_TXN_LISTS, self->max_txn_ops, items_max);
+    if (dt_quantity_digits (&rest, INT64_MAX, &operations) != 0 || *rest || operations == 0) {
+        return s_complain ("max-txn-ops must be a number above 0, not '%.60s'", self->max_txn_ops);
     }
-    if (dt_quantity_size (self->max_request_bytes, &bytes) != 0 || bytes < REQUEST_BYTES_MIN ||
-        bytes > bytes_max) {
-        return s_complain ("max-request-bytes must be a size from %d to %" PRIu64 " bytes, not "
-                           "'%.60s': the store takes no value above %" PRIu64 " MiB",
-                           REQUEST_BYTES_MIN, bytes_max, self->max_request_bytes, bytes_max >> 20);
+    if (dt_quantity_size (self->max_request_bytes, &bytes) != 0 || bytes < REQUEST_BYTES_MIN) {
+        return s_complain ("max-request-bytes must be a size of at least %d bytes, not '%.60s'",
+                           REQUEST_BYTES_MIN, self->max_request_bytes);
     }
-    self->limits = (etcd_request_limits_t){.bytes = bytes, .txn_operations = operations};
+    self->asked_txn_operations = operations;
+    self->limits = (etcd_request_limits_t){
+        .asked_bytes = s_min (bytes, INT32_MAX),
+        .bytes = s_min (bytes, PROTOCOL_FRAME_BYTES_MAX),
+        .value_bytes = s_min (bytes, s_group_maxima[GROUP_SETTING_VALUE_BYTES_MAX]),
+        .txn_operations =
+            s_min (operations, s_group_maxima[GROUP_SETTING_BATCH_ITEMS_MAX] / ETCD_TXN_LISTS),
+    };
     return 0;
+}
+
+void dtetcd_options_warn (const dtetcd_options_t *self, const dt_env_t *env)
+{
+    const etcd_request_limits_t *limits = &self->limits;
+    if (limits->asked_bytes > limits->value_bytes) {
+        dt_log_warn (env, "dtetcd",
+                     "max-request-bytes is %s, but the cluster takes at most %zu MiB in one value, "
+                     "and just under %d MiB in one request; anything larger is refused with "
+                     "`request is too large`",
+                     self->max_request_bytes, limits->value_bytes >> 20,
+                     PROTOCOL_FRAME_BYTES_MAX >> 20);
+    }
+    if (self->asked_txn_operations > limits->txn_operations) {
+        dt_log_warn (
+            env, "dtetcd",
+            "max-txn-ops is %s, but the cluster takes at most %zu; a larger transaction is "
+            "refused with `too many operations in txn request`",
+            self->max_txn_ops, limits->txn_operations);
+    }
 }
 
 static int s_parse_retention (dtetcd_options_t *self)

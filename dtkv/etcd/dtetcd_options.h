@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/dt_env.h"
 #include "dtkv/etcd/rpc/etcd_request_limits.h"
 #include "dtkv/etcd/rpc/etcd_version.h"
 #include "dtkv/etcd/store/etcd_retention.h"
@@ -54,22 +55,27 @@
        "History to keep when compacting automatically: a number of hours or a duration like "      \
        "30m, or a number of changes. 0: no automatic compaction.")                                 \
     X (max_txn_ops, "max-txn-ops", "128",                                                          \
-       "Most comparisons in a transaction, and most operations in each of its branches. At most "  \
-       "33333.")                                                                                   \
+       "Most comparisons in a transaction, and most operations in each of its branches. The "      \
+       "cluster takes at most 33333.")                                                             \
     X (max_request_bytes, "max-request-bytes", "1572864",                                          \
-       "Size of the largest request that a client may send, from 1KiB to 4MiB.")                   \
+       "Size of the largest request that a client may send, at least 1KiB. The cluster takes "     \
+       "at most 8MiB, and 4MiB in one value.")                                                     \
     X (log_level, "log-level", "info", "Lowest level that is logged: debug, info, warn or error.")
 
 typedef struct {
 #define DTETCD_MEMBER(member, ...) char *member; // owned, never NULL once read
     DTETCD_SETTINGS (DTETCD_MEMBER)
 #undef DTETCD_MEMBER
-    etcd_version_t reported;      // The setting `etcd-version`, parsed.
-    uint32_t group_id;            // The setting `group`, parsed; 0 if it is empty.
-    etcd_request_limits_t limits; // The settings `max-...`, parsed.
-    etcd_retention_t retention;   // The settings `auto-compaction-...`, parsed.
-    bool help, version;           // print and exit
+    etcd_version_t reported;       // The setting `etcd-version`, parsed.
+    uint32_t group_id;             // The setting `group`, parsed; 0 if it is empty.
+    etcd_request_limits_t limits;  // The settings `max-...`, as far as the cluster can take them.
+    uint64_t asked_txn_operations; // The setting `max-txn-ops`, parsed.
+    etcd_retention_t retention;    // The settings `auto-compaction-...`, parsed.
+    bool help, version;            // print and exit
 } dtetcd_options_t;
+
+// Log a warning for each setting that cannot take full effect.
+void dtetcd_options_warn (const dtetcd_options_t *self, const dt_env_t *env);
 
 // Read all sources. DT_ERR_USAGE: a setting is wrong; the reason is on standard error.
 int dtetcd_options_read (dtetcd_options_t *self, int argc, char **argv);

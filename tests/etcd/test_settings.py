@@ -5,7 +5,9 @@ import json
 import time
 import urllib.error
 
+import grpc
 from etcd_lib import Gateway, program
+from etcd_wire import Messages, Wire
 import lib
 from lib import check, check_equal, until
 from test_access import Guarded
@@ -121,12 +123,50 @@ def test_the_limits_on_requests_are_settings(workspace):
     check(f"vs. {2048 + 512 * 1024})" in ran.err, f"gRPC's own limit follows: {ran.err}")
 
 
+def test_limits_above_those_of_the_cluster_are_taken_with_a_warning(workspace):
+    flags = ("--max-txn-ops=100000", f"--max-request-bytes={10 * MIB}")
+    gateway = Gateway(workspace, workspace.node().endpoint, "dtetcd", *flags).start()
+    for text in (
+        "at most 4 MiB in one value, and just under 8 MiB in one request",
+        "max-txn-ops is 100000, but the cluster takes at most 33333",
+        "for etcd: value-bytes-max=4MiB",
+        "for etcd: batch-items-max=99999",
+    ):
+        until(lambda text=text: text in gateway.log(), text)
+    messages = Messages(workspace)
+    wire, rpc = Wire(gateway, messages), messages.etcdserverpb
+    watch = wire.stream("/etcdserverpb.Watch/Watch")
+    watch.send(rpc.WatchRequest(create_request={"key": b"0", "range_end": b"9", "prev_kv": True}))
+    until(lambda: watch.answers, "the watch is created")
+
+    def txn(*sizes):
+        puts = [{"key": b"%d" % at, "value": bytes(size)} for at, size in enumerate(sizes)]
+        request = rpc.TxnRequest(success=[{"request_put": each} for each in puts])
+        try:
+            wire.call("/etcdserverpb.KV/Txn", request)
+        except grpc.RpcError as error:
+            return error.details()
+        return None
+
+    served = ((4 * MIB, 4 * MIB - 1024), (4 * MIB,))
+    for sizes in served:
+        check_equal(txn(*sizes), None, sizes)
+    for sizes in ((4 * MIB + 1,), (4 * MIB, 4 * MIB - 64), (3 * MIB,) * 3):
+        check_equal(txn(*sizes), "etcdserver: request is too large", sizes)
+    check(f"vs. {10 * MIB + 512 * 1024})" in txn(11 * MIB), "gRPC's own limit follows the flag")
+    until(lambda: len(watch.answers) == 3, "the watch gets the largest requests")
+    seen = [tuple(len(event.kv.value) for event in each.events) for each in watch.answers[1:]]
+    check_equal(tuple(seen), served)
+    check_equal(len(watch.answers[2].events[0].prev_kv.value), 4 * MIB)
+    answer = wire.call("/etcdserverpb.KV/Put", rpc.PutRequest(key=b"0", prev_kv=True))
+    check_equal(len(answer.prev_kv.value), 4 * MIB, "the largest value as a previous one")
+
+
 def test_values_that_cannot_work_stop_the_start(workspace):
     for flags, cause in (
-        ("--max-txn-ops=33334", "from 1 to 33333"),
-        ("--max-txn-ops=0", "from 1 to 33333"),
+        ("--max-txn-ops=0", "a number above 0"),
         ("--max-txn-ops=12x", "not '12x'"),
-        ("--max-request-bytes=10485760", "the store takes no value above 4 MiB"),
+        ("--max-request-bytes=1000", "at least 1024 bytes"),
         ("--auto-compaction-mode=hourly", "periodic or revision"),
         ("--auto-compaction-retention=1d", "hours or a duration"),
         ("--auto-compaction-mode=revision --auto-compaction-retention=5m", "a number of changes"),

@@ -15,6 +15,7 @@
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/auth/etcd_guard.h"
 #include "dtkv/etcd/auth/etcd_token.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_login.h"
 
 enum {
@@ -120,7 +121,7 @@ static s_auth_t *s_new (etcd_call_t *call, const ProtobufCMessage *request, s_st
     self->guard = etcd_guard_of (call);
     self->store = etcd_call_store (call);
     self->step = step;
-    self->request = etcd_guard_copy (request);
+    self->request = etcd_message_copy (request);
     etcd_call_set_context (call, self);
     etcd_call_charge (call, (ptrdiff_t) protobuf_c_message_get_packed_size (request));
     return self;

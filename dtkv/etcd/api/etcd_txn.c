@@ -5,6 +5,7 @@
 
 #include "dtkv/etcd/api/etcd_kv.h"
 #include "dtkv/etcd/api/etcd_unary.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_txn_check.h"
 #include "dtkv/etcd/store/etcd_txn_plan.h"
 #include "dtkv/etcd/store/etcd_txn_prune.h"
@@ -110,16 +111,6 @@ static void s_complete (s_txn_t *self)
 
 static void s_begin (s_txn_t *self);
 
-static Etcdserverpb__TxnRequest *s_copy (const Etcdserverpb__TxnRequest *request)
-{
-    size_t bytes = etcdserverpb__txn_request__get_packed_size (request);
-    uint8_t *packed = dt_malloc (bytes);
-    etcdserverpb__txn_request__pack (request, packed);
-    Etcdserverpb__TxnRequest *copy = etcdserverpb__txn_request__unpack (NULL, bytes, packed);
-    free (packed);
-    return copy;
-}
-
 static void s_on_pruned (void *user, const dt_result_t *failure)
 {
     s_txn_t *self = user;
@@ -136,7 +127,7 @@ static void s_prune (s_txn_t *self)
 {
     etcd_txn_plan_deinit (&self->plan);
     protobuf_c_message_free_unpacked ((ProtobufCMessage *) self->pruned, NULL);
-    self->pruned = s_copy (self->request);
+    self->pruned = etcd_message_copy (&self->request->base);
     etcd_txn_prune (self->store, self->pruned, s_on_pruned, self);
 }
 
@@ -250,7 +241,7 @@ static void s_start (etcd_call_t *call, const Etcdserverpb__TxnRequest *request,
     self->store = store;
     self->is_put = is_put;
     // The message is gone when this returns, and the answer has the request's shape.
-    self->request = s_copy (request);
+    self->request = etcd_message_copy (&request->base);
     s_begin (self);
 }
 

@@ -20,13 +20,13 @@
 #include "dtkv/etcd/api/etcd_feed.h"
 #include "dtkv/etcd/api/etcd_watch_state.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_store.h"
 
 enum {
-    S_FRAGMENT_BYTES = 2 * 1024 * 1024, // etcd's limit of a request, and what gRPC adds
-    S_NOTIFY_MS = 5000,                 // between answers that say how far a watch is
-    S_REQUEST_BYTES = 256,              // of memory for one, beside what is in it
-    S_ASK_MS = 2500,                    // for the store to say how far it is
+    S_NOTIFY_MS = 5000,    // between answers that say how far a watch is
+    S_REQUEST_BYTES = 256, // of memory for one, beside what is in it
+    S_ASK_MS = 2500,       // for the store to say how far it is
 };
 
 typedef struct s_stream s_stream_t;
@@ -481,20 +481,11 @@ static s_stream_t *s_open (etcd_call_t *call)
     self->end = &self->first;
     self->progress_end = &self->progress;
     self->paused_end = &self->paused;
-    etcd_watch_state_init (&self->state, S_FRAGMENT_BYTES, s_on_answer, self);
+    // As in etcd, a fragment is as large as a request may be.
+    const size_t fragment_bytes = etcd_request_limits_message_bytes (etcd_call_limits (call));
+    etcd_watch_state_init (&self->state, fragment_bytes, s_on_answer, self);
     etcd_call_set_context (call, self);
     return self;
-}
-
-static Etcdserverpb__WatchRequest *s_copy (const ProtobufCMessage *message)
-{
-    size_t bytes = protobuf_c_message_get_packed_size (message);
-    uint8_t *packed = dt_malloc (bytes);
-    protobuf_c_message_pack (message, packed);
-    Etcdserverpb__WatchRequest *copy = etcdserverpb__watch_request__unpack (NULL, bytes, packed);
-    free (packed);
-    dt_assert (copy);
-    return copy;
 }
 
 static void s_on_message (etcd_call_t *call, const ProtobufCMessage *message)
@@ -505,7 +496,7 @@ static void s_on_message (etcd_call_t *call, const ProtobufCMessage *message)
         return;
     }
     s_request_t *request = dt_zalloc (1, sizeof *request);
-    request->message = s_copy (message);
+    request->message = etcd_message_copy (message);
     request->denial = etcd_call_denial (call) ? dt_strdup (etcd_call_denial (call)) : NULL;
     request->bytes = S_REQUEST_BYTES + protobuf_c_message_get_packed_size (message);
     s_charge (self, 1, request->bytes);

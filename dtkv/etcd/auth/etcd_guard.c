@@ -11,6 +11,7 @@
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/etcd/auth/etcd_lease_permit.h"
 #include "dtkv/etcd/auth/etcd_token.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_txn_check.h"
 
 enum { S_HELD_BYTES = 256 }; // of memory for a held request, besides its contents
@@ -327,7 +328,7 @@ static s_hold_t *s_hold (etcd_guard_t *guard, etcd_call_t *call, const ProtobufC
         call->hold = self;
     }
     s_held_t *held = dt_zalloc (1, sizeof *held);
-    held->request = etcd_guard_copy (request);
+    held->request = etcd_message_copy (request);
     held->bytes = S_HELD_BYTES + protobuf_c_message_get_packed_size (request);
     etcd_call_charge (call, (ptrdiff_t) held->bytes);
     *self->end = held;
@@ -470,15 +471,4 @@ const etcd_users_t *etcd_guard_admit (etcd_guard_t *self, etcd_call_t *call,
         return NULL;
     }
     return users;
-}
-
-ProtobufCMessage *etcd_guard_copy (const ProtobufCMessage *request)
-{
-    size_t bytes = protobuf_c_message_get_packed_size (request);
-    uint8_t *packed = dt_malloc (bytes + 1);
-    protobuf_c_message_pack (request, packed);
-    ProtobufCMessage *copy = protobuf_c_message_unpack (request->descriptor, NULL, bytes, packed);
-    dt_assert (copy);
-    free (packed);
-    return copy;
 }

@@ -45,7 +45,4 @@ bool etcd_guard_is_off (const etcd_guard_t *self);
 const etcd_users_t *etcd_guard_admit (etcd_guard_t *self, etcd_call_t *call,
                                       const ProtobufCMessage *request);
 
-// Copy a request. Free the copy with protobuf_c_message_free_unpacked.
-ProtobufCMessage *etcd_guard_copy (const ProtobufCMessage *request);
-
 #endif // ETCD_GUARD_H

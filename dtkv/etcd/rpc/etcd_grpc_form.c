@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_grpc.h"
 
 // --- answers -------------------------------------------------------------------------------------
@@ -36,11 +37,16 @@ static bool s_read_prefix (etcd_call_t *call, const uint8_t *prefix, size_t *len
                           "grpc: compressed flag set with identity or empty encoding");
         return false;
     }
-    const size_t length_max = etcd_request_limits_message_bytes (etcd_call_limits (call));
+    const etcd_request_limits_t *limits = etcd_call_limits (call);
+    const size_t length_max = limits->asked_bytes + ETCD_GRPC_OVERHEAD_BYTES;
     if (*length > length_max) {
         etcd_call_refuse (call, ETCD_RESOURCE_EXHAUSTED,
                           "grpc: received message larger than max (%zu vs. %zu)", *length,
                           length_max);
+        return false;
+    }
+    if (*length > etcd_request_limits_message_bytes (limits)) {
+        etcd_error_refuse (call, ETCD_ERROR_REQUEST_TOO_LARGE);
         return false;
     }
     return true;

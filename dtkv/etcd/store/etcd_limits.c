@@ -441,7 +441,7 @@ void etcd_limits_start (etcd_limits_t *self, etcd_store_t *store,
                         const etcd_store_options_t *options, const etcd_request_limits_t *requests)
 {
     *self = (etcd_limits_t){.store = store, .options = *options, .retry_ms = S_RETRY_MS_MIN};
-    self->value_bytes = (requests->bytes + S_KIB - 1) / S_KIB * S_KIB;
+    self->value_bytes = (requests->value_bytes + S_KIB - 1) / S_KIB * S_KIB;
     self->items = ETCD_TXN_LISTS * (uint64_t) requests->txn_operations;
     self->options.client_url = etcd_store_client_url (store);
     s_begin_round (self);
