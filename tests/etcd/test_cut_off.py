@@ -79,6 +79,8 @@ def test_a_gateway_whose_node_is_cut_off_hides_no_write(workspace: Workspace) ->
             ):
                 check(error in OUTAGES, f"the only node lacks an acknowledged write: {error}")
             check_equal(health.result()[0], 503)
+        client.do("maintenance/defragment")
+        check_equal(term(client.do("maintenance/hash")), old_term, "the hash of the own node")
         expect(gateway.url + "/livez", (200, "ok\n"))
         answer = Client(later).do("kv/range", **KEY, serializable=True)
         check_equal((answer["kvs"][0]["value"], term(answer)), (b64("old"), old_term))
