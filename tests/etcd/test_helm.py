@@ -74,6 +74,7 @@ def test_the_chart_works_as_a_subchart(workspace):
     for each in (*made.values(), pod):
         labels = each["metadata"]["labels"]
         check({**selector, "team": "a"}.items() <= labels.items(), f"labels: {labels}")
+        check(labels["helm.sh/chart"].startswith("dongting-"), f"labels: {labels}")
         check_equal(each["metadata"]["annotations"], {"owner": "c" if each is pod else "b"})
     check_equal(owner["volumeClaimTemplates"][0]["metadata"], {"name": "data"})
     node, gateway = pod["spec"]["containers"]

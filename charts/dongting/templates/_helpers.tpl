@@ -23,6 +23,7 @@ app.kubernetes.io/instance: {{ include "dongting.name" . | quote }}
 {{- define "dongting.metadata" -}}
 {{- $values := .root.Values }}
 {{- $standard := dict "app.kubernetes.io/managed-by" .root.Release.Service "app.kubernetes.io/version" .root.Chart.AppVersion }}
+{{- $_ := printf "%s-%s" .root.Chart.Name .root.Chart.Version | replace "+" "_" | trunc 63 | trimAll "-_." | set $standard "helm.sh/chart" }}
 {{- $selector := include "dongting.selector" .root | fromYaml -}}
 labels: {{- mergeOverwrite $standard ($values.commonLabels | default dict) (.labels | default dict) $selector | toYaml | nindent 2 }}
 {{- with mergeOverwrite dict ($values.commonAnnotations | default dict) (.annotations | default dict) }}
