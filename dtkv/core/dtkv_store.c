@@ -603,6 +603,10 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     if (self->history.bytes_max) {
         dtkv_recording_finish (&self->tree, self->applied_index);
         dtkv_history_trim (&self->history);
+        if (self->history.next != self->history_dated) {
+            self->history_dated = self->history.next;
+            self->history_ms = entry->wall_ms;
+        }
         if (!self->tree.history &&
             (entry->type == DT_ENTRY_COMMAND || entry->type == DT_ENTRY_CLOCK)) {
             self->history.floor = self->applied_index;

@@ -40,6 +40,8 @@ struct dtkv_store {
     bool is_history_inherited; // Its limit is the node's, not the group's own.
     uint64_t history_saved_above; // As the options say.
     uint64_t history_start;       // The history's floor when the store had been loaded.
+    uint64_t history_dated;       // The events before this position
+    uint64_t history_ms;          // were made by this wall time.
     uint64_t pace_from_ms; // cluster time since which
     uint64_t pace_bytes;   // so much was changed, in the history's measure
     uint64_t applied_index;

@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 
+#include "dtkv/client/calls/client_seek.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/core/tree/dtkv_path.h"
@@ -129,14 +130,19 @@ static bool s_scan (s_scan_t *self, document_caller_t *caller, dt_bytes_t path)
     return is_older;
 }
 
-// Whether the history shows that nothing to revert was removed below a path after an index.
-static bool s_has_lost_nothing (document_caller_t *caller, dt_bytes_t path, uint64_t index)
+// Whether the history shows that nothing to revert was removed below a path after the scan's time.
+// A diff leaves out what was created after its start, so it must start at the last older write, even
+// if that write's key is gone. If the history has no such write, the scan's is as good.
+static bool s_has_lost_nothing (document_caller_t *caller, dt_bytes_t path, const s_scan_t *scan)
 {
+    const dt_call_options_t plain = caller->options (caller, 0);
+    client_seek_t seek = {.time_ms = scan->time_ms - 1};
+    const int code = client_seek (caller->client, path, &seek, &plain);
     const dt_call_options_t options = caller->options (caller, DT_KEYS_ONLY);
-    dt_diff_range_t range = {.from_index = index};
+    dt_diff_range_t range = {.from_index = seek.is_found ? seek.index : scan->older_index};
     dt_result_t *result = NULL;
-    bool is_whole = true;
-    for (bool more = true; more; more = is_whole && range.after.bytes > 0) {
+    bool is_whole = code == DT_SUCCESS || code == DT_COMPACTED;
+    for (bool more = is_whole; more; more = is_whole && range.after.bytes > 0) {
         dt_result_t *previous = result;
         dt_iterator_t items;
         is_whole = dt_client_diff (caller->client, path, &range, &options, &result) == DT_SUCCESS &&
@@ -150,7 +156,8 @@ static bool s_has_lost_nothing (document_caller_t *caller, dt_bytes_t path, uint
     return is_whole;
 }
 
-// A removal has no time. It is known to be older only if an older write has followed it.
+// A removal has no time. It is known to be older only if an older write has followed it, or if its
+// group has changed nothing since `time_ms`.
 // `mounts` has the path of one mount point, and gets those of the mount points behind it.
 static bool s_is_unchanged (document_caller_t *caller, json_t *mounts, uint64_t time_ms)
 {
@@ -160,8 +167,7 @@ static bool s_is_unchanged (document_caller_t *caller, json_t *mounts, uint64_t 
         s_scan_t scan = {.time_ms = time_ms, .mounts = mounts};
         is_unchanged = s_scan (&scan, caller, path);
         const bool has_never_lost = scan.child_events + 1 == scan.entries;
-        is_unchanged =
-            is_unchanged && (has_never_lost || s_has_lost_nothing (caller, path, scan.older_index));
+        is_unchanged = is_unchanged && (has_never_lost || s_has_lost_nothing (caller, path, &scan));
     }
     return is_unchanged;
 }

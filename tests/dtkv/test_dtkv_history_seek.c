@@ -82,8 +82,11 @@ START_TEST (a_write_is_never_taken_for_older_than_it_is)
 {
     const uint64_t first = s_write (100, PROTOCOL_PUT, "['a.x' '' 1]");
     const uint64_t second = s_write (200, PROTOCOL_PUT, "['a.x' '']");
-    s_write (300, PROTOCOL_MOVE, "['a.x' 'a.y']");
-    s_write (400, PROTOCOL_REMOVE, "['a.y']");
+    const uint64_t move = s_write (300, PROTOCOL_MOVE, "['a.x' 'a.y']");
+    const uint64_t removal = s_write (400, PROTOCOL_REMOVE, "['a.y']");
+    s_write (500, PROTOCOL_BATCH_REMOVE, "[[]]");
+    ck_assert_uint_eq (s_seek (0, 399), move);
+    ck_assert_uint_eq (s_seek (0, 400), removal);
     ck_assert_uint_eq (s_seek (0, 99), 0);
     ck_assert_uint_eq (s_seek (0, 199), first);
     ck_assert_uint_eq (s_seek (0, 250), second);

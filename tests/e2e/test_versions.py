@@ -249,6 +249,12 @@ def test_revert_fails_only_if_a_mounted_subtree_has_changed(workspace: Workspace
         said = "app.m is left out" if code else "has not changed"
         _says(_run(node, f"revert app {index}", code), said)
     check_equal(_run(node, "get app.url").lines, ["good"])
+    _put(node, "app.m.last good")
+    index = _put(node, "elsewhere 1")
+    _run(node, "rm app.m.last")
+    _says(_run(node, f"revert app {index}", 1), "app.m is left out")
+    index = _put(node, "elsewhere 1")
+    _says(_run(node, f"revert app {index}"), "has not changed")
 
 
 def test_a_busy_key_does_not_lower_the_limit_of_a_revert(workspace: Workspace) -> None:

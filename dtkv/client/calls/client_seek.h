@@ -16,9 +16,13 @@ typedef struct {
 
 // Search one page of the history. The result is DT_COMPACTED if the history has no such write.
 int client_seek_async (dt_client_t *self, dt_bytes_t path, const client_seek_t *seek,
-                       dt_callback_t *callback, void *user);
+                       const dt_call_options_t *options, dt_callback_t *callback, void *user);
 
 // Advance the search by a result. False: the request failed, or its reply is malformed.
 bool client_seek_advance (client_seek_t *seek, const dt_result_t *result);
+
+// Search all pages, and wait for the result.
+int client_seek (dt_client_t *self, dt_bytes_t path, client_seek_t *seek,
+                 const dt_call_options_t *options);
 
 #endif // CLIENT_SEEK_H

@@ -45,6 +45,7 @@ int dtkv_history_seek (const dtkv_view_t *view, const dtkv_request_t *request, d
 {
     const dtkv_history_t *history = view->history;
     const uint64_t time_ms = request->number;
+    const bool is_any_old = time_ms == 0 || (view->history_ms != 0 && view->history_ms <= time_ms);
     const uint64_t first = dtkv_history_find (history, dtkv_history_oldest (history));
     const uint64_t end =
         request->to_index ? dtkv_history_find (history, request->to_index) : history->next;
@@ -64,7 +65,7 @@ int dtkv_history_seek (const dtkv_view_t *view, const dtkv_request_t *request, d
         if (left > 0) {
             left--;
             passed = entry;
-        } else if (time_ms == 0 || s_was_made_by (event, time_ms)) {
+        } else if (is_any_old || s_was_made_by (event, time_ms)) {
             return s_reply (reply, entry, NULL);
         }
     }

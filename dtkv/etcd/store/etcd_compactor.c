@@ -97,7 +97,7 @@ static void s_on_sought (void *user, const dt_result_t *result)
 static void s_seek (etcd_compactor_t *self)
 {
     ETCD_STORE_ASK (self->store, s_on_sought, self, client_seek_async,
-                    etcd_store_root (self->store), &self->seek);
+                    etcd_store_root (self->store), &self->seek, NULL);
 }
 
 // The gateway's own samples need no wall clock, and also date removals. The times in the history are
