@@ -429,7 +429,8 @@ static uint64_t s_shown (raft_core_t *self, raft_node_id_t id)
 }
 
 // Whether members showed directories that the configuration does not know yet, and it is time to
-// note them, all at once if they come soon [RAFT-29].
+// note them, all at once if they come soon [RAFT-29]. The group stays awake until then, because a
+// sleeping leader has no deadline.
 static bool s_has_new_directories (raft_core_t *self, const raft_config_t *config)
 {
     bool all = true;
@@ -444,6 +445,7 @@ static bool s_has_new_directories (raft_core_t *self, const raft_config_t *confi
     if (!news || all) {
         return news;
     }
+    raft_sleep_wake (self, "data directories have yet to be recorded");
     int64_t timeouts =
         raft_level_is_founding (self) ? FOUNDERS_AFTER_TIMEOUTS : DIRECTORIES_AFTER_TIMEOUTS;
     return self->now_ns - self->lead.since_ns > timeouts * raft_core_promise_ns (self);

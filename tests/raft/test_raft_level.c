@@ -255,6 +255,21 @@ START_TEST (founder_that_is_down_from_the_start_is_left_out)
 }
 END_TEST
 
+START_TEST (new_group_stays_awake_until_it_has_recorded_its_founders)
+{
+    leader_setup_t setup = {.voters = 123, .founding = true};
+    group_settings_give (&setup.options.presets, GROUP_SETTING_SLEEP_AFTER, LEADER_TIMEOUT_MS);
+    leader_elect (setup);
+    leader_step ((raft_event_t){.kind = RAFT_EVENT_PEER_LOST, .peer_lost.node = 3});
+    for (int ms = 0; ms < 2 * FOUNDERS_MS && !leader_status ().asleep; ms += LEADER_HEARTBEAT_MS) {
+        leader_pass (LEADER_HEARTBEAT_MS, 0);
+        leader_reply (2, (raft_append_reply_t){.asleep = true, .applied = leader_status ().last});
+    }
+    ck_assert (leader_status ().asleep);
+    ck_assert_uint_ne (raft_config_node (leader_config (), 2)->directory_id, 0);
+}
+END_TEST
+
 START_TEST (request_does_not_wait_long_for_a_founder_that_is_down)
 {
     leader_elect ((leader_setup_t){.voters = 123, .founding = true});
@@ -300,6 +315,7 @@ int main (void)
     tcase_add_test (tests, new_group_does_not_begin_above_its_leader);
     tcase_add_loop_test (tests, new_group_does_not_begin_above_the_other_groups_of_its_node, 0, 6);
     tcase_add_test (tests, founder_that_is_down_from_the_start_is_left_out);
+    tcase_add_test (tests, new_group_stays_awake_until_it_has_recorded_its_founders);
     tcase_add_test (tests, request_does_not_wait_long_for_a_founder_that_is_down);
     tcase_add_test (tests, older_founder_counts_although_another_one_is_down);
     suite_add_tcase (suite, tests);
