@@ -1,5 +1,6 @@
 // Whether a group needs a revival, and which replica it starts from.
 
+#include "base/dt_assert.h"
 #include "raft/core/raft_quorum.h"
 #include "raft/core/raft_revival.h"
 
@@ -132,6 +133,8 @@ static const raft_survivor_t *s_best (const s_all_t *all)
             best = survivor;
         }
     }
+    dt_assert (!best || s_log_revival (best) == s_log_revival (surest));
+    dt_assert (!best || s_has_commits (best, surest));
     return best;
 }
 
@@ -160,11 +163,34 @@ static void s_sort_out (const s_all_t *all, raft_revival_plan_t *plan)
     (void) raft_node_list_remove (&plan->left_out, source->node);
 }
 
+// Survivors come from the network, so only what the rules above establish for any input is asserted.
+static void s_check (const s_all_t *all, const raft_revival_plan_t *plan)
+{
+    const raft_survivor_t *source = plan->witness;
+    dt_assert (s_has_data (source));
+    dt_assert (plan->revival <= RAFT_REVIVALS_MAX);
+    dt_assert (plan->invited.count < RAFT_CONFIG_NODES_MAX);
+    dt_assert (!raft_node_list_has (&plan->invited, source->node));
+    dt_assert (!raft_node_list_has (&plan->left_out, source->node));
+    for (size_t i = 0; i < all->count; i++) {
+        const raft_survivor_t *other = &all->items[i];
+        dt_assert (raft_term_revival (other->term) < plan->revival);
+        if (raft_node_list_has (&plan->invited, other->node)) {
+            dt_assert (!raft_node_list_has (&plan->left_out, other->node));
+            dt_assert (s_lists (source, other));
+            dt_assert (s_has_commits (source, other)); // It never has to undo a commit.
+        }
+    }
+}
+
 raft_revival_plan_t raft_revival_plan (const raft_survivor_t *survivors, size_t count,
                                        uint64_t revival)
 {
     s_all_t all = {survivors, count, 0};
     for (size_t i = 0; i < count; i++) {
+        for (size_t j = 0; j < i; j++) {
+            dt_assert (survivors[j].node != survivors[i].node);
+        }
         const uint64_t own = raft_term_revival (survivors[i].term);
         all.revival = own > all.revival ? own : all.revival;
     }
@@ -185,6 +211,7 @@ raft_revival_plan_t raft_revival_plan (const raft_survivor_t *survivors, size_t 
     } else {
         plan.revival = all.revival + 1;
         s_sort_out (&all, &plan);
+        s_check (&all, &plan);
     }
     return plan;
 }
