@@ -204,6 +204,7 @@ static protocol_revived_t s_describe (const raft_revival_plan_t *plan)
     };
 }
 
+// DT_ERR_BAD_CHANGE: the replica knows of another source for the plan's number.
 static int s_tell (const s_look_t *look, const raft_revival_plan_t *plan,
                    const raft_survivor_t *survivor, raft_call_reply_t *reply)
 {
@@ -221,9 +222,9 @@ static int s_tell (const s_look_t *look, const raft_revival_plan_t *plan,
     const int rc =
         s_ask (look->actor, (raft_call_t){.node_id = survivor->node, .group_id = look->group},
                &step, &answer);
-    if (rc != 0) {
+    if (rc != 0 && rc != DT_ERR_BAD_CHANGE) {
         cluster_actor_refuse (
-            reply, leads && answer.code == 0 ? DT_ERR_OUTCOME_UNKNOWN : DT_ERR_CHANGE_BUSY,
+            reply, leads && rc != DT_ERR_CHANGE_BUSY ? DT_ERR_OUTCOME_UNKNOWN : DT_ERR_CHANGE_BUSY,
             "node %u did not confirm its part (%.100s); it is safe to repeat", survivor->node,
             answer.text[0] ? answer.text : dt_error_text (rc));
     }
@@ -250,17 +251,32 @@ static void s_await (const s_look_t *look, const raft_revival_plan_t *plan, int6
     free (now);
 }
 
-static void s_carry_out (const s_look_t *look, const raft_revival_plan_t *plan, int64_t deadline_ns,
-                         raft_call_reply_t *reply)
+static int s_tell_all (const s_look_t *look, const raft_revival_plan_t *plan,
+                       raft_call_reply_t *reply)
 {
-    for (size_t i = 0; i < look->count; i++) {
-        if (raft_node_list_has (&plan->invited, look->survivors[i].node) &&
-            s_tell (look, plan, &look->survivors[i], reply) != 0) {
-            return;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < look->count; i++) {
+        if (raft_node_list_has (&plan->invited, look->survivors[i].node)) {
+            rc = s_tell (look, plan, &look->survivors[i], reply);
         }
     }
-    if (s_tell (look, plan, plan->witness, reply) == 0) {
+    return rc ? rc : s_tell (look, plan, plan->witness, reply);
+}
+
+// A number that another source may have used is skipped, so that this revival supersedes that one.
+static void s_carry_out (const s_look_t *look, raft_revival_plan_t *plan, int64_t deadline_ns,
+                         raft_call_reply_t *reply)
+{
+    int rc = s_tell_all (look, plan, reply);
+    while (rc == DT_ERR_BAD_CHANGE && plan->revival < RAFT_REVIVALS_MAX) {
+        plan->revival++;
+        rc = s_tell_all (look, plan, reply);
+    }
+    if (rc == 0) {
         s_await (look, plan, deadline_ns, reply);
+    } else if (rc == DT_ERR_BAD_CHANGE) {
+        plan->verdict = RAFT_REVIVAL_USED_UP;
+        (void) s_refuse_plan (look, plan, reply);
     }
 }
 
@@ -268,12 +284,12 @@ static void s_revive (const s_look_t *look, const protocol_revive_t *request, in
                       raft_call_reply_t *reply)
 {
     const cluster_group_t *group = cluster_catalog_group (&look->actor->copy, look->group);
-    const raft_revival_plan_t plan =
+    raft_revival_plan_t plan =
         raft_revival_plan (look->survivors, look->count, group ? group->revival : 0);
     if (s_refuse_plan (look, &plan, reply)) {
         return;
     }
-    const protocol_revived_t revived = s_describe (&plan);
+    protocol_revived_t revived = s_describe (&plan);
     if (request->source != 0 &&
         (request->source != revived.source || request->last_index != revived.last_index)) {
         cluster_actor_refuse (reply, DT_ERR_CHANGE_BUSY,
@@ -281,6 +297,7 @@ static void s_revive (const s_look_t *look, const protocol_revive_t *request, in
                               "again");
     } else if (!request->is_dry_run) {
         s_carry_out (look, &plan, deadline_ns, reply);
+        revived.revival = plan.revival;
     }
     if (reply->code == 0) {
         protocol_revived_write (&revived, &reply->body);

@@ -267,6 +267,15 @@ static const char *s_objection (const raft_core_t *self, const raft_revival_step
     return NULL;
 }
 
+// The source of an earlier invitation may have gone through with it, even long ago. If another source
+// took the same number, the two would write different entries with the same index and term.
+static bool s_is_taken (const raft_core_t *self, const raft_revival_step_t *step)
+{
+    const raft_revival_step_t *held = &self->revival.step;
+    return step->revival < held->revival ||
+           (step->revival == held->revival && step->source != held->source);
+}
+
 void raft_revival_step (raft_core_t *self, const raft_event_t *event, raft_effects_t *effects)
 {
     const raft_revival_step_t *step = event->revive.step;
@@ -274,9 +283,14 @@ void raft_revival_step (raft_core_t *self, const raft_event_t *event, raft_effec
     const char *why = self->role == RAFT_FAILED ? "the replica has failed"
                       : supersedes              ? NULL
                                                 : s_objection (self, step);
+    int rc = why ? DT_ERR_CHANGE_BUSY : 0;
+    if (!why && !supersedes && s_is_taken (self, step)) {
+        rc = DT_ERR_BAD_CHANGE;
+        why = "another replica may have begun a revival with this number";
+    }
     raft_effect_t *answer = raft_effects_add (effects, RAFT_EFFECT_CONFIG_ANSWER);
     answer->config_answer.request = event->revive.request;
-    answer->config_answer.rc = why ? DT_ERR_CHANGE_BUSY : 0;
+    answer->config_answer.rc = rc;
     answer->config_answer.why = why;
     if (why) {
         return;

@@ -201,6 +201,22 @@ START_TEST (a_superseded_replica_stays_stopped_and_is_a_last_resort)
 }
 END_TEST
 
+// Node 3 cannot know how far node 2 came, so it must not write other entries in the same terms.
+START_TEST (a_second_source_takes_a_later_number)
+{
+    s_begin ("12", "3");
+    s_lose (1, 1);
+    vfs_sim_crash_at (s_world.lan.nodes[2].disk, 1);
+    ck_assert_uint_ne (s_revive (3, (protocol_revive_t){0}), 0);
+    s_lose (2, 2);
+    ck_assert_uint_eq (s_revive (3, (protocol_revive_t){0}), 0);
+    ck_assert_uint_eq (s_revived.source, 3);
+    ck_assert_uint_eq (s_revived.revival, 2);
+    ck_assert (!s_revived.drops_commits);
+    ck_assert_uint_eq (few_nodes_status (&s_world, 3, 1).revival, 2);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("sim_revive");
@@ -211,6 +227,7 @@ int main (void)
     tcase_add_test (tcase, a_joint_configuration_ends_with_the_revival);
     tcase_add_loop_test (tcase, a_crash_leaves_the_old_group_or_the_revived_one, 1, 9);
     tcase_add_test (tcase, a_superseded_replica_stays_stopped_and_is_a_last_resort);
+    tcase_add_test (tcase, a_second_source_takes_a_later_number);
     Suite *suite = suite_create ("sim_revive");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
