@@ -233,6 +233,26 @@ static int s_compare_replicas (const void *one, const void *other)
     return 0;
 }
 
+// Whether a replica leads a revived group a second time: from before the revival, or after a separate
+// one. The catalog notices the latter only while it has a quorum, and trusts both nodes.
+static bool s_leads_apart (const cluster_group_t *group, const admin_replica_t *replica)
+{
+    const cluster_group_t *other = &replica->group;
+    if (group->revival == 0 || !replica->leads || other->voters.count == 0 ||
+        cluster_group_has (group, replica->node_id)) {
+        return false;
+    }
+    if (other->revival != group->revival) {
+        return !replica->is_stranger;
+    }
+    for (uint32_t i = 0; i < other->voters.count; i++) {
+        if (cluster_group_has (group, other->voters.ids[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
 // Fold the reports about one group, which are in the order above.
 static void s_fold_group (cluster_group_t *group, const admin_replica_t *replicas, size_t count)
 {
@@ -264,6 +284,9 @@ static void s_fold_group (cluster_group_t *group, const admin_replica_t *replica
                                 replica->group.revival < group->revival;
         if (replica->is_superseded || is_unaware) {
             (void) cluster_ids_add (&group->superseded, replica->node_id);
+        }
+        if (s_leads_apart (group, replica)) {
+            (void) cluster_ids_add (&group->rivals, replica->node_id);
         }
     }
     admin_state_t states[2 * CLUSTER_MEMBERS_MAX];

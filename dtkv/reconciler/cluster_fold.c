@@ -108,9 +108,11 @@ static bool s_looks_foreign (const cluster_group_t *group, s_word_t word)
         return false;
     }
     if (cluster_ids_has (&group->superseded, word.source->node_id)) {
-        // Both sides of a partition may have been revived, and neither is the later one then.
+        // Both sides of a partition may have been revived, and neither is the later one then. A
+        // member that was left behind has neither a leader nor a later configuration.
         return config->revival == group->revival && !s_shares (&group->voters, config) &&
-               cluster_config_member (config, replica->leader);
+               (cluster_config_member (config, replica->leader) ||
+                config->index > group->config_index);
     }
     if (replica->founders != 0 && group->founders != 0) {
         return replica->founders != group->founders;

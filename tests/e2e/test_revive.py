@@ -111,6 +111,26 @@ def test_a_move_that_the_survivor_has_missed_is_named_until_it_is_repaired(works
     check_equal(world.do("mounts").err, "")
 
 
+def test_two_separate_revivals_are_shown_while_the_catalog_has_no_quorum(workspace):
+    world = World(workspace)
+    world.catalog()
+    world.admit(4)
+    world.add_group(7, "--voters", "3,4")
+    for number in (3, 4):
+        world.ask_locally(number, "--group", "7", "get", "mark")
+    for node in world.nodes.values():
+        node.kill()
+    for number in (4, 3):
+        world.nodes[number].start(wait=False)
+        until(lambda: world.do("group", "revive", 7, "-y", code=None).code == 0, "it is revived")
+        world.nodes[number].kill()
+    for number in (3, 4):
+        world.nodes[number].start(wait=False)
+    for number in (4, 3):
+        world.ask_locally(number, "--group", "7", "put", "mark", f"of node {number}")
+    refused(world, "group 7 exists twice", "cluster", code=UNAVAILABLE)
+
+
 def test_a_restore_takes_each_group_from_its_best_survivor(workspace):
     cluster = lib.Cluster(workspace, 3).start()
     cluster.ctl("group", "add", "7", "--voters", "1")

@@ -178,6 +178,21 @@ START_TEST (a_revival_outranks_every_configuration_of_the_lost_replicas)
 }
 END_TEST
 
+START_TEST (a_second_revival_is_a_rival_even_before_it_has_a_leader)
+{
+    s_host (1, 7, 9, "123");
+    s_fold ();
+    s_host (3, 7, 10, "3")->config->revival = 1;
+    s_fold ();
+    cluster_replica_t *second = s_host (1, 7, 12, "12");
+    second->config->revival = 1;
+    second->leader = 0;
+    s_fold ();
+    ck_assert_str_eq (s_digits (&s_group (7)->voters), "3");
+    ck_assert_str_eq (s_digits (&s_group (7)->rivals), "1");
+}
+END_TEST
+
 START_TEST (the_leader_of_the_highest_term_counts)
 {
     s_host (1, 7, 3, "123");
@@ -532,6 +547,7 @@ int main (void)
     tcase_add_test (tests, followers_speak_for_a_leader_that_does_not_report);
     tcase_add_test (tests, an_older_configuration_never_replaces_a_newer_one);
     tcase_add_test (tests, a_revival_outranks_every_configuration_of_the_lost_replicas);
+    tcase_add_test (tests, a_second_revival_is_a_rival_even_before_it_has_a_leader);
     tcase_add_test (tests, the_leader_of_the_highest_term_counts);
     tcase_add_test (tests, silence_drops_no_group_node_or_mount_point);
     tcase_add_test (tests, a_replica_that_replays_its_log_changes_no_mount_point);

@@ -183,11 +183,12 @@ static void s_tell_notes (const dtctl_others_t *self)
 static void s_tell_second_revival (const cluster_group_t *group)
 {
     if (group->revival != 0) {
-        dtctl_view_remark ("note: group %" PRIu32 " was revived. If node %" PRIu32 " was down then "
-                           "and revived it separately, both sides now accept writes that the other "
-                           "lacks. Keep clients away from that node until you have removed its "
-                           "replica; dtctl --endpoint with its address reads its data",
-                           group->id, group->rivals.ids[0]);
+        dtctl_view_remark (
+            "note: group %" PRIu32 " was revived. If node %" PRIu32 " has missed that, "
+            "or has revived it separately, both sides now accept writes that the other "
+            "lacks. Keep clients away from that node until you have removed its "
+            "replica; dtctl --endpoint with its address reads its data",
+            group->id, group->rivals.ids[0]);
     }
 }
 
