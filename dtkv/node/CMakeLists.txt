@@ -6,7 +6,7 @@ include (CMakePackageConfigHelpers)
 # Compiled once, for both libraries.
 add_library (dt_node_objects OBJECT
     node_backup_groups.c node_backup_manifest.c node_backup_messages.c node_backup_rules.c
-    node_backup_members.c node_placement.c
+    node_backup_members.c node_placement.c node_restore_share.c
     node_cgroup.c
     node_seed.c node_shares.c node_survivors.c node_backup_outline.c
     node_acts.c node_acts_limit.c

@@ -18,17 +18,15 @@
 #include "dtkv/node/node_backup.h"
 #include "dtkv/node/node_machine.h"
 #include "dtkv/node/node_backup_manifest.h"
-#include "dtkv/node/node_backup_members.h"
 #include "dtkv/node/node_backup_messages.h"
 #include "dtkv/node/node_backup_outline.h"
 #include "dtkv/node/node_backup_rules.h"
-#include "dtkv/node/node_memory.h"
+#include "dtkv/node/node_restore_share.h"
 #include "dtkv/node/node_spool.h"
 #include "dtkv/node/node_survivors.h"
 #include "raft/core/raft_core.h"
 #include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"
-#include "storage/node/group_catalog.h"
 #include "storage/node/hard_state.h"
 #include "storage/node/rules_file.h"
 #include "storage/node/time_file.h"
@@ -52,62 +50,10 @@ typedef struct {
     node_backup_groups_t groups;  // Those that the backup has, and those that the settings name.
     node_backup_groups_t mounted; // Those that mount points of the restored groups lead to.
     rules_edition_t *rules; // The newest that the directory has; NULL: the groups need none.
-    node_placed_t *placed;  // Owned: the new members of each of `groups`. NULL for a single file.
-    size_t placed_count;
-    size_t elsewhere;      // So many groups are restored only on other nodes.
-    uint64_t memory_bytes; // What the restored groups take.
+    node_restore_share_t share; // Which of `groups` this node gets, and with which members.
     dt_buffer_t times;     // A time_record_t for each restored group that has a saved time.
     backup_outlines_t outlines; // Of the restored groups. A manifest vouches for them instead.
 } restore_t;
-
-// --- members -------------------------------------------------------------------------------------
-
-// NULL if the backup does not say who had the group. All nodes get it then.
-static const node_placed_t *s_placed (const restore_t *self, uint32_t group_id)
-{
-    const node_backup_group_t *group = node_backup_groups_find (&self->groups, group_id);
-    const size_t at = group ? (size_t) (group - self->groups.items) : SIZE_MAX;
-    if (at >= self->placed_count) {
-        return NULL;
-    }
-    dt_assert (self->placed[at].group_id == group_id);
-    return &self->placed[at];
-}
-
-// The configuration that a group begins with. The caller frees it.
-static raft_config_t *s_new_config (const restore_t *self, uint32_t group_id)
-{
-    raft_config_t *config = dt_memdup (self->config->members, sizeof *config);
-    const node_placed_t *placed = s_placed (self, group_id);
-    if (placed) {
-        config->voters = placed->voters;
-        config->observers = placed->observers;
-        raft_config_forget_strangers (config);
-    }
-    return config;
-}
-
-static bool s_has_members (const restore_t *self, uint32_t group_id, const raft_config_t *config)
-{
-    const node_placed_t *placed = s_placed (self, group_id);
-    return !placed || (raft_node_list_equal (&placed->voters, &config->voters) &&
-                       raft_node_list_equal (&placed->observers, &config->observers));
-}
-
-// Nodes that disagree about a group's members could elect two leaders, so they must refuse each other.
-// A group that is on all nodes has the origin that earlier releases give it.
-static void s_mix_members_into_origin (restore_t *self)
-{
-    if (s_has_members (self, self->backup.group_id, self->config->members)) {
-        return;
-    }
-    const node_placed_t *placed = s_placed (self, self->backup.group_id);
-    const raft_node_list_t *lists[] = {&placed->voters, &placed->observers};
-    for (size_t i = 0; i < 2; i++) {
-        self->origin =
-            dt_hash64 (lists[i]->ids, lists[i]->count * sizeof *lists[i]->ids, self->origin) | 1;
-    }
-}
 
 // --- one group -----------------------------------------------------------------------------------
 
@@ -252,7 +198,7 @@ static int s_write_snapshot (restore_t *self)
     snapshot_writer_t *writer = NULL;
     dt_buffer_t members = {0};
     data_dir_snapshots_path (path, self->identity.group_id);
-    raft_config_t *config = s_new_config (self, backup->group_id);
+    raft_config_t *config = node_restore_share_new_config (&self->share, backup->group_id);
     config->settings = backup->settings;
     group_settings_take (&config->settings,
                          GROUP_SETTING_READ_ONLY);                  // `group rm --snapshot` sets it
@@ -418,69 +364,6 @@ static int s_check_cluster (restore_t *self)
     return 0;
 }
 
-// Enter a restored group in the catalog, with all that have the same members and state machine.
-static int s_enter_groups (restore_t *self, group_catalog_t *catalog,
-                           const node_backup_group_t *first)
-{
-    const uint64_t machine = first->machine;
-    raft_config_t *config = s_new_config (self, first->group_id);
-    uint32_t *ids = dt_malloc (self->groups.count * sizeof *ids);
-    size_t count = 0;
-    for (size_t i = 0; i < self->groups.count; i++) {
-        const node_backup_group_t *group = &self->groups.items[i];
-        if (group->restored && group->machine == machine &&
-            s_has_members (self, group->group_id, config)) {
-            ids[count++] = group->group_id;
-        }
-    }
-    dt_buffer_t definition = {0};
-    if (machine != 0) {
-        group_settings_give (&config->settings, GROUP_SETTING_MACHINE, machine);
-        raft_config_raise (config, group_settings_level (&config->settings));
-    }
-    raft_config_encode (config, &definition);
-    int rc =
-        group_catalog_add_many (catalog, self->vfs, ids, count, definition.data, definition.bytes);
-    rc = rc ? rc : group_catalog_move_many (catalog, self->vfs, ids, count, GROUP_SERVING);
-    dt_buffer_deinit (&definition);
-    free (config);
-    free (ids);
-    return rc;
-}
-
-static bool s_is_wanted (const restore_t *self, const node_backup_group_t *group)
-{
-    return group->named || !self->config->restores_named_only;
-}
-
-static bool s_is_elsewhere (const restore_t *self, const node_backup_group_t *group)
-{
-    const node_placed_t *placed = s_placed (self, group->group_id);
-    return s_is_wanted (self, group) && placed && !node_placed_has (placed, self->identity.node_id);
-}
-
-// With the catalog the node hosts every restored group, also those that its settings do not name. The
-// groups of other nodes count as removed here, so that no setting makes this node found them again.
-static int s_write_catalog (restore_t *self)
-{
-    group_catalog_t *catalog =
-        group_catalog_new (self->identity.cluster_id, self->identity.node_id);
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < self->groups.count; i++) {
-        const node_backup_group_t *group = &self->groups.items[i];
-        if (group->restored && !group_catalog_find (catalog, group->group_id)) {
-            rc = s_enter_groups (self, catalog, group);
-        } else if (s_is_elsewhere (self, group)) {
-            group_catalog_recall (catalog, group->group_id, GROUP_REMOVED);
-        }
-    }
-    if (rc == 0 && self->elsewhere > 0) {
-        rc = group_catalog_save (catalog, self->vfs);
-    }
-    group_catalog_destroy (&catalog);
-    return rc;
-}
-
 // The identity comes last: a directory without one is no node's.
 static int s_finish (restore_t *self)
 {
@@ -510,7 +393,7 @@ static void s_note_restored (restore_t *self)
     if (!dtkv_machine_is (backup->machine)) {
         return; // an application's state machine has no mount points
     }
-    self->memory_bytes += dtkv_store_memory (dtkv_machine_store (backup->machine));
+    self->share.memory_bytes += dtkv_store_memory (dtkv_machine_store (backup->machine));
     const dtkv_mounts_t *mounts = &dtkv_store_tree (dtkv_machine_store (backup->machine))->mounts;
     for (uint32_t i = 0; i < mounts->count; i++) {
         if (mounts->items[i].group != 0) {
@@ -590,8 +473,7 @@ static int s_restore_group (restore_t *self, const char *path, const node_backup
     uint64_t index = backup->index;
     if (rc == 0 && index > 0) {
         self->identity.group_id = backup->group_id;
-        self->origin = s_origin (backup);
-        s_mix_members_into_origin (self);
+        self->origin = node_restore_share_origin (&self->share, backup->group_id, s_origin (backup));
         rc = s_make_group (self);
     }
     if (rc == 0 && index > 0) {
@@ -610,21 +492,6 @@ static int s_restore_group (restore_t *self, const char *path, const node_backup
     return rc;
 }
 
-static void s_place_groups (restore_t *self, const char *path)
-{
-    self->placed = node_backup_members_read (&self->groups, self->reader, path, self->env);
-    self->placed_count = self->groups.count;
-    node_placement_choose (self->placed, self->placed_count, self->config->members);
-    for (size_t i = 0; i < self->groups.count; i++) {
-        if (s_is_elsewhere (self, &self->groups.items[i])) {
-            dt_log_info (self->env, s_part,
-                         "group %" PRIu32 " belongs on other nodes, such as node %" PRIu32,
-                         self->placed[i].group_id, self->placed[i].voters.ids[0]);
-            self->elsewhere++;
-        }
-    }
-}
-
 static int s_restore_directory (restore_t *self, const char *path)
 {
     int rc = 0;
@@ -635,7 +502,7 @@ static int s_restore_directory (restore_t *self, const char *path)
         rc = node_survivors_find (&self->survivors, path, &self->groups);
     }
     if (rc == 0) {
-        s_place_groups (self, path);
+        node_restore_share_choose (&self->share, self->reader, path);
     }
     self->rules = rc == 0 ? node_survivors_rules (&self->survivors) : NULL;
     // The rules group comes first, because the other groups need the file's rules only without it.
@@ -643,13 +510,13 @@ static int s_restore_directory (restore_t *self, const char *path)
     for (int pass = 0; pass < 2; pass++) {
         for (size_t i = 0; rc == 0 && i < self->groups.count; i++) {
             const node_backup_group_t group = self->groups.items[i];
-            bool is_due =
-                (group.group_id == rules_group) == (pass == 0) && !s_is_elsewhere (self, &group);
-            rc = is_due && s_is_wanted (self, &group) ? s_restore_group (self, path, &group) : 0;
+            bool is_due = (group.group_id == rules_group) == (pass == 0) &&
+                          node_restore_share_fate (&self->share, &group) == NODE_RESTORE_HERE;
+            rc = is_due ? s_restore_group (self, path, &group) : 0;
         }
     }
     rules_edition_release (&self->rules);
-    if (rc == 0 && self->identity.group_id == 0 && self->elsewhere == 0) {
+    if (rc == 0 && self->identity.group_id == 0 && self->share.elsewhere == 0) {
         dt_log_error (self->env, s_part, "%s has no data for any of the groups to restore", path);
         rc = DT_ERR_NOT_FOUND;
     }
@@ -665,7 +532,7 @@ static int s_restore (restore_t *self, const char *backup)
     rc = node_backup_is_directory (backup) ? s_restore_directory (self, backup)
                                            : s_restore_group (self, backup, NULL);
     if (rc == 0) {
-        rc = s_write_catalog (self);
+        rc = node_restore_share_save (&self->share, self->vfs, self->identity.cluster_id);
     }
     if (rc == 0) {
         rc = s_write_times (self);
@@ -689,10 +556,11 @@ static size_t s_name_missing (const restore_t *self)
     size_t missing = 0;
     for (size_t i = 0; i < self->groups.count; i++) {
         const node_backup_group_t *group = &self->groups.items[i];
-        if (!group->restored && !s_is_elsewhere (self, group)) {
+        const node_restore_fate_t fate = node_restore_share_fate (&self->share, group);
+        if (!group->restored && fate != NODE_RESTORE_ELSEWHERE) {
             dt_log_warn (
                 self->env, s_part, "group %" PRIu32 " is left out: %s", group->group_id,
-                s_is_wanted (self, group)
+                fate == NODE_RESTORE_HERE
                     ? "the backup has no data for it"
                     : "--groups does not list it; without that flag all groups are restored");
             missing++;
@@ -714,31 +582,9 @@ static size_t s_name_missing (const restore_t *self)
     return missing;
 }
 
-static void s_warn_of_memory (const restore_t *self)
-{
-    const node_config_t *config = self->config;
-    const node_memory_plan_t plan =
-        node_memory_plan (&(node_memory_options_t){.found_bytes = node_memory_found (""),
-                                                   .states_bytes = config->memory_max,
-                                                   .history_bytes = config->history_bytes_total});
-    if (plan.states_bytes > 0 && self->memory_bytes >= plan.states_bytes) {
-        dt_log_warn (self->env, s_part,
-                     "the groups of this node need %" PRIu64 " MiB of memory, but memory-max is "
-                     "%" PRIu64 " MiB, so they would refuse writes; raise memory-max before you "
-                     "start the node, or restore onto more nodes",
-                     (self->memory_bytes >> 20) + 1, plan.states_bytes >> 20);
-    }
-}
-
 static void s_report (const restore_t *self)
 {
-    s_warn_of_memory (self);
-    if (self->identity.group_id == 0) {
-        dt_log_warn (self->env, s_part,
-                     "this node gets no group, because each group keeps its number of replicas. "
-                     "Once the cluster runs, give the node its share with dtctl node add %" PRIu32,
-                     self->identity.node_id);
-    }
+    node_restore_share_warn (&self->share, self->identity.group_id != 0);
     size_t missing = s_name_missing (self);
     const size_t disputed = node_backup_outline_tell (&self->outlines, self->env);
     if (missing == 0 && disputed > 0) {
@@ -765,6 +611,7 @@ static int s_restore_into (vfs_t *vfs, const node_config_t *config, const char *
         .env = env,
         .salvage = salvage,
         .vfs = vfs,
+        .share = {.config = config, .env = env, .groups = &self.groups},
         .outlines = {.first_group = config->groups_count > 0 ? config->groups[0] : 1},
         .identity = {.cluster_id = config->cluster_id, .node_id = config->node_id},
     };
@@ -784,7 +631,7 @@ static int s_restore_into (vfs_t *vfs, const node_config_t *config, const char *
     }
     node_survivors_deinit (&self.survivors);
     backup_outlines_deinit (&self.outlines);
-    free (self.placed);
+    node_restore_share_deinit (&self.share);
     node_backup_groups_deinit (&self.groups);
     node_backup_groups_deinit (&self.mounted);
     return rc;
