@@ -260,7 +260,8 @@ static int s_run (dtd_t *self)
                                       .env = &self->env,
                                       .node = self->node,
                                       .log = self->log,
-                                      .backup = self->backup};
+                                      .backup = self->backup,
+                                      .start_ms = self->env.wall_ms (&self->env)};
         dtd_extras_watch (&self->extras);
         rc = s_watch (self);
     }

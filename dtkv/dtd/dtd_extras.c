@@ -43,7 +43,7 @@ static bool s_tend_metrics (dtd_extras_t *self, bool is_retry)
     }
     return (!is_retry || s_can_listen (self, config->metrics)) &&
            dtd_metrics_start (&self->metrics, config, self->node, self->log, self->backup,
-                              self->env) == 0;
+                              self->start_ms, self->env) == 0;
 }
 
 // Without its certificate there is no console, and never an unencrypted one.

@@ -115,10 +115,11 @@ static int s_page (void *argument, const char *path, dt_buffer_t *body)
 }
 
 int dtd_metrics_start (dtd_metrics_t **self_p, const node_config_t *config, const node_t *node,
-                       const dtd_log_t *log, dtd_backup_t *backup, const dt_env_t *env)
+                       const dtd_log_t *log, dtd_backup_t *backup, int64_t start_ms,
+                       const dt_env_t *env)
 {
     dtd_metrics_t *self = dt_zalloc (1, sizeof *self);
-    self->process = (metrics_process_t){config, node, log, env->wall_ms (env)};
+    self->process = (metrics_process_t){config, node, log, start_ms};
     self->backup = backup;
     self->env = env;
     self->text.prefix = "dongting_";

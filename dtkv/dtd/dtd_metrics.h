@@ -16,9 +16,10 @@
 typedef struct dtd_metrics dtd_metrics_t;
 
 // Serve the pages at config->metrics for a node. Errors of dtd_http_start. config, node, log
-// and env are borrowed, and so is backup, which may be NULL.
+// and env are borrowed, and so is backup, which may be NULL. start_ms: when the process started.
 int dtd_metrics_start (dtd_metrics_t **self_p, const node_config_t *config, const node_t *node,
-                       const dtd_log_t *log, dtd_backup_t *backup, const dt_env_t *env);
+                       const dtd_log_t *log, dtd_backup_t *backup, int64_t start_ms,
+                       const dt_env_t *env);
 
 // Accepts NULL.
 void dtd_metrics_stop (dtd_metrics_t **self_p);

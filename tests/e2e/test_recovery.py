@@ -2,6 +2,7 @@
 
 import os
 import socket
+import time
 from pathlib import Path
 
 import lib
@@ -190,8 +191,10 @@ def test_a_node_serves_without_its_extras_and_gets_them_back(workspace: Workspac
         all_of_them = "log-file, backup-dir, metrics, console, pid-file"
         until(lambda: _alarms(node) == all_of_them, "every alarm is raised", period_s=0.1)
         check(all_of_them in node.ctl("cluster", code=6).err, "dtctl names the settings")
+        started_before = time.time()
     until(lambda: "metrics" not in _alarms(node), "the port is free", period_s=0.1)
     check_equal(metrics(node)["setting_alarms"], 4)
+    check(metrics(node)["process_start_time_seconds"] <= started_before, "the start time")
     later.mkdir()
     Path(pair["console_cert"]).rename(later / "cert")
     until(lambda: _alarms(node) == "", "every alarm has ended", period_s=0.1)
