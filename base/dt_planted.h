@@ -264,7 +264,10 @@
     X (REVIVED_TAKES_OLD, "revived-takes-old",                                                     \
        "a revived group accepts a replica from before its revival")                                \
     X (FULL_IS_STALLED, "full-is-stalled",                                                         \
-       "a leader whose entries wait for room gives up, as if its disk did not answer")
+       "a leader whose entries wait for room gives up, as if its disk did not answer")             \
+    X (TOPIC_RESTORE_LOSES_JOBS, "topic-restore-loses-jobs",                                       \
+       "a restored queue lacks its unfinished jobs and its dead letters")                          \
+    X (IMPORTED_VERSION_LOST, "imported-version-lost", "an imported key starts at version 1")
 
 #ifdef DT_PLANTED_BUGS
 

@@ -4,6 +4,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/core/topic/dtkv_producer.h"
 #include "storage/storage_bytes.h"
@@ -203,7 +204,8 @@ static void s_send_queue (s_pager_t *self, const dtkv_node_t *node)
     msgpack_write_bin (&self->fields, dtkv_node_name (node), node->name_bytes);
     for (size_t i = queue->jobs.begin; self->rc == 0 && i < queue->jobs.end; i++) {
         const dtkv_job_t *job = &queue->jobs.items[i];
-        if (job->copy || job->offset >= topic->first) {
+        if ((job->copy || job->offset >= topic->first) &&
+            !dt_planted (DT_PLANTED_TOPIC_RESTORE_LOSES_JOBS)) {
             s_add_job (self, job);
         } else {
             missed++; // Only its worker still had the message.

@@ -10,6 +10,7 @@
 #include "dtkv/core/dtkv_history_stream.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/ops/dtkv_refusal.h"
+#include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/machine/dtkv_config.h"
@@ -45,6 +46,7 @@ typedef struct {
     rules_reader_t rules;          // of the node
     raft_memory_t *memory;         // borrowed: of the node; NULL: nobody counts
     uint64_t memory_told;          // bytes that are counted there for this state
+    atomic_bool is_full_of_copies; // See s_copies_fit. It follows `memory_told`, for other threads.
     raft_topic_outbox_t outbox;    // Every store made here writes to it.
     machine_warnings_t warnings;   // Its env is NULL if nothing is to be logged.
 } s_machine_t;
@@ -90,8 +92,21 @@ static int s_check (const dt_machine_t *self, uint32_t operation, const uint8_t 
                    : dtkv_operation_admit ((uint16_t) operation, body, bytes, s_limits_now (self));
     if (code != 0) {
         *text = dtkv_refusal_text (operation, code);
+    } else if (atomic_load_explicit (&s_of_const (self)->is_full_of_copies, memory_order_relaxed) &&
+               dtkv_room_adds_copies ((uint16_t) operation, body, bytes)) {
+        *text = "the queues' copies of messages already take a quarter of memory-max; discard dead "
+                "letters in this group, or raise memory-max";
+        code = DT_ERR_NO_MEMORY;
     }
     return code;
+}
+
+// No quota counts the queues' copies of messages, so they may take only a part of the memory.
+static bool s_copies_fit (const s_machine_t *machine)
+{
+    const uint64_t bytes_max = machine->memory->bytes_max;
+    return bytes_max == 0 ||
+           dtkv_store_tree (machine->store)->topics->sums.copied_bytes < bytes_max / 4;
 }
 
 // Tell the node how much the state takes, whenever it has changed by so much.
@@ -101,6 +116,8 @@ static void s_count_memory (s_machine_t *machine, uint64_t bytes, uint64_t step)
     if (machine->memory && (bytes > told ? bytes - told : told - bytes) >= step) {
         atomic_fetch_add_explicit (&machine->memory->bytes, bytes - told, memory_order_relaxed);
         machine->memory_told = bytes;
+        atomic_store_explicit (&machine->is_full_of_copies, bytes > 0 && !s_copies_fit (machine),
+                               memory_order_relaxed);
     }
 }
 
@@ -443,8 +460,7 @@ static bool s_has_memory_for_copies (const s_machine_t *machine)
 {
     const uint64_t bytes_max = machine->memory ? machine->memory->bytes_max : 0;
     return bytes_max == 0 ||
-           (dtkv_store_tree (machine->store)->topics->sums.copied_bytes < bytes_max / 4 &&
-            atomic_load (&machine->memory->bytes) < bytes_max / 4 * 3);
+           (s_copies_fit (machine) && atomic_load (&machine->memory->bytes) < bytes_max / 4 * 3);
 }
 
 uint16_t dtkv_machine_plan_copy (dt_machine_t *self, dt_buffer_t *plan, dt_buffer_t *payload)

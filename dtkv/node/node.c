@@ -111,6 +111,7 @@ static node_pools_t s_bound_memory (node_t *self, uint64_t connection_bytes)
     };
     const node_memory_plan_t plan = node_memory_plan (&options);
     self->memory.bytes_max = plan.states_bytes;
+    self->memory.ceiling_bytes = node_memory_ceiling (options.found_bytes, options.history_bytes);
     dt_log_info (self->env, s_part,
                  "memory limit for data: %llu MiB (memory-max); with full buffers, the node needs "
                  "%llu MiB",

@@ -87,6 +87,11 @@ uint64_t node_memory_for_states (uint64_t found, uint64_t histories)
     return (found - s_least (histories, found / 4)) / 2;
 }
 
+uint64_t node_memory_ceiling (uint64_t found, uint64_t histories)
+{
+    return found - s_least (histories, found / 4) - s_least (PROGRAM_BYTES, found / 4);
+}
+
 static uint64_t s_total (const node_memory_options_t *options, uint64_t states,
                          const node_pools_t *pools)
 {

@@ -15,6 +15,9 @@ uint64_t node_memory_found (const char *root);
 // is sent a whole state holds two for a moment, and what changes under a snapshot is there twice.
 uint64_t node_memory_for_states (uint64_t found, uint64_t histories);
 
+// How much the states and the snapshots that are held for backups may take together; 0 if `found` is.
+uint64_t node_memory_ceiling (uint64_t found, uint64_t histories);
+
 typedef struct {
     uint64_t found_bytes;   // From node_memory_found.
     uint64_t states_bytes;  // The setting memory-max; 0 if it is to be derived.

@@ -130,6 +130,9 @@ void raft_group_answer_snapshot (raft_group_t *self, const raft_effect_t *effect
         rc == DT_ERR_CORRUPT
             ? "the node has written a snapshot but cannot load it, so it has discarded "
               "the snapshot and kept its log; the node's log says why"
+        : rc == DT_ERR_NO_MEMORY
+            ? "the node has too little free memory to hold the snapshot; free some space on its "
+              "disk, or take the backup from another node"
             : NULL;
     raft_group_answer (self, requests, rc, index, &body, why);
     dt_buffer_deinit (&body);

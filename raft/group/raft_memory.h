@@ -14,6 +14,7 @@
 typedef struct {
     uint64_t bytes_max;          // 0: there is no limit
     atomic_uint_least64_t bytes; // of all states
+    uint64_t ceiling_bytes; // For the states and the snapshots in memory together; 0: no limit.
 } raft_memory_t;
 
 // How far the limit is overdrawn by small writes, and undercut before all are taken again, as parts

@@ -138,7 +138,7 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     s_new_lane_actors (self);
     self->times = raft_times_new (self->lanes[0].disk, self->lanes[0].vfs, options->cluster_id);
     self->pace.bytes_per_second = options->catch_up_rate;
-    raft_node_init_topic_budget (self, options->memory);
+    raft_node_init_budgets (self, options->memory);
     pthread_mutex_init (&self->lock, NULL);
     if (options->reserve) {
         self->disk_keeper = disk_keeper_new (options->lanes[0].disk, options->reserve);

@@ -44,9 +44,13 @@ static uint64_t s_uncommitted_bytes_max (const raft_memory_t *memory)
     return part > 0 && part < UNCOMMITTED_BYTES_MAX ? part : UNCOMMITTED_BYTES_MAX;
 }
 
-void raft_node_init_topic_budget (raft_node_t *self, const raft_memory_t *memory)
+void raft_node_init_budgets (raft_node_t *self, const raft_memory_t *memory)
 {
     enum { SCRUB_BYTES_PER_SECOND = 8 * 1024 * 1024 };
+    if (memory) {
+        self->held_budget.ceiling_bytes = memory->ceiling_bytes;
+        self->held_budget.states_bytes = &memory->bytes;
+    }
     self->topic_budget.bytes_max = s_uncommitted_bytes_max (memory) / 2;
     self->topic_budget.scrub.bytes_per_second = SCRUB_BYTES_PER_SECOND;
 }
@@ -224,6 +228,7 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
                                                           .new_check = new_check,
                                                           .has_history = has_history,
                                                           .topic_gate = self->topic_gate,
+                                                          .held_budget = &node->held_budget,
                                                           .reserve = options->reserve,
                                                       });
 }

@@ -49,6 +49,7 @@ struct raft_node {
     raft_calls_t *calls;                          // NULL: there is no service that makes calls
     raft_pace_t pace;                             // of all groups' snapshots
     raft_topic_budget_t topic_budget;             // Of all groups' message files.
+    raft_held_budget_t held_budget;               // Of all groups' snapshots in memory.
     atomic_size_t alive;                          // groups that have not failed
     atomic_uint level;                            // The highest that its groups have had.
     atomic_uint group_changes;                    // How many groups were opened or closed.
@@ -65,8 +66,8 @@ struct raft_node {
     size_t stop_asked;      // those before it were asked
 };
 
-// Set the limits that the message files of all groups share, before the first group is hosted.
-void raft_node_init_topic_budget (raft_node_t *self, const raft_memory_t *memory);
+// Set the limits that all groups share, before the first group is hosted.
+void raft_node_init_budgets (raft_node_t *self, const raft_memory_t *memory);
 
 // Make the actors of a group and let them run, if the node runs.
 void raft_node_host (raft_node_t *self, const raft_node_group_t *group);

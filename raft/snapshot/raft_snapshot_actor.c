@@ -234,6 +234,7 @@ static void s_run (void *argument)
     if (self->files) {
         raft_files_join (self->files);
     }
+    raft_snapshot_serving_release (self->serving);
     snapshot_store_close (&self->store);
 }
 

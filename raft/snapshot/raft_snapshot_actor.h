@@ -120,6 +120,13 @@ typedef struct {
     uint64_t bytes;            // on disk
 } snapshot_received_t;
 
+// The memory that the snapshots of all groups of a node take while they are held for backups.
+typedef struct {
+    uint64_t ceiling_bytes;                    // For them and the states together; 0: no limit.
+    const atomic_uint_least64_t *states_bytes; // Borrowed. It may be NULL if there is no limit.
+    atomic_uint_least64_t bytes;
+} raft_held_budget_t;
+
 typedef struct {
     const char *name;              // of the actor
     vfs_t *vfs;                    // borrowed
@@ -141,6 +148,7 @@ typedef struct {
     snapshot_check_new_fn *new_check; // Must accept each new snapshot. NULL: there is no check.
     bool has_history;    // The machine can save a history (raft_history.h).
     raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
+    raft_held_budget_t *held_budget; // Borrowed. NULL: there is no limit.
 } raft_snapshots_options_t;
 
 // Create the actor on a host.

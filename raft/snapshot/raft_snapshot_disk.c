@@ -58,7 +58,10 @@ static void s_end_saving (snapshot_disk_t *self, int rc, uint64_t bytes)
                 (unsigned long long) self->saving->meta.index, dt_error_text (rc));
     }
     snapshot_writer_abort (&self->writer);
-    snapshot_image_destroy (&self->image);
+    if (self->image) {
+        snapshot_image_destroy (&self->image);
+        raft_snapshot_serving_release (owner->serving);
+    }
     if (owner->files) {
         raft_files_end_snapshot (owner->files, rc == 0 ? bytes : 0);
     }
@@ -93,7 +96,7 @@ static void s_begin_holding (snapshot_disk_t *self, const snapshot_meta_t *meta)
         s_end_saving (self, DT_ERR_NO_SPACE, 0);
         return;
     }
-    raft_snapshot_serving_hold (owner->serving, &(snapshot_image_t *){NULL});
+    raft_snapshot_serving_release (owner->serving);
     self->image = snapshot_image_new (&(snapshot_header_t){
         .identity = owner->options.identity,
         .meta = *meta,
@@ -106,6 +109,10 @@ static void s_begin_holding (snapshot_disk_t *self, const snapshot_meta_t *meta)
 static void s_hold_chunk (snapshot_disk_t *self, const machine_chunk_t *chunk)
 {
     raft_snapshots_t *owner = self->snapshots;
+    if (!raft_snapshot_serving_charge (owner->serving, chunk->bytes.bytes)) {
+        s_end_saving (self, DT_ERR_NO_MEMORY, 0);
+        return;
+    }
     snapshot_image_add (self->image, chunk->bytes.data, chunk->bytes.bytes);
     if (!chunk->done) {
         s_ask_machine (self, MACHINE_SNAPSHOT_NEXT);

@@ -134,9 +134,14 @@ snapshot_serving_t *raft_snapshot_serving_new (raft_snapshots_t *self);
 void raft_snapshot_serving_destroy (snapshot_serving_t **self_p);
 // Takes a SNAPSHOT_READ request of a client, or a SNAPSHOT_REUSE, over.
 void raft_snapshot_serving_take (snapshot_serving_t *self, actor_message_t *message);
-// Serve a finished snapshot from memory, for as long as clients keep reading it. This takes it over, and
-// frees the one that was held before. NULL only frees that one.
+// Serve a finished snapshot from memory, for as long as clients keep reading it. This takes it over.
+// No other one may be held.
 void raft_snapshot_serving_hold (snapshot_serving_t *self, snapshot_image_t **image_p);
+// Count memory for the snapshot that is to be held next. False if the node cannot spare it. Either way it
+// counts until the next release.
+bool raft_snapshot_serving_charge (snapshot_serving_t *self, uint64_t bytes);
+// Free the held snapshot if there is one, and give back the memory that was counted.
+void raft_snapshot_serving_release (snapshot_serving_t *self);
 // The size of the snapshot with this index if it is held, which it then stays for a while; otherwise 0.
 uint64_t raft_snapshot_serving_renew (snapshot_serving_t *self, uint64_t index);
 // Free a held snapshot that nobody reads. Returns when to call this again.

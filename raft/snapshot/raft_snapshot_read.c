@@ -29,11 +29,34 @@ struct snapshot_serving {
     uint8_t *piece;              // while it runs
     snapshot_image_t *held;      // Owned: a snapshot that is not on the disk, or NULL.
     int64_t held_until_ns;
+    uint64_t charged_bytes; // What the node's budget counts for it, also while it is being built.
+    uint32_t readers;       // So many have read its first piece, and not yet its last.
 };
+
+bool raft_snapshot_serving_charge (snapshot_serving_t *self, uint64_t bytes)
+{
+    raft_held_budget_t *budget = self->snapshots->options.held_budget;
+    if (!budget || budget->ceiling_bytes == 0) {
+        return true;
+    }
+    self->charged_bytes += bytes;
+    const uint64_t held_bytes = atomic_fetch_add (&budget->bytes, bytes) + bytes;
+    return held_bytes + atomic_load (budget->states_bytes) <= budget->ceiling_bytes;
+}
+
+void raft_snapshot_serving_release (snapshot_serving_t *self)
+{
+    snapshot_image_destroy (&self->held);
+    if (self->charged_bytes > 0) {
+        atomic_fetch_sub (&self->snapshots->options.held_budget->bytes, self->charged_bytes);
+    }
+    self->charged_bytes = 0;
+    self->readers = 0;
+}
 
 void raft_snapshot_serving_hold (snapshot_serving_t *self, snapshot_image_t **image_p)
 {
-    snapshot_image_destroy (&self->held);
+    dt_assert (!self->held);
     self->held = *image_p;
     *image_p = NULL;
     self->held_until_ns = fiber_now_ns () + HOLD_NS;
@@ -52,7 +75,7 @@ uint64_t raft_snapshot_serving_renew (snapshot_serving_t *self, uint64_t index)
 int64_t raft_snapshot_serving_expire (snapshot_serving_t *self)
 {
     if (self->held && fiber_now_ns () >= self->held_until_ns) {
-        snapshot_image_destroy (&self->held);
+        raft_snapshot_serving_release (self);
     }
     return self->held ? self->held_until_ns : FIBER_FOREVER;
 }
@@ -64,6 +87,11 @@ static int s_read (snapshot_serving_t *self, uint64_t index, uint64_t offset, si
     *total = raft_snapshot_serving_renew (self, index);
     if (*total > 0) {
         *got = snapshot_image_read (self->held, offset, self->piece, PIECE_BYTES);
+        self->readers += offset == 0;
+        // The backup's next group may need the memory.
+        if (*got > 0 && offset + *got == *total && self->readers > 0 && --self->readers == 0) {
+            raft_snapshot_serving_release (self);
+        }
         return offset <= *total ? 0 : DT_ERR_INVALID;
     }
     return store ? snapshot_store_read (store, index, offset, self->piece, PIECE_BYTES, got, total)

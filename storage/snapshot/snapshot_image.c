@@ -17,9 +17,11 @@ struct snapshot_image {
     dt_buffer_t chunk; // The one that is being filled.
 };
 
-// Takes the part over.
+// Takes the part over. Its spare capacity, which can be as large as the part, is given back.
 static void s_append (snapshot_image_t *self, dt_buffer_t *part)
 {
+    part->data = dt_realloc (part->data, part->bytes);
+    part->capacity = part->bytes;
     self->parts = dt_realloc (self->parts, (self->parts_count + 1) * sizeof *self->parts);
     self->parts[self->parts_count++] = *part;
     *part = (dt_buffer_t){0};

@@ -324,7 +324,8 @@ END_TEST
 
 START_TEST (a_timer_for_a_time_of_day_keeps_that_time)
 {
-    const uint64_t due = PROTOCOL_FILL_TIME_OF_DAY + 9000000;
+    // The second is just out of reach for timer_set at this time.
+    const uint64_t due = PROTOCOL_FILL_TIME_OF_DAY + 9000000 + (_i ? DTKV_TTL_MS_MAX : 0);
     s_saved.kv.context.index = ID - 1;
     APPLY (s_saved, TOPIC_BEGIN, SUCCESS, "['t' %" PRIu64 " 0 0]", s_topic (&s_saved)->id);
     APPLY (s_saved, TOPIC_FILL, SUCCESS, "['t' %d 5 [] [['a' %" PRIu64 " <[['x']]>]]]", ID, due);
@@ -438,7 +439,7 @@ int main (void)
     tcase_add_test (tcase, no_restore_begins_in_a_subtree_that_is_moving);
     tcase_add_test (tcase, a_restored_feed_tells_its_readers_to_reload);
     tcase_add_test (tcase, a_new_timer_never_takes_the_generated_name_of_a_restored_one);
-    tcase_add_test (tcase, a_timer_for_a_time_of_day_keeps_that_time);
+    tcase_add_loop_test (tcase, a_timer_for_a_time_of_day_keeps_that_time, 0, 2);
     tcase_add_test (tcase, a_page_that_does_not_fit_changes_nothing);
     tcase_add_test (tcase, damaged_pages_in_any_order_leave_a_store_that_works_and_restarts);
     Suite *suite = suite_create ("backup_topic");

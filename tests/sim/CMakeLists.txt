@@ -22,6 +22,7 @@ dt_test (test_sim_return SOURCES test_sim_return.c LINK dt_sim_few)
 dt_test (test_sim_revive SOURCES test_sim_revive.c LINK dt_sim_few)
 dt_test (test_sim_history SOURCES test_sim_history.c LINK dt_sim_few)
 dt_test (test_sim_time SOURCES test_sim_time.c LINK dt_sim_few)
+dt_test (test_sim_backup_memory SOURCES test_sim_backup_memory.c LINK dt_sim_few)
 dt_test (test_sim_spread SOURCES test_sim_spread.c LINK dt_sim_few)
 dt_test (test_sim_unloadable
     SOURCES test_sim_unloadable.c sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/dtkv_snapshot.c
@@ -77,6 +78,7 @@ dt_library (dt_sim_access SOURCES sim_access.c sim_access_judge.c sim_restore.c 
 dt_library (dt_sim_all
     SOURCES sim_all.c sim_all_addresses.c sim_all_backup.c sim_all_calls.c sim_all_deadlines.c sim_all_dump.c sim_all_members.c
             sim_all_revive.c
+            sim_all_imports.c sim_all_topics.c
             sim_coverage.c sim_generator.c sim_generator_rules.c sim_generator_words.c sim_generator_write.c
             sim_ledger.c sim_origins.c sim_store.c ${PROJECT_SOURCE_DIR}/dtkv/dtd/dtd_backup_source.c
     LINK dt_sim_access dt_sim_plans dt_admin)
@@ -139,7 +141,8 @@ set (store_bugs snapshot-without-sessions retry-happens-again lock-granted-twice
                 watch-initial-gap watch-progress-early mount-not-checked move-not-counted
                 ack-before-sync skip-directory-sync no-crc-chain retry-sync)
 sim_preset (all SAMPLE 16 MANY 50 LONG 2000 OPTIONS --once --cover PLANTED version-rename-misread
-    time-forgotten revived-takes-old old-address-wins restored-follows-empty)
+    time-forgotten revived-takes-old old-address-wins restored-follows-empty
+    topic-restore-loses-jobs imported-version-lost)
 sim_preset (store SAMPLE 100 MANY 600 LONG 50000 OPTIONS --cover PLANTED version-rename-misread)
 sim_preset (node SAMPLE 30 MANY 90 LONG 1000
     PLANTED ${store_bugs} rot-cut-off durable-past-hole former-life-counts mute-sectors-left access-not-nested

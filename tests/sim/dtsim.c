@@ -155,9 +155,10 @@ static void s_print_all (const void *argument)
     const sim_all_totals_t *totals = argument;
     s_print_plans (&totals->plans);
     printf ("snapshots checked %" PRIu64 ", subtrees moved %" PRIu64 ", deadlines timed %" PRIu64
-            ", addresses changed %" PRIu64 ", backups restored %" PRIu64 "\n",
+            ", addresses changed %" PRIu64 ", backups restored %" PRIu64
+            ", topics restored in place %" PRIu64 "\n",
             totals->snapshots, totals->switches, totals->deadlines, totals->addresses,
-            totals->backups);
+            totals->backups, totals->topics);
 }
 
 static bool s_cover_all (const void *totals, bool lists_pairs)

@@ -154,6 +154,13 @@ static uint32_t s_aim (void *argument)
     return sim_plans_aim (self->plans);
 }
 
+static void s_see_entry (void *group, const dtkv_store_t *store, const dt_entry_t *entry,
+                         bool is_applied)
+{
+    sim_all_deadlines_see_entry (group, store, entry, is_applied);
+    sim_all_imports_see_entry (group, store, entry, is_applied);
+}
+
 // Take over a world whose nodes have not started yet.
 static void s_direct (sim_all_t *self, sim_cluster_t *cluster)
 {
@@ -173,7 +180,7 @@ static void s_direct (sim_all_t *self, sim_cluster_t *cluster)
         *group = (sim_all_group_t){.all = self,
                                    .ledger = {.group_id = i + 1,
                                               .limits = cluster->options.store.limits,
-                                              .on_entry = sim_all_deadlines_see_entry,
+                                              .on_entry = s_see_entry,
                                               .argument = group}};
     }
 }
@@ -538,6 +545,7 @@ static void s_deinit (sim_all_t *self)
     }
     dt_buffer_deinit (&self->reply_body);
     dt_buffer_deinit (&self->floors);
+    dt_buffer_deinit (&self->hashes);
 }
 
 void sim_all_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
@@ -563,6 +571,10 @@ void sim_all_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals
         s_restore (self, cluster, &options, &dump);
         if (sim_is_fine (self) && cluster->nodes_count == 3) {
             s_revive (self);
+        }
+        if (sim_is_fine (self)) {
+            sim_all_backup_restore_topics (self);
+            s_check_stores (self);
         }
         sim_cluster_destroy (&cluster, result);
         result->trace = dt_hash_mix (result->trace + first.trace);

@@ -18,6 +18,7 @@ typedef struct {
     uint64_t deadlines; // That were seen to pass.
     uint64_t addresses; // That were changed.
     uint64_t backups;   // That were saved and restored.
+    uint64_t topics;    // That were restored into a running cluster.
 } sim_all_totals_t;
 
 // Run a seed: see sim_preset_t. `totals` is a sim_all_totals_t.

@@ -151,6 +151,25 @@ void sim_all_backup_restore (sim_all_t *self, vfs_sim_disk_t *disk, raft_config_
     free (config);
 }
 
+void sim_all_backup_restore_topics (sim_all_t *self)
+{
+    job_t job;
+    s_init (&job, self);
+    backup_reader_t *reader = NULL;
+    if (backup_reader_open (&(backup_reader_options_t){.directory = job.path, .env = &job.env},
+                            &reader) != 0) {
+        sim_fail (self, "the backup cannot be opened: %s", job.error);
+        return;
+    }
+    const backup_manifest_t *manifest = backup_reader_manifest (reader);
+    for (size_t i = 0; i < manifest->groups_count && sim_is_fine (self); i++) {
+        if (manifest->groups[i].id <= self->groups_count) {
+            sim_all_restore_topics (self, reader, &manifest->groups[i]);
+        }
+    }
+    backup_reader_close (&reader);
+}
+
 static int s_delete (const char *path, const struct stat *status, int kind, struct FTW *place)
 {
     (void) status;

@@ -246,14 +246,19 @@ uint32_t sim_all_call_once (sim_all_t *self, uint32_t wait_ms)
     return s_await_reply (self, admin);
 }
 
-msgpack_cursor_t sim_all_call (sim_all_t *self, uint32_t operation, sim_fact_t about,
-                               const char *rule)
+// A body replaces the one that the rule makes.
+static msgpack_cursor_t s_call (sim_all_t *self, uint32_t operation, sim_fact_t about,
+                                const char *rule, const dt_buffer_t *body)
 {
     sim_all_user_t *admin = &self->users[SIM_ALL_ADMIN];
     sim_wait_t wait = sim_wait_begin (self->cluster, SIM_ALL_WITHIN_S);
     about.user = SIM_ALL_ADMIN;
     for (;;) {
         sim_generator_compose (self->generator, operation, about, rule, &admin->request);
+        if (body) {
+            dt_buffer_clear (&admin->request.body);
+            dt_buffer_append (&admin->request.body, body->data, body->bytes);
+        }
         sim_all_user_begin (self, admin, ATTEMPTS);
         if (s_await_reply (self, admin) < -DT_ERR_MALFORMED || !sim_is_fine (self)) {
             break;
@@ -262,4 +267,16 @@ msgpack_cursor_t sim_all_call (sim_all_t *self, uint32_t operation, sim_fact_t a
                        protocol_operation_name (operation), self->reply.code);
     }
     return sim_wire_cursor (self->reply.body.data, self->reply.body.bytes);
+}
+
+msgpack_cursor_t sim_all_call (sim_all_t *self, uint32_t operation, sim_fact_t about,
+                               const char *rule)
+{
+    return s_call (self, operation, about, rule, NULL);
+}
+
+msgpack_cursor_t sim_all_call_with (sim_all_t *self, uint32_t operation, uint32_t group,
+                                    const dt_buffer_t *body)
+{
+    return s_call (self, operation, (sim_fact_t){.group = group}, "nil", body);
 }

@@ -151,22 +151,46 @@ static void s_dump_consumer (dump_t *self, const char *path, msgpack_cursor_t *r
     }
 }
 
-static void s_dump_topic (dump_t *self, const char *path, msgpack_cursor_t *rest)
+// Returns a hash of the group, the path, the offsets and the messages.
+static uint64_t s_dump_messages (dump_t *self, const char *path, uint64_t offset, uint64_t end)
 {
-    msgpack_cursor_array (rest);
-    if (msgpack_cursor_uint (rest) == 0) {
-        return; // Its restore is not finished, so only its keys and its line in the list can be read.
-    }
-    uint64_t offset = msgpack_cursor_uint (rest);
-    const uint64_t end = msgpack_cursor_uint (rest);
+    uint64_t hash = dt_hash64 (path, strlen (path), dt_hash_mix (offset) + self->group);
     while (offset < end && sim_is_fine (self->all)) {
         msgpack_cursor_t cursor = s_read (
             self, PROTOCOL_TOPIC_READ, (sim_fact_t){.path = path, .a = offset}, "[ $ 0 $a ]", "0");
         for (int i = 0; i < 4; i++) {
             msgpack_cursor_uint (&cursor);
         }
-        offset += msgpack_cursor_array (&cursor);
+        const uint32_t count = msgpack_cursor_array (&cursor);
+        if (count == 0) {
+            sim_fail (self->all, "'%.100s' has no message at offset %" PRIu64, path, offset);
+        }
+        for (uint32_t i = 0; i < count && offset < end; i++, offset++) {
+            const msgpack_slice_t message = msgpack_cursor_object (&cursor, MSGPACK_DEPTH_MAX);
+            hash = dt_hash64 (message.data, message.bytes, hash);
+        }
     }
+    return hash;
+}
+
+bool sim_all_has_dumped_messages (sim_all_t *self, sim_fact_t topic, uint64_t first, uint64_t end)
+{
+    dt_buffer_t text = {0};
+    const uint64_t hash =
+        s_dump_messages (&(dump_t){self, &text, .group = topic.group}, topic.path, first, end);
+    dt_buffer_deinit (&text);
+    return memmem (self->hashes.data, self->hashes.bytes, &hash, sizeof hash) != NULL;
+}
+
+static void s_dump_topic (dump_t *self, const char *path, msgpack_cursor_t *rest)
+{
+    msgpack_cursor_array (rest);
+    if (msgpack_cursor_uint (rest) == 0) {
+        return; // Its restore is not finished, so only its keys and its line in the list can be read.
+    }
+    const uint64_t first = msgpack_cursor_uint (rest);
+    const uint64_t hash = s_dump_messages (self, path, first, msgpack_cursor_uint (rest));
+    dt_buffer_append (&self->all->hashes, &hash, sizeof hash);
     s_read (self, PROTOCOL_TIMER_LIST, (sim_fact_t){.path = path}, "[ $ ]", "0*1");
     s_read (self, PROTOCOL_PRODUCER_LIST, (sim_fact_t){.path = path}, "[ $ ]", "");
     for (int i = 0; i < 3; i++) {
@@ -194,6 +218,7 @@ static void s_dump_versions (dump_t *self, const char *path, msgpack_cursor_t *r
 
 void sim_all_dump (sim_all_t *self, dt_buffer_t *text)
 {
+    dt_buffer_clear (&self->hashes);
     for (dump_t dump = {self, text, .group = 1}; dump.group <= self->groups_count; dump.group++) {
         const sim_fact_t root = {0};
         s_dump_keys (&dump);

@@ -8,12 +8,15 @@
 //     sim_all_backup.c     saves and restores backups
 //     sim_all_dump.c       reads all data through the protocol
 //     sim_all_revive.c     loses a majority of the nodes, revives the groups, and brings it back
+//     sim_all_topics.c     restores topics of the backup into the running cluster
+//     sim_all_imports.c    checks the versions of imported keys
 
 #ifndef SIM_ALL_INTERNAL_H
 #define SIM_ALL_INTERNAL_H
 
 #include <limits.h>
 
+#include "dtkv/backup/backup_reader.h"
 #include "tests/sim/sim_all.h"
 #include "tests/sim/sim_generator.h"
 #include "tests/sim/sim_ledger.h"
@@ -74,6 +77,7 @@ typedef struct {
     sim_ledger_t ledger;
     uint64_t switch_index; // Of the latest move out of the group.
     sim_nodes_t left_out;  // The nodes whose replicas a revival has left out.
+    uint64_t old_version;  // Of the key that the present entry imports; 0 if there was none.
 } sim_all_group_t;
 
 struct sim_all {
@@ -96,6 +100,7 @@ struct sim_all {
     protocol_reply_t reply; // The last one to SIM_ALL_ADMIN. Its body is in `reply_body`.
     dt_buffer_t reply_body;
     dt_buffer_t floors; // Numbers that must not fall (sim_all_calls.c).
+    dt_buffer_t hashes; // Of the messages of each topic in the last dump (sim_all_dump.c).
 
     sim_all_deadline_t deadlines[SIM_ALL_DEADLINES_MAX];
     uint32_t deadlines_count;
@@ -129,6 +134,9 @@ uint32_t sim_all_call_once (sim_all_t *self, uint32_t wait_ms);
 // refused by the store. It does not follow MOVED. Returns a cursor on the body of the reply.
 msgpack_cursor_t sim_all_call (sim_all_t *self, uint32_t operation, sim_fact_t about,
                                const char *rule);
+// The same for a request with this body.
+msgpack_cursor_t sim_all_call_with (sim_all_t *self, uint32_t operation, uint32_t group,
+                                    const dt_buffer_t *body);
 
 // sim_all_deadlines.c
 // Have the timekeeper begin its next request, if there is one.
@@ -162,6 +170,8 @@ bool sim_all_backup_save (sim_all_t *self);
 // Restore the last backup onto an empty disk, for one of the members.
 void sim_all_backup_restore (sim_all_t *self, vfs_sim_disk_t *disk, raft_config_t *members,
                              uint32_t node_id);
+// Restore some topics of the last backup into the running cluster, which must have no faults.
+void sim_all_backup_restore_topics (sim_all_t *self);
 void sim_all_backup_delete (sim_all_t *self);
 
 // sim_all_revive.c
@@ -173,7 +183,18 @@ void sim_all_revive (sim_all_t *self, uint32_t survivor);
 // The lost nodes return while no user is busy.
 void sim_all_revive_return (sim_all_t *self, uint32_t survivor);
 
+// sim_all_topics.c
+// Restore some topics of one saved group in place, and compare them with the backup.
+void sim_all_restore_topics (sim_all_t *self, backup_reader_t *reader, const backup_group_t *group);
+
+// sim_all_imports.c
+// A sim_ledger_entry_fn, whose argument is a sim_all_group_t.
+void sim_all_imports_see_entry (void *argument, const dtkv_store_t *store, const dt_entry_t *entry,
+                                bool is_applied);
+
 // sim_all_dump.c
+// Whether a topic has the messages that it had in the last dump. `first` and `end` are as they were then.
+bool sim_all_has_dumped_messages (sim_all_t *self, sim_fact_t topic, uint64_t first, uint64_t end);
 // Append what all groups answer about their data, as lines of text. They must be read-only.
 void sim_all_dump (sim_all_t *self, dt_buffer_t *text);
 // Read everything again, and compare it with an earlier dump.

@@ -357,6 +357,7 @@ sim_node_t *sim_node_start (const sim_node_options_t *options)
                              options->open_files_max ? options->open_files_max : OPEN_FILES_MAX);
     }
     self->memory.bytes_max = options->memory_max;
+    self->memory.ceiling_bytes = options->memory_max / 2 * 3;
     if (options->reserve_bytes > 0) {
         self->reserve = disk_reserve_new (&(disk_reserve_options_t){
             .vfs = vfs_sim_vfs (self->mount),

@@ -46,7 +46,10 @@ int dtctl_snapshot_fail (const char *action, int code, const dt_result_t *result
     }
     int rc = dtctl_exit_of (code, DT_OUTCOME_NOT_DONE);
     bool is_absent = code == DT_UNKNOWN_GROUP || code == DT_OUTCOME_UNKNOWN;
-    return backup_why (why, is_absent ? DTCTL_EXIT_UNAVAILABLE : rc, "%s", dt_code_text (code));
+    const char *text = code == DT_NO_MEMORY
+                           ? "neither its disk nor its memory has space for a snapshot"
+                           : dt_code_text (code);
+    return backup_why (why, is_absent ? DTCTL_EXIT_UNAVAILABLE : rc, "%s", text);
 }
 
 // --- access rules --------------------------------------------------------------------------------

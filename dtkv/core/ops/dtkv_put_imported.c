@@ -1,5 +1,6 @@
 // put_imported: put_attached for a key that is copied from another store, and keeps its version (ADR 0064).
 
+#include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "transport/protocol/protocol.h"
@@ -30,6 +31,9 @@ int dtkv_put_imported (dtkv_context_t *self, const dtkv_request_t *request)
                                    : dtkv_tree_find (tree, request->path.data, request->path.bytes);
     tree->imported_version =
         floor && floor->version > request->version ? floor->version : request->version;
+    if (dt_planted (DT_PLANTED_IMPORTED_VERSION_LOST)) {
+        tree->imported_version = 0;
+    }
     const int code = dtkv_put_attached (self, request);
     tree->imported_version = 0;
     return code;

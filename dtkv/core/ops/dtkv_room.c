@@ -2,6 +2,7 @@
 
 #include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/ops/dtkv_step.h"
+#include "dtkv/core/ops/dtkv_topic_admin.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "dtkv/core/tree/dtkv_remote.h"
 #include "transport/protocol/protocol_operation.h"
@@ -78,4 +79,18 @@ bool dtkv_room_publishes (uint16_t operation, const uint8_t *body, size_t bytes)
                ? dtkv_transaction_publishes (inner.body.data, inner.body.bytes)
                : inner.operation == PROTOCOL_PUBLISH || inner.operation == PROTOCOL_TIMER_SET ||
                      inner.operation == PROTOCOL_TOPIC_FILL;
+}
+
+bool dtkv_room_adds_copies (uint16_t operation, const uint8_t *body, size_t bytes)
+{
+    dtkv_request_t inner = {.operation = operation, .body = {body, bytes}};
+    if (operation == PROTOCOL_GUARDED &&
+        dtkv_request_decode (&inner, operation, body, bytes, &DTKV_LIMITS_WIDEST) != 0) {
+        return false;
+    }
+    dtkv_request_t fill;
+    return inner.operation == PROTOCOL_TOPIC_FILL &&
+           dtkv_request_decode (&fill, inner.operation, inner.body.data, inner.body.bytes,
+                                &DTKV_LIMITS_WIDEST) == 0 &&
+           dtkv_topic_fill_has_copies (&fill);
 }

@@ -16,4 +16,7 @@ raft_room_t dtkv_room_needed (uint16_t operation, const uint8_t *body, size_t by
 // Whether a write may append messages to a topic.
 bool dtkv_room_publishes (uint16_t operation, const uint8_t *body, size_t bytes);
 
+// Whether a client's write gives a queue its own copies of messages.
+bool dtkv_room_adds_copies (uint16_t operation, const uint8_t *body, size_t bytes);
+
 #endif // DTKV_ROOM_H

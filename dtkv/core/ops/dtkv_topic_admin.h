@@ -20,4 +20,7 @@ void dtkv_topic_replace (dtkv_context_t *self, const dtkv_topic_t *topic, const 
 int dtkv_topic_open_unfinished (dtkv_context_t *self, const dtkv_request_t *request,
                                 dtkv_topic_t **topic);
 
+// Whether a decoded topic_fill has a job with its own copy of a message.
+bool dtkv_topic_fill_has_copies (const dtkv_request_t *request);
+
 #endif // DTKV_TOPIC_ADMIN_H

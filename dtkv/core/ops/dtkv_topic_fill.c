@@ -166,6 +166,8 @@ static int s_consumer_path (const s_page_t *self, msgpack_slice_t name, dt_buffe
                : DTKV_INVALID_KEY;
 }
 
+enum { JOB_ELEMENTS = 9 }; // The last is the copy of its message, or nil.
+
 // A job of a page. It has no blobs yet.
 typedef struct {
     dtkv_job_t job;
@@ -177,7 +179,7 @@ static int s_read_job (const s_page_t *self, msgpack_cursor_t *cursor, s_job_t *
 {
     dtkv_job_t *job = &read->job;
     *read = (s_job_t){.job.started_ms = self->context->now_ms};
-    s_open_array (cursor, 9);
+    s_open_array (cursor, JOB_ELEMENTS);
     job->offset = msgpack_cursor_uint (cursor);
     job->state = (uint8_t) msgpack_cursor_uint_max (cursor, PROTOCOL_JOB_DEAD);
     job->attempts = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
@@ -198,6 +200,23 @@ static int s_read_job (const s_page_t *self, msgpack_cursor_t *cursor, s_job_t *
     const int code = s_judge_message (self, cursor);
     read->copy = (msgpack_slice_t){start, cursor->rc ? 0 : (size_t) (cursor->place - start)};
     return code;
+}
+
+bool dtkv_topic_fill_has_copies (const dtkv_request_t *request)
+{
+    msgpack_cursor_t items = request->items;
+    msgpack_cursor_skip (&items, DTKV_INNER_DEPTH);
+    const uint32_t count = request->mode == PROTOCOL_FILL_QUEUE ? msgpack_cursor_array (&items) : 0;
+    for (uint32_t i = 0; i < count && items.rc == 0; i++) {
+        s_open_array (&items, JOB_ELEMENTS);
+        for (int j = 0; j < JOB_ELEMENTS - 1; j++) {
+            msgpack_cursor_skip (&items, DTKV_INNER_DEPTH);
+        }
+        if (!msgpack_cursor_take_nil (&items)) {
+            return items.rc == 0;
+        }
+    }
+    return false;
 }
 
 // The last copy that a leader makes may exceed the limits, and so may a restored one.
@@ -400,8 +419,11 @@ static dtkv_lifetime_t s_read_due (const dtkv_context_t *context, msgpack_cursor
     const uint64_t time_ms = due - PROTOCOL_FILL_TIME_OF_DAY;
     const uint64_t left_ms =
         time_ms > context->change.wall_ms ? time_ms - context->change.wall_ms : 1;
-    s_require (cursor, time_ms > 0 && left_ms <= DTKV_TTL_MS_MAX); // To raft, 0 means no deadline.
-    return (dtkv_lifetime_t){.ttl_ms = left_ms, .deadline_ms = due};
+    s_require (cursor, time_ms > 0); // To raft, 0 means no deadline.
+    // The timer may have been set for the latest possible time, by a clock that was ahead of this one.
+    s_require (cursor, left_ms <= DTKV_TTL_MS_MAX + DTKV_TTL_MS_MAX / 2);
+    return (dtkv_lifetime_t){.ttl_ms = left_ms < DTKV_TTL_MS_MAX ? left_ms : DTKV_TTL_MS_MAX,
+                             .deadline_ms = due};
 }
 
 static int s_add_timer (s_page_t *self)

@@ -1,0 +1,32 @@
+// A key that is imported has the version that it was given. Only FORCE lowers the one that it had.
+
+#include <inttypes.h>
+
+#include "dtkv/core/ops/dtkv_request.h"
+#include "tests/sim/sim_all_internal.h"
+
+void sim_all_imports_see_entry (void *argument, const dtkv_store_t *store, const dt_entry_t *entry,
+                                bool is_applied)
+{
+    sim_all_group_t *group = argument;
+    dtkv_request_t request;
+    if (entry->type != DT_ENTRY_COMMAND || entry->operation != PROTOCOL_PUT_IMPORTED ||
+        dtkv_request_decode (&request, entry->operation, entry->payload, entry->payload_bytes,
+                             &DTKV_LIMITS_WIDEST) != 0) {
+        return;
+    }
+    const dtkv_node_t *key =
+        dtkv_tree_find (dtkv_store_tree (store), request.path.data, request.path.bytes);
+    if (!is_applied) {
+        group->old_version = key ? key->version : 0;
+        return;
+    }
+    const bool keeps =
+        group->old_version > request.version && !(request.flags & PROTOCOL_FLAG_FORCE);
+    const uint64_t wanted = keeps ? group->old_version : request.version;
+    if (key && key->modify_index == dtkv_store_applied_index (store) && key->version != wanted) {
+        sim_fail (group->all, "the imported key '%.*s' has the version %" PRIu64 ", not %" PRIu64,
+                  (int) request.path.bytes, (const char *) request.path.data,
+                  (uint64_t) key->version, wanted);
+    }
+}
