@@ -7,14 +7,22 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
 
-enum { HOPS_MAX = 64 }; // More mount points on the way to one path form a circle.
+enum {
+    HOPS_MAX = 64,  // More mount points on the way to one path form a circle.
+    READS_MIN = 16, // For each group, however many there are.
+};
 
 typedef struct {
-    const backup_outlines_t *all;
+    backup_outlines_t *all;
+    const backup_tree_reader_t *reader;
     dt_buffer_t *lines;
     dt_buffer_t shown; // The path of the line that is being written.
     size_t count;
+    size_t reads_left; // For the group in hand.
+    dt_buffer_t queue; // Its directories that are to be listed, as an array.
 } s_search_t;
+
+typedef enum { S_UNKNOWN, S_ABSENT, S_PRESENT } s_presence_t;
 
 // Where a client ends up that asks for a path.
 typedef struct {
@@ -30,61 +38,57 @@ backup_outline_t *backup_outlines_add (backup_outlines_t *self, uint32_t id)
     return &self->groups[self->count++];
 }
 
-static size_t s_directories_count (const backup_outline_t *group)
-{
-    return group->directories.bytes / sizeof (backup_directory_t);
-}
-
-static backup_directory_t *s_directory (const backup_outline_t *group, size_t i)
-{
-    return (backup_directory_t *) group->directories.data + i;
-}
-
 void backup_outlines_deinit (backup_outlines_t *self)
 {
     for (size_t i = 0; i < self->count; i++) {
-        backup_outline_t *group = &self->groups[i];
-        for (size_t j = 0; j < s_directories_count (group); j++) {
-            dt_buffer_deinit (&s_directory (group, j)->path);
-        }
-        dt_buffer_deinit (&group->directories);
-        dtkv_mounts_deinit (&group->mounts);
+        dtkv_mounts_deinit (&self->groups[i].mounts);
     }
     free (self->groups);
     *self = (backup_outlines_t){0};
 }
 
-bool backup_outline_add (backup_outline_t *self, const backup_directory_t *directory)
+static size_t s_count (const dt_buffer_t *directories)
 {
-    self->is_cut_short = s_directories_count (self) == BACKUP_OUTLINE_DIRECTORIES_MAX;
-    if (!self->is_cut_short) {
-        backup_directory_t copy = *directory;
-        copy.path = (dt_buffer_t){0};
-        dt_buffer_append (&copy.path, directory->path.data, directory->path.bytes);
-        dt_buffer_append (&self->directories, &copy, sizeof copy);
+    return directories->bytes / sizeof (backup_directory_t);
+}
+
+static backup_directory_t *s_at (const dt_buffer_t *directories, size_t i)
+{
+    return (backup_directory_t *) directories->data + i;
+}
+
+void backup_directories_add (dt_buffer_t *self, const backup_directory_t *directory)
+{
+    backup_directory_t copy = *directory;
+    copy.path = (dt_buffer_t){0};
+    dt_buffer_append (&copy.path, directory->path.data, directory->path.bytes);
+    dt_buffer_append (self, &copy, sizeof copy);
+}
+
+void backup_directories_deinit (dt_buffer_t *self)
+{
+    for (size_t i = 0; i < s_count (self); i++) {
+        dt_buffer_deinit (&s_at (self, i)->path);
     }
-    return !self->is_cut_short;
+    dt_buffer_deinit (self);
 }
 
-static int s_compare (const void *path, const void *directory)
+// *directory is set, without its path, if it is present.
+static s_presence_t s_find (s_search_t *self, const backup_outline_t *group,
+                            const dt_buffer_t *path, backup_directory_t *directory)
 {
-    const dt_buffer_t *a = path, *b = &((const backup_directory_t *) directory)->path;
-    return dtkv_path_compare (a->data, a->bytes, b->data, b->bytes);
-}
-
-static const backup_directory_t *s_find (const backup_outline_t *group, const dt_buffer_t *path)
-{
-    const size_t count = s_directories_count (group);
-    return count > 0 ? bsearch (path, group->directories.data, count, sizeof (backup_directory_t),
-                                s_compare)
-                     : NULL;
-}
-
-static bool s_surely_lacks (const backup_outline_t *group, const dt_buffer_t *path)
-{
-    return !s_find (group, path) &&
-           (!group->is_cut_short ||
-            s_compare (path, s_directory (group, s_directories_count (group) - 1)) < 0);
+    const size_t at = (size_t) (group - self->all->groups);
+    dt_buffer_t found = {0};
+    const bool is_known = dtkv_mounts_above (&group->mounts, path->data, path->bytes) ||
+                          self->reader->find (self->reader->context, at, path, &found);
+    const s_presence_t presence = !is_known ? S_UNKNOWN : found.bytes > 0 ? S_PRESENT : S_ABSENT;
+    self->all->groups[at].is_cut_short |= !is_known;
+    if (presence == S_PRESENT) {
+        *directory = *s_at (&found, 0);
+        directory->path = (dt_buffer_t){0};
+    }
+    backup_directories_deinit (&found);
+    return presence;
 }
 
 static const backup_outline_t *s_group (const backup_outlines_t *all, uint32_t id)
@@ -161,13 +165,15 @@ static bool s_is_parent (const backup_outlines_t *all, const backup_outline_t *g
 }
 
 // The group with the newest copy of a subtree that clients cannot reach; NULL if there is none.
-static const backup_outline_t *s_holder (const backup_outlines_t *all, const dt_buffer_t *path)
+static const backup_outline_t *s_holder (s_search_t *self, const dt_buffer_t *path)
 {
+    const backup_outlines_t *all = self->all;
     const backup_outline_t *best = NULL;
     for (size_t i = 0; i < all->count; i++) {
         const backup_outline_t *group = &all->groups[i];
-        const backup_directory_t *found = group->is_known ? s_find (group, path) : NULL;
-        if (found && found->has_content && !s_is_parent (all, group, path) &&
+        backup_directory_t found;
+        if (group->is_known && s_find (self, group, path, &found) == S_PRESENT &&
+            found.has_content && !s_is_parent (all, group, path) &&
             (!best || s_is_newer (group, best))) {
             best = group;
         }
@@ -179,10 +185,12 @@ static void s_check_mount (s_search_t *self, const dtkv_mount_t *mount)
 {
     const dt_buffer_t path = {.data = mount->path, .bytes = mount->path_bytes};
     const s_route_t route = s_route (self->all, &path);
-    if (route.entry != mount || !route.group || !s_surely_lacks (route.group, &path)) {
+    backup_directory_t found;
+    if (route.entry != mount || !route.group ||
+        s_find (self, route.group, &path, &found) != S_ABSENT) {
         return;
     }
-    const backup_outline_t *holder = s_holder (self->all, &path);
+    const backup_outline_t *holder = s_holder (self, &path);
     const char *shown = s_begin (self, &path);
     dt_buffer_printf (self->lines,
                       "its mount point leads to group %" PRIu32 ", which does not hold it. ",
@@ -257,9 +265,8 @@ static void s_advise_removal (s_search_t *self, const backup_outline_t *group)
 
 // Clients reach `served`, although the subtree belongs in `group`.
 static void s_tell_unreached (s_search_t *self, const backup_outline_t *group, s_route_t served,
-                              const dt_buffer_t *path)
+                              const dt_buffer_t *path, bool has_copy)
 {
-    const bool has_copy = s_find (served.group, path) != NULL;
     (void) s_begin (self, path);
     dt_buffer_printf (
         self->lines,
@@ -291,63 +298,103 @@ static void s_tell_second_copy (s_search_t *self, const backup_outline_t *group,
     s_end (self);
 }
 
-// Returns whether the directory is in dispute.
-static bool s_check_directory (s_search_t *self, const backup_outline_t *group,
+// False if the group has used up its reads.
+static bool s_may_read (s_search_t *self, backup_outline_t *group)
+{
+    if (self->reads_left == 0) {
+        group->is_cut_short = true;
+        return false;
+    }
+    self->reads_left--;
+    return true;
+}
+
+// Report the directory if it is in dispute. Otherwise returns whether one below it may be.
+static bool s_check_directory (s_search_t *self, backup_outline_t *group,
                                const backup_directory_t *directory, bool is_forgotten)
 {
     const dt_buffer_t *path = &directory->path;
     const s_route_t route = s_route (self->all, path);
     if (!route.group || route.group == group || route.is_dead_end) {
-        return false;
+        return false; // Mount points of one group do not nest, so the same holds for all below.
     }
-    const bool is_missing = s_surely_lacks (route.group, path);
-    if (is_missing && route.entry) {
-        return true; // s_check_mount reports it.
+    const bool is_parent = s_is_parent (self->all, group, path);
+    self->reads_left += is_parent ? 2 : 0; // To find it, and to list it.
+    backup_directory_t other = {0};
+    const s_presence_t presence =
+        s_may_read (self, group) ? s_find (self, route.group, path, &other) : S_UNKNOWN;
+    if (presence == S_UNKNOWN || (presence == S_ABSENT && route.entry)) {
+        return false; // s_check_mount reports the latter.
     }
-    const backup_directory_t *other = s_find (route.group, path);
-    const bool is_same = other && other->create_index == directory->create_index &&
-                         other->create_ms == directory->create_ms &&
-                         (group->switch_index != 0 || route.group->switch_index != 0) &&
-                         !s_is_parent (self->all, group, path);
+    const bool has_copy = presence == S_PRESENT;
+    const bool is_same = has_copy && other.create_index == directory->create_index &&
+                         other.create_ms == directory->create_ms &&
+                         (group->switch_index != 0 || route.group->switch_index != 0) && !is_parent;
     if (is_same && !s_is_newer (group, route.group)) {
         s_tell_second_copy (self, group, route, path);
-        return true;
+        return false;
     }
     const size_t former = s_former_mount (self->all, group->id, path);
-    const bool is_unreached =
-        is_same || (former != 0 ? former == path->bytes && !route.entry
-                                : is_forgotten && is_missing && directory->has_content);
-    if (is_unreached) {
-        s_tell_unreached (self, group, route, path);
+    if (is_same || (former != 0 ? former == path->bytes && !route.entry
+                                : is_forgotten && !has_copy && directory->has_content)) {
+        s_tell_unreached (self, group, route, path, has_copy);
+        return false;
     }
-    return is_unreached;
+    return directory->has_content && (has_copy || former != 0);
 }
 
-static void s_check_group (s_search_t *self, const backup_outline_t *group)
+static void s_check_children (s_search_t *self, backup_outline_t *group, dt_buffer_t parent,
+                              bool is_forgotten)
 {
-    for (uint32_t i = 0; i < group->mounts.count; i++) {
-        s_check_mount (self, &group->mounts.items[i]);
-    }
-    const bool is_forgotten = s_is_forgotten_target (self->all, group);
-    const dt_buffer_t *disputed = NULL;
-    for (size_t i = 0; i < s_directories_count (group); i++) {
-        const backup_directory_t *directory = s_directory (group, i);
-        const dt_buffer_t *path = &directory->path;
-        const bool is_covered = disputed && s_is_below (path->data, path->bytes, disputed);
-        // Each group has its own paths that begin with @.
-        if (!is_covered && *path->data != '@' &&
-            s_check_directory (self, group, directory, is_forgotten)) {
-            disputed = path;
+    const size_t at = (size_t) (group - self->all->groups);
+    dt_buffer_t cursor = {0};
+    for (bool has_more = true; has_more && s_may_read (self, group);) {
+        dt_buffer_t page = {0};
+        const bool is_read =
+            self->reader->list (self->reader->context, at, &parent, &cursor, &page);
+        group->is_cut_short |= !is_read;
+        has_more = is_read && cursor.bytes > 0;
+        for (size_t i = 0; i < s_count (&page); i++) {
+            const backup_directory_t *directory = s_at (&page, i);
+            // Each group has its own paths that begin with @.
+            if (*directory->path.data != '@' &&
+                s_check_directory (self, group, directory, is_forgotten)) {
+                backup_directories_add (&self->queue, directory);
+            }
         }
+        backup_directories_deinit (&page);
     }
+    dt_buffer_deinit (&cursor);
 }
 
-size_t backup_dispute_find (const backup_outlines_t *self, dt_buffer_t *lines)
+// Level by level, so that a search that is cut short has seen the largest subtrees.
+static void s_check_tree (s_search_t *self, backup_outline_t *group)
 {
-    s_search_t search = {.all = self, .lines = lines};
+    const bool is_forgotten = s_is_forgotten_target (self->all, group);
+    self->reads_left = READS_MIN + self->reader->reads / self->all->count;
+    s_check_children (self, group, (dt_buffer_t){0}, is_forgotten);
+    for (size_t i = 0; i < s_count (&self->queue); i++) {
+        s_check_children (self, group, s_at (&self->queue, i)->path, is_forgotten);
+    }
+    backup_directories_deinit (&self->queue);
+}
+
+size_t backup_dispute_find (backup_outlines_t *self, const backup_tree_reader_t *reader,
+                            dt_buffer_t *lines)
+{
+    s_search_t search = {.all = self, .reader = reader, .lines = lines};
+    bool may_have_strays = self->before != NULL;
     for (size_t i = 0; i < self->count; i++) {
-        if (self->groups[i].is_known) {
-            s_check_group (&search, &self->groups[i]);
+        may_have_strays |= self->groups[i].switch_index != 0;
+    }
+    for (size_t i = 0; i < self->count; i++) {
+        backup_outline_t *group = &self->groups[i];
+        for (uint32_t j = 0; group->is_known && j < group->mounts.count; j++) {
+            s_check_mount (&search, &group->mounts.items[j]);
+        }
+        // The first group serves all its directories.
+        if (group->is_known && may_have_strays && group->id != self->first_group) {
+            s_check_tree (&search, group);
         }
     }
     dt_buffer_deinit (&search.shown);

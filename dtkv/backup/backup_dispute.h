@@ -8,7 +8,8 @@
 // It counts only if another group has the very same directory, if a mount point is known to have led
 // to it, or if its group has received a subtree and is mounted nowhere.
 //
-// This code does no I/O.
+// The search skips all that a group serves, so where groups agree it reads only the directories on the
+// way to mount points. It does no I/O of its own.
 
 #ifndef BACKUP_DISPUTE_H
 #define BACKUP_DISPUTE_H
@@ -19,26 +20,23 @@
 // A revival raises the indexes of a group by at least this much, and a restore its log positions.
 #define BACKUP_DISPUTE_LEAP UINT64_C (1000000000000)
 
-enum { BACKUP_OUTLINE_DIRECTORIES_MAX = 100000 };
-
 // A directory or a topic. A move keeps its index and time of creation, which thus identify it.
 typedef struct {
-    dt_buffer_t path; // Owned.
+    dt_buffer_t path;
     uint64_t create_index;
     uint64_t create_ms;
     bool has_content; // It has had children, or is a topic.
 } backup_directory_t;
 
-// The tree of one group without its keys.
+// What is known of a group before its tree is searched.
 typedef struct {
     uint32_t id;
-    bool is_known;           // False if the group could not be read, or is switching a subtree.
-    bool is_revived;         // It has been revived, or is about to be.
-    bool has_sent;           // It has been the source of a move.
-    bool is_cut_short;       // It has more directories than are listed.
-    uint64_t switch_index;   // Of the last entry by which a move changed who serves a path; or 0.
-    dtkv_mounts_t mounts;    // Owned. Group 0 marks a subtree that has left the group.
-    dt_buffer_t directories; // An array of backup_directory_t, in the order of paths.
+    bool is_known;         // False if the group could not be read, or is switching a subtree.
+    bool is_revived;       // It has been revived, or is about to be.
+    bool has_sent;         // It has been the source of a move.
+    bool is_cut_short;     // Set by the search if it has left out a part of the tree.
+    uint64_t switch_index; // Of the last entry by which a move changed who serves a path; or 0.
+    dtkv_mounts_t mounts;  // Owned. Group 0 marks a subtree that has left the group.
 } backup_outline_t;
 
 // All zero is empty.
@@ -54,10 +52,25 @@ backup_outline_t *backup_outlines_add (backup_outlines_t *self, uint32_t id);
 
 void backup_outlines_deinit (backup_outlines_t *self);
 
-// Add directories in the order of paths. The path is copied. False: the outline is full.
-bool backup_outline_add (backup_outline_t *self, const backup_directory_t *directory);
+// Append a copy of a directory to an array of backup_directory_t, which owns the paths.
+void backup_directories_add (dt_buffer_t *self, const backup_directory_t *directory);
+
+void backup_directories_deinit (dt_buffer_t *self);
+
+// Reads the trees. `group` is a position in `groups`, and no path is at or below one of its mount
+// points. Both functions add to an array of directories, and return false if they cannot tell.
+typedef struct {
+    // Add the directory at the path, if there is one.
+    bool (*find) (void *context, size_t group, const dt_buffer_t *path, dt_buffer_t *found);
+    // Add a page of the directories in `parent`. *cursor is empty at first, and after the last page.
+    bool (*list) (void *context, size_t group, const dt_buffer_t *parent, dt_buffer_t *cursor,
+                  dt_buffer_t *found);
+    void *context;
+    size_t reads; // Shared among the groups. Each gets a few more, and what its mount points need.
+} backup_tree_reader_t;
 
 // Append a line with its terminating NUL to `lines` for each subtree in dispute. Returns their number.
-size_t backup_dispute_find (const backup_outlines_t *self, dt_buffer_t *lines);
+size_t backup_dispute_find (backup_outlines_t *self, const backup_tree_reader_t *reader,
+                            dt_buffer_t *lines);
 
 #endif // BACKUP_DISPUTE_H

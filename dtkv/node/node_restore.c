@@ -52,7 +52,7 @@ typedef struct {
     rules_edition_t *rules; // The newest that the directory has; NULL: the groups need none.
     node_restore_share_t share; // Which of `groups` this node gets, and with which members.
     dt_buffer_t times;     // A time_record_t for each restored group that has a saved time.
-    backup_outlines_t outlines; // Of the restored groups. A manifest vouches for them instead.
+    node_backup_outlines_t outlines; // Of the restored groups. A manifest vouches for them instead.
 } restore_t;
 
 // --- one group -----------------------------------------------------------------------------------
@@ -582,7 +582,7 @@ static size_t s_name_missing (const restore_t *self)
     return missing;
 }
 
-static void s_report (const restore_t *self)
+static void s_report (restore_t *self)
 {
     node_restore_share_warn (&self->share, self->identity.group_id != 0);
     size_t missing = s_name_missing (self);
@@ -612,7 +612,7 @@ static int s_restore_into (vfs_t *vfs, const node_config_t *config, const char *
         .salvage = salvage,
         .vfs = vfs,
         .share = {.config = config, .env = env, .groups = &self.groups},
-        .outlines = {.first_group = config->groups_count > 0 ? config->groups[0] : 1},
+        .outlines.all.first_group = config->groups_count > 0 ? config->groups[0] : 1,
         .identity = {.cluster_id = config->cluster_id, .node_id = config->node_id},
     };
     if (config->join) {
@@ -630,7 +630,7 @@ static int s_restore_into (vfs_t *vfs, const node_config_t *config, const char *
         s_report (&self);
     }
     node_survivors_deinit (&self.survivors);
-    backup_outlines_deinit (&self.outlines);
+    node_backup_outlines_deinit (&self.outlines);
     node_restore_share_deinit (&self.share);
     node_backup_groups_deinit (&self.groups);
     node_backup_groups_deinit (&self.mounted);

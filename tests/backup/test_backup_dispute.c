@@ -1,6 +1,7 @@
 // Which subtrees are in dispute after a group has gone back, and which repair is advised.
 
 #include <check.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "dtkv/backup/backup_dispute.h"
@@ -10,6 +11,38 @@ enum { GROUPS = 3, MOVED = 5 }; // MOVED is the index at which the moved directo
 
 static backup_outlines_t s_all;
 static dt_buffer_t s_lines;
+static dt_buffer_t s_trees[GROUPS];
+static size_t s_reads; // Of the last search.
+
+// Add the directory at the path, or those directly below it.
+static bool s_read (size_t group, const dt_buffer_t *path, bool wants_children, dt_buffer_t *found)
+{
+    const backup_directory_t *items = (const backup_directory_t *) s_trees[group].data;
+    for (size_t i = 0; i < s_trees[group].bytes / sizeof *items; i++) {
+        size_t bytes = items[i].path.bytes;
+        while (wants_children && bytes > 0 && items[i].path.data[--bytes] != '.') {
+        }
+        if (bytes == path->bytes && (!bytes || !memcmp (items[i].path.data, path->data, bytes))) {
+            backup_directories_add (found, &items[i]);
+        }
+    }
+    s_reads++;
+    return true;
+}
+
+static bool s_find (void *context, size_t group, const dt_buffer_t *path, dt_buffer_t *found)
+{
+    (void) context;
+    return s_read (group, path, false, found);
+}
+
+static bool s_list (void *context, size_t group, const dt_buffer_t *parent, dt_buffer_t *cursor,
+                    dt_buffer_t *found)
+{
+    (void) context;
+    (void) cursor;
+    return s_read (group, parent, true, found);
+}
 
 static void s_setup (void)
 {
@@ -23,6 +56,9 @@ static void s_teardown (void)
 {
     backup_outlines_deinit (&s_all);
     dt_buffer_deinit (&s_lines);
+    for (size_t i = 0; i < GROUPS; i++) {
+        backup_directories_deinit (&s_trees[i]);
+    }
 }
 
 static backup_outline_t *s_group (uint32_t id)
@@ -37,7 +73,7 @@ static void s_directory (uint32_t id, const char *path, uint64_t created)
         .create_index = MOVED,
         .create_ms = created,
         .has_content = true};
-    ck_assert (backup_outline_add (s_group (id), &directory));
+    backup_directories_add (&s_trees[id - 1], &directory);
 }
 
 static void s_mount (uint32_t id, const char *path, uint32_t target)
@@ -49,7 +85,9 @@ static void s_mount (uint32_t id, const char *path, uint32_t target)
 static void s_expect (const char *words)
 {
     dt_buffer_clear (&s_lines);
-    ck_assert_uint_eq (backup_dispute_find (&s_all, &s_lines), words != NULL);
+    s_reads = 0;
+    const backup_tree_reader_t reader = {s_find, s_list, NULL, 0};
+    ck_assert_uint_eq (backup_dispute_find (&s_all, &reader, &s_lines), words != NULL);
     ck_assert_msg (!words || strstr ((const char *) s_lines.data, words), "%s", s_lines.data);
 }
 
@@ -123,6 +161,35 @@ START_TEST (a_tree_of_its_own_is_no_dispute_but_a_forgotten_subtree_is)
 }
 END_TEST
 
+START_TEST (served_directories_are_not_read_and_others_within_a_limit)
+{
+    char path[32];
+    s_directory (1, "eu", 1);
+    s_mount (1, "eu.orders", 2);
+    s_directory (2, "eu", 2);
+    s_directory (2, "eu.orders", MOVED);
+    for (int i = 0; i < 200; i++) {
+        snprintf (path, sizeof path, "eu.orders.%d", i);
+        s_directory (2, path, 1);
+        s_directory (1, path + strlen ("eu.orders."), 1);
+    }
+    s_expect (NULL);
+    ck_assert_uint_eq (s_reads, 1); // Without a move, only the mount point can be wrong.
+    s_group (2)->switch_index = 20;
+    s_expect (NULL);
+    ck_assert_uint_eq (s_reads, 5);
+    ck_assert (!s_group (2)->is_cut_short);
+
+    for (int i = 0; i < 200; i++) {
+        snprintf (path, sizeof path, "own%d", i);
+        s_directory (3, path, 1);
+    }
+    s_expect (NULL);
+    ck_assert_uint_lt (s_reads, 30);
+    ck_assert (s_group (3)->is_cut_short && !s_group (2)->is_cut_short);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("dispute");
@@ -132,6 +199,7 @@ int main (void)
     tcase_add_test (tcase, the_parents_of_a_mounted_subtree_are_no_copies);
     tcase_add_test (tcase, a_mount_point_leads_to_a_group_that_lacks_the_subtree);
     tcase_add_test (tcase, a_tree_of_its_own_is_no_dispute_but_a_forgotten_subtree_is);
+    tcase_add_test (tcase, served_directories_are_not_read_and_others_within_a_limit);
     Suite *suite = suite_create ("backup_dispute");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -1,7 +1,9 @@
 #include "dtkv/cli/cluster/dtctl_dispute.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_memory.h"
 #include "dtkv/backup/backup_dispute.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_peers.h"
@@ -10,28 +12,51 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_subtree.h"
 
-enum { S_READINGS_MAX = 3 };
+enum {
+    S_READINGS_MAX = 3,
+    S_PAGE_ITEMS = 1000,
+    S_ROUTINE_READS = 500, // Monitoring scripts run those commands all the time.
+    S_REVIVAL_READS = 100000,
+};
 
 typedef struct {
     const dtctl_t *ctl;
     const cluster_catalog_t *catalog;
     const admin_revival_t *items;
     size_t count;
+    dt_client_t **peers; // For each node of the catalog; opened when a source is on it.
 } s_check_t;
 
 // How one group is read.
 typedef struct {
-    dt_client_t *client; // NULL if the group cannot be reached.
-    dt_client_t *own;    // The same, if it has to be closed.
+    dt_client_t *client; // NULL if the group cannot be reached, or a read has failed.
     dt_call_options_t options;
 } s_reader_t;
 
-static s_reader_t s_open_source (const dtctl_t *ctl, const cluster_catalog_t *catalog,
-                                 const admin_revival_t *item)
+static s_check_t s_check_begin (const dtctl_t *ctl, const cluster_catalog_t *catalog,
+                                const admin_revival_t *items, size_t count)
 {
-    const cluster_node_t *node = cluster_catalog_node (catalog, item->revived.source);
-    s_reader_t reader = {.options = {.group = item->request.group, .timeout_ms = ctl->timeout_ms}};
-    reader.client = reader.own = node ? dtctl_peers_open (ctl, node->service) : NULL;
+    return (s_check_t){ctl, catalog, items, count,
+                       dt_zalloc (catalog->nodes_count + 1, sizeof (dt_client_t *))};
+}
+
+static void s_check_end (s_check_t *self)
+{
+    for (size_t i = 0; i < self->catalog->nodes_count; i++) {
+        dt_client_close (&self->peers[i]);
+    }
+    free (self->peers);
+}
+
+static s_reader_t s_open_source (const s_check_t *self, const admin_revival_t *item)
+{
+    const cluster_node_t *node = cluster_catalog_node (self->catalog, item->revived.source);
+    s_reader_t reader = {
+        .options = {.group = item->request.group, .timeout_ms = self->ctl->timeout_ms}};
+    if (node) {
+        dt_client_t **peer = &self->peers[node - self->catalog->nodes];
+        reader.client = *peer = *peer ? *peer : dtctl_peers_open (self->ctl, node->service);
+    }
     if (item->request.is_dry_run) {
         reader.options.read_mode = DT_READ_STALE;
         reader.options.timeout_ms = DTCTL_NODES_ASK_MS;
@@ -49,14 +74,16 @@ static const admin_revival_t *s_revival (const s_check_t *self, uint32_t group)
     return NULL;
 }
 
-static s_reader_t s_open (const s_check_t *self, const cluster_group_t *group)
+static s_reader_t s_open (const s_check_t *self, const cluster_group_t *group, bool is_stale)
 {
     const admin_revival_t *item = s_revival (self, group->id);
     if (item) {
-        return s_open_source (self->ctl, self->catalog, item);
+        return s_open_source (self, item);
     }
     return (s_reader_t){.client = group->leader != 0 ? self->ctl->client : NULL,
-                        .options = {.group = group->id, .timeout_ms = DTCTL_NODES_ASK_MS}};
+                        .options = {.group = group->id,
+                                    .timeout_ms = DTCTL_NODES_ASK_MS,
+                                    .read_mode = is_stale ? DT_READ_STALE : 0}};
 }
 
 // Only the numbers of *status are valid afterwards.
@@ -76,90 +103,156 @@ static bool s_read_status (const s_reader_t *reader, protocol_subtree_status_t *
     return is_read;
 }
 
-// False: the outline is full, or the tree has changed between two pages.
-static bool s_take (backup_outline_t *outline, const dt_list_item_t *item)
-{
-    const uint8_t *path = item->name.data;
-    uint32_t group;
-    if (dt_node_group (&item->node, &group)) {
-        const bool fits = !dtkv_mounts_above (&outline->mounts, path, item->name.bytes) &&
-                          !dtkv_mounts_below (&outline->mounts, path, item->name.bytes);
-        if (fits) {
-            dtkv_mounts_add (&outline->mounts, path, item->name.bytes, group);
-        }
-        return fits;
-    }
-    const backup_directory_t directory = {
-        .path = {.data = (uint8_t *) path, .bytes = item->name.bytes},
-        .create_index = item->node.meta.create_index,
-        .create_ms = item->node.meta.create_time_ms,
-        .has_content = item->node.meta.child_version > 0 || item->node.flags & DT_NODE_TOPIC,
-    };
-    return backup_outline_add (outline, &directory);
-}
-
-static bool s_list (const s_reader_t *reader, uint32_t flags, backup_outline_t *outline)
+// False also if the mount points have changed between two pages.
+static bool s_read_mounts (const s_reader_t *reader, dtkv_mounts_t *mounts)
 {
     dt_call_options_t options = reader->options;
-    options.flags = DT_RECURSIVE | flags;
+    options.flags = DT_RECURSIVE | DT_MOUNTS_ONLY;
     dt_list_t *list = dt_list_open (reader->client, dt_bytes (NULL, 0), 0, &options);
     dt_list_item_t item;
-    bool goes_on = true;
-    while (goes_on && dt_list_next (list, &item) == DT_SUCCESS) {
-        goes_on = s_take (outline, &item);
+    bool fits = true;
+    while (fits && dt_list_next (list, &item) == DT_SUCCESS) {
+        uint32_t group;
+        fits = dt_node_group (&item.node, &group) &&
+               !dtkv_mounts_above (mounts, item.name.data, item.name.bytes) &&
+               !dtkv_mounts_below (mounts, item.name.data, item.name.bytes);
+        if (fits) {
+            dtkv_mounts_add (mounts, item.name.data, item.name.bytes, group);
+        }
     }
-    const bool is_read = outline->is_cut_short || (goes_on && dt_list_done (list));
+    const bool is_read = fits && dt_list_done (list);
     dt_list_close (&list);
     return is_read;
 }
 
-static void s_read_group (const s_check_t *self, const cluster_group_t *group,
-                          backup_outline_t *outline)
+static void s_take (dt_buffer_t *found, const dt_buffer_t *path, const dt_node_t *node)
 {
-    s_reader_t reader = s_open (self, group);
-    protocol_subtree_status_t status = {0};
-    outline->is_known = s_read_status (&reader, &status) &&
-                        status.departure.phase != PROTOCOL_SUBTREE_SWITCHED &&
-                        s_list (&reader, DT_MOUNTS_ONLY, outline) &&
-                        s_list (&reader, DT_DIRECTORIES_ONLY | DT_META, outline);
-    outline->is_revived = group->revival != 0 || s_revival (self, group->id);
-    outline->has_sent = status.departure.token != 0;
-    outline->switch_index = status.switch_index;
-    dt_client_close (&reader.own);
+    uint32_t group;
+    if (node->flags & DT_NODE_DIRECTORY && !dt_node_group (node, &group)) {
+        const backup_directory_t directory = {
+            .path = *path,
+            .create_index = node->meta.create_index,
+            .create_ms = node->meta.create_time_ms,
+            .has_content = node->meta.child_version > 0 || node->flags & DT_NODE_TOPIC,
+        };
+        backup_directories_add (found, &directory);
+    }
 }
 
-// Returns the groups that could not be read in full.
-static dtctl_ids_t s_find (const s_check_t *self, dt_buffer_t *lines)
+// A group that fails is not asked again, so it costs one timeout at most.
+static bool s_goes_on (s_reader_t *reader, int code)
+{
+    if (code != DT_SUCCESS && code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR) {
+        reader->client = NULL;
+    }
+    return reader->client != NULL;
+}
+
+static bool s_find_directory (void *readers, size_t group, const dt_buffer_t *path,
+                              dt_buffer_t *found)
+{
+    s_reader_t *reader = (s_reader_t *) readers + group;
+    if (!reader->client) {
+        return false;
+    }
+    dt_call_options_t options = reader->options;
+    options.flags = DT_META;
+    dt_result_t *result = NULL;
+    dt_node_t node;
+    int code =
+        dt_client_get (reader->client, dt_bytes (path->data, path->bytes), &options, &result);
+    code = code == DT_SUCCESS && !dt_result_node (result, &node) ? DT_MALFORMED : code;
+    if (code == DT_SUCCESS) {
+        s_take (found, path, &node);
+    }
+    dt_result_free (&result);
+    return s_goes_on (reader, code);
+}
+
+static bool s_list_directories (void *readers, size_t group, const dt_buffer_t *parent,
+                                dt_buffer_t *cursor, dt_buffer_t *found)
+{
+    s_reader_t *reader = (s_reader_t *) readers + group;
+    if (!reader->client) {
+        return false;
+    }
+    dt_call_options_t options = reader->options;
+    options.flags = DT_DIRECTORIES_ONLY | DT_META;
+    const dt_page_t page = {S_PAGE_ITEMS, 0, dt_bytes (cursor->data, cursor->bytes)};
+    dt_result_t *result = NULL;
+    dt_iterator_t items;
+    dt_bytes_t next = {0};
+    int code = dt_client_list (reader->client, dt_bytes (parent->data, parent->bytes), &page,
+                               &options, &result);
+    code =
+        code == DT_SUCCESS && !dt_result_list (result, &items, &next, NULL) ? DT_MALFORMED : code;
+    dt_buffer_t path = {0};
+    for (dt_list_item_t item; code == DT_SUCCESS && dt_list_item_next (&items, &item);) {
+        dt_buffer_clear (&path);
+        dt_buffer_append (&path, parent->data, parent->bytes);
+        dt_buffer_append (&path, ".", parent->bytes > 0);
+        dt_buffer_append (&path, item.name.data, item.name.bytes);
+        s_take (found, &path, &item.node);
+    }
+    dt_buffer_clear (cursor);
+    dt_buffer_append (cursor, next.data, next.bytes);
+    dt_buffer_deinit (&path);
+    dt_result_free (&result);
+    return s_goes_on (reader, code);
+}
+
+static void s_read_outline (const s_reader_t *reader, backup_outline_t *outline)
+{
+    protocol_subtree_status_t status = {0};
+    outline->is_known = s_read_status (reader, &status) &&
+                        status.departure.phase != PROTOCOL_SUBTREE_SWITCHED &&
+                        s_read_mounts (reader, &outline->mounts);
+    outline->has_sent = status.departure.token != 0;
+    outline->switch_index = status.switch_index;
+}
+
+// Returns the groups that could not be searched in full.
+static dtctl_ids_t s_find (const s_check_t *self, bool is_stale, dt_buffer_t *lines)
 {
     const cluster_catalog_t *catalog = self->catalog;
     backup_outlines_t all = {.first_group = catalog->first_group,
                              .before = self->count > 0 ? catalog : NULL};
-    dtctl_ids_t unread = {0};
+    s_reader_t *readers = dt_zalloc (catalog->groups_count, sizeof *readers);
     for (size_t i = 0; i < catalog->groups_count; i++) {
         const cluster_group_t *group = &catalog->groups[i];
         if (group->is_tree) {
+            s_reader_t *reader = &readers[all.count];
+            *reader = s_open (self, group, is_stale);
             backup_outline_t *outline = backup_outlines_add (&all, group->id);
-            s_read_group (self, group, outline);
-            if (!outline->is_known || outline->is_cut_short) {
-                dtctl_ids_add (&unread, group->id);
-            }
+            outline->is_revived = group->revival != 0 || s_revival (self, group->id);
+            s_read_outline (reader, outline);
         }
     }
-    (void) backup_dispute_find (&all, lines);
+    const backup_tree_reader_t trees = {s_find_directory, s_list_directories, readers,
+                                        self->count > 0 ? S_REVIVAL_READS : S_ROUTINE_READS};
+    (void) backup_dispute_find (&all, &trees, lines);
+    dtctl_ids_t unread = {0};
+    for (size_t i = 0; i < all.count; i++) {
+        if (!all.groups[i].is_known || all.groups[i].is_cut_short) {
+            dtctl_ids_add (&unread, all.groups[i].id);
+        }
+    }
+    free (readers);
     backup_outlines_deinit (&all);
     return unread;
 }
 
 // The groups are read one after another, so a move can fake a dispute. It must be seen twice.
-static bool s_tell (const s_check_t *self)
+// A routine check begins with stale reads, which let idle groups sleep.
+static bool s_tell (s_check_t check)
 {
     dt_buffer_t lines = {0};
     dtctl_ids_t unread = {0};
-    bool is_sure = self->catalog->groups_count < 2;
+    bool is_sure = check.catalog->groups_count < 2;
     for (int i = 0; !is_sure && i < S_READINGS_MAX; i++) {
         dt_buffer_t earlier = lines;
         lines = (dt_buffer_t){0};
-        unread = s_find (self, &lines);
+        unread = s_find (&check, i == 0 && check.count == 0, &lines);
         is_sure = lines.bytes == 0 || (lines.bytes == earlier.bytes &&
                                        memcmp (lines.data, earlier.data, lines.bytes) == 0);
         dt_buffer_deinit (&earlier);
@@ -168,12 +261,14 @@ static bool s_tell (const s_check_t *self)
         dtctl_complain ("%s", (const char *) lines.data + at);
     }
     if (unread.count > 0) {
-        dtctl_view_remark ("note: %s could not be checked for subtrees that a revival or restore "
-                           "has left in dispute",
-                           dtctl_ids_text (&unread, "group"));
+        dtctl_view_remark (
+            "note: %s could not be fully checked for subtrees that a revival or restore "
+            "has left in dispute",
+            dtctl_ids_text (&unread, "group"));
     }
     const bool has_any = lines.bytes > 0;
     dt_buffer_deinit (&lines);
+    s_check_end (&check);
     return has_any;
 }
 
@@ -185,24 +280,25 @@ bool dtctl_dispute_tell (const dtctl_t *ctl, const admin_cluster_t *view)
         has_gone_back |= group->revival != 0 || group->config_index >= BACKUP_DISPUTE_LEAP;
     }
     return has_gone_back && view->code != DT_DENIED &&
-           s_tell (&(s_check_t){.ctl = ctl, .catalog = &view->catalog});
+           s_tell (s_check_begin (ctl, &view->catalog, NULL, 0));
 }
 
 bool dtctl_dispute_tell_revived (const dtctl_t *ctl, const cluster_catalog_t *before,
                                  const admin_revival_t *items, size_t count)
 {
-    return count > 0 && s_tell (&(s_check_t){ctl, before, items, count});
+    return count > 0 && s_tell (s_check_begin (ctl, before, items, count));
 }
 
 bool dtctl_dispute_index_offset (const dtctl_t *ctl, const cluster_catalog_t *catalog,
                                  const admin_revival_t *item, uint64_t *offset)
 {
-    s_reader_t reader = s_open_source (ctl, catalog, item);
+    s_check_t check = s_check_begin (ctl, catalog, item, 1);
+    const s_reader_t reader = s_open_source (&check, item);
     protocol_subtree_status_t status;
     const bool is_read = s_read_status (&reader, &status);
     if (is_read) {
         *offset = status.index_offset;
     }
-    dt_client_close (&reader.own);
+    s_check_end (&check);
     return is_read;
 }
