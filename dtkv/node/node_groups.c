@@ -261,7 +261,9 @@ static int s_host_named (const s_work_t *work)
     for (size_t i = 0; rc == 0 && i < work->config->groups_count; i++) {
         uint32_t group_id = work->config->groups[i];
         const group_entry_t *entry = group_catalog_find (work->groups->catalog, group_id);
-        if (entry->state == GROUP_REMOVED) {
+        if (entry->state == GROUP_REMOVED && entry->bytes > 0) {
+            dt_log_info (work->env, s_part, "the restore has given group %u to other nodes", group_id);
+        } else if (entry->state == GROUP_REMOVED) {
             dt_log_warn (work->env, s_part,
                          "group %u was removed from this node and will not be started; remove it "
                          "from the setting `groups`",

@@ -123,17 +123,36 @@ static int s_enter_groups (const node_restore_share_t *self, group_catalog_t *ca
     return rc;
 }
 
+// Nodes that start without the backup would found the first group again. Its entry keeps a definition,
+// by which the keeper knows that it must stop them.
+static int s_enter_first_elsewhere (const node_restore_share_t *self, group_catalog_t *catalog,
+                                    vfs_t *vfs, uint32_t group_id)
+{
+    raft_config_t *config = node_restore_share_new_config (self, group_id);
+    dt_buffer_t definition = {0};
+    raft_config_encode (config, &definition);
+    const int rc = group_catalog_add (catalog, vfs, group_id, definition.data, definition.bytes);
+    dt_buffer_deinit (&definition);
+    free (config);
+    return rc ? rc : group_catalog_move (catalog, vfs, group_id, GROUP_REMOVED);
+}
+
 // With the catalog the node hosts every restored group, also those that its settings do not name. The
 // groups of other nodes count as removed here, so that no setting makes this node found them again.
 int node_restore_share_save (const node_restore_share_t *self, vfs_t *vfs, uint64_t cluster_id)
 {
+    const uint32_t first_group = self->config->groups_count > 0 ? self->config->groups[0] : 1;
     group_catalog_t *catalog = group_catalog_new (cluster_id, self->config->node_id);
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < self->groups->count; i++) {
         const node_backup_group_t *group = &self->groups->items[i];
         if (group->restored && !group_catalog_find (catalog, group->group_id)) {
             rc = s_enter_groups (self, catalog, vfs, group);
-        } else if (node_restore_share_fate (self, group) == NODE_RESTORE_ELSEWHERE) {
+        } else if (node_restore_share_fate (self, group) != NODE_RESTORE_ELSEWHERE) {
+            continue;
+        } else if (group->group_id == first_group) {
+            rc = s_enter_first_elsewhere (self, catalog, vfs, first_group);
+        } else {
             group_catalog_recall (catalog, group->group_id, GROUP_REMOVED);
         }
     }

@@ -123,6 +123,7 @@ typedef struct {
     raft_index_t differs;        // and since when they differ; 0: they do not
     raft_index_t astray;         // its state is wrong, by majority, since then; 0: it is not
     bool is_foreign;             // Its log is not this one, so its answers do not count.
+    raft_index_t ahead_until;    // It has applied this entry, which the leader lacked; or 0.
     bool waits_for_state;        // it says that it knows, and applies nothing more
     raft_peer_clock_t clock;     //
     raft_reader_t reader;        //
@@ -504,6 +505,8 @@ bool raft_origin_refuses_follower (raft_core_t *self, raft_peer_t *peer,
                                    const raft_append_reply_t *reply);
 // Whether a leader must give no read index to a node, whose log is foreign or may still prove to be.
 bool raft_origin_doubts_follower (raft_core_t *self, raft_node_id_t id);
+// A node says that a restore has given this group to other nodes than itself.
+void raft_origin_on_notice (raft_core_t *self, raft_node_id_t node, raft_effects_t *effects);
 // Fail if this log was founded, and a node names an index of the group that is in a restored log.
 bool raft_origin_fails_at (raft_core_t *self, raft_node_id_t node, raft_index_t index,
                            raft_effects_t *effects);

@@ -41,6 +41,15 @@ static const s_conflict_t s_only_there = {
     "directory aside and restore it from that backup",
 };
 
+static const s_conflict_t s_founded_again = {
+    "that node was restored from a backup, but this node started without it, and now waits for a "
+    "restored replica of this group",
+    "another node was restored from a backup, but this node started without it and founded an "
+    "empty "
+    "group: stop all nodes, move their data directories aside, and restore the backup on each of "
+    "them",
+};
+
 static const s_conflict_t s_other_entries = {
     "one of the two logs lacks entries that the other has committed",
     "the leader's log lacks entries that this node has committed: other nodes may have started "
@@ -54,7 +63,8 @@ uint64_t raft_core_origin (const raft_core_t *self)
 
 uint32_t raft_origin_conflict (const raft_core_t *self, int64_t now_ns)
 {
-    return now_ns < self->conflict.until_ns ? self->conflict.node : 0;
+    const bool waits = raft_origin_awaits_backup (self) && self->leader == 0;
+    return waits || now_ns < self->conflict.until_ns ? self->conflict.node : 0;
 }
 
 // Compare this log with one that has this origin and reaches this index. NULL: they may be the same.
@@ -180,13 +190,17 @@ bool raft_origin_hear (raft_core_t *self, const raft_message_t *message, raft_ef
     return true;
 }
 
-// Followers of earlier releases take any leader for theirs, so the leader has to refuse them.
+// Followers of earlier releases take any leader for theirs, so the leader has to refuse them. So do
+// followers with other entries of the same term. They stay foreign when this log has caught up.
 bool raft_origin_refuses_follower (raft_core_t *self, raft_peer_t *peer,
                                    const raft_append_reply_t *reply)
 {
     const s_conflict_t *conflict = s_compare (self, 0, reply->last);
     if (!conflict && reply->applied > raft_log_last (self->log) &&
         !dt_planted (DT_PLANTED_RESTORED_FOLLOWS_EMPTY)) {
+        peer->ahead_until = reply->applied;
+    }
+    if (!conflict && peer->ahead_until > 0 && reply->last >= peer->ahead_until) {
         conflict = &s_other_entries;
     }
     if (conflict) {
@@ -194,6 +208,7 @@ bool raft_origin_refuses_follower (raft_core_t *self, raft_peer_t *peer,
         s_refuse (self, peer->id, conflict);
     } else if (reply->round > 0) { // Otherwise it only tells a term.
         peer->is_foreign = false;
+        peer->ahead_until = 0;
     }
     return peer->is_foreign;
 }
@@ -205,6 +220,33 @@ bool raft_origin_doubts_follower (raft_core_t *self, raft_node_id_t id)
     const bool is_unmet = peer && node && self->options.directory_id != 0 &&
                           node->directory_id == 0 && peer->directory_id == 0;
     return is_unmet || (peer && peer->is_foreign);
+}
+
+// The sender cannot see this log, so it also tells restored replicas, and those that are joining.
+void raft_origin_on_notice (raft_core_t *self, raft_node_id_t node, raft_effects_t *effects)
+{
+    const raft_config_t *config = raft_core_config_now (self);
+    const bool is_empty = raft_log_last (self->log) == 0;
+    if (!config || (is_empty && !raft_config_is_voter (config, self->options.node_id))) {
+        return;
+    }
+    const bool is_founded = s_compare (self, 0, RAFT_RESTORE_STEP) == &s_only_there;
+    if (!is_founded && (!is_empty || self->conflict.node != 0)) {
+        return;
+    }
+    if (raft_core_term_durable (self)) {
+        raft_election_show_log (self, node, effects); // So it can report this too.
+    }
+    if (is_founded) {
+        s_fail (self, node, &s_founded_again, effects);
+        return;
+    }
+    s_refuse (self, node, &s_founded_again);
+    self->conflict.until_ns = 0; // It is reported for as long as this replica waits.
+    self->asking = false;
+    if (self->role == RAFT_CANDIDATE) {
+        raft_election_follow (self, self->hard_state.term, 0, effects);
+    }
 }
 
 bool raft_origin_fails_at (raft_core_t *self, raft_node_id_t node, raft_index_t index,

@@ -8,6 +8,7 @@
 
 #include "base/dt_planted.h"
 #include "raft/core/raft_internal.h"
+#include "raft/core/raft_origin.h"
 #include "raft/core/raft_quorum.h"
 #include "raft/core/raft_trace.h"
 
@@ -43,6 +44,10 @@ bool raft_retire_is_left (const raft_core_t *self)
 
 void raft_retire_on_gone (raft_core_t *self, const raft_message_t *message, raft_effects_t *effects)
 {
+    if (message->gone.config_index == RAFT_RESTORE_STEP) {
+        raft_origin_on_notice (self, message->from, effects);
+        return;
+    }
     if (raft_origin_fails_at (self, message->from, message->gone.config_index, effects)) {
         return;
     }

@@ -5,6 +5,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "raft/core/raft_origin.h"
 #include "raft/group/raft_wire.h"
 #include "raft/hosting/raft_keeper_internal.h"
 #include "transport/peer/peer_message.h"
@@ -13,6 +14,8 @@
 #define REACHED_NS (2 * INT64_C (1000000000))
 // ... and has been told what they host within this one, or they are not there.
 #define TOLD_NS (10 * INT64_C (1000000000))
+
+#define WARN_AGAIN_NS (60 * INT64_C (1000000000))
 
 peer_message_t *raft_keeper_message (uint32_t node_id, uint8_t kind)
 {
@@ -92,10 +95,33 @@ void raft_keeper_on_reached (raft_keeper_t *self, uint32_t node_id, bool there)
     }
 }
 
+// Whether a restore has given this group, the first one, to other nodes (group_catalog.h).
+static bool s_is_restored_elsewhere (const raft_keeper_t *self, uint32_t group_id)
+{
+    const group_entry_t *entry = group_catalog_find (self->catalog, group_id);
+    return entry && entry->state == GROUP_REMOVED && entry->bytes > 0;
+}
+
+static void s_say_gone (raft_keeper_t *self, uint32_t node_id, uint32_t group_id, raft_term_t term)
+{
+    const raft_message_t answer = {
+        .kind = RAFT_MESSAGE_GONE,
+        .from = self->options->node_id,
+        .to = node_id,
+        .term = term,
+        .gone.config_index = s_is_restored_elsewhere (self, group_id) ? RAFT_RESTORE_STEP : 0,
+    };
+    actor_answer (self->actor, self->peers, &raft_wire_encode (NULL, group_id, &answer)->message);
+}
+
 // Of two nodes one reaches the other first, and what it tells then is dropped over there, where its
 // life is not proven yet. When the other one speaks it is.
 void raft_keeper_on_told (raft_keeper_t *self, uint32_t node_id)
 {
+    // That node may have founded the group again. If it leads already, it asks for no votes.
+    if (s_is_restored_elsewhere (self, self->options->default_group)) {
+        s_say_gone (self, node_id, self->options->default_group, 0);
+    }
     raft_keeper_near_t *near = s_near (self, node_id);
     if (near && !near->answered) {
         near->answered = true;
@@ -127,14 +153,15 @@ void raft_keeper_turn_away (raft_keeper_t *self, const peer_message_t *asked)
         return;
     }
     s_name (self, vote);
-    const raft_message_t answer = {
-        .kind = RAFT_MESSAGE_GONE,
-        .from = self->options->node_id,
-        .to = vote->from,
-        .term = vote->term,
-    };
-    actor_answer (self->actor, self->peers,
-                  &raft_wire_encode (NULL, asked->group_id, &answer)->message);
+    s_say_gone (self, vote->from, asked->group_id, vote->term);
+    if (s_is_restored_elsewhere (self, asked->group_id) &&
+        vote->vote.last_index < RAFT_RESTORE_STEP && fiber_now_ns () >= self->warn_unrestored_ns) {
+        self->warn_unrestored_ns = fiber_now_ns () + WARN_AGAIN_NS;
+        dt_log_error (self->env, actor_name (self->actor),
+                      "refusing node %u in group %u: this node was restored from a backup, but that "
+                      "node started without it; restore all nodes of a cluster from the same backup",
+                      vote->from, asked->group_id);
+    }
     raft_message_destroy (&vote);
 }
 

@@ -106,6 +106,7 @@ struct raft_keeper {
     raft_seeds_t seeds;                 // the members of the group where the rules are made
     raft_node_info_t *hubs;             // owned; this node is not among them
     uint32_t hubs_count;                // of hubs
+    int64_t warn_unrestored_ns;         // No node without the backup is logged before this time.
     bool uses_seeds;                    // the seeds are among the hubs
 };
 

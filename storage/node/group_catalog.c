@@ -403,7 +403,7 @@ static bool s_is_move (group_state_t from, group_state_t to)
     case GROUP_REMOVING:
         return from == GROUP_CREATING || from == GROUP_SERVING;
     case GROUP_REMOVED:
-        return from == GROUP_REMOVING;
+        return from == GROUP_REMOVING || from == GROUP_CREATING;
     default:
         return false;
     }
@@ -414,8 +414,9 @@ static void s_move (group_catalog_t *self, uint32_t group_id, group_state_t stat
     group_entry_t *entry = s_find (self, group_id);
     dt_assert (entry);
     dt_assert (s_is_move (entry->state, state));
+    const bool was_here = entry->state == GROUP_REMOVING;
     entry->state = state;
-    if (state == GROUP_REMOVED) {
+    if (was_here) {
         free (entry->definition);
         entry->definition = NULL;
         entry->bytes = 0;

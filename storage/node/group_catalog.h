@@ -8,6 +8,8 @@
 //                   \__________________/
 //
 // A group that returns (storage/log/log_return.h) goes from REMOVED, or from none, to SERVING.
+// If a restore gives the first group to other nodes, it goes from CREATING straight to REMOVED. Only
+// such an entry keeps its definition.
 //
 //     CREATING  it is to be here, and may have no files yet
 //     SERVING   it had a hard state: without one its data is lost [DISK-13]
@@ -55,7 +57,7 @@ typedef struct {
     uint32_t group_id; // from 1
     group_state_t state;
     uint32_t bytes;      // of the definition
-    uint8_t *definition; // owned by the catalog: what it was created with; opaque; NULL if REMOVED
+    uint8_t *definition; // owned by the catalog: what it was created with; opaque; see above for REMOVED
 } group_entry_t;
 
 typedef struct group_catalog group_catalog_t;

@@ -121,16 +121,25 @@ def test_nodes_that_missed_a_sharded_restore_are_named_and_mended(workspace: Wor
         check_equal(empty.ctl("get", f"in{group}.k").text, "saved")
     until(lambda: first.ctl("cluster", code=None).code == 0, "health", period_s=0.3)
 
-    for node in new.nodes.values():  # Now the restored node shares no group with the founders.
-        node.kill()
-        node.data_dir += "er"
-    _restore(last, backup)
-    for node in (last, first, empty):
-        node.start(wait=False)
-    ran = _cluster_says(first, "a backup was restored on node 3, but other nodes started without")
-    check("has no replica" in ran.text and "does not answer" not in ran.text, ran.text)
-    check("revive --all" not in ran.err and "member add" not in ran.err, ran.err)
-    first.ctl("member", "add", "3", code=4)
+    for order in ("after", "before"):  # Now the restored node shares no group with the founders.
+        for node in new.nodes.values():
+            node.kill()
+            node.data_dir += order
+        _restore(last, backup)
+        if order == "before":
+            last.start(wait=False).wait_log("clients at", last.log_start)
+        for node in (first, empty):
+            node.start(wait=False)
+        if order == "after":
+            first.ctl("-t", "30s", "put", "k", "new")
+            last.start(wait=False)
+        last.wait_log("this node was restored from a backup, but that node started", last.log_start)
+        for node in (first, empty):
+            node.wait_log("restored from a backup, but this node started without", node.log_start)
+        ran = _cluster_says(first, "node 1 refuses node 3")
+        check("has no replica" in ran.text and "does not answer" not in ran.text, ran.text)
+        check("revive --all" not in ran.err and "member add" not in ran.err, ran.err)
+        check(first.ctl("-t", "300ms", "put", "k", "new", code=None).code != 0, "an empty store")
 
 
 def _fill(path: Path) -> None:

@@ -4,7 +4,7 @@
 
 #include "base/dt_error.h"
 #include "raft/core/raft_origin.h"
-#include "tests/raft/one_core.h"
+#include "tests/raft/one_leader.h"
 #include "tests/run_suite.h"
 
 // Node 1 of three new voters.
@@ -189,6 +189,59 @@ START_TEST (leader_whose_log_does_not_continue_this_one_is_not_followed)
 }
 END_TEST
 
+static const struct {
+    raft_index_t own;
+    raft_role_t role;
+    uint32_t conflict;
+} s_notices[] = {{10, RAFT_FAILED, 2}, {RAFT_RESTORE_STEP + 10, RAFT_FOLLOWER, 0}};
+
+START_TEST (notice_of_a_restore_stops_only_a_founded_log)
+{
+    s_new_at (s_notices[_i].own);
+    raft_message_t *message = raft_message_new (RAFT_MESSAGE_GONE);
+    message->from = 2;
+    message->to = 1;
+    message->gone.config_index = RAFT_RESTORE_STEP;
+    one_core_step_at (1, (raft_event_t){.kind = RAFT_EVENT_MESSAGE, .message = message});
+    raft_status_t status;
+    raft_core_status (core, &status);
+    ck_assert_int_eq (status.role, s_notices[_i].role);
+    ck_assert (!status.retired);
+    ck_assert_uint_eq (raft_origin_conflict (core, 1), s_notices[_i].conflict);
+    one_core_end ();
+}
+END_TEST
+
+static void s_hear_of_log (raft_node_id_t from, raft_index_t applied)
+{
+    raft_message_t *message = leader_message (from, RAFT_MESSAGE_APPEND_REPLY);
+    message->append_reply = (raft_append_reply_t){
+        .round = leader.round,
+        .match = applied < leader_status ().last ? applied : leader_status ().last,
+        .last = applied,
+        .applied = applied,
+        .directory_id = raft_config_node (leader_config (), from)->directory_id,
+    };
+    leader_hear (message);
+}
+
+// Old copies of two data directories have reached the term in which node 3 has applied other entries.
+START_TEST (follower_that_was_ahead_does_not_count_until_its_log_is_replaced)
+{
+    leader_open ((leader_setup_t){.voters = 123});
+    const raft_index_t before = leader_status ().last;
+    s_hear_of_log (3, before + 1);
+    leader_propose (0);
+    s_hear_of_log (3, before + 1);
+    ck_assert_uint_eq (leader_status ().commit, before);
+
+    s_hear_of_log (3, 0);
+    leader_ack (3);
+    ck_assert_uint_eq (leader_status ().commit, before + 1);
+    one_core_end ();
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("votes");
@@ -198,6 +251,8 @@ int main (void)
     tcase_add_test (tcase, origin_is_learnt_from_the_leader);
     tcase_add_loop_test (tcase, leader_whose_log_does_not_continue_this_one_is_not_followed, 0,
                          sizeof s_meetings / sizeof *s_meetings);
+    tcase_add_loop_test (tcase, notice_of_a_restore_stops_only_a_founded_log, 0, 2);
+    tcase_add_test (tcase, follower_that_was_ahead_does_not_count_until_its_log_is_replaced);
     Suite *suite = suite_create ("raft_votes");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -10,7 +10,6 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cluster/cluster_health.h"
-#include "raft/core/raft_origin.h"
 #include "transport/protocol/protocol_admin.h"
 
 // What one node lists. Only the ids of the catalogs' groups are used.
@@ -106,43 +105,6 @@ static bool s_may_lack_replica (const cluster_catalog_t *catalog, uint32_t node_
         }
     }
     return false;
-}
-
-// Whether a restore has given this node other groups than the first, which empty nodes have then
-// founded again. A restored group does not show its index until it has had a quorum.
-static bool s_is_restored_apart (const cluster_catalog_t *catalog, uint32_t node_id,
-                                 const s_list_t *list)
-{
-    const cluster_group_t *first = cluster_catalog_group (catalog, catalog->first_group);
-    if (!first || !cluster_group_has (first, node_id) || first->config_index >= RAFT_RESTORE_STEP ||
-        s_judge (list, first->id) != DTCTL_ABSENT_REMOVED) {
-        return false;
-    }
-    for (size_t i = 0; i < list->hosted.groups_count; i++) {
-        const cluster_group_t *group = cluster_catalog_group (catalog, list->hosted.groups[i].id);
-        if (group && (group->config_index >= RAFT_RESTORE_STEP || group->voters.count == 0)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool s_tell_apart (const cluster_catalog_t *catalog, const s_list_t *lists)
-{
-    dtctl_ids_t restored = {0};
-    for (size_t i = 0; i < catalog->nodes_count; i++) {
-        if (s_is_restored_apart (catalog, catalog->nodes[i].id, &lists[i])) {
-            dtctl_ids_add (&restored, catalog->nodes[i].id);
-        }
-    }
-    if (restored.count > 0) {
-        dtctl_complain ("a backup was restored on %s, but other nodes started without it and "
-                        "founded an empty group %" PRIu32 ". Do not revive any group. Stop all "
-                        "nodes, move their data directories aside, and restore the backup on each "
-                        "of them",
-                        dtctl_ids_text (&restored, "node"), catalog->first_group);
-    }
-    return restored.count > 0;
 }
 
 static void s_tell_node (const cluster_catalog_t *catalog, uint32_t node_id, const s_list_t *list)
@@ -258,7 +220,7 @@ bool dtctl_absent_tell (dtctl_t *ctl, const cluster_catalog_t *catalog)
             lists[i] = s_ask (ctl, &place);
         }
     }
-    const bool covers_all = s_tell_apart (catalog, lists) || s_tell_members (ctl, catalog, lists);
+    const bool covers_all = s_tell_members (ctl, catalog, lists);
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         s_deinit (&lists[i]);
     }
