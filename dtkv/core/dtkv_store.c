@@ -103,6 +103,7 @@ void dtkv_store_destroy (dtkv_store_t **self_p)
     dtkv_topics_deinit (&self->topics);
     dtkv_sessions_deinit (&self->sessions);
     dtkv_history_deinit (&self->history);
+    dtkv_history_dates_deinit (&self->dates);
     dtkv_access_deinit (&self->access);
     dt_buffer_deinit (self->why);
     free (self->why);
@@ -605,7 +606,10 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         dtkv_history_trim (&self->history);
         if (self->history.next != self->history_dated) {
             self->history_dated = self->history.next;
-            self->history_ms = entry->wall_ms;
+            if (entry->operation != PROTOCOL_PUT) {
+                dtkv_history_dates_add (&self->dates, self->applied_index, entry->wall_ms);
+            }
+            dtkv_history_dates_trim (&self->dates, self->history.floor);
         }
         if (!self->tree.history &&
             (entry->type == DT_ENTRY_COMMAND || entry->type == DT_ENTRY_CLOCK)) {

@@ -8,6 +8,7 @@
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_history_dates.h"
 #include "dtkv/core/tree/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
@@ -40,8 +41,8 @@ struct dtkv_store {
     bool is_history_inherited; // Its limit is the node's, not the group's own.
     uint64_t history_saved_above; // As the options say.
     uint64_t history_start;       // The history's floor when the store had been loaded.
-    uint64_t history_dated;       // The events before this position
-    uint64_t history_ms;          // were made by this wall time.
+    uint64_t history_dated;       // The events before this position show their time,
+    dtkv_history_dates_t dates;   // or have it here.
     uint64_t pace_from_ms; // cluster time since which
     uint64_t pace_bytes;   // so much was changed, in the history's measure
     uint64_t applied_index;

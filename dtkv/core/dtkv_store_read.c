@@ -139,7 +139,7 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         // A clock entry is behind the group's time, or ahead of what this node heard.
         .now_ms = now_ms > self->cluster_time_ms ? now_ms : self->cluster_time_ms,
         .wall_ms = self->read_wall_ms,
-        .history_ms = self->history.next == self->history_dated ? self->history_ms : 0,
+        .dates = &self->dates,
         .shows_left = now_ms > 0,
         .permit = access->in_force ? &permit : NULL,
         .own_access = &self->access,

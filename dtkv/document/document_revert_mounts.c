@@ -130,18 +130,33 @@ static bool s_scan (s_scan_t *self, document_caller_t *caller, dt_bytes_t path)
     return is_older;
 }
 
+// Find the last write by the seek's time below a path. If that has left the history, a later one
+// anywhere in the path's group is as good, but the caller may have no permission to look there.
+static bool s_seek_older (document_caller_t *caller, dt_bytes_t path, client_seek_t *seek)
+{
+    dt_call_options_t options = caller->options (caller, 0);
+    const int code = client_seek (caller->client, path, seek, &options);
+    dt_result_t *result = NULL;
+    if (code == DT_COMPACTED &&
+        dt_client_get (caller->client, path, &options, &result) == DT_SUCCESS) {
+        options.group = result->group;
+        seek->index = 0;
+        (void) client_seek (caller->client, dt_text (""), seek, &options);
+    }
+    dt_result_free (&result);
+    return code == DT_SUCCESS || code == DT_COMPACTED;
+}
+
 // Whether the history shows that nothing to revert was removed below a path after the scan's time.
 // A diff leaves out what was created after its start, so it must start at the last older write, even
 // if that write's key is gone. If the history has no such write, the scan's is as good.
 static bool s_has_lost_nothing (document_caller_t *caller, dt_bytes_t path, const s_scan_t *scan)
 {
-    const dt_call_options_t plain = caller->options (caller, 0);
     client_seek_t seek = {.time_ms = scan->time_ms - 1};
-    const int code = client_seek (caller->client, path, &seek, &plain);
+    bool is_whole = s_seek_older (caller, path, &seek);
     const dt_call_options_t options = caller->options (caller, DT_KEYS_ONLY);
     dt_diff_range_t range = {.from_index = seek.is_found ? seek.index : scan->older_index};
     dt_result_t *result = NULL;
-    bool is_whole = code == DT_SUCCESS || code == DT_COMPACTED;
     for (bool more = is_whole; more; more = is_whole && range.after.bytes > 0) {
         dt_result_t *previous = result;
         dt_iterator_t items;
@@ -156,8 +171,6 @@ static bool s_has_lost_nothing (document_caller_t *caller, dt_bytes_t path, cons
     return is_whole;
 }
 
-// A removal has no time. It is known to be older only if an older write has followed it, or if its
-// group has changed nothing since `time_ms`.
 // `mounts` has the path of one mount point, and gets those of the mount points behind it.
 static bool s_is_unchanged (document_caller_t *caller, json_t *mounts, uint64_t time_ms)
 {

@@ -93,6 +93,26 @@ START_TEST (a_write_is_never_taken_for_older_than_it_is)
 }
 END_TEST
 
+START_TEST (removals_keep_their_times_while_the_history_moves_on)
+{
+    const dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT,
+                                          .history_bytes_max = 64 << 10};
+    dtkv_store_destroy (&s_kv.store);
+    s_kv.store = dtkv_store_new (&options);
+    uint64_t earlier = 0;
+    for (uint64_t time_ms = 100; time_ms < 20000; time_ms += 10) {
+        const uint64_t put = s_write (time_ms, PROTOCOL_PUT, "['a.x' '' 1]");
+        const uint64_t removal = s_write (time_ms + 2, PROTOCOL_REMOVE, "['a.x']");
+        s_write (time_ms + 4, PROTOCOL_PUT, "['b' '']");
+        ck_assert_uint_eq (s_seek (0, time_ms - 1), earlier);
+        ck_assert_uint_eq (s_seek (0, time_ms + 1), put);
+        ck_assert_uint_eq (s_seek (0, time_ms + 2), removal);
+        earlier = removal;
+    }
+    ck_assert_uint_eq (s_seek (0, 200), 0);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("history_seek");
@@ -100,6 +120,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, writes_are_counted_across_gaps_and_pages);
     tcase_add_test (tcase, a_write_is_never_taken_for_older_than_it_is);
+    tcase_add_test (tcase, removals_keep_their_times_while_the_history_moves_on);
     Suite *suite = suite_create ("dtkv_history_seek");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

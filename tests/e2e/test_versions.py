@@ -254,6 +254,13 @@ def test_revert_fails_only_if_a_mounted_subtree_has_changed(workspace: Workspace
     _run(node, "rm app.m.last")
     _says(_run(node, f"revert app {index}", 1), "app.m is left out")
     index = _put(node, "elsewhere 1")
+    _run(node, "--group 2 put beside 1")
+    _says(_run(node, f"revert app {index}"), "has not changed")
+    forgotten = _run(node, "--group 2 put beside 2 -o json").record()["index"]
+    _run(node, f"--group 2 forget {forgotten}")
+    _run(node, "--group 2 put beside 3")
+    index = _put(node, "elsewhere 1")
+    _run(node, "--group 2 put beside 4")
     _says(_run(node, f"revert app {index}"), "has not changed")
 
 

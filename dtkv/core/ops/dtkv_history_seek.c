@@ -6,6 +6,7 @@
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_history_dates.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { PAGE_EVENTS = 20000 }; // A page ends with the entry that reaches this number.
@@ -45,7 +46,8 @@ int dtkv_history_seek (const dtkv_view_t *view, const dtkv_request_t *request, d
 {
     const dtkv_history_t *history = view->history;
     const uint64_t time_ms = request->number;
-    const bool is_any_old = time_ms == 0 || (view->history_ms != 0 && view->history_ms <= time_ms);
+    // The entries up to this one are old enough. A put at any path may show that of a later one.
+    uint64_t old = time_ms == 0 ? UINT64_MAX : dtkv_history_dates_find (view->dates, time_ms);
     const uint64_t first = dtkv_history_find (history, dtkv_history_oldest (history));
     const uint64_t end =
         request->to_index ? dtkv_history_find (history, request->to_index) : history->next;
@@ -58,6 +60,7 @@ int dtkv_history_seek (const dtkv_view_t *view, const dtkv_request_t *request, d
         }
         entry = event->index;
         raft_pacer_charge (view->tree->pacer, DTKV_COST_VISIT_NS);
+        old = entry > old && s_was_made_by (event, time_ms) ? entry : old;
         if (entry == passed || !dtkv_path_is_below (event->path, event->path_bytes,
                                                     request->path.data, request->path.bytes)) {
             continue;
@@ -65,7 +68,7 @@ int dtkv_history_seek (const dtkv_view_t *view, const dtkv_request_t *request, d
         if (left > 0) {
             left--;
             passed = entry;
-        } else if (is_any_old || s_was_made_by (event, time_ms)) {
+        } else if (entry <= old) {
             return s_reply (reply, entry, NULL);
         }
     }
