@@ -327,8 +327,8 @@ groups:
         expr: dongting_clock_jump_seconds > 0
         labels: {severity: ticket}
         annotations:
-          summary: "The wall clock of {{ $labels.instance }} has jumped"
-          description: "Timers for a time of day may fire early or late. Check time synchronization on that node."
+          summary: "The wall clock of {{ $labels.instance }} has jumped, or is behind another node's"
+          description: "Timers for a time of day may fire early or late. Check time synchronization; dtctl cluster names the nodes."
 
       - alert: DongtingRefusedConnections
         expr: rate(dongting_connections_refused_total[5m]) > 1 or rate(dongting_connections_unencrypted_total[5m]) > 1

@@ -21,11 +21,13 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"node", &self->id},
         {"origin_conflict", &self->origin_conflict},
         {"level", &self->level},
+        {"level_known", &self->level_known},
         {"plain_peers", &self->plain_peers},
         {"topic_damaged_files", &self->damaged_files},
         {"topic_low_disk_node", &self->low_disk_node},
         {"snapshot_alarms", &self->snapshot_alarms},
         {"clock_jump_ms", &self->clock_jump_ms},
+        {"clock_ahead_node", &self->clock_ahead_node},
         {"compared_index", &self->compared.index},
         {"compared_digest", &self->compared.digest},
     };
@@ -135,12 +137,13 @@ const char *admin_node_health (const admin_node_t *self)
 const char *admin_node_condition (const admin_node_t *self)
 {
     const char *health = admin_node_health (self);
-    return strcmp (health, "ok") != 0 ? health
-           : self->rules_stale        ? "stale rules"
-           : self->snapshot_rejected  ? "snapshot rejected"
-           : self->damaged_files > 0  ? "damaged messages"
-           : self->low_disk_node != 0 ? "publishes refused"
-           : self->clock_jump_ms > 0  ? "clock jumped"
-           : self->setting_alarms[0]  ? "setting alarm"
-                                      : health;
+    return strcmp (health, "ok") != 0    ? health
+           : self->rules_stale           ? "stale rules"
+           : self->snapshot_rejected     ? "snapshot rejected"
+           : self->damaged_files > 0     ? "damaged messages"
+           : self->low_disk_node != 0    ? "publishes refused"
+           : self->clock_ahead_node != 0 ? "clocks differ"
+           : self->clock_jump_ms > 0     ? "clock jumped"
+           : self->setting_alarms[0]     ? "setting alarm"
+                                         : health;
 }

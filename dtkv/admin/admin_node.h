@@ -19,7 +19,8 @@ typedef struct {
     uint64_t applied_index;
     uint64_t digest;
     uint64_t leader;
-    uint64_t level; // the feature level of the group at this node
+    uint64_t level;       // the feature level of the group at this node
+    uint64_t level_known; // The level that all members support; 0 unless the node leads.
     char downgrade_obstacle[32];
     bool ready; // linearizable requests are answered there
     bool disk_full;
@@ -35,6 +36,8 @@ typedef struct {
     char alarm_groups[200];   // Their ids, as a text.
     bool snapshot_rejected;   // This group is one of them.
     uint64_t clock_jump_ms;   // The size of a recent jump of the node's wall clock, or 0.
+    uint64_t
+        clock_ahead_node;     // Not 0: it is no jump, but this other node's clock was so far ahead.
     uint64_t low_disk_node;   // The member for whose disk publishes are refused, or 0.
     uint64_t id;              // Of the node.
     uint64_t origin_conflict; // The node that it refuses because their logs differ, or 0.
@@ -53,8 +56,8 @@ void admin_nodes_compare (admin_node_t *nodes, uint32_t count);
 const char *admin_node_health (const admin_node_t *self);
 
 // The health, or in place of "ok" a problem with which the node still counts towards the quorum:
-// "stale rules", "snapshot rejected", "damaged messages", "publishes refused", "clock jumped" or
-// "setting alarm".
+// "stale rules", "snapshot rejected", "damaged messages", "publishes refused", "clock jumped",
+// "clocks differ" or "setting alarm".
 const char *admin_node_condition (const admin_node_t *self);
 
 #endif // ADMIN_NODE_H

@@ -22,7 +22,8 @@ static const struct {
     {"snapshot_alarms", "Groups on this node, including the catalog's, whose last snapshot was "
                         "rejected because it cannot be loaded."},
     {"clock_jump_seconds",
-     "Size of the last jump of this node's wall clock; 0 if there was none in ten minutes."},
+     "Size of the last jump of this node's wall clock, or by how much another replica's clock was "
+     "ahead in a group with timers for a time of day; 0 after ten minutes."},
     {"rules_stale", "1 if this node's access rules may be outdated because no other node has "
                     "answered its requests for them."},
     {"setting_alarms", "Settings that the node serves without, because it cannot use them: "

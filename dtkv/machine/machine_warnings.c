@@ -4,7 +4,6 @@
 
 #include "base/dt_level.h"
 #include "dtkv/core/dtkv_fallback.h"
-#include "raft/group/raft_wall_watch.h"
 
 static const char s_part[] = "groups";
 
@@ -14,7 +13,6 @@ void machine_warnings_init (machine_warnings_t *self, const dt_env_t *env, uint3
         .env = env,
         .group_id = group_id,
         .started_ms = (uint64_t) env->wall_ms (env),
-        .clock_quiet_ns = INT64_MIN,
     };
 }
 
@@ -24,25 +22,6 @@ static void s_warn_of_level (const machine_warnings_t *self, int level, const ch
                  "group %" PRIu32 " is below feature level %d, so %s. Upgrade all nodes, and then "
                  "run: dtctl level raise",
                  self->group_id, level, result);
-}
-
-// A node notices a jump of its own clock, but not one that is caused by a change of leaders. Entries
-// can be old, so only a clock that is ahead shows in them. A node whose clock is behind reports the
-// same difference while it is a follower.
-static void s_compare_clocks (machine_warnings_t *self, const dt_entry_t *entry)
-{
-    const dt_env_t *env = self->env;
-    const uint64_t wall_ms = (uint64_t) env->wall_ms (env);
-    if (entry->wall_ms < wall_ms + RAFT_WALL_JUMP_MS || env->now_ns (env) < self->clock_quiet_ns) {
-        return;
-    }
-    self->clock_quiet_ns = env->now_ns (env) + RAFT_WALL_ALARM_MS * INT64_C (1000000);
-    dt_log_warn (env, s_part,
-                 "the wall clock of the leader of group %" PRIu32
-                 " was %.1f s ahead of this node's "
-                 "when it wrote entry %" PRIu64 ". The group's timers for a time of day follow the "
-                 "clock of whichever node leads. Check time synchronization",
-                 self->group_id, (double) (entry->wall_ms - wall_ms) / 1000, entry->index);
 }
 
 void machine_warnings_see (machine_warnings_t *self, dtkv_store_t *store, const dt_entry_t *entry)
@@ -61,8 +40,5 @@ void machine_warnings_see (machine_warnings_t *self, dtkv_store_t *store, const 
                              "a timer for a time of day was stored as a delay, which an outage "
                              "makes late");
         }
-    }
-    if (dtkv_store_wall_due_ms (store) != UINT64_MAX) {
-        s_compare_clocks (self, entry);
     }
 }

@@ -1,7 +1,7 @@
 // machine_warnings - logs when a group's deadlines may not be what its clients asked for.
 //
-// There are two causes: a feature level that is too low for a request (dtkv_fallback.h), and a leader
-// whose wall clock differs from this node's. The state does not depend on any of this.
+// The cause is a feature level that is too low for a request (dtkv_fallback.h). The state does not
+// depend on any of this.
 
 #ifndef MACHINE_WARNINGS_H
 #define MACHINE_WARNINGS_H
@@ -12,9 +12,8 @@
 typedef struct {
     const dt_env_t *env; // Borrowed.
     uint32_t group_id;
-    uint32_t fallbacks;     // Those that have been logged.
-    uint64_t started_ms;    // By the wall clock.
-    int64_t clock_quiet_ns; // Clocks are not mentioned again before this time.
+    uint32_t fallbacks;  // Those that have been logged.
+    uint64_t started_ms; // By the wall clock.
 } machine_warnings_t;
 
 void machine_warnings_init (machine_warnings_t *self, const dt_env_t *env, uint32_t group_id);

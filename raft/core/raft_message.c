@@ -55,6 +55,8 @@ const char *raft_message_name (raft_message_kind_t kind)
         return "file_blocks";
     case RAFT_MESSAGE_LOW_ON_SPACE:
         return "low_on_space";
+    case RAFT_MESSAGE_WALL_TIME:
+        return "wall_time";
     }
     return "unknown";
 }

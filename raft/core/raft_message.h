@@ -29,6 +29,7 @@ typedef enum {
     RAFT_MESSAGE_FILE_ASK = 18, // This and the next two: raft/topic/raft_files_peers.c.
     RAFT_MESSAGE_FILE_BLOCKS = 19,
     RAFT_MESSAGE_LOW_ON_SPACE = 20,
+    RAFT_MESSAGE_WALL_TIME = 21, // raft/group/raft_group_wall.c
 } raft_message_kind_t;
 
 enum {

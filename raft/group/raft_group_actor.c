@@ -249,6 +249,9 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
                   .applied = {applied->index, due_ms, {applied->mark_index, applied->mark_digest},
                               applied->index_offset, wall_due_ms},
               });
+    if (wall_due_ms != 0) {
+        raft_group_tell_wall_time (self);
+    }
     raft_group_replay_more (self);
     raft_orphans_on_applied (self);
     if (applied->may_want_copies) {

@@ -140,6 +140,8 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
          self->options.snapshot_alarms ? atomic_load (self->options.snapshot_alarms) : 0},
         {"clock_jump_ms",
          self->options.measures ? raft_wall_watch_alarm_ms (self->options.measures->wall) : 0},
+        {"clock_ahead_node",
+         self->options.measures ? raft_wall_watch_ahead_node (self->options.measures->wall) : 0},
         {"config_index", status.config_index},
         {"level", status.level},
         {"level_known", status.level_of_members},

@@ -104,6 +104,8 @@ struct raft_group {
     int64_t ttl_due_ns;          // The deadline that the ttl actor has, or RAFT_NEVER_NS.
     time_record_t time_told;     // What raft_times was told last,
     uint64_t time_told_entry_ms; // and the time of the entry that it names.
+    raft_term_t wall_told_term;  // Of the log when the other replicas were last told the wall time,
+    int64_t wall_told_ns;        // and when that was.
     raft_copies_t copies;        // of messages, for work queues
     raft_orphans_t orphans;      // sessions of removed principals that are still to be closed
     actor_message_t *held;       // oldest first
@@ -163,6 +165,11 @@ void raft_group_fail (raft_group_t *self, int rc, const char *why);
 // raft_group_time.c
 // Tell raft_times what has changed: after each round of events, and when the actor has ended.
 void raft_group_tell_time (raft_group_t *self, bool has_ended);
+
+// raft_group_wall.c. Tell the other replicas the wall time, unless they were told lately. Call it
+// after entries were applied, if the group has timers for a time of day.
+void raft_group_tell_wall_time (raft_group_t *self);
+void raft_group_on_wall_time (raft_group_t *self, peer_message_t *peer); // Consumes the message.
 
 // raft_group_effects.c
 void raft_group_carry_out (raft_group_t *self);

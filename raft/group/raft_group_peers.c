@@ -117,6 +117,10 @@ void raft_group_on_peer (raft_group_t *self, peer_message_t *peer)
         raft_group_on_files_message (self, peer);
         return;
     }
+    if (peer->kind == RAFT_MESSAGE_WALL_TIME) {
+        raft_group_on_wall_time (self, peer);
+        return;
+    }
     raft_message_t *message = NULL;
     if (self->core && raft_wire_decode (peer, self->options.node_id, &message) == 0) {
         raft_node_info_t sender = {.id = message->from};

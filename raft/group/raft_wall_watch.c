@@ -1,5 +1,6 @@
 #include "raft/group/raft_wall_watch.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #define MS INT64_C (1000000)
@@ -28,6 +29,18 @@ void raft_wall_watch_init (raft_wall_watch_t *self, const dt_env_t *env)
     atomic_init (&self->lead_ms, lead_ms);
     atomic_init (&self->jump_ms, 0);
     atomic_init (&self->end_ns, INT64_MIN);
+    atomic_init (&self->ahead_node, 0);
+    atomic_init (&self->quiet_ns, INT64_MIN);
+}
+
+// Returns when the alarm ends.
+static int64_t s_raise (raft_wall_watch_t *self, int64_t jump_ms, uint32_t ahead_node)
+{
+    const int64_t end_ns = self->env->now_ns (self->env) + RAFT_WALL_ALARM_MS * MS;
+    atomic_store (&self->jump_ms, jump_ms);
+    atomic_store (&self->ahead_node, ahead_node);
+    atomic_store (&self->end_ns, end_ns);
+    return end_ns;
 }
 
 static void s_look (raft_wall_watch_t *self)
@@ -43,8 +56,7 @@ static void s_look (raft_wall_watch_t *self)
     }
     const int64_t jump_ms = llabs (lead_ms - known_ms);
     const bool is_forward = lead_ms > known_ms;
-    atomic_store (&self->jump_ms, jump_ms);
-    atomic_store (&self->end_ns, env->now_ns (env) + RAFT_WALL_ALARM_MS * MS);
+    (void) s_raise (self, jump_ms, 0);
     dt_log_warn (
         env, "clock",
         "the wall clock has jumped %s by %.1f s. In the groups that this node leads, timers "
@@ -58,6 +70,31 @@ void raft_wall_watch_see (raft_wall_watch_t *self, int64_t passed_ns, int64_t wa
     if (llabs (wall_ms - passed_ns / MS - known_ms) >= NOISE_MS) {
         s_look (self);
     }
+}
+
+void raft_wall_watch_compare (raft_wall_watch_t *self, uint32_t node_id, int64_t wall_ms)
+{
+    const dt_env_t *env = self->env;
+    const int64_t ahead_ms = wall_ms - env->wall_ms (env);
+    if (ahead_ms < RAFT_WALL_JUMP_MS) {
+        return;
+    }
+    const int64_t end_ns = s_raise (self, ahead_ms, node_id);
+    int64_t quiet_ns = atomic_load (&self->quiet_ns);
+    if (env->now_ns (env) >= quiet_ns &&
+        atomic_compare_exchange_strong (&self->quiet_ns, &quiet_ns, end_ns)) {
+        dt_log_warn (env, "clock",
+                     "the wall clock of node %" PRIu32
+                     " is %.1f s ahead of this node's. Timers for "
+                     "a time of day follow the clock of their group's leader, so they may fire "
+                     "early or late. Check time synchronization on both nodes",
+                     node_id, (double) ahead_ms / 1000);
+    }
+}
+
+uint32_t raft_wall_watch_ahead_node (raft_wall_watch_t *self)
+{
+    return raft_wall_watch_alarm_ms (self) > 0 ? atomic_load (&self->ahead_node) : 0;
 }
 
 uint64_t raft_wall_watch_alarm_ms (raft_wall_watch_t *self)

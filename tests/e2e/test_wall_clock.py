@@ -4,7 +4,7 @@ import time
 from pathlib import Path
 
 import lib
-from lib import Node, Workspace, check, check_equal
+from lib import Cluster, Node, Workspace, check, check_equal, until
 from test_backup_schedule import _start_with_faults
 from test_backup_topics import _restore
 from test_metrics import page
@@ -45,6 +45,40 @@ def test_a_time_of_day_survives_a_restore_and_follows_a_jump(workspace: Workspac
     ran = node.ctl("cluster", "-o", "json", code=6)
     check_equal(ran.record()["health"], "clock jumped")
     check("check time synchronization" in ran.err, ran.err)
+
+
+def test_a_leader_that_starts_with_a_wrong_clock_raises_the_alarm(workspace: Workspace) -> None:
+    cluster, clock = Cluster(workspace), Path(workspace.path, "clock")
+    addresses = [f"127.0.0.1:{port}" for port in lib.free_ports(3)]
+    for node, address in zip(cluster.nodes.values(), addresses):
+        node.settings["metrics"] = f"tcp://{address}"
+    cluster.start()
+    cluster.ctl("topic", "add", "t")
+
+    def lead_with(number: int, hours: int) -> None:
+        cluster.nodes[number].stop()
+        own = clock.with_name(f"clock{number}")
+        own.symlink_to(str(hours * HOUR_S))
+        _start_with_faults(cluster.nodes[number], FAKE_CLOCK=str(own))
+        until(lambda: cluster.ctl("transfer-leader", str(number), code=None).code == 0, "it leads")
+
+    def alarms() -> list[bool]:
+        return [
+            "\ndongting_clock_jump_seconds 0\n" not in page(a, "/metrics")[1] for a in addresses
+        ]
+
+    lead_with(1, -24)
+    cluster.ctl("timer", "set", "t", "delay", "--delay", "1h", "delayed")
+    cluster.settle()
+    check_equal(alarms(), [False] * 3, "no timer follows the clocks")
+    due = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + HOUR_S))
+    cluster.ctl("timer", "set", "t", "at", "--at", due, "early")
+    until(lambda: alarms() == [True, False, False], "the leader knows that it is behind")
+    lead_with(3, 24)
+    until(lambda: alarms()[1], "a follower knows that the leader is ahead")
+    cluster.nodes[2].wait_log(r"the wall clock of node 3 is 86\d{3}\.\d s ahead")
+    ran = cluster.ctl("cluster", code=6)
+    check("clocks differ" in ran.text and "the wall clock of node 3 was 86" in ran.err, ran)
 
 
 if __name__ == "__main__":

@@ -15,14 +15,8 @@
 
 static kv_fixture_t s_kv;
 static machine_warnings_t s_warnings;
-static int64_t s_time_ms; // Both of the node's clocks show it.
+static int64_t s_time_ms; // The node's wall clock shows it.
 static char s_line[1024];
-
-static int64_t s_now_ns (const dt_env_t *env)
-{
-    (void) env;
-    return s_time_ms * 1000000;
-}
 
 static int64_t s_wall_ms (const dt_env_t *env)
 {
@@ -37,7 +31,7 @@ static void s_log (const dt_env_t *env, dt_log_level_t level, const char *line)
     (void) snprintf (s_line, sizeof s_line, "%s", line);
 }
 
-static const dt_env_t s_env = {.now_ns = s_now_ns, .wall_ms = s_wall_ms, .log = s_log};
+static const dt_env_t s_env = {.wall_ms = s_wall_ms, .log = s_log};
 
 // Returns what was logged.
 static const char *s_apply (uint16_t operation, const char *body, int code)
@@ -92,20 +86,6 @@ START_TEST (neither_a_replay_nor_a_raised_group_warns)
 }
 END_TEST
 
-START_TEST (a_leader_whose_clock_is_ahead_is_logged_if_timers_follow_it)
-{
-    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
-    s_kv.context.wall_ms += 3600000;
-    QUIET (PUT, "['k' '']", SUCCESS);
-    WARNS (TIMER_SET, AT_TIME, SUCCESS, "group 7 was 3600.0 s ahead");
-    QUIET (PUT, "['k' '']", SUCCESS_OVERWRITE);
-    s_time_ms += 600000;
-    WARNS (PUT, "['k' '']", SUCCESS_OVERWRITE, "3000.0 s ahead");
-    s_time_ms += 2999000;
-    QUIET (PUT, "['k' '']", SUCCESS_OVERWRITE);
-}
-END_TEST
-
 int main (void)
 {
     Suite *suite = suite_create ("machine_warnings");
@@ -113,7 +93,6 @@ int main (void)
     tcase_add_checked_fixture (tests, s_set_up, s_tear_down);
     tcase_add_test (tests, each_fallback_is_logged_once_with_the_command);
     tcase_add_test (tests, neither_a_replay_nor_a_raised_group_warns);
-    tcase_add_test (tests, a_leader_whose_clock_is_ahead_is_logged_if_timers_follow_it);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }
