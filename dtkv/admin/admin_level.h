@@ -11,6 +11,7 @@
 typedef struct {
     uint32_t level;    // The highest among the groups; 0: not known.
     char obstacle[64]; // What one of them has had that releases up to 0.3.0 cannot load; or empty.
+    bool can_rise;     // The node leads one whose members all support a higher level than it has.
 } admin_needs_t;
 
 // The oldest version that can open such groups, for a node that runs `version`. It is `version`

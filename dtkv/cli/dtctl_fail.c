@@ -177,7 +177,8 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
         return "the key is temporary: put --ttl writes and renews it, --keep-ttl replaces only its "
                "value, and --convert makes it permanent";
     case DT_NOT_TEMP_NODE:
-        return "the key is permanent: add --convert to make it temporary";
+        return "the key is permanent: add --convert to make it temporary, and leave out any "
+               "--keep-ttl";
     case DT_NOT_OWNER:
         return "give --session with the owner's id, or take the key over for your own session with "
                "put or mkdir --take-over --session ID, which works only if both sessions belong to "

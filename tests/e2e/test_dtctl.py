@@ -489,7 +489,11 @@ def test_temporary_keys_are_converted_and_owned(workspace):
     check("--keep-ttl" in node.ctl("put", "k", "2", code=4).err, "the remedy is named")
     node.ctl("put", "--keep-ttl", "k", "2")
     check_equal(node.ctl("get", "-o", "json", "k").record()["ttl_ms"], 3600000)
+    for key, ttl_ms in (("k", 3600000), ("new", 7200000)):
+        node.ctl("put", "--keep-ttl", "--ttl", "2h", key, "2")
+        check_equal(node.ctl("get", "-o", "json", key).record()["ttl_ms"], ttl_ms)
     node.ctl("put", "--convert", "k", "3")
+    check("leave out" in node.ctl("put", "--keep-ttl", "--ttl", "1h", "k", "4", code=4).err, "the remedy works")
     check("--convert" in node.ctl("put", "--ttl", "1h", "k", "4", code=4).err, "the remedy is named")
     node.ctl("put", "--convert", "--ttl", "1h", "k", "4")
     session = node.ctl("session", "open").text.strip()

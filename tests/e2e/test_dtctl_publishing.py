@@ -56,6 +56,10 @@ def test_a_timer_is_set_moved_and_cancelled(workspace: Workspace) -> None:
         run(node, f"timer {line}", 3)
     name = run(node, "publish a.t --at 2099-01-01 v").text.split()[-1]
     check_equal(field(node, f"timer show a.t {name}", "value"), ["v"])
+    for line in "timer list a.t", f"timer show a.t {name}":
+        timer = run(node, line + " -ojson").record()
+        check_equal((timer["kind"], timer["due_time_ms"]), ("time_of_day", 4070908800000))
+    check_equal(run(node, "timer list a.t").text.count("\t"), 3, "the released columns")
     run(node, f"timer cancel a.t {name}")
     run(node, "publish a.t --delay 1ms", stdin=numbers(0, 12_000))
     until(lambda: show(node)["timers"] == 0, "the timers have fired")

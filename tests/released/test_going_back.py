@@ -37,6 +37,26 @@ def test_a_group_that_is_added_after_the_upgrade_leaves_the_way_back(workspace: 
     check(_oldest_version(node) != release.VERSION, "the way back has ended")
 
 
+def test_dtctl_says_what_waits_for_the_level(workspace: Workspace) -> None:
+    node = _upgraded(workspace)
+    node.ctl("topic", "add", "t")
+    for is_raised in (False, True):
+        for line, stdin in (
+            ("cluster", b""),
+            ("timer set t n --at 2099-01-01 v", b""),
+            ("timer move t n --at 2099-01-02", b""),
+            ("publish t --at 2099-01-01 v", b""),
+            ("txn -", b"then timer-move --at 2099-01-03 t n"),
+        ):
+            check_equal(
+                "level raise" in node.ctl(*line.split(), stdin=stdin).err, not is_raised, line
+            )
+        kind = node.ctl("timer", "show", "t", "n", "-o", "json").record()["kind"]
+        check_equal(kind, "time_of_day" if is_raised else "delay")
+        node.ctl("put", "--keep-ttl", "--ttl", "1h", "temporary", "1", code=0 if is_raised else 2)
+        node.ctl("level", "raise")
+
+
 def test_a_node_cannot_go_back_to_a_release_that_would_not_load_its_renames(
     workspace: Workspace,
 ) -> None:

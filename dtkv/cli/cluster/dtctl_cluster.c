@@ -269,7 +269,14 @@ static bool s_complain_of_clocks (const dt_group_t *config, const admin_node_t *
 {
     bool any = false;
     for (uint32_t i = 0; i < config->members_count; i++) {
-        if (states[i].clock_jump_ms > 0) {
+        if (states[i].clock_ahead_node != 0) {
+            dtctl_complain ("unhealthy: the wall clock of node %" PRIu64 " was %.1f s ahead of that "
+                            "of node %" PRIu32 " in the last ten minutes, so timers for a time of "
+                            "day may fire early or late; check time synchronization",
+                            states[i].clock_ahead_node, (double) states[i].clock_jump_ms / 1000,
+                            config->members[i].id);
+            any = true;
+        } else if (states[i].clock_jump_ms > 0) {
             dtctl_complain ("unhealthy: the wall clock of node %" PRIu32
                             " has jumped by %.1f s in the last ten minutes, so timers for a time of "
                             "day may fire early or late; check time synchronization",
@@ -339,6 +346,29 @@ static bool s_complain_of_settings (const dtctl_t *self, const dt_group_t *confi
     return any;
 }
 
+// Only a note, and only once the upgrade is complete: a low level keeps the way back open.
+static void s_note_level (const dt_group_t *config, const s_program_t *programs,
+                          const cluster_catalog_t *catalog)
+{
+    const char *version = programs[0].version;
+    bool can_rise = false;
+    bool is_uniform = true;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        can_rise |= programs[i].needs.can_rise;
+        is_uniform &= strcmp (programs[i].version, version) == 0;
+    }
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        is_uniform &= node->state == CLUSTER_NODE_REMOVED || !*node->version ||
+                      strcmp (node->version, version) == 0;
+    }
+    if (can_rise && is_uniform) {
+        dtctl_view_remark ("note: the nodes run version %s, but not all groups use its feature level. "
+                           "Run dtctl level raise when you no longer need to go back to an older version",
+                           version);
+    }
+}
+
 int dtctl_cluster (dtctl_t *self)
 {
     int rc;
@@ -378,6 +408,7 @@ int dtctl_cluster (dtctl_t *self)
     }
     dtctl_output_flush (self->out);
     s_warn_of_insecure (self, config, states, &others.view.catalog);
+    s_note_level (config, programs, &others.view.catalog);
     if (s_complain_of_stale_rules (config, states)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }

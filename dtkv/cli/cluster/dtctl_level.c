@@ -10,7 +10,6 @@
 #include "dtkv/admin/admin_hosts.h"
 #include "dtkv/admin/admin_node.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
-#include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_settings.h"
@@ -58,33 +57,13 @@ static admin_needs_t s_ask_needs (dtctl_t *self, dt_client_t *client, uint32_t g
         admin_node_read (&state, result);
     }
     dt_result_free (&result);
-    admin_needs_t needs = {.level = state.answers ? (uint32_t) state.level : 0};
+    admin_needs_t needs = {.level = state.answers ? (uint32_t) state.level : 0,
+                           .can_rise = state.level_known > state.level};
     if (state.downgrade_obstacle[0]) {
         (void) snprintf (needs.obstacle, sizeof needs.obstacle, "%s in group %" PRIu32,
                          state.downgrade_obstacle, group);
     }
     return needs;
-}
-
-uint32_t dtctl_level_of_group (dtctl_t *self, uint32_t group)
-{
-    // A client follows the referral to another node for a configuration, but not for a status.
-    const dt_call_options_t options = s_options (self, group, self->timeout_ms);
-    dt_group_t *config = dt_zalloc (1, sizeof *config);
-    dt_result_t *result = NULL;
-    const bool has_members = dt_client_group_get (self->client, &options, &result) == DT_SUCCESS &&
-                             dt_result_group (result, config);
-    const bool is_here = has_members && result->node_id == self->limits.node_id;
-    uint32_t level = is_here ? s_ask_needs (self, self->client, group, 0).level : 0;
-    for (uint32_t i = 0; has_members && level == 0 && i < config->members_count; i++) {
-        const char *service = config->members[i].service;
-        dt_client_t *client = service[0] ? dtctl_peers_open (self, service) : NULL;
-        level = client ? s_ask_needs (self, client, group, 0).level : 0;
-        dt_client_close (&client);
-    }
-    dt_result_free (&result);
-    free (config);
-    return level;
 }
 
 // The groups that a node hosts. *result is the caller's, also on failure.
@@ -106,6 +85,7 @@ admin_needs_t dtctl_level_of_node (dtctl_t *self, dt_client_t *client, uint32_t 
         const admin_needs_t one = s_ask_needs (self, client, hosted.group, node_id);
         known = one.level > 0;
         all.level = one.level > all.level ? one.level : all.level;
+        all.can_rise |= one.can_rise;
         if (one.obstacle[0]) {
             memcpy (all.obstacle, one.obstacle, sizeof all.obstacle);
         }

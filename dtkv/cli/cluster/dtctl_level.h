@@ -11,9 +11,6 @@
 // the node did not report that of every group.
 admin_needs_t dtctl_level_of_node (dtctl_t *self, dt_client_t *client, uint32_t node_id);
 
-// The level of a group, wherever it is. 0: no node reported it.
-uint32_t dtctl_level_of_group (dtctl_t *self, uint32_t group);
-
 // level show, level raise.
 dtctl_run_fn dtctl_level;
 extern const dtctl_flag_t dtctl_level_flags[];

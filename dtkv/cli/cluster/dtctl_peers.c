@@ -3,28 +3,7 @@
 #include <pthread.h>
 #include <stdio.h>
 
-enum { S_CONNECT_MS = 1000, S_ROUND_MAX = 32 };
-
-dt_client_t *dtctl_peers_open (const dtctl_t *ctl, const char *endpoints)
-{
-    dt_client_options_t options;
-    dt_client_options_init (&options);
-    options.endpoints = endpoints;
-    options.name = "dtctl plan"; // It must not share the connections of the command's client.
-    options.connect_timeout_ms = S_CONNECT_MS;
-    dtctl_secret_t secret; // dtctl_open changes it, and several threads may be here.
-    dtctl_secret_copy (&secret, &ctl->secret);
-    dt_client_t *client = NULL;
-    dt_limits_t limits;
-    char error[DTCTL_ERROR_BYTES];
-    if (dtctl_open (&secret, &client, &options, error, sizeof error) != DT_SUCCESS ||
-        dt_client_limits (client, &limits) != DT_SUCCESS ||
-        limits.cluster_id != ctl->limits.cluster_id) {
-        dt_client_close (&client);
-    }
-    dtctl_secret_deinit (&secret);
-    return client;
-}
+enum { S_ROUND_MAX = 32 };
 
 dt_client_t *dtctl_peers_find_catalog (const dtctl_t *ctl, const cluster_catalog_t *known,
                                        bool needs_reconciler)

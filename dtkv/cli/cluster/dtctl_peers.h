@@ -8,11 +8,7 @@
 
 #include "dtkv/admin/admin_cluster.h"
 #include "dtkv/admin/admin_hosts.h"
-#include "dtkv/cli/dtctl.h"
-
-// Connect to these endpoints with the command's key, and wait at most a second. Returns a client,
-// which the caller closes, or NULL if no node of the command's cluster answers.
-dt_client_t *dtctl_peers_open (const dtctl_t *ctl, const char *endpoints);
+#include "dtkv/cli/dtctl_reach.h"
 
 // Connect to an active node of `known`, other than the command's own, whose catalog is of no earlier
 // generation. Returns a client, which the caller closes, or NULL if there is no such node.

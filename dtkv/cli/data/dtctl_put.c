@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_level.h"
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/dtctl_survey.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
@@ -132,6 +134,30 @@ static int s_put (const dtctl_t *self, dt_bytes_t path, dt_bytes_t value, const 
                : dt_client_put (self->client, path, value, options, result);
 }
 
+// A group at a lower level would ignore --keep-ttl beside a lifetime, and renew the key.
+static int s_check_keeps_ttl (dtctl_t *self, dt_bytes_t path)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result = NULL;
+    const int code = dt_client_get (self->client, path, &options, &result);
+    if (dtctl_exit_of (code, DT_OUTCOME_NOT_DONE) == DTCTL_EXIT_UNAVAILABLE) {
+        return dtctl_fail_free ("put", path, code, &result);
+    }
+    const uint32_t level = dtctl_level_of_group (self, result ? result->group : self->group);
+    dt_result_free (&result);
+    if (level == 0) {
+        dtctl_complain ("put: nothing was written, because the key's group did not report its "
+                        "feature level; see dtctl level show");
+        return DTCTL_EXIT_UNAVAILABLE;
+    }
+    return level >= DT_LEVEL_CORRECTIONS
+               ? 0
+               : dtctl_usage (self,
+                              "--keep-ttl cannot be combined with --ttl or --owned below feature "
+                              "level %d. Upgrade all nodes, and then run: dtctl level raise",
+                              DT_LEVEL_CORRECTIONS);
+}
+
 int dtctl_put (dtctl_t *self)
 {
     uint64_t connect_us = 0;
@@ -150,8 +176,8 @@ int dtctl_put (dtctl_t *self)
     if (rc == 0 && life.attach && life.temporary) {
         rc = dtctl_usage (self, "--attach cannot be combined with --ttl or --owned");
     }
-    if (rc == 0 && keep_ttl && (life.temporary || life.attach || life.flags)) {
-        rc = dtctl_usage (self, "--keep-ttl cannot be combined with --ttl, --owned or --convert");
+    if (rc == 0 && keep_ttl && (life.attach || (life.flags & DT_CONVERT))) {
+        rc = dtctl_usage (self, "--keep-ttl cannot be combined with --attach or --convert");
     }
     if (rc == 0 && sequential && s_ends_with_dot (self->args.arguments[0])) {
         rc = dtctl_usage (
@@ -161,6 +187,9 @@ int dtctl_put (dtctl_t *self)
     rc = rc == 0 ? dtctl_trace_connect (self, &connect_us) : rc;
     if (rc == 0) {
         rc = dtctl_take_path (self, self->args.arguments[0], false, &path);
+    }
+    if (rc == 0 && keep_ttl && life.temporary) {
+        rc = s_check_keeps_ttl (self, path);
     }
     if (rc == 0) {
         rc = dtctl_take_value (self, 1, &buffer, &value);

@@ -7,6 +7,7 @@
 
 #include "dtkv/cli/data/dtctl_statement.h"
 #include "dtkv/cli/data/dtctl_txn.h"
+#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
@@ -544,6 +545,16 @@ static void s_print_head (dtctl_t *self, bool succeeded, uint64_t index)
     }
 }
 
+static bool s_sets_time_of_day (const dtctl_statements_t *statements, bool succeeded)
+{
+    bool sets = false;
+    for (size_t i = 0; i < statements->count; i++) {
+        const dtctl_statement_t *item = &statements->items[i];
+        sets |= item->due.at_ms != 0 && (item->section == DTCTL_SECTION_THEN) == succeeded;
+    }
+    return sets;
+}
+
 static int s_send (dtctl_t *self, dtctl_statements_t *statements)
 {
     dt_result_t *result = NULL;
@@ -569,6 +580,9 @@ static int s_send (dtctl_t *self, dtctl_statements_t *statements)
         readable =
             s_print_branch (self, statements, succeeded ? DTCTL_SECTION_THEN : DTCTL_SECTION_ELSE,
                             &iterator, &failed);
+    }
+    if (done && readable && s_sets_time_of_day (statements, succeeded)) {
+        (void) dtctl_level_warn_of_delay (self, result->group);
     }
     int rc;
     if (!done) {

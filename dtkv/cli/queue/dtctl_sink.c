@@ -8,6 +8,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/queue/dtctl_outbox.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/queue/dtctl_resume.h"
@@ -34,6 +35,7 @@ struct dtctl_sink {
     dt_buffer_t refused_lines;
     dt_buffer_t uncertain_lines;
     bool has_lines;
+    bool has_warned; // That a time of day was stored as a delay.
 };
 
 static void s_destroy (dtctl_sink_t **self_p)
@@ -136,6 +138,9 @@ static int s_set_timer (dtctl_sink_t *self, dt_bytes_t path, const dt_message_t 
         dtctl_output_number (out, "messages", count);
         dtctl_output_end (out);
         dtctl_output_flush (out);
+    }
+    if (rc == 0 && due.at_ms != 0 && !self->has_warned) {
+        self->has_warned = dtctl_level_warn_of_delay (self->dtctl, result->group);
     }
     dt_result_free (&result);
     return rc;

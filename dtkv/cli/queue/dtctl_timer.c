@@ -1,11 +1,15 @@
 // dtctl_timer - the command timer: set, move, cancel, list and show.
 
 #include <inttypes.h>
+#include <time.h>
+#include <unistd.h>
 
+#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/client/dt_client_timer.h"
+#include "dtkv/client/calls/client_named.h"
+#include "dtkv/client/wire/client_timer_body.h"
 
 typedef struct {
     dtctl_t *dtctl;
@@ -85,6 +89,9 @@ static int s_set (const s_timer_t *self)
         const dt_call_options_t options = dtctl_write_options (dtctl, 0);
         dt_result_t *result;
         const int code = dt_client_timer_set (dtctl->client, self->path, &timer, &options, &result);
+        if (due.at_ms != 0 && (code == DT_SUCCESS || (code == DT_SUCCESS_OVERWRITE && !keeps))) {
+            (void) dtctl_level_warn_of_delay (dtctl, result->group);
+        }
         rc = s_report (self,
                        code == DT_SUCCESS ? "created"
                        : keeps            ? "kept"
@@ -106,6 +113,9 @@ static int s_move (const s_timer_t *self)
     dt_result_t *result;
     const int code =
         dt_client_timer_move (self->dtctl->client, self->path, self->name, due, &options, &result);
+    if (due.at_ms != 0 && dt_code_is_success (code)) {
+        (void) dtctl_level_warn_of_delay (self->dtctl, result->group);
+    }
     return s_report (self, "moved", code, &result);
 }
 
@@ -125,19 +135,34 @@ static int s_cancel (const s_timer_t *self)
     return s_report (self, "cancelled", code, &result);
 }
 
-static void s_print_line (const s_timer_t *self, const dt_timer_t *timer)
+// `at_ms` is the timer's time of day, or 0. The end of a delay is estimated by this machine's clock.
+static uint64_t s_due_ms (const dt_timer_t *timer, uint64_t at_ms)
 {
-    dt_buffer_t left = {0};
-    dtctl_text_duration (&left, timer->left_ms);
+    struct timespec now;
+    clock_gettime (CLOCK_REALTIME, &now);
+    return at_ms ? at_ms
+                 : (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000 + timer->left_ms;
+}
+
+static void s_print_line (const s_timer_t *self, const dt_timer_t *timer, uint64_t at_ms)
+{
+    dt_buffer_t line = {0};
+    dtctl_text_duration (&line, timer->left_ms);
+    dt_buffer_printf (&line, " left\t%" PRIu64 " messages\t%" PRIu64 " bytes", timer->count,
+                      timer->bytes);
+    if (isatty (STDOUT_FILENO)) { // Scripts rely on the released columns.
+        dt_buffer_printf (&line, at_ms ? "\ttime of day " : "\tdelay until about ");
+        dtctl_text_time (&line, s_due_ms (timer, at_ms));
+    }
     dtctl_partitions_label (self->dtctl, self->path, "\t");
     dtctl_output_simple_bytes (self->dtctl->out, timer->name.data, timer->name.bytes);
-    dtctl_output_simple (self->dtctl->out, "\t%.*s left\t%" PRIu64 " messages\t%" PRIu64 " bytes\n",
-                         (int) left.bytes, (char *) left.data, timer->count, timer->bytes);
-    dt_buffer_deinit (&left);
+    dtctl_output_simple (self->dtctl->out, "\t%.*s\n", (int) line.bytes, (char *) line.data);
+    dt_buffer_deinit (&line);
 }
 
 // `message` may be NULL.
-static void s_record (const s_timer_t *self, const dt_timer_t *timer, const dt_message_t *message)
+static void s_record (const s_timer_t *self, const dt_timer_t *timer, uint64_t at_ms,
+                      const dt_message_t *message)
 {
     dtctl_output_t *out = self->dtctl->out;
     dtctl_output_begin (out);
@@ -147,6 +172,10 @@ static void s_record (const s_timer_t *self, const dt_timer_t *timer, const dt_m
     dtctl_output_number (out, "messages", timer->count);
     dtctl_output_number (out, "bytes", timer->bytes);
     dtctl_output_time (out, "modify_time", timer->time_ms);
+    if (dtctl_output_format (out) == DTCTL_FORMAT_JSON) {
+        dtctl_output_text (out, "kind", at_ms ? "time_of_day" : "delay");
+        dtctl_output_time (out, "due_time", s_due_ms (timer, at_ms));
+    }
     if (message) {
         dtctl_message_content (out, message, self->dtctl->hex);
     }
@@ -158,31 +187,38 @@ static int s_show (const s_timer_t *self)
     const dt_call_options_t options = dtctl_call_options (self->dtctl, 0);
     dt_result_t *result;
     dt_timer_t timer;
+    uint64_t at_ms;
     dt_timer_page_t page;
     const int code =
         dt_client_timer_get (self->dtctl->client, self->path, self->name, &options, &result);
     if (code) {
         return s_fail (self, code, &result);
     }
-    const bool is_readable = dt_result_timer (result, &timer, &page);
+    const bool is_readable = client_result_timer (result, &timer, &at_ms, &page);
     if (is_readable) {
-        s_print_line (self, &timer);
+        s_print_line (self, &timer, at_ms);
     }
     for (dt_message_t message; is_readable && dt_timer_message_next (&page, &message);) {
         if (dtctl_output_format (self->dtctl->out) == DTCTL_FORMAT_SIMPLE) {
             dtctl_message_print (self->dtctl, &message, DTCTL_MESSAGE_PENDING);
         }
-        s_record (self, &timer, &message);
+        s_record (self, &timer, at_ms, &message);
     }
     dt_result_free (&result);
     return is_readable && !page.messages.malformed ? 0 : dtctl_fail_answer ("timer show");
 }
 
-static bool s_visit (void *user, const dt_timer_t *timer)
+static bool s_visit (void *user, dt_iterator_t *items, dt_bytes_t *name)
 {
     const s_timer_t *self = user;
-    s_print_line (self, timer);
-    s_record (self, timer, NULL);
+    dt_timer_t timer;
+    uint64_t at_ms;
+    if (!client_timer_next (items, &timer, &at_ms)) {
+        return false;
+    }
+    *name = timer.name;
+    s_print_line (self, &timer, at_ms);
+    s_record (self, &timer, at_ms, NULL);
     return !dtctl_output_is_unread (self->dtctl->out);
 }
 
@@ -193,7 +229,8 @@ static int s_list_topic (dtctl_t *dtctl, dt_bytes_t path, uint32_t number, void 
     s_timer_t self = {.dtctl = dtctl, .path = path};
     const dt_call_options_t options = dtctl_call_options (dtctl, 0);
     dt_result_t *result;
-    const int code = dt_client_timer_list (dtctl->client, path, s_visit, &self, &options, &result);
+    const int code = client_named_list (dtctl->client, DT_OPERATION_TIMER_LIST, path, s_visit,
+                                        &self, &options, &result);
     return code ? dtctl_fail_free ("timer list", path, code, &result) : 0;
 }
 

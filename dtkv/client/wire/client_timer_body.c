@@ -38,7 +38,7 @@ bool dt_result_timer_existed (const dt_result_t *result, bool *existed)
     return cursor.rc == 0;
 }
 
-static void s_read_timer (msgpack_cursor_t *cursor, dt_timer_t *timer)
+static void s_read_timer (msgpack_cursor_t *cursor, dt_timer_t *timer, uint64_t *at_ms)
 {
     const uint32_t more = client_cursor_enter (cursor, 5);
     timer->name = client_cursor_bytes (cursor);
@@ -46,15 +46,23 @@ static void s_read_timer (msgpack_cursor_t *cursor, dt_timer_t *timer)
     timer->count = msgpack_cursor_uint (cursor);
     timer->bytes = msgpack_cursor_uint (cursor);
     timer->time_ms = msgpack_cursor_uint (cursor);
-    client_cursor_skip (cursor, more);
+    *at_ms = more > 0 ? msgpack_cursor_uint (cursor) : 0;
+    client_cursor_skip (cursor, more > 0 ? more - 1 : 0);
 }
 
 bool dt_result_timer (const dt_result_t *result, dt_timer_t *timer, dt_timer_page_t *page)
 {
+    uint64_t at_ms;
+    return client_result_timer (result, timer, &at_ms, page);
+}
+
+bool client_result_timer (const dt_result_t *result, dt_timer_t *timer, uint64_t *at_ms,
+                          dt_timer_page_t *page)
+{
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
     (void) client_cursor_enter (&cursor, 2);
-    s_read_timer (&cursor, timer);
+    s_read_timer (&cursor, timer, at_ms);
     if (page) {
         page->messages = client_cursor_items (&cursor);
     }
@@ -78,10 +86,16 @@ bool dt_result_timers (const dt_result_t *result, dt_iterator_t *iterator, bool 
 
 bool dt_timer_next (dt_iterator_t *iterator, dt_timer_t *timer)
 {
+    uint64_t at_ms;
+    return client_timer_next (iterator, timer, &at_ms);
+}
+
+bool client_timer_next (dt_iterator_t *iterator, dt_timer_t *timer, uint64_t *at_ms)
+{
     msgpack_cursor_t cursor;
     if (!client_cursor_resume (iterator, &cursor)) {
         return false;
     }
-    s_read_timer (&cursor, timer);
+    s_read_timer (&cursor, timer, at_ms);
     return client_cursor_suspend (iterator, &cursor);
 }

@@ -167,12 +167,16 @@ int dtkv_timer_cancel (dtkv_context_t *self, const dtkv_request_t *request)
 static void s_describe (const dtkv_view_t *view, const dtkv_node_t *node, dt_buffer_t *out)
 {
     msgpack_cursor_t messages;
-    msgpack_write_array (out, 5);
+    const bool is_wall = dtkv_node_expiry (node) == DTKV_EXPIRY_WALL_TIMERS;
+    msgpack_write_array (out, is_wall ? 6 : 5);
     msgpack_write_bin (out, dtkv_node_name (node), node->name_bytes);
     msgpack_write_uint (out, dtkv_view_left_ms (view, node));
     msgpack_write_uint (out, dtkv_timer_messages (node, &messages));
     msgpack_write_uint (out, node->value_bytes);
     msgpack_write_uint (out, node->modify_ms);
+    if (is_wall) {
+        msgpack_write_uint (out, dtkv_node_lifetime (node).deadline_ms - DTKV_DEADLINE_WALL);
+    }
 }
 
 int dtkv_decode_timer_get (dtkv_request_t *request, dtkv_decoder_t *decoder)

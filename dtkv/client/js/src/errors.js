@@ -10,7 +10,8 @@ const byNumber = new Map(table.map(([number, name, text]) => [number, { name, te
 const HINTS = {
   IS_TEMP_NODE:
     '; put with "ttl" or "owned" renews it, "keepTtl" changes only its value, and "convert" makes it permanent',
-  NOT_TEMP_NODE: '; put with "ttl" or "owned" makes it temporary if you add "convert"',
+  NOT_TEMP_NODE:
+    '; put with "ttl" or "owned" makes it temporary if you add "convert" and leave out "keepTtl"; without "ttl" and "owned", it stays permanent',
   NOT_OWNER:
     '; another session owns it: put with "takeOver" replaces an owner of the same principal; if you gave that option, the owner is another principal',
   UNDER_TEMP_DIR: '; leave out "ttl" and "owned", because it expires with that directory',

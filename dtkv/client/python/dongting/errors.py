@@ -209,7 +209,8 @@ class GroupUnavailable(UnknownGroup, Timeout):  # type: ignore[misc,valid-type]
 _HINTS = {
     IsTempNode.code: "; put with ttl= or owned=True renews it, keep_ttl=True changes only its value, "
     "and convert=True makes it permanent",
-    NotTempNode.code: "; put with ttl= or owned=True makes it temporary if you add convert=True",
+    NotTempNode.code: "; put with ttl= or owned=True makes it temporary if you add convert=True "
+    "and leave out keep_ttl; without ttl= and owned=, it stays permanent",
     NotOwner.code: "; another session owns it: put with take_over=True replaces an owner of the same principal; "
     "if you gave that option, the owner is another principal",
     UnderTempDir.code: "; leave out ttl= and owned=, because it expires with that directory",

@@ -1,0 +1,20 @@
+// dtctl_reach - lets any command connect to another node, and find out the feature level of a group
+// that may be there. Call dtctl_connect first.
+
+#ifndef DTCTL_REACH_H
+#define DTCTL_REACH_H
+
+#include "dtkv/cli/dtctl.h"
+
+// Connect to these endpoints with the command's key, and wait at most a second. Returns a client,
+// which the caller closes, or NULL if no node of the command's cluster answers.
+dt_client_t *dtctl_peers_open (const dtctl_t *ctl, const char *endpoints);
+
+// The level of a group, wherever it is. 0: no node reported it.
+uint32_t dtctl_level_of_group (dtctl_t *self, uint32_t group);
+
+// A timer for a time of day was set in a group. Warn if the group has stored it as a delay, and return
+// whether it has.
+bool dtctl_level_warn_of_delay (dtctl_t *self, uint32_t group);
+
+#endif // DTCTL_REACH_H
