@@ -119,6 +119,8 @@ static const struct {
      "1 if all members' clocks run at the same rate as the leader's. Reported by the leader."},
     {"group_level", "Feature level (cluster version) that the group uses."},
     {"group_level_known", "Highest feature level that all members support."},
+    {"group_revival", "How often the group has been revived."},
+    {"group_superseded", "1 if the group was revived without this replica."},
     // A group: its members, as the leader sees them.
     {"group_member_active", "1 if the leader has heard from the member recently."},
     {"group_member_behind_entries",
