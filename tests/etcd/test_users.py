@@ -465,15 +465,30 @@ def test_lost_changes_do_not_disable_authentication(workspace: Workspace) -> Non
     etcd_lib.program(workspace)
     cluster = lib.Cluster(workspace, 3).start()
     # The survivor has the users of the root `a`, but not their switch. Of the root `b` it has nothing.
-    a, b = (
-        Gateway(workspace, cluster.endpoints, name, "--root", name).start() for name in ("a", "b")
+    # Of the root `c` it has the switch, but not the last changes.
+    a, b, c = (
+        Gateway(workspace, cluster.endpoints, name, "--root", name).start() for name in "abc"
     )
+    changes = {
+        "al": ("user/delete", {"name": "al"}),
+        "bo": ("user/changepw", {"name": "bo", "password": "new"}),
+        "cy": ("user/revoke", {"name": "cy", "role": "cy"}),
+        "di": ("role/revoke", {"role": "di", "key": b64("k/"), "range_end": b64("k0")}),
+        "ed": ("role/grant", {"name": "ed", "perm": {"key": b64("more")}}),
+        "root": ("user/changepw", {"name": "root", "password": "new"}),
+    }
+    for name in list(changes)[:-1]:
+        Client(c).add(name, "k")
+    root = Client(c).enable()
+    users = {name: root.log_in(name) for name in changes}
     Client(a).add("root")
     survivor = cluster.nodes[3]
     survivor.ctl("get", "a-auth")
     survivor.kill()
     Client(a).do("auth/enable")
     Client(b).enable()
+    for path, body in changes.values():
+        root.do(f"auth/{path}", **body)
     check_equal([Client(a).put("k"), Client(b).put("k")], [NO_USER, NO_USER])
     for number in (1, 2):
         cluster.nodes[number].kill()
@@ -485,6 +500,16 @@ def test_lost_changes_do_not_disable_authentication(workspace: Workspace) -> Non
         why = "the cluster has lost the change that enabled authentication"
         expect_unready(gateway, why, "run etcdctl auth enable")
         check("has lost that change" in Client(gateway).put("k"), "nobody is let in")
+
+    lib.until(lambda: "gone back to an earlier state" in c.log(), "the loss is logged")
+    named = re.findall(r'a change was lost: (\w+) "(\w+)"', c.log())
+    check_equal([name for kind, name in named if kind == "user"], ["al", "bo", "cy", "root"])
+    check_equal([name for kind, name in named if kind == "role"], ["di", "ed"])
+    check_equal([user.put("k/1") for user in users.values()], [BAD_TOKEN] * 4 + ["", ""])
+    login = Client(c).error("auth/authenticate", name="bo", password="U*U")
+    check("authentication failed" in login, "the old password is refused")
+    root.log_in("root").do("auth/role/add", name="any")
+    check_equal(users["di"].put("k/1"), "", "an administrator has changed the users")
 
     other = Client(Gateway(workspace, survivor.endpoint, "other", "--root", "a").start())
     other.add("ann")

@@ -221,7 +221,7 @@ static void s_log_in (s_auth_t *self)
     const Etcdserverpb__AuthenticateRequest *request = (const void *) self->request;
     const etcd_users_t *users = s_enabled_table (self);
     const etcd_user_t *user = users ? etcd_users_user (users, request->name) : NULL;
-    if (!user) {
+    if (!user || etcd_users_cache_is_suspended (etcd_guard_cache (self->guard), user->name)) {
         s_log_in_principal (self, users ? ETCD_ERROR_AUTH_FAILED : ETCD_ERROR_AUTH_NOT_ENABLED);
     } else if (!*user->hash) {
         s_log_in_principal (self, ETCD_ERROR_NO_PASSWORD_USER);

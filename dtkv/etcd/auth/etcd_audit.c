@@ -93,6 +93,11 @@ void etcd_audit_add_user (dt_buffer_t *out, const char *name)
     s_add (out, "user", name);
 }
 
+void etcd_audit_add_name (dt_buffer_t *out, const char *kind, const char *name)
+{
+    s_add (out, kind, name);
+}
+
 void etcd_audit_log (const dt_env_t *env, const dt_buffer_t *who, const char *deed)
 {
     dt_log_info (env, s_part, "%.*s %s", (int) who->bytes, (const char *) who->data, deed);

@@ -21,6 +21,9 @@ typedef struct {
 // Append the words for a user, such as: user "ann".
 void etcd_audit_add_user (dt_buffer_t *out, const char *name);
 
+// The same for any kind of name, such as: role "app".
+void etcd_audit_add_name (dt_buffer_t *out, const char *kind, const char *name);
+
 // Log that `who` has done something. `who` comes from etcd_guard_describe_caller.
 void etcd_audit_log (const dt_env_t *env, const dt_buffer_t *who, const char *deed);
 

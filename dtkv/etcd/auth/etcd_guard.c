@@ -83,9 +83,10 @@ static etcd_error_t s_why_no_table (const etcd_guard_t *self)
 }
 
 // As in etcd, a token takes precedence over a certificate.
-static s_verdict_t s_judge_user (const etcd_users_t *users, const etcd_call_t *call,
+static s_verdict_t s_judge_user (const etcd_guard_t *self, const etcd_call_t *call,
                                  const ProtobufCMessage *request)
 {
+    const etcd_users_t *users = etcd_users_cache_table (self->cache);
     s_verdict_t verdict = {.kind = S_PERMITTED, .name = etcd_call_common_name (call)};
     const char *token = etcd_call_user_token (call);
     if (token || etcd_call_token (call)) {
@@ -95,6 +96,9 @@ static s_verdict_t s_judge_user (const etcd_users_t *users, const etcd_call_t *c
             return s_refusal (ETCD_ERROR_INVALID_AUTH_TOKEN);
         }
         verdict.name = user->name;
+    }
+    if (verdict.name && etcd_users_cache_is_suspended (self->cache, verdict.name)) {
+        return s_refusal (token ? ETCD_ERROR_INVALID_AUTH_TOKEN : ETCD_ERROR_PERMISSION_DENIED);
     }
     // The size of a transaction limits the work of checking it.
     if (request->descriptor == &etcdserverpb__txn_request__descriptor &&
@@ -120,7 +124,7 @@ static s_verdict_t s_judge (const etcd_guard_t *self, const etcd_call_t *call,
     if (!users) {
         return s_refusal (s_why_no_table (self));
     }
-    return etcd_users_are_enabled (users) ? s_judge_user (users, call, request)
+    return etcd_users_are_enabled (users) ? s_judge_user (self, call, request)
                                           : s_refusal (ETCD_ERROR_AUTH_REQUIRED);
 }
 
@@ -464,7 +468,7 @@ const etcd_users_t *etcd_guard_admit (etcd_guard_t *self, etcd_call_t *call,
     } else if (s_is_principal (self, call)) {
         verdict = s_refusal (ETCD_ERROR_PERMISSION_DENIED); // a principal has no role
     } else {
-        verdict = s_judge_user (users, call, request);
+        verdict = s_judge_user (self, call, request);
     }
     if (verdict.kind == S_REFUSED) {
         etcd_error_end (call, verdict.error);

@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/etcd/auth/etcd_users_loss.h"
 
 static const char s_part[] = "auth"; // in log lines
 
@@ -34,6 +35,7 @@ struct etcd_users_cache {
     bool is_reverted; // See ETCD_USERS_REVERTED. This outlasts other states.
     etcd_users_state_t state;
     etcd_users_t *table;  // owned; the last one that was read, or NULL
+    etcd_users_t *lost;   // owned; a newer table that the cluster has lost, or NULL
     uint64_t index;       // at which the key was modified; 0: it does not exist
     uint64_t read_index;  // of the group, when a read last showed `table`
     int64_t fresh_ms;     // the state is fresh before this time
@@ -61,6 +63,7 @@ static void s_free_if_unused (etcd_users_cache_t *self)
 {
     if (!self->store && self->reads == 0 && !self->reads_locally) {
         etcd_users_destroy (&self->table);
+        etcd_users_destroy (&self->lost);
         dt_buffer_deinit (&self->path);
         dt_buffer_deinit (&self->clash);
         free (self);
@@ -158,6 +161,38 @@ static bool s_reverts (const etcd_users_cache_t *self, const etcd_users_t *table
            !etcd_users_are_enabled (table) && (self->is_reverted || !s_follows_table (self, index));
 }
 
+// Whether a stored table, which was changed at `index`, comes before the cached one.
+static bool s_is_older (const etcd_users_cache_t *self, const etcd_users_t *table, uint64_t index)
+{
+    return index < self->index ||
+           (etcd_users_cache_was_enabled (self) && etcd_users_are_enabled (table) &&
+            table->revision <= self->table->revision);
+}
+
+// The cached table is about to be replaced. Keep it as `lost` if the new one is older.
+// `index` is that of the new table's change, or 0 if the key does not exist.
+static void s_check_loss (etcd_users_cache_t *self, const etcd_users_t *table, uint64_t index)
+{
+    if (!self->table || self->is_reverted || index == self->index) {
+        return;
+    }
+    if (index == 0 || !s_is_older (self, table, index)) {
+        if (self->lost) {
+            dt_log_info (self->env, s_part, "the users were changed, so all are accepted again");
+        }
+        etcd_users_destroy (&self->lost);
+    } else if (etcd_users_loss_log ((etcd_users_loss_t){self->table, table}, self->env)) {
+        dt_log_error (
+            self->env, s_part,
+            "the users and roles have gone back to an earlier state, as in a revival; "
+            "repeat the lost changes as root. Until the first change or a restart, this "
+            "gateway refuses all other users that have regained a password or permission");
+        if (!self->lost) {
+            self->lost = etcd_users_copy (self->table);
+        }
+    }
+}
+
 // `node` is NULL if there is no such key at `read_index`.
 static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node, uint64_t read_index)
 {
@@ -169,6 +204,9 @@ static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node, uint6
         table = etcd_users_new ();
     }
     if (table && s_reverts (self, table, node ? node->meta.modify_index : read_index)) {
+        if (!self->is_reverted) {
+            (void) etcd_users_loss_log ((etcd_users_loss_t){self->table, table}, self->env);
+        }
         etcd_users_destroy (&table);
         self->is_reverted = true;
         s_set_state (self, ETCD_USERS_REVERTED);
@@ -183,6 +221,9 @@ static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node, uint6
                      etcd_users_are_enabled (table) ? "enabled" : "disabled");
     }
     if (table) {
+        if (read_index >= self->index) { // Otherwise a later read has overtaken this one.
+            s_check_loss (self, table, node ? node->meta.modify_index : 0);
+        }
         etcd_users_destroy (&self->table);
         self->table = table;
         self->index = node ? node->meta.modify_index : 0;
@@ -426,6 +467,13 @@ bool etcd_users_cache_is_fresh (const etcd_users_cache_t *self)
 const etcd_users_t *etcd_users_cache_table (const etcd_users_cache_t *self)
 {
     return self->state == ETCD_USERS_KNOWN ? self->table : NULL;
+}
+
+bool etcd_users_cache_is_suspended (const etcd_users_cache_t *self, const char *name)
+{
+    dt_assert (self->state == ETCD_USERS_KNOWN);
+    return self->lost &&
+           etcd_users_loss_favours ((etcd_users_loss_t){self->lost, self->table}, name);
 }
 
 const char *etcd_users_cache_clash (const etcd_users_cache_t *self)

@@ -48,6 +48,10 @@ bool etcd_users_cache_is_fresh (const etcd_users_cache_t *self);
 // The table, which is valid until the loop's next callback. NULL unless the state is ETCD_USERS_KNOWN.
 const etcd_users_t *etcd_users_cache_table (const etcd_users_cache_t *self);
 
+// Whether a user must be refused, because the cluster has lost a change that took something from it.
+// This lasts until the table is changed again. The state must be ETCD_USERS_KNOWN.
+bool etcd_users_cache_is_suspended (const etcd_users_cache_t *self, const char *name);
+
 // NULL, or the explanation that the key holds another application's data. The table is then empty, and must
 // not be replaced. The text is valid as long as the cache.
 const char *etcd_users_cache_clash (const etcd_users_cache_t *self);
