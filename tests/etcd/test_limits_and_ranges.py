@@ -81,6 +81,18 @@ def test_limits_that_were_set_for_the_group_stay(workspace: Workspace) -> None:
     check_equal(limits(node.ctl), {"value-bytes-max": 1536 << 10, "history-bytes-max": MIB})
 
 
+def test_a_changed_flag_raises_a_limit_again(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    node = workspace.node()
+    for operations, mib in ((5000, 2), (10000, 4)):
+        flags = (f"--max-txn-ops={operations}", f"--max-request-bytes={mib}MiB")
+        gateway = Gateway(workspace, node.endpoint, f"dtetcd{mib}", *flags).start()
+        logged(gateway, f"for etcd: batch-items-max={3 * operations}")
+        check_equal(limits(node.ctl)["value-bytes-max"], mib * MIB)
+    logged(gateway, f"--max-request-bytes overrides value-bytes-max={2 * MIB}")
+    logged(gateway, "--max-txn-ops overrides batch-items-max=15000")
+
+
 def test_a_history_limit_of_any_node_is_not_overridden(workspace: Workspace) -> None:
     etcd_lib.program(workspace)
     cluster = lib.Cluster(workspace, 3)

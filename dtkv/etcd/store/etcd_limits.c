@@ -155,6 +155,13 @@ static void s_on_set (void *user, const dt_result_t *result)
         dt_log_info (self->options.env, s_part,
                      "raised a limit of group %" PRIu32 " for programs written for etcd: %s",
                      self->group, setting);
+        if (self->replaced > 0) {
+            dt_log_info (self->options.env, s_part,
+                         "--%s overrides %s=%" PRIu64
+                         ", which an operator or a gateway had set for group %" PRIu32,
+                         self->name == s_items_name ? "max-txn-ops" : "max-request-bytes",
+                         self->name, self->replaced, self->group);
+        }
         s_begin_round (self);
     } else if (result->code == DT_DENIED) {
         s_give_up (self);
@@ -171,8 +178,10 @@ static void s_on_set (void *user, const dt_result_t *result)
     }
 }
 
-static void s_set (etcd_limits_t *self, const char *name, uint64_t value)
+static void s_set (etcd_limits_t *self, const char *name, uint64_t value,
+                   const dt_group_setting_t *before)
 {
+    self->replaced = before->given ? before->value : 0;
     self->name = name;
     self->value = value;
     dt_buffer_t body = {0};
@@ -320,7 +329,7 @@ static void s_raise_history (etcd_limits_t *self, const dt_group_setting_t *hist
         }
         s_settle (self);
     } else if (s_may_raise (history, bytes)) {
-        s_set (self, s_history_name, bytes);
+        s_set (self, s_history_name, bytes, history);
     } else {
         s_settle (self);
     }
@@ -330,18 +339,18 @@ static void s_raise_history (etcd_limits_t *self, const dt_group_setting_t *hist
 static bool s_raise_for_requests (etcd_limits_t *self, const dt_group_setting_t *value,
                                   const dt_group_setting_t *items)
 {
-    // A gateway that had the default --max-request-bytes has set this limit, so nobody has chosen it.
-    const bool is_default = value && value->value == ETCD_REQUEST_BYTES_DEFAULT;
-    const bool raises_value =
-        is_default ? value->value < self->value_bytes : s_may_raise (value, self->value_bytes);
-    const bool raises_items = s_may_raise (items, self->items);
+    // The group does not know whether an operator or a gateway has set a limit, so a flag wins.
+    const bool raises_value = self->has_bytes_flag ? value && value->value < self->value_bytes
+                                                   : s_may_raise (value, self->value_bytes);
+    const bool raises_items = self->has_operations_flag ? items && items->value < self->items
+                                                        : s_may_raise (items, self->items);
     snprintf (self->advice, sizeof self->advice, "%.*s%.38s%.*s%.38s", raises_value, " ",
               raises_value ? s_text (s_value_name, self->value_bytes).text : "", raises_items, " ",
               raises_items ? s_text (s_items_name, self->items).text : "");
     if (raises_value) {
-        s_set (self, s_value_name, self->value_bytes);
+        s_set (self, s_value_name, self->value_bytes, value);
     } else if (raises_items) {
-        s_set (self, s_items_name, self->items);
+        s_set (self, s_items_name, self->items, items);
     }
     return raises_value || raises_items;
 }
@@ -443,6 +452,8 @@ void etcd_limits_start (etcd_limits_t *self, etcd_store_t *store,
     *self = (etcd_limits_t){.store = store, .options = *options, .retry_ms = S_RETRY_MS_MIN};
     self->value_bytes = (requests->value_bytes + S_KIB - 1) / S_KIB * S_KIB;
     self->items = ETCD_TXN_LISTS * (uint64_t) requests->txn_operations;
+    self->has_bytes_flag = requests->asked_bytes != ETCD_REQUEST_BYTES_DEFAULT;
+    self->has_operations_flag = requests->txn_operations != ETCD_TXN_OPERATIONS_DEFAULT;
     self->options.client_url = etcd_store_client_url (store);
     s_begin_round (self);
 }

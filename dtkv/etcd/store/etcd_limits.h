@@ -1,8 +1,9 @@
 // etcd_limits - gives the gateway's group the limits that programs written for etcd rely on.
 //
 // These are `value-bytes-max`, `batch-items-max` and `history-bytes-max`. A limit is raised only if nobody
-// has chosen one, for the group or for one of the gateway's nodes. The log says what was raised, and what
-// could not be.
+// has chosen one, for the group or for one of the gateway's nodes. A flag that differs from its default
+// also overrides the group's limit, which an earlier flag may have set. The log says what was raised, and
+// what could not be.
 //
 // Each round reads the group's settings, does one of the following, and is followed by the next round:
 //
@@ -42,6 +43,9 @@ typedef struct {
     uint64_t history_bytes;       // What one node would allow the history; 0 if it needs no more.
     const char *name;             // The setting that this round raises,
     uint64_t value;               // and its new value.
+    uint64_t replaced;            // The value that was set for the group before; 0 if none was.
+    bool has_bytes_flag;          // --max-request-bytes differs from its default,
+    bool has_operations_flag;     // and so does --max-txn-ops.
     etcd_limits_survey_t survey;
     uint64_t connects; // How often the store had connected when the limits were settled.
     uint32_t logged;   // One bit for each message that is logged only once.
