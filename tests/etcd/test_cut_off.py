@@ -164,6 +164,9 @@ def test_a_gateway_whose_first_node_is_dead_and_removed_answers_at_once(
             for status, body in threads.map(lambda path: fetch(path, {}), paths):
                 check_equal(status, 200, body)
                 check(int(json.loads(body)["header"]["member_id"]) in urls, body)
+            paths = [f"{gateway.url}/v3/maintenance/{call}" for call in ("hash", "hashkv")]
+            for _, body in threads.map(lambda path: fetch(path, {}), paths):
+                check("no replica to hash" in body and json.loads(body)["code"] == 9, body)
 
     ask(running)
     ask(start_unwell(fresh))

@@ -7,6 +7,7 @@
 #include "dtkv/client/dt_client_range.h"
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/store/etcd_monitor.h"
 #include "dtkv/etcd/store/etcd_rows.h"
 #include "dtkv/etcd/store/etcd_store.h"
 
@@ -18,6 +19,31 @@ typedef struct {
     uint64_t present;     // The current revision when the call began.
     uint64_t hash;        // of the pages so far
 } s_hash_t;
+
+enum { S_ABSENT_MS = 500 }; // for a node that did not serve at the last check, but may be back
+
+static bool s_own_node_serves (const etcd_store_t *store)
+{
+    return etcd_monitor_state (etcd_store_monitor (store))->own_node_serves;
+}
+
+uint32_t etcd_hash_timeout_ms (const etcd_store_t *store)
+{
+    return s_own_node_serves (store) ? 0 : S_ABSENT_MS;
+}
+
+bool etcd_hash_end_without_node (etcd_call_t *call, const etcd_store_t *store,
+                                 const dt_result_t *result)
+{
+    if (!call || dt_code_is_success (result->code) || s_own_node_serves (store)) {
+        return false;
+    }
+    // Not UNAVAILABLE, after which etcdctl would try again until its deadline, and show no reason.
+    etcd_call_end (call, ETCD_FAILED_PRECONDITION,
+                   "etcdserver: there is no replica to hash, because the gateway's own node (its "
+                   "first endpoint) is down or is not a member; ask another gateway");
+    return true;
+}
 
 // Is there nothing more to do? Then whoever still listens was told why, and it is freed.
 static bool s_is_over (s_hash_t *self, int code)
@@ -32,10 +58,20 @@ static bool s_is_over (s_hash_t *self, int code)
     return true;
 }
 
+// The same, after a request to the own node.
+static bool s_is_over_at_node (s_hash_t *self, const dt_result_t *result)
+{
+    if (etcd_hash_end_without_node (self->unary.call, self->store, result)) {
+        free (self);
+        return true;
+    }
+    return s_is_over (self, result->code);
+}
+
 static void s_on_status (void *user, const dt_result_t *result)
 {
     s_hash_t *self = user;
-    if (s_is_over (self, result->code)) {
+    if (s_is_over_at_node (self, result)) {
         return;
     }
     Etcdserverpb__HashKVResponse answer = ETCDSERVERPB__HASH_KVRESPONSE__INIT;
@@ -71,7 +107,7 @@ static void s_on_page (void *user, const dt_result_t *result)
         s_ask_page (self, dt_bytes (NULL, 0));
         return;
     }
-    if (s_is_over (self, result->code)) {
+    if (s_is_over_at_node (self, result)) {
         return;
     }
     etcd_rows_t rows;
@@ -87,15 +123,17 @@ static void s_on_page (void *user, const dt_result_t *result)
         s_ask_page (self, next);
     } else {
         ETCD_STORE_ASK (etcd_store_home (self->store), s_on_status, self, dt_client_status_async,
-                        NULL);
+                        &(dt_call_options_t){.timeout_ms = etcd_hash_timeout_ms (self->store)});
     }
 }
 
 static void s_ask_page (s_hash_t *self, dt_bytes_t from)
 {
     dt_range_t range = {.from = from, .to_end = true, .index = self->revision};
-    dt_call_options_t options = {
-        .flags = DT_ABSENT_OK | DT_META, .read_mode = DT_READ_STALE, .min_index = self->present};
+    dt_call_options_t options = {.flags = DT_ABSENT_OK | DT_META,
+                                 .read_mode = DT_READ_STALE,
+                                 .min_index = self->present,
+                                 .timeout_ms = etcd_hash_timeout_ms (self->store)};
     ETCD_STORE_ASK (self->source, s_on_page, self, dt_client_range_list_async,
                     etcd_store_root (self->store), &range, &options);
 }

@@ -116,7 +116,9 @@ static void s_on_hash (void *user, const dt_result_t *result)
 {
     s_ask_t *self = user;
     admin_node_t node;
-    etcd_call_t *call = s_read (self, result, &node);
+    etcd_call_t *call = etcd_hash_end_without_node (self->unary.call, self->store, result)
+                            ? NULL
+                            : s_read (self, result, &node);
     if (call) {
         Etcdserverpb__HashResponse answer = ETCDSERVERPB__HASH_RESPONSE__INIT;
         Etcdserverpb__ResponseHeader header;
@@ -134,7 +136,7 @@ static void s_hash (etcd_call_t *call, const ProtobufCMessage *message)
     s_ask_t *self = s_new (call);
     if (self) {
         ETCD_STORE_ASK (etcd_store_home (self->store), s_on_hash, self, dt_client_status_async,
-                        NULL);
+                        &(dt_call_options_t){.timeout_ms = etcd_hash_timeout_ms (self->store)});
     }
 }
 
