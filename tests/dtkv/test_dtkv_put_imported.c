@@ -53,14 +53,24 @@ START_TEST (an_imported_version_counts_on_and_survives_a_move)
 }
 END_TEST
 
-START_TEST (only_force_lowers_a_version)
+START_TEST (a_version_rises_with_each_new_value_and_never_falls)
 {
+    static const struct {
+        const char *body;
+        uint64_t version;
+    } steps[] = {
+        {"['k' 'w' 0 70]", 71},
+        {"['k' 'w' 0 70]", 71}, // The same change again.
+        {"['k' 'a value that needs more memory' 0 5]", 72},
+        {"['k' '' 0 1 2048]", 73}, // FORCE.
+        {"['k' '' 0 1]", 73},
+        {"['k' '' 0 80]", 80},
+    };
     s_import ("['k' 'v' 0 70]");
-    ck_assert_int_eq (s_import ("['k' 'a value that needs more memory' 0 5]"),
-                      DTKV_SUCCESS_OVERWRITE);
-    ck_assert_uint_eq (s_version (s_kv, "k"), 70);
-    ck_assert_int_eq (s_import ("['k' 'v' 0 5 2048]"), DTKV_SUCCESS_OVERWRITE);
-    ck_assert_uint_eq (s_version (s_kv, "k"), 5);
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        ck_assert_int_eq (s_import (steps[i].body), DTKV_SUCCESS_OVERWRITE);
+        ck_assert_uint_eq (s_version (s_kv, "k"), steps[i].version);
+    }
 }
 END_TEST
 
@@ -85,7 +95,7 @@ int main (void)
     TCase *tcase = tcase_create ("put_imported");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, an_imported_version_counts_on_and_survives_a_move);
-    tcase_add_test (tcase, only_force_lowers_a_version);
+    tcase_add_test (tcase, a_version_rises_with_each_new_value_and_never_falls);
     tcase_add_test (tcase, a_failed_import_changes_no_version);
     Suite *suite = suite_create ("dtkv_put_imported");
     suite_add_tcase (suite, tcase);

@@ -66,8 +66,10 @@ static ProtobufCMessage *s_answer_for_keys (dtctl_etcd_t *self, const ProtobufCM
         const Etcdserverpb__RequestOp *op =
             ((const Etcdserverpb__TxnRequest *) request)->success[0];
         Etcdserverpb__TxnResponse written = ETCDSERVERPB__TXN_RESPONSE__INIT;
-        ck_assert_int_eq (op->request_case, ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT);
-        header.revision = ++self->revision;
+        // The mirror also reads the keys that it has written. None of them existed before.
+        ck_assert_int_ne (op->request_case, ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE);
+        self->revision += op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
+        header.revision = self->revision;
         written.header = &header;
         return s_copy (&written.base);
     }

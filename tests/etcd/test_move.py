@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import base64
+import json
 import os
+import re
 import shutil
 import signal
 import struct
 import subprocess
 
-from etcd_lib import Etcd, Gateway, Server, need, program, serve
+from etcd_lib import Etcd, Gateway, Server, line_of, need, program, serve
 import lib
 from lib import Workspace, check, check_equal, until
 from test_access import Guarded
@@ -208,13 +210,24 @@ def test_keys_keep_their_versions(workspace: Workspace) -> None:
     draw(source, "ids", 3)
     until(lambda: versions(copy)["ids"] == 8, "the changes are followed", period_s=0.1)
     check_equal(versions(copy), {**versions(source), "moved": 9}, "no change lowers a version")
-    importer.send_signal(signal.SIGINT)
-    check_equal(importer.communicate(timeout=lib.WAIT_S)[1], b"", "there is no warning")
 
-    draw(source, "ids", 2)
+    put_all(copy, {"ids": "theirs", "new": "theirs"})
+    put_all(source, {"ids": "ours", "new": "ours"})
+    until(lambda: value_of(copy, "ids") == ["ours"], "the keys are overwritten", period_s=0.1)
+    put_all(source, {"new": "again"})  # This replaces only the mirror's own write.
+    importer.send_signal(signal.SIGINT)
+    errors = importer.communicate(timeout=lib.WAIT_S)[1].decode()
+    check_equal(re.findall(r"the key (\S+) was changed", errors), ["moved", "ids", "new"], errors)
+    check("have overwritten 3 changes" in errors and errors.count("\n") == 4, errors)
+    higher = {"moved": 9, "ids": 10, "new": 3}
+    check_equal(versions(copy), {**versions(source), **higher}, "each value has its own version")
+
+    draw(source, "again", 2)
+    put_all(copy, {"moved": "theirs"})
     ran = ctl(workspace, source.address, "--to", copy.url, "--replace", "--once")
-    check("1 keys had a higher version" in ran.err, ran.err)
-    check_equal(versions(copy), versions(source), "a second run compares versions")
+    check("3 keys have a higher version" in ran.err and "ended, equal" in ran.text, ran)
+    higher["moved"] = 11
+    check_equal(versions(copy), {**versions(source), **higher}, "a second run compares versions")
 
     saved, restored = f"{workspace.path}/saved", workspace.node("new", start=False, cluster_id=8)
     node.ctl("backup", "save", saved)
@@ -222,7 +235,7 @@ def test_keys_keep_their_versions(workspace: Workspace) -> None:
     lib.run([dtd, "--restore", saved, "--data-dir", restored.data_dir, "--cluster-id", "8"])
     later = Gateway(workspace, restored.start().endpoint, "later").start()
     draw(later, "ids", 1)
-    check_equal(versions(later), {**versions(source), "ids": 11}, "after a restore")
+    check_equal(versions(later), {**versions(source), **higher, "ids": 11}, "after a restore")
     back = ctl(workspace, later.address, "--to", source.url, "--replace", "--once")
     check("cannot keep the keys' versions" in back.err, back.err)
 
@@ -323,14 +336,26 @@ def test_a_later_write_does_not_hide_what_the_destination_has_lost(workspace: Wo
 
 def test_writes_and_compactions_at_the_destination_are_not_a_loss(workspace: Workspace) -> None:
     source, copy = Etcd(workspace, "old").start(), serve(workspace)
-    put_all(source, {"k": "old"})
+    put_all(source, {"k": "old", "changed": "old", "same": "old"})
     importer = begin(workspace, source, copy)
     copy.ctl("del", "k")
-    put_all(copy, {"other": "1"})
+    put_all(copy, {"other": "1", "changed": "new"})
     wait_for_a_check(copy)
     copy.ctl("compact", str(revision(copy)))
     importer.send_signal(signal.SIGINT)
-    check_equal((importer.communicate(timeout=lib.WAIT_S)[1], importer.returncode), (b"", 0))
+    said, errors = importer.communicate(timeout=lib.WAIT_S)
+    check_equal((errors, importer.returncode, json.loads(said)["differing"]), (b"", 0, 3))
+
+    command = [workspace.program("dtctl"), "import-etcd", source.address, "--to", copy.url]
+    importer = subprocess.Popen(
+        [*command, "--replace"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
+    )
+    workspace.processes.append(importer)
+    check(line_of(importer).startswith("equal at revision"), "the copy is complete")
+    copy.ctl("del", "k")
+    importer.send_signal(signal.SIGINT)
+    last = line_of(importer)
+    check("equal" not in last and "1 keys differ at the destination" in last, last)
 
 
 def test_what_is_over_a_limit_is_named_before_anything_is_copied(workspace: Workspace) -> None:
@@ -395,6 +420,17 @@ def test_each_side_has_its_own_certificates(workspace: Workspace) -> None:
     command = (urls["from"], "--to", urls["to"], "--once", "--replace")
     ctl(workspace, *command, *flags("", "from"), code=6)
     ctl(workspace, *command, "--to-cert-key", files["to"][1], code=2)
+    (cert, key), other_key = files["to"], files["from"][1]
+    for wrong, cause in (
+        (["--ca", "nofile"], "the CA file nofile: No such file"),
+        (["--from-ca", workspace.path], "it is a directory"),
+        (["--to-ca", key], f"{key}: it has no valid certificate"),
+        (["--cert", key], f"{key}: it has no certificate"),
+        (["--cert", cert], f"{cert}: it has no private key"),
+        (["--cert", cert, "--cert-key", other_key], f"{other_key} does not match the certificate"),
+    ):
+        ran = ctl(workspace, *command, *wrong, code=6)
+        check(cause in ran.err, ran.err)
     ctl(workspace, *command, *flags("from-", "from"), *flags("to-", "to"))
     ctl(workspace, *command, *flags("", "from"), *flags("to-", "to"))
     check_equal(content(servers["to"]), content(servers["from"]))

@@ -78,6 +78,7 @@ typedef struct {
     uint64_t switch_index; // Of the latest move out of the group.
     sim_nodes_t left_out;  // The nodes whose replicas a revival has left out.
     uint64_t old_version;  // Of the key that the present entry imports; 0 if there was none.
+    uint64_t old_content;  // A hash of that key's value and session.
 } sim_all_group_t;
 
 struct sim_all {

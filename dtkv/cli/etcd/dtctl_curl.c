@@ -22,6 +22,7 @@ static bool s_load (dtctl_curl_t *self)
         }
         *(void **) ((char *) self + functions[i].at) = found;
     }
+    self->library = library;
     return library != NULL;
 }
 

@@ -34,6 +34,7 @@ typedef struct {
     __typeof__ (&curl_##name) name; // NOLINT(bugprone-macro-parentheses)
     DTCTL_CURL_FUNCTIONS (DTCTL_CURL_MEMBER)
 #undef DTCTL_CURL_MEMBER
+    void *library; // For dlsym, which also searches the libraries that libcurl uses.
 } dtctl_curl_t;
 
 // Its functions; NULL: it is not installed. Called by one thread.

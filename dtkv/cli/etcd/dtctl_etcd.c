@@ -144,10 +144,25 @@ void dtctl_etcd_destroy (dtctl_etcd_t **self_p)
     *self_p = NULL;
 }
 
+static bool s_has_tls (const s_endpoint_t *endpoint)
+{
+    return strncasecmp (endpoint->url, "https://", 8) == 0;
+}
+
+bool dtctl_etcd_uses_tls (const dtctl_etcd_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        if (s_has_tls (&self->endpoints[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const char *dtctl_etcd_plain_url (const dtctl_etcd_t *self)
 {
     for (size_t i = 0; i < self->count; i++) {
-        if (strncasecmp (self->endpoints[i].url, "https://", 8) != 0) {
+        if (!s_has_tls (&self->endpoints[i])) {
             return self->endpoints[i].url;
         }
     }

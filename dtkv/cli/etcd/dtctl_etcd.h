@@ -58,6 +58,9 @@ int dtctl_etcd_call_many (dtctl_etcd_t *self, const char *method,
 // An endpoint that is reached without TLS; NULL if there is none.
 const char *dtctl_etcd_plain_url (const dtctl_etcd_t *self);
 
+// Whether any endpoint is reached with TLS.
+bool dtctl_etcd_uses_tls (const dtctl_etcd_t *self);
+
 // Why the last call failed, and where; empty if it did not.
 const char *dtctl_etcd_error (const dtctl_etcd_t *self);
 

@@ -9,6 +9,7 @@
 
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/etcd/dtctl_etcd_file.h"
+#include "dtkv/cli/etcd/dtctl_etcd_tls.h"
 #include "dtkv/cli/etcd/dtctl_mirror.h"
 #include "dtkv/cli/etcd/dtctl_mirror_cursor.h"
 #include "dtkv/cli/etcd/dtctl_mirror_limits.h"
@@ -37,7 +38,11 @@ typedef struct {
     uint64_t changes; // that were followed by then
 } s_import_t;
 
-static void s_report (s_import_t *self, const char *state)
+#define S_NOT_COUNTED UINT64_MAX
+
+// Say that the destination has every change of the source. `differing` counts the keys that others
+// have changed there. Scripts rely on the field `state`, which therefore always says "equal".
+static void s_report (s_import_t *self, bool has_ended, uint64_t differing)
 {
     const mirror_t *mirror = &self->mirror;
     dtctl_output_t *out = self->dtctl->out;
@@ -46,14 +51,26 @@ static void s_report (s_import_t *self, const char *state)
     dtctl_text_size (&size, mirror->bytes);
     dtctl_output_simple (
         out,
-        "%s at revision %" PRId64 ": copied %" PRIu64 " keys, %.*s; followed %" PRIu64 " changes\n",
-        state, mirror->seen, mirror->keys, (int) size.bytes, (char *) size.data, mirror->changes);
+        "%s%s at revision %" PRId64 ": copied %" PRIu64 " keys, %.*s; followed %" PRIu64 " changes",
+        has_ended ? "ended, " : "", differing == 0 ? "equal" : "caught up", mirror->seen,
+        mirror->keys, (int) size.bytes, (char *) size.data, mirror->changes);
+    if (differing == S_NOT_COUNTED) {
+        dtctl_output_simple (out, "; changes at the destination were not counted");
+    } else if (differing > 0) {
+        dtctl_output_simple (out, "; %" PRIu64 " keys differ at the destination", differing);
+    }
+    dtctl_output_simple (out, "\n");
     dtctl_output_begin (out);
-    dtctl_output_text (out, "state", state);
+    dtctl_output_text (out, "state", has_ended ? "ended, equal" : "equal");
     dtctl_output_number (out, "revision", (uint64_t) mirror->seen);
     dtctl_output_number (out, "keys", mirror->keys);
     dtctl_output_number (out, "bytes", mirror->bytes);
     dtctl_output_number (out, "changes", mirror->changes);
+    if (differing == S_NOT_COUNTED) {
+        dtctl_output_null (out, "differing");
+    } else {
+        dtctl_output_number (out, "differing", differing);
+    }
     dtctl_output_end (out);
     dtctl_output_flush (out);
     dt_buffer_deinit (&size);
@@ -245,7 +262,7 @@ static int s_compare (s_import_t *self)
         self->waiting = false;
     }
     if (code == 0 && self->equal && !self->told) {
-        s_report (self, "equal");
+        s_report (self, false, self->mirror.kept); // The copy has just compared all keys.
         self->told = true;
     }
     return code;
@@ -303,11 +320,11 @@ static int s_copy (s_import_t *self)
                         " keys as other programs have written or deleted them at the destination",
                         self->mirror.kept);
     }
-    if (code == 0 && self->mirror.lowered > 0) {
+    if (code == 0 && self->mirror.higher > 0) {
         dtctl_progress_clear (&self->progress);
-        dtctl_complain ("import-etcd: warning: %" PRIu64 " keys had a higher version at the "
-                        "destination, and now have the source's",
-                        self->mirror.lowered);
+        dtctl_complain ("import-etcd: warning: %" PRIu64 " keys have a higher version at the "
+                        "destination than at the source, because a version never goes back",
+                        self->mirror.higher);
     }
     return code;
 }
@@ -365,6 +382,12 @@ static int s_run (s_import_t *self)
                                  : s_follow (self);
         rc = code == 0 ? 0 : s_fail (self, code);
     }
+    if (mirror->overwritten > 0) {
+        dtctl_progress_clear (&self->progress);
+        dtctl_complain ("import-etcd: warning: changes of the source have overwritten %" PRIu64
+                        " changes that were made at the destination",
+                        mirror->overwritten);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -374,11 +397,14 @@ static int s_run (s_import_t *self)
     }
     if (!self->equal) {
         dtctl_complain (
-            "import-etcd: stopped before both sides were in sync; to continue, run the "
+            "import-etcd: stopped before every change of the source was copied; to continue, run "
+            "the "
             "same command with --replace, unless programs already write to the destination");
         return DTCTL_EXIT_ERROR;
     }
-    s_report (self, "ended, equal");
+    uint64_t differing;
+    const bool is_counted = mirror_count_differing (mirror, &differing);
+    s_report (self, true, is_counted ? differing : S_NOT_COUNTED);
     return DTCTL_EXIT_OK;
 }
 
@@ -415,7 +441,9 @@ static int s_connect (dtctl_t *dtctl, const char *endpoints, s_tls_flags_t flags
                         "TLS; to verify that server, begin its address with https://",
                         flags.ca, plain_url);
     }
-    return 0;
+    return !dtctl_etcd_uses_tls (*client) || dtctl_etcd_check_tls (&options)
+               ? 0
+               : DTCTL_EXIT_UNAVAILABLE;
 }
 
 int dtctl_import_etcd (dtctl_t *dtctl)

@@ -8,7 +8,11 @@
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/etcd/dtctl_mirror_cursor.h"
 
-enum { S_CHECK_MS = 500 }; // How often a copy checks the destination, even if it writes nothing.
+enum {
+    S_CHECK_MS = 500,  // How often a copy checks the destination, even if it writes nothing.
+    S_COUNT_MS = 2000, // The time for counting differences. An operator is waiting to switch over.
+    S_NAMED_MAX = 20,  // Overwritten keys.
+};
 
 mirror_key_text_t mirror_key_text (ProtobufCBinaryData key)
 {
@@ -121,36 +125,76 @@ static int64_t s_version (const mirror_t *self, const Mvccpb__KeyValue *kv)
     return !self->batch.has_versions ? 0 : kv->version > 0 ? kv->version : 1;
 }
 
-// A put of the same value changes only the version, and programs draw ids in that way.
-static uint64_t s_hash (mirror_t *self, const Mvccpb__KeyValue *kv)
-{
-    return mirror_record_hash (&self->record, kv->value) + (uint64_t) s_version (self, kv);
-}
-
 // Record what the destination has for a key. kv NULL: nothing, or it is not known.
 static void s_record (mirror_t *self, ProtobufCBinaryData key, mirror_entry_state_t state,
                       const Mvccpb__KeyValue *kv)
 {
     mirror_entry_t *entry = mirror_record_entry (&self->record, key);
     entry->state = state;
-    entry->value = kv ? s_hash (self, kv) : 0;
+    entry->value = kv ? mirror_record_hash (&self->record, kv->value) : 0;
+    entry->version = kv ? s_version (self, kv) : 0;
+    entry->mod_revision = kv ? kv->mod_revision : 0;
     entry->lease = kv ? kv->lease : 0;
     entry->grants = self->leases.grants;
 }
 
-static void s_record_batch (mirror_t *self, bool is_confirmed)
+// `revision` is that of the write; 0 if it was not confirmed.
+static void s_record_batch (mirror_t *self, int64_t revision)
 {
+    const bool is_confirmed = revision != 0;
     const mirror_batch_t *batch = &self->batch;
     for (size_t i = 0; i < batch->count; i++) {
         const mirror_change_t *item = &batch->items[i];
         const ProtobufCBinaryData key = {item->key_bytes, batch->bytes.data + item->key};
         const Mvccpb__KeyValue kv = {.value = {item->value_bytes, batch->bytes.data + item->value},
                                      .version = item->version,
+                                     .mod_revision = revision,
                                      .lease = item->lease};
         if (is_confirmed && !item->remove) {
             s_record (self, key, MIRROR_ENTRY_PRESENT, &kv);
         } else {
             s_record (self, key, is_confirmed ? MIRROR_ENTRY_ABSENT : MIRROR_ENTRY_UNSURE, NULL);
+        }
+    }
+}
+
+// Whether a change has replaced another program's. `before` is the key's mod_revision, or 0.
+static bool s_has_overwritten (const mirror_change_t *item, const mirror_entry_t *entry,
+                               int64_t before)
+{
+    if (before == 0) { // A key with a lease may have expired.
+        return !item->remove && entry->state == MIRROR_ENTRY_PRESENT && entry->lease == 0;
+    }
+    return entry->state != MIRROR_ENTRY_UNSURE && before != entry->mod_revision;
+}
+
+// Name the keys in which the batch, written at `revision`, has replaced what others wrote. A failure
+// is only reported, because the batch is written.
+static void s_report_overwritten (mirror_t *self, int64_t revision)
+{
+    const mirror_batch_t *batch = &self->batch;
+    int64_t before[MIRROR_BATCH_ITEMS];
+    if (mirror_batch_read (batch, self->to, revision - 1, before) != 0) {
+        if (!self->has_missed_check) {
+            dtctl_progress_clear (self->progress);
+            dtctl_complain ("import-etcd: warning: cannot always check whether a change overwrites "
+                            "what another program wrote to the destination: %s",
+                            dtctl_etcd_error (self->to));
+        }
+        self->has_missed_check = true;
+        return;
+    }
+    for (size_t i = 0; i < batch->count; i++) {
+        const mirror_change_t *item = &batch->items[i];
+        const ProtobufCBinaryData key = {item->key_bytes, batch->bytes.data + item->key};
+        if (s_has_overwritten (item, mirror_record_entry (&self->record, key), before[i]) &&
+            ++self->overwritten <= S_NAMED_MAX) {
+            dtctl_progress_clear (self->progress);
+            dtctl_complain ("import-etcd: warning: the key %s was changed at the destination, and "
+                            "a change of the source has overwritten it%s",
+                            mirror_key_text (key).text,
+                            self->overwritten == S_NAMED_MAX ? "; further keys are only counted"
+                                                             : "");
         }
     }
 }
@@ -174,7 +218,12 @@ static int s_send (mirror_t *self)
 {
     mirror_batch_t *batch = &self->batch;
     const int code = batch->count > 0 ? s_write (self) : 0;
-    s_record_batch (self, code == 0);
+    const int64_t revision = code == 0 ? self->receipt.needed : 0;
+    // A copy has checked what it overwrites.
+    if (revision != 0 && batch->count > 0 && self->seen != 0) {
+        s_report_overwritten (self, revision);
+    }
+    s_record_batch (self, revision);
     if (code == DTCTL_ETCD_INVALID || code == DTCTL_ETCD_EXHAUSTED) {
         const mirror_change_t *largest = &batch->items[0];
         for (size_t i = 1; i < batch->count; i++) {
@@ -206,9 +255,6 @@ static int s_change (mirror_t *self, const Mvccpb__KeyValue *kv, bool remove, in
     if (!remove) {
         item->lease = lease;
         item->version = s_version (self, kv);
-        // A copy has checked what it overwrites. A followed change has not, so it lowers a version only
-        // if the source has created the key again.
-        item->may_lower = self->seen == 0 || kv->version == 1;
     }
     return code;
 }
@@ -245,12 +291,18 @@ static int s_forget_expired (mirror_t *self)
 
 // Whether a side has a key as the mirror last wrote it. kv is NULL if the side lacks the key.
 static bool s_is_as_recorded (mirror_t *self, const mirror_entry_t *entry,
-                              const Mvccpb__KeyValue *kv)
+                              const Mvccpb__KeyValue *kv, bool is_destination)
 {
+    if (!kv) {
+        return entry->state == MIRROR_ENTRY_ABSENT;
+    }
     const bool is_written =
         entry->state == MIRROR_ENTRY_PRESENT || entry->state == MIRROR_ENTRY_LEFT;
-    return !kv ? entry->state == MIRROR_ENTRY_ABSENT
-               : is_written && entry->lease == kv->lease && entry->value == s_hash (self, kv);
+    // A put of the same value changes only the version, and programs draw ids in that way.
+    const bool is_same_put = entry->version == s_version (self, kv) ||
+                             (is_destination && entry->mod_revision == kv->mod_revision);
+    return is_written && is_same_put && entry->lease == kv->lease &&
+           entry->value == mirror_record_hash (&self->record, kv->value);
 }
 
 // Decide whether the source's state of a key replaces a different one at the destination.
@@ -262,7 +314,7 @@ static int s_may_overwrite (mirror_t *self, ProtobufCBinaryData key, const Mvccp
         !theirs && entry->lease != 0 &&
         !mirror_lease_is_kept_since (&self->leases, entry->lease, entry->grants);
     *may = self->replaces || entry->state == MIRROR_ENTRY_UNSURE || went_with_lease ||
-           s_is_as_recorded (self, entry, theirs);
+           s_is_as_recorded (self, entry, theirs, true);
     if (*may) {
         return 0;
     }
@@ -276,7 +328,7 @@ static int s_may_overwrite (mirror_t *self, ProtobufCBinaryData key, const Mvccp
             mirror_key_text (key).text);
         return DTCTL_ETCD_PRECONDITION;
     }
-    if (s_is_as_recorded (self, entry, ours)) {
+    if (s_is_as_recorded (self, entry, ours, false)) {
         self->kept++;
         return 0;
     }
@@ -299,15 +351,18 @@ static int s_copy_key (mirror_t *self, const Mvccpb__KeyValue *ours, const Mvccp
         return code;
     }
     if (theirs && (theirs->lease == lease || theirs->lease == ours->lease) &&
-        s_version (self, ours) == s_version (self, theirs) &&
+        s_version (self, ours) <= s_version (self, theirs) &&
         ours->value.len == theirs->value.len &&
         (ours->value.len == 0 ||
          memcmp (ours->value.data, theirs->value.data, ours->value.len) == 0)) {
         s_record (self, ours->key, MIRROR_ENTRY_PRESENT, theirs);
+        mirror_record_entry (&self->record, ours->key)->version = s_version (self, ours);
+        self->higher += s_version (self, theirs) > s_version (self, ours);
         writes = mirror_revisions_is_low (&self->revisions, revision, theirs->mod_revision);
     } else {
         code = s_may_overwrite (self, ours->key, ours, theirs, &writes);
-        self->lowered += writes && theirs && s_version (self, theirs) > s_version (self, ours);
+        self->higher +=
+            writes && theirs && self->batch.has_versions && theirs->version >= ours->version;
     }
     return code == 0 && writes ? s_change (self, ours, false, lease) : code;
 }
@@ -380,7 +435,7 @@ int mirror_copy (mirror_t *self)
     mirror_cursor_t there = {.etcd = self->to};
     const Mvccpb__KeyValue *first;
     mirror_witness_t latest = {0};
-    self->keys = self->bytes = self->kept = self->lowered = 0;
+    self->keys = self->bytes = self->kept = self->higher = 0;
     mirror_batch_clear (&self->batch); // of an attempt that failed
     mirror_record_begin_sweep (&self->record);
     if (self->receipt.revision == 0) {
@@ -452,6 +507,8 @@ static int s_take_revision (mirror_t *self, Mvccpb__Event *const *events, size_t
     }
     if (!together) {
         code = s_send (self);
+        // If earlier values were written again after a failure, their keys' versions would rise.
+        self->seen = code == 0 ? events[0]->kv->mod_revision - 1 : self->seen;
     }
     for (size_t i = 0; i < count && code == 0; i++) {
         bool remove = events[i]->type == MVCCPB__EVENT__EVENT_TYPE__DELETE;
@@ -573,6 +630,29 @@ int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revisi
     }
     return code ? code
                 : mirror_leases_revoke (&self->leases, *revision, *equal ? *revision : self->seen);
+}
+
+bool mirror_count_differing (mirror_t *self, uint64_t *count)
+{
+    mirror_cursor_t there = {.etcd = self->to, .keys_only = true};
+    const uint64_t deadline_ms = dtctl_now_ms () + S_COUNT_MS;
+    uint64_t changed = 0, missing = mirror_record_count (&self->record);
+    const Mvccpb__KeyValue *kv;
+    int code;
+    while ((code = mirror_cursor_peek (&there, &kv)) == 0 && kv &&
+           (!there.page->more || dtctl_now_ms () < deadline_ms)) {
+        const mirror_entry_t *entry = mirror_record_entry (&self->record, kv->key);
+        const bool is_copied = entry->state == MIRROR_ENTRY_PRESENT;
+        missing -= is_copied;
+        changed += !is_copied || entry->mod_revision != kv->mod_revision;
+        mirror_cursor_advance (&there);
+    }
+    const bool is_complete = code == 0 && !kv;
+    if (is_complete) {
+        *count = changed + missing;
+    }
+    mirror_cursor_deinit (&there);
+    return is_complete;
 }
 
 const char *mirror_error (const mirror_t *self)

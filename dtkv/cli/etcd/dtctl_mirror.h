@@ -40,9 +40,11 @@ typedef struct {
     bool is_in_doubt; // The receipt has failed, and no copy has been completed since.
     bool
         replaces; // The next copy overwrites what others have written. It clears this when complete.
-    bool has_import;            // The destination has the method Move/Import.
-    uint64_t lowered;           // The keys that the last copy gave a lower version than they had.
-    uint64_t kept;              // The keys that the last copy left as others had written them.
+    bool has_import;       // The destination has the method Move/Import.
+    bool has_missed_check; // A check for overwritten keys has failed, which was reported.
+    uint64_t overwritten;  // The writes of others that followed changes have replaced.
+    uint64_t higher; // The keys that the last copy left with a higher version than the source's.
+    uint64_t kept;   // The keys that the last copy left as others had written them.
     dtctl_progress_t *progress; // borrowed
     int64_t seen;               // all up to this revision is over there; 0: it has to be copied
     uint64_t keys;              // of the last copy
@@ -72,6 +74,10 @@ int mirror_follow (mirror_t *self, dtctl_etcd_watch_t *watch, uint32_t wait_ms);
 // It sets `seen` to 0 if the destination's revision is no longer far enough ahead.
 // It also checks the destination, and passes on the revocations of leases.
 int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revision);
+
+// Count the keys that the destination does not have as the mirror wrote them, or has in addition.
+// False: it does not answer, or has too many keys to read them in about two seconds.
+bool mirror_count_differing (mirror_t *self, uint64_t *count);
 
 // A key for a message: bytes that are not printable are escaped, and a long key is cut.
 typedef struct {

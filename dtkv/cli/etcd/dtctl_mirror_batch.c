@@ -52,7 +52,6 @@ static int s_send_import (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t 
         change->value = (ProtobufCBinaryData){item->value_bytes, self->bytes.data + item->value};
         change->lease = item->lease;
         change->version = item->version;
-        change->may_lower = item->may_lower;
     }
     request.n_changes = self->count;
     request.changes = pointers;
@@ -117,6 +116,43 @@ int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t *re
     dt_assert (self->count > 0);
     return self->has_versions ? s_send_import (self, to, revision)
                               : s_send_txn (self, to, revision);
+}
+
+int mirror_batch_read (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t revision,
+                       int64_t mod_revisions[MIRROR_BATCH_ITEMS])
+{
+    Etcdserverpb__RangeRequest ranges[MIRROR_BATCH_ITEMS];
+    Etcdserverpb__RequestOp operations[MIRROR_BATCH_ITEMS], *pointers[MIRROR_BATCH_ITEMS];
+    Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
+    for (size_t i = 0; i < self->count; i++) {
+        const mirror_change_t *item = &self->items[i];
+        etcdserverpb__range_request__init (&ranges[i]);
+        ranges[i].key = (ProtobufCBinaryData){item->key_bytes, self->bytes.data + item->key};
+        ranges[i].revision = revision;
+        ranges[i].keys_only = true;
+        pointers[i] = &operations[i];
+        etcdserverpb__request_op__init (&operations[i]);
+        operations[i].request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
+        operations[i].request_range = &ranges[i];
+    }
+    request.n_success = self->count;
+    request.success = pointers;
+    ProtobufCMessage *message = NULL;
+    const int code = dtctl_etcd_call (to, "etcdserverpb.KV/Txn", &request.base,
+                                      &etcdserverpb__txn_response__descriptor, &message);
+    if (code != 0) {
+        return code;
+    }
+    const Etcdserverpb__TxnResponse *answer = (const void *) message;
+    for (size_t i = 0; i < self->count; i++) {
+        const Etcdserverpb__ResponseOp *op = i < answer->n_responses ? answer->responses[i] : NULL;
+        const bool exists =
+            op && op->response_case == ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE &&
+            op->response_range->n_kvs > 0;
+        mod_revisions[i] = exists ? op->response_range->kvs[0]->mod_revision : 0;
+    }
+    protobuf_c_message_free_unpacked (message, NULL);
+    return 0;
 }
 
 void mirror_batch_clear (mirror_batch_t *self)

@@ -20,7 +20,6 @@ typedef struct {
     size_t key, key_bytes, value, value_bytes; // in `bytes`
     int64_t lease;
     int64_t version; // At least 1, unless the key is removed.
-    bool may_lower;  // The version replaces a higher one at the destination.
     bool remove;
 } mirror_change_t;
 
@@ -48,6 +47,11 @@ int mirror_batch_ask_for_versions (mirror_batch_t *self, dtctl_etcd_t *to);
 // Have them made, all or none. There must be some. *revision is the destination's after them.
 // Returns gRPC's code.
 int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t *revision);
+
+// Read the mod_revision that each change's key had at a revision of the destination; 0 if it did not
+// exist. Returns gRPC's code.
+int mirror_batch_read (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t revision,
+                       int64_t mod_revisions[MIRROR_BATCH_ITEMS]);
 
 void mirror_batch_clear (mirror_batch_t *self);
 void mirror_batch_deinit (mirror_batch_t *self);

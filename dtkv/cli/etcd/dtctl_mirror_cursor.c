@@ -40,6 +40,7 @@ static int s_turn_page (mirror_cursor_t *self)
         self->next.bytes ? (ProtobufCBinaryData){self->next.bytes, self->next.data} : MIRROR_ZERO;
     request.range_end = MIRROR_ZERO;
     request.revision = self->is_consistent ? self->revision : 0;
+    request.keys_only = self->keys_only;
     request.limit = self->limit ? self->limit : S_PAGE_KEYS_MIN;
     int code = mirror_range (self->etcd, &request, &self->page);
     if (code == 0 && self->revision == 0) {

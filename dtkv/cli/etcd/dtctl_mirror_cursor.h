@@ -8,11 +8,12 @@
 #include "dtkv/cli/etcd/dtctl_etcd_db.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 
-// Set `etcd` or `db`, and perhaps `is_consistent`. Leave the rest zero.
+// Set `etcd` or `db`, and perhaps `is_consistent` and `keys_only`. Leave the rest zero.
 typedef struct {
     dtctl_etcd_t *etcd;  // Borrowed.
     const etcd_db_t *db; // Borrowed.
     bool is_consistent;  // All pages are read at the revision of the first one.
+    bool keys_only;      // A server sends no values.
     int64_t revision;    // Of the first page, or of the snapshot. The first peek sets it.
     int64_t limit;       // The keys to ask for in the next page.
     dt_buffer_t next;    // The least key that is still to come.

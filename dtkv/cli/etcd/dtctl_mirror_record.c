@@ -58,6 +58,15 @@ mirror_entry_t *mirror_record_entry (mirror_record_t *self, ProtobufCBinaryData 
     return entry;
 }
 
+uint64_t mirror_record_count (const mirror_record_t *self)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < self->capacity; i++) {
+        count += self->entries[i].state == MIRROR_ENTRY_PRESENT;
+    }
+    return count;
+}
+
 uint64_t mirror_record_hash (mirror_record_t *self, ProtobufCBinaryData value)
 {
     uint64_t hash = 0;

@@ -21,11 +21,12 @@ typedef enum {
 } mirror_entry_state_t;
 
 typedef struct {
-    uint64_t key[2],
-        value;       // Hashes. That of the value includes the version, if versions are copied.
-    int64_t lease;   // 0 unless the key is present or left.
-    uint64_t grants; // How many leases the mirror had granted when it wrote the key.
-    uint32_t sweeps; // The record's count when the entry was last asked for.
+    uint64_t key[2], value; // Hashes.
+    int64_t version;      // The source's, if versions are copied. The destination's may be higher.
+    int64_t mod_revision; // The destination's.
+    int64_t lease;        // 0 unless the key is present or left.
+    uint64_t grants;      // How many leases the mirror had granted when it wrote the key.
+    uint32_t sweeps;      // The record's count when the entry was last asked for.
     mirror_entry_state_t state;
 } mirror_entry_t;
 
@@ -39,6 +40,9 @@ typedef struct {
 
 // The entry of a key, which is valid until the next call. An unknown key is absent.
 mirror_entry_t *mirror_record_entry (mirror_record_t *self, ProtobufCBinaryData key);
+
+// The number of entries in the state MIRROR_ENTRY_PRESENT.
+uint64_t mirror_record_count (const mirror_record_t *self);
 
 uint64_t mirror_record_hash (mirror_record_t *self, ProtobufCBinaryData value);
 

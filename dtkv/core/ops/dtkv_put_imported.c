@@ -1,5 +1,7 @@
 // put_imported: put_attached for a key that is copied from another store, and keeps its version (ADR 0064).
 
+#include <string.h>
+
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
@@ -22,15 +24,27 @@ int dtkv_decode_put_imported (dtkv_request_t *request, dtkv_decoder_t *decoder)
     return dtkv_decoder_close (decoder);
 }
 
+// A version never falls, and never stands for two contents. A change that is sent twice counts once.
+static uint64_t s_version (const dtkv_node_t *old, const dtkv_request_t *request)
+{
+    if (!old || old->version < request->version) {
+        return request->version;
+    }
+    const msgpack_slice_t value = request->value;
+    const bool is_same =
+        dtkv_node_lifetime (old).owner == request->number && old->value_bytes == value.bytes &&
+        (value.bytes == 0 || memcmp (dtkv_node_value (old), value.data, value.bytes) == 0);
+    return old->version + !is_same;
+}
+
 int dtkv_put_imported (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_tree_t *tree = self->tree;
     // With SEQUENTIAL, a key at the path is not the one that is written.
-    const dtkv_node_t *floor = request->flags & (PROTOCOL_FLAG_FORCE | PROTOCOL_FLAG_SEQUENTIAL)
-                                   ? NULL
-                                   : dtkv_tree_find (tree, request->path.data, request->path.bytes);
-    tree->imported_version =
-        floor && floor->version > request->version ? floor->version : request->version;
+    const dtkv_node_t *old = request->flags & PROTOCOL_FLAG_SEQUENTIAL
+                                 ? NULL
+                                 : dtkv_tree_find (tree, request->path.data, request->path.bytes);
+    tree->imported_version = s_version (old, request);
     if (dt_planted (DT_PLANTED_IMPORTED_VERSION_LOST)) {
         tree->imported_version = 0;
     }

@@ -211,7 +211,7 @@ static void s_add_change (dt_txn_t *txn, etcd_store_t *store, const Dongtingpb__
         .value = dt_bytes (change->value.data, change->value.len),
         .session_id = etcd_store_session (change->lease),
         .version = (uint64_t) change->version,
-        .flags = DT_PARENTS | (change->may_lower ? DT_FORCE : 0),
+        .flags = DT_PARENTS,
     };
     client_txn_put_imported (txn, &key);
 }
