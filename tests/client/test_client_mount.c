@@ -7,8 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock_object.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/client/request/client_places.h"
 #include "dtkv/node/dt_server.h"
@@ -549,6 +551,54 @@ START_TEST (a_group_that_is_named_is_read_alone_and_once)
 }
 END_TEST
 
+static uint64_t s_index_of_write (const char *path)
+{
+    dt_result_t *result;
+    ck_assert_int_le (dt_client_put (other, dt_text (path), dt_text ("1"), NULL, &result),
+                      DT_SUCCESS_OVERWRITE);
+    const uint64_t index = result->index;
+    dt_result_free (&result);
+    return index;
+}
+
+START_TEST (indexes_keep_rising_when_a_path_changes_its_group_by_force)
+{
+    const dt_call_options_t in_5 = {.group = 5}, force = {.flags = DT_FORCE};
+    const dt_call_options_t replace = {.flags = DT_RECURSIVE};
+    const dt_bytes_t path = dt_text ("m");
+    ck_assert_int_eq (dt_client_raise_index (other, UINT64_C (1) << 40, &in_5, NULL), DT_SUCCESS);
+    uint64_t before = s_index_of_write ("m.a");
+    dt_result_t *result;
+    ck_assert_int_eq (dt_client_unmount (other, path, _i ? &replace : &force, &result), DT_SUCCESS);
+    ck_assert_uint_eq (result->message.bytes, 0);
+    dt_result_free (&result);
+    dt_client_close (&other);
+    other = s_open (); // A forced unmount does not tell the clients of the former group.
+    ck_assert_uint_gt (s_index_of_write ("m.a"), before);
+    before = s_index_of_write ("m.a");
+    if (_i == 0) {
+        ck_assert_int_eq (dt_client_remove (other, dt_text ("m.a"), NULL, NULL), DT_SUCCESS);
+    }
+    ck_assert_int_eq (dt_client_mount (other, path, 6, _i ? &replace : NULL, NULL), DT_SUCCESS);
+    ck_assert_uint_gt (s_index_of_write ("m.a"), before);
+    ck_assert (s_holds (6, "m.a", "1"));
+}
+END_TEST
+
+START_TEST (a_group_that_is_far_ahead_keeps_its_history_and_a_failed_raise_is_a_warning)
+{
+    const dt_call_options_t in_5 = {.group = 5}, replace = {.flags = DT_RECURSIVE};
+    ck_assert_int_eq (dt_client_raise_index (other, UINT64_C (1) << 52, &in_5, NULL), DT_SUCCESS);
+    const uint64_t index = s_index_of_write ("m.a");
+    ck_assert_int_eq (dt_client_mount (other, dt_text ("p"), 5, &replace, NULL), DT_SUCCESS);
+    ck_assert_int_eq (dt_client_get_at (other, dt_text ("m.a"), index, &in_5, NULL), DT_SUCCESS);
+    dt_result_t *result; // No index can be raised above that of group 5.
+    ck_assert_int_eq (dt_client_unmount (other, dt_text ("p"), &replace, &result), DT_SUCCESS);
+    ck_assert (memmem (result->message.data, result->message.bytes, "raise-index", 11));
+    dt_result_free (&result);
+}
+END_TEST
+
 START_TEST (what_is_remembered_is_the_lowest_mount_point)
 {
     client_places_t places = {0};
@@ -597,6 +647,9 @@ int main (void)
     tcase_add_test (tcase, a_group_behind_several_mount_points_is_read_at_one_index);
     tcase_add_test (tcase, a_group_that_is_named_is_read_alone_and_once);
     tcase_add_test (tcase, an_index_of_the_clients_group_is_not_waited_for_in_others);
+    tcase_add_loop_test (tcase, indexes_keep_rising_when_a_path_changes_its_group_by_force, 0, 2);
+    tcase_add_test (tcase,
+                    a_group_that_is_far_ahead_keeps_its_history_and_a_failed_raise_is_a_warning);
     suite_add_tcase (suite, tcase);
     TCase *pure = tcase_create ("places");
     tcase_add_test (pure, what_is_remembered_is_the_lowest_mount_point);

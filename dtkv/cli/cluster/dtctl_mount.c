@@ -36,6 +36,14 @@ static void s_show (dtctl_t *self, dt_bytes_t path, const char *what, uint32_t g
     dtctl_output_end (self->out);
 }
 
+static void s_warn (const dtctl_t *self, const dt_result_t *result)
+{
+    if (result && result->message.bytes > 0) {
+        dtctl_complain ("warning: %s: %.*s", self->args.arguments[0], (int) result->message.bytes,
+                        (const char *) result->message.data);
+    }
+}
+
 // Commands rely on the catalog's mount points when the group that holds one is down. Without this
 // request, the catalog would learn of the new one within seconds.
 void dtctl_mount_update_catalog (dtctl_t *self)
@@ -93,6 +101,7 @@ int dtctl_mount (dtctl_t *self)
     } else if (!dt_code_is_success (code)) {
         return dtctl_fail_free ("mount", path, code, &result);
     } else {
+        s_warn (self, result);
         dtctl_mount_update_catalog (self);
         s_show (self, path, "lives in group", (uint32_t) group);
     }
@@ -145,6 +154,7 @@ int dtctl_unmount (dtctl_t *self)
         }
         return dtctl_fail_free ("unmount", path, code, &result);
     }
+    s_warn (self, result);
     s_show (self, path, "no mount point any more", 0);
     dt_result_free (&result);
     return DTCTL_EXIT_OK;

@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "dtkv/client/calls/client_handover.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_queue.h"
@@ -27,6 +28,7 @@ typedef struct {
     uint32_t mounted_on; // if so
     uint64_t made_index; // Of the request that has created the directory, or 0.
     dt_result_t *result; // of the last request
+    char warning[CLIENT_HANDOVER_WARNING_BYTES]; // The message of a success. May be empty.
 } s_mount_t;
 
 typedef struct {
@@ -142,6 +144,13 @@ static int s_begin (s_mount_t *self, dt_client_t *client, dt_bytes_t path,
 
 static int s_end (s_mount_t *self, int code, dt_result_t **result_p)
 {
+    if (code == DT_SUCCESS && self->warning[0] && self->result) {
+        dt_result_t warned = *self->result;
+        warned.message = dt_text (self->warning);
+        dt_result_t *copy = client_result_copy (&warned);
+        dt_result_free (&self->result);
+        self->result = copy;
+    }
     if (result_p) {
         *result_p = self->result;
         self->result = NULL;
@@ -271,8 +280,28 @@ static int s_prepare_again (s_mount_t *self, uint32_t group)
     return code;
 }
 
+static void s_hand_over (s_mount_t *self, uint32_t from, uint32_t to)
+{
+    const client_handover_t handover = {.client = self->client,
+                                        .path = self->path,
+                                        .timeout_ms = self->options.timeout_ms,
+                                        .from = from,
+                                        .to = to};
+    client_handover_raise (&handover, self->warning);
+}
+
+// Call this right after s_find. A forced unmount leaves an empty directory in a group whose index is
+// at least the margin, and an ordinary mount may then take that directory.
+static bool s_takes_over (const s_mount_t *self)
+{
+    return !self->mounted &&
+           ((self->options.flags & DT_RECURSIVE) ||
+            (self->result->code == DT_SUCCESS && self->result->index >= CLIENT_HANDOVER_MARGIN));
+}
+
 static int s_mount (s_mount_t *self, uint32_t group)
 {
+    const bool takes_over = s_takes_over (self);
     uint32_t holder;
     bool left = false;
     if (self->mounted && self->mounted_on != group) {
@@ -291,6 +320,9 @@ static int s_mount (s_mount_t *self, uint32_t group)
     code = s_prepare (self, group, &left);
     if (code) {
         return code;
+    }
+    if (takes_over) {
+        s_hand_over (self, holder, group);
     }
     const s_request_t mount = {.operation = DT_OPERATION_MOUNT,
                                .flags = self->options.flags & (DT_PARENTS | DT_RECURSIVE),
@@ -325,6 +357,14 @@ static int s_unmount (s_mount_t *self)
     uint32_t group = self->mounted_on;
     if (!self->mounted) {
         return self->result->code; // a directory: done; or nothing
+    }
+    if (group && (self->options.flags & (DT_FORCE | DT_RECURSIVE))) {
+        uint32_t holder;
+        int code = s_name_holder (self, &holder);
+        if (code) {
+            return code;
+        }
+        s_hand_over (self, group, holder);
     }
     if (group && !(self->options.flags & DT_FORCE)) {
         const s_request_t leave = {.operation = DT_OPERATION_MOUNT,
