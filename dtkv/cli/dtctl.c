@@ -612,6 +612,16 @@ static int s_exit_unavailable (const dtctl_t *self, uint64_t writes_before)
     return DTCTL_EXIT_UNKNOWN;
 }
 
+static bool s_is_dry_run (const dtctl_t *self)
+{
+    for (const dtctl_flag_t *flag = self->command->flags; flag && flag->name; flag++) {
+        if (strcmp (flag->name, "dry-run") == 0) {
+            return dtctl_args_has (&self->args, flag->name);
+        }
+    }
+    return false;
+}
+
 int dtctl_run (dtctl_t *shell, int count, char **arguments)
 {
     dtctl_t self = {.shell = shell};
@@ -619,7 +629,10 @@ int dtctl_run (dtctl_t *shell, int count, char **arguments)
     uint64_t writes_before = shell && shell->client ? dt_client_writes (shell->client) : 0;
     dtctl_args_init (&self.args);
     int rc = s_run (&self, count, arguments);
-    if (rc == DTCTL_EXIT_UNAVAILABLE && self.command) {
+    const bool is_cut_off = rc == DTCTL_EXIT_UNAVAILABLE || rc == DTCTL_EXIT_UNKNOWN;
+    if (is_cut_off && self.command && s_is_dry_run (&self)) {
+        rc = DTCTL_EXIT_UNAVAILABLE; // Its requests may count as writes, but they change nothing.
+    } else if (rc == DTCTL_EXIT_UNAVAILABLE && self.command) {
         rc = s_exit_unavailable (&self, writes_before);
     }
     if (!shell || self.client != shell->client) {

@@ -243,6 +243,7 @@ def test_a_node_that_missed_its_removal_learns_it_and_settles_down(workspace):
     cluster.nodes[3].start()  # that it is ready says that no group waits for a leader in vain
     until(lambda: {group: _hosts(cluster, group).get(3) for group in (5, 6)} == {5: "is left over", 6: "is left over"},
           "node 3 knows that it has no part in either")
+    check("dtctl group rm GROUP --on NODE" in cluster.ctl("group", "ls").text, "the advice is whole")
     # It sends its clients on, and where there is nobody to send them to they hear so soon.
     check_equal(cluster.nodes[3].ctl("--group", "5", "get", "a").text.strip(), "x")
     cluster.nodes[3].ctl("--group", "5", "put", "a", "y")

@@ -30,7 +30,7 @@ typedef struct {
 typedef struct {
     uint32_t group;
     char state[32];
-    char failure[128];
+    char failure[512];
 } dtctl_hosted_t;
 
 // The node of an id; NULL: not known.
