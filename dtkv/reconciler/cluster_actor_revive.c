@@ -167,6 +167,11 @@ static bool s_refuse_plan (const s_look_t *look, const raft_revival_plan_t *plan
                               plan->witness->node);
     } else if (s_refuse_doubts (look, reply)) {
         return true;
+    } else if (plan->verdict == RAFT_REVIVAL_NO_SOURCE && look->actor->copy.generation == 0) {
+        cluster_actor_refuse (
+            reply, DT_ERR_NO_QUORUM,
+            "this node has no catalog of the cluster, and finds no usable replica "
+            "of it; ask a node that has a replica, or restore a backup");
     } else if (plan->verdict == RAFT_REVIVAL_NO_SOURCE) {
         cluster_actor_refuse (reply, DT_ERR_NO_QUORUM,
                               "no node that answers has a usable replica of it; start one that "

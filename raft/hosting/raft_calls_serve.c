@@ -7,7 +7,9 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "raft/hosting/raft_calls_internal.h"
+#include "storage/node/group_catalog.h"
 #include "transport/peer/peer_protocol.h"
+#include "transport/protocol/protocol_operation.h"
 
 static const raft_calls_load_t s_limits[RAFT_CALLS_POOLS] = {
     [RAFT_CALLS_OF_TRUSTED] = {256, 4 * (size_t) RAFT_CALL_BYTES_MAX},
@@ -46,6 +48,15 @@ static void s_reply (raft_calls_t *self, const peer_call_t *asked, uint64_t id,
     raft_calls_send (self, message, reply->body.data, reply->body.bytes);
 }
 
+// A node that has started empty trusts nobody yet, but its refusal would block the revival of a group
+// that it has never had. Its list of groups is no secret from other nodes.
+static bool s_has_nothing_to_revive (const raft_calls_t *self, const raft_calls_job_t *job)
+{
+    return !job->sender.is_trusted && !job->call.is_message &&
+           job->call.call.operation == PROTOCOL_REPLICA_REVIVE && self->options->catalog &&
+           !group_catalog_find (self->options->catalog, job->call.call.group_id);
+}
+
 static void s_answer_node (raft_calls_t *self, const raft_calls_job_t *job)
 {
     const raft_call_t *call = &job->call.call;
@@ -53,7 +64,9 @@ static void s_answer_node (raft_calls_t *self, const raft_calls_job_t *job)
     int rc = 0;
     // The epoch is judged in the same turn in which the call is handed on, so that a call with a
     // higher epoch cannot get in between.
-    if (!raft_calls_admit (self, &job->sender, job->call.is_message, call->epoch, &reply)) {
+    if (s_has_nothing_to_revive (self, job)) {
+        raft_calls_refuse (&reply, DT_ERR_UNKNOWN_GROUP, "the receiving node has no such group");
+    } else if (!raft_calls_admit (self, &job->sender, job->call.is_message, call->epoch, &reply)) {
         dt_assert (reply.code == DT_ERR_DENIED);
     } else if (job->call.is_message) {
         raft_calls_hand_over (self, &job->sender, call, &reply);

@@ -33,6 +33,15 @@ def await_addresses(guarded, what):
     until(lambda: guarded.admin("cluster", code=None).code == 0, f"{what}: healthy", period_s=0.3)
 
 
+def check_moved_nodes_are_not_taken_for_lost(guarded):
+    everywhere = ("--endpoint", ",".join(guarded.cluster.service.values()))
+    said = guarded.run(*everywhere, "cluster", code=6).err
+    check("nodes 1, 2, 3, 4 and 5 answered, but not at" in said.splitlines()[0], said)
+    said = guarded.run(*everywhere, "group", "revive", "--all", "--yes", code=4).err
+    for group in (1, 9):
+        check(f"group {group} was not revived: it would lose node" in said, said)
+
+
 def test_the_cluster_follows_one_node_and_then_all_to_new_addresses(workspace):
     guarded = Guarded(workspace, 3, spare=2)
     cluster = guarded.cluster
@@ -52,6 +61,11 @@ def test_the_cluster_follows_one_node_and_then_all_to_new_addresses(workspace):
     for number, node in cluster.nodes.items():
         node.stop()
         move(cluster, number)
+    for node in cluster.nodes.values():
+        node.start(wait=False).wait_log("clients at", node.log_start)
+    check_moved_nodes_are_not_taken_for_lost(guarded)
+    for node in cluster.nodes.values():
+        node.stop()
     members = " ".join(f"{i}={cluster.peer[i]},{cluster.service[i]}" for i in FOUNDERS)
     for number, node in cluster.nodes.items():
         node.settings.update({"members": members} if number < 4 else {"seed": cluster.peer[1]})

@@ -115,7 +115,8 @@ def test_nodes_that_missed_a_sharded_restore_are_named_and_mended(workspace: Wor
     check_equal(_voters(new, 5), [1, 2, 3], "voters after the dry run")
     first.ctl("--group", "5", "member", "add", "2")
     until(lambda: last.log().count("has generation 1") == 2, "the new catalog has the last node")
-    first.ctl("group", "revive", "6", "--yes")
+    said = first.ctl("group", "revive", "6", "--yes").err
+    check("dtctl --group 6 member add 2" in said and "node remove" not in said, said)
     first.ctl("--group", "6", "member", "add", "2")
     for group in ("5", "6"):
         check_equal(empty.ctl("get", f"in{group}.k").text, "saved")
@@ -140,6 +141,30 @@ def test_nodes_that_missed_a_sharded_restore_are_named_and_mended(workspace: Wor
         check("has no replica" in ran.text and "does not answer" not in ran.text, ran.text)
         check("revive --all" not in ran.err and "member add" not in ran.err, ran.err)
         check(first.ctl("-t", "300ms", "put", "k", "new", code=None).code != 0, "an empty store")
+
+
+def test_an_empty_node_that_trusts_nobody_does_not_block_a_revival(workspace: Workspace) -> None:
+    old = Cluster(workspace, 3).start()
+    old.ctl("group", "add", "6", "--voters", "2,3")
+    old.ctl("mount", "far", "6")
+    old.ctl("put", "far.k", "saved")
+    old.ctl("member", "remove", "3")
+    backup = Path(workspace.path, "backup")
+    old.nodes[1].ctl("backup", "save", str(backup))
+    for node in old.nodes.values():
+        node.kill()
+    first, second, empty = _new_cluster(workspace, 3).nodes.values()
+    for node in (first, second):
+        _restore(node, backup)
+        node.start(wait=False)
+    first.ctl("-t", "30s", "put", "k", "v")
+    empty.start(wait=False)
+    until(lambda: "is left over" in first.ctl("group", "ls", code=None).text, "it has no group")
+    _cluster_says(first, "too few voters of group 6 have a replica")
+    second.ctl("group", "revive", "6", "--yes")
+    first.ctl("--group", "6", "member", "add", "3")
+    first.ctl("group", "rm", "1", "--on", "3")
+    check_equal(empty.ctl("get", "far.k").text, "saved")
 
 
 def _fill(path: Path) -> None:

@@ -104,9 +104,16 @@ def test_a_move_that_the_survivor_has_missed_is_named_until_it_is_repaired(works
     world.do("--group", 7, "get", "mark")
     for flag in ("--dry-run", "--yes"):
         said = world.do("group", "revive", 1, flag).err
-        check(repair in said, said)
+        check(repair in said and "old passwords" in said, said)
     refused(world, repair, "mounts", code=UNAVAILABLE)
-    world.do("mount", "--replace", "app.db", 7)
+    write = ("put", "app.db.port", "1", "-o", "json")
+    before = world.do(*write).record()["index"]
+    check_equal(world.do("mount", "--replace", "app.db", 7).err, "")
+    check(world.do(*write).record()["index"] > before, "the index keeps rising")
+    world.do("mkdir", "app.logs")
+    owner = world.add("owner", "all app.logs", "admin app.logs")
+    ran = world.ask(owner, "mount", "--replace", "app.logs", "7", node=3)
+    check("dtctl --group 7 raise-index" in ran.err, "a raise needs admin on the root")
     check_equal(world.do("get", "app.db.host").text.strip(), "new")
     check_equal(world.do("mounts").err, "")
 
@@ -122,6 +129,10 @@ def test_two_separate_revivals_are_shown_while_the_catalog_has_no_quorum(workspa
         node.kill()
     for number in (4, 3):
         world.nodes[number].start(wait=False)
+        if number == 4:  # Only group 7 can be revived here, and a dry run has no unknown outcome.
+            refused(
+                world, "nothing was changed", "group", "revive", "--all", "-n", code=UNAVAILABLE
+            )
         until(lambda: world.do("group", "revive", 7, "-y", code=None).code == 0, "it is revived")
         world.nodes[number].kill()
     for number in (3, 4):
@@ -129,6 +140,18 @@ def test_two_separate_revivals_are_shown_while_the_catalog_has_no_quorum(workspa
     for number in (4, 3):
         world.ask_locally(number, "--group", "7", "put", "mark", f"of node {number}")
     refused(world, "group 7 exists twice", "cluster", code=UNAVAILABLE)
+
+
+def test_voters_that_only_cannot_reach_each_other_are_not_taken_for_lost(workspace):
+    world = World(workspace)
+    world.catalog()
+    for node in world.nodes.values():
+        node.stop()
+    for node, port in zip(world.nodes.values(), lib.free_ports(3), strict=True):
+        node.start(wait=False, replicate=f"tcp://127.0.0.1:{port}")
+        node.wait_log("clients at", node.log_start)
+    refused(world, "most voters of group 1 are running", "cluster", code=UNAVAILABLE)
+    refused(world, "it would lose nodes", "group", "revive", 1, "--yes")
 
 
 def test_a_restore_takes_each_group_from_its_best_survivor(workspace):

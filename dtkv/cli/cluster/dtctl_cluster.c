@@ -13,6 +13,7 @@
 #include "dtkv/cli/cluster/dtctl_dispute.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_level.h"
+#include "dtkv/cli/cluster/dtctl_moved.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_others.h"
 #include "dtkv/cli/cluster/dtctl_plain.h"
@@ -407,6 +408,7 @@ int dtctl_cluster (dtctl_t *self)
         }
     }
     dtctl_output_flush (self->out);
+    others.is_explained = dtctl_moved_tell (self, &others.view.catalog).count > 0;
     s_warn_of_insecure (self, config, states, &others.view.catalog);
     s_note_level (config, programs, &others.view.catalog);
     if (s_complain_of_stale_rules (config, states)) {
@@ -421,8 +423,8 @@ int dtctl_cluster (dtctl_t *self)
     if (s_complain_of_topics (config, states)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
-    others.has_origin_conflict = s_complain_of_origins (config, states);
-    if (others.has_origin_conflict) {
+    if (s_complain_of_origins (config, states)) {
+        others.is_explained = true;
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (s_complain_of_settings (self, config, states, &others.view.catalog)) {

@@ -75,12 +75,24 @@ static bool s_lacks_mounted_group (const cluster_catalog_t *catalog)
     return false;
 }
 
+// The reconciler cannot reach a member that none of its groups has met, even if that node is running.
+static bool s_has_unmet_member (const cluster_catalog_t *catalog)
+{
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        if (admin_cluster_is_silent (&catalog->nodes[i]) && catalog->nodes[i].directory_id == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int dtctl_node_list (dtctl_t *self)
 {
     admin_cluster_t view = {0};
     int rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH, &view);
     if (rc == 0 && !view.is_surveyed &&
-        (s_lacks_mounted_group (&view.catalog) || dtctl_peers_ask_versions (self, &view.catalog))) {
+        (s_lacks_mounted_group (&view.catalog) || s_has_unmet_member (&view.catalog) ||
+         dtctl_peers_ask_versions (self, &view.catalog))) {
         rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_SURVEY, &view);
     }
     if (rc != 0) {

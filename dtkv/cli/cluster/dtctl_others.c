@@ -5,6 +5,7 @@
 
 #include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_moved.h"
 #include "dtkv/cluster/cluster_lineage.h"
 
 enum { S_LINES_MAX = 5 }; // If more groups have the same trouble, one line lists them.
@@ -222,6 +223,25 @@ static void s_tell_superseded (const cluster_catalog_t *catalog)
     }
 }
 
+// The first group without a leader stands for all, because each one costs connections.
+static void s_tell_remedy (const dtctl_others_t *self)
+{
+    const cluster_catalog_t *catalog = &self->view.catalog;
+    size_t at = 0;
+    while (at < catalog->groups_count && catalog->groups[at].leader != 0) {
+        at++;
+    }
+    if (at < catalog->groups_count &&
+        dtctl_moved_find_majority (self->ctl, catalog, &catalog->groups[at]).count > 0) {
+        dtctl_view_remark ("note: most voters of group %" PRIu32 " are running, so it is not lost. "
+                           "If they elect no leader, check the network between them. If their "
+                           "addresses have changed, correct the setting `members` or `seed`",
+                           catalog->groups[at].id);
+    }
+    dtctl_view_remark ("note: if most voters of a group are lost for good, see dtctl group "
+                       "revive --all --dry-run");
+}
+
 int dtctl_others_tell (const dtctl_others_t *self)
 {
     if (!self->is_wanted) {
@@ -239,10 +259,9 @@ int dtctl_others_tell (const dtctl_others_t *self)
     }
     const bool has_rivals = s_tell_rivals (catalog);
     s_tell_superseded (catalog);
-    const bool is_explained = self->has_origin_conflict || dtctl_absent_tell (self->ctl, catalog);
+    const bool is_explained = self->is_explained || dtctl_absent_tell (self->ctl, catalog);
     if (health->groups_unavailable > 0 && !is_explained) {
-        dtctl_view_remark ("note: if most voters of a group are lost for good, see dtctl group "
-                           "revive --all --dry-run");
+        s_tell_remedy (self);
     }
     const uint32_t nodes = s_tell_nodes (catalog);
     dtctl_view_tell_gaps (&self->view);

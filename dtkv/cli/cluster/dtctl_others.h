@@ -13,8 +13,8 @@
 typedef struct {
     bool is_wanted;
     dtctl_t *ctl;
-    bool has_origin_conflict; // The caller has named one, and other remedies would mislead.
-    int code;                 // Of the survey. The rest is valid if it has succeeded.
+    bool is_explained; // The caller has named a cause, and other remedies would mislead.
+    int code;          // Of the survey. The rest is valid if it has succeeded.
     admin_cluster_t view;
     cluster_health_t health;
 } dtctl_others_t;

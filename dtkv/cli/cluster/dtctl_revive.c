@@ -6,9 +6,11 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/admin/admin_revival.h"
+#include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_dispute.h"
 #include "dtkv/cli/cluster/dtctl_lineage.h"
 #include "dtkv/cli/cluster/dtctl_mount.h"
+#include "dtkv/cli/cluster/dtctl_moved.h"
 #include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -22,6 +24,7 @@ typedef struct {
     admin_cluster_t view;
     admin_revival_t *items; // Owned.
     size_t count;
+    cluster_ids_t moved; // Running nodes that are not at their recorded addresses.
     bool is_all;
     bool undoes_rules; // A node knows of access rules that the revived group lacks.
     int rc;            // The exit code of the first failure.
@@ -67,6 +70,50 @@ static int s_complain (const s_work_t *work, const admin_revival_t *item)
                                                                        : DTCTL_EXIT_UNAVAILABLE;
 }
 
+static cluster_ids_t s_set_of (const protocol_revived_nodes_t *nodes)
+{
+    cluster_ids_t set = {0};
+    for (uint32_t i = 0; i < nodes->count; i++) {
+        (void) cluster_ids_add (&set, nodes->ids[i]);
+    }
+    return set;
+}
+
+static dtctl_ids_t s_common (const cluster_ids_t *one, const cluster_ids_t *other)
+{
+    dtctl_ids_t common = {0};
+    for (uint32_t i = 0; i < one->count; i++) {
+        if (cluster_ids_has (other, one->ids[i])) {
+            dtctl_ids_add (&common, one->ids[i]);
+        }
+    }
+    return common;
+}
+
+// The node takes a member for lost if it cannot reach it, for example at an old address.
+static void s_refuse_if_running (const s_work_t *work, admin_revival_t *item)
+{
+    const cluster_catalog_t *catalog = &work->view.catalog;
+    const cluster_group_t *group = cluster_catalog_group (catalog, item->request.group);
+    if (!group || (item->code != DT_SUCCESS && item->code != DT_NO_QUORUM)) {
+        return;
+    }
+    const cluster_ids_t left_out =
+        item->code == DT_SUCCESS ? s_set_of (&item->revived.left_out) : group->voters;
+    dtctl_ids_t missed = s_common (&left_out, &work->moved);
+    if (missed.count == 0) {
+        const cluster_ids_t majority = dtctl_moved_find_majority (work->ctl, catalog, group);
+        missed = s_common (&left_out, &majority);
+    }
+    if (missed.count > 0) {
+        item->code = DT_CHANGE_BUSY;
+        snprintf (item->why, sizeof item->why,
+                  "it would lose %.80s, which answered dtctl. Check the network, and `members` or "
+                  "`seed` if addresses have changed; or stop each node that you want to leave out",
+                  dtctl_ids_text (&missed, "node"));
+    }
+}
+
 // Send the requests, report those that fail, and keep the others.
 static void s_ask (s_work_t *work)
 {
@@ -74,7 +121,10 @@ static void s_ask (s_work_t *work)
                   work->count);
     size_t kept = 0;
     for (size_t i = 0; i < work->count; i++) {
-        const admin_revival_t *item = &work->items[i];
+        admin_revival_t *item = &work->items[i];
+        if (item->request.is_dry_run) {
+            s_refuse_if_running (work, item);
+        }
         if (item->code == DT_SUCCESS) {
             work->items[kept++] = *item;
         } else if (!work->is_all || item->code != DT_BAD_CHANGE || !item->request.is_dry_run) {
@@ -125,15 +175,6 @@ static bool s_undoes_rules (const s_work_t *work, const admin_revival_t *item)
 static bool s_tell_disputes (const s_work_t *work)
 {
     return dtctl_dispute_tell_revived (work->ctl, &work->view.catalog, work->items, work->count);
-}
-
-static cluster_ids_t s_set_of (const protocol_revived_nodes_t *nodes)
-{
-    cluster_ids_t set = {0};
-    for (uint32_t i = 0; i < nodes->count; i++) {
-        (void) cluster_ids_add (&set, nodes->ids[i]);
-    }
-    return set;
 }
 
 static void s_describe_nodes (dt_buffer_t *text, const char *what,
@@ -222,6 +263,7 @@ static void s_warn (void)
         "  - Topics get new ids, because the offsets of lost messages are given out again. "
         "Readers\n"
         "    must open them again, and jobs whose completion was lost are delivered again.\n"
+        "  - Lost changes of etcd's users and roles are undone, so old passwords may work again.\n"
         "  - A move or mount that only the lost nodes knew is undone. dtctl cluster then names\n"
         "    the subtree, and the commands that repair it.\n",
         stderr);
@@ -248,12 +290,50 @@ static bool s_is_confirmed (s_work_t *work)
     return false;
 }
 
-static void s_tell_next_steps (const cluster_catalog_t *catalog)
+// Whether a node is running, but has never had a replica of the group.
+static bool s_is_empty (const s_work_t *work, const cluster_node_t *node, uint32_t group)
 {
-    dtctl_view_remark ("next: %sadmit each new node with dtctl node add ID --empty, remove each "
-                       "lost node with dtctl node remove ID, run dtctl balance --replicas 3, and "
-                       "take a new backup",
-                       catalog->reconciler == 0 ? "run dtctl catalog rebuild, " : "");
+    dt_group_node_t place = {.id = node->id};
+    snprintf (place.service, sizeof place.service, "%s", node->service);
+    return node->is_up && dtctl_absent_ask (work->ctl, &place, group) == DTCTL_ABSENT_NEVER;
+}
+
+// Say how to bring back the members that only lacked a replica. Returns whether any other is left out.
+static bool s_tell_empty_members (const s_work_t *work, const admin_revival_t *item)
+{
+    const uint32_t id = item->request.group;
+    const cluster_group_t *group = cluster_catalog_group (&work->view.catalog, id);
+    const protocol_revived_nodes_t *left_out = &item->revived.left_out;
+    bool has_lost = false;
+    for (uint32_t i = 0; i < left_out->count; i++) {
+        const cluster_node_t *node = cluster_catalog_node (&work->view.catalog, left_out->ids[i]);
+        if (node && s_is_empty (work, node, id)) {
+            dtctl_view_remark (
+                "next: node %" PRIu32 " is running without a replica, so do not remove it; run "
+                "dtctl --group %" PRIu32 " member add %" PRIu32 "%s",
+                node->id, id, node->id,
+                group && cluster_ids_has (&group->observers, node->id) ? " --observer" : "");
+        } else {
+            has_lost = true;
+        }
+    }
+    return has_lost;
+}
+
+static void s_tell_next_steps (const s_work_t *work)
+{
+    bool has_lost = false;
+    for (size_t i = 0; i < work->count; i++) {
+        has_lost |= s_tell_empty_members (work, &work->items[i]);
+    }
+    dtctl_view_remark ("next: %s%stake a new backup. If the etcd gateway stores its users in a "
+                       "revived group, check them: deleted users, old passwords and revoked roles "
+                       "may work again",
+                       work->view.catalog.reconciler == 0 ? "run dtctl catalog rebuild, " : "",
+                       has_lost ? "admit each new node with dtctl node add ID --empty, remove each "
+                                  "lost node with dtctl node remove ID, run dtctl balance "
+                                  "--replicas 3, and "
+                                : "");
 }
 
 static void s_run (s_work_t *work)
@@ -295,7 +375,7 @@ static void s_run (s_work_t *work)
         dtctl_view_remark ("dry run: nothing was changed");
     } else if (work->count > 0) {
         dtctl_mount_update_catalog (work->ctl); // dtctl mounts learns of the revival from it.
-        s_tell_next_steps (&work->view.catalog);
+        s_tell_next_steps (work);
     }
 }
 
@@ -311,6 +391,7 @@ int dtctl_revive (dtctl_t *self, uint32_t group_id)
         work.rc = DTCTL_EXIT_PRECONDITION;
     }
     if (work.rc == 0) {
+        work.moved = dtctl_moved_tell (self, catalog);
         const size_t count = work.is_all ? catalog->groups_count : 1;
         work.items = dt_zalloc (count + 1, sizeof *work.items);
         for (size_t i = 0; i < count; i++) {
