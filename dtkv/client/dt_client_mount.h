@@ -20,9 +20,9 @@ extern "C" {
 // DT_MOVED: it is mounted already, from another group. DT_BAD_CHANGE: the subtree cannot be put
 // there, result->message says why. Else codes of the store.
 //
-// With DT_RECURSIVE, the group's index is first raised above that of the path's former group, so that
-// fencing tokens keep rising. That discards the group's history. If it is not possible, the call still
-// succeeds, and result->message holds a warning. The same goes for an unmount with either flag.
+// If the path's former group was revived, the index of its new group is first raised, so that fencing
+// tokens keep rising. That discards the group's history. If it is not possible, the call still succeeds,
+// and result->message holds a warning. The same goes for an unmount with either flag.
 DT_PUBLIC int dt_client_mount (dt_client_t *self, dt_bytes_t path, uint32_t group,
                                const dt_call_options_t *options, dt_result_t **result_p);
 

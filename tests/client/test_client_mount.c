@@ -566,7 +566,7 @@ START_TEST (indexes_keep_rising_when_a_path_changes_its_group_by_force)
     const dt_call_options_t in_5 = {.group = 5}, force = {.flags = DT_FORCE};
     const dt_call_options_t replace = {.flags = DT_RECURSIVE};
     const dt_bytes_t path = dt_text ("m");
-    ck_assert_int_eq (dt_client_raise_index (other, UINT64_C (1) << 40, &in_5, NULL), DT_SUCCESS);
+    ck_assert_int_eq (dt_client_raise_index (other, UINT64_C (1) << 48, &in_5, NULL), DT_SUCCESS);
     uint64_t before = s_index_of_write ("m.a");
     dt_result_t *result;
     ck_assert_int_eq (dt_client_unmount (other, path, _i ? &replace : &force, &result), DT_SUCCESS);
@@ -582,6 +582,17 @@ START_TEST (indexes_keep_rising_when_a_path_changes_its_group_by_force)
     ck_assert_int_eq (dt_client_mount (other, path, 6, _i ? &replace : NULL, NULL), DT_SUCCESS);
     ck_assert_uint_gt (s_index_of_write ("m.a"), before);
     ck_assert (s_holds (6, "m.a", "1"));
+}
+END_TEST
+
+START_TEST (without_a_revival_a_forced_mount_and_unmount_keep_the_history)
+{
+    const dt_call_options_t in_5 = {.group = 5}, replace = {.flags = DT_RECURSIVE};
+    const uint64_t above = s_index_of_write ("k"), below = s_index_of_write ("m.a");
+    ck_assert_int_eq (dt_client_mount (other, dt_text ("p"), 5, &replace, NULL), DT_SUCCESS);
+    ck_assert_int_eq (dt_client_unmount (other, dt_text ("p"), &replace, NULL), DT_SUCCESS);
+    ck_assert_int_eq (dt_client_get_at (other, dt_text ("m.a"), below, &in_5, NULL), DT_SUCCESS);
+    ck_assert_int_eq (dt_client_get_at (other, dt_text ("k"), above, NULL, NULL), DT_SUCCESS);
 }
 END_TEST
 
@@ -648,6 +659,7 @@ int main (void)
     tcase_add_test (tcase, a_group_that_is_named_is_read_alone_and_once);
     tcase_add_test (tcase, an_index_of_the_clients_group_is_not_waited_for_in_others);
     tcase_add_loop_test (tcase, indexes_keep_rising_when_a_path_changes_its_group_by_force, 0, 2);
+    tcase_add_test (tcase, without_a_revival_a_forced_mount_and_unmount_keep_the_history);
     tcase_add_test (tcase,
                     a_group_that_is_far_ahead_keeps_its_history_and_a_failed_raise_is_a_warning);
     suite_add_tcase (suite, tcase);

@@ -48,6 +48,9 @@ void client_handover_raise (const client_handover_t *self,
                   self->from, dt_code_text (code), self->to);
         return;
     }
+    if (former < CLIENT_HANDOVER_REVIVED) {
+        return;
+    }
     const uint64_t wanted = former + CLIENT_HANDOVER_MARGIN;
     uint64_t present = 0;
     if (s_read_index (self, &to, &present) == DT_SUCCESS && present >= wanted) {

@@ -2,11 +2,17 @@
 //
 // Fencing tokens are indexes, and each group counts its own. A move of a subtree raises the target's
 // index by itself. A forced mount or unmount changes only one group, so the client has to do it.
+//
+// A raise discards the group's history, which programs do not expect of a mount. So it is done only if
+// the former group's index has leapt in a revival, whose repairs are forced mounts and unmounts.
 
 #ifndef CLIENT_HANDOVER_H
 #define CLIENT_HANDOVER_H
 
 #include "dtkv/client/dt_client.h"
+
+// A revival raises the index to the microseconds since 2020. No count of writes comes near this.
+#define CLIENT_HANDOVER_REVIVED UINT64_C (100000000000000)
 
 enum {
     // The former group keeps giving out indexes until the path has left it. This covers them.
@@ -22,8 +28,8 @@ typedef struct {
     uint32_t to;         // The group that is about to get it.
 } client_handover_t;
 
-// Raise the index of `to` above that of `from`, unless it is high enough. A failure must not prevent
-// the repair of a tree, so it only sets `warning` to the cause and the remedy.
+// If the index of `from` has leapt, raise that of `to` above it. A failure must not prevent the repair
+// of a tree, so it only sets `warning` to the cause and the remedy.
 void client_handover_raise (const client_handover_t *self,
                             char warning[CLIENT_HANDOVER_WARNING_BYTES]);
 

@@ -290,13 +290,13 @@ static void s_hand_over (s_mount_t *self, uint32_t from, uint32_t to)
     client_handover_raise (&handover, self->warning);
 }
 
-// Call this right after s_find. A forced unmount leaves an empty directory in a group whose index is
-// at least the margin, and an ordinary mount may then take that directory.
+// Call this right after s_find. A forced unmount leaves an empty directory in a group whose index has
+// leapt, and an ordinary mount may then take that directory.
 static bool s_takes_over (const s_mount_t *self)
 {
     return !self->mounted &&
            ((self->options.flags & DT_RECURSIVE) ||
-            (self->result->code == DT_SUCCESS && self->result->index >= CLIENT_HANDOVER_MARGIN));
+            (self->result->code == DT_SUCCESS && self->result->index >= CLIENT_HANDOVER_REVIVED));
 }
 
 static int s_mount (s_mount_t *self, uint32_t group)
