@@ -107,6 +107,7 @@ struct raft_keeper {
     raft_node_info_t *hubs;             // owned; this node is not among them
     uint32_t hubs_count;                // of hubs
     int64_t warn_unrestored_ns;         // No node without the backup is logged before this time.
+    int64_t warn_old_list_ns;           // Nor is a list that an old client may take for all groups.
     bool uses_seeds;                    // the seeds are among the hubs
 };
 

@@ -343,7 +343,9 @@ static void s_on_request (net_t *self, const net_client_t *client,
         s_add_weighed (self, group, client, request, frame, is_charged);
     } else if (__builtin_expect (is_charged, 0) && kind == NET_READ) {
         s_add_charged_read (self, group, client, request);
-    } else if (__builtin_expect (request->operation == PROTOCOL_SNAPSHOT_READ, 0)) {
+    } else if (__builtin_expect (request->operation == PROTOCOL_SNAPSHOT_READ ||
+                                     request->operation == PROTOCOL_GROUP_LIST,
+                                 0)) {
         net_client_t reader = *client;
         reader.predates_topics = net_old_clients_have (&self->old_clients, request, self->strict);
         s_add (self, group, kind, &reader, request, NULL);

@@ -43,7 +43,7 @@ typedef struct {
     transport_route_t route; // where its replies go
     uint64_t who;            // what its connection proved (transport_message_t); 0: nothing
     bool delimiter;          // it sent an empty frame first and gets one back
-    bool predates_topics;    // See net_old_clients.h. It is set only for snapshot_read.
+    bool predates_topics;    // See net_old_clients.h. It is set for snapshot_read and group_list.
 } net_client_t;
 
 // The owner of a client's requests, for limits and fair shares: the client key if the connection
