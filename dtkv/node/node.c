@@ -33,6 +33,7 @@
 #include "raft/hosting/raft_keeper_actor.h"
 #include "raft/node/raft_node.h"
 #include "storage/node/data_dir.h"
+#include "storage/node/data_dir_restore.h"
 #include "storage/node/hidden_groups.h"
 #include "storage/vfs/disk_kind_posix.h"
 #include "storage/vfs/vfs_posix.h"
@@ -414,6 +415,9 @@ static int s_start (node_t *self, const char **why)
     node_pairs_t pairs = {0}; // first: a node that must not start leaves no data directory behind
     int rc = node_keys_begin (self->config, self->env, &pairs.cluster);
     rc = rc ? rc : s_open_data_dir (self);
+    if (rc == DT_ERR_FOREIGN && self->vfs && data_dir_is_half_restored (vfs_posix_vfs (self->vfs))) {
+        *why = "the restore into its data directory was not finished";
+    }
     if (rc == 0 && pairs.cluster.count > 0) {
         rc = node_own_key_load (self->config, self->env, &pairs.own);
         self->key = pairs.own.pairs[0].public_key;

@@ -7,6 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "storage/node/data_dir_restore.h"
 #include "storage/node/group_catalog.h"
 #include "storage/node/time_file.h"
 
@@ -52,6 +53,7 @@ bool data_dir_is_no_data (const char *name)
 
 typedef struct {
     bool identity;  // the file that says whose it is
+    bool draft;     // of the identity file
     bool groups;    // the directory of the groups
     bool restored;  // it was made of a backup, so it may have a catalog and saved times
     char other[64]; // one of the other names; "" if there is none
@@ -64,7 +66,9 @@ static void s_note_name (void *argument, const char *name, bool is_directory)
         content->groups = true;
     } else if (strcmp (name, DATA_DIR_IDENTITY_NAME) == 0) {
         content->identity = true;
-    } else if (strcmp (name, s_identity_tmp) != 0 && !data_dir_is_no_data (name) &&
+    } else if (strcmp (name, s_identity_tmp) == 0) {
+        content->draft = true;
+    } else if (!data_dir_is_no_data (name) &&
                !(content->restored && (strcmp (name, GROUP_CATALOG_NAME) == 0 ||
                                        strcmp (name, TIME_FILE_NAME ".table") == 0))) {
         snprintf (content->other, sizeof content->other, "%s", name);
@@ -82,8 +86,33 @@ static void s_count_entry (void *argument, const char *name, bool is_directory)
     ((entries_t *) argument)->count++;
 }
 
+int data_dir_begin_restore (vfs_t *vfs)
+{
+    vfs_file_t *file = NULL;
+    int rc = vfs->ops->open (vfs, s_identity_tmp, VFS_WRITE | VFS_CREATE | VFS_TRUNCATE, &file);
+    rc = rc ? rc : file->ops->close (file);
+    rc = rc ? rc : vfs->ops->mkdir (vfs, s_groups);
+    return rc ? rc : vfs->ops->sync_directory (vfs, "");
+}
+
+bool data_dir_is_half_restored (vfs_t *vfs)
+{
+    content_t content = {0};
+    entries_t groups = {0};
+    return vfs->ops->list (vfs, "", s_note_name, &content) == 0 && content.draft &&
+           !content.identity && content.groups &&
+           vfs->ops->list (vfs, s_groups, s_count_entry, &groups) == 0 && groups.count > 0;
+}
+
 static int s_refuse_content (data_dir_t *self, const char *name)
 {
+    if (data_dir_is_half_restored (self->vfs)) {
+        dt_log_error (self->env, "data",
+                      "the restore into %s was not finished, so no node can start from it; remove "
+                      "the directory, and run dtd --restore again",
+                      self->name);
+        return DT_ERR_FOREIGN;
+    }
     dt_log_error (self->env, "data",
                   "%s is not empty (it contains '%s') but has no identity file: either it is not a "
                   "data directory, or the identity file was lost; choose another directory",
