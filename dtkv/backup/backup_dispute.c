@@ -44,6 +44,7 @@ void backup_outlines_deinit (backup_outlines_t *self)
         dtkv_mounts_deinit (&self->groups[i].mounts);
     }
     free (self->groups);
+    backup_directories_deinit (&self->disputed);
     *self = (backup_outlines_t){0};
 }
 
@@ -120,6 +121,7 @@ static s_route_t s_route (const backup_outlines_t *all, const dt_buffer_t *path)
 // Begin a line, and return its path as text.
 static const char *s_begin (s_search_t *self, const dt_buffer_t *path)
 {
+    backup_directories_add (&self->all->disputed, &(backup_directory_t){.path = *path});
     dt_buffer_clear (&self->shown);
     dt_escape (&self->shown, path->data, path->bytes, "");
     dt_buffer_append (&self->shown, "", 1);

@@ -45,6 +45,7 @@ typedef struct {
     size_t count;
     uint32_t first_group;            // The group that holds the root.
     const cluster_catalog_t *before; // Borrowed: a catalog from before a revival. May be NULL.
+    dt_buffer_t disputed; // The search adds a backup_directory_t with each path that it reports.
 } backup_outlines_t;
 
 // Add an empty outline. The pointer is valid until the next one is added.

@@ -72,10 +72,16 @@ static int s_copy_piece (s_attempts_t *self, dt_buffer_t *piece)
     return self->sink_rc;
 }
 
-static void s_warn (const s_attempts_t *self, const backup_scan_t *scan, uint32_t group)
+static void s_note_unfinished (const s_attempts_t *self, const backup_scan_t *scan,
+                               backup_group_t *found)
 {
-    backup_topic_warn_unfinished (dtkv_snapshot_check_topics (backup_scan_check (scan)), group,
-                                  self->fetch->env);
+    const dtkv_topics_t *topics = dtkv_snapshot_check_topics (backup_scan_check (scan));
+    for (size_t i = 0; i < topics->count; i++) {
+        if (dtkv_topic_is_unfinished (topics->items[i])) {
+            dt_buffer_append (&found->unfinished, &topics->items[i]->file_index, sizeof (uint64_t));
+        }
+    }
+    (void) backup_topic_warn_unfinished (topics, found->id, self->fetch->env);
 }
 
 // Whether the file is intact, and is the snapshot that was asked for.
@@ -97,7 +103,7 @@ static int s_judge (s_attempts_t *self, backup_scan_t *scan)
                          found->id, found->cluster_id, found->index);
         backup_group_deinit (found);
     } else {
-        s_warn (self, scan, found->id);
+        s_note_unfinished (self, scan, found);
     }
     return rc;
 }
@@ -108,7 +114,7 @@ static int s_judge_leniently (s_attempts_t *self, backup_scan_t *scan)
     backup_group_t found = {0};
     const int rc = backup_scan_finish (scan, &found);
     if (rc == 0) {
-        s_warn (self, scan, found.id);
+        s_note_unfinished (self, scan, &found);
     }
     backup_group_deinit (&found);
     return rc == DT_ERR_CORRUPT ? backup_why (&self->why, rc, "its snapshot cannot be used: %s",

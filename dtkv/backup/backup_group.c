@@ -18,6 +18,7 @@ void backup_group_deinit (backup_group_t *self)
 {
     free (self->members);
     free (self->files);
+    dt_buffer_deinit (&self->unfinished);
     dtkv_mounts_deinit (&self->mounts);
     *self = (backup_group_t){0};
 }
@@ -79,6 +80,7 @@ void backup_group_read_header (backup_group_t *self, const snapshot_header_t *he
     self->cluster_id = header->identity.cluster_id;
     self->index = header->meta.index;
     self->origin = header->meta.origin;
+    self->revival = raft_term_revival (header->meta.term);
     self->created_ms = header->created_ms;
     raft_config_t *config = dt_zalloc (1, sizeof *config);
     if (raft_config_decode (header->meta.config, header->meta.config_bytes, config) == 0) {
@@ -140,6 +142,11 @@ backup_verdict_t backup_group_compare (const backup_group_t *old, const backup_g
     if (fresh->id != old->id || (!is_same_cluster && !is_lower)) {
         (void) backup_why (why, 0, "it is a backup of cluster %" PRIu64, old->cluster_id);
         return BACKUP_FOREIGN;
+    }
+    if (is_same_cluster && fresh->revival > old->revival) {
+        // Its index says nothing about the writes that it has lost.
+        (void) backup_why (why, 0, "the group has been revived since, and may have lost writes");
+        return BACKUP_KEEP;
     }
     const s_voters_t voters = s_compare_voters (old, fresh);
     if (!is_lower) {

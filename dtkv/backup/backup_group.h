@@ -44,6 +44,7 @@ typedef struct {
     uint64_t index;           // The last log entry that the snapshot contains.
     uint64_t index_offset;    // What the group adds to log positions to get the indexes of keys.
     uint64_t origin;          // Identifies the backup that the group was restored from, or is 0.
+    uint64_t revival;         // How often the group has been revived.
     uint64_t created_ms;      // When the snapshot was taken, by the node's wall clock.
     uint64_t bytes;           // The size of the snapshot before encryption.
     backup_member_t *members; // Owned.
@@ -53,10 +54,13 @@ typedef struct {
 
     backup_message_file_t *files; // Owned, and ordered by id.
     size_t files_count;
+    dt_buffer_t
+        unfinished; // The file_index of each topic whose restore is not finished, as an array.
 
-    // Only a scan of the snapshot finds these two. A manifest does not store them.
+    // Only a scan of the snapshot finds these three. A manifest does not store them.
     uint64_t switch_index; // Of the last entry by which a move changed who serves a path; or 0.
     bool is_switching;     // The group has given up a subtree that the target may not serve yet.
+    bool has_sent;         // The group has been the source of a move.
 
     // An encrypted backup keeps these two secret.
     uint64_t digest;      // Of the group's state.
@@ -86,6 +90,7 @@ bool backup_group_has_mount (const backup_group_t *self, const dtkv_mount_t *mou
 // Whether the group holds the subtree that another group's mount point leads to.
 bool backup_group_holds (const backup_group_t *self, const dtkv_mount_t *mount);
 
+// In the order of their weight.
 typedef enum {
     BACKUP_REPLACE, // The new snapshot continues the old one.
     BACKUP_FOREIGN, // The old snapshot is of another group or cluster.

@@ -68,6 +68,31 @@ size_t backup_manifest_message_files (const backup_manifest_t *self)
     return count;
 }
 
+backup_defects_t backup_manifest_defects (const backup_manifest_t *self)
+{
+    backup_defects_t defects = {.disputes = self->disputes};
+    for (size_t i = 0; i < self->groups_count; i++) {
+        defects.unfinished += self->groups[i].unfinished.bytes / sizeof (uint64_t);
+    }
+    return defects;
+}
+
+bool backup_defects_explain (backup_defects_t defects, backup_why_t *why)
+{
+    backup_why_t disputes = {""}, unfinished = {""};
+    if (defects.disputes > 0) {
+        (void) backup_why (&disputes, 0, "its groups disagree about %zu subtree%s",
+                           defects.disputes, defects.disputes == 1 ? "" : "s");
+    }
+    if (defects.unfinished > 0) {
+        (void) backup_why (&unfinished, 0, "it lacks %zu topic%s whose restore was not finished",
+                           defects.unfinished, defects.unfinished == 1 ? "" : "s");
+    }
+    (void) backup_why (why, 0, "%s%s%s", disputes.text,
+                       *disputes.text && *unfinished.text ? ", and " : "", unfinished.text);
+    return *why->text;
+}
+
 bool backup_manifest_resolves (const backup_manifest_t *self, const dtkv_mount_t *mount,
                                backup_why_t *why)
 {

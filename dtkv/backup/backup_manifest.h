@@ -25,6 +25,8 @@ typedef struct {
     uint64_t started_ms;  // The backup has every write that was acknowledged before this time.
     uint64_t finished_ms; // Wall-clock time, like started_ms.
     uint32_t first_group; // The group that holds the root of the tree.
+    bool is_searched;     // The groups were searched for subtrees in dispute (backup_dispute.h).
+    uint64_t disputes;    // So many were found.
     backup_stored_t catalog;
     backup_group_t *groups; // Owned, and ordered by id.
     size_t groups_count;
@@ -46,6 +48,18 @@ void backup_manifest_drop (backup_manifest_t *self, uint32_t id);
 
 // How many message files all groups have together.
 size_t backup_manifest_message_files (const backup_manifest_t *self);
+
+// A backup with any of these is intact, but not complete.
+typedef struct {
+    size_t disputes;   // Subtrees about which its groups disagree.
+    size_t unfinished; // Topics whose own restore was not finished.
+} backup_defects_t;
+
+// Those that the manifest records.
+backup_defects_t backup_manifest_defects (const backup_manifest_t *self);
+
+// Whether there are any. If so, *why counts them in a sentence.
+bool backup_defects_explain (backup_defects_t defects, backup_why_t *why);
 
 // Whether a mount point leads to a saved group that holds its subtree. If not, *why says so.
 bool backup_manifest_resolves (const backup_manifest_t *self, const dtkv_mount_t *mount,

@@ -110,6 +110,9 @@ static void s_write_group (json_t *object, const backup_group_t *group)
     if (group->index_offset != 0) {
         s_set_number (object, "index_offset", group->index_offset);
     }
+    if (group->revival != 0) {
+        s_set_number (object, "revival", group->revival);
+    }
     s_set_time (object, "created", group->created_ms);
     s_set_id (object, "origin", group->origin);
     s_set (object, "tree", json_boolean (group->is_tree));
@@ -140,6 +143,16 @@ static void s_write_files (json_t *object, const backup_group_t *group, bool wit
     }
 }
 
+static void s_write_unfinished (json_t *object, const backup_group_t *group)
+{
+    const uint64_t *ids = (const uint64_t *) group->unfinished.data;
+    const size_t count = group->unfinished.bytes / sizeof *ids;
+    json_t *topics = count > 0 ? s_add_array (object, "unfinished_topics") : NULL;
+    for (size_t i = 0; i < count; i++) {
+        s_set_id (s_add_object (topics), "topic_id", ids[i]);
+    }
+}
+
 static json_t *s_encode (const backup_manifest_t *self, bool with_secrets)
 {
     json_t *root = json_object ();
@@ -150,6 +163,9 @@ static json_t *s_encode (const backup_manifest_t *self, bool with_secrets)
     s_set_time (root, "started", self->started_ms);
     s_set_time (root, "finished", self->finished_ms);
     s_set_number (root, "first_group", self->first_group);
+    if (self->is_searched) {
+        s_set_number (root, "disputes", self->disputes);
+    }
     s_set (root, "catalog", json_object ());
     s_write_stored (json_object_get (root, "catalog"), &self->catalog);
     json_t *groups = s_add_array (root, "groups");
@@ -157,6 +173,7 @@ static json_t *s_encode (const backup_manifest_t *self, bool with_secrets)
         json_t *item = s_add_object (groups);
         s_write_group (item, &self->groups[i]);
         s_write_files (item, &self->groups[i], with_secrets);
+        s_write_unfinished (item, &self->groups[i]);
         if (with_secrets) {
             s_write_secrets (item, &self->groups[i]);
         }
@@ -308,6 +325,9 @@ static void s_read_group (s_reader_t *self, const json_t *object, backup_group_t
     if (json_object_get (object, "index_offset")) {
         group->index_offset = s_number (self, object, "index_offset", INT64_MAX);
     }
+    if (json_object_get (object, "revival")) {
+        group->revival = s_number (self, object, "revival", INT64_MAX);
+    }
     group->created_ms = s_time (self, object, "created");
     group->origin = s_id (self, object, "origin");
     group->is_tree = s_boolean (self, object, "tree");
@@ -346,6 +366,17 @@ static void s_read_files (s_reader_t *self, const json_t *object, backup_group_t
     (void) s_require (self, "message_files", backup_group_sort_files (group));
 }
 
+static void s_read_unfinished (s_reader_t *self, const json_t *object, backup_group_t *group)
+{
+    const json_t *topics = json_object_get (object, "unfinished_topics")
+                               ? s_array (self, object, "unfinished_topics", UINT32_MAX)
+                               : NULL;
+    for (size_t i = 0; i < json_array_size (topics); i++) {
+        const uint64_t id = s_id (self, json_array_get (topics, i), "topic_id");
+        dt_buffer_append (&group->unfinished, &id, sizeof id);
+    }
+}
+
 static void s_read_groups (s_reader_t *self, const json_t *root, backup_manifest_t *manifest)
 {
     const json_t *groups = s_array (self, root, "groups", CLUSTER_GROUPS_MAX);
@@ -354,6 +385,7 @@ static void s_read_groups (s_reader_t *self, const json_t *root, backup_manifest
         backup_group_t group = {.cluster_id = manifest->cluster_id};
         s_read_group (self, json_array_get (groups, i), &group);
         s_read_files (self, json_array_get (groups, i), &group, manifest->secret.bytes == 0);
+        s_read_unfinished (self, json_array_get (groups, i), &group);
         if (manifest->secret.bytes == 0) {
             s_read_secrets (self, json_array_get (groups, i), &group);
         }
@@ -371,6 +403,8 @@ static void s_decode (s_reader_t *self, const json_t *root, bool is_inner,
     manifest->started_ms = s_time (self, root, "started");
     manifest->finished_ms = s_time (self, root, "finished");
     manifest->first_group = (uint32_t) s_number (self, root, "first_group", UINT32_MAX);
+    manifest->is_searched = json_object_get (root, "disputes") != NULL;
+    manifest->disputes = manifest->is_searched ? s_number (self, root, "disputes", UINT32_MAX) : 0;
     s_read_stored (self, json_object_get (root, "catalog"), &manifest->catalog);
     const json_t *recipients = s_array (self, root, "recipients", BACKUP_RECIPIENTS_MAX);
     manifest->recipients_count = json_array_size (recipients);

@@ -13,8 +13,10 @@
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_topic.h"
+#include "dtkv/backup/backup_trees.h"
 #include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/core/dtkv_snapshot.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "storage/topic/topic_check.h"
 #include "transport/security/key_file_posix.h"
 
@@ -22,9 +24,12 @@ struct backup_reader {
     backup_reader_options_t options;
     backup_dir_t dir;
     backup_manifest_t manifest;
-    bool has_manifest; // Otherwise `manifest` was made up, and has no checksums.
-    backup_key_t key;  // Valid if the backup is encrypted and not locked.
-    size_t strangers;  // Files of other backups that the last listing found.
+    bool has_manifest;    // Otherwise `manifest` was made up, and has no checksums.
+    backup_key_t key;     // Valid if the backup is encrypted and not locked.
+    size_t strangers;     // Files of other backups that the last listing found.
+    size_t unfinished;    // Topics that the verified groups cannot restore.
+    size_t disputes;      // Subtrees about which the groups disagree.
+    dt_buffer_t disputed; // A backup_directory_t for each of those whose path is known.
 };
 
 // One pass over a file.
@@ -249,6 +254,7 @@ void backup_reader_close (backup_reader_t **self_p)
     }
     backup_dir_close (&self->dir);
     backup_manifest_deinit (&self->manifest);
+    backup_directories_deinit (&self->disputed);
     curve_wipe (&self->key, sizeof self->key);
     free (self);
     *self_p = NULL;
@@ -398,7 +404,8 @@ int backup_reader_load (backup_reader_t *self, const backup_group_t *group, dtkv
     dtkv_store_t *store = NULL;
     dtkv_restore_t *restore =
         dtkv_restore_new (&(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT});
-    int rc = backup_reader_read (self, group, &(backup_consumer_t){restore, NULL, s_feed});
+    int rc = backup_reader_read (self, group,
+                                 &(backup_consumer_t){.context = restore, .on_state = s_feed});
     if (rc == 0 && (dtkv_restore_finish (restore, &store) != 0 ||
                     dtkv_store_digest (store) != group->digest)) {
         rc = s_fail (self, DT_ERR_CORRUPT, s_name (self, group->id).text,
@@ -419,11 +426,59 @@ int backup_reader_verify (backup_reader_t *self, const backup_group_t *group)
              : group->is_tree               ? backup_reader_load (self, group, &store)
                                             : backup_reader_read (self, group, NULL);
     if (store) {
-        backup_topic_warn_unfinished (dtkv_store_tree (store)->topics, group->id,
-                                      self->options.env);
+        self->unfinished += backup_topic_warn_unfinished (dtkv_store_tree (store)->topics,
+                                                          group->id, self->options.env);
     }
     dtkv_store_destroy (&store);
     return rc;
+}
+
+// --- defects -------------------------------------------------------------------------------------
+
+static int s_scan_listed (void *self, const backup_group_t *group,
+                          const backup_consumer_t *consumer, backup_group_t *found)
+{
+    return s_scan (self, group->id, group, consumer, found);
+}
+
+size_t backup_reader_find_disputes (backup_reader_t *self)
+{
+    const backup_manifest_t *manifest = &self->manifest;
+    const bool may_have_any =
+        manifest->is_searched ? manifest->disputes > 0 : backup_trees_may_disagree (manifest);
+    backup_trees_t trees = {0};
+    size_t found = 0;
+    // The groups that can be read are compared, even if others cannot.
+    if (may_have_any && !backup_reader_is_locked (self) &&
+        backup_trees_load (&trees, manifest, s_scan_listed, self) != DT_ERR_INTERRUPTED) {
+        found = backup_trees_tell (&trees, self->options.env, BACKUP_LOG_PART);
+    }
+    backup_directories_deinit (&self->disputed);
+    self->disputed = trees.all.disputed;
+    trees.all.disputed = (dt_buffer_t){0};
+    backup_trees_deinit (&trees);
+    self->disputes = found > manifest->disputes ? found : manifest->disputes;
+    return self->disputes;
+}
+
+bool backup_reader_is_disputed (const backup_reader_t *self, const void *path, size_t bytes)
+{
+    const backup_directory_t *items = (const backup_directory_t *) self->disputed.data;
+    for (size_t i = 0; i < self->disputed.bytes / sizeof *items; i++) {
+        const dt_buffer_t *other = &items[i].path;
+        if (dtkv_path_is_below (path, bytes, other->data, other->bytes) ||
+            dtkv_path_is_below (other->data, other->bytes, path, bytes)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+backup_defects_t backup_reader_defects (const backup_reader_t *self)
+{
+    const size_t listed = backup_manifest_defects (&self->manifest).unfinished;
+    return (backup_defects_t){self->disputes,
+                              self->unfinished > listed ? self->unfinished : listed};
 }
 
 // --- message files -------------------------------------------------------------------------------

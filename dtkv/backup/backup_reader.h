@@ -62,6 +62,16 @@ int backup_reader_load (backup_reader_t *self, const backup_group_t *group, dtkv
 // or only check the file if the backup is locked.
 int backup_reader_verify (backup_reader_t *self, const backup_group_t *group);
 
+// Log a warning for each subtree about which the saved groups disagree, and return their number. Of a
+// locked backup, only the number is known.
+size_t backup_reader_find_disputes (backup_reader_t *self);
+
+// Whether a path of the main tree is at, above or below a subtree that this search has found.
+bool backup_reader_is_disputed (const backup_reader_t *self, const void *path, size_t bytes);
+
+// What that search and backup_reader_verify have found, or the manifest records.
+backup_defects_t backup_reader_defects (const backup_reader_t *self);
+
 // Hand a message file of the group to `take`, in whole blocks and no more than the manifest lists. The
 // backup must not be locked. The blocks are the saved ones only if the call succeeds.
 int backup_reader_read_blocks (backup_reader_t *self, const backup_group_t *group,

@@ -23,34 +23,89 @@ static int s_note_file (void *context, const char *file, const backup_name_t *na
     return 0;
 }
 
-static int s_refuse (const backup_dir_t *dir, const backup_group_t *old,
-                     const backup_group_t *fresh)
+static bool s_has_new_unfinished (const backup_group_t *old, const backup_group_t *fresh)
 {
-    dt_log_error (dir->env, BACKUP_LOG_PART,
-                  "the backup in %s is not replaced: it holds group %" PRIu32 " at index %" PRIu64
-                  ", but the group is now only at index %" PRIu64
-                  ". The cluster has lost writes, for example because a majority of its nodes "
-                  "restarted with empty disks, so you may need the old backup. To save the current "
-                  "data, choose another directory",
-                  dir->path, old->id, old->index, fresh->index);
-    return DT_ERR_EXISTS;
+    const uint64_t *before = (const uint64_t *) old->unfinished.data;
+    const uint64_t *now = (const uint64_t *) fresh->unfinished.data;
+    for (size_t i = 0; i < fresh->unfinished.bytes / sizeof *now; i++) {
+        bool is_known = false;
+        for (size_t j = 0; !is_known && j < old->unfinished.bytes / sizeof *before; j++) {
+            is_known = before[j] == now[i];
+        }
+        if (!is_known) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// `now` is NULL if the new backup lacks the group.
+static backup_verdict_t s_judge_group (const backup_group_t *before, const backup_group_t *now,
+                                       backup_why_t *why)
+{
+    backup_why_t cause = {"the cluster no longer has that group"};
+    const backup_verdict_t verdict = now ? backup_group_compare (before, now, &cause) : BACKUP_KEEP;
+    if (now && verdict == BACKUP_REFUSE) {
+        (void) backup_why (why, 0,
+                           "it holds group %" PRIu32 " at index %" PRIu64
+                           ", but the group is now only at index %" PRIu64,
+                           before->id, before->index, now->index);
+        return BACKUP_REFUSE;
+    }
+    (void) backup_why (why, 0, "group %" PRIu32 " differs: %s", before->id, cause.text);
+    return verdict == BACKUP_REPLACE ? BACKUP_REPLACE : BACKUP_KEEP;
+}
+
+// A topic may have been in any group of the old backup.
+static bool s_has_new_defect (const backup_manifest_t *old, const backup_manifest_t *fresh,
+                              backup_why_t *why)
+{
+    static const backup_group_t none;
+    for (size_t i = 0; i < fresh->groups_count; i++) {
+        const backup_group_t *before = backup_manifest_group (old, fresh->groups[i].id);
+        if (s_has_new_unfinished (before ? before : &none, &fresh->groups[i])) {
+            *why = (backup_why_t){"the next backup lacks a topic whose restore was not finished"};
+            return true;
+        }
+    }
+    *why = (backup_why_t){"the groups of the next backup disagree about a subtree"};
+    return fresh->disputes > old->disputes;
+}
+
+backup_verdict_t backup_replace_judge (const backup_manifest_t *old, const backup_manifest_t *fresh,
+                                       backup_why_t *why)
+{
+    backup_verdict_t worst =
+        old->groups_count > 0 && s_has_new_defect (old, fresh, why) ? BACKUP_KEEP : BACKUP_REPLACE;
+    for (size_t i = 0; i < old->groups_count; i++) {
+        const backup_group_t *before = &old->groups[i];
+        backup_why_t cause;
+        const backup_verdict_t verdict =
+            s_judge_group (before, backup_manifest_group (fresh, before->id), &cause);
+        if (verdict > worst) {
+            worst = verdict;
+            *why = cause;
+        }
+    }
+    return worst;
 }
 
 // *reason is set if the old backup has to be kept.
 static int s_compare (const backup_dir_t *dir, const backup_manifest_t *old,
                       const backup_manifest_t *fresh, backup_why_t *reason)
 {
-    for (size_t i = 0; i < old->groups_count; i++) {
-        const backup_group_t *before = &old->groups[i];
-        const backup_group_t *now = backup_manifest_group (fresh, before->id);
-        backup_why_t why = {"the cluster no longer has that group"};
-        backup_verdict_t verdict = now ? backup_group_compare (before, now, &why) : BACKUP_KEEP;
-        if (now && verdict == BACKUP_REFUSE) {
-            return s_refuse (dir, before, now);
-        }
-        if (verdict != BACKUP_REPLACE && !*reason->text) {
-            (void) backup_why (reason, 0, "group %" PRIu32 " differs: %s", before->id, why.text);
-        }
+    backup_why_t why;
+    const backup_verdict_t verdict = backup_replace_judge (old, fresh, &why);
+    if (verdict == BACKUP_REFUSE) {
+        dt_log_error (dir->env, BACKUP_LOG_PART,
+                      "the backup in %s is not replaced: %s. The cluster has lost writes, for "
+                      "example because a majority of its nodes restarted with empty disks, so you "
+                      "may need the old backup. To save the current data, choose another directory",
+                      dir->path, why.text);
+        return DT_ERR_EXISTS;
+    }
+    if (verdict == BACKUP_KEEP) {
+        *reason = why;
     }
     return 0;
 }

@@ -7,6 +7,12 @@
 
 #include "dtkv/backup/backup_dir.h"
 
+// Whether the new backup has all that the old one has, apart from what clients have changed since.
+// Otherwise the verdict is BACKUP_KEEP or BACKUP_REFUSE, and *why has a reason that can follow "because".
+// A defect counts only when it first appears, so one that lasts keeps only the last backup before it.
+backup_verdict_t backup_replace_judge (const backup_manifest_t *old, const backup_manifest_t *fresh,
+                                       backup_why_t *why);
+
 // Call this before backup_dir_commit. If the old backup may have data that the new one lacks, it is
 // preserved in a subdirectory. DT_ERR_EXISTS: the cluster has lost writes, the old backup is
 // encrypted and the new one is not, or the directory is not meant for backups. Failures are logged.

@@ -14,6 +14,7 @@
 #include "dtkv/backup/backup_save.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -24,6 +25,7 @@
 #include "dtkv/backup/backup_moves.h"
 #include "dtkv/backup/backup_queue.h"
 #include "dtkv/backup/backup_replace.h"
+#include "dtkv/backup/backup_trees.h"
 #include "dtkv/cluster/cluster_wire.h"
 
 enum { ROUNDS_MAX = 8, ROUND_PAUSE_MS = 50 };
@@ -306,6 +308,60 @@ static int s_save_groups (s_save_t *self)
     return rc;
 }
 
+// --- subtrees in dispute -------------------------------------------------------------------------
+
+typedef struct {
+    const backup_source_t *source;
+    backup_scan_t *scan;
+} s_reading_t;
+
+static int s_feed (void *context, const void *data, size_t bytes)
+{
+    const s_reading_t *reading = context;
+    return reading->source->pause (reading->source->context, 0)
+               ? backup_scan_feed (reading->scan, data, bytes)
+               : DT_ERR_INTERRUPTED;
+}
+
+static int s_scan_draft (void *context, const backup_group_t *group,
+                         const backup_consumer_t *consumer, backup_group_t *found)
+{
+    const s_save_t *self = context;
+    const backup_name_t name = s_name (self, group->id);
+    const int fd = openat (self->dir.inner_fd, name.text, O_RDONLY | O_CLOEXEC);
+    int rc = fd < 0 ? backup_file_error (errno) : 0;
+    if (rc == 0) {
+        backup_why_t why;
+        s_reading_t reading = {self->source, backup_scan_new (group->bytes, consumer)};
+        backup_file_t *file =
+            backup_file_new (fd, name.text, name.is_encrypted ? &self->key : NULL, &why);
+        rc = backup_file_read (file, &group->stored, s_feed, &reading);
+        rc = rc ? rc : backup_scan_finish (reading.scan, found);
+        backup_file_destroy (&file);
+        backup_scan_destroy (&reading.scan);
+    }
+    if (rc != 0 && rc != DT_ERR_INTERRUPTED) {
+        dt_log_error (self->env, BACKUP_LOG_PART, "cannot read back %s in %s: %s", name.text,
+                      self->dir.path, dt_error_text (rc));
+    }
+    return rc;
+}
+
+// Saving the groups again would not settle a dispute, so it is recorded.
+static int s_find_disputes (s_save_t *self)
+{
+    backup_manifest_t *manifest = &self->manifest;
+    if (!backup_trees_may_disagree (manifest)) {
+        return 0;
+    }
+    backup_trees_t trees = {0};
+    const int rc = backup_trees_load (&trees, manifest, s_scan_draft, self);
+    manifest->is_searched = true;
+    manifest->disputes = rc ? 0 : backup_trees_tell (&trees, self->env, BACKUP_LOG_PART);
+    backup_trees_deinit (&trees);
+    return rc;
+}
+
 // --- the whole -----------------------------------------------------------------------------------
 
 static int s_seal_key (s_save_t *self, const backup_save_options_t *options)
@@ -329,7 +385,6 @@ static int s_write_lists (s_save_t *self)
     backup_manifest_t *manifest = &self->manifest;
     dt_buffer_t content = {0};
     backup_stored_t unlisted;
-    manifest->first_group = self->catalog.first_group;
     manifest->cluster_id = backup_manifest_group (manifest, manifest->first_group)->cluster_id;
     manifest->finished_ms = (uint64_t) self->env->wall_ms (self->env);
     cluster_wire_write (&self->catalog, CLUSTER_WIRE_STORED, &content);
@@ -363,6 +418,8 @@ int backup_save (const backup_save_options_t *options, backup_manifest_t *manife
     int rc = backup_dir_open_draft (&self.dir, options->directory, self.env);
     rc = rc ? rc : s_seal_key (&self, options);
     rc = rc ? rc : s_save_groups (&self);
+    self.manifest.first_group = self.catalog.first_group;
+    rc = rc ? rc : s_find_disputes (&self);
     rc = rc ? rc : s_write_lists (&self);
     backup_file_destroy (&self.file);
     rc = rc ? rc : backup_replace_prepare (&self.dir, &self.manifest);

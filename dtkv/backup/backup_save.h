@@ -6,7 +6,11 @@
 // that is moving is in one group. The groups are saved one after another, so they are not from the
 // same instant.
 //
+// If the cluster itself has a subtree in dispute or an unfinished topic, the call succeeds, logs a
+// warning for each, and keeps the old backup. The caller must look at backup_manifest_defects.
+//
 // The call blocks, and holds about one chunk of a snapshot and the list of message files in memory.
+// After a revival or a restore, it also holds the directories of backup_trees.h.
 
 #ifndef BACKUP_SAVE_H
 #define BACKUP_SAVE_H

@@ -108,6 +108,9 @@ static int s_on_name (backup_scan_t *self, s_parser_t *parser)
     self->mount_depth = record->flags & DTKV_NODE_MOUNT ? record->depth : 0;
     uint32_t group = 0;
     if (self->mount_depth == 0) {
+        if (self->consumer.on_directory && record->flags & DTKV_NODE_DIRECTORY) {
+            self->consumer.on_directory (self->consumer.context, &self->path, record);
+        }
         parser->skipped = record->value_bytes;
     } else if (!dtkv_mount_read (parser->part.data + record->name_bytes, record->value_bytes,
                                  &group) ||
@@ -151,6 +154,7 @@ static int s_on_migration (backup_scan_t *self, s_parser_t *parser)
     self->group.index_offset = migration.index_offset;
     self->group.switch_index = migration.switch_index;
     self->group.is_switching = migration.departure.phase == PROTOCOL_SUBTREE_SWITCHED;
+    self->group.has_sent = migration.departure.token != 0;
     dtkv_migration_deinit (&migration);
     dt_buffer_deinit (&hidden_path);
     return is_valid ? s_expect (parser, s_on_record, DTKV_NODE_BYTES)

@@ -8,16 +8,19 @@
 #define BACKUP_SCAN_H
 
 #include "dtkv/backup/backup_group.h"
+#include "dtkv/core/tree/dtkv_record.h"
 #include "storage/snapshot/snapshot_check.h"
 
 // Takes the next bytes of a stream. An error, DT_ERR_*, ends the stream and is passed on.
 typedef int (backup_bytes_fn) (void *context, const void *data, size_t bytes);
 
-// Receives the parts of a snapshot, each after its checksum was checked. Both may be NULL.
+// Receives the parts of a snapshot, each after its checksum was checked. Each may be NULL.
 typedef struct {
     void *context;
     int (*on_header) (void *context, const snapshot_header_t *header);
     backup_bytes_fn *on_state; // The state machine's own stream.
+    // Each directory or topic that is not hidden, in the order of paths.
+    void (*on_directory) (void *context, const dt_buffer_t *path, const dtkv_node_record_t *record);
 } backup_consumer_t;
 
 typedef struct backup_scan backup_scan_t;

@@ -28,6 +28,7 @@ typedef struct {
     dt_buffer_t unread;            // Its bytes from the next message on.
     uint64_t offset;               // Of that message.
     uint64_t sent;                 // The offset after the last page of messages.
+    uint64_t deleted_bytes;        // Of the messages that were passed over.
 } s_pager_t;
 
 static uint64_t s_clamp (uint64_t difference_ms, uint64_t min_ms, uint64_t max_ms)
@@ -75,7 +76,7 @@ static void s_send (s_pager_t *self)
     }
     msgpack_write_array (&page, self->count);
     dt_buffer_append (&page, self->items.data, self->items.bytes);
-    if (self->rc == 0) {
+    if (self->rc == 0 && self->source->send) {
         self->rc =
             self->source->send (self->source->context, (msgpack_slice_t){page.data, page.bytes});
     }
@@ -129,6 +130,8 @@ static void s_take_payload (s_pager_t *self, const uint8_t *payload, size_t payl
             msgpack_write_uint (&self->item, bytes_get_u64 (header + 4));
             dt_buffer_append (&self->item, header + TOPIC_MESSAGE_HEADER_BYTES, bytes);
             s_add (self);
+        } else {
+            self->deleted_bytes += TOPIC_MESSAGE_HEADER_BYTES + bytes;
         }
         at += TOPIC_MESSAGE_HEADER_BYTES + bytes;
     }
@@ -298,6 +301,52 @@ static void s_send_keys (s_pager_t *self, protocol_fill_t kind, const dtkv_order
     free (nodes);
 }
 
+static int s_end (s_pager_t *self)
+{
+    dt_buffer_deinit (&self->fields);
+    dt_buffer_deinit (&self->items);
+    dt_buffer_deinit (&self->item);
+    dt_buffer_deinit (&self->unread);
+    return self->rc;
+}
+
+// A restored producer has no recent batches, and an epoch that is not known yet.
+static uint64_t s_below_bytes (const dtkv_directory_t *directory)
+{
+    const dtkv_order_t *producers = dtkv_topic_members (directory, PROTOCOL_TOPIC_PRODUCERS);
+    uint64_t bytes = directory->below_bytes;
+    dt_buffer_t value = {0};
+    dtkv_position_t at = {0};
+    for (size_t i = 0; i < producers->nodes; i++, at = dtkv_order_next (producers, at)) {
+        const dtkv_node_t *node = dtkv_order_at (producers, at);
+        dtkv_producer_t producer = dtkv_producer_read (node);
+        producer.epoch = INT64_MAX;
+        producer.batch_count = 0;
+        dt_buffer_clear (&value);
+        dtkv_producer_write (&producer, &value);
+        bytes = bytes - node->value_bytes + value.bytes;
+    }
+    dt_buffer_deinit (&value);
+    return bytes;
+}
+
+int backup_topic_measure (const backup_topic_t *self, dtkv_used_t *used)
+{
+    const dtkv_topic_t *topic = self->topic;
+    backup_topic_t silent = *self;
+    silent.send = NULL;
+    s_pager_t pager = {.source = &silent, .topic = topic, .sent = topic->first};
+    if (topic->file_count > 0 && topic->files[0].extent.id.first < topic->first) {
+        s_send_file (&pager, &topic->files[0]);
+    }
+    if (pager.rc == 0) {
+        const dtkv_directory_t *top = dtkv_topic_directory (topic, dtkv_store_tree (self->store));
+        *used = (dtkv_used_t){top->descendants, s_below_bytes (top),
+                              topic->bytes - pager.deleted_bytes};
+    }
+    return s_end (&pager);
+}
+
 int backup_topic_send (const backup_topic_t *self)
 {
     const dtkv_topic_t *topic = self->topic;
@@ -313,15 +362,13 @@ int backup_topic_send (const backup_topic_t *self)
     // These come last, because one that fires takes the next offset.
     s_send_keys (&pager, PROTOCOL_FILL_TIMERS,
                  dtkv_topic_members (directory, PROTOCOL_TOPIC_TIMERS), s_add_timer);
-    dt_buffer_deinit (&pager.fields);
-    dt_buffer_deinit (&pager.items);
-    dt_buffer_deinit (&pager.item);
-    dt_buffer_deinit (&pager.unread);
-    return pager.rc;
+    return s_end (&pager);
 }
 
-void backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group, const dt_env_t *env)
+size_t backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group,
+                                     const dt_env_t *env)
 {
+    size_t count = 0;
     for (size_t i = 0; i < topics->count; i++) {
         const dtkv_topic_t *topic = topics->items[i];
         if (dtkv_topic_is_unfinished (topic)) {
@@ -330,6 +377,8 @@ void backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group, 
                          ", because its own restore was not finished. Keep the backup that it was "
                          "being restored from",
                          (int) topic->path_bytes, (const char *) topic->path, group);
+            count++;
         }
     }
+    return count;
 }

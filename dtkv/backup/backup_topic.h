@@ -25,8 +25,13 @@ typedef struct {
 // Send all pages. Returns 0, a callback's code, or DT_ERR_CORRUPT if a file lacks messages.
 int backup_topic_send (const backup_topic_t *self);
 
-// Log a warning for each topic of a saved group that cannot be restored from it.
-void backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group,
-                                   const dt_env_t *env);
+// What quotas will count below the restored topic; a few bytes too many for each producer. If its first
+// file begins with deleted messages, that file is read. `send` is not used. Errors are as above.
+int backup_topic_measure (const backup_topic_t *self, dtkv_used_t *used);
+
+// Log a warning for each topic of a saved group that cannot be restored from it. Returns
+// their number.
+size_t backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group,
+                                     const dt_env_t *env);
 
 #endif // BACKUP_TOPIC_H

@@ -32,6 +32,7 @@ struct dtd_backup {
     pthread_t thread;
 
     atomic_bool lacks_directory;
+    atomic_bool has_failed; // The last attempt.
     atomic_bool is_stopping;
     pthread_mutex_t node_lock; // The thread holds it while it uses the node.
     node_t *node;              // NULL once the schedule has been stopped.
@@ -129,9 +130,9 @@ static bool s_rest_until (dtd_backup_t *self, int64_t deadline_ms, bool is_overd
     }
 }
 
-bool dtd_backup_lacks_directory (const dtd_backup_t *self)
+bool dtd_backup_is_broken (const dtd_backup_t *self)
 {
-    return self->lacks_directory;
+    return self->lacks_directory || self->has_failed;
 }
 
 // --- the node ------------------------------------------------------------------------------------
@@ -198,7 +199,13 @@ static int s_save (dtd_backup_t *self)
                           &manifest);
     s_hold_links (self, false);
     rc = rc ? rc : dtd_backup_store_add (&self->store, &manifest, name);
-    if (rc == 0) {
+    backup_why_t why;
+    if (rc == 0 && backup_defects_explain (backup_manifest_defects (&manifest), &why)) {
+        dt_log_warn (self->env, BACKUP_LOG_PART,
+                     "the backup %s/%s is saved, but %s. It does not reset the alert for old "
+                     "backups",
+                     self->store.path, name, why.text);
+    } else if (rc == 0) {
         s_note (self, &source);
         dt_log_info (self->env, BACKUP_LOG_PART, "the backup %s/%s is complete, with %zu group%s",
                      self->store.path, name, manifest.groups_count,
@@ -232,6 +239,7 @@ static int64_t s_persist (dtd_backup_t *self, dtd_backup_state_t *state)
         int rc = s_open_store (self);
         rc = rc ? rc : s_save (self);
         if (rc == 0) {
+            self->has_failed = false;
             return began_ms;
         }
         if (self->is_stopping) {
@@ -248,6 +256,7 @@ static int64_t s_persist (dtd_backup_t *self, dtd_backup_state_t *state)
             "the scheduled backup has failed for the reason above; the next attempt is in "
             "%" PRIu64 " s",
             pause_ms / 1000);
+        self->has_failed = true;
         if (!s_rest_until (self, s_now_ms (self) + (int64_t) pause_ms, true)) {
             return -1;
         }

@@ -31,8 +31,9 @@ int dtd_backup_start (dtd_backup_t **self_p, const node_config_t *config,
 // Any thread. It waits for no disk.
 dtd_backup_state_t dtd_backup_state (dtd_backup_t *self);
 
-// Whether backup-dir could not be used at the last look. Any thread. It waits for no disk.
-bool dtd_backup_lacks_directory (const dtd_backup_t *self);
+// Whether backup-dir could not be used at the last look, or the last attempt has failed for any reason.
+// Any thread. It waits for no disk.
+bool dtd_backup_is_broken (const dtd_backup_t *self);
 
 // Give up a backup that is in progress, and end the thread. Accepts NULL. In any case, the node is
 // not used afterwards. DT_ERR_TIMEOUT: the thread is stuck in the file system and still has the

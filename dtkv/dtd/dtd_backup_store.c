@@ -15,6 +15,7 @@
 #include "base/dt_error.h"
 #include "base/dt_quantity.h"
 #include "dtkv/backup/backup_dir.h"
+#include "dtkv/backup/backup_replace.h"
 
 #define KEPT     ".kept"
 #define REMOVING ".removing"
@@ -329,22 +330,6 @@ static int s_scan (dtd_backup_store_t *self)
 
 // --- retention -----------------------------------------------------------------------------------
 
-// Whether each group of the old backup goes on in the next one. If not, *why names one that does not.
-static bool s_continues (const backup_manifest_t *old, const backup_manifest_t *next,
-                         backup_why_t *why)
-{
-    for (size_t i = 0; i < old->groups_count; i++) {
-        const backup_group_t *before = &old->groups[i];
-        const backup_group_t *after = backup_manifest_group (next, before->id);
-        backup_why_t cause = {"the cluster no longer has that group"};
-        if (!after || backup_group_compare (before, after, &cause) != BACKUP_REPLACE) {
-            (void) backup_why (why, 0, "group %" PRIu32 " (%s)", before->id, cause.text);
-            return false;
-        }
-    }
-    return true;
-}
-
 // The verdict is recorded in the name, because it cannot be repeated later: a group that has begun
 // again passes its old index sooner or later.
 static int s_protect (dtd_backup_store_t *self, s_entry_t *entry, const s_entry_t *next)
@@ -356,15 +341,15 @@ static int s_protect (dtd_backup_store_t *self, s_entry_t *entry, const s_entry_
         dt_log_error (self->env, BACKUP_LOG_PART, "cannot compare the backups %s and %s in %s",
                       entry->name, next->name, self->path);
         rc = DT_ERR_IO;
-    } else if (!s_continues (&old, &fresh, &why)) {
+    } else if (backup_replace_judge (&old, &fresh, &why) != BACKUP_REPLACE) {
         const s_path_t kept = s_path (self, entry->name, KEPT);
         rc = s_rename (self, s_path (self, entry->name, "").text, kept.text);
         entry->is_kept = rc == 0;
         self->count -= entry->is_kept;
         self->count_kept += entry->is_kept;
         dt_log_warn (self->env, BACKUP_LOG_PART,
-                     "the backup %s is never removed, because newer backups may lack data of its "
-                     "%s; remove it yourself if you do not need it",
+                     "the backup %s is never removed, because newer backups may lack some of "
+                     "its data (%s); remove it yourself if you do not need it",
                      kept.text, why.text);
     }
     backup_manifest_deinit (&old);

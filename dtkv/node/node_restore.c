@@ -10,6 +10,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
+#include "dtkv/backup/backup_topic.h"
 #include "dtkv/core/ops/dtkv_exchange.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/topic/dtkv_topics.h"
@@ -27,6 +28,7 @@
 #include "raft/core/raft_core.h"
 #include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"
+#include "storage/node/data_dir_restore.h"
 #include "storage/node/hard_state.h"
 #include "storage/node/rules_file.h"
 #include "storage/node/time_file.h"
@@ -52,7 +54,8 @@ typedef struct {
     rules_edition_t *rules; // The newest that the directory has; NULL: the groups need none.
     node_restore_share_t share; // Which of `groups` this node gets, and with which members.
     dt_buffer_t times;     // A time_record_t for each restored group that has a saved time.
-    node_backup_outlines_t outlines; // Of the restored groups. A manifest vouches for them instead.
+    backup_trees_t outlines; // Of the restored groups, unless there is a reader.
+    size_t unfinished;       // Their topics whose own restore was not finished.
 } restore_t;
 
 // --- one group -----------------------------------------------------------------------------------
@@ -304,7 +307,7 @@ static int s_make_group (restore_t *self)
 {
     char path[DATA_DIR_PATH_BYTES];
     data_dir_group_path (path, self->identity.group_id);
-    int rc = self->vfs->ops->mkdir (self->vfs, "groups");
+    int rc = data_dir_begin_restore (self->vfs);
     if (rc == 0) {
         rc = self->vfs->ops->mkdir (self->vfs, path);
     }
@@ -394,7 +397,9 @@ static void s_note_restored (restore_t *self)
         return; // an application's state machine has no mount points
     }
     self->share.memory_bytes += dtkv_store_memory (dtkv_machine_store (backup->machine));
-    const dtkv_mounts_t *mounts = &dtkv_store_tree (dtkv_machine_store (backup->machine))->mounts;
+    const dtkv_tree_t *tree = dtkv_store_tree (dtkv_machine_store (backup->machine));
+    self->unfinished += backup_topic_warn_unfinished (tree->topics, backup->group_id, self->env);
+    const dtkv_mounts_t *mounts = &tree->mounts;
     for (uint32_t i = 0; i < mounts->count; i++) {
         if (mounts->items[i].group != 0) {
             (void) node_backup_groups_add (&self->mounted, mounts->items[i].group);
@@ -586,12 +591,20 @@ static void s_report (restore_t *self)
 {
     node_restore_share_warn (&self->share, self->identity.group_id != 0);
     size_t missing = s_name_missing (self);
-    const size_t disputed = node_backup_outline_tell (&self->outlines, self->env);
-    if (missing == 0 && disputed > 0) {
+    backup_defects_t defects = {.unfinished = self->unfinished};
+    if (self->reader) {
+        (void) backup_reader_find_disputes (self->reader);
+        defects = backup_reader_defects (self->reader); // Other nodes may get those groups.
+        defects.unfinished = defects.unfinished ? defects.unfinished : self->unfinished;
+    } else {
+        defects.disputes = backup_trees_tell (&self->outlines, self->env, s_part);
+    }
+    backup_why_t why;
+    if (missing == 0 && backup_defects_explain (defects, &why)) {
         dt_log_warn (self->env, s_part,
-                     "%s has all groups, but they disagree about %zu of the subtrees, as listed "
-                     "above; start the cluster, and repair those before you let clients connect",
-                     self->config->data_dir, disputed);
+                     "%s has all groups, but the backup is doubtful: %s. Use an earlier backup, or "
+                     "start the cluster and repair that before you let clients connect",
+                     self->config->data_dir, why.text);
     } else if (missing == 0) {
         dt_log_info (self->env, s_part, "%s is complete: start the node", self->config->data_dir);
     } else {
@@ -630,7 +643,7 @@ static int s_restore_into (vfs_t *vfs, const node_config_t *config, const char *
         s_report (&self);
     }
     node_survivors_deinit (&self.survivors);
-    node_backup_outlines_deinit (&self.outlines);
+    backup_trees_deinit (&self.outlines);
     node_restore_share_deinit (&self.share);
     node_backup_groups_deinit (&self.groups);
     node_backup_groups_deinit (&self.mounted);

@@ -84,6 +84,16 @@ static int s_check_one_cluster (const node_survivors_t *self)
     return 0;
 }
 
+// The reader says that there is no backup, or names one in a subdirectory.
+static int s_refuse_empty (const node_survivors_t *self, const char *path)
+{
+    backup_reader_t *reader = NULL;
+    const int rc = backup_reader_open (
+        &(backup_reader_options_t){.directory = path, .env = self->env}, &reader);
+    backup_reader_close (&reader);
+    return rc;
+}
+
 int node_survivors_find (node_survivors_t *self, const char *path, node_backup_groups_t *groups)
 {
     int rc = node_backup_groups_list (groups, self->config, path, self->env);
@@ -99,6 +109,9 @@ int node_survivors_find (node_survivors_t *self, const char *path, node_backup_g
         node_survivor_t *item = &self->items[i];
         rc = node_backup_groups_list (&item->groups, unnamed, item->path, self->env);
         rc = rc ? rc : node_backup_groups_list (groups, self->config, item->path, self->env);
+    }
+    if (rc == 0 && own.count == 0 && self->count == 0 && !s_is_data_directory (path)) {
+        rc = s_refuse_empty (self, path);
     }
     if (self->count == 0) {
         s_add (self, dt_memdup (path, strlen (path) + 1));

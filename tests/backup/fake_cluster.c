@@ -213,7 +213,7 @@ static void s_write_header (fake_cluster_t *self, uint32_t group, snapshot_heade
     *header = (snapshot_header_t){
         .identity = {FAKE_CLUSTER_ID, group, self->last_node},
         .meta = {.index = dtkv_store_log_index (self->stores[group]),
-                 .term = 1,
+                 .term = 1 + (self->revivals[group] << RAFT_REVIVAL_SHIFT),
                  .config = members.data,
                  .config_bytes = (uint32_t) members.bytes},
         .salt = SALT,

@@ -33,12 +33,13 @@ struct fake_cluster {
     dtkv_store_t *stores[FAKE_GROUPS_MAX]; // By group id; NULL if there is no such group.
     bool is_unlisted[FAKE_GROUPS_MAX];     // A survey does not find the group.
     bool lacks_quorum[FAKE_GROUPS_MAX];
-    unsigned takes[FAKE_GROUPS_MAX]; // Snapshots that were taken of each group.
-    int take_rc[FAKE_NODES + 1];     // What each node answers to the next take, once.
-    int read_rc[FAKE_NODES + 1];     // The same for the next read of a piece other than the first.
-    bool damages[FAKE_NODES + 1];    // The node's files have a wrong byte.
-    bool misstates[FAKE_NODES + 1];  // They have a wrong digest, but correct checksums.
-    uint32_t last_node;              // The node that took the last snapshot.
+    uint64_t revivals[FAKE_GROUPS_MAX]; // The terms of its snapshots show them.
+    unsigned takes[FAKE_GROUPS_MAX];    // Snapshots that were taken of each group.
+    int take_rc[FAKE_NODES + 1];        // What each node answers to the next take, once.
+    int read_rc[FAKE_NODES + 1];    // The same for the next read of a piece other than the first.
+    bool damages[FAKE_NODES + 1];   // The node's files have a wrong byte.
+    bool misstates[FAKE_NODES + 1]; // They have a wrong digest, but correct checksums.
+    uint32_t last_node;             // The node that took the last snapshot.
     // Called once, after the first snapshot of group `trigger` was taken.
     void (*meanwhile) (fake_cluster_t *self);
     uint32_t trigger;

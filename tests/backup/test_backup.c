@@ -354,6 +354,48 @@ START_TEST (a_subtree_that_moves_during_the_backup_is_saved_once)
     }
 }
 
+// 0: the target has missed the move. 1: the source has, so clients reach its old copy.
+START_TEST (a_backup_in_dispute_says_so_and_keeps_the_last_good_one)
+{
+    const uint32_t revived = _i ? 1 : 2;
+    s_plan_move (0);
+    fake_cluster_advance_move (&cluster, FAKE_MOVE_DONE);
+    fake_cluster_mkdir (&cluster, 4, "s");
+    fake_cluster_mkdir (&cluster, 4, "s.mount");
+    fake_cluster_mkdir (&cluster, 4, "t");
+    ck_assert_int_eq (s_save (), 0);
+
+    cluster.revivals[revived] = 1;
+    ck_assert_int_eq (s_save (), 0);
+    ck_assert (saved.is_searched && saved.disputes == 0);
+    assert_logged ("kept-1, because group");
+
+    fake_cluster_reset (&cluster, revived);
+    if (revived == 1) {
+        fake_cluster_mkdir (&cluster, 1, "s");
+    }
+    for (int i = 0; i < 50; i++) {
+        const char name[] = {(char) ('a' + i % 26), (char) ('a' + i / 26), 0};
+        fake_cluster_put (&cluster, revived, name, 1); // The index gives nothing away.
+    }
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq (s_save (), 0);
+        ck_assert_uint_eq (backup_manifest_defects (&saved).disputes, 1);
+    }
+    assert_logged ("kept-2, because the groups of the next backup disagree");
+    ck_assert_int_ne (access ("b/kept-3", F_OK), 0);
+
+    backup_reader_t *reader = NULL;
+    logged[0] = 0;
+    ck_assert_int_eq (
+        backup_reader_open (&(backup_reader_options_t){.directory = "b", .env = &env}, &reader), 0);
+    ck_assert_uint_eq (backup_reader_find_disputes (reader), 1);
+    assert_logged (_i ? "about s: its newest data is in group 2" : "about s: its mount point");
+    ck_assert (backup_reader_is_disputed (reader, "s.key", 5));
+    ck_assert (!backup_reader_is_disputed (reader, "t", 1));
+    backup_reader_close (&reader);
+}
+
 START_TEST (a_move_that_is_copying_costs_no_second_snapshot)
 {
     s_plan_move (0);
@@ -685,6 +727,7 @@ int main (void)
     tcase_add_test (tests, a_mount_point_of_a_lost_group_fails_the_backup);
     tcase_add_test (tests, groups_may_come_and_go_during_the_backup);
     tcase_add_loop_test (tests, a_subtree_that_moves_during_the_backup_is_saved_once, 0, 9);
+    tcase_add_loop_test (tests, a_backup_in_dispute_says_so_and_keeps_the_last_good_one, 0, 2);
     tcase_add_test (tests, a_move_that_is_copying_costs_no_second_snapshot);
     tcase_add_loop_test (tests, a_switch_that_does_not_end_fails_the_backup_and_is_named,
                          FAKE_MOVE_SWITCHED, FAKE_MOVE_DONE);

@@ -71,6 +71,9 @@ def test_retention_removes_only_complete_backups_of_its_own(workspace: Workspace
     _verify(workspace, first)
     ran = lib.run([workspace.program("dtctl"), "backup", "verify", str(folder)], code=1)
     check(f"such as {first}" in ran.err, ran.err)
+    restore = [workspace.program("dtd"), "--data-dir", str(Path(workspace.path, "new"))]
+    for source, said in ((folder, "contains backups"), (workspace.directory("e"), "no backup in")):
+        check(said in lib.run([*restore, "--restore", str(source)], code=1).err, said)
     taken = metrics(node)["cluster_backup_timestamp_seconds"]
     check(abs(time.time() - taken) < 300, f"the time of the backup, {taken}")
 
@@ -158,6 +161,22 @@ def test_a_failure_is_reported_and_retried(workspace: Workspace) -> None:
     away.rename(disk)
     _await_more(node, 1)
     check_equal(metrics(node)["scheduled_backup_failing"], 0)
+
+
+def test_any_failure_raises_the_alarm_until_a_backup_succeeds(workspace: Workspace) -> None:
+    folder = Path(workspace.path, "backups")
+    node = workspace.node(backup_dir=folder, backup_every="1s", metrics=ANY_PORT)
+    _await(node, "scheduled_backups_total")
+    node.stop()
+    owner = _backups(folder)[0].name.split("Z-")[1].rsplit("-", 1)[0]
+    obstacle = folder / f".unfinished-{owner}"
+    obstacle.write_text("backup-dir itself can still be written to")
+    node.start()
+    _await(node, "setting_alarms")
+    check("backup-dir" in node.ctl("cluster", code=6).err, "dtctl names the setting")
+    obstacle.unlink()
+    node.wait_log("(?s)alarm: the setting backup-dir.* is complete.* its alarm has ended")
+    node.ctl("cluster")
 
 
 def test_the_schedule_survives_jumps_of_the_clock(workspace: Workspace) -> None:

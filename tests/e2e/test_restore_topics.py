@@ -1,6 +1,7 @@
 """dtctl backup restore brings topics back into a running cluster."""
 
 import os
+import re
 from pathlib import Path
 from typing import Any
 
@@ -70,21 +71,28 @@ def test_topics_come_back_and_survive_a_restart_and_a_backup(workspace: Workspac
     check_equal(Topic(node).call(GET, ["app.jobs"])[:3], [old_id, 3, 203])
 
     # A restore that stops halfway leaves nothing that looks finished, and can be repeated.
-    node.ctl("quota", "set", "app.jobs", "--disk", "100KiB")
+    node.ctl("group", "set", "1", "value-bytes-max=1KiB")
     node.ctl(*restore, "app", "--yes", code=8)
     for path in TOPICS:
         check("being restored" in node.ctl("read", path, code=4).err, path)
     check("restore not finished" in node.ctl("topic", "list", "app.jobs").text, "the list")
     file_of_keys = folder + ".snapshot"
-    for command in (
-        ("backup", "save", folder + "1"),
-        ("backup", "verify", folder + "1"),
-        ("snapshot", "save", file_of_keys, "--keys-only"),
-        ("snapshot", "status", file_of_keys, "--keys-only"),
+    for code, *command in (
+        (6, "backup", "save", folder, "--encrypt-to", key),
+        (6, "backup", "verify", folder, "--decrypt-with", key),
+        (0, "snapshot", "save", file_of_keys, "--keys-only"),
+        (0, "snapshot", "status", file_of_keys, "--keys-only"),
     ):
-        check("the topic app.jobs cannot be restored" in node.ctl(*command).err, str(command))
+        said = node.ctl(*command, code=code).err
+        check("the topic app.jobs cannot be restored" in said, said)
+    check("lacks 4 topics" in node.ctl("backup", "verify", folder, code=6).err, "without the key")
+
+    # The backup that the restore needs has been kept, and only that one.
+    node.ctl("backup", "save", folder, "--encrypt-to", key, code=6)
+    (kept,) = Path(folder).glob("kept-*")
+    restore = ("backup", "restore", str(kept), "--decrypt-with", key)
     node.restart()
-    node.ctl("quota", "rm", "app.jobs")
+    node.ctl("group", "set", "1", "value-bytes-max=default")
     report = node.ctl(*restore, "app", "-ojson").record()
     check_equal([report["topics"], report["messages"]], [4, 203])
     check_equal(Topic(node).ask(READ, ["app.jobs", 0, 201, 0, 0, 0, old_id]).code, NOT_FOUND)
@@ -108,6 +116,48 @@ def test_topics_come_back_and_survive_a_restart_and_a_backup(workspace: Workspac
     check_equal(job.lines, ["4 "], "the job that was held")
     node.ctl("backup", "save", folder + "2")
     check_equal(node.ctl("backup", "verify", folder + "2").err, "")
+
+
+def test_a_restore_that_cannot_fit_its_quota_changes_nothing(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    _fill(node)
+    node.ctl("topic", "set", "app.feed", "--max-bytes", "64KiB")
+    folder = os.path.join(workspace.path, "backup")
+    node.ctl("backup", "save", folder)
+    restore = ("backup", "restore", folder, "app")
+    node.ctl(*restore, "--to", "copy")
+    node.ctl("quota", "set", "copy", "--disk", "1GiB")
+    used = node.ctl("quota", "show", "copy", "-ojson").record()
+    node.ctl("topic", "rm", "copy.jobs", "--yes")
+    node.ctl("topic", "add", "copy.jobs")
+    node.ctl("publish", "copy.jobs", "live")
+    node.ctl("put", "copy.key", "a longer value")
+    node.ctl("put", "copy.new", "removed by the restore")
+    node.ctl("topic", "rm", "copy.feed", "--yes")
+    before = _state(node, "copy.jobs")
+
+    needs = {}
+    for limit in ("keys", "bytes", "disk"):
+        node.ctl("quota", "rm", "copy")
+        node.ctl("quota", "set", "copy", f"--{limit}", str(used[limit] * 9 // 10))
+        for how in ("--dry-run", "--yes"):
+            said = node.ctl(*restore, "--to", "copy", how, code=8).err
+            (needs[limit],) = re.findall(rf"needs (\d+); raise it .* --{limit},", said)
+        # A producer's epoch and the feed's message about its reload are not in the backup.
+        slack = {"keys": 0, "bytes": 8, "disk": 100}[limit]
+        check(abs(int(needs[limit]) - used[limit]) <= slack, f"{needs}, but it took {used}")
+    check_equal([_state(node, "copy.jobs"), node.ctl("get", "copy.new").code], [before, 0])
+
+    node.ctl("quota", "set", "copy", *(f"--{limit}={need}" for limit, need in needs.items()))
+    node.ctl(*restore, "--to", "copy", "--yes")
+
+    # The queue of a topic that is half restored does not run.
+    node.ctl("quota", "rm", "copy")
+    node.ctl("timer", "set", "app.jobs", "large", "--delay", "1h", "x" * 20000)
+    node.ctl("backup", "save", folder)
+    node.ctl("group", "set", "1", "value-bytes-max=4KiB")
+    node.ctl(*restore, "--to", "copy", "--yes", code=8)
+    check_equal(node.ctl("queue", "ls", "copy", "-ojson").record()["state"], "restoring")
 
 
 if __name__ == "__main__":

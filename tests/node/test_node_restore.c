@@ -19,6 +19,7 @@
 #include "dtkv/node/node_restore.h"
 #include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"
+#include "storage/node/data_dir_restore.h"
 #include "storage/node/hard_state.h"
 #include "storage/node/rules_file.h"
 #include "storage/snapshot/snapshot_store.h"
@@ -194,6 +195,7 @@ START_TEST (a_power_cut_at_any_step_leaves_no_half_of_a_node)
         s_remount ();
         rc = s_open ();
         refused += rc == DT_ERR_FOREIGN;
+        ck_assert_int_eq (data_dir_is_half_restored (s_vfs), rc == DT_ERR_FOREIGN);
         if (rc != DT_ERR_FOREIGN) {
             uint32_t id;
             ck_assert_int_eq (rc, 0);

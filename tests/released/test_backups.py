@@ -87,6 +87,19 @@ def test_the_released_dtctl_never_saves_a_topic_without_its_messages(
         check(any(name.endswith(".msg") for name in os.listdir(path)), "the messages are saved")
 
 
+def test_the_released_dtctl_does_not_leave_out_groups_unnoticed(workspace: lib.Workspace) -> None:
+    cluster = lib.Cluster(workspace).start()
+    cluster.ctl("group", "add", "104", "--voters", "2")
+    cluster.ctl("--group", "104", "put", "k", "far")
+    node, folder = cluster.nodes[1], os.path.join(workspace.path, "all")
+    release.ctl(node.endpoint, "snapshot", "save", "--all", folder)
+    if release.since("0.3.0"):
+        check_equal(sorted(os.listdir(folder)), ["group-1.snapshot", "group-104.snapshot"])
+        check("older than 0.3.0 has listed" not in node.log(), node.log())
+    else:
+        node.wait_log(r"lacks at least these groups of other nodes: 104\. ")
+
+
 def test_a_released_node_with_a_backup_does_not_count_among_empty_ones(
     workspace: lib.Workspace,
 ) -> None:
@@ -139,9 +152,9 @@ def test_the_released_dtctl_backs_up_a_revived_group(workspace: lib.Workspace) -
     cluster = lib.Cluster(workspace).start()
     first, old, new = (os.path.join(workspace.path, name) for name in ("first", "old", "new"))
     cluster.ctl("topic", "add", "jobs")
-    cluster.ctl("publish", "jobs", stdin=(b"x" * 1000 + b"\n") * 600)
+    cluster.ctl("publish", "jobs", stdin=(b"x" * 1000 + b"\n") * 600 + b"y" * 2000 + b"\n")
     cluster.ctl("backup", "save", first)
-    cluster.ctl("quota", "set", "jobs", "--disk", "100KiB")
+    cluster.ctl("group", "set", "1", "value-bytes-max=1KiB")
     cluster.ctl("backup", "restore", first, "jobs", "--yes", code=8)
     cluster.caught_up()
     cluster.nodes[1].kill()
@@ -153,10 +166,10 @@ def test_the_released_dtctl_backs_up_a_revived_group(workspace: lib.Workspace) -
         period_s=0.2,
     )
     check("restore not finished" in node.ctl("topic", "list", ".").text, "half a topic has no id")
-    node.ctl("backup", "save", new)
+    node.ctl("backup", "save", new, code=6)
     release.ctl(node.endpoint, "backup", "verify", new)
     release.ctl(node.endpoint, "backup", "save", old)
-    node.ctl("backup", "verify", old)
+    node.ctl("backup", "verify", old, code=6)
 
 
 if __name__ == "__main__":

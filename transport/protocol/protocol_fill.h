@@ -15,7 +15,7 @@ enum { PROTOCOL_FILL_ITEMS_MAX = 1000 }; // In one topic_fill.
 
 // What a topic_fill adds.
 typedef enum {
-    PROTOCOL_FILL_NOTHING = 0, // It only shows whether the group would let this client restore.
+    PROTOCOL_FILL_NOTHING = 0, // It shows whether this client may restore, and the quotas.
     PROTOCOL_FILL_MESSAGES = 1,
     PROTOCOL_FILL_POSITIONS = 2,
     PROTOCOL_FILL_QUEUE = 3,

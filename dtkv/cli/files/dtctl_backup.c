@@ -80,14 +80,15 @@ static void s_show_group (dtctl_t *self, const backup_group_t *group, const char
     dtctl_output_end (out);
 }
 
-static void s_show_whole (dtctl_t *self, const backup_manifest_t *manifest)
+static void s_show_whole (dtctl_t *self, const backup_manifest_t *manifest, bool is_complete)
 {
     char started[DT_CALENDAR_BYTES];
     dt_calendar_write (manifest->started_ms, started);
-    dtctl_output_simple (
-        self->out, "complete: %zu group%s of cluster %" PRIu64 ", begun at %.*s%s\n",
-        manifest->groups_count, manifest->groups_count == 1 ? "" : "s", manifest->cluster_id,
-        DT_CALENDAR_BYTES, started, manifest->recipients_count ? ", encrypted" : "");
+    dtctl_output_simple (self->out, "%s: %zu group%s of cluster %" PRIu64 ", begun at %.*s%s\n",
+                         is_complete ? "complete" : "doubtful", manifest->groups_count,
+                         manifest->groups_count == 1 ? "" : "s", manifest->cluster_id,
+                         DT_CALENDAR_BYTES, started,
+                         manifest->recipients_count ? ", encrypted" : "");
     if (manifest->groups_count > 1) {
         dtctl_output_simple (self->out,
                              "the groups were saved one after another, not at the same instant\n");
@@ -165,6 +166,24 @@ static void s_record_backup (dtctl_source_t *source)
     }
 }
 
+// A backup with defects does not reset the alert for old backups.
+static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *manifest)
+{
+    backup_why_t why;
+    const bool has_defects = backup_defects_explain (backup_manifest_defects (manifest), &why);
+    s_show_whole (source->ctl, manifest, !has_defects);
+    dtctl_source_note_gaps (source);
+    s_note_older_cluster (&source->view.catalog);
+    if (has_defects) {
+        dtctl_complain ("%s: the backup is saved, but %s. Keep your earlier backups, repair the "
+                        "cluster, and save again",
+                        s_save, why.text);
+        return DTCTL_EXIT_UNAVAILABLE;
+    }
+    s_record_backup (source);
+    return 0;
+}
+
 static int s_save_to (dtctl_t *self, const char *directory)
 {
     curve_key_t recipients[BACKUP_RECIPIENTS_MAX];
@@ -191,10 +210,7 @@ static int s_save_to (dtctl_t *self, const char *directory)
         s_show_group (self, &manifest.groups[i], "saved");
     }
     if (rc == 0) {
-        s_show_whole (self, &manifest);
-        dtctl_source_note_gaps (&source);
-        s_note_older_cluster (&source.view.catalog);
-        s_record_backup (&source);
+        rc = s_report_saved (&source, &manifest);
     } else {
         dtctl_complain ("%s: nothing is saved; any earlier backup in %s is unchanged", s_save,
                         directory);
@@ -252,8 +268,14 @@ int dtctl_backup_verify (dtctl_t *self, const char *action, const char *director
     int layout = backup_reader_check_layout (reader);
     int groups = s_verify_groups (self, reader);
     rc = dtctl_backup_exit_of (groups ? groups : layout);
+    if (rc == 0) {
+        (void) backup_reader_find_disputes (reader);
+        rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : 0;
+    }
+    backup_why_t why;
+    const bool has_defects = backup_defects_explain (backup_reader_defects (reader), &why);
     if (rc == 0 && backup_reader_has_manifest (reader)) {
-        s_show_whole (self, backup_reader_manifest (reader));
+        s_show_whole (self, backup_reader_manifest (reader), !has_defects);
     } else if (rc == 0) {
         dtctl_complain ("note: %s has no manifest, so dtctl cannot check that it has every group, "
                         "or that its files are from the same backup",
@@ -264,6 +286,11 @@ int dtctl_backup_verify (dtctl_t *self, const char *action, const char *director
             "note: the backup is encrypted, so only its completeness and checksums were "
             "checked. To decrypt and load the groups, and to check their digests and "
             "mount points, add --decrypt-with FILE");
+    }
+    if (rc == 0 && has_defects) {
+        dtctl_complain ("%s: the backup is intact, but %s. An earlier backup may be better", action,
+                        why.text);
+        rc = DTCTL_EXIT_UNAVAILABLE;
     }
     backup_reader_close (&reader);
     return rc;

@@ -390,11 +390,27 @@ static int s_plan_other_groups (s_job_t *self, const cluster_catalog_t *catalog,
 
 // --- the command ---------------------------------------------------------------------------------
 
+// The user is told before being asked.
+static bool s_is_disputed (const s_job_t *self, const s_tree_t *tree)
+{
+    const size_t disputes = backup_reader_find_disputes (self->reader);
+    const bool is_disputed =
+        backup_reader_is_disputed (self->reader, tree->from.data, tree->from.bytes);
+    if (is_disputed) {
+        dtctl_complain ("warning: the groups disagreed when this backup was taken, so it may give "
+                        "an old copy, or nothing, for the subtrees above. Use an earlier backup");
+    } else if (disputes > 0) {
+        dtctl_complain ("note: the groups disagreed when this backup was taken, but not about what "
+                        "is restored now");
+    }
+    return is_disputed;
+}
+
 static int s_run (s_job_t *self, s_tree_t tree, bool wants_all)
 {
     dtctl_source_t source;
     const cluster_catalog_t *catalog = &source.view.catalog;
-    size_t left_out = 0;
+    size_t left_out = s_is_disputed (self, &tree);
     self->catalog = catalog;
     dtctl_source_init (&source, self->ctl, self->action);
     int rc = tree.root ? 0 : dtctl_source_survey (&source);

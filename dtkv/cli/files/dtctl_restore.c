@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_progress.h"
@@ -178,6 +179,49 @@ static void s_show_plan (dtctl_restore_t *self, const dtctl_restore_part_t *part
                                   part->names_group ? part->group : 0);
         }
     }
+}
+
+static void s_count_steps (dtctl_restore_t *self, dtctl_restore_quotas_t *quotas)
+{
+    for (size_t i = 0; quotas->count > 0 && i < self->parts_count; i++) {
+        s_select (self, &self->parts[i]);
+        for (size_t j = 0; j < self->plan->count; j++) {
+            const dtctl_restore_step_t *step = &self->plan->steps[j];
+            const dtkv_used_t before = {step->kind != DTCTL_RESTORE_CREATE, step->old_bytes, 0};
+            const dtkv_used_t after = {step->kind != DTCTL_RESTORE_REMOVE, step->value.bytes, 0};
+            if (step->kind != DTCTL_RESTORE_NOTHING) {
+                dtctl_restore_quotas_change (quotas, self->parts[i].group, s_path (self, step),
+                                             before, after);
+            }
+        }
+    }
+}
+
+// Whether the groups would take the topics. This is asked again once the keys have been restored,
+// because those can take more than was planned, for example by their kept versions.
+static int s_check_topics (dtctl_restore_t *self)
+{
+    dtctl_restore_quotas_t quotas = {0};
+    dt_buffer_t lines = {0};
+    int rc = dtctl_restore_topics_ask (self->topics, &quotas);
+    if (rc == 0 && self->done == 0) {
+        s_count_steps (self, &quotas);
+    }
+    if (rc == 0) {
+        dtctl_restore_quotas_judge (&quotas, &lines);
+    }
+    for (size_t at = 0; at < lines.bytes; at += strlen ((const char *) lines.data + at) + 1) {
+        dtctl_complain ("%s: %s", self->action, (const char *) lines.data + at);
+        rc = DTCTL_EXIT_LIMIT;
+    }
+    if (rc != 0) {
+        dtctl_complain ("%s: %s", self->action,
+                        self->done ? "the keys were restored, but no topic was changed"
+                                   : "nothing was done");
+    }
+    dt_buffer_deinit (&lines);
+    dtctl_restore_quotas_deinit (&quotas);
+    return rc;
 }
 
 // Ask before anything goes that is there.
@@ -373,32 +417,49 @@ static void s_report (const dtctl_restore_t *self)
     dtctl_output_end (out);
 }
 
-int dtctl_restore_finish (dtctl_restore_t *self)
+static int s_try_out (dtctl_restore_t *self)
 {
-    const bool is_dry_run = dtctl_args_has (&self->ctl->args, "dry-run");
-    s_tell_left (self);
-    if (self->topics && !is_dry_run) {
+    for (size_t i = 0; i < self->parts_count; i++) {
+        s_select (self, &self->parts[i]);
+        s_show_plan (self, &self->parts[i]);
+    }
+    if (!self->topics) {
+        return 0;
+    }
+    dtctl_restore_topics_show (self->topics);
+    return s_check_topics (self);
+}
+
+static int s_prepare (dtctl_restore_t *self)
+{
+    if (!self->topics) {
+        return s_permit (self);
+    }
+    int rc = s_check_topics (self);
+    if (rc == 0) {
         dtctl_restore_topics_show (self->topics);
     }
-    int rc = is_dry_run ? 0 : s_permit (self);
-    if (rc == 0 && self->topics && !is_dry_run) {
-        rc = dtctl_restore_topics_check (self->topics);
+    rc = rc ? rc : s_permit (self);
+    return rc ? rc : dtctl_restore_topics_check (self->topics);
+}
+
+int dtctl_restore_finish (dtctl_restore_t *self)
+{
+    s_tell_left (self);
+    if (dtctl_args_has (&self->ctl->args, "dry-run")) {
+        return s_try_out (self);
     }
+    int rc = s_prepare (self);
     dtctl_progress_init (&self->progress, "restored");
     for (size_t i = 0; rc == 0 && i < self->parts_count; i++) {
         s_select (self, &self->parts[i]);
-        if (is_dry_run) {
-            s_show_plan (self, &self->parts[i]);
-        } else {
-            rc = s_carry_out (self);
-        }
+        rc = s_carry_out (self);
     }
-    if (self->topics && is_dry_run) {
-        dtctl_restore_topics_show (self->topics);
-    } else if (self->topics && rc == 0) {
-        rc = dtctl_restore_topics_run (self->topics);
+    if (self->topics && rc == 0) {
+        rc = self->done > 0 ? s_check_topics (self) : 0;
+        rc = rc ? rc : dtctl_restore_topics_run (self->topics);
     }
-    if (rc == 0 && !is_dry_run) {
+    if (rc == 0) {
         s_report (self);
     }
     return rc;

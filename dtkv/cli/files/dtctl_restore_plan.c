@@ -105,6 +105,7 @@ static void s_remove (dtctl_restore_plan_t *self, dt_bytes_t path, const dt_node
 {
     dtctl_restore_step_t *step = s_add (self, DTCTL_RESTORE_REMOVE, path.data, path.bytes);
     step->index = node->meta.modify_index;
+    step->old_bytes = node->value.bytes;
     step->directory = node->flags & DT_NODE_DIRECTORY;
     if (step->directory) {
         if (self->above_count == self->above_capacity) {
@@ -155,7 +156,9 @@ static void s_compare (dtctl_restore_plan_t *self, dt_bytes_t path, const dt_nod
     } else if (!is && (node->value.bytes != self->wanted->value_bytes ||
                        memcmp (node->value.data ? node->value.data : (const void *) "",
                                dtkv_node_value (self->wanted), node->value.bytes) != 0)) {
-        s_bring (self, DTCTL_RESTORE_SET)->index = node->meta.modify_index;
+        dtctl_restore_step_t *step = s_bring (self, DTCTL_RESTORE_SET);
+        step->index = node->meta.modify_index;
+        step->old_bytes = node->value.bytes;
     } else {
         self->same++;
     }

@@ -30,6 +30,7 @@ typedef struct {
     size_t path_bytes;
     uint64_t index;   // at which what is there was changed last; 0: nothing is
     dt_bytes_t value; // in the backup
+    size_t old_bytes; // Of the value that is there.
 } dtctl_restore_step_t;
 
 typedef struct {

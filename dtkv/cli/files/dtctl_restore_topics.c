@@ -2,8 +2,11 @@
 
 #include <inttypes.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/backup/backup_topic.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
+#include "dtkv/cli/files/dtctl_backup.h"
 #include "dtkv/client/dt_client_partition.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_walk.h"
@@ -75,6 +78,7 @@ static int s_plan_partitions (dtctl_restore_topics_t *self, dtctl_restored_topic
     }
     item->to.bytes -= key->name_bytes + 1U;
     item->partitions = dt_partitions_parse (dt_bytes (dtkv_node_value (key), key->value_bytes));
+    item->below = (dtkv_used_t){1, dtkv_node_subtree_bytes (key), 0};
     if (exists && count != item->partitions) {
         return s_refuse (self, s_bytes (&item->to),
                          "has another number of partitions than in the backup; remove it first, or "
@@ -108,6 +112,44 @@ static void s_note_saved (dtctl_restored_topic_t *item, const dtctl_topic_piece_
     } else {
         dt_buffer_append (&item->source, source.data, source.bytes);
     }
+}
+
+int dtctl_restore_topics_read_file (backup_reader_t *reader, const backup_group_t *saved,
+                                    const topic_extent_t *extent, backup_bytes_fn *take,
+                                    void *taker)
+{
+    const backup_message_file_t *file = backup_group_file (saved, extent->id);
+    dt_assert (file); // The reader has compared the snapshot with the manifest.
+    return backup_reader_read_blocks (reader, saved, file, take, taker);
+}
+
+typedef struct {
+    backup_reader_t *reader;
+    const backup_group_t *saved;
+} s_files_t;
+
+static int s_read_file (void *context, const topic_extent_t *extent, backup_bytes_fn *take,
+                        void *taker)
+{
+    const s_files_t *files = context;
+    return dtctl_restore_topics_read_file (files->reader, files->saved, extent, take, taker);
+}
+
+static int s_measure (const dtctl_restore_topics_t *self, dtctl_restored_topic_t *item,
+                      const dtkv_store_t *store, const dtkv_topic_t *topic)
+{
+    if (!backup_reader_has_manifest (self->reader) && item->saved->files_count > 0) {
+        return 0; // There are no files to read, which the check of the files reports.
+    }
+    s_files_t files = {self->reader, item->saved};
+    const int rc = backup_topic_measure (&(backup_topic_t){store, topic, s_read_file, NULL, &files},
+                                         &item->below);
+    const dtkv_node_t *source = dtkv_topic_child (
+        dtkv_topic_directory (topic, dtkv_store_tree (store)), PROTOCOL_TOPIC_SOURCE_KEY);
+    if (rc == 0 && source) {
+        item->below.bytes = item->below.bytes - source->value_bytes + item->source.bytes;
+    }
+    return dtctl_backup_exit_of (rc);
 }
 
 dtctl_old_messages_t dtctl_restore_topics_old (const dtctl_restored_topic_t *items, size_t count)
@@ -163,8 +205,11 @@ static int s_plan_topic (dtctl_restore_topics_t *self, dtctl_restored_topic_t *i
         item->holder = item->group;
         item->group = piece->saved->id;
     }
-    s_keep (self, item);
-    return 0;
+    const int rc = s_measure (self, item, piece->store, topic);
+    if (rc == 0) {
+        s_keep (self, item);
+    }
+    return rc;
 }
 
 // `name` is the node's path relative to the piece.

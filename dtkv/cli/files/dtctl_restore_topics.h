@@ -10,6 +10,7 @@
 
 #include "dtkv/backup/backup_reader.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/files/dtctl_restore_quotas.h"
 #include "dtkv/core/topic/dtkv_topic.h"
 
 // A topic, or the key that counts the partitions of one.
@@ -25,6 +26,7 @@ typedef struct {
     uint64_t first, end, time_ms;
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
     dt_buffer_t source; // Of a change feed, as a path in the cluster. Otherwise it is empty.
+    dtkv_used_t below;  // What quotas will count below `to`.
 
     uint64_t old_id;             // Of the topic that is replaced, or 0.
     uint64_t old_first, old_end; // The offsets of that topic.
@@ -64,6 +66,11 @@ typedef struct {
 // Compare the topics of a piece with the cluster.
 int dtctl_restore_topics_add (dtctl_restore_topics_t *self, const dtctl_topic_piece_t *piece);
 
+// As backup_topic_t.read, for a file of this group.
+int dtctl_restore_topics_read_file (backup_reader_t *reader, const backup_group_t *saved,
+                                    const topic_extent_t *extent, backup_bytes_fn *take,
+                                    void *taker);
+
 // What becomes of the messages of existing topics.
 typedef struct {
     uint64_t discarded; // So many are beyond the end of the saved topic.
@@ -83,7 +90,10 @@ void dtctl_restore_topics_deinit (dtctl_restore_topics_t *self);
 
 // --- dtctl_restore_topics_run.c ---
 
-// Before anything is changed: verify the message files, and ask whether each group would agree.
+// Ask whether each group would agree, and count the topics towards their quotas. This changes nothing.
+int dtctl_restore_topics_ask (dtctl_restore_topics_t *self, dtctl_restore_quotas_t *quotas);
+
+// Verify the message files.
 int dtctl_restore_topics_check (dtctl_restore_topics_t *self);
 
 // The directories above the topics must have been restored.

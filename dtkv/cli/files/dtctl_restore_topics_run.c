@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 
-#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "dtkv/backup/backup_topic.h"
 #include "dtkv/cli/cluster/dtctl_mount.h"
@@ -27,6 +26,7 @@ typedef struct {
     int page_rc;    // The exit code for a page that has failed.
     uint64_t bytes; // Of the pages so far.
     dtctl_progress_t progress;
+    dtctl_restore_quotas_t *quotas; // Only while the groups are asked.
 } s_run_t;
 
 static void s_deinit (s_run_t *self)
@@ -71,7 +71,17 @@ static int s_judge (s_run_t *self, int code)
         return 0;
     }
     dtctl_progress_clear (&self->progress);
-    return dtctl_fail (self->plan->action, s_path (self), code, self->result);
+    static const char words[] = "the quota of ";
+    const dt_bytes_t said = self->result ? self->result->message : dt_text ("");
+    if (code != DT_OVER_QUOTA || said.bytes < sizeof words ||
+        memcmp (said.data, words, sizeof words - 1) != 0) {
+        return dtctl_fail (self->plan->action, s_path (self), code, self->result);
+    }
+    // The usual advice is to trim the topic, which an unfinished one refuses.
+    dtctl_complain ("%s %.*s: over a quota (%.*s); raise the quota with dtctl quota set",
+                    self->plan->action, (int) self->item->to.bytes,
+                    (const char *) self->item->to.data, (int) said.bytes, (const char *) said.data);
+    return DTCTL_EXIT_LIMIT;
 }
 
 static int s_for_each (s_run_t *self, int (*step) (s_run_t *))
@@ -93,9 +103,13 @@ static int s_check_group (s_run_t *self)
     msgpack_write_uint (&self->body, PROTOCOL_FILL_NOTHING);
     msgpack_write_array (&self->body, 0);
     msgpack_write_array (&self->body, 0);
-    const int code =
-        s_call (self, DT_OPERATION_TOPIC_FILL, 4, item->holder ? item->holder : item->group);
+    const dtctl_restore_load_t load = {s_path (self), item->holder ? item->holder : item->group,
+                                       item->partitions == 0, item->below};
+    const int code = s_call (self, DT_OPERATION_TOPIC_FILL, 4, load.group);
     const int rc = s_judge (self, code);
+    if (rc == 0 && !dtctl_restore_quotas_add (self->quotas, &load, self->result->body)) {
+        return dtctl_fail_answer (self->plan->action);
+    }
     if (code != DT_UNKNOWN_OPERATION) {
         return rc;
     }
@@ -114,11 +128,18 @@ static int s_check_files (s_run_t *self)
             : backup_reader_verify_topic (self->plan->reader, item->saved, item->file_index));
 }
 
+int dtctl_restore_topics_ask (dtctl_restore_topics_t *self, dtctl_restore_quotas_t *quotas)
+{
+    s_run_t run = {.plan = self, .quotas = quotas};
+    const int rc = s_for_each (&run, s_check_group);
+    s_deinit (&run);
+    return rc;
+}
+
 int dtctl_restore_topics_check (dtctl_restore_topics_t *self)
 {
     s_run_t run = {.plan = self};
-    int rc = s_for_each (&run, s_check_group);
-    rc = rc ? rc : s_for_each (&run, s_check_files);
+    const int rc = s_for_each (&run, s_check_files);
     if (rc != 0) {
         dtctl_complain ("%s: nothing was done", self->action);
     }
@@ -197,9 +218,7 @@ static int s_read_file (void *context, const topic_extent_t *extent, backup_byte
                         void *taker)
 {
     const s_run_t *self = context;
-    const backup_message_file_t *file = backup_group_file (self->loaded, extent->id);
-    dt_assert (file); // The reader has compared the snapshot with the manifest.
-    return backup_reader_read_blocks (self->plan->reader, self->loaded, file, take, taker);
+    return dtctl_restore_topics_read_file (self->plan->reader, self->loaded, extent, take, taker);
 }
 
 static int s_send_page (void *context, msgpack_slice_t page)
@@ -305,7 +324,8 @@ int dtctl_restore_topics_run (dtctl_restore_topics_t *self)
     ctl->session_ttl_ms = 0;
     if (rc != 0) {
         dtctl_complain ("%s: the topics are not all restored. Those that were begun cannot be used "
-                        "until you run the same command again, or remove them",
+                        "until you remove the cause and run the same command again. To give one "
+                        "up, use dtctl topic rm",
                         self->action);
     }
     return rc;

@@ -13,6 +13,7 @@
 #include "dtkv/backup/backup_fetch.h"
 #include "dtkv/backup/backup_moves.h"
 #include "dtkv/backup/backup_queue.h"
+#include "dtkv/backup/backup_trees.h"
 #include "dtkv/cli/files/dtctl_backup.h"
 #include "dtkv/cli/files/dtctl_snapshot_replace.h"
 #include "dtkv/cli/files/dtctl_snapshot_take.h"
@@ -260,6 +261,25 @@ static void s_follow_moves (s_all_t *self)
     backup_queue_deinit (&due);
 }
 
+// Unfinished topics were named while their groups were saved.
+static void s_check_defects (s_all_t *self)
+{
+    backup_defects_t defects = backup_manifest_defects (&self->saved);
+    backup_reader_t *reader = NULL;
+    backup_why_t why;
+    dt_env_t env;
+    dtctl_backup_env (&env, s_save);
+    if (backup_trees_may_disagree (&self->saved)) {
+        s_note_failure (self, dtctl_backup_open (self->source->ctl, self->folder, &env, &reader));
+        defects.disputes = reader ? backup_reader_find_disputes (reader) : 0;
+    }
+    backup_reader_close (&reader);
+    if (backup_defects_explain (defects, &why)) {
+        dtctl_complain ("%s: the backup is saved, but %s", s_save, why.text);
+        s_note_failure (self, DTCTL_EXIT_UNAVAILABLE);
+    }
+}
+
 // Show each group once, however often it was saved.
 static void s_report (const s_all_t *self)
 {
@@ -300,6 +320,9 @@ static int s_save_groups (dtctl_source_t *source, const char *folder)
     // Stale snapshots are for groups without a quorum, which cannot say what is current.
     if (source->ctl->read_mode != DT_READ_STALE && !dtctl_interrupted ()) {
         s_follow_moves (&self);
+    }
+    if (self.rc == 0) {
+        s_check_defects (&self);
     }
     s_report (&self);
     backup_manifest_deinit (&self.saved);

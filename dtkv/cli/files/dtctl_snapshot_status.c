@@ -53,8 +53,8 @@ static int s_read (const char *file, topic_manifest_t *list, snapshot_info_t *in
     if (code == 0) {
         dt_env_t env;
         dtctl_backup_env (&env, "snapshot status");
-        backup_topic_warn_unfinished (dtkv_snapshot_check_topics (readers.check),
-                                      identity->group_id, &env);
+        (void) backup_topic_warn_unfinished (dtkv_snapshot_check_topics (readers.check),
+                                             identity->group_id, &env);
     }
     snapshot_check_destroy (&readers.check);
     return code;

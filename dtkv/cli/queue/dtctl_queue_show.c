@@ -12,8 +12,13 @@ uint64_t dtctl_queue_unfinished (const dt_topic_t *topic, const dt_queue_t *queu
 }
 
 // A word, and its explanation.
-static const char *const *s_state (const dt_queue_t *queue)
+static const char *const *s_state (const dt_topic_t *topic, const dt_queue_t *queue)
 {
+    static const char *const restoring[] = {"restoring",
+                                            ": the restore of its topic is not finished"};
+    if (topic->id == 0) {
+        return restoring;
+    }
     static const char *const states[][2] = {
         {"running", ""},
         {"paused", ": dtctl queue resume continues"},
@@ -56,11 +61,12 @@ static void s_print (dtctl_output_t *out, dt_bytes_t path, const dt_topic_t *top
         {"max_open", "max-open", queue->settings.max_open, NULL},
     };
     dt_buffer_t text = {0};
-    dt_buffer_printf (&text, "%-14s%s%s\n", "state", s_state (queue)[0], s_state (queue)[1]);
+    dt_buffer_printf (&text, "%-14s%s%s\n", "state", s_state (topic, queue)[0],
+                      s_state (topic, queue)[1]);
     dtctl_output_begin (out);
     dtctl_output_bytes (out, "topic", path.data, path.bytes);
     dtctl_output_bytes (out, "consumer", consumer->name.data, consumer->name.bytes);
-    dtctl_output_text (out, "state", s_state (queue)[0]);
+    dtctl_output_text (out, "state", s_state (topic, queue)[0]);
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         dtctl_output_number (out, rows[i].field, rows[i].value);
         dt_buffer_printf (&text, "%-14s", rows[i].label);
@@ -115,7 +121,7 @@ static bool s_list_topic (void *user, dt_bytes_t path, const dt_topic_t *topic)
             dtctl_output_simple_bytes (out, each.name.data, each.name.bytes);
             dtctl_output_simple (
                 out, "\t%s\t%" PRIu64 " unfinished\t%" PRIu64 " dead\t%" PRIu64 " missed\n",
-                s_state (&each.queue)[0], dtctl_queue_unfinished (topic, &each.queue),
+                s_state (topic, &each.queue)[0], dtctl_queue_unfinished (topic, &each.queue),
                 each.queue.dead, each.queue.missed);
             s_print (out, path, topic, &each, false);
         }

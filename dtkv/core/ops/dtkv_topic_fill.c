@@ -482,13 +482,68 @@ static int s_fill (s_page_t *self, protocol_fill_t kind)
     }
 }
 
+// --- the question before a restore ---------------------------------------------------------------
+
+static void s_write_used (dt_buffer_t *out, dtkv_used_t used)
+{
+    msgpack_write_array (out, 3);
+    msgpack_write_uint (out, used.keys);
+    msgpack_write_uint (out, used.bytes);
+    msgpack_write_uint (out, used.disk);
+}
+
+static void s_write_quota (const dtkv_context_t *self, const dtkv_quota_t *quota)
+{
+    const msgpack_slice_t path =
+        quota->bound ? quota->bound->quota_path : (msgpack_slice_t){quota->path, quota->path_bytes};
+    const uint64_t limits[] = {quota->limits.keys_max, quota->limits.bytes_max,
+                               quota->limits.disk_max};
+    msgpack_write_array (self->body, 4);
+    msgpack_write_bin (self->body, path.data, (uint32_t) path.bytes);
+    msgpack_write_uint (self->body, quota->bound ? quota->bound->home : 0);
+    s_write_used (self->body, dtkv_quota_used (quota, self->tree));
+    msgpack_write_array (self->body, 3);
+    for (size_t i = 0; i < 3; i++) {
+        if (limits[i] == PROTOCOL_QUOTA_NONE) {
+            msgpack_write_nil (self->body);
+        } else {
+            msgpack_write_uint (self->body, limits[i]);
+        }
+    }
+}
+
+// One restore can fill several topics in several groups, so only the client can add them up.
+static int s_tell_quotas (const dtkv_context_t *self, const dtkv_path_t *path)
+{
+    const dtkv_tree_t *tree = self->tree;
+    const dtkv_topic_t *topic = dtkv_topics_find (tree->topics, path->data, path->bytes);
+    msgpack_write_array (self->body, 2);
+    if (topic && !topic->is_hidden) {
+        const dtkv_directory_t *top = dtkv_topic_directory (topic, tree);
+        s_write_used (self->body, (dtkv_used_t){top->descendants, top->below_bytes, topic->bytes});
+    } else {
+        msgpack_write_nil (self->body);
+    }
+    const dtkv_quota_t *lowest = dtkv_quotas_above (&tree->quotas, path->data, path->bytes);
+    uint32_t count = 0;
+    for (const dtkv_quota_t *quota = lowest; quota; quota = quota->above) {
+        count++;
+    }
+    msgpack_write_array (self->body, count);
+    for (const dtkv_quota_t *quota = lowest; quota; quota = quota->above) {
+        s_write_quota (self, quota);
+    }
+    return DTKV_SUCCESS;
+}
+
 int dtkv_topic_fill (dtkv_context_t *self, const dtkv_request_t *request)
 {
     s_page_t page = {self, &request->path, .fields = request->items, .items = request->items};
     msgpack_cursor_skip (&page.items, DTKV_INNER_DEPTH);
     page.count = msgpack_cursor_array (&page.items);
     if (request->mode == PROTOCOL_FILL_NOTHING) {
-        return dtkv_reply_nil (self, page.count > 0 ? s_refuse (&page, "an item") : DTKV_SUCCESS);
+        return page.count > 0 ? dtkv_reply_nil (self, s_refuse (&page, "an item"))
+                              : s_tell_quotas (self, &request->path);
     }
     int code = dtkv_topic_open_unfinished (self, request, &page.topic);
     code = code ? code : s_fill (&page, (protocol_fill_t) request->mode);
