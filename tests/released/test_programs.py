@@ -11,6 +11,13 @@ from concurrent.futures import ThreadPoolExecutor
 import release
 from lib import Failure, Workspace, check, run
 
+# A node serves even if its metrics port is in use.
+METRICS_PORT_IN_USE = (
+    "metrics",
+    "check_equal(other.process.wait(lib.WAIT_S), 10)",
+    'other.wait_log("cannot listen on"); other.kill()',
+)
+
 # Where a release was wrong: by release and by today's program that is right, (file, what its test expects, what is right).
 CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
     "0.1.0": {
@@ -39,12 +46,7 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
                 "for line in text.splitlines():",  # Prometheus also has explanations and histograms
                 r'for line in re.findall(r"^(?!# HELP |\w+_(?:bucket|sum|count)\b).+", text, re.M):',
             ),
-            # A node serves even if its metrics port is in use.
-            (
-                "metrics",
-                "check_equal(other.process.wait(lib.WAIT_S), 10)",
-                'other.wait_log("cannot listen on"); other.kill()',
-            ),
+            METRICS_PORT_IN_USE,
             # The released dtbench fails if one slow sync outlasts its measurement.
             ("dtctl", '"--duration", "0.3"', '"--duration", "2"'),
         ),
@@ -65,10 +67,18 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
                 'guarded.ask(alice, "get", "sensors.a", node=node, code=None).code == 0 '
                 'for node in (1, 2, 3)), "every node knows alice")',
             ),
+            (
+                "console",  # The same: node 1 may not know the newest principal yet.
+                'guarded.door(1, "put", "k", "1")',
+                'lib.until(lambda: http_.get("/v1/keys/k", Authorization=boss).status == 404, '
+                '"node 1 knows boss"); guarded.door(1, "put", "k", "1")',
+            ),
+            METRICS_PORT_IN_USE,
             # As in today's test: the measured time includes starting dtctl at least four times.
             ("access", "[change_twice] * 3", "[change_twice] * 20"),
         ),
     },
+    "0.3.0": {"dtd": (METRICS_PORT_IN_USE,)},
 }
 
 # Messages that were reworded since a release: by release and by today's program, (file, old wording, new wording).
