@@ -1,4 +1,4 @@
-# Prometheus alerting rules, explained in docs/MONITORING.md. They expect a scrape job named dongting (see
+# Prometheus alerting rules, explained in docs/operate/MONITORING.md. They expect a scrape job named dongting (see
 # monitoring/README.md). Severity `page` needs attention now; `ticket` needs attention this week.
 groups:
   - name: dongting
@@ -9,7 +9,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} is down or does not answer its clients"
-          description: "Start the node, or replace it. See docs/CLUSTER.md."
+          description: "Start the node, or replace it. See docs/operate/CLUSTER.md."
 
       - alert: DongtingNotReady
         expr: dongting_ready == 0
@@ -17,7 +17,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} hosts a Raft group that is not ready to serve requests"
-          description: "The node's /readyz page gives the reason. See docs/TROUBLESHOOTING.md."
+          description: "The node's /readyz page gives the reason. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingNobodyLeads
         expr: max by (group) (dongting_group_leader) == 0
@@ -25,7 +25,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Group {{ $labels.group }} has no leader, so writes and linearizable reads fail"
-          description: "Check that a majority of the voters are running and can reach each other. See docs/TROUBLESHOOTING.md."
+          description: "Check that a majority of the voters are running and can reach each other. See docs/operate/TROUBLESHOOTING.md."
 
       # Only one node reports the health of the whole cluster. If none does, DongtingNoReconciler or
       # DongtingHealthUnknown fires.
@@ -35,7 +35,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} groups have no quorum or no leader"
-          description: "Run dtctl cluster to find them, and start their nodes. See docs/TROUBLESHOOTING.md."
+          description: "Run dtctl cluster to find them, and start their nodes. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingNoFailureTolerated
         expr: max(dongting_cluster_groups_degraded) > 0 and min(dongting_cluster_failures_tolerated) == 0
@@ -43,7 +43,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Replicas are not healthy, and one more failed node can make a group unavailable"
-          description: "Run dtctl cluster, then start or replace the nodes that it names. See docs/CLUSTER.md."
+          description: "Run dtctl cluster, then start or replace the nodes that it names. See docs/operate/CLUSTER.md."
 
       - alert: DongtingGroupsDegraded
         expr: max(dongting_cluster_groups_degraded) > 0 unless min(dongting_cluster_failures_tolerated) == 0
@@ -51,7 +51,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} groups have a replica that is not healthy"
-          description: "Run dtctl cluster, then start or replace the nodes that it names. See docs/CLUSTER.md."
+          description: "Run dtctl cluster, then start or replace the nodes that it names. See docs/operate/CLUSTER.md."
 
       - alert: DongtingClusterNodesDown
         expr: max(dongting_cluster_nodes_down) > 0
@@ -59,7 +59,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} nodes that have replicas do not answer the reconciler"
-          description: "Run dtctl node ls, then start or replace the nodes that are down. See docs/CLUSTER.md."
+          description: "Run dtctl node ls, then start or replace the nodes that are down. See docs/operate/CLUSTER.md."
 
       - alert: DongtingZoneRisk
         expr: max(dongting_cluster_groups_at_zone_risk) > 0
@@ -67,7 +67,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The loss of one zone would stop {{ $value }} groups"
-          description: "Run dtctl balance to spread their voters over the zones. See docs/CLUSTER.md."
+          description: "Run dtctl balance to spread their voters over the zones. See docs/operate/CLUSTER.md."
 
       - alert: DongtingNoReconciler
         expr: max(dongting_cluster_has_reconciler) == 0
@@ -75,7 +75,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "The catalog has no reconciler, so plans do not advance and the cluster's health is not known"
-          description: "Start the nodes that are down, or run dtctl catalog rebuild if they are lost. See docs/CLUSTER.md."
+          description: "Start the nodes that are down, or run dtctl catalog rebuild if they are lost. See docs/operate/CLUSTER.md."
 
       - alert: DongtingHealthUnknown
         expr: max(dongting_cluster_health_known) == 0 unless max(dongting_cluster_has_reconciler) == 0
@@ -83,14 +83,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "No node that Prometheus scrapes reports the health of the whole cluster"
-          description: "Scrape every node, finish any upgrade, and add new nodes that host groups. See docs/MONITORING.md."
+          description: "Scrape every node, finish any upgrade, and add new nodes that host groups. See docs/operate/MONITORING.md."
 
       - alert: DongtingPlanFailed
         expr: time() - (max(dongting_cluster_plan_failed_timestamp_seconds) > 0) < 86400
         labels: {severity: ticket}
         annotations:
           summary: "A plan failed {{ $value | humanizeDuration }} ago"
-          description: "Run dtctl plan ls to see why, and submit it again. See docs/CLUSTER.md."
+          description: "Run dtctl plan ls to see why, and submit it again. See docs/operate/CLUSTER.md."
 
       # The ranges bridge a change of the reconciler.
       - alert: DongtingPlanStuck
@@ -101,14 +101,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "A plan has not completed a step for half an hour"
-          description: "Run dtctl plan ls to see what it waits for. See docs/CLUSTER.md."
+          description: "Run dtctl plan ls to see what it waits for. See docs/operate/CLUSTER.md."
 
       - alert: DongtingLeaderChanges
         expr: max by (group) (increase(dongting_group_leader_changes_total[15m])) > 3
         labels: {severity: ticket}
         annotations:
           summary: "Group {{ $labels.group }} has changed its leader more than 3 times in 15 minutes"
-          description: "Run dtctl slow to look for disk or network stalls. See docs/TROUBLESHOOTING.md."
+          description: "Run dtctl slow to look for disk or network stalls. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingRequestsSlow
         expr: histogram_quantile(0.99, sum by (le, instance, operation) (rate(dongting_request_duration_seconds_bucket{operation!~"snapshot_.*|config_.*|group_.*|transfer_leader"}[5m]))) > 0.5
@@ -116,7 +116,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The p99 latency of {{ $labels.operation }} on {{ $labels.instance }} is over 500 ms"
-          description: "Run dtctl slow to see where the time is spent. See docs/TROUBLESHOOTING.md."
+          description: "Run dtctl slow to see where the time is spent. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingRequestsRefused
         expr: rate(dongting_requests_busy_total[5m]) > 1
@@ -124,7 +124,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is refusing requests with BUSY"
-          description: "Find the client that sends too many requests, or reduce the load on the node. See docs/TROUBLESHOOTING.md."
+          description: "Find the client that sends too many requests, or reduce the load on the node. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingMemberBehind
         expr: dongting_group_member_behind_entries > 10000
@@ -132,14 +132,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Node {{ $labels.member }} is {{ $value }} entries behind in group {{ $labels.group }}"
-          description: "Check whether the node is down, or whether its disk or network is too slow. See docs/TROUBLESHOOTING.md."
+          description: "Check whether the node is down, or whether its disk or network is too slow. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingDiskBad
         expr: dongting_group_disk_full == 1 or dongting_group_disk_ok == 0
         labels: {severity: page}
         annotations:
           summary: "The disk of group {{ $labels.group }} on {{ $labels.instance }} is full, has stalled or has failed"
-          description: "Free disk space, or check the disk. See docs/TROUBLESHOOTING.md."
+          description: "Free disk space, or check the disk. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingDiskFillsUp
         expr: dongting_disk_free_bytes / dongting_disk_size_bytes < 0.1
@@ -147,7 +147,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has only {{ $value | humanizePercentage }} of its disk free"
-          description: "Free disk space, or enlarge the disk. See docs/TROUBLESHOOTING.md."
+          description: "Free disk space, or enlarge the disk. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingDiskSlow
         expr: rate(dongting_log_write_duration_seconds_sum[5m]) / rate(dongting_log_write_duration_seconds_count[5m]) > 0.01
@@ -155,7 +155,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "A durable write on {{ $labels.instance }} takes {{ $value | humanizeDuration }} on average"
-          description: "Check the disk and other programs that use it. See docs/TROUBLESHOOTING.md."
+          description: "Check the disk and other programs that use it. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingMemoryFillsUp
         expr: dongting_memory_bytes / dongting_memory_max_bytes > 0.8
@@ -163,7 +163,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of memory-max"
-          description: "Remove keys, or raise memory-max and restart the node. At the limit, writes that add data fail with NO_MEMORY. See docs/TROUBLESHOOTING.md."
+          description: "Remove keys, or raise memory-max and restart the node. At the limit, writes that add data fail with NO_MEMORY. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingQuotaNear
         expr: max by (group) (dongting_group_quotas_near) > 0
@@ -179,7 +179,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "A watcher on {{ $labels.instance }} is {{ $value }} entries behind"
-          description: "Run dtctl watch --list to find the slow client. See docs/TROUBLESHOOTING.md."
+          description: "Run dtctl watch --list to find the slow client. See docs/operate/TROUBLESHOOTING.md."
 
       # A group's last backup is the later of its own snapshot and a complete backup that any node knows of. If there
       # was no complete backup, the time counts from the creation of the cluster. A time in the future is ignored.
@@ -197,7 +197,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Group {{ $labels.group }} has not been backed up for {{ $value | humanizeDuration }}"
-          description: "Take a backup, or set backup-dir. See docs/BACKUP.md."
+          description: "Take a backup, or set backup-dir. See docs/operate/BACKUP.md."
 
       - alert: DongtingBackupFails
         expr: dongting_scheduled_backup_failing == 1 or dongting_scheduled_backup_overdue_seconds > 6 * 3600
@@ -205,14 +205,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The scheduled backups of {{ $labels.instance }} are failing or do not finish"
-          description: "The node's log gives the cause. See docs/BACKUP.md."
+          description: "The node's log gives the cause. See docs/operate/BACKUP.md."
 
       - alert: DongtingRepaired
         expr: increase(dongting_group_repairs_total[1h]) > 0
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} lost data of group {{ $labels.group }} and recovered it from other nodes"
-          description: "The cluster has lost nothing. Check this node's machine for disk or RAM faults. See docs/TROUBLESHOOTING.md."
+          description: "The cluster has lost nothing. Check this node's machine for disk or RAM faults. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingMessagesDamaged
         expr: dongting_group_topic_damaged_files > 0
@@ -220,14 +220,14 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} cannot repair {{ $value }} message files of group {{ $labels.group }}"
-          description: "Start the group's other nodes, and read this node's log. See docs/TROUBLESHOOTING.md."
+          description: "Start the group's other nodes, and read this node's log. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingMessagesRepaired
         expr: increase(dongting_group_topic_repaired_blocks_total[1h]) > 0
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} repaired message files of group {{ $labels.group }} from other nodes"
-          description: "Check this node's disk. See docs/TROUBLESHOOTING.md."
+          description: "Check this node's disk. See docs/operate/TROUBLESHOOTING.md."
 
       # The range keeps the alert firing while retention frees space and publishers fill it again.
       - alert: DongtingPublishesRefused
@@ -235,7 +235,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Group {{ $labels.group }} refuses publishes because the disk of node {{ $value }} is nearly full"
-          description: "Trim or remove a topic, or add disk space. See docs/TROUBLESHOOTING.md."
+          description: "Trim or remove a topic, or add disk space. See docs/operate/TROUBLESHOOTING.md."
 
       # A queue is left out, because it can have its own copies of deleted messages.
       - alert: DongtingConsumerOvertaken
@@ -243,7 +243,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} messages of {{ $labels.topic }} were deleted before {{ $labels.consumer }} read them"
-          description: "Move or remove the consumer, and check the topic's retention. See docs/MONITORING.md."
+          description: "Move or remove the consumer, and check the topic's retention. See docs/operate/MONITORING.md."
 
       # The group's total stands in if no queue with dead letters is reported by name.
       - alert: DongtingDeadLetters
@@ -254,7 +254,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "There are {{ $value }} dead letters in {{ if $labels.topic }}the queue {{ $labels.consumer }} of {{ $labels.topic }}{{ else }}group {{ $labels.group }}{{ end }}"
-          description: "Read their causes with dtctl queue dead, then redrive or discard them. See docs/TROUBLESHOOTING.md."
+          description: "Read their causes with dtctl queue dead, then redrive or discard them. See docs/operate/TROUBLESHOOTING.md."
 
       # A queue's series move with the leader, so increase() would overlook a rise during an election.
       - alert: DongtingQueueMissedMessages
@@ -266,7 +266,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} messages were deleted before {{ if $labels.topic }}the queue {{ $labels.consumer }} of {{ $labels.topic }}{{ else }}a queue in group {{ $labels.group }}{{ end }} finished them"
-          description: "Add workers, or lengthen the topic's retention. See docs/TROUBLESHOOTING.md."
+          description: "Add workers, or lengthen the topic's retention. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingQueueBlocked
         expr: max by (group, topic, consumer) (max_over_time(dongting_queue_blocked[2m])) >= 3
@@ -274,7 +274,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "The queue {{ $labels.consumer }} of {{ $labels.topic }} has reached a limit and starts no new jobs"
-          description: "Redrive or discard dead letters. dtctl queue show names the limit. See docs/TROUBLESHOOTING.md."
+          description: "Redrive or discard dead letters. dtctl queue show names the limit. See docs/operate/TROUBLESHOOTING.md."
 
       # The ranges bridge a change of leader. A paused queue has the value 1 in dongting_queue_blocked.
       - alert: DongtingQueueStalled
@@ -287,7 +287,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The queue {{ $labels.consumer }} of {{ $labels.topic }} has {{ $value }} unfinished messages and makes no progress"
-          description: "Check that its workers run and succeed. See docs/TROUBLESHOOTING.md."
+          description: "Check that its workers run and succeed. See docs/operate/TROUBLESHOOTING.md."
 
       # Only the leader counts, because a restarted follower replays old reloads from its log.
       - alert: DongtingFeedReloaded
@@ -295,7 +295,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "A change feed in group {{ $labels.group }} got a reload message instead of the changes of a large write"
-          description: "Check that the feed's readers have read the subtree again. See docs/MONITORING.md."
+          description: "Check that the feed's readers have read the subtree again. See docs/operate/MONITORING.md."
 
       # Kubernetes compacts every 5 minutes, up to a revision that is 5 minutes old, so it needs 10 minutes.
       # Only groups whose history-bytes-max was raised have a saved history.
@@ -305,7 +305,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Group {{ $labels.group }} keeps only {{ $value | humanizeDuration }} of history, because its size limit drops changes that nobody has compacted"
-          description: "Raise the group's history-bytes-max. See docs/MONITORING.md."
+          description: "Raise the group's history-bytes-max. See docs/operate/MONITORING.md."
 
       - alert: DongtingTopicsLeftOut
         expr: dongting_topic_series_complete == 0
@@ -313,7 +313,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The metrics of {{ $labels.instance }} lack some topics or consumers"
-          description: "Raise metrics-topic-series. See docs/MONITORING.md."
+          description: "Raise metrics-topic-series. See docs/operate/MONITORING.md."
 
       - alert: DongtingClocksDiffer
         expr: dongting_group_clocks_ok == 0
@@ -335,21 +335,21 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is refusing unauthenticated or unencrypted connections"
-          description: "The node's log lists the addresses and public keys of the refused clients. See docs/SECURITY.md."
+          description: "The node's log lists the addresses and public keys of the refused clients. See docs/operate/SECURITY.md."
 
       - alert: DongtingInsecure
         expr: dongting_insecure == 1
         labels: {severity: ticket}
         annotations:
           summary: "Any client that can reach {{ $labels.instance }} has full access"
-          description: "Set up a cluster key, and set allow-plain to none. See docs/SECURITY.md."
+          description: "Set up a cluster key, and set allow-plain to none. See docs/operate/SECURITY.md."
 
       - alert: DongtingSnapshotRejected
         expr: dongting_snapshot_alarms > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} has rejected a snapshot that it cannot load"
-          description: "Its log grows, and backups may fail. The node's log says why. See docs/TROUBLESHOOTING.md."
+          description: "Its log grows, and backups may fail. The node's log says why. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingSettingAlarm
         expr: dongting_setting_alarms > 0
@@ -357,14 +357,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} serves without a setting that it cannot use"
-          description: "`dtctl cluster` names the setting, and the node's log says why. See docs/RUNNING.md."
+          description: "`dtctl cluster` names the setting, and the node's log says why. See docs/operate/RUNNING.md."
 
       - alert: DongtingOriginConflict
         expr: dongting_group_origin_conflict > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} refuses node {{ $value }}, whose log of group {{ $labels.group }} has another origin"
-          description: "The nodes were not all restored from the same backup. See docs/TROUBLESHOOTING.md."
+          description: "The nodes were not all restored from the same backup. See docs/operate/TROUBLESHOOTING.md."
 
       - alert: DongtingRulesStale
         expr: dongting_rules_stale == 1
@@ -384,4 +384,4 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is dropping log lines"
-          description: "Check the log file, or the program that reads the node's standard error. See docs/MONITORING.md."
+          description: "Check the log file, or the program that reads the node's standard error. See docs/operate/MONITORING.md."

@@ -132,7 +132,7 @@ fi
 echo "  talk to it   $(short "$dtctl") put greeting hello    (any node's address is enough)"
 echo "  see it       $(short "$dtctl") cluster"
 page=$(page_of "$data/1/dtd.log")
-[ -z "$page" ] || echo "  look at it   $page    (in a browser, at any node; for curl see docs/HTTP.md)"
+[ -z "$page" ] || echo "  look at it   $page    (in a browser, at any node; for curl see docs/reference/HTTP.md)"
 echo "  crash a node kill -9 \$(cat $(short "$data")/1/dtd.pid), then run scripts/start again"
 echo "  stop it      $(short "$root/scripts/stop")$([ "$data" = "$PWD/data" ] || echo " --data-dir $(short "$data")")"
 [ -z "$etcd_port" ] || show_etcd "$etcd_port"

@@ -1,4 +1,4 @@
-# docs/HELM.md explains how to install, grow and back up the cluster.
+# docs/operate/HELM.md explains how to install, grow and back up the cluster.
 
 # For a parent chart's `condition`. If this is false, the chart creates nothing.
 enabled: true
@@ -30,7 +30,7 @@ storage:
   labels: {}
   annotations: {}
 
-# Further settings of dtd, such as {memory-max: 8GiB}. See docs/SETTINGS.md.
+# Further settings of dtd, such as {memory-max: 8GiB}. See docs/reference/SETTINGS.md.
 settings: {}
 # Empty: requests of 250m processors and 512Mi, and no limits. Set a memory limit: a node may fill half of it with data.
 resources: {}

@@ -75,10 +75,10 @@ def check_before(deadline, condition, what):
 
 
 def operations_manual() -> str:
-    """The text of all pages that docs/OPERATIONS.md lists."""
+    """The text of the book Operate, and of the reference pages that belong to it."""
     docs = pathlib.Path(ROOT, "docs")
-    pages = re.findall(r"\]\((\w+\.md)\)", (docs / "OPERATIONS.md").read_text(encoding="utf-8"))
-    return "\n".join((docs / page).read_text(encoding="utf-8") for page in pages)
+    pages = [*sorted(docs.glob("operate/*.md")), docs / "reference/SETTINGS.md", docs / "reference/STORAGE.md"]
+    return "\n".join(page.read_text(encoding="utf-8") for page in pages)
 
 
 def mount_small(directory, mib):

@@ -19,7 +19,7 @@ from test_topics_http import Api
 
 RULES = os.path.join(lib.ROOT, "monitoring/alerts.yml")
 DASHBOARD = os.path.join(lib.ROOT, "monitoring/dashboard.json")
-MANUAL = os.path.join(lib.ROOT, "docs/MONITORING.md")
+MANUAL = os.path.join(lib.ROOT, "docs/operate/MONITORING.md")
 
 
 def page(node: lib.Node) -> str:

@@ -100,7 +100,7 @@ CONFIG_CHANGES = (47, 48, 49)  # these may take a node its quorum, as they shoul
 
 def described_requests():
     """Each request that docs/PROTOCOL.md shows, unpacked."""
-    with open(os.path.join(lib.ROOT, "docs/PROTOCOL.md"), encoding="utf-8") as page:
+    with open(os.path.join(lib.ROOT, "docs/internals/PROTOCOL.md"), encoding="utf-8") as page:
         vectors = re.findall(r"kind: request\nhex:([0-9a-f\s]+)\nread:", page.read())
     unpacker = msgpack.Unpacker(raw=True, strict_map_key=False)
     for vector in vectors:

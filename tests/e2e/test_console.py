@@ -941,7 +941,7 @@ def test_others_cannot_reach_it(workspace: lib.Workspace) -> None:
 
 def test_the_examples_of_the_manual_work(workspace: lib.Workspace) -> None:
     http_ = console(workspace)
-    with open(os.path.join(lib.ROOT, "docs/HTTP.md"), encoding="utf-8") as page:
+    with open(os.path.join(lib.ROOT, "docs/reference/HTTP.md"), encoding="utf-8") as page:
         examples = re.findall(r"^ +(curl .*)$", page.read(), re.MULTILINE)
     check(len(examples) > 4, f"examples: {examples}")
     for example in examples:

@@ -66,7 +66,7 @@ def test_numbers_beyond_2_to_the_53_are_strings_in_json(workspace: Workspace) ->
 
 
 def test_a_status_has_the_names_that_the_protocol_promises(workspace: Workspace) -> None:
-    with open(os.path.join(lib.ROOT, "docs/PROTOCOL.md"), encoding="utf-8") as document:
+    with open(os.path.join(lib.ROOT, "docs/internals/PROTOCOL.md"), encoding="utf-8") as document:
         table = document.read().split("- **status**", 1)[1].split("A node leaves out", 1)[0]
     rows = [line.split("|")[1] for line in table.splitlines() if line.startswith("| ")][1:]
     promised = {name.strip() for row in rows for name in row.split(",")}

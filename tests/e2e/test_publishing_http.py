@@ -35,7 +35,7 @@ def kinds(api: Api, topic: str) -> list[str]:
 
 def test_the_manuals_transaction_counts_once(workspace: Workspace) -> None:
     api = Api(workspace.node(console=PORT))
-    manual = Path(lib.ROOT, "docs/HTTP.md").read_text().split("## Transactions")[1]
+    manual = Path(lib.ROOT, "docs/reference/HTTP.md").read_text().split("## Transactions")[1]
     text, after = manual.split("```json")[1].split("```")[:2]
     body = json.loads(text)
     api.fill("jobs/resize", 52)

@@ -41,7 +41,7 @@ def test_the_demo_needs_rights_to_one_directory_only(workspace):
 
 def test_the_example_of_the_protocol_connects_with_a_key(workspace):
     node, key = encrypted_node(workspace)
-    with open(os.path.join(lib.ROOT, "docs/PROTOCOL.md"), encoding="utf-8") as page:
+    with open(os.path.join(lib.ROOT, "docs/internals/PROTOCOL.md"), encoding="utf-8") as page:
         example = re.search(r"```python\n(.*?)```", page.read(), re.S).group(1)
     for told, here in (("tcp://127.0.0.1:9332", node.endpoint), ("alice.key", key)):
         lib.check(told in example, f"{told} is not in the example")

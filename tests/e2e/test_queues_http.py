@@ -306,7 +306,7 @@ def test_the_manuals_worker_works(workspace: Workspace) -> None:
     node.ctl("publish", "jobs.resize", "--nil")
     queue = Queue(api, "jobs/resize/thumbnails")
     api(201, f"PUT queues/{queue.path}", {"max_attempts": 1})
-    manual = Path(lib.ROOT, "docs/HTTP.md").read_text(encoding="utf-8")
+    manual = Path(lib.ROOT, "docs/reference/HTTP.md").read_text(encoding="utf-8")
     (script,) = re.findall(r"```sh\n(queue=.*?)```", manual, re.S)
     os.chmod(workspace.file("resize.sh", b"#!/bin/sh\n! tee -a seen | grep -x m1\n"), 0o755)
     command = ["sh", "-c", script.replace("127.0.0.1:9334", api.http.address)]

@@ -440,7 +440,7 @@ BODIES: dict[str, Any] = {  # of all operations that take more than a path
 
 def operations() -> dict[int, str]:
     """Number and name of all that PROTOCOL.md lists."""
-    with open(os.path.join(lib.ROOT, "docs/PROTOCOL.md"), encoding="utf-8") as page:
+    with open(os.path.join(lib.ROOT, "docs/internals/PROTOCOL.md"), encoding="utf-8") as page:
         table = (
             page.read()
             .partition("| number | operation | body | reply body |\n")[2]

@@ -236,7 +236,7 @@ def test_the_chart_creates_restarts_repairs_and_grows_a_cluster(workspace):
     check_equal(release.etcdctl(3, "get", "k").lines, ["k", "kept"])
 
     dtctl = functools.partial(release.pods[1].exec, "dtctl")
-    with open(os.path.join(lib.ROOT, "docs/HELM.md"), encoding="utf-8") as manual:
+    with open(os.path.join(lib.ROOT, "docs/operate/HELM.md"), encoding="utf-8") as manual:
         for command in re.findall(r"kubectl exec db-1 -- dtctl (access .*)", manual.read()):
             dtctl(*(release.public_keys.get(word, word) for word in command.split()))
     got = json.loads(release.etcdctl(2, "get", "k", "-w", "json").text)

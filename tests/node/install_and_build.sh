@@ -74,7 +74,7 @@ tail -n 1 "$place/out"
 "$root/scripts/check-docs" --links "$place/usr/share/doc/dongting"
 
 # The program of the tour is what it says, too.
-sed -n '/^```c$/,/^```$/p' "$root/docs/TOUR.md" | sed '1d;$d' > "$place/hello.c"
+sed -n '/^```c$/,/^```$/p' "$root/docs/start/TOUR.md" | sed '1d;$d' > "$place/hello.c"
 # shellcheck disable=SC2046
 cc -Wall -Wextra -Werror "$place/hello.c" $(pkg-config --cflags --libs dongting-client) -o "$place/hello"
 [ -s "$place/hello.c" ]

@@ -363,7 +363,7 @@ class Words(unittest.TestCase):
                 )
 
     def test_replies_of_the_protocols_page_are_read(self) -> None:
-        with open(os.path.join(ROOT, "docs/PROTOCOL.md"), encoding="utf-8") as page:
+        with open(os.path.join(ROOT, "docs/internals/PROTOCOL.md"), encoding="utf-8") as page:
             vectors = re.findall(r"kind: reply\nhex: ([0-9a-f \n]*)\nread: (.*)", page.read())
         self.assertGreater(len(vectors), 20)
         for frame, read in vectors:

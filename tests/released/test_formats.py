@@ -24,7 +24,7 @@ def test_each_stored_format_is_listed_with_its_version_and_commit(_workspace: Wo
     listed: dict[str, int] = {}
     rows = re.findall(
         r"^\| [^|]+ \| (\d+) \| ([0-9a-f]{7,8}|-) \| `(\w+)` \|$",
-        _read(os.path.join(ROOT, "docs/ARCHITECTURE.md")),
+        _read(os.path.join(ROOT, "docs/internals/ARCHITECTURE.md")),
         re.M,
     )
     for version, _, constant in rows:

@@ -91,7 +91,7 @@ PROBES: dict[str, tuple[tuple[str, ...], Callable[[bytes], Iterable[int]]]] = {
 def test_the_kept_data_has_each_format_of_the_release(workspace: Workspace) -> None:
     kept.unpack(workspace)
     folder = Path(workspace.path)
-    page = Path(ROOT, "docs/ARCHITECTURE.md").read_text("utf-8")
+    page = Path(ROOT, "docs/internals/ARCHITECTURE.md").read_text("utf-8")
     rows = re.findall(r"^\| ([^|]+) \| (\d+) \| ([0-9a-f]{7,8}) \|", page, re.M)
     rows = [row for row in rows if release.COMMITS[release.VERSION].startswith(row[2])]
     check(rows, f"the table has formats of {release.VERSION}")

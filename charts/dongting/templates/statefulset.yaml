@@ -1,7 +1,7 @@
 {{- if include "dongting.enabled" . }}
 {{- $name := include "dongting.name" . }}
 {{- $gateway := .Values.gateway }}
-{{- $keys := required "set keySecret to the Secret that has cluster.key; see docs/HELM.md" .Values.keySecret }}
+{{- $keys := required "set keySecret to the Secret that has cluster.key; see docs/operate/HELM.md" .Values.keySecret }}
 {{- $image := include "dongting.image" . }}
 {{- $restore := .Values.restore | default dict }}
 {{- if and $restore.path (not $restore.volume) }}
@@ -90,7 +90,7 @@ spec:
                   exit 0
               fi
               {{- if .Values.created }}
-              echo "node $id has no data, but created is true: a backup must not be restored into a running cluster; see docs/HELM.md" >&2
+              echo "node $id has no data, but created is true: a backup must not be restored into a running cluster; see docs/operate/HELM.md" >&2
               exit 1
               {{- else }}
               rm -rf "$data.restoring"

@@ -10,7 +10,7 @@ import { Writer, encode, replies, toBytes, toText } from '../src/wire.js';
 
 /** @param {string} path in the repository */
 const read = (path) => readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8');
-const page = read('docs/PROTOCOL.md');
+const page = read('docs/internals/PROTOCOL.md');
 
 /** @type {{ name: string, kind: string, bytes: Buffer, text: string }[]} */
 const vectors = [
