@@ -1,4 +1,4 @@
-"""Where the gateway differs from etcd, or has a limit of its own, it does what docs/ETCD.md says."""
+"""The gateway has the differences and limits that docs/reference/ETCD_COMPATIBILITY.md lists."""
 
 from __future__ import annotations
 

@@ -21,7 +21,7 @@ from lib import Workspace, check, check_equal, until
 from test_access import Guarded
 
 HEALTHY = (200, '{"health":"true","reason":""}')
-MANUAL = os.path.join(lib.ROOT, "docs/operate/ETCD_OPERATIONS.md")
+MANUAL = os.path.join(lib.ROOT, "docs/reference/ETCD_COMPATIBILITY.md")
 # The tests connect to this machine only, also by addresses other than 127.0.0.1.
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
