@@ -271,6 +271,24 @@ def test_the_routes_in_the_source_are_the_described_ones(_workspace: Workspace) 
     check_equal(routes ^ Description(DOCUMENT).routes(), set(), "routes on one side only")
 
 
+def test_the_index_in_the_manual_has_the_described_routes(_workspace: Workspace) -> None:
+    manual = Path(lib.ROOT, "docs/reference/HTTP.md").read_text(encoding="utf-8")
+    index = manual.split("\n## Routes\n")[1].split("\n## ")[0]
+    listed = {
+        (method, path)
+        for paths, methods in re.findall(r"^\| (`/.*?) \| (.*?) \|", index, re.M)
+        for path in re.findall(r"`(.*?)`", paths)
+        for method in methods.split(", ")
+    }
+    described = {
+        (method.upper(), path)
+        for path, methods in DOCUMENT["paths"].items()
+        for method in methods
+        if method != "parameters"
+    }
+    check_equal(listed ^ described, set(), "routes on one side only")
+
+
 def test_the_parameters_in_the_source_are_described(_workspace: Workspace) -> None:
     source = "".join(path.read_text() for path in CONSOLE.glob("*.c"))
     read = set(re.findall(r'console_call_\w+ \([\w>.-]+,\s*"(\w+)"', source))

@@ -101,6 +101,19 @@ def test_prometheus_has_nothing_to_say_against_the_names(workspace):
         check_equal(unknown, set(), "metrics that nobody explains")
 
 
+def test_the_reference_describes_what_nodes_serve(workspace: lib.Workspace) -> None:
+    with open(os.path.join(lib.ROOT, "docs/reference/METRICS.md"), encoding="utf-8") as file:
+        rows = re.findall(r"^\| `(\w+)` \| (\w+) \| (.*?) \| (.*) \|$", file.read(), re.M)
+    listed = {name: (kind, re.findall(r"\w+", labels), text) for name, kind, labels, text in rows}
+    for node in telling_cluster(workspace).nodes.values():
+        metrics = page(where(node), "/metrics")[1]
+        served = re.findall(r"^# HELP (\w+) (.+)\n# TYPE \w+ (\w+)\n(.*)", metrics, re.M)
+        check(len(served) > 100, f"metrics that the node serves: {len(served)}")
+        for name, text, kind, sample in served:
+            labels = [label for label in re.findall(r'(\w+)="', sample) if label != "le"]
+            check_equal(listed.get(name), (kind, labels, text), f"{name} in METRICS.md")
+
+
 def test_events_of_a_group_are_counted(workspace):
     cluster = lib.Cluster(workspace, metrics="tcp://127.0.0.1:*", election_time="3s").start()  # it counts elections
     cluster.ctl("put", "k", "v")
