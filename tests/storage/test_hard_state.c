@@ -465,7 +465,7 @@ START_TEST (removed_replica_returns_only_with_its_own_term_or_a_given_one)
                                  .segment_bytes = LOG_SEGMENT_BYTES_MIN};
     ck_assert_int_eq (log_return_check (&back), DT_ERR_DENIED);
     ck_assert_int_eq (log_return_prepare (&back), DT_ERR_DENIED);
-    char path[DATA_DIR_PATH_BYTES];
+    static char path[DATA_DIR_PATH_BYTES];
     data_dir_hard_state_path (path, options.identity.group_id);
     options.path = path;
     // First a leader supplies its term, and then the replica remembers it.
