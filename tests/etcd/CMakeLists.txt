@@ -29,7 +29,7 @@ if (NOT TARGET dt_etcd_key)
 endif ()
 
 dt_test (test_etcd_key SOURCES test_etcd_key.c LINK dt_etcd_key)
-dt_test (test_etcd_permit SOURCES test_etcd_permit.c LINK dt_etcd_rules dt_etcd_pages dt_etcd_live dt_etcd_kv dt_etcd_net)
+dt_test (test_etcd_permit SOURCES test_etcd_permit.c LINK dt_etcd_auth dt_etcd_rules dt_etcd_pages dt_etcd_live dt_etcd_kv dt_etcd_net)
 dt_test (test_etcd_writes SOURCES test_etcd_writes.c LINK dt_etcd_store)
 dt_test (test_etcd_retention SOURCES test_etcd_retention.c LINK dt_etcd_store)
 dt_test (test_etcd_watch_state SOURCES test_etcd_watch_state.c LINK dt_etcd_live dt_base)

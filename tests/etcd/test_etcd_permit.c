@@ -8,6 +8,7 @@
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/auth/etcd_permit.h"
 #include "dtkv/etcd/auth/etcd_token.h"
+#include "dtkv/etcd/auth/etcd_users_loss.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/proto/v3electionpb.pb-c.h"
 #include "dtkv/etcd/proto/v3lockpb.pb-c.h"
@@ -439,6 +440,69 @@ START_TEST (a_token_with_a_changed_or_missing_character_is_not_valid)
 }
 END_TEST
 
+// --- lost changes --------------------------------------------------------------------------------
+
+static void s_take_from_ann (int what)
+{
+    if (what == 0) {
+        CHANGE (UserChangePassword, user_change_password, .name = "ann");
+    } else if (what == 1) {
+        CHANGE (UserRevokeRole, user_revoke_role, .name = "ann", .role = "two");
+    } else {
+        s_grant ("one", READ, s_key ("a"), s_key (""));
+    }
+}
+
+static bool s_refuses_ann (etcd_regained_t *regained)
+{
+    etcd_regained_update (regained, NULL, s_users);
+    return etcd_regained_refuses (regained, etcd_users_user (s_users, "ann"));
+}
+
+START_TEST (a_user_is_refused_until_each_lost_change_is_repeated)
+{
+    etcd_regained_t regained = {0};
+    s_grant ("one", READWRITE, s_key ("a"), s_key (""));
+    etcd_users_t *older = etcd_users_copy (s_users);
+    for (int what = 0; what < 3; what++) {
+        s_take_from_ann (what);
+    }
+    etcd_regained_update (&regained, s_users, older);
+    etcd_users_destroy (&s_users);
+    s_users = older;
+    s_grant ("one", READ, s_key ("b"), s_key (""));
+    for (int i = 0; i < 3; i++) {
+        ck_assert (s_refuses_ann (&regained));
+        s_take_from_ann ((_i + i) % 3);
+    }
+    ck_assert (!s_refuses_ann (&regained));
+    CHANGE (UserGrantRole, user_grant_role, .user = "ann", .role = "two");
+    s_grant ("one", READWRITE, s_key ("a"), s_key (""));
+    ck_assert (!s_refuses_ann (&regained)); // These were granted on purpose.
+    etcd_regained_deinit (&regained);
+}
+END_TEST
+
+START_TEST (a_second_loss_adds_to_the_first)
+{
+    etcd_regained_t regained = {0};
+    s_grant ("one", READWRITE, s_key ("a"), s_key (""));
+    etcd_users_t *older = etcd_users_copy (s_users);
+    for (int what = 1; what < 3; what++) {
+        s_take_from_ann (what);
+        etcd_regained_update (&regained, s_users, older);
+        etcd_users_destroy (&s_users);
+        s_users = etcd_users_copy (older);
+    }
+    s_take_from_ann (_i);
+    ck_assert (s_refuses_ann (&regained));
+    s_take_from_ann (3 - _i);
+    ck_assert (!s_refuses_ann (&regained));
+    etcd_regained_deinit (&regained);
+    etcd_users_destroy (&older);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("etcd_permit");
@@ -459,6 +523,8 @@ int main (void)
     tcase_add_loop_test (tcase, a_token_ends_with_its_password_its_user_its_time_or_authentication,
                          0, 4);
     tcase_add_test (tcase, a_token_with_a_changed_or_missing_character_is_not_valid);
+    tcase_add_loop_test (tcase, a_user_is_refused_until_each_lost_change_is_repeated, 0, 3);
+    tcase_add_loop_test (tcase, a_second_loss_adds_to_the_first, 1, 3);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -481,10 +481,12 @@ def test_lost_changes_do_not_disable_authentication(workspace: Workspace) -> Non
         Client(c).add(name, "k")
     root = Client(c).enable()
     users = {name: root.log_in(name) for name in changes}
-    Client(a).add("root")
+    for name in ("root", "gone"):
+        Client(a).add(name)
     survivor = cluster.nodes[3]
     survivor.ctl("get", "a-auth")
     survivor.kill()
+    Client(a).do("auth/user/delete", name="gone")
     Client(a).do("auth/enable")
     Client(b).enable()
     for path, body in changes.values():
@@ -508,14 +510,24 @@ def test_lost_changes_do_not_disable_authentication(workspace: Workspace) -> Non
     check_equal([user.put("k/1") for user in users.values()], [BAD_TOKEN] * 4 + ["", ""])
     login = Client(c).error("auth/authenticate", name="bo", password="U*U")
     check("authentication failed" in login, "the old password is refused")
-    root.log_in("root").do("auth/role/add", name="any")
-    check_equal(users["di"].put("k/1"), "", "an administrator has changed the users")
+    check("probably revived" not in c.log(), "there was no revival before its start")
+    late = Gateway(workspace, survivor.endpoint, "late", "--root", "c").start()
+    lib.until(lambda: "probably revived" in late.log(), "a gateway that starts later warns")
+    root.do("auth/user/delete", name="al")
+    check_equal([user.put("k/1") for user in users.values()], [BAD_TOKEN] * 4 + ["", ""])
+    lib.until(lambda: c.log().count('"di" is refused') == 2, "the log says who is still refused")
+    refused = re.findall(r'user "(\w+)" is refused', c.log())
+    check_equal(refused, ["al", "bo", "cy", "di", "bo", "cy", "di"], "before and after the change")
+    root.do("auth/user/changepw", name="bo", hashedPassword=b64(HASH))
+    check_equal([root.log_in("bo").put("k/1"), users["cy"].put("k/1")], ["", BAD_TOKEN])
 
     other = Client(Gateway(workspace, survivor.endpoint, "other", "--root", "a").start())
     other.add("ann")
     check("has lost that change" in Client(a).put("k"), "a later change is not a way in")
     other.do("auth/enable")
     check_equal(Client(a).put("k"), NO_USER)
+    check_equal(other.log_in("gone").at(a).put("k"), BAD_TOKEN, "its deletion was lost too")
+    check_equal(other.log_in("ann").at(a).put("k"), DENIED, "it was added on purpose")
     other.log_in("root").do("auth/disable")
     check_equal(Client(a).put("k"), "", "it was disabled on purpose")
 

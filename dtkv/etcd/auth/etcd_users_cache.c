@@ -35,7 +35,6 @@ struct etcd_users_cache {
     bool is_reverted; // See ETCD_USERS_REVERTED. This outlasts other states.
     etcd_users_state_t state;
     etcd_users_t *table;  // owned; the last one that was read, or NULL
-    etcd_users_t *lost;   // owned; a newer table that the cluster has lost, or NULL
     uint64_t index;       // at which the key was modified; 0: it does not exist
     uint64_t read_index;  // of the group, when a read last showed `table`
     int64_t fresh_ms;     // the state is fresh before this time
@@ -46,6 +45,8 @@ struct etcd_users_cache {
     etcd_users_waiter_t *waiters;                       // for the next read
     etcd_users_waiter_t *local_waiters, *local_readers; // for the next stale read, and for this one
     tcp_timer_t timer;
+    etcd_regained_t regained;
+    uint64_t regained_index; // like `index`, of the table that `regained` was last updated with
 };
 
 // The start of the loop's turn may be long past, and a lease must not be measured by it.
@@ -63,7 +64,7 @@ static void s_free_if_unused (etcd_users_cache_t *self)
 {
     if (!self->store && self->reads == 0 && !self->reads_locally) {
         etcd_users_destroy (&self->table);
-        etcd_users_destroy (&self->lost);
+        etcd_regained_deinit (&self->regained);
         dt_buffer_deinit (&self->path);
         dt_buffer_deinit (&self->clash);
         free (self);
@@ -169,33 +170,42 @@ static bool s_is_older (const etcd_users_cache_t *self, const etcd_users_t *tabl
             table->revision <= self->table->revision);
 }
 
-// The cached table is about to be replaced. Keep it as `lost` if the new one is older.
-// `index` is that of the new table's change, or 0 if the key does not exist.
-static void s_check_loss (etcd_users_cache_t *self, const etcd_users_t *table, uint64_t index)
+// Keep track of what users have regained. `index` is that of the table's change, or 0 if the key does not
+// exist. `is_loss`: the cluster has lost the cached table, and has gone back to this one.
+static void s_follow_loss (etcd_users_cache_t *self, const etcd_users_t *table, uint64_t index,
+                           bool is_loss)
 {
-    if (!self->table || self->is_reverted || index == self->index) {
+    if (!is_loss && index == self->regained_index) {
         return;
     }
-    if (index == 0 || !s_is_older (self, table, index)) {
-        if (self->lost) {
-            dt_log_info (self->env, s_part, "the users were changed, so all are accepted again");
-        }
-        etcd_users_destroy (&self->lost);
-    } else if (etcd_users_loss_log ((etcd_users_loss_t){self->table, table}, self->env)) {
-        dt_log_error (
-            self->env, s_part,
-            "the users and roles have gone back to an earlier state, as in a revival; "
-            "repeat the lost changes as root. Until the first change or a restart, this "
-            "gateway refuses all other users that have regained a password or permission");
-        if (!self->lost) {
-            self->lost = etcd_users_copy (self->table);
-        }
+    if (is_loss && etcd_users_loss_log ((etcd_users_loss_t){self->table, table}, self->env)) {
+        dt_log_error (self->env, s_part,
+                      "the users and roles have gone back to an earlier state, as in a revival; "
+                      "repeat the lost changes as root before you restart this gateway. It refuses "
+                      "every other user that still has a regained password, role or permission");
+    }
+    self->regained_index = index;
+    etcd_regained_update (&self->regained, is_loss ? self->table : NULL, table);
+    etcd_regained_log (&self->regained, table, self->env);
+}
+
+// A gateway that has just started cannot know what was lost, but it can see that the index has leapt.
+static void s_warn_of_leap (const etcd_users_cache_t *self)
+{
+    if (self->state == ETCD_USERS_KNOWN && self->table->n_users > 0 &&
+        self->read_index >= self->index + S_LEAP_MIN) {
+        dt_log_warn (self->env, s_part,
+                     "the group was probably revived or restored after the last change to etcd's "
+                     "users, so later changes may be lost. Check for deleted users, old passwords "
+                     "and revoked roles or permissions that work again, and check etcdctl auth "
+                     "status. Gateways log this at their start until a user or role is changed");
     }
 }
 
 // `node` is NULL if there is no such key at `read_index`.
 static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node, uint64_t read_index)
 {
+    const uint64_t index = node ? node->meta.modify_index : 0;
     etcd_users_t *table = node ? etcd_users_read (node->value.data, node->value.bytes) : NULL;
     // Whatever has replaced a table that enabled authentication counts as damage.
     const bool is_foreign = node && !table && !etcd_users_cache_was_enabled (self) &&
@@ -203,10 +213,8 @@ static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node, uint6
     if (!node || is_foreign) {
         table = etcd_users_new ();
     }
-    if (table && s_reverts (self, table, node ? node->meta.modify_index : read_index)) {
-        if (!self->is_reverted) {
-            (void) etcd_users_loss_log ((etcd_users_loss_t){self->table, table}, self->env);
-        }
+    if (table && s_reverts (self, table, node ? index : read_index)) {
+        s_follow_loss (self, table, index, !self->is_reverted);
         etcd_users_destroy (&table);
         self->is_reverted = true;
         s_set_state (self, ETCD_USERS_REVERTED);
@@ -221,12 +229,13 @@ static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node, uint6
                      etcd_users_are_enabled (table) ? "enabled" : "disabled");
     }
     if (table) {
-        if (read_index >= self->index) { // Otherwise a later read has overtaken this one.
-            s_check_loss (self, table, node ? node->meta.modify_index : 0);
-        }
+        const bool is_overtaken = read_index < self->index; // by a later read
+        s_follow_loss (self, table, index,
+                       self->table && !self->is_reverted && !is_overtaken && index != 0 &&
+                           index != self->index && s_is_older (self, table, index));
         etcd_users_destroy (&self->table);
         self->table = table;
-        self->index = node ? node->meta.modify_index : 0;
+        self->index = index;
         self->read_index = read_index;
         self->is_reverted = false;
     }
@@ -311,6 +320,9 @@ static void s_on_read (void *user, const dt_result_t *result)
     bool is_known = read->number < self->taken;
     if (self->store && !is_known && s_take (self, result)) {
         is_known = true;
+        if (self->taken == 0) {
+            s_warn_of_leap (self);
+        }
         self->taken = read->number;
         self->fresh_ms = read->sent_ms + ETCD_USERS_LEASE_MS;
     }
@@ -472,8 +484,8 @@ const etcd_users_t *etcd_users_cache_table (const etcd_users_cache_t *self)
 bool etcd_users_cache_is_suspended (const etcd_users_cache_t *self, const char *name)
 {
     dt_assert (self->state == ETCD_USERS_KNOWN);
-    return self->lost &&
-           etcd_users_loss_favours ((etcd_users_loss_t){self->lost, self->table}, name);
+    const etcd_user_t *user = self->regained.table ? etcd_users_user (self->table, name) : NULL;
+    return user && etcd_regained_refuses (&self->regained, user);
 }
 
 const char *etcd_users_cache_clash (const etcd_users_cache_t *self)

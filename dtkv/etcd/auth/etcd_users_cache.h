@@ -49,7 +49,7 @@ bool etcd_users_cache_is_fresh (const etcd_users_cache_t *self);
 const etcd_users_t *etcd_users_cache_table (const etcd_users_cache_t *self);
 
 // Whether a user must be refused, because the cluster has lost a change that took something from it.
-// This lasts until the table is changed again. The state must be ETCD_USERS_KNOWN.
+// This lasts until that is taken away again. The state must be ETCD_USERS_KNOWN.
 bool etcd_users_cache_is_suspended (const etcd_users_cache_t *self, const char *name);
 
 // NULL, or the explanation that the key holds another application's data. The table is then empty, and must
