@@ -214,12 +214,15 @@ def test_keys_keep_their_versions(workspace: Workspace) -> None:
     put_all(copy, {"ids": "theirs", "new": "theirs"})
     put_all(source, {"ids": "ours", "new": "ours"})
     until(lambda: value_of(copy, "ids") == ["ours"], "the keys are overwritten", period_s=0.1)
+    put_all(copy, {"ids": "theirs"})  # A key is named only once.
+    put_all(source, {"ids": "last"})
+    until(lambda: value_of(copy, "ids") == ["last"], "it is overwritten again", period_s=0.1)
     put_all(source, {"new": "again"})  # This replaces only the mirror's own write.
     importer.send_signal(signal.SIGINT)
     errors = importer.communicate(timeout=lib.WAIT_S)[1].decode()
     check_equal(re.findall(r"the key (\S+) was changed", errors), ["moved", "ids", "new"], errors)
-    check("have overwritten 3 changes" in errors and errors.count("\n") == 4, errors)
-    higher = {"moved": 9, "ids": 10, "new": 3}
+    check("have overwritten 4 changes" in errors and errors.count("\n") == 4, errors)
+    higher = {"moved": 9, "ids": 12, "new": 3}
     check_equal(versions(copy), {**versions(source), **higher}, "each value has its own version")
 
     draw(source, "again", 2)
@@ -235,7 +238,7 @@ def test_keys_keep_their_versions(workspace: Workspace) -> None:
     lib.run([dtd, "--restore", saved, "--data-dir", restored.data_dir, "--cluster-id", "8"])
     later = Gateway(workspace, restored.start().endpoint, "later").start()
     draw(later, "ids", 1)
-    check_equal(versions(later), {**versions(source), **higher, "ids": 11}, "after a restore")
+    check_equal(versions(later), {**versions(source), **higher, "ids": 13}, "after a restore")
     back = ctl(workspace, later.address, "--to", source.url, "--replace", "--once")
     check("cannot keep the keys' versions" in back.err, back.err)
 
@@ -431,13 +434,21 @@ def test_each_side_has_its_own_certificates(workspace: Workspace) -> None:
     ):
         ran = ctl(workspace, *command, *wrong, code=6)
         check(cause in ran.err, ran.err)
-    ctl(workspace, *command, *flags("from-", "from"), *flags("to-", "to"))
-    ctl(workspace, *command, *flags("", "from"), *flags("to-", "to"))
+
+    def unused(*arguments: str) -> list[str]:
+        return re.findall(r"--(\S+) does not apply", ctl(workspace, *arguments).err)
+
+    own = (*flags("from-", "from"), *flags("to-", "to"))
+    check_equal(unused(*command, *own, "--ca=x"), ["ca"], "both sides have their own")
+    check_equal(unused(*command, *flags("", "from"), *flags("to-", "to")), [])
     check_equal(content(servers["to"]), content(servers["from"]))
-    plain = ctl(
-        workspace, servers["from"].address, *command[1:], *flags("to-", "to"), "--from-ca=x"
+    plain = (servers["from"].address, *command[1:])
+    check_equal(unused(*plain, *flags("", "to"), "--from-ca=x"), ["from-ca"])
+    plain = (servers["from"].address, "--to", servers["to"].address, *command[3:])
+    check_equal(
+        unused(*plain, *flags("", "to"), *flags("to-", "to")),
+        ["to-ca", "to-cert", "to-cert-key", "ca", "cert", "cert-key"],
     )
-    check("--from-ca does not apply" in plain.err, plain.err)
 
     # In a private view of the files, the system trusts both servers.
     system = workspace.directory("system")
@@ -470,8 +481,9 @@ def test_a_snapshot_of_etcd_is_imported(workspace: Workspace) -> None:
     path = os.path.join(workspace.path, "snapshot.db")
     source.ctl("snapshot", "save", path)
 
-    ran = ctl(workspace, path, "--to", copy.url, "-o", "json")
+    ran = ctl(workspace, path, "--to", copy.url, "-o", "json", "--from-ca=x")
     check_equal(ran.records()[-1]["revision"], revision(source), "the snapshot's revision")
+    check("--from-ca does not apply, because the source is a file" in ran.err, ran.err)
     check("users and roles are not copied" in ran.err, ran.err)
     check_equal(content(copy), content(source))
     check_is_ahead(copy, revision(source))

@@ -408,38 +408,87 @@ static int s_run (s_import_t *self)
     return DTCTL_EXIT_OK;
 }
 
-// The flags that give one side its own files for TLS.
-typedef struct {
-    const char *ca, *cert, *cert_key;
-} s_tls_flags_t;
+enum { S_CA, S_CERT, S_CERT_KEY, S_TLS_FILES };
+
+// The flags that name the files for TLS.
+typedef const char *const s_tls_flags_t[S_TLS_FILES];
+static s_tls_flags_t s_shared_flags = {"ca", "cert", "cert-key"};
+static s_tls_flags_t s_from_flags = {"from-ca", "from-cert", "from-cert-key"};
+static s_tls_flags_t s_to_flags = {"to-ca", "to-cert", "to-cert-key"};
+
+// Whether a side takes a file from its own flag. A certificate and its key belong together, so a side's
+// own certificate never gets --cert-key.
+static bool s_has_own (const dtctl_args_t *args, s_tls_flags_t flags, int file)
+{
+    return dtctl_args_has (args, flags[file == S_CERT_KEY ? S_CERT : file]);
+}
+
+static const char *s_tls_file (const dtctl_args_t *args, s_tls_flags_t flags, int file)
+{
+    return dtctl_args_value (args,
+                             s_has_own (args, flags, file) ? flags[file] : s_shared_flags[file]);
+}
+
+// Warn of a side's own flags that it ignores. `client` is NULL if the side is a snapshot.
+static void s_warn_of_own_flags (const dtctl_args_t *args, s_tls_flags_t flags,
+                                 const dtctl_etcd_t *client)
+{
+    const char *plain_url = client ? dtctl_etcd_plain_url (client) : NULL;
+    for (int file = 0; file < S_TLS_FILES; file++) {
+        if (dtctl_args_has (args, flags[file]) && !client) {
+            dtctl_complain (
+                "import-etcd: warning: --%s does not apply, because the source is a file",
+                flags[file]);
+        } else if (dtctl_args_has (args, flags[file]) && plain_url) {
+            dtctl_complain ("import-etcd: warning: --%s does not apply to %s, which is reached "
+                            "without TLS; to use TLS, begin its address with https://",
+                            flags[file], plain_url);
+        }
+    }
+}
+
+static void s_warn_of_unused_flags (const dtctl_args_t *args, const mirror_t *mirror)
+{
+    s_warn_of_own_flags (args, s_from_flags, mirror->from);
+    s_warn_of_own_flags (args, s_to_flags, mirror->to);
+    const bool from_has_tls = mirror->from && dtctl_etcd_uses_tls (mirror->from);
+    const bool to_has_tls = dtctl_etcd_uses_tls (mirror->to);
+    for (int file = 0; file < S_TLS_FILES; file++) {
+        const char *why = NULL;
+        if (!from_has_tls && !to_has_tls) {
+            why = "no address begins with https://, so TLS is not used";
+        } else if ((!from_has_tls || s_has_own (args, s_from_flags, file)) &&
+                   (!to_has_tls || s_has_own (args, s_to_flags, file))) {
+            why = "each side that uses TLS has its own flag instead";
+        } else if (file == S_CERT_KEY && !dtctl_args_has (args, s_shared_flags[S_CERT])) {
+            why = "--cert is not given";
+        }
+        if (why && dtctl_args_has (args, s_shared_flags[file])) {
+            dtctl_complain ("import-etcd: warning: --%s does not apply, because %s",
+                            s_shared_flags[file], why);
+        }
+    }
+}
 
 // Make the client for one side. Returns 0, or an exit code after complaining.
 static int s_connect (dtctl_t *dtctl, const char *endpoints, s_tls_flags_t flags,
                       dtctl_etcd_t **client)
 {
     const dtctl_args_t *args = &dtctl->args;
-    // A certificate and its key belong together, so a side's own certificate never gets --cert-key.
-    const bool has_cert = dtctl_args_has (args, flags.cert);
-    if (!has_cert && dtctl_args_has (args, flags.cert_key)) {
-        return dtctl_usage (dtctl, "--%s needs --%s", flags.cert_key, flags.cert);
+    if (!dtctl_args_has (args, flags[S_CERT]) && dtctl_args_has (args, flags[S_CERT_KEY])) {
+        return dtctl_usage (dtctl, "--%s needs --%s", flags[S_CERT_KEY], flags[S_CERT]);
     }
     const dtctl_etcd_options_t options = {
         .endpoints = endpoints,
-        .ca = dtctl_args_value (args, dtctl_args_has (args, flags.ca) ? flags.ca : "ca"),
-        .cert = dtctl_args_value (args, has_cert ? flags.cert : "cert"),
-        .cert_key = dtctl_args_value (args, has_cert ? flags.cert_key : "cert-key"),
+        .ca = s_tls_file (args, flags, S_CA),
+        .cert = s_tls_file (args, flags, S_CERT),
+        .cert_key = s_tls_file (args, flags, S_CERT_KEY),
         .timeout_ms = dtctl->timeout_ms,
     };
     *client = dtctl_etcd_new (&options);
     if (!*client) {
         dtctl_complain ("import-etcd needs libcurl, which is not installed (Debian: libcurl4)");
         return DTCTL_EXIT_ERROR;
-    }
-    const char *plain_url = dtctl_etcd_plain_url (*client);
-    if (plain_url && dtctl_args_has (args, flags.ca)) {
-        dtctl_complain ("import-etcd: warning: --%s does not apply to %s, which is reached without "
-                        "TLS; to verify that server, begin its address with https://",
-                        flags.ca, plain_url);
     }
     return !dtctl_etcd_uses_tls (*client) || dtctl_etcd_check_tls (&options)
                ? 0
@@ -453,15 +502,16 @@ int dtctl_import_etcd (dtctl_t *dtctl)
     s_import_t self = {.dtctl = dtctl, .once = dtctl_args_has (&dtctl->args, "once")};
     mirror_t *mirror = &self.mirror;
     etcd_file_t file = {0};
-    int rc = s_connect (dtctl, to ? to : "http://127.0.0.1:2379",
-                        (s_tls_flags_t){"to-ca", "to-cert", "to-cert-key"}, &mirror->to);
+    int rc = s_connect (dtctl, to ? to : "http://127.0.0.1:2379", s_to_flags, &mirror->to);
     if (rc == 0 && etcd_file_is_meant (from)) {
         rc = etcd_file_open (&file, from);
         mirror->db = &file.db;
         self.once = true;
     } else if (rc == 0) {
-        rc = s_connect (dtctl, from, (s_tls_flags_t){"from-ca", "from-cert", "from-cert-key"},
-                        &mirror->from);
+        rc = s_connect (dtctl, from, s_from_flags, &mirror->from);
+    }
+    if (rc == 0) {
+        s_warn_of_unused_flags (&dtctl->args, mirror);
     }
     mirror->leases = (mirror_leases_t){.from = mirror->from, .to = mirror->to, .db = mirror->db};
     mirror->progress = &self.progress;

@@ -11,7 +11,6 @@
 enum {
     S_CHECK_MS = 500,  // How often a copy checks the destination, even if it writes nothing.
     S_COUNT_MS = 2000, // The time for counting differences. An operator is waiting to switch over.
-    S_NAMED_MAX = 20,  // Overwritten keys.
 };
 
 mirror_key_text_t mirror_key_text (ProtobufCBinaryData key)
@@ -168,6 +167,24 @@ static bool s_has_overwritten (const mirror_change_t *item, const mirror_entry_t
     return entry->state != MIRROR_ENTRY_UNSURE && before != entry->mod_revision;
 }
 
+static void s_name_once (mirror_t *self, ProtobufCBinaryData key)
+{
+    const uint64_t hash = mirror_record_hash (&self->record, key);
+    bool is_due = self->named_count < MIRROR_NAMED_MAX;
+    for (size_t i = 0; is_due && i < self->named_count; i++) {
+        is_due = self->named[i] != hash;
+    }
+    if (is_due) {
+        self->named[self->named_count++] = hash;
+        dtctl_progress_clear (self->progress);
+        dtctl_complain ("import-etcd: warning: the key %s was changed at the destination, and "
+                        "a change of the source has overwritten it%s",
+                        mirror_key_text (key).text,
+                        self->named_count == MIRROR_NAMED_MAX ? "; further keys are only counted"
+                                                              : "");
+    }
+}
+
 // Name the keys in which the batch, written at `revision`, has replaced what others wrote. A failure
 // is only reported, because the batch is written.
 static void s_report_overwritten (mirror_t *self, int64_t revision)
@@ -187,14 +204,9 @@ static void s_report_overwritten (mirror_t *self, int64_t revision)
     for (size_t i = 0; i < batch->count; i++) {
         const mirror_change_t *item = &batch->items[i];
         const ProtobufCBinaryData key = {item->key_bytes, batch->bytes.data + item->key};
-        if (s_has_overwritten (item, mirror_record_entry (&self->record, key), before[i]) &&
-            ++self->overwritten <= S_NAMED_MAX) {
-            dtctl_progress_clear (self->progress);
-            dtctl_complain ("import-etcd: warning: the key %s was changed at the destination, and "
-                            "a change of the source has overwritten it%s",
-                            mirror_key_text (key).text,
-                            self->overwritten == S_NAMED_MAX ? "; further keys are only counted"
-                                                             : "");
+        if (s_has_overwritten (item, mirror_record_entry (&self->record, key), before[i])) {
+            self->overwritten++;
+            s_name_once (self, key);
         }
     }
 }

@@ -20,6 +20,8 @@
 #include "dtkv/cli/etcd/dtctl_mirror_record.h"
 #include "dtkv/cli/etcd/dtctl_mirror_revision.h"
 
+enum { MIRROR_NAMED_MAX = 20 }; // Overwritten keys that get a warning.
+
 // The latest known change of the source. A source that does not have it has lost a part of its history.
 typedef struct {
     int64_t revision;     // The source had reached this revision; 0 before the first copy.
@@ -43,6 +45,8 @@ typedef struct {
     bool has_import;       // The destination has the method Move/Import.
     bool has_missed_check; // A check for overwritten keys has failed, which was reported.
     uint64_t overwritten;  // The writes of others that followed changes have replaced.
+    uint64_t named[MIRROR_NAMED_MAX]; // Hashes of the overwritten keys that were reported.
+    size_t named_count;
     uint64_t higher; // The keys that the last copy left with a higher version than the source's.
     uint64_t kept;   // The keys that the last copy left as others had written them.
     dtctl_progress_t *progress; // borrowed
