@@ -183,5 +183,14 @@ def test_a_diverged_node_raises_corrupt_until_it_is_repaired(workspace: Workspac
     expect(diverged.url + "/readyz", (200, "ok\n"))
 
 
+def test_the_reason_for_a_refusal_is_logged_once(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    node = workspace.node()
+    gateway = Gateway(workspace, node.endpoint, "dtetcd").start()
+    node.ctl("group", "set", "1", "read-only=yes")
+    check(put(gateway, "k")[0] != 200, "the write is refused")
+    until(lambda: "KV/Put: the group is read-only\n" in gateway.log(), "the reason is logged once")
+
+
 if __name__ == "__main__":
     lib.main(globals())

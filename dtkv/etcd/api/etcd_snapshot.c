@@ -23,6 +23,7 @@
 #include "dtkv/etcd/api/etcd_download.h"
 #include "dtkv/etcd/auth/etcd_guard.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/rpc/etcd_reason.h"
 #include "dtkv/etcd/store/etcd_store.h"
 #include "transport/protocol/protocol_admin.h"
 
@@ -62,7 +63,7 @@ static void s_destroy (etcd_download_t *download)
 // A backup job may drop the error, so it is logged too.
 static void s_fail (s_snapshot_t *self, etcd_code_t code, const char *cause, const char *detail)
 {
-    char text[512];
+    char text[768];
     snprintf (text, sizeof text, "etcdserver: no snapshot was saved: %s%s", cause, detail);
     etcd_store_log_error (etcd_call_store (self->download.call), text);
     etcd_download_end (&self->download, code, text);
@@ -75,17 +76,13 @@ static void s_fail_with (s_snapshot_t *self, const dt_result_t *result)
         s_destroy (&self->download);
         return;
     }
-    char message[384];
-    snprintf (message, sizeof message, "%s%.*s%s", result->message.bytes ? ": " : "",
-              (int) result->message.bytes,
-              result->message.bytes ? (const char *) result->message.data : "",
-              self->step == S_PROBE
-                  ? "; if the cluster has no quorum, use `dtctl snapshot save "
-                    "--consistency stale`, with the gateway's --group if it has one"
-                  : "");
+    const char *advice = self->step == S_PROBE
+                             ? "; if the cluster has no quorum, use `dtctl snapshot save "
+                               "--consistency stale`, with the gateway's --group if it has one"
+                             : "";
     // After UNAVAILABLE, etcdctl would wait for a quorum a hundred more times.
     const etcd_code_t code = self->step == S_PROBE ? ETCD_FAILED_PRECONDITION : ETCD_UNAVAILABLE;
-    s_fail (self, code, dt_code_text (result->code), message);
+    s_fail (self, code, etcd_reason (result->code, result->message).text, advice);
 }
 
 static void s_log (const s_snapshot_t *self, const char *deed)

@@ -5,6 +5,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/etcd/rpc/etcd_call_internal.h"
+#include "dtkv/etcd/rpc/etcd_reason.h"
 
 #define S_REFUSED "etcdserver: the store refused the request: "
 
@@ -65,9 +66,8 @@ static void s_log (const etcd_call_t *call, int code, dt_bytes_t message)
     const int64_t now_ms = tcp_loop_now_ms (call->link->service->loop);
     if (refusals && refusals->env && now_ms >= refusals->log_ms[code % S_CODES]) {
         refusals->log_ms[code % S_CODES] = now_ms + S_LOG_MS;
-        dt_log_warn (refusals->env, "dtetcd", "the cluster has refused %s: %s%s%.*s",
-                     call->route->method->path, dt_code_text (code), message.bytes ? ": " : "",
-                     (int) message.bytes, message.bytes ? (const char *) message.data : "");
+        dt_log_warn (refusals->env, "dtetcd", "the cluster has refused %s: %s",
+                     call->route->method->path, etcd_reason (code, message).text);
     }
 }
 
@@ -88,8 +88,14 @@ const char *etcd_error_report (etcd_call_t *call, etcd_error_t error,
     if (error < ETCD_ERROR_REFUSED || message.bytes == 0) {
         return etcd_error_text (error);
     }
-    snprintf (text, ETCD_ERROR_TEXT_BYTES, "%s: %.*s", etcd_error_text (error), (int) message.bytes,
-              (const char *) message.data);
+    if (s_refusals[error - ETCD_ERROR_REFUSED]) {
+        snprintf (text, ETCD_ERROR_TEXT_BYTES, S_REFUSED "%.*s",
+                  (int) (ETCD_ERROR_TEXT_BYTES - sizeof S_REFUSED),
+                  etcd_reason (code, message).text);
+    } else {
+        snprintf (text, ETCD_ERROR_TEXT_BYTES, "%s: %.*s", etcd_error_text (error),
+                  (int) message.bytes, (const char *) message.data);
+    }
     return text;
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/etcd/rpc/etcd_reason.h"
 #include "dtkv/etcd/store/etcd_monitor.h"
 
 static const char s_part[] = "gateway"; // in log lines
@@ -57,9 +58,8 @@ static void s_update_alarms (etcd_survey_t *self, const dt_result_t *refusal)
     etcd_findings_t *findings = &self->findings;
     const bool no_space = etcd_space_is_alarmed (&self->space) || findings->node.disk_full;
     if (no_space && !findings->no_space && refusal) {
-        dt_log_warn (self->env, s_part, "alarm NOSPACE: the cluster has refused a write: %s (%.*s)",
-                     dt_code_text (refusal->code), (int) refusal->message.bytes,
-                     (const char *) refusal->message.data);
+        dt_log_warn (self->env, s_part, "alarm NOSPACE: the cluster has refused a write: %s",
+                     etcd_reason (refusal->code, refusal->message).text);
     } else if (no_space && !findings->no_space && findings->node.disk_full) {
         dt_log_warn (self->env, s_part, "alarm NOSPACE: the disk of node %" PRIu32 " is full",
                      findings->node_id);
