@@ -363,7 +363,7 @@ static void s_print_until (uint64_t lost_until, char *text, size_t bytes)
 }
 
 // What a salvage could not bring back.
-static int s_tell_lost (const node_backup_t *self, const log_report_t *report, const dt_env_t *env)
+static int s_tell_lost (node_backup_t *self, const log_report_t *report, const dt_env_t *env)
 {
     char kept[32];
     char lost[32];
@@ -383,6 +383,7 @@ static int s_tell_lost (const node_backup_t *self, const log_report_t *report, c
                      self->group_id, self->index);
         return 0;
     }
+    self->lost_until = report->lost_until;
     s_print_time (self->wall_ms, kept, sizeof kept);
     s_print_time (report->lost_wall_ms, lost, sizeof lost);
     s_print_until (report->lost_until, until, sizeof until);
@@ -467,6 +468,7 @@ static int s_load_log (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
                      "the log of group %" PRIu32 " is missing, so any writes after its snapshot at "
                      "entry %" PRIu64 " are not restored",
                      self->group_id, self->index);
+        self->lost_until = UINT64_MAX;
     }
     rc = rc == DT_ERR_NOT_FOUND ? 0 : rc; // the snapshot has everything
     rc = rc ? rc : s_check_repair (self, hard_state.repair_until, salvage, &report, env);
@@ -570,6 +572,7 @@ static int s_load_directory (node_backup_t *self, const node_config_t *config, u
                 "group %" PRIu32 ": entries %" PRIu64 " to %" PRIu64
                 " cannot be restored without the rejected snapshot",
                 group_id, self->index + 1, rejected.index);
+        self->lost_until = rejected.index > self->lost_until ? rejected.index : self->lost_until;
         rc = salvage ? 0 : DT_ERR_CORRUPT;
     }
     if (rc == 0) {

@@ -36,6 +36,8 @@ typedef struct {
     dt_buffer_t topics_path; // A directory of message files, with a terminating zero; or empty.
     raft_topic_outbox_t replayed; // The blocks from the log that this directory lacks.
     bool has_other_digest; // The state that was loaded does not match the recorded digest.
+    uint64_t lost_until; // The last entry that damage may have cost; 0: none; UINT64_MAX: not known.
+    bool lacks_messages; // node_backup_messages_write has salvaged damaged message files.
 } node_backup_t;
 
 // Is it a directory, and so perhaps of several groups?

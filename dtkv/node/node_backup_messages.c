@@ -278,6 +278,7 @@ int node_backup_messages_write (node_backup_t *backup, vfs_t *target, bool salva
     }
     rc = rc ? rc : target->ops->sync_directory (target, self.directory);
     rc = rc ? rc : target->ops->sync_directory (target, parent);
+    backup->lacks_messages = self.has_damage;
     return rc == 0 && self.has_damage ? s_judge_damage (&self) : rc;
 }
 

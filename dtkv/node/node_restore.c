@@ -56,6 +56,7 @@ typedef struct {
     dt_buffer_t times;     // A time_record_t for each restored group that has a saved time.
     backup_trees_t outlines; // Of the restored groups, unless there is a reader.
     size_t unfinished;       // Their topics whose own restore was not finished.
+    bool has_loss;           // Damage has cost a restored group entries or messages.
 } restore_t;
 
 // --- one group -----------------------------------------------------------------------------------
@@ -392,6 +393,7 @@ static void s_note_restored (restore_t *self)
     const node_backup_t *backup = &self->backup;
     node_backup_group_t *group = node_backup_groups_add (&self->groups, backup->group_id);
     group->restored = true;
+    self->has_loss |= backup->lost_until > 0 || backup->lacks_messages;
     group->machine = backup->added ? backup->settings.values[GROUP_SETTING_MACHINE] : 0;
     if (!dtkv_machine_is (backup->machine)) {
         return; // an application's state machine has no mount points
@@ -600,18 +602,24 @@ static void s_report (restore_t *self)
         defects.disputes = backup_trees_tell (&self->outlines, self->env, s_part);
     }
     backup_why_t why;
+    const char *loss = self->has_loss ? ". Data was also lost to damage, as listed above" : "";
     if (missing == 0 && backup_defects_explain (defects, &why)) {
         dt_log_warn (self->env, s_part,
                      "%s has all groups, but the backup is doubtful: %s. Use an earlier backup, or "
-                     "start the cluster and repair that before you let clients connect",
-                     self->config->data_dir, why.text);
+                     "start the cluster and repair that before you let clients connect%s",
+                     self->config->data_dir, why.text, loss);
+    } else if (missing == 0 && self->has_loss) {
+        dt_log_warn (self->env, s_part,
+                     "%s has all groups, but data was lost to damage, as listed above; start the "
+                     "node only if you have no better copy or backup",
+                     self->config->data_dir);
     } else if (missing == 0) {
         dt_log_info (self->env, s_part, "%s is complete: start the node", self->config->data_dir);
     } else {
         dt_log_warn (self->env, s_part,
                      "%s lacks %zu of the groups, as listed above; start the node only if you do "
-                     "not need the missing groups",
-                     self->config->data_dir, missing);
+                     "not need the missing groups%s",
+                     self->config->data_dir, missing, loss);
     }
 }
 

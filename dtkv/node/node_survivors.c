@@ -136,8 +136,38 @@ rules_edition_t *node_survivors_rules (const node_survivors_t *self)
     return newest;
 }
 
+// What loading one node's replica of a group has shown.
+typedef struct {
+    const char *path;     // NULL: there is no such replica.
+    int rc;               // Of the loading.
+    node_backup_t backup; // Only the fields that s_is_better reads.
+} s_replica_t;
+
+static void s_discard_line (const dt_env_t *env, dt_log_level_t level, const char *line)
+{
+    (void) env;
+    (void) level;
+    (void) line;
+}
+
+static s_replica_t s_load (const node_survivors_t *self, const char *path,
+                           const node_backup_group_t *group, bool salvage, const dt_env_t *env)
+{
+    node_backup_t backup;
+    const int rc = node_backup_load (&backup, self->config, path, group, salvage, env);
+    const s_replica_t replica = {path,
+                                 rc,
+                                 {.is_leftover = backup.is_leftover,
+                                  .term = backup.term,
+                                  .index = backup.index,
+                                  .lost_until = backup.lost_until,
+                                  .saved_time_ms = backup.saved_time_ms}};
+    node_backup_deinit (&backup);
+    return replica;
+}
+
 // A member's replica beats a leftover. Otherwise the logs are compared as in an election. Of equal logs,
-// the one that saw the time run furthest is best.
+// an intact one is best, and then the one that saw the time run furthest.
 static bool s_is_better (const node_backup_t *backup, const node_backup_t *other)
 {
     if (backup->is_leftover != other->is_leftover) {
@@ -146,8 +176,78 @@ static bool s_is_better (const node_backup_t *backup, const node_backup_t *other
     if (backup->term != other->term) {
         return backup->term > other->term;
     }
-    return backup->index != other->index ? backup->index > other->index
-                                         : backup->saved_time_ms > other->saved_time_ms;
+    if (backup->index != other->index) {
+        return backup->index > other->index;
+    }
+    return backup->lost_until != other->lost_until ? backup->lost_until < other->lost_until
+                                                   : backup->saved_time_ms > other->saved_time_ms;
+}
+
+static bool s_is_damage (int rc)
+{
+    return rc == DT_ERR_CORRUPT || rc == DT_ERR_GAP;
+}
+
+// Say why a replica that could not be loaded stops the restore.
+static int s_refuse (const node_survivors_t *self, const node_backup_group_t *group, bool salvage,
+                     const s_replica_t *failed, const s_replica_t *best)
+{
+    if (salvage || !s_is_damage (failed->rc) || best->backup.is_leftover) {
+        (void) s_load (self, failed->path, group, salvage, self->env); // This logs the cause.
+    } else {
+        dt_log_error (self->env, s_part,
+                      "the replica of group %" PRIu32 " in %s is damaged or incomplete, but %s has "
+                      "an intact one, which ends at entry %" PRIu64 ". Add --salvage to restore "
+                      "from the replica that reaches furthest; it reports any loss",
+                      group->group_id, failed->path, best->path, best->backup.index);
+    }
+    return failed->rc;
+}
+
+// A replica that is not used matters only if its damaged part may reach beyond the one that is.
+static void s_tell_unused (const node_survivors_t *self, uint32_t group_id,
+                           const s_replica_t *replica, const s_replica_t *best)
+{
+    const bool may_be_ahead = replica->rc != 0 || replica->backup.lost_until > best->backup.index;
+    if (replica != best && may_be_ahead) {
+        dt_log_warn (self->env, s_part,
+                     "the damaged replica of group %" PRIu32 " in %s is not used; it may have had "
+                     "entries after entry %" PRIu64 ", where the replica in %s ends",
+                     group_id, replica->path, best->backup.index, best->path);
+    }
+}
+
+// The replicas are loaded silently, because the losses of one that is not used are not the restore's.
+static int s_compare (const node_survivors_t *self, const node_backup_group_t *group, bool salvage,
+                      const char **path)
+{
+    dt_env_t silent = *self->env;
+    silent.log = s_discard_line;
+    s_replica_t *replicas = dt_zalloc (self->count, sizeof *replicas);
+    const s_replica_t none = {.backup.is_leftover = true};
+    const s_replica_t *best = &none;
+    for (size_t i = 0; i < self->count; i++) {
+        s_replica_t *replica = &replicas[i];
+        if (node_backup_groups_find (&self->items[i].groups, group->group_id)) {
+            *replica = s_load (self, self->items[i].path, group, salvage, &silent);
+        }
+        if (replica->rc == 0 && replica->backup.index > 0 &&
+            s_is_better (&replica->backup, &best->backup)) {
+            best = replica;
+        }
+    }
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < self->count; i++) {
+        const s_replica_t *replica = &replicas[i];
+        if (replica->rc != 0 && !(salvage && s_is_damage (replica->rc) && best->path)) {
+            rc = s_refuse (self, group, salvage, replica, best);
+        } else if (best->path) {
+            s_tell_unused (self, group->group_id, replica, best);
+        }
+    }
+    *path = best->path ? best->path : *path;
+    free (replicas);
+    return rc;
 }
 
 int node_survivors_choose (const node_survivors_t *self, const node_backup_group_t *group,
@@ -161,23 +261,7 @@ int node_survivors_choose (const node_survivors_t *self, const node_backup_group
             holders++;
         }
     }
-    node_backup_t best = {.is_leftover = true};
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && holders > 1 && i < self->count; i++) {
-        if (node_backup_groups_find (&self->items[i].groups, group->group_id)) {
-            node_backup_t backup;
-            rc = node_backup_load (&backup, self->config, self->items[i].path, group, salvage,
-                                   self->env);
-            if (rc == 0 && backup.index > 0 && s_is_better (&backup, &best)) {
-                best = (node_backup_t){.is_leftover = backup.is_leftover,
-                                       .term = backup.term,
-                                       .index = backup.index,
-                                       .saved_time_ms = backup.saved_time_ms};
-                *path = self->items[i].path;
-            }
-            node_backup_deinit (&backup);
-        }
-    }
+    const int rc = holders > 1 ? s_compare (self, group, salvage, path) : 0;
     if (rc == 0 && holders > 0) {
         dt_log_info (self->env, s_part, "group %" PRIu32 " is taken from %s", group->group_id,
                      *path);

@@ -29,6 +29,7 @@ int node_survivors_find (node_survivors_t *self, const char *path, node_backup_g
 rules_edition_t *node_survivors_rules (const node_survivors_t *self);
 
 // Set *path to the directory that a group is to be restored from. Errors as for node_backup_load.
+// A damaged replica may be the most recent one, so only a salvage passes over it.
 int node_survivors_choose (const node_survivors_t *self, const node_backup_group_t *group,
                            bool salvage, const char **path);
 

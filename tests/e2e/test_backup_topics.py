@@ -209,6 +209,7 @@ def test_a_bad_message_file_is_named_before_anything_is_written(workspace: Works
 
     new, said = _restored(workspace, bad, "--salvage")
     check("LOST: offsets 1 to 2 of the topic t " in said, said)
+    check("data was lost" in said.splitlines()[-1] and "is complete" not in said, said)
     topic = Topic(new)
     topic.verify(0, 1)
     topic.verify(3, 20)

@@ -6,6 +6,7 @@ import glob
 import hashlib
 import os
 import re
+import shutil
 
 import lib
 from lib import check, check_equal
@@ -151,8 +152,54 @@ def test_damage_that_the_snapshot_covers_is_not_called_a_loss(workspace: lib.Wor
     _spoil(_log(old)[0], b"marker-1")
     new = workspace.node("new", start=False)
     said = _restore(new, old, "--salvage")
-    check("LOST" not in said and "nothing is missing" in said, said)
+    check("LOST" not in said and "nothing is missing" in said and "is complete" in said, said)
     check_equal(len(_keys(new.start())), 5)
+
+
+def test_only_the_losses_of_the_survivor_that_is_used_are_reported(
+    workspace: lib.Workspace,
+) -> None:
+    old = workspace.node("old")
+    folder = workspace.directory("survivors")
+    for name, keys in (("behind", range(3)), ("whole", range(3, 6))):
+        for i in keys:
+            old.ctl("put", f"k{i}", f"marker-{i}")
+        old.stop()
+        shutil.copytree(old.data_dir, f"{folder}/{name}", ignore=shutil.ignore_patterns("*.sock"))
+        old.start()
+    old.stop()
+
+    def damage(name: str, marker: bytes) -> None:
+        _spoil(glob.glob(f"{folder}/{name}/groups/1/log/*.log")[0], marker)
+
+    def restore(*flags: str, code: int = 0) -> str:
+        target = os.path.join(workspace.path, "new")
+        shutil.rmtree(target, ignore_errors=True)
+        command = [workspace.program("dtd"), "--restore", folder, "--data-dir", target, *flags]
+        return str(lib.run(command, code=code).err)
+
+    shutil.copytree(f"{folder}/whole", f"{folder}/damaged")
+    damage("damaged", b"marker-1")
+    said = restore(code=9)
+    check(f"{folder}/whole has an intact one" in said and "lose the rest" not in said, said)
+    said = restore("--salvage")
+    check(f"taken from {folder}/whole" in said and "is complete" in said, said)
+    check("LOST" not in said and "is not used" not in said, said)
+
+    damage("whole", b"marker-4")
+    said = restore("--salvage")
+    check(said.count("LOST") == 1 and "data was lost" in said.splitlines()[-1], said)
+
+    # Nothing is left of the first one, and the second one had more than the intact one has.
+    shutil.rmtree(f"{folder}/damaged/groups/1/log")
+    damage("whole", b"marker-0")
+    said = restore("--salvage")
+    check(f"taken from {folder}/behind" in said and "LOST" not in said, said)
+    check(f"{folder}/whole is not used; it may have had entries after" in said, said)
+
+    damage("behind", b"marker-1")
+    said = restore(code=9)
+    check("intact" not in said and "lose the rest" in said, said)
 
 
 def test_other_groups_come_back_whole(workspace: lib.Workspace) -> None:

@@ -459,6 +459,7 @@ START_TEST (a_data_directory_comes_back_with_its_whole_log_unless_a_loss_is_allo
                    count, quiet_env_lines ());
     ck_assert (rc == 0 || rc == DT_ERR_CORRUPT || rc == DT_ERR_GAP);
     ck_assert_int_eq (quiet_env_said ("LOST"), rc == 0 && count < LOGGED);
+    ck_assert_int_eq (quiet_env_said ("data was lost"), rc == 0 && count < LOGGED);
 }
 END_TEST
 
