@@ -54,7 +54,8 @@ def test_exit_codes_and_environment(workspace):
     node.ctl("lock", "jobs.lock", "--", "sh", "-c", "kill -9 $$", code=137)
     process, _ = holder(node, "--value", "it's me")
     node.ctl("lock", "jobs.lock", "--wait", "0ms", "--", "true", code=4)
-    node.ctl("lock", "jobs.lock", "--wait", "300ms", "--", "true", code=4)
+    said = node.ctl("lock", "jobs.lock", "--wait", "300ms", "--", "true", code=4).err
+    check("shows who holds it" in said, said)
     check("it's me" in node.ctl("lock", "--list", "jobs.lock").text, "the value is shown")
     for wrong in (["--lease", "1ms", "jobs.lock"], ["--wait", "soon", "jobs.lock"], ["a..b"], [],
                   ["--shared", "--semaphore", "2", "jobs.lock"], ["--semaphore", "0", "jobs.lock"],
@@ -93,6 +94,16 @@ def test_a_guard_in_another_group_is_named_as_the_cause(workspace):
     node.ctl("lock", "jobs.lock", "--", "env", "-u", "DTCTL_GUARD", *put)
     said = node.ctl("mv", "far.k", "k", code=4).err
     check("guard" not in said, said)
+
+
+def test_a_lock_that_cannot_be_reached_is_not_said_to_be_held(workspace):
+    cluster = lib.Cluster(workspace).start()
+    cluster.ctl("group", "add", "2", "--voters", "2,3")
+    cluster.ctl("mount", "far", "2")
+    cluster.nodes[3].kill()
+    lock = ("lock", "far.lock", "--wait", "300ms", "--", "true")
+    said = cluster.nodes[1].ctl("--timeout", "2s", *lock, code=4).err
+    check("quorum" in said and "who holds it" not in said, said)
 
 
 def test_a_pipeline_is_detached_as_the_message_advises(workspace):

@@ -24,6 +24,7 @@ enum {
     S_LEASE_MS = 10000,
     S_SESSION_MS_MIN = 1000,
     S_LOOK_MS = 200, // at signals that came between two looks
+    S_PROBE_MS = 1000, // The most that the search for a timeout's cause adds to --wait.
 };
 
 typedef struct {
@@ -134,6 +135,26 @@ static bool s_waits_for_itself (const s_run_t *self)
     return waits;
 }
 
+// A wait also times out if the lock's group does not serve it. A read of the lock shows the cause.
+// Returns whether there is one, after complaining.
+static bool s_tell_if_unreachable (const s_run_t *self)
+{
+    const dtctl_t *ctl = self->ctl;
+    const dt_call_options_t options = {
+        .timeout_ms = ctl->timeout_ms < S_PROBE_MS ? ctl->timeout_ms : S_PROBE_MS};
+    dt_result_t *result = NULL;
+    const int code = dt_client_get (ctl->client, self->options.path, &options, &result);
+    const bool is_unreachable =
+        code == DT_MOVED || dtctl_exit_of_result (code, result) == DTCTL_EXIT_UNAVAILABLE;
+    if (is_unreachable) {
+        dtctl_complain ("lock %s: not acquired in time, and the lock cannot be reached",
+                        ctl->args.arguments[0]);
+        (void) dtctl_fail ("lock", self->options.path, code, result);
+    }
+    dt_result_free (&result);
+    return is_unreachable;
+}
+
 // Ask for the lock and wait. 0: held.
 static int s_acquire (s_run_t *self)
 {
@@ -156,6 +177,9 @@ static int s_acquire (s_run_t *self)
     }
     if (event.kind == DT_LOCK_EVENT_GRANTED) {
         return 0;
+    }
+    if (event.code == DT_TIMEOUT && s_tell_if_unreachable (self)) {
+        return DTCTL_EXIT_PRECONDITION;
     }
     if (event.code == DT_LOCK_BY_OTHER || event.code == DT_TIMEOUT) {
         dtctl_complain (
