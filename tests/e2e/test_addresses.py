@@ -40,6 +40,8 @@ def check_moved_nodes_are_not_taken_for_lost(guarded):
     said = guarded.run(*everywhere, "group", "revive", "--all", "--yes", code=4).err
     for group in (1, 9):
         check(f"group {group} was not revived: it would lose node" in said, said)
+    said = guarded.run(*everywhere, "catalog", "rebuild", code=4).err
+    check("answered, but not at" in said and "not rebuilt: it would lose node" in said, said)
 
 
 def test_the_cluster_follows_one_node_and_then_all_to_new_addresses(workspace):

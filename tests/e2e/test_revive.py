@@ -152,6 +152,7 @@ def test_voters_that_only_cannot_reach_each_other_are_not_taken_for_lost(workspa
         node.wait_log("clients at", node.log_start)
     refused(world, "most voters of group 1 are running", "cluster", code=UNAVAILABLE)
     refused(world, "it would lose nodes", "group", "revive", 1, "--yes")
+    refused(world, "it would lose nodes", "catalog", "rebuild", "--dry-run")
 
 
 def test_a_restore_takes_each_group_from_its_best_survivor(workspace):

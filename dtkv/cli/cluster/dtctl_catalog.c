@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dtkv/cli/cluster/dtctl_moved.h"
 #include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/text/dtctl_parse.h"
@@ -230,8 +231,66 @@ static int s_refuse_if_cut_off (dtctl_reconciler_t *self)
     return DTCTL_EXIT_PRECONDITION;
 }
 
+// Those of the old catalog's voters in `running` that the new catalog would lack.
+static dtctl_ids_t s_left_out (const cluster_catalog_t *old, const cluster_ids_t *running,
+                               const cluster_ids_t *voters)
+{
+    dtctl_ids_t left_out = {0};
+    for (uint32_t i = 0; i < running->count; i++) {
+        const uint32_t id = running->ids[i];
+        if (cluster_ids_has (&old->group.voters, id) && !cluster_ids_has (voters, id)) {
+            dtctl_ids_add (&left_out, id);
+        }
+    }
+    return left_out;
+}
+
+// The node takes a voter for lost if it cannot reach it, for example at an old address. `voters` are
+// those of a dry run.
+static int s_refuse_if_running (dtctl_reconciler_t *self, const cluster_ids_t *voters)
+{
+    admin_cluster_t view = {0};
+    int rc = dtctl_view_get (self->ctl, ADMIN_CLUSTER_SURVEY, &view);
+    const cluster_catalog_t *old = &view.catalog;
+    dtctl_ids_t missed = {0};
+    if (rc == 0) {
+        const cluster_ids_t moved = dtctl_moved_tell (self->ctl, old);
+        missed = s_left_out (old, &moved, voters);
+    }
+    // Clients cannot ask the catalog's own group, so the other groups show changed peer addresses.
+    for (size_t i = 0; rc == 0 && missed.count == 0 && i < old->groups_count; i++) {
+        const cluster_group_t *group = &old->groups[i];
+        if (group->leader == 0) {
+            const cluster_ids_t majority = dtctl_moved_find_majority (self->ctl, old, group);
+            missed = s_left_out (old, &majority, voters);
+        }
+    }
+    if (missed.count > 0) {
+        dtctl_complain ("catalog rebuild: the catalog was not rebuilt: it would lose %s, which "
+                        "answered dtctl. Check the network, and `members` or `seed` if addresses "
+                        "have changed; or stop each node that you want to leave out",
+                        dtctl_ids_text (&missed, "node"));
+        rc = DTCTL_EXIT_PRECONDITION;
+    }
+    admin_cluster_deinit (&view);
+    return rc;
+}
+
 // It is sent once and only to the node that the user has named, because each request that takes
 // effect starts another generation.
+static int s_ask_rebuild (dtctl_reconciler_t *self, bool is_dry_run, uint32_t *generation,
+                          cluster_ids_t *voters)
+{
+    self->call.is_dry_run = is_dry_run;
+    const int code = admin_cluster_rebuild (&self->call, generation, voters);
+    if (code == DT_NO_QUORUM) {
+        dtctl_complain ("catalog rebuild: %s",
+                        self->call.why[0] ? self->call.why : dt_code_text (code));
+        return DTCTL_EXIT_UNAVAILABLE;
+    }
+    return code == DT_SUCCESS ? 0 : dtctl_reconciler_fail (self, code);
+}
+
 static int s_rebuild (dtctl_t *self)
 {
     dtctl_reconciler_t reconciler;
@@ -239,14 +298,10 @@ static int s_rebuild (dtctl_t *self)
     cluster_ids_t voters = {0};
     int rc = dtctl_reconciler_init (&reconciler, self);
     rc = rc ? rc : s_refuse_if_cut_off (&reconciler);
-    reconciler.call.is_dry_run = dtctl_args_has (&self->args, "dry-run");
-    int code = rc ? DT_SUCCESS : admin_cluster_rebuild (&reconciler.call, &generation, &voters);
-    if (code == DT_NO_QUORUM) {
-        dtctl_complain ("catalog rebuild: %s",
-                        reconciler.call.why[0] ? reconciler.call.why : dt_code_text (code));
-        rc = DTCTL_EXIT_UNAVAILABLE;
-    } else if (code != DT_SUCCESS) {
-        rc = dtctl_reconciler_fail (&reconciler, code);
+    rc = rc ? rc : s_ask_rebuild (&reconciler, true, &generation, &voters);
+    rc = rc ? rc : s_refuse_if_running (&reconciler, &voters);
+    if (rc == 0 && !dtctl_args_has (&self->args, "dry-run")) {
+        rc = s_ask_rebuild (&reconciler, false, &generation, &voters);
     }
     if (rc == 0) {
         dtctl_output_begin (self->out);
