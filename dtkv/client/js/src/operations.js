@@ -98,6 +98,7 @@ const honoured = {
  * @property {boolean} [plain] a write that no session makes happen once
  * @property {import('./job.js').Job[]} [jobs] that it may settle
  * @property {unknown[]} [guards] the values of its options `guard`, which are for the whole request
+ * @property {boolean} [keepsTtl] it has a put with both `keepTtl` and a lifetime
  * @property {number} [also] a code that is no failure
  * @property {(body: any) => { items: any[][], paths: unknown[] }} [parts] of a reply to many
  * @property {(body: any, code: number, index: number, encoding?: BufferEncoding, applied?: boolean) => T} read
@@ -305,6 +306,7 @@ export function put(path, bytes, options = {}) {
   return {
     number,
     body: [at, data(bytes), ...lifetime, making('put', options)],
+    ...(temporary && options.keepTtl && !options.convert && !sequential && { keepsTtl: true }),
     paths: [sequential ? parent(at) : at],
     write: true,
     read: written,
@@ -737,6 +739,7 @@ export function transaction(branches, options = {}) {
     write,
     jobs: all.flatMap(({ jobs }) => jobs ?? []),
     guards: all.flatMap(({ guards }) => guards ?? []),
+    ...(all.some(({ keepsTtl }) => keepsTtl) && { keepsTtl: true }),
     /** @type {Operation<any>['parts']} */
     parts: ([succeeded, items]) => ({ items, paths: branch(succeeded).map(({ body }) => body[0]) }),
     /** @type {Operation<{ succeeded: boolean, results: any[], index: number }>['read']} */

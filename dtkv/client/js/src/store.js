@@ -8,6 +8,7 @@ import { exists, getAs, putIfAbsent, putJson } from './conveniences.js';
 import { refusal } from './core.js';
 import { DongtingError, codes } from './errors.js';
 import { Job, ack } from './job.js';
+import { KeepTtl } from './keep_ttl.js';
 import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
 import { Mirror } from './mirror.js';
@@ -59,6 +60,7 @@ export class Store extends EventEmitter {
   #encoding;
   #timeout;
   #ttl;
+  #keepTtl;
   #hasMissedLock = false; // A tryLock has returned undefined.
   /** @type {import('./publisher.js').Publishers} */
   #publishers = { unsettled: new Set(), closing: false };
@@ -77,6 +79,7 @@ export class Store extends EventEmitter {
     this.#ttl = ttl;
     const lost = () => setImmediate(() => this.emit('lost'));
     this.#client = new Client(addresses, { keys, group, ttl, lost });
+    this.#keepTtl = new KeepTtl(this.#client);
     const run = this.#run.bind(this);
     this.#workplace = { client: this.#client, run, takes: new Set(), closing: false };
   }
@@ -140,6 +143,7 @@ export class Store extends EventEmitter {
         throw refusal(reply, op.blamed(operation, reply));
       }
       jobs?.forEach((job) => Job.note(job));
+      if (operation.keepsTtl) await this.#keepTtl.check(paths, timeout, signal);
       return read(reply.body, code, index, encoding);
     } catch (error) {
       jobs?.forEach((job) => Job.note(job, error));
