@@ -98,8 +98,30 @@ static bool s_has_other_log (const admin_node_t *self, const admin_node_t *nodes
     return false;
 }
 
+// Only a node whose clock is behind notices a difference. If most nodes do, the fault is with the node
+// that they name, so the alarm moves there, with that node's own id in `clock_ahead_node`.
+static void s_blame_clocks (admin_node_t *nodes, uint32_t count)
+{
+    bool is_behind[DT_GROUP_NODES_MAX];
+    uint32_t behind_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        is_behind[i] = nodes[i].clock_ahead_node != 0;
+        behind_count += is_behind[i];
+    }
+    for (uint32_t i = 0; i < count && behind_count > count / 2; i++) {
+        for (uint32_t j = 0; j < count && is_behind[i]; j++) {
+            if (nodes[j].answers && !is_behind[j] && nodes[j].id == nodes[i].clock_ahead_node) {
+                nodes[j].clock_ahead_node = nodes[j].id;
+                nodes[j].clock_jump_ms = nodes[i].clock_jump_ms;
+                nodes[i].clock_ahead_node = nodes[i].clock_jump_ms = 0;
+            }
+        }
+    }
+}
+
 void admin_nodes_compare (admin_node_t *nodes, uint32_t count)
 {
+    s_blame_clocks (nodes, count);
     admin_state_t compared[DT_GROUP_NODES_MAX];
     for (uint32_t i = 0; i < count; i++) {
         compared[i] = nodes[i].compared;

@@ -36,6 +36,7 @@ void raft_group_step (raft_group_t *self, raft_event_t *event)
         raft_wall_watch_see (self->options.measures->wall, event->now_ns + event->suspended_ns,
                              (int64_t) event->wall_ms);
     }
+    raft_group_limit_wall_time (self, event);
     if (self->options.memory) {
         self->memory_room = raft_memory_room (self->options.memory, self->memory_room);
         event->memory_room = self->memory_room;
@@ -243,15 +244,14 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
     self->applied = applied->index;
     uint64_t due_ms = applied->due_ms == UINT64_MAX ? 0 : applied->due_ms;
     uint64_t wall_due_ms = applied->wall_due_ms == UINT64_MAX ? 0 : applied->wall_due_ms;
+    self->wall.has_timers = wall_due_ms != 0;
     raft_group_step (
         self, &(raft_event_t){
                   .kind = RAFT_EVENT_APPLIED,
                   .applied = {applied->index, due_ms, {applied->mark_index, applied->mark_digest},
                               applied->index_offset, wall_due_ms},
               });
-    if (wall_due_ms != 0) {
-        raft_group_tell_wall_time (self);
-    }
+    raft_group_tell_wall_time (self);
     raft_group_replay_more (self);
     raft_orphans_on_applied (self);
     if (applied->may_want_copies) {
@@ -265,12 +265,17 @@ static void s_on_due (raft_group_t *self)
     self->ttl_due_ns = RAFT_NEVER_NS;
     if (self->core) {
         raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_CLOCK});
+        if (self->wall.is_ahead) {
+            raft_group_tell_wall_time (self);
+        }
     }
 }
 
 static void s_send_deadline (raft_group_t *self)
 {
-    const int64_t due_ns = self->core ? raft_core_clock_due_ns (self->core) : RAFT_NEVER_NS;
+    const int64_t clock_ns = self->core ? raft_core_clock_due_ns (self->core) : RAFT_NEVER_NS;
+    const int64_t wall_ns = raft_group_wall_due_ns (self);
+    const int64_t due_ns = wall_ns < clock_ns ? wall_ns : clock_ns;
     if (due_ns < self->ttl_due_ns) {
         self->ttl_due_ns = due_ns;
         raft_ttl_send_deadline (self->actor, self->options.ttl, self->options.group_id, due_ns);

@@ -56,6 +56,22 @@ typedef struct {
     uint64_t held_bytes;        // Its size; 0 if there is none.
 } raft_group_backups_t;
 
+// The wall clock of a voter that has reported that this node's is ahead.
+typedef struct {
+    raft_node_id_t node_id;
+    int64_t lead_ms; // That clock minus the monotonic one here.
+} raft_group_clock_t;
+
+// The comparison of wall clocks (raft_group_wall.c).
+typedef struct {
+    bool has_timers;       // The group has timers for a time of day.
+    bool is_ahead;         // The last event had the time of the other voters.
+    raft_term_t told_term; // Of the log when the other replicas were last told the wall time,
+    int64_t told_ns;       // and when that was.
+    uint32_t behind_count;
+    raft_group_clock_t behind[RAFT_CONFIG_NODES_MAX];
+} raft_group_wall_t;
+
 struct raft_group {
     actor_t *actor;                                 // owned by its host
     const dt_env_t *env;                            // borrowed
@@ -104,8 +120,7 @@ struct raft_group {
     int64_t ttl_due_ns;          // The deadline that the ttl actor has, or RAFT_NEVER_NS.
     time_record_t time_told;     // What raft_times was told last,
     uint64_t time_told_entry_ms; // and the time of the entry that it names.
-    raft_term_t wall_told_term;  // Of the log when the other replicas were last told the wall time,
-    int64_t wall_told_ns;        // and when that was.
+    raft_group_wall_t wall;
     raft_copies_t copies;        // of messages, for work queues
     raft_orphans_t orphans;      // sessions of removed principals that are still to be closed
     actor_message_t *held;       // oldest first
@@ -166,9 +181,13 @@ void raft_group_fail (raft_group_t *self, int rc, const char *why);
 // Tell raft_times what has changed: after each round of events, and when the actor has ended.
 void raft_group_tell_time (raft_group_t *self, bool has_ended);
 
-// raft_group_wall.c. Tell the other replicas the wall time, unless they were told lately. Call it
-// after entries were applied, if the group has timers for a time of day.
+// raft_group_wall.c. Tell the other replicas the wall time, if the group has timers for a time of day
+// and they were not told lately. Call it after entries were applied.
 void raft_group_tell_wall_time (raft_group_t *self);
+// Replace the event's wall time by that of most voters, if this node's is known to be ahead of it.
+void raft_group_limit_wall_time (raft_group_t *self, raft_event_t *event);
+// When a leader that does so has to call raft_group_tell_wall_time; otherwise RAFT_NEVER_NS.
+int64_t raft_group_wall_due_ns (const raft_group_t *self);
 void raft_group_on_wall_time (raft_group_t *self, peer_message_t *peer); // Consumes the message.
 
 // raft_group_effects.c

@@ -3,34 +3,136 @@
 // A message can be delayed, so it only proves that its sender's clock is ahead. Each replica therefore
 // tells all others, and the node whose clock is behind raises the alarm. Such timers need feature
 // level 11, so no older node gets this message.
+//
+// That node also answers with its own time. If most voters have answered so, the leader goes by their
+// clocks, and keeps asking them until the difference is gone. A delayed answer only makes timers late.
 
 #include "raft/group/raft_group_internal.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 
-#define REPEAT_NS (10 * INT64_C (1000000000))
+#define MS           INT64_C (1000000)
+#define REPEAT_NS    (10000 * MS)
+#define ASK_AGAIN_NS (2000 * MS)
+
+typedef enum {
+    PURPOSE_TELL = 0,
+    PURPOSE_ASK = 1,  // The receiver answers in any case.
+    PURPOSE_WARN = 2, // The answer to a time that was ahead.
+} s_purpose_t;
+
+static void s_send (raft_group_t *self, raft_node_id_t node_id, s_purpose_t purpose)
+{
+    peer_message_t *peer = peer_message_new ();
+    peer->node_id = node_id;
+    peer->group_id = self->options.group_id;
+    peer->kind = RAFT_MESSAGE_WALL_TIME;
+    peer->channel = PEER_CONTROL;
+    msgpack_write_array (&peer->head, purpose == PURPOSE_TELL ? 1 : 2);
+    msgpack_write_uint (&peer->head, (uint64_t) self->env->wall_ms (self->env));
+    if (purpose != PURPOSE_TELL) {
+        msgpack_write_uint (&peer->head, purpose);
+    }
+    actor_answer (self->actor, self->peers, &peer->message);
+}
+
+int64_t raft_group_wall_due_ns (const raft_group_t *self)
+{
+    const bool asks = self->wall.is_ahead && self->leader == self->options.node_id;
+    return asks ? self->wall.told_ns + ASK_AGAIN_NS : RAFT_NEVER_NS;
+}
 
 void raft_group_tell_wall_time (raft_group_t *self)
 {
-    const int64_t now_ns = self->env->now_ns (self->env);
-    const raft_term_t term = raft_core_last_term (self->core);
-    if (!self->peers || (term == self->wall_told_term && now_ns - self->wall_told_ns < REPEAT_NS)) {
+    raft_group_wall_t *wall = &self->wall;
+    if (!self->peers || !wall->has_timers) {
         return;
     }
-    self->wall_told_term = term;
-    self->wall_told_ns = now_ns;
+    const int64_t now_ns = self->env->now_ns (self->env);
+    const raft_term_t term = raft_core_last_term (self->core);
+    if (term == wall->told_term && now_ns - wall->told_ns < REPEAT_NS &&
+        now_ns < raft_group_wall_due_ns (self)) {
+        return;
+    }
+    wall->told_term = term;
+    wall->told_ns = now_ns;
     for (uint32_t i = 0; i < self->nodes.count; i++) {
-        if (self->nodes.items[i].id == self->options.node_id) {
-            continue;
+        if (self->nodes.items[i].id != self->options.node_id) {
+            s_send (self, self->nodes.items[i].id, wall->is_ahead ? PURPOSE_ASK : PURPOSE_TELL);
         }
-        peer_message_t *peer = peer_message_new ();
-        peer->node_id = self->nodes.items[i].id;
-        peer->group_id = self->options.group_id;
-        peer->kind = RAFT_MESSAGE_WALL_TIME;
-        peer->channel = PEER_CONTROL;
-        msgpack_write_array (&peer->head, 1);
-        msgpack_write_uint (&peer->head, (uint64_t) self->env->wall_ms (self->env));
-        actor_answer (self->actor, self->peers, &peer->message);
+    }
+}
+
+// The lead that the clocks of most voters do not exceed; INT64_MAX if none is known.
+static int64_t s_lead_of_most (const raft_group_wall_t *self, const raft_node_list_t *voters)
+{
+    int64_t lead_ms = INT64_MAX;
+    for (uint32_t i = 0; i < self->behind_count; i++) {
+        uint32_t count = 0;
+        for (uint32_t j = 0; j < self->behind_count; j++) {
+            count += self->behind[j].lead_ms <= self->behind[i].lead_ms &&
+                     raft_node_list_has (voters, self->behind[j].node_id);
+        }
+        if (count > voters->count / 2 && self->behind[i].lead_ms < lead_ms) {
+            lead_ms = self->behind[i].lead_ms;
+        }
+    }
+    return lead_ms;
+}
+
+void raft_group_limit_wall_time (raft_group_t *self, raft_event_t *event)
+{
+    raft_group_wall_t *wall = &self->wall;
+    wall->is_ahead = false;
+    if (wall->behind_count == 0 || !wall->has_timers || !raft_core_config (self->core)) {
+        return;
+    }
+    const int64_t lead_ms = s_lead_of_most (wall, &raft_core_config (self->core)->config.voters);
+    const int64_t passed_ms = (event->now_ns + event->suspended_ns) / MS;
+    wall->is_ahead = lead_ms <= (int64_t) event->wall_ms - passed_ms - RAFT_WALL_JUMP_MS;
+    if (wall->is_ahead) {
+        event->wall_ms = (uint64_t) (passed_ms + lead_ms);
+    }
+}
+
+// Drop what is known of a node, and of those that no longer vote. Returns whether the node was known.
+static bool s_forget (raft_group_wall_t *self, const raft_node_list_t *voters, raft_node_id_t id)
+{
+    bool was_known = false;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < self->behind_count; i++) {
+        const raft_group_clock_t clock = self->behind[i];
+        was_known |= clock.node_id == id;
+        if (clock.node_id != id && raft_node_list_has (voters, clock.node_id)) {
+            self->behind[count++] = clock;
+        }
+    }
+    self->behind_count = count;
+    return was_known;
+}
+
+static void s_hear (raft_group_t *self, raft_node_id_t node_id, int64_t wall_ms, uint64_t purpose)
+{
+    const dt_env_t *env = self->env;
+    const int64_t ahead_ms = wall_ms - env->wall_ms (env);
+    if (ahead_ms >= RAFT_WALL_JUMP_MS && purpose != PURPOSE_WARN) {
+        s_send (self, node_id, PURPOSE_WARN);
+    } else if (purpose == PURPOSE_ASK) {
+        s_send (self, node_id, PURPOSE_TELL);
+    }
+    const raft_config_at_t *at = self->core ? raft_core_config (self->core) : NULL;
+    if (!at) {
+        return;
+    }
+    raft_group_wall_t *wall = &self->wall;
+    const bool was_behind = s_forget (wall, &at->config.voters, node_id);
+    if ((was_behind || purpose == PURPOSE_WARN) && ahead_ms <= -RAFT_WALL_JUMP_MS &&
+        raft_node_list_has (&at->config.voters, node_id)) {
+        const int64_t passed_ms = (env->now_ns (env) + dt_env_suspended_ns (env)) / MS;
+        wall->behind[wall->behind_count++] = (raft_group_clock_t){node_id, wall_ms - passed_ms};
+    }
+    if (wall->is_ahead) { // A timer may be due by now.
+        raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_CLOCK});
     }
 }
 
@@ -38,10 +140,12 @@ void raft_group_on_wall_time (raft_group_t *self, peer_message_t *peer)
 {
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, peer->data, peer->bytes);
-    const bool has_time = msgpack_cursor_array (&cursor) > 0;
+    const uint32_t elements = msgpack_cursor_array (&cursor);
     const uint64_t wall_ms = msgpack_cursor_uint_max (&cursor, INT64_MAX / 2);
-    if (has_time && cursor.rc == 0 && !peer->stranger && self->options.measures) {
+    const uint64_t purpose = elements > 1 ? msgpack_cursor_uint (&cursor) : PURPOSE_TELL;
+    if (elements > 0 && cursor.rc == 0 && !peer->stranger && self->options.measures) {
         raft_wall_watch_compare (self->options.measures->wall, peer->node_id, (int64_t) wall_ms);
+        s_hear (self, peer->node_id, (int64_t) wall_ms, purpose);
     }
     peer_message_destroy (&peer);
 }

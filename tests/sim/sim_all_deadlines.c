@@ -137,6 +137,16 @@ void sim_all_deadlines_see_entry (void *argument, const dtkv_store_t *store,
     group->switch_index = switch_index;
 }
 
+// The leader may go by the clocks of other voters, if at least two are behind.
+static bool s_has_time_come (const sim_cluster_t *cluster, uint32_t leader, int64_t wall_ms)
+{
+    uint32_t behind = 0;
+    for (uint32_t i = 0; i < cluster->nodes_count; i++) {
+        behind += s_wall_ms (&cluster->nodes[i]) < wall_ms;
+    }
+    return behind < 2 && s_wall_ms (&cluster->nodes[leader - 1]) >= wall_ms;
+}
+
 int64_t sim_all_deadlines_act (sim_all_t *self)
 {
     const int64_t now_ns = sim_cluster_now_ns (self->cluster);
@@ -150,7 +160,7 @@ int64_t sim_all_deadlines_act (sim_all_t *self)
         raft_status_t status;
         if (deadline->is_pending && sim_cluster_leader (self->cluster, deadline->group, &status) &&
             status.commit == status.last &&
-            s_wall_ms (&self->cluster->nodes[status.leader - 1]) >= deadline->wall_ms) {
+            s_has_time_come (self->cluster, status.leader, deadline->wall_ms)) {
             deadline->served_ns += passed_ns;
         }
         if (deadline->served_ns > deadline->length_ns + MS (LATE_MS)) {

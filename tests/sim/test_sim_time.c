@@ -10,6 +10,8 @@
 
 enum { GROUP = 1, TTL_MS = 60000, QUIET_MS = 41000, OUTAGE_MS = 7000, LOST_MS = 4000 };
 
+enum { DAY_MS = 86400000 };
+
 static few_nodes_t s_world;
 static int64_t s_start_ms; // When the deadline was asked for.
 
@@ -243,6 +245,52 @@ START_TEST (a_jump_of_the_wall_clock_moves_a_timer_for_a_time_of_day)
 }
 END_TEST
 
+static int64_t s_ahead_ms[FEW_NODES + 1];
+
+static int64_t s_own_wall_ms (const dt_env_t *env)
+{
+    const sim_lan_node_t *node = env->context;
+    return s_world.lan.epoch_ms + s_now_ms () + s_ahead_ms[node->id];
+}
+
+static void s_set_clock (uint32_t id, int64_t ahead_ms)
+{
+    s_ahead_ms[id] = ahead_ms;
+    s_world.lan.nodes[id].env.wall_ms = s_own_wall_ms;
+}
+
+// In the second run, its clock is corrected while it leads.
+START_TEST (a_leader_whose_clock_is_ahead_goes_by_most_voters)
+{
+    s_setup (true);
+    s_set_clock (3, DAY_MS);
+    s_set_timer_for (TTL_MS);
+    few_nodes_pass (&s_world, 5000);
+    const few_request_t transfer = {1, GROUP, PROTOCOL_TRANSFER_LEADER, few_nodes_numbers (3, 0),
+                                    false};
+    ck_assert_uint_eq (few_nodes_ask (&s_world, transfer), 0);
+    few_nodes_pass (&s_world, 5000);
+    s_set_clock (3, _i == 0 ? DAY_MS : 0);
+    s_expect_firing (TTL_MS, 100);
+    ck_assert_int_eq (few_nodes_status (&s_world, 3, GROUP).role, RAFT_LEADER);
+}
+END_TEST
+
+// One voter does not hold a timer back. Two do, until their clocks are corrected.
+START_TEST (a_timer_waits_only_while_most_clocks_are_behind)
+{
+    s_setup (true);
+    s_world.lan.epoch_ms += DAY_MS; // No clock may show a time before 1970.
+    s_set_clock (2, -DAY_MS);
+    s_set_clock (3, _i == 0 ? 0 : -DAY_MS);
+    s_set_timer_for (TTL_MS);
+    const int64_t held_ms = _i == 0 ? 0 : 10000;
+    few_nodes_pass (&s_world, TTL_MS + held_ms - 1000);
+    s_set_clock (3, 0);
+    s_expect_firing (TTL_MS + held_ms - 900, 2000);
+}
+END_TEST
+
 static uint64_t s_alarm_ms (void)
 {
     ck_assert_uint_eq (
@@ -290,6 +338,8 @@ int main (void)
     tcase_add_test (tests, a_timer_for_a_time_of_day_needs_no_writes_and_ignores_an_outage);
     tcase_add_loop_test (tests, a_jump_of_the_wall_clock_moves_a_timer_for_a_time_of_day, 0, 2);
     tcase_add_test (tests, a_jump_of_the_wall_clock_raises_an_alarm_and_ends_no_key);
+    tcase_add_loop_test (tests, a_leader_whose_clock_is_ahead_goes_by_most_voters, 0, 2);
+    tcase_add_loop_test (tests, a_timer_waits_only_while_most_clocks_are_behind, 0, 2);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

@@ -270,7 +270,12 @@ static bool s_complain_of_clocks (const dt_group_t *config, const admin_node_t *
 {
     bool any = false;
     for (uint32_t i = 0; i < config->members_count; i++) {
-        if (states[i].clock_ahead_node != 0) {
+        if (states[i].clock_ahead_node == config->members[i].id) {
+            dtctl_complain ("unhealthy: the wall clock of node %" PRIu32 " was %.1f s ahead of most "
+                            "others in the last ten minutes; check its time synchronization",
+                            config->members[i].id, (double) states[i].clock_jump_ms / 1000);
+            any = true;
+        } else if (states[i].clock_ahead_node != 0) {
             dtctl_complain ("unhealthy: the wall clock of node %" PRIu64 " was %.1f s ahead of that "
                             "of node %" PRIu32 " in the last ten minutes, so timers for a time of "
                             "day may fire early or late; check time synchronization",
