@@ -51,6 +51,26 @@ static void s_note (document_caller_t *base, const char *text)
     dtctl_complain ("%s: %s", s_dtctl (base)->command->name, text);
 }
 
+static dt_client_t *s_open (document_caller_t *base, const char *endpoint)
+{
+    enum { CONNECT_MS = 2000 };
+    dt_client_options_t options;
+    dt_client_options_init (&options);
+    options.endpoints = endpoint;
+    options.name = "dtctl";
+    options.connect_timeout_ms = CONNECT_MS;
+    dt_client_t *client = NULL;
+    char error[DTCTL_ERROR_BYTES];
+    const int code = dtctl_open (&s_dtctl (base)->secret, &client, &options, error, sizeof error);
+    return code == DT_SUCCESS ? client : NULL;
+}
+
+static void s_close (document_caller_t *base, dt_client_t *client)
+{
+    (void) base;
+    dt_client_close (&client);
+}
+
 dtctl_caller_t dtctl_caller (dtctl_t *dtctl)
 {
     return (dtctl_caller_t){.base = {.client = dtctl->client,
@@ -60,6 +80,8 @@ dtctl_caller_t dtctl_caller (dtctl_t *dtctl)
                                      .write_options = s_write_options,
                                      .fail = s_fail,
                                      .refuse = s_refuse,
-                                     .note = s_note},
+                                     .note = s_note,
+                                     .open = s_open,
+                                     .close = s_close},
                             .dtctl = dtctl};
 }

@@ -348,6 +348,7 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
     // The general advice about topics and mount points does not fit change feeds.
     explained |= s_says (result, "change feed");
     explained |= s_says (result, "being restored");
+    explained |= s_says (result, "without a message");
     // The same goes for kept versions.
     explained |= s_says (result, "keeps versions") || s_says (result, "kept versions") ||
                  (result && result->operation == DT_OPERATION_VERSIONS_DIFF &&

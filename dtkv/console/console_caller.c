@@ -66,6 +66,22 @@ static void s_note (document_caller_t *base, const char *text)
     }
 }
 
+static dt_client_t *s_open (document_caller_t *base, const char *endpoint)
+{
+    const console_asker_t asker = console_call_asker (((console_caller_t *) base)->call);
+    char error[CONSOLE_ERROR_BYTES];
+    dt_client_t *client = NULL;
+    const int code =
+        console_clients_take (asker.clients, asker.authorization, endpoint, &client, error);
+    return code == DT_SUCCESS ? client : NULL;
+}
+
+static void s_close (document_caller_t *base, dt_client_t *client)
+{
+    console_clients_give_back (console_call_asker (((console_caller_t *) base)->call).clients,
+                               client);
+}
+
 bool console_caller_init (console_caller_t *self, console_call_t *call)
 {
     *self = (console_caller_t){.base = {.client = call->client,
@@ -74,7 +90,9 @@ bool console_caller_init (console_caller_t *self, console_call_t *call)
                                         .write_options = s_write_options,
                                         .fail = s_fail,
                                         .refuse = s_refuse,
-                                        .note = s_note},
+                                        .note = s_note,
+                                        .open = s_open,
+                                        .close = s_close},
                                .call = call};
     const int code = dt_client_limits (call->client, &self->base.limits);
     if (code != DT_SUCCESS) {

@@ -38,6 +38,9 @@ struct document_caller {
     int (*refuse) (document_caller_t *self, document_fault_t fault, const char *why);
     // Tell the user something that does not stop the work.
     void (*note) (document_caller_t *self, const char *text);
+    // Connect to one node with the same permissions, for `close` to end. NULL if that fails.
+    dt_client_t *(*open) (document_caller_t *self, const char *endpoint);
+    void (*close) (document_caller_t *self, dt_client_t *client);
 };
 
 // Call `fail`, and free the result.

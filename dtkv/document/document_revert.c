@@ -326,6 +326,10 @@ static int s_send_patch (const document_revert_t *self, uint64_t *index)
         const size_t skipped = path.bytes + (path.bytes > 0 && name.bytes > 0);
         path = dt_bytes ((const char *) name.data - skipped, skipped + name.bytes);
     }
+    if (result && code == DT_MOUNT_POINT && result->message.bytes == 0 && patch.message.bytes > 0) {
+        result->message = dt_text ("revert it without a message, or revert the subtrees beside the "
+                                   "mount point one by one");
+    }
     int rc = 0;
     if (result && code == DT_SUCCESS) {
         *index = result->index;

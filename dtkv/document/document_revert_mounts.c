@@ -1,11 +1,13 @@
 #include "dtkv/document/document_revert_mounts.h"
 
+#include <inttypes.h>
 #include <jansson.h>
 
 #include "dtkv/client/calls/client_seek.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/document/document_clocks.h"
 
 // A revert leaves these alone in any group.
 enum { NOT_REVERTED = DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_TOPIC };
@@ -38,18 +40,29 @@ static uint64_t s_time_below (document_caller_t *caller, const dt_call_options_t
     return time_ms;
 }
 
-// The time of an index in the group of a path, or an earlier time. The write with that index may lie
-// outside the path, where the caller may have no permission.
-static uint64_t s_time_of (document_caller_t *caller, dt_bytes_t path, uint64_t index)
+// The group is 0 if it is the client's own. False if the path cannot be read.
+static bool s_find_group (document_caller_t *caller, dt_bytes_t path, uint32_t *group)
 {
+    const dt_call_options_t options = caller->options (caller, 0);
+    dt_result_t *result = NULL;
+    const bool is_known = dt_client_get (caller->client, path, &options, &result) == DT_SUCCESS;
+    *group = is_known ? result->group : 0;
+    dt_result_free (&result);
+    return is_known;
+}
+
+// The time of an index in the group of a path, or an earlier time; 0 if none is known. The write with
+// that index may lie outside the path, where the caller may have no permission.
+static uint64_t s_time_of (document_caller_t *caller, dt_bytes_t path, uint64_t index,
+                           uint32_t *group)
+{
+    if (!s_find_group (caller, path, group)) {
+        return 0;
+    }
     dt_call_options_t options = caller->options (caller, DT_KEYS_ONLY | DT_META);
     const uint64_t time_ms = s_time_below (caller, &options, path, index);
-    const dt_call_options_t plain = caller->options (caller, 0);
-    dt_result_t *result = NULL;
-    const bool has_group = dt_client_get (caller->client, path, &plain, &result) == DT_SUCCESS;
-    options.group = has_group ? result->group : 0;
-    dt_result_free (&result);
-    return s_most (time_ms, has_group ? s_time_below (caller, &options, dt_text (""), index) : 0);
+    options.group = *group;
+    return s_most (time_ms, s_time_below (caller, &options, dt_text (""), index));
 }
 
 // Add the path of an item that was listed below `path` to an array of strings.
@@ -171,17 +184,80 @@ static bool s_has_lost_nothing (document_caller_t *caller, dt_bytes_t path, cons
     return is_whole;
 }
 
+// The comparison of the mounted subtrees with one index.
+typedef struct {
+    document_clocks_t clocks;
+    uint64_t index;
+    uint64_t time_ms;   // Of the index; 0 if it is not known.
+    bool has_clocks;    // For the group that was looked at last: all clocks could be read,
+    uint64_t behind_ms; // and its clocks may be so far behind.
+} s_check_t;
+
 // `mounts` has the path of one mount point, and gets those of the mount points behind it.
-static bool s_is_unchanged (document_caller_t *caller, json_t *mounts, uint64_t time_ms)
+static bool s_is_unchanged (s_check_t *self, json_t *mounts)
 {
+    document_caller_t *caller = self->clocks.caller;
     bool is_unchanged = true;
     for (size_t i = 0; is_unchanged && i < json_array_size (mounts); i++) {
         const dt_bytes_t path = s_path_at (mounts, i);
-        s_scan_t scan = {.time_ms = time_ms, .mounts = mounts};
-        is_unchanged = s_scan (&scan, caller, path);
+        uint32_t group;
+        if (!s_find_group (caller, path, &group)) {
+            return false;
+        }
+        self->has_clocks = document_clocks_behind (&self->clocks, group, &self->behind_ms);
+        s_scan_t scan = {.time_ms = self->time_ms - self->behind_ms, .mounts = mounts};
+        is_unchanged =
+            self->has_clocks && self->behind_ms < self->time_ms && s_scan (&scan, caller, path);
         const bool has_never_lost = scan.child_events + 1 == scan.entries;
         is_unchanged = is_unchanged && (has_never_lost || s_has_lost_nothing (caller, path, &scan));
     }
+    return is_unchanged;
+}
+
+static void s_say_left_out (const s_check_t *self, dt_bytes_t path, const dt_node_t *mount)
+{
+    uint32_t group = 0;
+    (void) dt_node_group (mount, &group);
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text,
+                      "is left out, because it is in another group; revert it separately, with an "
+                      "index of group %" PRIu32,
+                      group);
+    if (!self->has_clocks) {
+        dt_buffer_printf (&text, ". It may be unchanged, but a voter has not reported its clock: "
+                                 "it is down, too old, or cannot be reached from here");
+    } else if (self->behind_ms > 0) {
+        dt_buffer_printf (&text,
+                          ". It may be unchanged, but the nodes' clocks differ by up to %.3f s; "
+                          "check time synchronization",
+                          (double) self->behind_ms / 1000);
+    }
+    dt_buffer_append (&text, "", 1);
+    document_note_at (self->clocks.caller, path, (const char *) text.data);
+    dt_buffer_deinit (&text);
+}
+
+// Returns whether the subtree at a mount point below `path` is unchanged.
+static bool s_say_mount (s_check_t *self, dt_bytes_t path, const dt_list_item_t *item)
+{
+    document_caller_t *caller = self->clocks.caller;
+    if (self->time_ms == 0) {
+        self->time_ms = s_time_of (caller, path, self->index, &self->clocks.group);
+    }
+    self->has_clocks = true;
+    self->behind_ms = 0;
+    json_t *mounts = json_array ();
+    s_add_path (mounts, path, item->name);
+    const bool is_unchanged = item->node.meta.modify_index <= self->index &&
+                              item->node.meta.modify_time_ms <= self->time_ms &&
+                              s_is_unchanged (self, mounts);
+    if (is_unchanged) {
+        document_note_at (caller, s_path_at (mounts, 0),
+                          "is in another group, and has not changed since then");
+    } else {
+        s_say_left_out (self, s_path_at (mounts, 0), &item->node);
+    }
+    json_decref (mounts);
     return is_unchanged;
 }
 
@@ -193,23 +269,11 @@ bool document_revert_say_mounts (document_caller_t *caller, dt_bytes_t path, uin
     dt_list_item_t item;
     int code;
     bool is_whole = true;
-    uint64_t time_ms = 0;
+    s_check_t check = {.clocks.caller = caller, .index = index};
     while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        if (!s_leads_elsewhere (&item.node)) {
-            continue;
-        }
-        json_t *mounts = json_array ();
-        s_add_path (mounts, path, item.name);
-        time_ms = time_ms ? time_ms : s_time_of (caller, path, index);
-        const bool is_unchanged =
-            item.node.meta.modify_time_ms <= time_ms && s_is_unchanged (caller, mounts, time_ms);
-        document_note_at (caller, s_path_at (mounts, 0),
-                          is_unchanged ? "is in another group, and has not changed since then"
-                                       : "is left out, because it is in another group; revert it "
-                                         "separately, with an index of that group");
-        json_decref (mounts);
-        is_whole &= is_unchanged;
+        is_whole &= !s_leads_elsewhere (&item.node) || s_say_mount (&check, path, &item);
     }
+    document_clocks_deinit (&check.clocks);
     if (!dt_list_done (list) && code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR) {
         caller->note (caller, "could not look for mount points; other groups are left out");
         is_whole &= code == DT_DENIED;

@@ -1,7 +1,8 @@
 // document_revert_mounts - finds out whether the subtrees that a revert cannot reach have changed.
 //
 // An index means nothing in another group. So the time of the index is compared with the times of
-// the changes in that group, by the clocks of the two leaders. What cannot be dated counts as changed.
+// the changes in that group, less the measured difference of their clocks. What cannot be dated counts as
+// changed.
 
 #ifndef DOCUMENT_REVERT_MOUNTS_H
 #define DOCUMENT_REVERT_MOUNTS_H

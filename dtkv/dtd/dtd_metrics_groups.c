@@ -48,7 +48,7 @@ static void s_add_item (metrics_text_t *text, const char *labels, const dt_statu
     if (item->kind == DT_STATUS_OTHER || item->kind == DT_STATUS_NIL || s_is_name (item) ||
         s_is (item->name, "snapshot_alarms") || // It is a metric of the node.
         s_is (item->name, "clock_jump_ms") ||   // So is this.
-        s_is (item->name, "clock_ahead_node") ||
+        s_is (item->name, "clock_ahead_node") || s_is (item->name, "wall_ms") ||
         (item->kind == DT_STATUS_TEXT && !s_judge (item, &suffix, &value))) {
         return;
     }

@@ -138,6 +138,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
         {"snapshot_bytes", status.snapshot_bytes},
         {"snapshot_alarms",
          self->options.snapshot_alarms ? atomic_load (self->options.snapshot_alarms) : 0},
+        {"wall_ms", (uint64_t) self->env->wall_ms (self->env)},
         {"clock_jump_ms",
          self->options.measures ? raft_wall_watch_alarm_ms (self->options.measures->wall) : 0},
         {"clock_ahead_node",

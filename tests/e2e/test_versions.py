@@ -249,6 +249,9 @@ def test_revert_fails_only_if_a_mounted_subtree_has_changed(workspace: Workspace
         said = "app.m is left out" if code else "has not changed"
         _says(_run(node, f"revert app {index}", code), said)
     check_equal(_run(node, "get app.url").lines, ["good"])
+    _put(node, "app.url bad")
+    said = _run(node, f"revert app {index} -m why", 4).err
+    check("revert it without a message" in said and "unmount" not in said, said)
     _put(node, "app.m.last good")
     index = _put(node, "elsewhere 1")
     _run(node, "rm app.m.last")

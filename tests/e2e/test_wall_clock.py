@@ -81,5 +81,55 @@ def test_a_leader_that_starts_with_a_wrong_clock_raises_the_alarm(workspace: Wor
     check("clocks differ" in ran.text and "the wall clock of node 3 was 86" in ran.err, ran)
 
 
+def _with_clock_of_node_3(workspace: Workspace, hours: int, **settings: str) -> Cluster:
+    cluster, clock = Cluster(workspace, **settings).start(), Path(workspace.path, "clock")
+    cluster.nodes[3].stop()
+    clock.symlink_to(str(hours * HOUR_S))
+    _start_with_faults(cluster.nodes[3], FAKE_CLOCK=str(clock))
+    return cluster
+
+
+def _lead(cluster: Cluster, group: int, number: int) -> None:
+    words = ("--group", str(group), "transfer-leader", str(number))
+    until(lambda: cluster.ctl(*words, code=None).code == 0, "it leads")
+
+
+def test_the_node_whose_clock_is_in_the_minority_is_marked(workspace: Workspace) -> None:
+    cluster = _with_clock_of_node_3(workspace, 24)
+    _lead(cluster, 1, 1)
+    cluster.ctl("topic", "add", "t")
+    cluster.settle()
+    due = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + HOUR_S))
+    cluster.ctl("timer", "set", "t", "at", "--at", due, "early")
+    for number in (1, 2):
+        cluster.nodes[number].wait_log("the wall clock of node 3 is")
+    ran = cluster.ctl("cluster", code=6)
+    check_equal([line[0] for line in ran.lines if "clocks differ" in line], ["3"])
+    check("ahead of most others" in ran.err, ran.err)
+
+
+def test_revert_allows_for_the_clocks_of_a_mounted_group(workspace: Workspace) -> None:
+    cluster = _with_clock_of_node_3(workspace, -1, groups="1,2")
+    _lead(cluster, 1, 1)
+    _lead(cluster, 2, 3)
+    cluster.ctl("mount", "-p", "app.m", "2")
+
+    def mark() -> str:
+        cluster.ctl("put", "app.m.k", "before")
+        cluster.ctl("put", "app.k", "before")
+        return str(cluster.ctl("put", "app.k", "good", "-o", "json").record()["index"])
+
+    index = mark()
+    cluster.ctl("put", "app.m.k", "after")
+    _lead(cluster, 2, 1)  # The wrong clock is no longer that of a leader.
+    said = cluster.ctl("revert", "app", index, code=1).err
+    check("an index of group 2" in said and "clocks differ by up to 3" in said, said)
+    cluster.nodes[3].stop()
+    said = cluster.ctl("revert", "app", index, code=1).err
+    check("a voter has not reported its clock" in said, said)
+    cluster.nodes[3].start()
+    check("has not changed" in cluster.ctl("revert", "app", mark()).err, "the clocks agree")
+
+
 if __name__ == "__main__":
     lib.main(globals())
