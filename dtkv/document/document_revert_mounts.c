@@ -189,8 +189,8 @@ typedef struct {
     document_clocks_t clocks;
     uint64_t index;
     uint64_t time_ms;   // Of the index; 0 if it is not known.
-    bool has_clocks;    // For the group that was looked at last: all clocks could be read,
-    uint64_t behind_ms; // and its clocks may be so far behind.
+    bool has_clocks;    // All clocks could be read for the present mount point.
+    uint64_t behind_ms; // The clocks of the group that was looked at last may be so far behind.
 } s_check_t;
 
 // `mounts` has the path of one mount point, and gets those of the mount points behind it.
@@ -204,10 +204,9 @@ static bool s_is_unchanged (s_check_t *self, json_t *mounts)
         if (!s_find_group (caller, path, &group)) {
             return false;
         }
-        self->has_clocks = document_clocks_behind (&self->clocks, group, &self->behind_ms);
+        self->has_clocks &= document_clocks_behind (&self->clocks, group, &self->behind_ms);
         s_scan_t scan = {.time_ms = self->time_ms - self->behind_ms, .mounts = mounts};
-        is_unchanged =
-            self->has_clocks && self->behind_ms < self->time_ms && s_scan (&scan, caller, path);
+        is_unchanged = self->behind_ms < self->time_ms && s_scan (&scan, caller, path);
         const bool has_never_lost = scan.child_events + 1 == scan.entries;
         is_unchanged = is_unchanged && (has_never_lost || s_has_lost_nothing (caller, path, &scan));
     }
@@ -223,10 +222,7 @@ static void s_say_left_out (const s_check_t *self, dt_bytes_t path, const dt_nod
                       "is left out, because it is in another group; revert it separately, with an "
                       "index of group %" PRIu32,
                       group);
-    if (!self->has_clocks) {
-        dt_buffer_printf (&text, ". It may be unchanged, but a voter has not reported its clock: "
-                                 "it is down, too old, or cannot be reached from here");
-    } else if (self->behind_ms > 0) {
+    if (self->behind_ms > 0) {
         dt_buffer_printf (&text,
                           ". It may be unchanged, but the nodes' clocks differ by up to %.3f s; "
                           "check time synchronization",
@@ -252,8 +248,11 @@ static bool s_say_mount (s_check_t *self, dt_bytes_t path, const dt_list_item_t 
                               item->node.meta.modify_time_ms <= self->time_ms &&
                               s_is_unchanged (self, mounts);
     if (is_unchanged) {
-        document_note_at (caller, s_path_at (mounts, 0),
-                          "is in another group, and has not changed since then");
+        document_note_at (
+            caller, s_path_at (mounts, 0),
+            self->has_clocks ? "is in another group, and has not changed since then"
+                             : "is in another group, and has not changed since then, provided that "
+                               "the voters which did not report their clocks had the right time");
     } else {
         s_say_left_out (self, s_path_at (mounts, 0), &item->node);
     }

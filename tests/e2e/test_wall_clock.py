@@ -125,8 +125,8 @@ def test_revert_allows_for_the_clocks_of_a_mounted_group(workspace: Workspace) -
     said = cluster.ctl("revert", "app", index, code=1).err
     check("an index of group 2" in said and "clocks differ by up to 3" in said, said)
     cluster.nodes[3].stop()
-    said = cluster.ctl("revert", "app", index, code=1).err
-    check("a voter has not reported its clock" in said, said)
+    said = cluster.ctl("revert", "app", mark()).err
+    check("has not changed" in said and "did not report their clocks" in said, said)
     cluster.nodes[3].start()
     check("has not changed" in cluster.ctl("revert", "app", mark()).err, "the clocks agree")
 
