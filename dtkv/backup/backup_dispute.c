@@ -28,6 +28,7 @@ typedef enum { S_UNKNOWN, S_ABSENT, S_PRESENT } s_presence_t;
 typedef struct {
     const backup_outline_t *group; // NULL if that is not known.
     const dtkv_mount_t *entry;     // The first mount point at the path itself; NULL if none is.
+    uint32_t holder;               // The group that has `entry`, or 0.
     bool is_dead_end;              // The group says that the subtree has left it.
 } s_route_t;
 
@@ -45,6 +46,7 @@ void backup_outlines_deinit (backup_outlines_t *self)
     }
     free (self->groups);
     backup_directories_deinit (&self->disputed);
+    dt_buffer_deinit (&self->copies);
     *self = (backup_outlines_t){0};
 }
 
@@ -112,7 +114,10 @@ static s_route_t s_route (const backup_outlines_t *all, const dt_buffer_t *path)
             route.is_dead_end = mount != NULL;
             break;
         }
-        route.entry = !route.entry && mount->path_bytes == path->bytes ? mount : route.entry;
+        if (!route.entry && mount->path_bytes == path->bytes) {
+            route.entry = mount;
+            route.holder = route.group->id;
+        }
         route.group = s_group (all, mount->group);
     }
     return route;
@@ -240,41 +245,47 @@ static bool s_is_forgotten_target (const backup_outlines_t *all, const backup_ou
     return is_forgotten;
 }
 
-// The commands that lead clients to `group` instead of `served`.
-static void s_advise_mount (s_search_t *self, const backup_outline_t *group, s_route_t served,
-                            bool has_copy)
+static void s_advise_repair (s_search_t *self, uint32_t kept, uint32_t dropped)
 {
     const char *shown = (const char *) self->shown.data;
-    if (served.entry) {
-        dt_buffer_printf (self->lines, "`dtctl unmount --force %s`, then ", shown);
-    } else if (has_copy) {
-        dt_buffer_printf (self->lines,
-                          "`dtctl export %s FOLDER` if clients have written to the older copy, "
-                          "`dtctl topic rm` for each topic in it, then ",
-                          shown);
-    }
-    dt_buffer_printf (self->lines, "`dtctl mount %s %s %" PRIu32 "`",
-                      has_copy && !served.entry ? "--replace" : "-p", shown, group->id);
+    dt_buffer_printf (
+        self->lines,
+        "If clients have written to the copy in group %" PRIu32 ", first save it with `dtctl "
+        "--group %" PRIu32 " export %s FOLDER --skip-ok`, and each topic with `dtctl --group "
+        "%" PRIu32 " read TOPIC -o json`. Run `dtctl mount --repair %s %" PRIu32 "`, which removes "
+        "that copy. Then keep only the saved files and lines that you want back, and pass them to "
+        "`dtctl import FOLDER --to %s` and `dtctl publish TOPIC --input json`",
+        dropped, dropped, shown, dropped, shown, kept, shown);
 }
 
-static void s_advise_removal (s_search_t *self, const backup_outline_t *group)
+// `newer` is NULL unless a move shows which copy that is.
+static void s_add_copies (s_search_t *self, const backup_outline_t *group, s_route_t served,
+                          const backup_outline_t *newer)
 {
-    dt_buffer_printf (self->lines,
-                      "`dtctl --group %" PRIu32 " topic rm` for each topic in it, then `dtctl "
-                      "--group %" PRIu32 " rm -r %s`",
-                      group->id, group->id, self->shown.data);
+    const backup_copies_t copies = {
+        .number = self->count,
+        .served = served.group->id,
+        .other = group->id,
+        .holder = served.holder,
+        .newer = newer ? newer->id : 0,
+        .switch_index = newer && !newer->is_revived ? newer->switch_index : 0,
+    };
+    dt_buffer_append (&self->all->copies, &copies, sizeof copies);
 }
 
 // Clients reach `served`, although the subtree belongs in `group`.
 static void s_tell_unreached (s_search_t *self, const backup_outline_t *group, s_route_t served,
                               const dt_buffer_t *path, bool has_copy)
 {
-    (void) s_begin (self, path);
+    const char *shown = s_begin (self, path);
     dt_buffer_printf (
-        self->lines,
-        "its newest data is in group %" PRIu32 ", but clients %s group %" PRIu32 ". Run ",
+        self->lines, "its newest data is in group %" PRIu32 ", but clients %s group %" PRIu32 ". ",
         group->id, has_copy ? "reach an older copy in" : "look for it in", served.group->id);
-    s_advise_mount (self, group, served, has_copy);
+    if (has_copy) {
+        s_advise_repair (self, group->id, served.group->id);
+    } else {
+        dt_buffer_printf (self->lines, "Run `dtctl mount -p %s %" PRIu32 "`", shown, group->id);
+    }
     s_end (self);
 }
 
@@ -282,21 +293,16 @@ static void s_tell_unreached (s_search_t *self, const backup_outline_t *group, s
 static void s_tell_second_copy (s_search_t *self, const backup_outline_t *group, s_route_t served,
                                 const dt_buffer_t *path)
 {
+    const bool is_older = s_is_newer (served.group, group);
+    s_add_copies (self, group, served, is_older ? served.group : NULL);
     (void) s_begin (self, path);
-    dt_buffer_printf (self->lines, "clients reach it in group %" PRIu32 ", but group %" PRIu32,
-                      served.group->id, group->id);
-    if (s_is_newer (served.group, group)) {
-        dt_buffer_printf (self->lines,
-                          " has an older copy, which clients that remember it may use. Run ");
-    } else {
-        dt_buffer_printf (self->lines,
-                          " has a copy too. Compare them. If that of group %" PRIu32
-                          " is newer, run ",
-                          group->id);
-        s_advise_mount (self, group, served, true);
-        dt_buffer_printf (self->lines, ". Otherwise run ");
-    }
-    s_advise_removal (self, group);
+    dt_buffer_printf (self->lines,
+                      "clients reach it in group %" PRIu32 ", but group %" PRIu32 " has %s. ",
+                      served.group->id, group->id,
+                      is_older ? "an older copy, which clients that remember it may use"
+                               : "a copy too. Compare them. If the second is newer, swap the two "
+                                 "groups in the following commands");
+    s_advise_repair (self, served.group->id, group->id);
     s_end (self);
 }
 
@@ -339,6 +345,9 @@ static bool s_check_directory (s_search_t *self, backup_outline_t *group,
     const size_t former = s_former_mount (self->all, group->id, path);
     if (is_same || (former != 0 ? former == path->bytes && !route.entry
                                 : is_forgotten && !has_copy && directory->has_content)) {
+        if (has_copy) {
+            s_add_copies (self, group, route, is_same ? group : NULL);
+        }
         s_tell_unreached (self, group, route, path, has_copy);
         return false;
     }

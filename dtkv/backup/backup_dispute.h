@@ -39,6 +39,16 @@ typedef struct {
     dtkv_mounts_t mounts;  // Owned. Group 0 marks a subtree that has left the group.
 } backup_outline_t;
 
+// A path at which two groups have a directory.
+typedef struct {
+    size_t number;         // Of its line, and of its path in `disputed`.
+    uint32_t served;       // The group that the mount points lead to.
+    uint32_t other;        // The group that they do not lead to.
+    uint32_t holder;       // The group that has a mount point at this very path; or 0.
+    uint32_t newer;        // The one of the two that has certainly received it by a move; or 0.
+    uint64_t switch_index; // Of that group, unless it has been revived; otherwise 0.
+} backup_copies_t;
+
 // All zero is empty.
 typedef struct {
     backup_outline_t *groups; // Owned.
@@ -46,6 +56,7 @@ typedef struct {
     uint32_t first_group;            // The group that holds the root.
     const cluster_catalog_t *before; // Borrowed: a catalog from before a revival. May be NULL.
     dt_buffer_t disputed; // The search adds a backup_directory_t with each path that it reports.
+    dt_buffer_t copies;   // It adds a backup_copies_t too if there are two copies.
 } backup_outlines_t;
 
 // Add an empty outline. The pointer is valid until the next one is added.

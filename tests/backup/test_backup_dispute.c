@@ -85,10 +85,17 @@ static void s_mount (uint32_t id, const char *path, uint32_t target)
 static void s_expect (const char *words)
 {
     dt_buffer_clear (&s_lines);
+    dt_buffer_clear (&s_all.copies);
     s_reads = 0;
     const backup_tree_reader_t reader = {s_find, s_list, NULL, 0};
     ck_assert_uint_eq (backup_dispute_find (&s_all, &reader, &s_lines), words != NULL);
     ck_assert_msg (!words || strstr ((const char *) s_lines.data, words), "%s", s_lines.data);
+}
+
+static backup_copies_t s_copies (void)
+{
+    ck_assert_uint_eq (s_all.copies.bytes, sizeof (backup_copies_t));
+    return *(const backup_copies_t *) s_all.copies.data;
 }
 
 START_TEST (a_source_that_missed_the_move_serves_an_older_copy)
@@ -99,9 +106,15 @@ START_TEST (a_source_that_missed_the_move_serves_an_older_copy)
         s_directory (id, "app.db.inner", MOVED);
     }
     s_group (2)->switch_index = 20;
-    s_expect ("then `dtctl mount --replace app.db 2`");
+    s_expect ("Run `dtctl mount --repair app.db 2`");
+    ck_assert (s_copies ().newer == 2 && s_copies ().switch_index == 20);
+    s_group (2)->is_revived = true; // It may have lost writes that the older copy has.
+    s_expect ("`dtctl --group 1 export app.db FOLDER --skip-ok`");
+    ck_assert (s_copies ().newer == 2 && s_copies ().switch_index == 0);
+    s_group (2)->is_revived = false;
     s_group (1)->switch_index = BACKUP_DISPUTE_LEAP + 9; // It has moved something else since.
     s_expect ("Compare them");
+    ck_assert (s_copies ().newer == 0 && s_copies ().switch_index == 0);
     s_group (1)->is_known = false;
     s_expect (NULL);
 }
@@ -113,7 +126,9 @@ START_TEST (a_mounted_source_that_missed_the_move_keeps_an_older_copy)
     s_directory (2, "db", MOVED);
     s_directory (3, "db", MOVED);
     s_group (3)->switch_index = 20;
-    s_expect ("may use. Run `dtctl --group 2 topic rm`");
+    s_expect ("`dtctl --group 2 export db FOLDER --skip-ok`");
+    s_expect ("Run `dtctl mount --repair db 3`");
+    ck_assert (s_copies ().newer == 3 && s_copies ().other == 2 && s_copies ().holder == 1);
 }
 END_TEST
 

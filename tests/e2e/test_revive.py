@@ -3,6 +3,7 @@
 
 import os
 import shutil
+import subprocess
 
 import lib
 from lib import check, check_equal, until
@@ -77,6 +78,64 @@ def test_lost_groups_are_revived_and_the_old_majority_is_refused(workspace):
     world.check_tidy()
 
 
+def hold_lock(world, number, path):
+    command = ("--endpoint", world.nodes[number].endpoint, "lock", path, "--lease", "60s")
+    environment = {**os.environ, "HOME": world.home}
+    holder = subprocess.Popen([world.ctl, *command], stdout=subprocess.PIPE, env=environment)
+    world.workspace.processes.append(holder)
+    check(holder.stdout.readline(), "the lock is granted")
+
+
+def test_a_revival_finishes_the_moves_that_the_survivor_has_missed(workspace):
+    world = World(workspace)
+    world.catalog()
+    for number in (4, 5):
+        world.admit(number)
+    world.add_group(7, "--voters", "3,4,5")
+    world.add_group(8, "--voters", "1")
+    world.do("mount", "app", 7)
+    targets = {"up": 1, "app.down": 8, "app.refused": 8}
+    for path in targets:
+        world.do("put", "-p", f"{path}.db.host", "old")
+        world.do("topic", "add", f"{path}.log")
+        world.do("publish", f"{path}.log", "old")
+    world.do("move-subtree", "up", "--to", 7)
+    world.do("versions", "app.refused", "--count", 2)  # This forbids a mount point.
+    hold_lock(world, 3, "app.down.lock")
+    world.ask_locally(5, "--group", "7", "get", "mark")
+    world.nodes[5].stop()
+    world.do("versions", "app.refused", "--off", "--yes")
+    for path, group in targets.items():
+        world.do("move-subtree", path, "--to", group)
+        world.do("put", f"{path}.db.host", "new")
+    for number in (3, 4):
+        world.nodes[number].kill()
+    world.nodes[5].start(wait=False)
+    until(lambda: world.do("group", "revive", 7, "-n", code=None).code == 0, "it counts as lost")
+
+    said = world.do("group", "revive", 7, "--dry-run").err
+    check("move of up to group 1. The revival will remove" in said, said)
+    said = world.do("group", "revive", 7, "--yes").err
+    check_equal(said.count("Its older copy was removed"), 2, said)
+    check("keeps versions" in said and "`dtctl mount --repair app.refused 8`" in said, said)
+    check_equal(world.do("get", "app.refused.db.host").text.strip(), "old")
+    check_equal(world.do("read", "app.refused.log").lines, ["old"])
+
+    world.do("versions", "app.refused", "--off", "--yes")
+    hold_lock(world, 5, "app.refused.lock")
+    refused(world, "`dtctl mount --repair app.refused 8`", "mount", "--replace", "app.refused", 8)
+    refused(world, "has the older copy", "mount", "--repair", "app.refused", 7)
+    refused(world, "nothing was changed", "mount", "--repair", "app", 7)
+    world.do("mount", "--repair", "app.refused", 8)
+    for path in targets:
+        check_equal(world.do("get", f"{path}.db.host").text.strip(), "new")
+        check_equal(world.do("read", f"{path}.log").lines, ["old"])
+        write = ("put", "-p", f"{path}.db.port", "1")
+        check(world.do(*write, "-o", "json").record()["index"] > 100 * LEAP, "the index rises")
+        refused(world, "another group", "--group", 7, *write)  # As a running client would.
+    check_equal(world.do("mounts").err, "")
+
+
 def test_a_move_that_the_survivor_has_missed_is_named_until_it_is_repaired(workspace):
     world = World(workspace)
     world.catalog()
@@ -89,7 +148,7 @@ def test_a_move_that_the_survivor_has_missed_is_named_until_it_is_repaired(works
     world.do("put", "app.db.host", "new")
     for number in (1, 2, 4):
         world.nodes[number].kill()
-    repair = "`dtctl mount --replace app.db 7`"
+    repair = "`dtctl mount --repair app.db 7`"
 
     folder = workspace.directory("survivors")
     for number in (3, 4):
@@ -102,9 +161,13 @@ def test_a_move_that_the_survivor_has_missed_is_named_until_it_is_repaired(works
     for number in (3, 4):
         world.nodes[number].start(wait=False)
     world.do("--group", 7, "get", "mark")
-    for flag in ("--dry-run", "--yes"):
-        said = world.do("group", "revive", 1, flag).err
-        check(repair in said and "old passwords" in said, said)
+    said = world.do("group", "revive", 1, "--dry-run").err
+    check("will remove its older copy" in said and "old passwords" in said, said)
+    world.nodes[4].stop()  # Without the newer copy, the older one must stay.
+    said = world.do("group", "revive", 1, "--yes").err
+    check("group 7 could not be fully checked" in said and "old passwords" in said, said)
+    world.nodes[4].start(wait=False)
+    world.do("--group", 7, "get", "mark")
     refused(world, repair, "mounts", code=UNAVAILABLE)
     write = ("put", "app.db.port", "1", "-o", "json")
     before = world.do(*write).record()["index"]

@@ -1,16 +1,18 @@
 #include "dtkv/cli/cluster/dtctl_dispute.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_escape.h"
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_dispute.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_peers.h"
+#include "dtkv/cli/cluster/dtctl_repair.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "transport/protocol/msgpack_writer.h"
-#include "transport/protocol/protocol_subtree.h"
 
 enum {
     S_READINGS_MAX = 3,
@@ -24,7 +26,11 @@ typedef struct {
     const cluster_catalog_t *catalog;
     const admin_revival_t *items;
     size_t count;
-    dt_client_t **peers; // For each node of the catalog; opened when a source is on it.
+    dt_client_t **peers;   // For each node of the catalog; opened when a source is on it.
+    bool is_thorough;      // It is not a routine check.
+    backup_outlines_t all; // What the last search has found,
+    dt_buffer_t lines;     // its lines,
+    bool is_sure;          // and whether the search before it has found the same.
 } s_check_t;
 
 // How one group is read.
@@ -36,8 +42,12 @@ typedef struct {
 static s_check_t s_check_begin (const dtctl_t *ctl, const cluster_catalog_t *catalog,
                                 const admin_revival_t *items, size_t count)
 {
-    return (s_check_t){ctl, catalog, items, count,
-                       dt_zalloc (catalog->nodes_count + 1, sizeof (dt_client_t *))};
+    return (s_check_t){.ctl = ctl,
+                       .catalog = catalog,
+                       .items = items,
+                       .count = count,
+                       .peers = dt_zalloc (catalog->nodes_count + 1, sizeof (dt_client_t *)),
+                       .is_thorough = count > 0};
 }
 
 static void s_check_end (s_check_t *self)
@@ -46,6 +56,8 @@ static void s_check_end (s_check_t *self)
         dt_client_close (&self->peers[i]);
     }
     free (self->peers);
+    backup_outlines_deinit (&self->all);
+    dt_buffer_deinit (&self->lines);
 }
 
 static s_reader_t s_open_source (const s_check_t *self, const admin_revival_t *item)
@@ -86,16 +98,16 @@ static s_reader_t s_open (const s_check_t *self, const cluster_group_t *group, b
                                     .read_mode = is_stale ? DT_READ_STALE : 0}};
 }
 
-// Only the numbers of *status are valid afterwards.
-static bool s_read_status (const s_reader_t *reader, protocol_subtree_status_t *status)
+bool dtctl_dispute_read_status (dt_client_t *client, const dt_call_options_t *options,
+                                protocol_subtree_status_t *status)
 {
     dt_buffer_t body = {0};
     dt_result_t *result = NULL;
     msgpack_write_array (&body, 0);
     const bool is_read =
-        reader->client &&
-        dt_client_admin (reader->client, DT_ADMIN_SUBTREE_STATUS, dt_bytes (body.data, body.bytes),
-                         &reader->options, &result) == DT_SUCCESS &&
+        client &&
+        dt_client_admin (client, DT_ADMIN_SUBTREE_STATUS, dt_bytes (body.data, body.bytes), options,
+                         &result) == DT_SUCCESS &&
         protocol_subtree_status_read (status,
                                       (msgpack_slice_t){result->body.data, result->body.bytes});
     dt_result_free (&result);
@@ -204,7 +216,7 @@ static bool s_list_directories (void *readers, size_t group, const dt_buffer_t *
 static void s_read_outline (const s_reader_t *reader, backup_outline_t *outline)
 {
     protocol_subtree_status_t status = {0};
-    outline->is_known = s_read_status (reader, &status) &&
+    outline->is_known = dtctl_dispute_read_status (reader->client, &reader->options, &status) &&
                         status.departure.phase != PROTOCOL_SUBTREE_SWITCHED &&
                         s_read_mounts (reader, &outline->mounts);
     outline->has_sent = status.departure.token != 0;
@@ -212,7 +224,7 @@ static void s_read_outline (const s_reader_t *reader, backup_outline_t *outline)
 }
 
 // Returns the groups that could not be searched in full.
-static dtctl_ids_t s_find (const s_check_t *self, bool is_stale, dt_buffer_t *lines)
+static dtctl_ids_t s_find (s_check_t *self, bool is_stale)
 {
     const cluster_catalog_t *catalog = self->catalog;
     backup_outlines_t all = {.first_group = catalog->first_group,
@@ -229,8 +241,8 @@ static dtctl_ids_t s_find (const s_check_t *self, bool is_stale, dt_buffer_t *li
         }
     }
     const backup_tree_reader_t trees = {s_find_directory, s_list_directories, readers,
-                                        self->count > 0 ? S_REVIVAL_READS : S_ROUTINE_READS};
-    (void) backup_dispute_find (&all, &trees, lines);
+                                        self->is_thorough ? S_REVIVAL_READS : S_ROUTINE_READS};
+    (void) backup_dispute_find (&all, &trees, &self->lines);
     dtctl_ids_t unread = {0};
     for (size_t i = 0; i < all.count; i++) {
         if (!all.groups[i].is_known || all.groups[i].is_cut_short) {
@@ -238,27 +250,26 @@ static dtctl_ids_t s_find (const s_check_t *self, bool is_stale, dt_buffer_t *li
         }
     }
     free (readers);
-    backup_outlines_deinit (&all);
+    backup_outlines_deinit (&self->all);
+    self->all = all;
     return unread;
 }
 
 // The groups are read one after another, so a move can fake a dispute. It must be seen twice.
 // A routine check begins with stale reads, which let idle groups sleep.
-static bool s_tell (s_check_t check)
+static void s_search (s_check_t *self)
 {
-    dt_buffer_t lines = {0};
+    const dt_buffer_t *lines = &self->lines;
     dtctl_ids_t unread = {0};
-    bool is_sure = check.catalog->groups_count < 2;
-    for (int i = 0; !is_sure && i < S_READINGS_MAX; i++) {
-        dt_buffer_t earlier = lines;
-        lines = (dt_buffer_t){0};
-        unread = s_find (&check, i == 0 && check.count == 0, &lines);
-        is_sure = lines.bytes == 0 || (lines.bytes == earlier.bytes &&
-                                       memcmp (lines.data, earlier.data, lines.bytes) == 0);
+    self->is_sure = self->catalog->groups_count < 2;
+    for (int i = 0; !self->is_sure && i < S_READINGS_MAX; i++) {
+        dt_buffer_t earlier = self->lines;
+        self->lines = (dt_buffer_t){0};
+        unread = s_find (self, i == 0 && !self->is_thorough);
+        self->is_sure =
+            lines->bytes == 0 || (lines->bytes == earlier.bytes &&
+                                  memcmp (lines->data, earlier.data, lines->bytes) == 0);
         dt_buffer_deinit (&earlier);
-    }
-    for (size_t at = 0; at < lines.bytes; at += strlen ((const char *) lines.data + at) + 1) {
-        dtctl_complain ("%s", (const char *) lines.data + at);
     }
     if (unread.count > 0) {
         dtctl_view_remark (
@@ -266,27 +277,186 @@ static bool s_tell (s_check_t check)
             "has left in dispute",
             dtctl_ids_text (&unread, "group"));
     }
-    const bool has_any = lines.bytes > 0;
-    dt_buffer_deinit (&lines);
-    s_check_end (&check);
-    return has_any;
 }
 
-bool dtctl_dispute_tell (const dtctl_t *ctl, const admin_cluster_t *view)
+// The line after `line`, or the first one after NULL. NULL at the end.
+static const char *s_next_line (const s_check_t *self, const char *line)
+{
+    const char *first = (const char *) self->lines.data;
+    const size_t at = line ? (size_t) (line - first) + strlen (line) + 1 : 0;
+    return at < self->lines.bytes ? first + at : NULL;
+}
+
+// NULL unless the line with this number is certainly about two copies.
+static const backup_copies_t *s_copies (const s_check_t *self, size_t number)
+{
+    const backup_copies_t *items = (const backup_copies_t *) self->all.copies.data;
+    for (size_t i = 0; self->is_sure && i < self->all.copies.bytes / sizeof *items; i++) {
+        if (items[i].number == number) {
+            return &items[i];
+        }
+    }
+    return NULL;
+}
+
+static dtctl_repair_t s_repair_of (const s_check_t *self, const backup_copies_t *copies,
+                                   uint32_t kept)
+{
+    const backup_directory_t *top =
+        (const backup_directory_t *) self->all.disputed.data + copies->number;
+    return (dtctl_repair_t){.client = self->ctl->client,
+                            .path = dt_bytes (top->path.data, top->path.bytes),
+                            .timeout_ms = self->ctl->timeout_ms,
+                            .kept = kept,
+                            .dropped = kept == copies->served ? copies->other : copies->served,
+                            .is_reached = kept != copies->served,
+                            .holder = copies->holder};
+}
+
+static bool s_has_gone_back (const admin_cluster_t *view)
 {
     bool has_gone_back = false;
     for (size_t i = 0; i < view->catalog.groups_count; i++) {
         const cluster_group_t *group = &view->catalog.groups[i];
         has_gone_back |= group->revival != 0 || group->config_index >= BACKUP_DISPUTE_LEAP;
     }
-    return has_gone_back && view->code != DT_DENIED &&
-           s_tell (s_check_begin (ctl, &view->catalog, NULL, 0));
+    return has_gone_back && view->code != DT_DENIED;
 }
 
-bool dtctl_dispute_tell_revived (const dtctl_t *ctl, const cluster_catalog_t *before,
-                                 const admin_revival_t *items, size_t count)
+bool dtctl_dispute_tell (const dtctl_t *ctl, const admin_cluster_t *view)
 {
-    return count > 0 && s_tell (s_check_begin (ctl, before, items, count));
+    if (!s_has_gone_back (view)) {
+        return false;
+    }
+    s_check_t check = s_check_begin (ctl, &view->catalog, NULL, 0);
+    s_search (&check);
+    for (const char *line = NULL; (line = s_next_line (&check, line));) {
+        dtctl_complain ("%s", line);
+    }
+    const bool has_any = check.lines.bytes > 0;
+    s_check_end (&check);
+    return has_any;
+}
+
+// --- one path ------------------------------------------------------------------------------------
+
+// Search, and return the two copies at the path of which `group` has one, with their line; or NULL.
+static const backup_copies_t *s_search_path (s_check_t *self, dt_bytes_t path, uint32_t group,
+                                             const char **line)
+{
+    self->is_thorough = true;
+    s_search (self);
+    *line = NULL;
+    for (size_t i = 0; (*line = s_next_line (self, *line)); i++) {
+        const backup_copies_t *copies = s_copies (self, i);
+        if (copies && (copies->served == group || copies->other == group)) {
+            const dt_bytes_t found = s_repair_of (self, copies, group).path;
+            if (found.bytes == path.bytes && memcmp (found.data, path.data, path.bytes) == 0) {
+                return copies;
+            }
+        }
+    }
+    return NULL;
+}
+
+bool dtctl_dispute_tell_path (dtctl_t *ctl, dt_bytes_t path, uint32_t group)
+{
+    const admin_cluster_source_t source = dtctl_view_source (ctl, 0);
+    admin_cluster_t view = {0};
+    const char *line = NULL;
+    bool is_disputed = false;
+    if (admin_cluster_view (&view, &source) == DT_SUCCESS && s_has_gone_back (&view)) {
+        s_check_t check = s_check_begin (ctl, &view.catalog, NULL, 0);
+        is_disputed = s_search_path (&check, path, group, &line) != NULL;
+        if (is_disputed) {
+            dtctl_complain ("%s", line);
+        }
+        s_check_end (&check);
+    }
+    admin_cluster_deinit (&view);
+    return is_disputed;
+}
+
+int dtctl_dispute_repair (dtctl_t *ctl, dt_bytes_t path, uint32_t group)
+{
+    admin_cluster_t view = {0};
+    int rc = dtctl_view_get (ctl, 0, &view);
+    s_check_t check = s_check_begin (ctl, &view.catalog, NULL, 0);
+    const char *line;
+    const backup_copies_t *copies = rc ? NULL : s_search_path (&check, path, group, &line);
+    if (copies && (copies->newer == 0 || copies->newer == group)) {
+        const dtctl_repair_t repair = s_repair_of (&check, copies, group);
+        rc = dtctl_repair (&repair);
+    } else if (copies) {
+        dtctl_complain ("mount --repair: nothing was changed, because group %" PRIu32
+                        " has the older copy. Give the group whose copy is to stay: %" PRIu32,
+                        group, copies->newer);
+        rc = DTCTL_EXIT_PRECONDITION;
+    } else if (rc == 0) {
+        dtctl_complain ("mount --repair: nothing was changed, because group %" PRIu32
+                        " is not known to have one of two copies of %.*s. dtctl mounts names the "
+                        "subtrees that need a repair",
+                        group, (int) path.bytes, (const char *) path.data);
+        rc = DTCTL_EXIT_PRECONDITION;
+    }
+    s_check_end (&check);
+    admin_cluster_deinit (&view);
+    return rc;
+}
+
+// --- at a revival --------------------------------------------------------------------------------
+
+// The older copy holds nothing of its own if the move came after all that the survivor had.
+static bool s_settle (const s_check_t *self, const backup_copies_t *copies,
+                      const uint64_t *positions)
+{
+    dtctl_repair_t repair = s_repair_of (self, copies, copies->newer);
+    const admin_revival_t *item = s_revival (self, repair.dropped);
+    if (!item || copies->switch_index <= item->revived.last_index) {
+        return false;
+    }
+    const cluster_group_t *group = cluster_catalog_group (self->catalog, repair.dropped);
+    const dtctl_repair_since_t since = {positions[group - self->catalog->groups],
+                                        item->revived.last_wall_ms,
+                                        item->revived.last_index >= BACKUP_DISPUTE_LEAP};
+    repair.since = &since;
+    repair.client = s_open_source (self, item).client;
+    if (since.position == 0 || !repair.client ||
+        (!item->request.is_dry_run && dtctl_repair (&repair) != 0)) {
+        return false;
+    }
+    dt_buffer_t shown = {0};
+    dt_escape (&shown, repair.path.data, repair.path.bytes, "");
+    dtctl_view_remark ("group %" PRIu32 " has missed the move of %.*s to group %" PRIu32 ". %s",
+                       repair.dropped, (int) shown.bytes, (const char *) shown.data, repair.kept,
+                       item->request.is_dry_run
+                           ? "The revival will remove its older copy and redirect its clients, "
+                             "unless they change that copy first"
+                           : "Its older copy was removed, and its clients are redirected");
+    dt_buffer_deinit (&shown);
+    return true;
+}
+
+bool dtctl_dispute_settle_revived (const dtctl_t *ctl, const cluster_catalog_t *before,
+                                   const admin_revival_t *items, size_t count,
+                                   const uint64_t *positions)
+{
+    if (count == 0) {
+        return false;
+    }
+    s_check_t check = s_check_begin (ctl, before, items, count);
+    s_search (&check);
+    bool has_any = false;
+    const char *line = NULL;
+    for (size_t i = 0; (line = s_next_line (&check, line)); i++) {
+        const backup_copies_t *copies = s_copies (&check, i);
+        if (!copies || !s_settle (&check, copies, positions)) {
+            dtctl_complain ("%s", line);
+            has_any = true;
+        }
+    }
+    s_check_end (&check);
+    return has_any;
 }
 
 bool dtctl_dispute_index_offset (const dtctl_t *ctl, const cluster_catalog_t *catalog,
@@ -295,7 +465,7 @@ bool dtctl_dispute_index_offset (const dtctl_t *ctl, const cluster_catalog_t *ca
     s_check_t check = s_check_begin (ctl, catalog, item, 1);
     const s_reader_t reader = s_open_source (&check, item);
     protocol_subtree_status_t status;
-    const bool is_read = s_read_status (&reader, &status);
+    const bool is_read = dtctl_dispute_read_status (reader.client, &reader.options, &status);
     if (is_read) {
         *offset = status.index_offset;
     }

@@ -62,6 +62,28 @@ static bool s_is_about_feed (const dt_result_t *result)
            memmem (result->message.data, result->message.bytes, words, sizeof words - 1);
 }
 
+static int s_fail_lock (const dtctl_t *self, const char *action)
+{
+    dtctl_complain ("%s %s: a lock is held at or below this path. Wait until it is released, or end "
+                    "it with dtctl unlock --force",
+                    action, self->args.arguments[0]);
+    return DTCTL_EXIT_PRECONDITION;
+}
+
+static int s_repair (dtctl_t *self, dt_bytes_t path, uint32_t group)
+{
+    if (self->group != 0 || dtctl_args_has (&self->args, "parents") ||
+        dtctl_args_has (&self->args, "replace")) {
+        return dtctl_usage (self, "--repair cannot be combined with --group, --parents or --replace");
+    }
+    const int rc = dtctl_dispute_repair (self, path, group);
+    if (rc == 0) {
+        dtctl_mount_update_catalog (self);
+        s_show (self, path, "lives in group", group);
+    }
+    return rc;
+}
+
 int dtctl_mount (dtctl_t *self)
 {
     uint64_t group;
@@ -75,6 +97,9 @@ int dtctl_mount (dtctl_t *self)
     if (rc != 0) {
         return rc;
     }
+    if (dtctl_args_has (&self->args, "repair")) {
+        return s_repair (self, path, (uint32_t) group);
+    }
     uint32_t flags = (dtctl_args_has (&self->args, "parents") ? DT_PARENTS : 0u) |
                      (dtctl_args_has (&self->args, "replace") ? DT_RECURSIVE : 0u);
     dt_call_options_t options = dtctl_call_options (self, flags);
@@ -87,6 +112,13 @@ int dtctl_mount (dtctl_t *self)
                         "; run dtctl unmount first",
                         self->args.arguments[0], there);
         rc = DTCTL_EXIT_PRECONDITION;
+    } else if ((code == DT_HAS_CHILDREN || code == DT_IS_TOPIC || code == DT_IS_LOCK_NODE) &&
+               dtctl_dispute_tell_path (self, path, (uint32_t) group)) {
+        dtctl_complain ("mount %s: nothing was changed; use --repair as described above",
+                        self->args.arguments[0]);
+        rc = DTCTL_EXIT_PRECONDITION;
+    } else if (code == DT_IS_LOCK_NODE) {
+        rc = s_fail_lock (self, "mount");
     } else if (code == DT_HAS_CHILDREN) {
         dtctl_complain ("mount %s: the directory is not empty; export it, mount with --replace "
                         "(which removes its contents), then import it again. To move it with its "
@@ -144,6 +176,10 @@ int dtctl_unmount (dtctl_t *self)
                         self->args.arguments[0], self->args.arguments[0]);
         dt_result_free (&result);
         return DTCTL_EXIT_PRECONDITION;
+    }
+    if (code == DT_IS_LOCK_NODE) {
+        dt_result_free (&result);
+        return s_fail_lock (self, "unmount");
     }
     if (!dt_code_is_success (code)) {
         if (code == DT_UNKNOWN_GROUP) {

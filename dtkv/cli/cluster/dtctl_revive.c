@@ -24,6 +24,7 @@ typedef struct {
     admin_cluster_t view;
     admin_revival_t *items; // Owned.
     size_t count;
+    uint64_t *positions; // Owned. For each group of the catalog, as in dtctl_dispute.h.
     cluster_ids_t moved; // Running nodes that are not at their recorded addresses.
     bool is_all;
     bool undoes_rules; // A node knows of access rules that the revived group lacks.
@@ -162,19 +163,28 @@ static void s_take_newest_records (s_work_t *work)
 }
 
 // Call this after the dry run, while the source is as it was.
-static bool s_undoes_rules (const s_work_t *work, const admin_revival_t *item)
+static void s_read_source (s_work_t *work, const admin_revival_t *item)
 {
     const cluster_catalog_t *catalog = &work->view.catalog;
+    const cluster_group_t *group = cluster_catalog_group (catalog, item->request.group);
+    const bool has_rules = catalog->rules.group == item->request.group;
     uint64_t offset = 0;
-    return catalog->rules.group == item->request.group &&
-           dtctl_dispute_index_offset (work->ctl, catalog, item, &offset) &&
-           catalog->rules.index >
-               item->revived.last_index - offset + (item->revived.revival - 1) * RULES_LEAP;
+    if (!(has_rules || (group && group->is_tree)) ||
+        !dtctl_dispute_index_offset (work->ctl, catalog, item, &offset)) {
+        return;
+    }
+    const uint64_t last = item->revived.last_index - offset;
+    work->undoes_rules |=
+        has_rules && catalog->rules.index > last + (item->revived.revival - 1) * RULES_LEAP;
+    if (group) {
+        work->positions[group - catalog->groups] = last + 1;
+    }
 }
 
-static bool s_tell_disputes (const s_work_t *work)
+static bool s_settle_disputes (const s_work_t *work)
 {
-    return dtctl_dispute_tell_revived (work->ctl, &work->view.catalog, work->items, work->count);
+    return dtctl_dispute_settle_revived (work->ctl, &work->view.catalog, work->items, work->count,
+                                         work->positions);
 }
 
 static void s_describe_nodes (dt_buffer_t *text, const char *what,
@@ -264,8 +274,8 @@ static void s_warn (void)
         "Readers\n"
         "    must open them again, and jobs whose completion was lost are delivered again.\n"
         "  - Lost changes of etcd's users and roles are undone, so old passwords may work again.\n"
-        "  - A move or mount that only the lost nodes knew is undone. dtctl cluster then names\n"
-        "    the subtree, and the commands that repair it.\n",
+        "  - A move or mount that only the lost nodes knew is undone. If this command cannot\n"
+        "    repair that, it names the subtree and the commands to run, as dtctl cluster does.\n",
         stderr);
 }
 
@@ -280,7 +290,7 @@ static bool s_is_confirmed (s_work_t *work)
     }
     fwrite (text.data, 1, text.bytes, stderr);
     dt_buffer_deinit (&text);
-    (void) s_tell_disputes (work);
+    (void) s_settle_disputes (work);
     s_warn ();
     if (dtctl_confirm ("revive, and accept that writes may be lost?")) {
         return true;
@@ -348,7 +358,7 @@ static void s_run (s_work_t *work)
     }
     s_take_newest_records (work);
     for (size_t i = 0; i < work->count; i++) {
-        work->undoes_rules |= s_undoes_rules (work, &work->items[i]);
+        s_read_source (work, &work->items[i]);
     }
     if (!is_dry_run) {
         if (!s_is_confirmed (work)) {
@@ -365,7 +375,7 @@ static void s_run (s_work_t *work)
         s_show (work, &work->items[i]);
     }
     dtctl_output_flush (work->ctl->out);
-    if (s_tell_disputes (work)) {
+    if (s_settle_disputes (work)) {
         dtctl_view_remark ("%s", is_dry_run ? "run those commands only after the revival"
                                             : "repair those subtrees first, because clients get "
                                               "errors or old data there");
@@ -394,12 +404,14 @@ int dtctl_revive (dtctl_t *self, uint32_t group_id)
         work.moved = dtctl_moved_tell (self, catalog);
         const size_t count = work.is_all ? catalog->groups_count : 1;
         work.items = dt_zalloc (count + 1, sizeof *work.items);
+        work.positions = dt_zalloc (catalog->groups_count + 1, sizeof *work.positions);
         for (size_t i = 0; i < count; i++) {
             s_add (&work, work.is_all ? catalog->groups[i].id : group_id);
         }
         s_run (&work);
     }
     free (work.items);
+    free (work.positions);
     admin_cluster_deinit (&work.view);
     return work.rc;
 }

@@ -459,6 +459,9 @@ static const dtctl_command_t s_other_commands[] = {
      "become visible. If mount fails partway, run the same command again to finish it.\n"
      "One request cannot change keys in two groups. For a directory that has keys, use move-subtree.\n"
      "\n"
+     "Use --repair when `dtctl mounts` advises it after a revival or a restore. It removes the other\n"
+     "copy with its topics and locks, redirects running clients to GROUP, and keeps tokens rising.\n"
+     "\n"
      "  dtctl mount sensors 102\n"
      "  dtctl mount -p eu.orders 103\n",
      dtctl_mount_flags, 2, 2, dtctl_mount},

@@ -431,6 +431,8 @@ const dtctl_flag_t dtctl_mount_flags[] = {
     S_FLAG_PARENTS,
     {"replace", 0, NULL, "if PATH is a directory that is not empty, remove everything in it",
      false},
+    {"repair", 0, NULL, "if two groups have a copy of PATH, keep GROUP's and remove the other",
+     false},
     {0},
 };
 const dtctl_flag_t dtctl_unmount_flags[] = {

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "dtkv/client/calls/client_handover.h"
+#include "dtkv/client/calls/client_mount.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_queue.h"
@@ -387,6 +388,27 @@ int dt_client_unmount (dt_client_t *self, dt_bytes_t path, const dt_call_options
     s_mount_t mount;
     int code = s_begin (&mount, self, path, options);
     return s_end (&mount, code ? code : s_unmount (&mount), result_p);
+}
+
+static int s_step (dt_client_t *client, dt_bytes_t path, const s_request_t *request,
+                   const dt_call_options_t *options, dt_result_t **result_p)
+{
+    s_mount_t self = {.client = client, .path = path, .options = *options};
+    return s_end (&self, s_ask (&self, options->group, request), result_p);
+}
+
+int client_mount_make (dt_client_t *self, dt_bytes_t path, uint32_t target,
+                       const dt_call_options_t *options, dt_result_t **result_p)
+{
+    const s_request_t mount = {DT_OPERATION_MOUNT, options->flags, true, target};
+    return s_step (self, path, &mount, options, result_p);
+}
+
+int client_mount_remove (dt_client_t *self, dt_bytes_t path, const dt_call_options_t *options,
+                         dt_result_t **result_p)
+{
+    const s_request_t unmount = {.operation = DT_OPERATION_UNMOUNT};
+    return s_step (self, path, &unmount, options, result_p);
 }
 
 bool dt_node_group (const dt_node_t *node, uint32_t *group)
