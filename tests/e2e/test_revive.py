@@ -130,9 +130,10 @@ def test_a_revival_finishes_the_moves_that_the_survivor_has_missed(workspace):
     for path in targets:
         check_equal(world.do("get", f"{path}.db.host").text.strip(), "new")
         check_equal(world.do("read", f"{path}.log").lines, ["old"])
-        write = ("put", "-p", f"{path}.db.port", "1")
-        check(world.do(*write, "-o", "json").record()["index"] > 100 * LEAP, "the index rises")
-        refused(world, "another group", "--group", 7, *write)  # As a running client would.
+        written = world.do("put", f"{path}.db.port", "1", "-o", "json").record()
+        check(written["index"] > 100 * LEAP, "the index keeps rising")
+    redirects = ["app.down\t8", "app.refused\t8", "up\t0"]  # What running clients are told.
+    check_equal(world.do("--group", 7, "mounts").lines, redirects)
     check_equal(world.do("mounts").err, "")
 
 
