@@ -67,12 +67,8 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
                 'guarded.ask(alice, "get", "sensors.a", node=node, code=None).code == 0 '
                 'for node in (1, 2, 3)), "every node knows alice")',
             ),
-            (
-                "console",  # The same: node 1 may not know the newest principal yet.
-                'guarded.door(1, "put", "k", "1")',
-                'lib.until(lambda: http_.get("/v1/keys/k", Authorization=boss).status == 404, '
-                '"node 1 knows boss"); guarded.door(1, "put", "k", "1")',
-            ),
+            # The released dtctl took a path of 40 characters for a public key, unless it had a `_`.
+            ("console", 'guarded.add("boss", "admin .")', 'guarded.add("the_boss", "admin .")'),
             METRICS_PORT_IN_USE,
             # As in today's test: the measured time includes starting dtctl at least four times.
             ("access", "[change_twice] * 3", "[change_twice] * 20"),

@@ -115,6 +115,8 @@ CHANGED = {
         ("start_stop", "STATUS=waits for a leader", "STATUS=waiting for a leader"),
     ],
     "0.3.0": [
+        # Settings have been added since.
+        ("settings", "sorted(defaults), sorted(VALUES),", "set(VALUES) - set(defaults), set(),"),
         # A revert is complete if the mounted subtree has not changed, so this changes it.
         (
             "http_documents",
