@@ -250,9 +250,10 @@ static bool s_say_mount (s_check_t *self, dt_bytes_t path, const dt_list_item_t 
     if (is_unchanged) {
         document_note_at (
             caller, s_path_at (mounts, 0),
-            self->has_clocks ? "is in another group, and has not changed since then"
-                             : "is in another group, and has not changed since then, provided that "
-                               "the voters which did not report their clocks had the right time");
+            self->has_clocks
+                ? "is in another group, and has not changed since then, by the times of its writes"
+                : "is in another group, and has not changed since then, provided that "
+                  "the voters which did not report their clocks had the right time");
     } else {
         s_say_left_out (self, s_path_at (mounts, 0), &item->node);
     }
