@@ -250,11 +250,14 @@ static void s_advise_repair (s_search_t *self, uint32_t kept, uint32_t dropped)
     const char *shown = (const char *) self->shown.data;
     dt_buffer_printf (
         self->lines,
-        "If clients have written to the copy in group %" PRIu32 ", first save it with `dtctl "
+        "First stop the clients that use this path. "
+        "If they have written to the copy in group %" PRIu32 ", save it with `dtctl "
         "--group %" PRIu32 " export %s FOLDER --skip-ok`, and each topic with `dtctl --group "
         "%" PRIu32 " read TOPIC -o json`. Run `dtctl mount --repair %s %" PRIu32 "`, which removes "
-        "that copy. Then keep only the saved files and lines that you want back, and pass them to "
-        "`dtctl import FOLDER --to %s` and `dtctl publish TOPIC --input json`",
+        "that copy. Then keep only the saved files and lines that you want back, "
+        "without the folders of locks, and pass them to "
+        "`dtctl import FOLDER --to %s` and `dtctl publish TOPIC --input json`. "
+        "Finally start the clients again, so that they also take their locks again",
         dropped, dropped, shown, dropped, shown, kept, shown);
 }
 

@@ -128,6 +128,8 @@ START_TEST (a_mounted_source_that_missed_the_move_keeps_an_older_copy)
     s_group (3)->switch_index = 20;
     s_expect ("`dtctl --group 2 export db FOLDER --skip-ok`");
     s_expect ("Run `dtctl mount --repair db 3`");
+    s_expect ("First stop the clients");
+    s_expect ("Finally start the clients again");
     ck_assert (s_copies ().newer == 3 && s_copies ().other == 2 && s_copies ().holder == 1);
 }
 END_TEST

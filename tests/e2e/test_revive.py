@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
 """Groups that have lost their quorum are revived, on real nodes with encryption and access rules."""
 
+import math
 import os
 import shutil
 import subprocess
+import time
+from unittest import mock
 
 import lib
 from lib import check, check_equal, until
@@ -86,6 +89,18 @@ def hold_lock(world, number, path):
     check(holder.stdout.readline(), "the lock is granted")
 
 
+def clock_at(workspace, moment):
+    """Programs that start in this context see a wall clock that is less than 1 s past `moment`."""
+    link = os.path.join(workspace.path, f"clock-{time.monotonic_ns()}")
+    os.symlink(str(math.ceil(moment - time.time())), link)
+    variables = {
+        "FAKE_CLOCK": link,
+        "LD_PRELOAD": workspace.program("tests/e2e/libfake_host.so"),
+        "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0",
+    }
+    return mock.patch.dict(os.environ, variables)
+
+
 def test_a_revival_finishes_the_moves_that_the_survivor_has_missed(workspace):
     world = World(workspace)
     world.catalog()
@@ -94,17 +109,20 @@ def test_a_revival_finishes_the_moves_that_the_survivor_has_missed(workspace):
     world.add_group(7, "--voters", "3,4,5")
     world.add_group(8, "--voters", "1")
     world.do("mount", "app", 7)
-    targets = {"up": 1, "app.down": 8, "app.refused": 8}
+    targets = {"up": 1, "app.down": 8, "app.refused": 8, "app.forced": 8}
     for path in targets:
         world.do("put", "-p", f"{path}.db.host", "old")
         world.do("topic", "add", f"{path}.log")
         world.do("publish", f"{path}.log", "old")
     world.do("move-subtree", "up", "--to", 7)
-    world.do("versions", "app.refused", "--count", 2)  # This forbids a mount point.
+    by_hand = ("app.refused", "app.forced")
+    for path in by_hand:
+        world.do("versions", path, "--count", 2)  # This forbids a mount point.
     hold_lock(world, 3, "app.down.lock")
     world.ask_locally(5, "--group", "7", "get", "mark")
     world.nodes[5].stop()
-    world.do("versions", "app.refused", "--off", "--yes")
+    for path in by_hand:
+        world.do("versions", path, "--off", "--yes")
     for path, group in targets.items():
         world.do("move-subtree", path, "--to", group)
         world.do("put", f"{path}.db.host", "new")
@@ -115,24 +133,39 @@ def test_a_revival_finishes_the_moves_that_the_survivor_has_missed(workspace):
 
     said = world.do("group", "revive", 7, "--dry-run").err
     check("move of up to group 1. The revival will remove" in said, said)
-    said = world.do("group", "revive", 7, "--yes").err
+    said = world.do("group", "revive", 7, "--yes", code=UNAVAILABLE).err
+    check("group 7 is revived and serving" in said, said)
     check_equal(said.count("Its older copy was removed"), 2, said)
     check("keeps versions" in said and "`dtctl mount --repair app.refused 8`" in said, said)
     check_equal(world.do("get", "app.refused.db.host").text.strip(), "old")
     check_equal(world.do("read", "app.refused.log").lines, ["old"])
 
-    world.do("versions", "app.refused", "--off", "--yes")
+    for path in by_hand:
+        world.do("versions", path, "--off", "--yes")
     hold_lock(world, 5, "app.refused.lock")
     refused(world, "`dtctl mount --repair app.refused 8`", "mount", "--replace", "app.refused", 8)
     refused(world, "has the older copy", "mount", "--repair", "app.refused", 7)
     refused(world, "nothing was changed", "mount", "--repair", "app", 7)
-    world.do("mount", "--repair", "app.refused", 8)
+    repair = ("mount", "--repair", "app.refused", 8)
+    world.do("rm", "app.refused.db.host")  # Now only the topic can be recent.
+    for verb, path in (("publish", "app.refused.log"), ("put", "app.refused.db.late")):
+        before = time.time()
+        world.do(verb, path, "late")
+        with clock_at(workspace, before):
+            refused(world, f"{path} has changed there in the last 10 seconds", *repair)
+        check_equal(world.do("read", "app.refused.log").lines, ["old", "late"])
+    check_equal(world.do("get", "app.refused.db.late").text.strip(), "late")
+    with clock_at(workspace, time.time() + 11):
+        world.do(*repair)
+    world.do("put", "app.forced.db.host", "late")
+    refused(world, "--force needs --repair", "mount", "--force", "app.forced", 8, code=USAGE)
+    world.do("mount", "--repair", "--force", "app.forced", 8)
     for path in targets:
         check_equal(world.do("get", f"{path}.db.host").text.strip(), "new")
         check_equal(world.do("read", f"{path}.log").lines, ["old"])
         written = world.do("put", f"{path}.db.port", "1", "-o", "json").record()
         check(written["index"] > 100 * LEAP, "the index keeps rising")
-    redirects = ["app.down\t8", "app.refused\t8", "up\t0"]  # What running clients are told.
+    redirects = ["app.down\t8", "app.forced\t8", "app.refused\t8", "up\t0"]  # For running clients.
     check_equal(world.do("--group", 7, "mounts").lines, redirects)
     check_equal(world.do("mounts").err, "")
 
@@ -165,8 +198,11 @@ def test_a_move_that_the_survivor_has_missed_is_named_until_it_is_repaired(works
     said = world.do("group", "revive", 1, "--dry-run").err
     check("will remove its older copy" in said and "old passwords" in said, said)
     world.nodes[4].stop()  # Without the newer copy, the older one must stay.
+    warning = "warning: group 7 could not be fully checked"
+    said = world.do("group", "revive", 1, "--dry-run").err
+    check(warning in said and "start it before the revival" in said, said)
     said = world.do("group", "revive", 1, "--yes").err
-    check("group 7 could not be fully checked" in said and "old passwords" in said, said)
+    check(warning in said and "run dtctl mounts" in said and "old passwords" in said, said)
     world.nodes[4].start(wait=False)
     world.do("--group", 7, "get", "mark")
     refused(world, repair, "mounts", code=UNAVAILABLE)

@@ -271,7 +271,15 @@ static void s_search (s_check_t *self)
                                   memcmp (lines->data, earlier.data, lines->bytes) == 0);
         dt_buffer_deinit (&earlier);
     }
-    if (unread.count > 0) {
+    if (unread.count > 0 && self->count > 0) {
+        dtctl_complain ("warning: %s could not be fully checked. If a subtree was moved there, a "
+                        "revived group may serve an old copy of it and accept writes to that copy. "
+                        "%s dtctl mounts as soon as it is back",
+                        dtctl_ids_text (&unread, "group"),
+                        self->items[0].request.is_dry_run
+                            ? "If a group is down, start it before the revival. If you cannot, run"
+                            : "If a group is down, start it, and run");
+    } else if (unread.count > 0) {
         dtctl_view_remark (
             "note: %s could not be fully checked for subtrees that a revival or restore "
             "has left in dispute",
@@ -385,7 +393,8 @@ int dtctl_dispute_repair (dtctl_t *ctl, dt_bytes_t path, uint32_t group)
     const char *line;
     const backup_copies_t *copies = rc ? NULL : s_search_path (&check, path, group, &line);
     if (copies && (copies->newer == 0 || copies->newer == group)) {
-        const dtctl_repair_t repair = s_repair_of (&check, copies, group);
+        dtctl_repair_t repair = s_repair_of (&check, copies, group);
+        repair.is_forced = dtctl_args_has (&ctl->args, "force");
         rc = dtctl_repair (&repair);
     } else if (copies) {
         dtctl_complain ("mount --repair: nothing was changed, because group %" PRIu32

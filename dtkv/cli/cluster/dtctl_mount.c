@@ -93,6 +93,9 @@ int dtctl_mount (dtctl_t *self)
         return dtctl_usage (self, "%s: give the number of a group; dtctl group ls lists the groups",
                             number);
     }
+    if (dtctl_args_has (&self->args, "force") && !dtctl_args_has (&self->args, "repair")) {
+        return dtctl_usage (self, "--force needs --repair");
+    }
     int rc = s_take (self, &path);
     if (rc != 0) {
         return rc;

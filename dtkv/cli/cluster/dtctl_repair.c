@@ -1,6 +1,7 @@
 #include "dtkv/cli/cluster/dtctl_repair.h"
 
 #include <inttypes.h>
+#include <time.h>
 
 #include "base/dt_escape.h"
 #include "dtkv/cli/cluster/dtctl_dispute.h"
@@ -17,6 +18,7 @@ enum {
     S_BATCH_ITEMS = 50,      // With their conditions, they fit the lowest batch-items-max.
     S_CONTENDERS_MAX = 1000, // Of one lock, in one round.
     S_MOVE_POLL_MS = 100,
+    S_QUIET_S = 10,     // A copy with a more recent write is in use.
     S_STORE_CODES = 64, // Lower codes are answers of the store.
     S_STOPPED = -1,     // Not a code of a request: `why` says what has stopped the repair.
 };
@@ -41,12 +43,14 @@ typedef struct {
 typedef struct {
     const dtctl_repair_t *repair;
     dt_call_options_t options; // For the group whose copy goes.
-    uint64_t revival_index;    // UINT64_MAX if changes do not matter.
+    uint64_t since_index;      // Later changes end the repair. UINT64_MAX if they do not matter.
     dt_buffer_t items; // The s_item_t of the copy, parents first, without its top directory.
     dt_buffer_t paths;
     dt_buffer_t why;
     dt_result_t *result; // Of the last request.
     bool is_too_large;   // One request cannot remove the copy.
+    bool is_by_hand;     // The operator has saved the copy, so only recent changes matter.
+    bool has_begun;      // A part of the copy may be gone.
 } s_work_t;
 
 static size_t s_count (const s_work_t *self)
@@ -85,7 +89,16 @@ static int s_stop (s_work_t *self, dt_bytes_t path, const char *why)
 
 static int s_changed (s_work_t *self, dt_bytes_t path)
 {
-    return s_stop (self, path, "has changed there since the revival");
+    if (!self->is_by_hand) {
+        return s_stop (self, path, "has changed there since the revival");
+    }
+    (void) s_stop (self, path, "has changed there");
+    dt_buffer_printf (&self->why,
+                      " in the last %d seconds, so it is still in use. Stop its clients, save what "
+                      "they have written, and run this command again after %d seconds. With "
+                      "--force, it removes the copy anyway",
+                      S_QUIET_S, S_QUIET_S);
+    return S_STOPPED;
 }
 
 // --- reading the copy ----------------------------------------------------------------------------
@@ -118,7 +131,9 @@ static int s_add (s_work_t *self, dt_bytes_t name, const dt_node_t *node)
     dt_buffer_append (&self->paths, ".", name.bytes > 0);
     dt_buffer_append (&self->paths, name.data, name.bytes);
     item.path_bytes = self->paths.bytes - item.path_at;
-    if (item.kind != S_LOCK && item.modify_index > self->revival_index) {
+    const bool is_recent = self->is_by_hand && (item.kind == S_KEY || item.kind == S_FIXED) &&
+                           node->meta.modify_time_ms > self->repair->since->wall_ms;
+    if (is_recent || (item.kind != S_LOCK && item.modify_index > self->since_index)) {
         return s_changed (self, s_path (self, &item));
     }
     const s_item_t *last = s_count (self) > 0 ? s_at (self, s_count (self) - 1) : NULL;
@@ -192,7 +207,7 @@ static int s_await_move (s_work_t *self)
     protocol_subtree_status_t status;
     while (dtctl_dispute_read_status (repair->client, &self->options, &status)) {
         if (!protocol_subtree_is_running (status.departure.phase) && status.leftover_keys == 0) {
-            self->revival_index =
+            self->since_index =
                 repair->since ? repair->since->position + status.index_offset : UINT64_MAX;
             return DT_SUCCESS;
         }
@@ -212,7 +227,7 @@ static int s_check_history (s_work_t *self)
     dt_buffer_t cursor = {0};
     int code;
     do {
-        const dt_diff_range_t range = {.from_index = self->revival_index,
+        const dt_diff_range_t range = {.from_index = self->since_index,
                                        .after = dt_bytes (cursor.data, cursor.bytes)};
         dt_iterator_t items = {0};
         dt_bytes_t next = {0};
@@ -230,6 +245,9 @@ static int s_check_history (s_work_t *self)
         dt_buffer_append (&cursor, next.data, next.bytes);
     } while (!code && cursor.bytes > 0);
     dt_buffer_deinit (&cursor);
+    if (code == DT_COMPACTED && self->is_by_hand) {
+        return DT_SUCCESS; // The group keeps too little history, which a retry would not change.
+    }
     return code == DT_COMPACTED
                ? s_stop (self, self->repair->path, "may have changed there since the revival")
                : code;
@@ -316,6 +334,18 @@ static int s_check_moved (s_work_t *self, const s_item_t *item)
                : s_stop (self, path, "may hold writes from after an earlier revival or restore");
 }
 
+// Changes count from the group's current index, which does not depend on any clock.
+static int s_begin_looking (s_work_t *self)
+{
+    const int code =
+        dt_client_get (self->repair->client, self->repair->path, &self->options, s_next (self));
+    if (!self->result || (code && code != DT_NOT_FOUND)) {
+        return code;
+    }
+    self->since_index = self->result->index;
+    return DT_SUCCESS;
+}
+
 static int s_check_unchanged (s_work_t *self)
 {
     int code = s_check_mountable (self);
@@ -341,7 +371,7 @@ static int s_raise_index (s_work_t *self)
                                         repair->dropped, repair->kept};
     char warning[CLIENT_HANDOVER_WARNING_BYTES] = "";
     client_handover_raise (&handover, warning);
-    if (warning[0] && repair->since) {
+    if (warning[0] && repair->since && !self->is_by_hand) {
         return s_stop (self, repair->path, "would get lower indexes in the other group");
     }
     if (warning[0]) {
@@ -491,11 +521,13 @@ static int s_repoint (s_work_t *self)
 static int s_run (s_work_t *self)
 {
     int code = s_await_move (self);
+    code = code || !self->is_by_hand ? code : s_begin_looking (self);
     code = code || !self->repair->since ? code : s_check_unchanged (self);
     code = code ? code : s_raise_index (self);
     if (code) {
         return code;
     }
+    self->has_begun = true;
     int rounds = 0;
     do {
         code = s_replace (self);
@@ -505,15 +537,24 @@ static int s_run (s_work_t *self)
 
 int dtctl_repair (const dtctl_repair_t *repair)
 {
+    struct timespec now;
+    clock_gettime (CLOCK_REALTIME, &now);
+    const dtctl_repair_since_t quiet = {.wall_ms = (uint64_t) (now.tv_sec - S_QUIET_S) * 1000 +
+                                                   (uint64_t) now.tv_nsec / 1000000};
+    const bool is_by_hand = !repair->since && !repair->is_forced;
+    dtctl_repair_t guarded = *repair;
+    guarded.since = is_by_hand ? &quiet : repair->since;
     s_work_t self = {
-        .repair = repair,
+        .repair = &guarded,
+        .is_by_hand = is_by_hand,
         .options = {.group = repair->dropped, .timeout_ms = repair->timeout_ms, .no_session = true},
     };
     const int code = s_run (&self);
     int rc = DTCTL_EXIT_OK;
     if (code == S_STOPPED) {
-        dtctl_complain ("the copy in group %" PRIu32 " was not removed, because %.*s",
-                        repair->dropped, (int) self.why.bytes, (const char *) self.why.data);
+        dtctl_complain ("the copy in group %" PRIu32 " %s, because %.*s", repair->dropped,
+                        self.has_begun ? "was not fully removed" : "was not removed",
+                        (int) self.why.bytes, (const char *) self.why.data);
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (code) {
         rc = dtctl_fail ("repair", repair->path, code, self.result);

@@ -27,6 +27,8 @@ typedef struct {
     // If not NULL, the repair ends at any change that clients have made since then, and keeps it.
     // Locks do not count.
     const dtctl_repair_since_t *since;
+    // Without `since`, the same holds for changes since 10 seconds before the call, unless this is set.
+    bool is_forced;
 } dtctl_repair_t;
 
 // Returns 0, or an exit code after complaining.

@@ -375,10 +375,21 @@ static void s_run (s_work_t *work)
         s_show (work, &work->items[i]);
     }
     dtctl_output_flush (work->ctl->out);
-    if (s_settle_disputes (work)) {
-        dtctl_view_remark ("%s", is_dry_run ? "run those commands only after the revival"
-                                            : "repair those subtrees first, because clients get "
-                                              "errors or old data there");
+    const bool has_disputes = s_settle_disputes (work);
+    if (has_disputes && is_dry_run) {
+        dtctl_view_remark ("run those commands only after the revival");
+    } else if (has_disputes) {
+        dtctl_ids_t revived = {0};
+        for (size_t i = 0; i < work->count; i++) {
+            dtctl_ids_add (&revived, work->items[i].request.group);
+        }
+        dtctl_complain ("%s %s revived and serving. But repair those subtrees first, because "
+                        "clients get errors or old data there",
+                        dtctl_ids_text (&revived, "group"), work->count == 1 ? "is" : "are");
+        if (work->rc == 0) {
+            work->rc = DTCTL_EXIT_UNAVAILABLE;
+            work->ctl->read_failed = true; // No write is in doubt, so the code must not become 7.
+        }
     }
     if (is_dry_run) {
         s_warn ();

@@ -438,7 +438,8 @@ static const dtctl_command_t s_other_commands[] = {
      "          With --on 3, restart the group on node 3 even if it has not failed there\n"
      "revive    continue a group that has lost its quorum for good from its best surviving replica.\n"
      "          The latest writes may be lost; --dry-run says which. It needs the permission `admin`.\n"
-     "          With --all in place of ID, revive every group that has no quorum\n"
+     "          With --all in place of ID, revive every group that has no quorum. The exit code is 6\n"
+     "          also if the group was revived, but a subtree still needs the repair that is printed\n"
      "\n"
      "dtctl contacts each node directly, and learns the addresses from the cluster. Use --node for a\n"
      "node that the cluster does not know. With --group, `group ls` lists only that group's nodes. If a\n"
@@ -461,6 +462,7 @@ static const dtctl_command_t s_other_commands[] = {
      "\n"
      "Use --repair when `dtctl mounts` advises it after a revival or a restore. It removes the other\n"
      "copy with its topics and locks, redirects running clients to GROUP, and keeps tokens rising.\n"
+     "Stop the clients of PATH first: it refuses if that copy was written in the last 10 seconds.\n"
      "\n"
      "  dtctl mount sensors 102\n"
      "  dtctl mount -p eu.orders 103\n",

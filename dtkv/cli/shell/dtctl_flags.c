@@ -433,6 +433,7 @@ const dtctl_flag_t dtctl_mount_flags[] = {
      false},
     {"repair", 0, NULL, "if two groups have a copy of PATH, keep GROUP's and remove the other",
      false},
+    {"force", 0, NULL, "with --repair: remove the other copy even if it is still in use", false},
     {0},
 };
 const dtctl_flag_t dtctl_unmount_flags[] = {
