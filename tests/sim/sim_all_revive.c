@@ -91,7 +91,9 @@ static void s_revive_group (sim_all_t *self, uint32_t survivor, uint32_t group_i
     if (sim_all_below (self, 4) == 0 && node->node) {
         vfs_sim_crash_at (node->disk, 1 + sim_all_below (self, CRASH_POINTS));
     }
-    while (sim_is_fine (self) && !(status = s_status (self, survivor, group_id)).caught_up) {
+    // A survivor that was cut off a moment ago may still believe that it leads.
+    while (sim_is_fine (self) &&
+           !((status = s_status (self, survivor, group_id)).caught_up && status.revival > 0)) {
         sim_generator_compose (self->generator, PROTOCOL_GROUP_REVIVE,
                                (sim_fact_t){.group = 1, .node = survivor, .a = group_id}, "[ $a ]",
                                &self->users[SIM_ALL_ADMIN].request);
