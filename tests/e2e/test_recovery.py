@@ -161,6 +161,12 @@ def test_an_empty_node_that_trusts_nobody_does_not_block_a_revival(workspace: Wo
     empty.start(wait=False)
     until(lambda: "is left over" in first.ctl("group", "ls", code=None).text, "it has no group")
     _cluster_says(first, "too few voters of group 6 have a replica")
+    # The revival forgets node 3's addresses, so member add needs the catalog, which is only being founded.
+    until(lambda: first.ctl("catalog", "show", code=None).code == 0, "there is a catalog")
+    until(
+        lambda: any(row.split()[:1] == ["3"] for row in first.ctl("node", "ls", code=None).lines),
+        "the catalog lists node 3",
+    )
     second.ctl("group", "revive", "6", "--yes")
     first.ctl("--group", "6", "member", "add", "3")
     first.ctl("group", "rm", "1", "--on", "3")
