@@ -10,7 +10,8 @@
 #include "storage/storage_bytes.h"
 #include "transport/protocol/protocol_fill.h"
 
-enum { PAGE_BYTES = 256 * 1024 }; // Only a single item makes a page longer.
+// A page must fit into the smallest log segment, which has 64 KiB. Only a single item makes it longer.
+enum { PAGE_BYTES = 48 * 1024 };
 
 typedef struct {
     const backup_topic_t *source;
