@@ -81,10 +81,10 @@ static bool s_has_members (const node_restore_share_t *self, uint32_t group_id,
 uint64_t node_restore_share_origin (const node_restore_share_t *self, uint32_t group_id,
                                     uint64_t origin)
 {
-    if (s_has_members (self, group_id, self->config->members)) {
+    const node_placed_t *placed = s_placed (self, group_id);
+    if (!placed || s_has_members (self, group_id, self->config->members)) {
         return origin;
     }
-    const node_placed_t *placed = s_placed (self, group_id);
     const raft_node_list_t *lists[] = {&placed->voters, &placed->observers};
     for (size_t i = 0; i < 2; i++) {
         origin = dt_hash64 (lists[i]->ids, lists[i]->count * sizeof *lists[i]->ids, origin) | 1;

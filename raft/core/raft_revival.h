@@ -43,13 +43,13 @@ typedef struct {
     uint32_t flags;
     uint64_t directory_id;
     raft_term_t term;
-    raft_node_id_t leader; // 0 if it knows none.
     raft_index_t commit;
     raft_term_t commit_term;
     raft_index_t last; // 0 if it has nothing; the configuration may then be all zero.
     raft_term_t last_term;
     uint64_t last_wall_ms; // When its last entry was written, or an earlier time; 0 if not known.
     uint64_t index_offset; // Clients see indexes that are this much higher.
+    raft_node_id_t leader; // 0 if it knows none.
     uint32_t runs_count;
     raft_term_run_t runs[RAFT_TERM_RUNS_MAX]; // The terms from `commit` to `last`, or the latest.
     raft_config_t config;

@@ -32,16 +32,16 @@ void sim_all_deadlines_draw (sim_all_t *self, sim_all_user_t *user)
 {
     static const struct {
         uint32_t operation;
+        bool is_wall;
         const char *directory;
         const char *rule;
-        bool is_wall;
     } kinds[] = {
-        {PROTOCOL_PUT_TEMP, "", "[ $ 'alive $a ]", false},
-        {PROTOCOL_LOCK, "", "[ $ 0 0 $a ]", false},
-        {PROTOCOL_TIMER_SET, "mail.@timers.",
-         "[ '" SIM_ALL_DEADLINES_PATH ".mail $name [ [ 'due ] ] $a ]", false},
-        {PROTOCOL_TIMER_SET, "mail.@timers.",
-         "[ '" SIM_ALL_DEADLINES_PATH ".mail $name [ [ 'due ] ] 0 $a ]", true},
+        {PROTOCOL_PUT_TEMP, false, "", "[ $ 'alive $a ]"},
+        {PROTOCOL_LOCK, false, "", "[ $ 0 0 $a ]"},
+        {PROTOCOL_TIMER_SET, false, "mail.@timers.",
+         "[ '" SIM_ALL_DEADLINES_PATH ".mail $name [ [ 'due ] ] $a ]"},
+        {PROTOCOL_TIMER_SET, true, "mail.@timers.",
+         "[ '" SIM_ALL_DEADLINES_PATH ".mail $name [ [ 'due ] ] 0 $a ]"},
     };
     if (self->deadlines_count >= self->deadlines_wanted) {
         return;

@@ -112,6 +112,7 @@ void peer_announcement_leave (peer_announcement_t *self, peer_purpose_t purpose,
 void peer_announcement_move (peer_announcement_t *self, peer_purpose_t purpose,
                              const char *endpoint)
 {
+    dt_assert (self);
     if (!*endpoint) {
         return;
     }

@@ -139,7 +139,7 @@ static int s_set_timer (dtctl_sink_t *self, dt_bytes_t path, const dt_message_t 
         dtctl_output_end (out);
         dtctl_output_flush (out);
     }
-    if (rc == 0 && due.at_ms != 0 && !self->has_warned) {
+    if (rc == 0 && result && due.at_ms != 0 && !self->has_warned) {
         self->has_warned = dtctl_level_warn_of_delay (self->dtctl, result->group);
     }
     dt_result_free (&result);
