@@ -5,24 +5,3 @@ dt_library (dt_bench
     LINK dt_client dt_protocol dt_base_posix PkgConfig::ZMQ Threads::Threads)
 dt_program (dtbench SOURCES dtbench.c LINK dt_bench)
 dt_install_program (dtbench 1 "measure a node of Dongting, and what the machine itself can do")
-dt_program (bare_bench SOURCES bare_bench.c bare_dialect.c LINK dt_bench)
-dt_program (event_bench SOURCES event_bench.c LINK dt_bench dt_dtkv_core)
-dt_program (kv_core_bench SOURCES kv_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
-dt_program (step_core_bench SOURCES step_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
-dt_program (entry_bench SOURCES entry_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
-dt_program (watch_core_bench SOURCES watch_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
-dt_program (snapshot_bench
-    SOURCES snapshot_bench.c
-    LINK dt_dtkv dt_storage_fiber dt_base_posix)
-
-dt_library (dt_topic_bench SOURCES topic_bench.c LINK dt_base_posix Threads::Threads)
-dt_program (topic_bench SOURCES topic_bench_dongting.c LINK dt_topic_bench dt_client)
-# The driver for another message queue is built if its client library is installed.
-set (peers redis nats rabbitmq)
-set (modules hiredis>=0.14 libnats>=3.4 librabbitmq>=0.10)
-foreach (peer module IN ZIP_LISTS peers modules)
-    pkg_check_modules (PEER_${peer} QUIET IMPORTED_TARGET ${module})
-    if (PEER_${peer}_FOUND)
-        dt_program (topic_bench_${peer} SOURCES topic_bench_${peer}.c LINK dt_topic_bench PkgConfig::PEER_${peer})
-    endif ()
-endforeach ()

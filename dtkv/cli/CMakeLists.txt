@@ -1,11 +1,26 @@
-# dt_ctl has the parts of dtctl that are tested by themselves. Each folder adds its files to the two targets.
-dt_library (dt_ctl LINK dt_protocol dt_base PkgConfig::JANSSON m)
+# dt_ctl has the parts of dtctl that are tested by themselves. dtctl has all other files.
+file (GLOB tested CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} text/*.c)
+list (APPEND tested
+    access/dtctl_audit_line.c
+    access/dtctl_rules.c
+    cluster/dtctl_stages.c
+    cluster/dtctl_trace.c
+    data/dtctl_statement.c
+    data/dtctl_statement_json.c
+    files/dtctl_name.c
+    files/dtctl_walk.c
+    run/dtctl_family.c
+    run/dtctl_supervisor.c
+    shell/dtctl_bash.c
+    shell/dtctl_completion.c)
+dt_library (dt_ctl SOURCES ${tested} LINK dt_protocol dt_base PkgConfig::JANSSON m)
+
+file (GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
+list (REMOVE_ITEM sources ${tested})
+list (FILTER sources EXCLUDE REGEX "^etcd/")
 dt_program (dtctl
-    SOURCES dtctl.c dtctl_caller.c dtctl_fail.c dtctl_key_file.c dtctl_open.c dtctl_progress.c dtctl_range.c
-            dtctl_omission.c dtctl_reach.c dtctl_survey.c dtctl_take.c dtctl_topics.c dtctl_writer.c
-    LINK dt_ctl dt_admin dt_document dt_backup dt_dtkv_core dt_client dt_raft_core dt_storage_posix dt_base_posix PkgConfig::EDIT PkgConfig::ZLIB
-         PkgConfig::SODIUM Threads::Threads)
-foreach (folder text data queue run program files cluster access etcd shell)
-    add_subdirectory (${folder})
-endforeach ()
+    SOURCES ${sources} etcd/dtctl_import_etcd_command.c
+    LINK dt_ctl dt_service dt_backup dt_config dt_dtkv_core dt_client dt_raft_core dt_storage_posix dt_base_posix
+         PkgConfig::EDIT PkgConfig::ZLIB PkgConfig::SODIUM Threads::Threads)
+add_subdirectory (etcd)
 dt_install_program (dtctl 1 "read and write the tree of a Dongting cluster, and run the cluster")

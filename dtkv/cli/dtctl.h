@@ -93,6 +93,9 @@ struct dtctl {
 const dtctl_command_t *dtctl_commands (void);
 extern const dtctl_flag_t dtctl_global_flags[];
 
+// Whether this is the command that runs.
+bool dtctl_is (const dtctl_t *self, const char *name);
+
 // The command of a name, NULL if there is none.
 const dtctl_command_t *dtctl_command_find (const char *name);
 
@@ -154,6 +157,9 @@ int dtctl_fail_written (const char *action);
 // Run one command line, without the program's name. `arguments` are reordered. `shell` is whose
 // line it is, NULL for the program's own. Returns the exit code.
 int dtctl_run (dtctl_t *shell, int count, char **arguments);
+
+// Was the same key named, or none?
+bool dtctl_has_key_of (const dtctl_t *self, const dtctl_t *other);
 
 // Open the client, or take the shell's. Returns 0, or an exit code after complaining.
 int dtctl_connect (dtctl_t *self);
@@ -259,17 +265,9 @@ int dtctl_key_make (dtctl_t *self, const char *path);
 
 // watch --list: who watches at the node that is asked.
 int dtctl_watch_list (dtctl_t *self);
-int dtctl_slow (dtctl_t *self);
-int dtctl_show_usage (dtctl_t *self);
-int dtctl_limit (dtctl_t *self);
-int dtctl_token (dtctl_t *self);
-int dtctl_debug (dtctl_t *self);
 
 // apply, diff --file and export --format.
-dtctl_run_fn dtctl_apply, dtctl_diff_file, dtctl_export_document;
-
-// backup save, verify and restore.
-int dtctl_backup (dtctl_t *self);
+dtctl_run_fn dtctl_diff_file, dtctl_export_document;
 
 // snapshot status: whether the snapshot in a file is whole. No node is asked.
 int dtctl_snapshot_status (dtctl_t *self, const char *file);
@@ -302,19 +300,7 @@ int64_t dtctl_now_ns (void);
 // Wait, for polling.
 void dtctl_nap (unsigned ms);
 
-// The commands
-// -------------------------------------------------------------------------------------
-
-dtctl_run_fn dtctl_put, dtctl_ttl, dtctl_increment, dtctl_move, dtctl_cas, dtctl_mkdir, dtctl_get,
-    dtctl_list, dtctl_tree, dtctl_remove, dtctl_batch, dtctl_import, dtctl_export, dtctl_status,
-    dtctl_info, dtctl_ping, dtctl_snapshot, dtctl_members, dtctl_member, dtctl_cluster,
-    dtctl_groups, dtctl_config, dtctl_transfer, dtctl_help, dtctl_version, dtctl_completion_script;
-
-dtctl_run_fn dtctl_path_command;
-
-dtctl_run_fn dtctl_transaction, dtctl_diff, dtctl_lock, dtctl_unlock, dtctl_elect, dtctl_session,
-    dtctl_shell, dtctl_complete, dtctl_revert, dtctl_watch, dtctl_mount, dtctl_unmount,
-    dtctl_mounts, dtctl_node, dtctl_key, dtctl_access, dtctl_audit, dtctl_quota, dtctl_import_etcd,
-    dtctl_forget;
+// The commands that other files run. dtctl_command.h says how a command is defined.
+dtctl_run_fn dtctl_help, dtctl_import_etcd;
 
 #endif // DTCTL_H

@@ -1,43 +1,42 @@
 #include "dtkv/cli/dtctl_caller.h"
 
-static dtctl_t *s_dtctl (document_caller_t *base)
+#include "dtkv/service/tree/document_entries.h"
+
+static dtctl_t *s_dtctl (service_caller_t *base)
 {
     return ((dtctl_caller_t *) base)->dtctl;
 }
 
-static dt_call_options_t s_options (document_caller_t *base, uint32_t flags)
+static dt_call_options_t s_options (service_caller_t *base, uint32_t flags)
 {
     return dtctl_call_options (s_dtctl (base), flags);
 }
 
-static dt_call_options_t s_write_options (document_caller_t *base)
+static dt_call_options_t s_write_options (service_caller_t *base)
 {
     return dtctl_write_options (s_dtctl (base), 0);
 }
 
-static int s_fail (document_caller_t *base, dt_bytes_t path, int code, const dt_result_t *result)
+static int s_fail (service_caller_t *base, dt_bytes_t path, int code, const dt_result_t *result)
 {
     return dtctl_fail (s_dtctl (base)->command->name, path, code, result);
 }
 
-static int s_refuse (document_caller_t *base, document_fault_t fault, const char *why)
+static int s_refuse (service_caller_t *base, service_fault_t fault, const char *why)
 {
     static const int exit_codes[] = {
-        [DOCUMENT_INVALID] = DTCTL_EXIT_USAGE,
-        [DOCUMENT_IN_THE_WAY] = DTCTL_EXIT_PRECONDITION,
-        [DOCUMENT_CHANGED] = DTCTL_EXIT_PRECONDITION,
-        [DOCUMENT_TOO_BIG] = DTCTL_EXIT_LIMIT,
-        [DOCUMENT_UNSTEADY] = DTCTL_EXIT_UNAVAILABLE,
-        [DOCUMENT_BAD_TYPES] = DTCTL_EXIT_ERROR,
+        [SERVICE_INVALID] = DTCTL_EXIT_USAGE,        [SERVICE_IN_THE_WAY] = DTCTL_EXIT_PRECONDITION,
+        [SERVICE_CHANGED] = DTCTL_EXIT_PRECONDITION, [SERVICE_TOO_BIG] = DTCTL_EXIT_LIMIT,
+        [SERVICE_UNSTEADY] = DTCTL_EXIT_UNAVAILABLE, [SERVICE_BAD_TYPES] = DTCTL_EXIT_ERROR,
     };
     const dtctl_caller_t *self = (dtctl_caller_t *) base;
     const char *action = self->dtctl->command->name;
     switch (fault) {
-    case DOCUMENT_BAD_RANGE:
+    case SERVICE_BAD_RANGE:
         return dtctl_usage (self->dtctl, "%s", why);
-    case DOCUMENT_BAD_REPLY:
+    case SERVICE_BAD_REPLY:
         return dtctl_fail_answer (action);
-    case DOCUMENT_BAD_CONFIRMATION:
+    case SERVICE_BAD_CONFIRMATION:
         return dtctl_fail_written (action);
     default:
         dtctl_complain ("%s%s%s: %s", action, self->subject ? " " : "",
@@ -46,12 +45,12 @@ static int s_refuse (document_caller_t *base, document_fault_t fault, const char
     }
 }
 
-static void s_note (document_caller_t *base, const char *text)
+static void s_note (service_caller_t *base, const char *text)
 {
     dtctl_complain ("%s: %s", s_dtctl (base)->command->name, text);
 }
 
-static dt_client_t *s_open (document_caller_t *base, const char *endpoint)
+static dt_client_t *s_open (service_caller_t *base, const char *endpoint)
 {
     enum { CONNECT_MS = 2000 };
     dt_client_options_t options;
@@ -65,7 +64,7 @@ static dt_client_t *s_open (document_caller_t *base, const char *endpoint)
     return code == DT_SUCCESS ? client : NULL;
 }
 
-static void s_close (document_caller_t *base, dt_client_t *client)
+static void s_close (service_caller_t *base, dt_client_t *client)
 {
     (void) base;
     dt_client_close (&client);
@@ -76,6 +75,7 @@ dtctl_caller_t dtctl_caller (dtctl_t *dtctl)
     return (dtctl_caller_t){.base = {.client = dtctl->client,
                                      .limits = dtctl->limits,
                                      .room = &document_room_largest,
+                                     .is_interrupted = dtctl_interrupted,
                                      .options = s_options,
                                      .write_options = s_write_options,
                                      .fail = s_fail,

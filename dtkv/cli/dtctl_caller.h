@@ -1,13 +1,13 @@
-// dtctl_caller - lets dtkv/document work for a command. Its functions then return exit codes.
+// dtctl_caller - lets dtkv/service work for a command. Its functions then return exit codes.
 
 #ifndef DTCTL_CALLER_H
 #define DTCTL_CALLER_H
 
 #include "dtkv/cli/dtctl.h"
-#include "dtkv/document/document_caller.h"
+#include "dtkv/service/service_caller.h"
 
 typedef struct {
-    document_caller_t base;
+    service_caller_t base;
     dtctl_t *dtctl;
     const char *subject; // Follows the command's name in refusals, unless it is NULL.
 } dtctl_caller_t;

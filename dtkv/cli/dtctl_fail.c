@@ -43,7 +43,7 @@ int dtctl_usage (const dtctl_t *self, const char *format, ...)
     va_start (args, format);
     s_complain (format, args);
     va_end (args);
-    if (self->command && self->command->run != dtctl_help) {
+    if (self->command && !dtctl_is (self, "help")) {
         dtctl_complain ("see dtctl %s --help", self->command->name);
     } else {
         dtctl_complain ("see dtctl help");

@@ -4,8 +4,8 @@
 
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_node.h"
 #include "dtkv/client/dt_client_group.h"
+#include "dtkv/service/cluster/admin_node.h"
 
 enum { S_CONNECT_MS = 1000, S_ASK_MS = 2000 };
 

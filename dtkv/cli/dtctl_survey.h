@@ -3,8 +3,8 @@
 #ifndef DTCTL_SURVEY_H
 #define DTCTL_SURVEY_H
 
-#include "dtkv/admin/admin_cluster.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/service/cluster/admin_cluster.h"
 
 // The source of a view, with the command's client, endpoints, key and timeout. `flags` are those of
 // admin_cluster_source_t.

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/console/console_guard.h"
+#include "dtkv/console/api/console_guard.h"
+#include "dtkv/console/api/console_path.h"
+#include "dtkv/console/api/console_routes.h"
+#include "dtkv/console/api/console_write_headers.h"
 #include "dtkv/console/console_page.h"
-#include "dtkv/console/console_path.h"
-#include "dtkv/console/console_routes.h"
-#include "dtkv/console/console_write_headers.h"
 
 enum {
     CONNECTIONS_BESIDE_WATCHES = 224,

@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "dtkv/admin/admin_hosts.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_moves.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/service/cluster/admin_hosts.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_admin.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "dtkv/admin/admin_change.h"
+#include "dtkv/service/cluster/admin_change.h"
 #include "tests/run_suite.h"
 
 // Voters 1, 2, 3 and observer 4.
@@ -213,8 +213,7 @@ int main (void)
     tcase_add_test (tcase, tolerance_is_less_than_half);
     tcase_add_test (tcase, configuration_nobody_has_applied_may_vanish);
     tcase_add_test (tcase, quorum_is_spared_or_lacks_voters);
-    tcase_add_test (tcase,
-                    new_voter_comes_in_one_change_and_stays_a_successor_until_that_is_ended);
+    tcase_add_test (tcase, new_voter_comes_in_one_change_and_stays_a_successor_until_that_is_ended);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -3,7 +3,7 @@
 #include <check.h>
 
 #include "base/dt_level.h"
-#include "dtkv/admin/admin_level.h"
+#include "dtkv/service/cluster/admin_level.h"
 #include "tests/run_suite.h"
 
 static const struct {

@@ -2,7 +2,7 @@
 
 #include <check.h>
 
-#include "dtkv/admin/admin_page.h"
+#include "dtkv/service/cluster/admin_page.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"
 

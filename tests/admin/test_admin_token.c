@@ -1,7 +1,7 @@
 #include <check.h>
 #include <sodium.h>
 
-#include "dtkv/admin/admin_token.h"
+#include "dtkv/service/cluster/admin_token.h"
 #include "tests/run_suite.h"
 
 // Both were made with libsodium directly, for the secret cluster key 1, 2 ... 32.

@@ -5,10 +5,10 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/console/console_condition.h"
-#include "dtkv/console/console_guard.h"
-#include "dtkv/console/console_json.h"
-#include "dtkv/console/console_path.h"
+#include "dtkv/console/api/console_condition.h"
+#include "dtkv/console/api/console_guard.h"
+#include "dtkv/console/api/console_json.h"
+#include "dtkv/console/api/console_path.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

@@ -3,11 +3,11 @@
 #include <check.h>
 #include <string.h>
 
-#include "dtkv/console/console_condition.h"
-#include "dtkv/console/console_guard.h"
-#include "dtkv/console/console_json.h"
-#include "dtkv/console/console_path.h"
-#include "dtkv/console/console_status.h"
+#include "dtkv/console/api/console_condition.h"
+#include "dtkv/console/api/console_guard.h"
+#include "dtkv/console/api/console_json.h"
+#include "dtkv/console/api/console_path.h"
+#include "dtkv/console/api/console_status.h"
 #include "tests/run_suite.h"
 
 // --- addresses -----------------------------------------------------------------------------------

@@ -12,6 +12,7 @@
 #include "dtkv/cli/access/dtctl_admin_socket.h"
 #include "dtkv/cli/access/dtctl_rules.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/tree/dtkv_access.h"
@@ -693,7 +694,7 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
     return rc || !roles ? rc : s_note_role (self, self->args.arguments[3]);
 }
 
-int dtctl_access (dtctl_t *self)
+static int dtctl_access (dtctl_t *self)
 {
     static const char *const verbs[] = {"add", "grant", "revoke", "show", "rm", "check"};
     const char *verb = self->args.arguments[0];
@@ -710,3 +711,46 @@ int dtctl_access (dtctl_t *self)
         self, "access %s: unknown subcommand; use init, add, grant, revoke, show, rm or check",
         verb);
 }
+
+// clang-format off
+static const dtctl_flag_t s_access_flags[] = {
+    {"role", 0, NULL, "treat NAME as a role, not a principal", false},
+    {"open", 0, NULL, "init: let clients without a registered key keep their current access",
+     false},
+    {"name", 0, "TEXT", "init: the administrator's name (default: admin)", false},
+    {"cluster", 0, "FILE|KEY", "init: the cluster key to trust if a new client key file is created",
+     false},
+    {"force", 0, NULL, "init: replace the client key in FILE with a new one; the old key is lost",
+     false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_access = {
+    "access", DTCTL_SECTION_SECURITY, "init|add|grant|revoke|show|rm|check [NAME] [VERB PATH]",
+    "manage principals (users), roles and permissions",
+    "A principal is a user or service, identified by its client keys. It has roles and permissions.\n"
+    "A permission is a VERB on a subtree: list, read, watch, write, lock, admin or all.\n"
+    "The verb `all` stands for list, read, watch, write and lock. Use . as PATH for the whole tree.\n"
+    "The verb `operate` takes no path, and allows the principal to manage nodes and groups.\n"
+    "\n"
+    "init [FILE]              create the first administrator, or a new one if the client key was lost.\n"
+    "                         Run it on a node's machine, as root or as the node's user. It creates\n"
+    "                         the key file FILE if needed (default: ~/.config/dongting/key).\n"
+    "                         It uses the node's admin socket: --endpoint ipc://DIR/admin.sock.\n"
+    "                         If the node is a follower, init first tries to make it the leader\n"
+    "add NAME [KEY|FILE]      create a principal with this public key. If the principal already\n"
+    "                         exists, add the key to it\n"
+    "grant NAME VERB PATH     grant a permission. To give a principal a role, use `grant NAME role ROLE`.\n"
+    "                         To give a role a permission, use `grant --role ROLE VERB PATH`\n"
+    "revoke NAME VERB PATH    revoke a permission. To revoke a role or a client key, use\n"
+    "                         `revoke NAME role ROLE` or `revoke NAME key KEY`\n"
+    "show [NAME]              show all rules, or those of NAME. Without permission to see all rules,\n"
+    "                         you see only your own rules\n"
+    "rm NAME                  remove a principal and its limits, and end its sessions in every group\n"
+    "check NAME VERB PATH     test a permission: prints yes, or prints no and exits with code 5\n"
+    "\n"
+    "  dtctl access init --cluster /etc/dongting/cluster.key\n"
+    "  dtctl access add alice alice.key && dtctl access grant alice all app.billing\n"
+    "  dtctl access grant anyone read app.common\n",
+    s_access_flags, 1, 4, dtctl_access};
+// clang-format on

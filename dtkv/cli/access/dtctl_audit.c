@@ -13,6 +13,7 @@
 #include "base/dt_quantity.h"
 #include "dtkv/cli/access/dtctl_audit_line.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -429,7 +430,7 @@ static void s_note_unknown_operation (const char *name)
     }
 }
 
-int dtctl_audit (dtctl_t *self)
+static int dtctl_audit (dtctl_t *self)
 {
     // `--file audit.log*` names one file as the flag's value, and the others behind it.
     const char *names[DTCTL_ARGUMENTS_MAX + 1];
@@ -460,3 +461,35 @@ int dtctl_audit (dtctl_t *self)
     dt_buffer_deinit (&search.details);
     return rc == 0 && search.lacks ? DTCTL_EXIT_GAP : rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_audit_flags[] = {
+    {"file", 'f', "FILE", "an audit file to read (see the node setting audit-file)", false},
+    {"since", 0, "WHEN", "start of the period: an age (2h, 3d) or a UTC time (2026-01-31T23:59)",
+     false},
+    {"until", 0, "WHEN", "end of the period, in the same form as --since", false},
+    {"who", 0, "WHO", "show only the actions of this principal (user), given by name or number",
+     false},
+    {"operation", 0, "NAME", "show only this operation, such as put or remove", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_audit = {
+    "audit", DTCTL_SECTION_SECURITY, "PATH FILE...", "search audit files for who changed or removed a key",
+    "Reads a node's audit files, including rotated and gzipped ones. You can give the files in any\n"
+    "order, and - means standard input. The command does not contact a node.\n"
+    "\n"
+    "It prints one line per write at or below PATH, oldest first: the time,\n"
+    "the principal, the operation, the path and the result. Removing a directory counts as removing\n"
+    "everything in it. Keys that expired are shown with the operation `expire`.\n"
+    "The exit code is 12 if the files have gaps in the requested period.\n"
+    "\n"
+    "A sixth column gives details of administrative actions. To see actions that have no path, such as\n"
+    "changes to members and groups, use . as PATH, and read the audit file of the node that\n"
+    "handled the request.\n"
+    "\n"
+    "  dtctl audit app.db.url --file /var/log/dongting/audit.log*\n"
+    "  dtctl audit app --since 2h --who alice audit.log\n"
+    "  dtctl audit . --operation remove -o json audit.log audit.log.1\n",
+    s_audit_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_audit};
+// clang-format on

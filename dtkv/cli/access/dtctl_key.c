@@ -8,6 +8,7 @@
 
 #include "base/dt_error.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "transport/security/curve_key_read.h"
 #include "transport/security/curve_zmq.h"
@@ -374,7 +375,7 @@ static int s_run_own (dtctl_t *self, const s_verb_t *verb)
     return rc;
 }
 
-int dtctl_key (dtctl_t *self)
+static int dtctl_key (dtctl_t *self)
 {
     const char *const *arguments = self->args.arguments;
     size_t files = self->args.arguments_count - 1;
@@ -399,3 +400,37 @@ int dtctl_key (dtctl_t *self)
     }
     return verb->run (self, arguments[1], verb->has_cluster ? arguments[2] : NULL);
 }
+
+// clang-format off
+static const dtctl_flag_t s_key_flags[] = {
+    {"cluster", 0, "FILE",
+     "new: the cluster key that the client will trust (a key file or a public key)", false},
+    {"name", 0, "TEXT", "new: the name of the key's owner", false},
+    {"force", 0, NULL, "new, new-cluster: overwrite an existing file; the key in it is lost",
+     false},
+    {"switch", 0, NULL, "rotate: make the nodes start using the new key", false},
+    {"finish", 0, NULL, "rotate: remove the old key", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_key = {
+    "key", DTCTL_SECTION_SECURITY, "new-cluster|new|show|trust|rotate [FILE...]",
+    "create and rotate the client keys and cluster keys that encrypt connections",
+    "Works on local files and does not contact a node. It prints only public keys. Secret keys stay\n"
+    "in files that only their owner can read.\n"
+    "\n"
+    "new-cluster FILE    create the cluster key. Copy the file to every node, and nowhere else\n"
+    "new [FILE]          create a client key (default: ~/.config/dongting/key)\n"
+    "show [FILE]         print the contents of a key file, without the secrets\n"
+    "trust FILE CLUSTER  make the client key file FILE trust a cluster key. CLUSTER is the cluster key\n"
+    "                    file, its public key, or two public keys as NEW,OLD during a rotation\n"
+    "rotate FILE         change the cluster key in three steps. After each step, copy the file\n"
+    "                    to all nodes and reload them. First, run it without a flag to add a new key.\n"
+    "                    Once all clients trust the new key, run it with --switch to start using that\n"
+    "                    key. Finally, run it with --finish to remove the old key\n"
+    "\n"
+    "  dtctl key new-cluster cluster.key\n"
+    "  dtctl key new alice.key --name alice --cluster cluster.key -e db1,db2,db3\n"
+    "  dtctl --key alice.key ls\n",
+    s_key_flags, 1, 3, dtctl_key};
+// clang-format on

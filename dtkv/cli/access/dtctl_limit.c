@@ -9,6 +9,7 @@
 
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_access_limits.h"
@@ -214,7 +215,7 @@ static int s_take_change (dtctl_t *self, bool sets, protocol_own_limits_t *chang
     return rc;
 }
 
-int dtctl_limit (dtctl_t *self)
+static int dtctl_limit (dtctl_t *self)
 {
     const char *verb = self->args.arguments[0];
     const char *name = self->args.arguments_count > 1 ? self->args.arguments[1] : NULL;
@@ -244,3 +245,26 @@ int dtctl_limit (dtctl_t *self)
     }
     return rc || shows ? rc : s_change (self, name, &limits);
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_limit = {
+    "limit", DTCTL_SECTION_SECURITY, "set|show|rm [NAME] [LIMIT VALUE]...",
+    "limit the connections, memory and request rate of one principal",
+    "set NAME LIMIT VALUE...  set limits, and keep the principal's other limits\n"
+    "show [NAME]              print the limits of all principals, or those of NAME\n"
+    "rm NAME [LIMIT]...       lift these limits, or all limits of NAME\n"
+    "\n"
+    "The limits are stored with the access rules, and apply on each node of the cluster:\n"
+    "\n"
+    "connections              open connections\n"
+    "request-bytes            size of the large requests that wait for an answer\n"
+    "reply-bytes              size of the replies that the principal has not read\n"
+    "watch-bytes              memory for its watches\n"
+    "kept-bytes               unacknowledged replies that its sessions keep, in each group\n"
+    "in-flight                number of unanswered requests\n"
+    "writes                   writes per second\n"
+    "\n"
+    "  dtctl limit set alice connections 100 watch-bytes 16MiB\n"
+    "  dtctl limit rm alice connections\n",
+    NULL, 1, 16, dtctl_limit};
+// clang-format on

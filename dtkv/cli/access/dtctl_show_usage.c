@@ -3,10 +3,11 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "dtkv/admin/admin_usage.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_survey.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/service/cluster/admin_usage.h"
 
 static void s_append_amount (dt_buffer_t *text, protocol_pool_t pool, uint64_t amount)
 {
@@ -75,7 +76,7 @@ static void s_show (dtctl_t *self, const admin_usage_row_t *row)
     dt_buffer_deinit (&name);
 }
 
-int dtctl_show_usage (dtctl_t *self)
+static int dtctl_show_usage (dtctl_t *self)
 {
     const char *name = self->args.arguments_count > 0 ? self->args.arguments[0] : NULL;
     int rc = dtctl_connect (self);
@@ -113,3 +114,19 @@ int dtctl_show_usage (dtctl_t *self)
     admin_usage_deinit (&usage);
     return rc;
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_usage = {
+    "usage", DTCTL_SECTION_MONITORING, "[NAME]", "show what each principal uses of the nodes, and its limits",
+    "Asks every node and group. Prints one line for each principal, pool and node or group: the\n"
+    "amount in use, and the limit. The limit is the principal's share at this moment, or its own\n"
+    "limit (see dtctl limit) if that is lower. A principal appears only in the pools that it uses or\n"
+    "has a limit for. With NAME, only that principal is shown.\n"
+    "\n"
+    "It needs the permission `operate`. If a node or group cannot be asked, the command names it,\n"
+    "prints the rest, and exits with code 6.\n"
+    "\n"
+    "  dtctl usage\n"
+    "  dtctl usage alice -o json\n",
+    NULL, 0, 1, dtctl_show_usage};
+// clang-format on

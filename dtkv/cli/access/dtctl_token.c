@@ -13,10 +13,11 @@
 
 #include "base/dt_calendar.h"
 #include "base/dt_quantity.h"
-#include "dtkv/admin/admin_token.h"
 #include "dtkv/cli/access/dtctl_rules.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/service/cluster/admin_token.h"
 #include "transport/security/key_file_posix.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
@@ -331,7 +332,7 @@ static int s_list_all (dtctl_t *self)
     return rc;
 }
 
-int dtctl_token (dtctl_t *self)
+static int dtctl_token (dtctl_t *self)
 {
     const size_t count = self->args.arguments_count;
     const char *verb = self->args.arguments[0];
@@ -360,3 +361,27 @@ int dtctl_token (dtctl_t *self)
     }
     return principal ? s_list_one (self, principal) : s_list_all (self);
 }
+
+// clang-format off
+static const dtctl_flag_t s_token_flags[] = {
+    {"ttl", 0, "DURATION", "new: how long the token is valid, such as 12h or 30d", false},
+    {"name", 0, "NAME", "new: a name that says what the token is for", false},
+    {"cluster", 0, "FILE", "new: a key file of the cluster, if you use the admin socket", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_token = {
+    "token", DTCTL_SECTION_SECURITY, "new|ls|revoke [PRINCIPAL] [ID]",
+    "create, list or revoke tokens for the HTTP API and the console",
+    "new PRINCIPAL        print a new token that has the principal's permissions. It needs --ttl. The\n"
+    "                     principal's expired tokens are removed\n"
+    "ls [PRINCIPAL]       list the id, principal, expiry and name of each token\n"
+    "revoke PRINCIPAL ID  revoke the token with this id, or all its tokens with this name\n"
+    "\n"
+    "Send a token in the header Authorization: Bearer. new and revoke need the permission `admin` on\n"
+    "@access.\n"
+    "\n"
+    "  dtctl token new shop --ttl 30d --name checkout > shop.token\n"
+    "  dtctl token revoke shop checkout\n",
+    s_token_flags, 1, 3, dtctl_token};
+// clang-format on

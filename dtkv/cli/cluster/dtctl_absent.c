@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_hosts.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cluster/cluster_health.h"
+#include "dtkv/service/cluster/admin_hosts.h"
 #include "transport/protocol/protocol_admin.h"
 
 // What one node lists. Only the ids of the catalogs' groups are used.

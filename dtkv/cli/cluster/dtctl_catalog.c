@@ -7,13 +7,14 @@
 #include "dtkv/cli/cluster/dtctl_moved.h"
 #include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cluster/cluster_health.h"
 
 enum { S_SETTINGS = 3, S_MOVES_DEFAULT = 2 };
 
-const dtctl_flag_t dtctl_catalog_flags[] = {
+static const dtctl_flag_t s_catalog_flags[] = {
     {"dry-run", 'n', NULL, "set, rebuild: only show the result", false},
     {0},
 };
@@ -317,7 +318,7 @@ static int s_rebuild (dtctl_t *self)
     return rc;
 }
 
-int dtctl_catalog (dtctl_t *self)
+static int dtctl_catalog (dtctl_t *self)
 {
     static const dtctl_verb_t verbs[] = {
         {"show", "", 0, 0, s_show, {NULL}, false},
@@ -327,3 +328,25 @@ int dtctl_catalog (dtctl_t *self)
     };
     return dtctl_verb_run (self, verbs);
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_catalog = {
+    "catalog", DTCTL_SECTION_CLUSTER, "show|set|rebuild [NAME VALUE...]",
+    "show or change the settings of the whole cluster, or rebuild its catalog",
+    "The catalog is the replicated list of the cluster's nodes, groups, plans and settings.\n"
+    "\n"
+    "show               show the settings, the catalog's voters, and the node that runs the plans\n"
+    "set NAME VALUE...  change settings. The value `default` restores a setting's default\n"
+    "rebuild            create a new catalog on the nodes that are left, if a majority of the\n"
+    "                   catalog's voters is lost for good. It does not touch the data of any group\n"
+    "\n"
+    "Settings:\n"
+    "  balance: yes or no (default). Whether the cluster balances itself continuously\n"
+    "  moves-max: 1 to 16 (default: 2). How many replicas may move at a time\n"
+    "  leader-zone: the zone in which balancing places the leaders (default: none)\n"
+    "\n"
+    "  dtctl catalog show\n"
+    "  dtctl catalog set balance yes moves-max 4\n"
+    "  dtctl catalog rebuild --dry-run\n",
+    s_catalog_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_catalog};
+// clang-format on

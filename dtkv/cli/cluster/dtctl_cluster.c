@@ -6,9 +6,10 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_group.h"
-#include "dtkv/admin/admin_level.h"
-#include "dtkv/admin/admin_node.h"
+#include "dtkv/cli/dtctl_command.h"
+#include "dtkv/service/cluster/admin_group.h"
+#include "dtkv/service/cluster/admin_level.h"
+#include "dtkv/service/cluster/admin_node.h"
 #include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_dispute.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
@@ -375,7 +376,7 @@ static void s_note_level (const dt_group_t *config, const s_program_t *programs,
     }
 }
 
-int dtctl_cluster (dtctl_t *self)
+static int dtctl_cluster (dtctl_t *self)
 {
     int rc;
     dt_group_t *config = dtctl_group_config (self, &rc);
@@ -449,3 +450,20 @@ int dtctl_cluster (dtctl_t *self)
     free (config);
     return rc;
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_cluster = {
+    "cluster", DTCTL_SECTION_MONITORING, "",
+    "check the health of every node and group",
+    "Contacts each node directly. Prints one line per member of the group: its role, indexes, lag and\n"
+    "health, its version, and the oldest version to which the node can be downgraded and still run\n"
+    "all the groups that it hosts. The exit code is 6 if a member does not answer or is unhealthy.\n"
+    "\n"
+    "Without --group, it also checks all other groups. It names the groups in trouble on standard\n"
+    "error, and says there how many more nodes may fail. The exit code is then also 6 if any group is\n"
+    "degraded or unavailable. In JSON, the fields that begin with cluster_ cover all groups.\n"
+    "\n"
+    "  dtctl cluster -o table\n"
+    "  dtctl cluster --group 103\n",
+    NULL, 0, 0, dtctl_cluster};
+// clang-format on

@@ -12,6 +12,7 @@
 #include "base/dt_version.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_stages.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_target.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "transport/protocol/protocol_operation.h"
@@ -344,7 +345,7 @@ static int s_bundle (dtctl_t *self, const char *name)
     return rc;
 }
 
-int dtctl_debug (dtctl_t *self)
+static int dtctl_debug (dtctl_t *self)
 {
     const char *name = self->args.arguments_count > 1 ? self->args.arguments[1] : NULL;
     char preset[64];
@@ -361,3 +362,23 @@ int dtctl_debug (dtctl_t *self)
     }
     return s_bundle (self, name);
 }
+
+// clang-format off
+static const dtctl_flag_t s_debug_flags[] = {
+    {"node", 0, "NODE", "also contact this node: 4=tcp://HOST:9331,tcp://HOST:9332", true},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_debug = {
+    "debug", DTCTL_SECTION_MONITORING, "bundle [FILE]",
+    "collect diagnostics from every node into a text file for a bug report",
+    "Collects the status, members, settings, metrics, slow requests and recent log lines of each\n"
+    "node of the cluster, and lists the nodes that do not answer. With --group, it asks only that\n"
+    "group's nodes. The file contains no keys, values or secrets. It does contain host names,\n"
+    "addresses and file paths, so read it before you share it.\n"
+    "The default FILE is dongting-DATE-TIME.txt; - is standard output.\n"
+    "\n"
+    "  dtctl debug bundle\n"
+    "  dtctl debug bundle - | less\n",
+    s_debug_flags, 1, 2, dtctl_debug};
+// clang-format on

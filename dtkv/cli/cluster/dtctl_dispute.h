@@ -6,8 +6,8 @@
 #ifndef DTCTL_DISPUTE_H
 #define DTCTL_DISPUTE_H
 
-#include "dtkv/admin/admin_revival.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/service/cluster/admin_revival.h"
 #include "transport/protocol/protocol_subtree.h"
 
 // Complain about each such subtree, and return whether there is one. Nothing is asked unless a group

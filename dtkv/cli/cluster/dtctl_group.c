@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_change.h"
+#include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 
 enum { LEADER_POLL_MS = 100, LEADER_ASKS = 3 };

@@ -4,8 +4,8 @@
 #ifndef DTCTL_GROUP_H
 #define DTCTL_GROUP_H
 
-#include "dtkv/admin/admin_change.h"
-#include "dtkv/admin/admin_group.h"
+#include "dtkv/service/cluster/admin_change.h"
+#include "dtkv/service/cluster/admin_group.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/client/dt_client_group.h"
 

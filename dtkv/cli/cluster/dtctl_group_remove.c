@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "dtkv/admin/admin_change.h"
+#include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_lineage.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"

@@ -8,7 +8,9 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_change.h"
+#include "dtkv/cli/dtctl_command.h"
+#include "transport/protocol/protocol_settings.h"
+#include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_lineage.h"
@@ -321,7 +323,7 @@ static const s_verb_t *s_find_verb (dtctl_t *self, uint64_t *id)
     return verb;
 }
 
-int dtctl_groups (dtctl_t *self)
+static int dtctl_groups (dtctl_t *self)
 {
     uint64_t id = 0;
     const s_verb_t *verb = s_find_verb (self, &id);
@@ -351,3 +353,64 @@ int dtctl_groups (dtctl_t *self)
     free (work);
     return rc;
 }
+
+// clang-format off
+#define SETTING_LINE(id, name, kind, low, high, preset, reader, level, rule)                       \
+    "  " name ": " rule "\n"
+
+const dtctl_flag_t dtctl_group_flags[] = {
+    {"voters", 0, "IDS",
+     "add: ids of the voting nodes, such as 1,2,3 (default: the same as in --group)", false},
+    {"observers", 0, "IDS",
+     "add: the nodes that are observers (non-voting replicas) of the new group", false},
+    {"waiting", 0, "IDS",
+     "add: nodes that host the group but become members only after `member add`", false},
+    {"node", 0, "NODE",
+     "a node that the cluster does not know, such as 4=tcp://HOST:9331,tcp://HOST:9332", true},
+    {"snapshot", 0, NULL, "with rm, make the group read-only and take a last snapshot on each node",
+     false},
+    {"on", 0, "IDS",
+     "restart, rm: act only on these nodes (restart default: where the group failed)", false},
+    {"force", 0, NULL, "rm: give up a lost group and its data; try revive first", false},
+    {"all", 0, NULL, "revive: every group that has lost its quorum", false},
+    {"yes", 'y', NULL, "rm --force, revive: do not ask for confirmation", false},
+    {"dry-run", 'n', NULL, "only show what would be done on each node", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_group = {
+    "group", DTCTL_SECTION_GROUPS,
+    "ls | rm|status|restart|show|revive ID | add ID [KEY=VALUE...] | set ID KEY=VALUE...",
+    "add, remove, inspect or configure raft groups",
+    "ls        list all groups: the nodes that host them, their leaders, and any failures\n"
+    "status    show the nodes, the leader and any failures of one group\n"
+    "show      show a group's current settings\n"
+    "add       create a group with the given settings, and wait until it has a leader. A group id\n"
+    "          can never be reused. machine=NAME selects a state machine built into the node program\n"
+    "set       change a group's settings on all its nodes at run time. The setting `machine` cannot\n"
+    "          be changed. The value `default` makes each node use its own setting\n"
+    "rm        remove a group from all its nodes. The group refuses new requests and finishes those\n"
+    "          it has accepted, and dtctl prints where the data is kept. With --on 3, remove only\n"
+    "          the replica that is left on node 3 after that node has left the group. With --force,\n"
+    "          give up a group that has lost its quorum for good, and its data\n"
+    "restart   restart a group on the nodes where it has failed, once you have repaired the disk.\n"
+    "          With --on 3, restart the group on node 3 even if it has not failed there\n"
+    "revive    continue a group that has lost its quorum for good from its best surviving replica.\n"
+    "          The latest writes may be lost; --dry-run says which. It needs the permission `admin`.\n"
+    "          With --all in place of ID, revive every group that has no quorum. The exit code is 6\n"
+    "          also if the group was revived, but a subtree still needs the repair that is printed\n"
+    "\n"
+    "dtctl contacts each node directly, and learns the addresses from the cluster. Use --node for a\n"
+    "node that the cluster does not know. With --group, `group ls` lists only that group's nodes. If a\n"
+    "node does not answer, run the same command again to finish the job.\n"
+    "\n"
+    "Settings:\n"
+    GROUP_SETTINGS_TABLE (SETTING_LINE)
+    "\n"
+    "  dtctl group add 103 --voters 1,2,3 history-bytes-max=1MiB\n"
+    "  dtctl --group 103 put greeting hello\n"
+    "  dtctl group set 103 sleep-after=0s history-bytes-max=default\n"
+    "  dtctl group revive --all --dry-run\n"
+    "  dtctl group rm 103 --dry-run\n",
+    dtctl_group_flags, 1, 2 + GROUP_SETTINGS, dtctl_groups};
+// clang-format on

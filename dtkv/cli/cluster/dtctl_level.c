@@ -7,16 +7,17 @@
 
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_hosts.h"
-#include "dtkv/admin/admin_node.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/service/cluster/admin_hosts.h"
+#include "dtkv/service/cluster/admin_node.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_settings.h"
 
 enum { WHY_BYTES = 512 };
 
-const dtctl_flag_t dtctl_level_flags[] = {
+static const dtctl_flag_t s_level_flags[] = {
     {"node", 0, "NODE", "addresses of an additional node: 4=tcp://HOST:9331,tcp://HOST:9332", true},
     {0},
 };
@@ -370,7 +371,7 @@ static int s_visit_all (s_survey_t *self, bool raises)
     return self->incomplete ? DTCTL_EXIT_UNAVAILABLE : 0;
 }
 
-int dtctl_level (dtctl_t *self)
+static int dtctl_level (dtctl_t *self)
 {
     const char *verb = self->args.arguments[0];
     bool raises = strcmp (verb, "raise") == 0;
@@ -393,3 +394,22 @@ int dtctl_level (dtctl_t *self)
     free (survey);
     return rc;
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_level = {
+    "level", DTCTL_SECTION_CLUSTER, "show|raise",
+    "show the feature level of all groups, or raise it to finish an upgrade",
+    "A group's feature level determines which features the group may use.\n"
+    "After an upgrade, a group keeps its feature level until a request needs a higher level. Such a\n"
+    "request is refused while any member is down, so raise the level as soon as you decide to keep\n"
+    "the new version. Once the level is raised, nodes cannot be downgraded to a version that does not\n"
+    "support that level.\n"
+    "\n"
+    "dtctl finds nodes through the groups' member lists, and covers every group on those nodes.\n"
+    "The exit code is 6 if a node does not answer or a group's level could not be raised. The output\n"
+    "gives the reason.\n"
+    "\n"
+    "  dtctl level show\n"
+    "  dtctl level raise\n",
+    s_level_flags, 1, 1, dtctl_level};
+// clang-format on

@@ -4,15 +4,11 @@
 #ifndef DTCTL_LEVEL_H
 #define DTCTL_LEVEL_H
 
-#include "dtkv/admin/admin_level.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/service/cluster/admin_level.h"
 
 // What the groups of a node need, asked through a client that is connected to it. The level is 0 if
 // the node did not report that of every group.
 admin_needs_t dtctl_level_of_node (dtctl_t *self, dt_client_t *client, uint32_t node_id);
-
-// level show, level raise.
-dtctl_run_fn dtctl_level;
-extern const dtctl_flag_t dtctl_level_flags[];
 
 #endif // DTCTL_LEVEL_H

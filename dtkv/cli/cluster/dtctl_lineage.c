@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_change.h"
 #include "dtkv/cli/cluster/dtctl_reconciler.h"
 #include "dtkv/cluster/cluster_lineage.h"
+#include "dtkv/service/cluster/admin_change.h"
 
 // The catalog is empty if the node has none, or does not show it to this principal.
 static cluster_catalog_t s_read_catalog (const dtctl_t *self)

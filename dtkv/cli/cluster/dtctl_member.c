@@ -9,7 +9,8 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_change.h"
+#include "dtkv/cli/dtctl_command.h"
+#include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_others.h"
@@ -100,7 +101,7 @@ static void s_print_promoted (const dt_group_t *config, uint32_t id)
     s_print_lists ("then", &voters, &observers);
 }
 
-int dtctl_members (dtctl_t *self)
+static int dtctl_members (dtctl_t *self)
 {
     int rc;
     dt_group_t *config = dtctl_group_config (self, &rc);
@@ -603,7 +604,7 @@ static int s_take_endpoints (dtctl_t *self)
     return 0;
 }
 
-int dtctl_member (dtctl_t *self)
+static int dtctl_member (dtctl_t *self)
 {
     const char *verb = self->args.arguments[0];
     uint64_t id = 0;
@@ -705,7 +706,7 @@ static int s_show_end (dtctl_t *self, bool commit)
     return rc;
 }
 
-int dtctl_config (dtctl_t *self)
+static int dtctl_config (dtctl_t *self)
 {
     const char *verb = self->args.arguments[0];
     bool commit = strcmp (verb, "commit") == 0;
@@ -730,7 +731,7 @@ int dtctl_config (dtctl_t *self)
     return rc;
 }
 
-int dtctl_transfer (dtctl_t *self)
+static int dtctl_transfer (dtctl_t *self)
 {
     uint64_t target = 0;
     if (self->args.arguments_count > 0 &&
@@ -757,3 +758,80 @@ int dtctl_transfer (dtctl_t *self)
     dtctl_output_end (self->out);
     return 0;
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_members = {
+    "members", DTCTL_SECTION_CLUSTER, "",
+    "list the members of the group, with their roles and replication lag",
+    "The information comes from the leader. If no leader answers, dtctl shows only which nodes are\n"
+    "members.\n"
+    "\n"
+    "  dtctl members -o table\n",
+    NULL, 0, 0, dtctl_members};
+
+static const dtctl_flag_t s_member_flags[] = {
+    {"peer", 0, "ENDPOINT",
+     "address at which other nodes reach the new node, such as tcp://HOST:9331", false},
+    {"service", 0, "ENDPOINT",
+     "address at which clients reach the new node, such as tcp://HOST:9332", false},
+    {"observer", 0, NULL, "add: keep the node as an observer, which does not vote", false},
+    {"force", 0, NULL,
+     "proceed even if the node has not caught up or the group would lose its quorum", false},
+    {"prepare", 0, NULL, "only start the change; then run `config commit` or `config abort`",
+     false},
+    {"dry-run", 'n', NULL, "only show the old and new membership", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_member = {
+    "member", DTCTL_SECTION_CLUSTER, "ls | add|promote|demote|remove|replace ID",
+    "add, remove, promote, demote or replace a member of the group",
+    "ls                list the members, like dtctl members\n"
+    "add ID            add a node. It is an observer (etcd: learner) until it has caught up, and then\n"
+    "                  becomes a voter. With --observer, it stays an observer\n"
+    "promote ID        make an observer a voter\n"
+    "demote ID         make a voter an observer\n"
+    "remove ID         remove a node from the group\n"
+    "replace OLD NEW   add NEW and, once it has caught up, replace OLD with NEW in one change.\n"
+    "                  OLD may be down\n"
+    "\n"
+    "This command changes one group. To change all groups of a node, use dtctl node.\n"
+    "\n"
+    "Start a new node with --join yes before you add it. A node that already hosts another group gets\n"
+    "this group automatically, and needs no --peer or --service. A node announces a new address itself.\n"
+    "For an existing member, --peer and --service record another address, such as that of a proxy.\n"
+    "\n"
+    "The group promotes a new node even if dtctl stops waiting. Use dtctl members to see the progress,\n"
+    "and dtctl config abort to cancel the promotion.\n"
+    "\n"
+    "Each change prints the old and new membership and how many failures the group tolerates. A change\n"
+    "that would leave no quorum of live nodes needs --force. Repeating a change is not an error.\n"
+    "\n"
+    "  dtctl member add 4 --peer tcp://10.0.0.4:9331 --service tcp://10.0.0.4:9332 -t 5m\n"
+    "  dtctl member replace 2 4 --peer tcp://10.0.0.4:9331 --service tcp://10.0.0.4:9332 -t 5m\n"
+    "  dtctl member remove 2 --dry-run\n",
+    s_member_flags, 1, 3, dtctl_member};
+
+static const dtctl_flag_t s_config_flags[] = {
+    {"dry-run", 'n', NULL, "only show the old and new membership", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_config = {
+    "config", DTCTL_SECTION_CLUSTER, "commit|abort", "commit or abort an unfinished membership change",
+    "A membership change is left unfinished if you start it with `dtctl member --prepare`, or if the\n"
+    "leader fails during the change. `config commit` completes the change, and `config abort` undoes\n"
+    "it. `config abort` also cancels pending promotions, so observers that are catching up do not\n"
+    "become voters.\n"
+    "\n"
+    "  dtctl member remove 3 --prepare\n"
+    "  dtctl config commit --dry-run\n"
+    "  dtctl config abort\n",
+    s_config_flags, 1, 1, dtctl_config};
+
+const dtctl_command_t dtctl_command_transfer_leader = {
+    "transfer-leader", DTCTL_SECTION_CLUSTER, "[ID]",
+    "transfer leadership to node ID, or to any suitable voter",
+    "  dtctl transfer-leader 2\n",
+    NULL, 0, 1, dtctl_transfer};
+// clang-format on

@@ -11,6 +11,7 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_subtree.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_mount.h"
 
@@ -84,7 +85,7 @@ static int s_repair (dtctl_t *self, dt_bytes_t path, uint32_t group)
     return rc;
 }
 
-int dtctl_mount (dtctl_t *self)
+static int dtctl_mount (dtctl_t *self)
 {
     uint64_t group;
     dt_bytes_t path;
@@ -144,7 +145,7 @@ int dtctl_mount (dtctl_t *self)
     return rc;
 }
 
-int dtctl_unmount (dtctl_t *self)
+static int dtctl_unmount (dtctl_t *self)
 {
     dt_bytes_t path;
     int rc = s_take (self, &path);
@@ -341,7 +342,7 @@ static int s_tell_disputes (dtctl_t *self)
     return has_any ? DTCTL_EXIT_UNAVAILABLE : 0;
 }
 
-int dtctl_mounts (dtctl_t *self)
+static int dtctl_mounts (dtctl_t *self)
 {
     dtctl_places_t places = {0};
     int rc = dtctl_connect (self);
@@ -375,3 +376,56 @@ bool dtctl_mount_leads_to (dtctl_t *self, uint32_t group, dt_buffer_t *path)
     dtctl_places_deinit (&places);
     return found;
 }
+
+// clang-format off
+static const dtctl_flag_t s_mount_flags[] = {
+    DTCTL_FLAG_PARENTS,
+    {"replace", 0, NULL, "if PATH is a directory that is not empty, remove everything in it",
+     false},
+    {"repair", 0, NULL, "if two groups have a copy of PATH, keep GROUP's and remove the other",
+     false},
+    {"force", 0, NULL, "with --repair: remove the other copy even if it is still in use", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_mount = {
+    "mount", DTCTL_SECTION_GROUPS, "PATH GROUP", "store a subtree in another raft group (shard)",
+    "The keys keep their paths, and clients find the right group automatically. PATH must not exist\n"
+    "or must be an empty directory, unless you give --replace. Keys that GROUP already has under PATH\n"
+    "become visible. If mount fails partway, run the same command again to finish it.\n"
+    "One request cannot change keys in two groups. For a directory that has keys, use move-subtree.\n"
+    "\n"
+    "Use --repair when `dtctl mounts` advises it after a revival or a restore. It removes the other\n"
+    "copy with its topics and locks, redirects running clients to GROUP, and keeps tokens rising.\n"
+    "Stop the clients of PATH first: it refuses if that copy was written in the last 10 seconds.\n"
+    "\n"
+    "  dtctl mount sensors 102\n"
+    "  dtctl mount -p eu.orders 103\n",
+    s_mount_flags, 2, 2, dtctl_mount};
+
+static const dtctl_flag_t s_unmount_flags[] = {
+    {"remove", 0, NULL, "remove everything in the subtree", false},
+    {"force", 0, NULL, "do not contact the mounted group; use this if the group no longer exists",
+     false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_unmount = {
+    "unmount", DTCTL_SECTION_GROUPS, "PATH", "return a mounted subtree to the group of its parent directory",
+    "The subtree must be empty, unless you give --remove. Afterwards, PATH is an empty directory.\n"
+    "To keep the keys, use `dtctl move-subtree PATH --to parent` instead.\n"
+    "\n"
+    "  dtctl unmount sensors\n",
+    s_unmount_flags, 1, 1, dtctl_unmount};
+
+const dtctl_command_t dtctl_command_mounts = {
+    "mounts", DTCTL_SECTION_GROUPS, "", "list the mount points and their groups",
+    "Prints one line per mount point: the path, a tab, and the group. If a line shows group 0,\n"
+    "that subtree is no longer stored in the group that dtctl queried (see --group).\n"
+    "If you have the permission `operate`, moves that are running are listed on standard error.\n"
+    "So are subtrees about which groups disagree after a revival or a restore; the exit code is then 6.\n"
+    "\n"
+    "  dtctl mounts\n"
+    "  dtctl mounts -o table\n",
+    NULL, 0, 0, dtctl_mounts};
+// clang-format on

@@ -8,21 +8,22 @@
 #include <string.h>
 
 #include "base/dt_level.h"
-#include "dtkv/admin/admin_change.h"
-#include "dtkv/admin/admin_node.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/cluster/dtctl_subtree.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/service/cluster/admin_change.h"
+#include "dtkv/service/cluster/admin_node.h"
 
 enum {
     S_RETRY_MS = 100,
     S_KEY_MEMORY = 128, // About what a node needs for a key, beside its name and value.
 };
 
-const dtctl_flag_t dtctl_move_subtree_flags[] = {
+static const dtctl_flag_t s_move_subtree_flags[] = {
     {"to", 0, "GROUP|new|parent",
      "the target: a group's id, a new group, or the group of the parent directory", false},
     {"voters", 0, "IDS",
@@ -568,7 +569,7 @@ static int s_move (s_work_t *self)
     return rc;
 }
 
-int dtctl_move_subtree (dtctl_t *ctl)
+static int dtctl_move_subtree (dtctl_t *ctl)
 {
     s_work_t self = {.ctl = ctl, .move = {.goal.kind = CLUSTER_PLAN_SUBTREE, .steps_total = 100}};
     int rc = s_take_flags (&self);
@@ -584,3 +585,22 @@ int dtctl_move_subtree (dtctl_t *ctl)
     dtctl_reconciler_deinit (&self.reconciler);
     return rc;
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_move_subtree = {
+    "move-subtree", DTCTL_SECTION_GROUPS, "PATH", "move a subtree to another raft group while it is in use",
+    "Copies the directory PATH in the background, pauses writes to it briefly, and mounts the target\n"
+    "group there. Values, versions, times to live, owned keys, locks and quotas arrive. Afterwards, one\n"
+    "request cannot use keys on both sides of PATH, and a watch above PATH does not cover it.\n"
+    "Topics arrive with their messages and queues. PATH can also be a topic, such as one partition.\n"
+    "\n"
+    "Ctrl-C stops only dtctl, not the move. Run the same command again to follow it. Nothing is done if\n"
+    "the subtree is already in that group, or, with `--to new`, already has a group to itself.\n"
+    "In a cluster, the move is a plan. The exit codes are those in dtctl plan --help.\n"
+    "\n"
+    "  dtctl move-subtree sensors --to 103 --dry-run\n"
+    "  dtctl move-subtree sensors --to new --voters 4,5,6\n"
+    "  dtctl move-subtree sensors --to parent\n"
+    "  dtctl move-subtree sensors --cancel\n",
+    s_move_subtree_flags, 1, 1, dtctl_move_subtree};
+// clang-format on

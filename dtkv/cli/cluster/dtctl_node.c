@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_msgpack.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
@@ -15,7 +16,7 @@ static void s_wait_ms (uint64_t wait_ms)
     nanosleep (&wait, NULL);
 }
 
-int dtctl_ping (dtctl_t *self)
+static int dtctl_ping (dtctl_t *self)
 {
     uint64_t count = 1;
     int rc = dtctl_take_number (self, "count", UINT32_MAX, &count);
@@ -89,7 +90,7 @@ static void s_status_item (dtctl_t *self, const dt_status_item_t *item)
     dt_buffer_deinit (&name);
 }
 
-int dtctl_status (dtctl_t *self)
+static int dtctl_status (dtctl_t *self)
 {
     int rc = dtctl_connect (self);
     if (rc != 0) {
@@ -129,7 +130,7 @@ static void s_info (dtctl_t *self, const char *name, uint64_t value)
     dtctl_output_number (self->out, name, value);
 }
 
-int dtctl_info (dtctl_t *self)
+static int dtctl_info (dtctl_t *self)
 {
     int rc = dtctl_connect (self);
     if (rc != 0) {
@@ -170,3 +171,28 @@ int dtctl_info (dtctl_t *self)
     dt_buffer_deinit (&list);
     return DTCTL_EXIT_OK;
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_status = {
+    "status", DTCTL_SECTION_MONITORING, "", "show the current state of one node",
+    "  dtctl status\n"
+    "  dtctl status -o json\n",
+    NULL, 0, 0, dtctl_status};
+
+const dtctl_command_t dtctl_command_info = {
+    "info", DTCTL_SECTION_MONITORING, "", "show a node's version, cluster id, groups and limits",
+    "  dtctl info\n"
+    "  dtctl info -o json | jq .value_bytes_max\n",
+    NULL, 0, 0, dtctl_info};
+
+static const dtctl_flag_t s_ping_flags[] = {
+    {"count", 'c', "NUMBER", "send this many pings, one per second (default: 1)", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_ping = {
+    "ping", DTCTL_SECTION_MONITORING, "", "measure the round-trip time to a node",
+    "  dtctl ping\n"
+    "  dtctl -e db1:9332 ping -c 5\n",
+    s_ping_flags, 0, 0, dtctl_ping};
+// clang-format on

@@ -6,6 +6,7 @@
 
 #include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cluster/cluster_health.h"
 
@@ -119,7 +120,7 @@ int dtctl_node_list (dtctl_t *self)
     return rc;
 }
 
-int dtctl_node (dtctl_t *self)
+static int dtctl_node (dtctl_t *self)
 {
 #define S_PLAN_FLAGS "dry-run", "no-wait", "wait"
     static const dtctl_verb_t verbs[] = {
@@ -136,3 +137,53 @@ int dtctl_node (dtctl_t *self)
 #undef S_PLAN_FLAGS
     return dtctl_verb_run (self, verbs);
 }
+
+// clang-format off
+static const dtctl_flag_t s_node_flags[] = {
+    {"empty", 0, NULL, "add: admit the node, but move no replicas to it", false},
+    {"replicas", 0, "NUMBER", "add: also make it a voter of each group with fewer voters than this",
+     false},
+    {"shrink", 0, NULL, "drain, remove: drop the replicas that no other node can take", false},
+    {"dry-run", 'n', NULL, "only show the steps, and the failures tolerated before and after",
+     false},
+    {"no-wait", 0, NULL, "start the plan, print its id and exit", false},
+    {"wait", 'w', "DURATION", "stop waiting after this time, with exit code 7 (default: no limit)",
+     false},
+    {"all", 0, NULL,
+     "settings, set: every node of the cluster, or of --group; ls: include removed nodes", false},
+    {"keep", 0, NULL, "set: keep the new value when the node restarts", false},
+    {"node", 0, "NODE", "with --all, also contact this node: 4=tcp://HOST:9331,tcp://HOST:9332",
+     true},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_node = {
+    "node", DTCTL_SECTION_CLUSTER, "ls|add|drain|remove|replace|settings|set [ID...|NAME...]",
+    "list, add, drain, remove or replace whole nodes, or change their settings",
+    "ls                 list all nodes, with their state, replicas, leaders, version and zone\n"
+    "add ID             admit a node that is running, and give it its share of the replicas. Prints\n"
+    "                   the node's address and node key; use --dry-run to check them first\n"
+    "drain ID           move all replicas off a node. The node stays in the cluster, and `node add`\n"
+    "                   puts it back into service\n"
+    "remove ID          move all replicas off a node, and remove the node for good. It may be down\n"
+    "replace OLD NEW    admit NEW, move all replicas of OLD to it, and remove OLD. OLD may be down\n"
+    "settings [NAME...] print each setting's name, value and source. Settings marked `live` can be\n"
+    "                   changed at run time\n"
+    "set NAME VALUE...  change settings immediately. A change lasts until the node restarts. With\n"
+    "                   --keep, it is permanent. It overrides flags, environment variables and the\n"
+    "                   configuration file. The value `default` removes the override\n"
+    "\n"
+    "Start a new node with `dtd --seed ENDPOINT`, the peer address of any node, before you admit it.\n"
+    "add, drain, remove and replace act on all groups. Each starts a plan and shows its progress. The\n"
+    "cluster carries out the plan even if dtctl exits; see dtctl plan --help, also for the exit codes.\n"
+    "A group's fault tolerance is never lowered on the way, unless you give --shrink.\n"
+    "\n"
+    "  dtctl node ls\n"
+    "  dtctl node add 4 --dry-run\n"
+    "  dtctl node replace 2 5\n"
+    "  dtctl node remove 3 --shrink\n"
+    "  dtctl node set log-level debug slow-request 20ms\n"
+    "  dtctl node set --all --keep client-writes-max 5000\n"
+    "  dtctl node set log-level default\n",
+    s_node_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_node};
+// clang-format on

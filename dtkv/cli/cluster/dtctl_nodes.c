@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_change.h"
+#include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cluster/cluster_health.h"

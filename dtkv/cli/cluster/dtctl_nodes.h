@@ -3,7 +3,7 @@
 #ifndef DTCTL_NODES_H
 #define DTCTL_NODES_H
 
-#include "dtkv/admin/admin_cluster.h"
+#include "dtkv/service/cluster/admin_cluster.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/cluster/cluster_catalog.h"

@@ -6,9 +6,9 @@
 #ifndef DTCTL_PEERS_H
 #define DTCTL_PEERS_H
 
-#include "dtkv/admin/admin_cluster.h"
-#include "dtkv/admin/admin_hosts.h"
 #include "dtkv/cli/dtctl_reach.h"
+#include "dtkv/service/cluster/admin_cluster.h"
+#include "dtkv/service/cluster/admin_hosts.h"
 
 // Connect to an active node of `known`, other than the command's own, whose catalog is of no earlier
 // generation. Returns a client, which the caller closes, or NULL if there is no such node.

@@ -3,8 +3,8 @@
 #ifndef DTCTL_PLAIN_H
 #define DTCTL_PLAIN_H
 
-#include "dtkv/admin/admin_node.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/service/cluster/admin_node.h"
 
 // Ask node `id` through its client. Only `insecure`, `started_plain` and `plain_peers` of the result
 // are meant to be used. They are zero if the node does not tell. A node without groups has no

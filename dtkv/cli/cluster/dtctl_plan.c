@@ -7,13 +7,14 @@
 
 #include "base/dt_quantity.h"
 #include "dtkv/cli/cluster/dtctl_subtree.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cluster/cluster_planner.h"
 
 enum { S_PATH_SHOWN_BYTES = 160 };
 
-const dtctl_flag_t dtctl_plan_flags[] = {
+static const dtctl_flag_t s_plan_flags[] = {
     {"wait", 'w', "DURATION",
      "follow, cancel: stop waiting after this time, with exit code 7 (default: no limit)", false},
     {"no-wait", 0, NULL, "cancel: do not wait until the steps in progress have ended", false},
@@ -344,7 +345,7 @@ static int s_cancel (dtctl_t *self)
     return s_run (self, s_do_cancel);
 }
 
-int dtctl_plan (dtctl_t *self)
+static int dtctl_plan (dtctl_t *self)
 {
     static const dtctl_verb_t verbs[] = {
         {"ls", "", 0, 0, s_list, {NULL}, false},
@@ -355,3 +356,24 @@ int dtctl_plan (dtctl_t *self)
     };
     return dtctl_verb_run (self, verbs);
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_plan = {
+    "plan", DTCTL_SECTION_CLUSTER, "ls|show|follow|cancel [ID]",
+    "list, follow or cancel the plans that move replicas and subtrees",
+    "ls            list the recent plans: id, state, steps done, time of creation and goal\n"
+    "show [ID]     show a plan, who asked for it, and the steps in progress\n"
+    "follow [ID]   show the progress of a plan until it ends\n"
+    "cancel ID     finish or undo the steps in progress, and begin no others. Completed steps stay\n"
+    "\n"
+    "Without an ID, show and follow take the oldest plan that has not ended, or else the latest one.\n"
+    "Ctrl-C stops only dtctl, not the plan.\n"
+    "\n"
+    "A command that follows a plan exits with code 0 if the plan is done, 1 if it has failed, 4 if it\n"
+    "was refused or cancelled, and 7 if dtctl stopped waiting before the plan ended.\n"
+    "\n"
+    "  dtctl plan ls\n"
+    "  dtctl plan follow 12 --wait 10m\n"
+    "  dtctl plan cancel 12\n",
+    s_plan_flags, 1, 2, dtctl_plan};
+// clang-format on

@@ -7,10 +7,6 @@
 
 enum { DTCTL_PLAN_WORDS_BYTES = 32 };
 
-// The commands.
-dtctl_run_fn dtctl_balance, dtctl_plan, dtctl_catalog;
-extern const dtctl_flag_t dtctl_balance_flags[], dtctl_plan_flags[], dtctl_catalog_flags[];
-
 // The subcommands of `node`.
 dtctl_run_fn dtctl_node_list, dtctl_node_add, dtctl_node_drain, dtctl_node_remove,
     dtctl_node_replace, dtctl_node_settings;

@@ -9,13 +9,14 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cluster/cluster_health.h"
 #include "dtkv/cluster/cluster_planner.h"
 
 enum { S_POLL_MS = 200 };
 
-const dtctl_flag_t dtctl_balance_flags[] = {
+static const dtctl_flag_t s_balance_flags[] = {
     {"replicas", 0, "NUMBER", "also add voters to each group that has fewer than this number",
      false},
     {"shrink", 0, NULL, "with --replicas: also remove voters from each group that has more", false},
@@ -352,7 +353,7 @@ int dtctl_node_replace (dtctl_t *self)
     return rc ? rc : s_run (self, &goal);
 }
 
-int dtctl_balance (dtctl_t *self)
+static int dtctl_balance (dtctl_t *self)
 {
     cluster_goal_t goal = {
         .kind = CLUSTER_PLAN_BALANCE,
@@ -368,3 +369,15 @@ int dtctl_balance (dtctl_t *self)
     }
     return rc ? rc : s_run (self, &goal);
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_balance = {
+    "balance", DTCTL_SECTION_CLUSTER, "", "spread replicas and leaders evenly over the nodes and zones",
+    "Starts a plan and shows its progress; see dtctl plan --help. Only --shrink can lower a group's\n"
+    "fault tolerance. To balance continuously, run `dtctl catalog set balance yes`.\n"
+    "\n"
+    "  dtctl balance --dry-run\n"
+    "  dtctl balance --leaders-only\n"
+    "  dtctl balance --replicas 3         also give three voters to each group that has fewer\n",
+    s_balance_flags, 0, 0, dtctl_balance};
+// clang-format on

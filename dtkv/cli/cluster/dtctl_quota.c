@@ -9,15 +9,16 @@
 
 #include "base/dt_level.h"
 #include "base/dt_quantity.h"
-#include "dtkv/admin/admin_quotas.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_mount.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/cluster/admin_quotas.h"
 #include "transport/protocol/protocol_quota.h"
 
 // How long `quota set` waits for the usage of mounted groups, which is exchanged four times a second.
@@ -392,7 +393,7 @@ static int s_remove (dtctl_t *self, dt_bytes_t path)
     return 0;
 }
 
-int dtctl_quota (dtctl_t *self)
+static int dtctl_quota (dtctl_t *self)
 {
     const char *verb = self->args.arguments[0];
     const bool set = strcmp (verb, "set") == 0;
@@ -423,3 +424,34 @@ int dtctl_quota (dtctl_t *self)
     }
     return set ? s_set (self, path, &limits) : show ? s_list (self, path) : s_remove (self, path);
 }
+
+// clang-format off
+static const dtctl_flag_t s_quota_flags[] = {
+    {"keys", 0, "NUMBER", "set: maximum number of keys and directories (default: no limit)", false},
+    {"bytes", 0, "SIZE",
+     "set: maximum total size of names and values, such as 64MiB (default: no limit)", false},
+    {"disk", 0, "SIZE", "set: the maximum size of the messages of all topics", false},
+    {"warn", 0, "PERCENT",
+     "set: mark the quota `near` (nearly full) at this percentage used (default: 80)", false},
+    {"near", 0, NULL, "show: list only quotas that are full or nearly full", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_quota = {
+    "quota", DTCTL_SECTION_SECURITY, "set|show|rm [PATH]", "limit the number of keys or bytes in a subtree",
+    "set     set or replace the quota on PATH. If you omit --keys, --bytes or --disk, that amount is not\n"
+    "        limited. Use . as PATH for the whole tree\n"
+    "show    print each quota at or below PATH: the path, the state (ok, near or full) and the usage.\n"
+    "        It follows mount points, and fails if it cannot ask one of the mounted groups. A\n"
+    "        quota above PATH that is near or full is noted on standard error\n"
+    "rm      remove the quota on PATH. No keys are removed\n"
+    "\n"
+    "Quotas can be nested, and all of them apply. A write that would exceed a quota fails with exit\n"
+    "code 8. A write that does not increase the usage is always allowed.\n"
+    "\n"
+    "  dtctl quota set app.billing --keys 100000 --bytes 64MiB\n"
+    "  dtctl quota set . --bytes 2GiB --warn 70\n"
+    "  dtctl quota show --near\n"
+    "  dtctl quota rm app.billing\n",
+    s_quota_flags, 1, 2, dtctl_quota};
+// clang-format on

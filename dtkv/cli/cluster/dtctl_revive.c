@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_revival.h"
 #include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_dispute.h"
 #include "dtkv/cli/cluster/dtctl_lineage.h"
@@ -14,6 +13,7 @@
 #include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/service/cluster/admin_revival.h"
 
 #define RULES_LEAP UINT64_C (1000000000000) // Each revival adds this to the index of the rules.
 

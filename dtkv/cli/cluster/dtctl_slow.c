@@ -7,6 +7,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_stages.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_slow.h"
@@ -125,7 +126,7 @@ static int s_gather (dtctl_nodes_t *work, s_items_t *items)
     return rc;
 }
 
-int dtctl_slow (dtctl_t *self)
+static int dtctl_slow (dtctl_t *self)
 {
     uint64_t count = 20;
     int rc = dtctl_take_number (self, "count", UINT32_MAX, &count);
@@ -143,3 +144,22 @@ int dtctl_slow (dtctl_t *self)
     free (work);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_slow_flags[] = {
+    {"count", 'c', "NUMBER", "show at most this many requests (default: 20)", false},
+    {"node", 0, "NODE", "also contact this node: 4=tcp://HOST:9331,tcp://HOST:9332", true},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_slow = {
+    "slow", DTCTL_SECTION_MONITORING, "", "show the slowest recent requests, with the latency of each stage",
+    "Asks each node of the cluster for its slowest requests in each minute of the last hour. Prints\n"
+    "one line per request, slowest first: the time, the latency, the node, the operation, and the\n"
+    "milliseconds spent in each stage. Requests that were processed together share one line.\n"
+    "The stages add up to the time in the node. With --group, only that group and its nodes count.\n"
+    "\n"
+    "  dtctl slow\n"
+    "  dtctl slow -o json | jq 'select(.took_us > 100000)'\n",
+    s_slow_flags, 0, 0, dtctl_slow};
+// clang-format on

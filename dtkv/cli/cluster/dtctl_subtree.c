@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_page.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_reconciler.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/cluster/admin_page.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { S_RETRY_MS = 100, S_HOPS_MAX = 64 };

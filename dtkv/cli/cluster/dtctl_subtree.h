@@ -9,9 +9,6 @@
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "transport/protocol/protocol_subtree.h"
 
-dtctl_run_fn dtctl_move_subtree;
-extern const dtctl_flag_t dtctl_move_subtree_flags[];
-
 // Add the path and the groups of a move to a record.
 void dtctl_subtree_output (dtctl_output_t *out, const cluster_subtree_t *subtree);
 

@@ -14,6 +14,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_line.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_mount.h"
@@ -293,7 +294,7 @@ static int s_run (s_batch_t *self, int fd, const char *name)
     return rc ? rc : sent;
 }
 
-int dtctl_batch (dtctl_t *self)
+static int dtctl_batch (dtctl_t *self)
 {
     const char *name = self->args.arguments[0];
     bool standard = strcmp (name, "-") == 0;
@@ -328,3 +329,26 @@ int dtctl_batch (dtctl_t *self)
     dt_buffer_deinit (&batch.words);
     return rc ? rc : batch.first_failure;
 }
+
+// clang-format off
+static const dtctl_flag_t s_batch_flags[] = {
+    {"atomic", 0, NULL,
+     "apply all lines or none; the file must have only put lines or only rm lines", false},
+    DTCTL_FLAG_TABS,
+    DTCTL_FLAG_PARENTS,
+    {0},
+};
+
+const dtctl_command_t dtctl_command_batch = {
+    "batch", DTCTL_SECTION_TRANSACTIONS, "FILE | -", "run many put, rm and get operations from a file",
+    "Each line is `put KEY VALUE`, `rm KEY` or `get KEY`. A # starts a comment. Quote words that\n"
+    "contain spaces: '...' is taken literally, and \"...\" allows the escapes \\\\ \\\" \\n \\r \\t \\0 \\xNN.\n"
+    "The file may also be a table saved by a spreadsheet, with the columns put, KEY and VALUE.\n"
+    "The file's encoding must be UTF-8 or UTF-16.\n"
+    "\n"
+    "Each line succeeds or fails separately. The exit code is that of the first failure.\n"
+    "\n"
+    "  printf 'put app.a 1\\nput app.b \"two words\"\\nget app.a\\n' | dtctl batch -p -\n"
+    "  dtctl batch --atomic changes.txt\n",
+    s_batch_flags, 1, 1, dtctl_batch};
+// clang-format on

@@ -5,9 +5,10 @@
 
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_caller.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_parse.h"
-#include "dtkv/document/document_diff.h"
+#include "dtkv/service/tree/document_diff.h"
 
 static void s_simple_value (dtctl_t *self, bool present, const dt_node_t *node)
 {
@@ -59,7 +60,7 @@ int dtctl_take_index (dtctl_t *self, size_t argument, uint64_t *index)
     return 0;
 }
 
-int dtctl_diff (dtctl_t *self)
+static int dtctl_diff (dtctl_t *self)
 {
     if (self->args.arguments_count < 2 || dtctl_args_has (&self->args, "file") ||
         dtctl_args_has (&self->args, "format") || dtctl_args_has (&self->args, "ignore-extra")) {
@@ -88,3 +89,30 @@ int dtctl_diff (dtctl_t *self)
     }
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_diff_flags[] = {
+    {"file", 'f', "FILE", "compare with this file or directory; - is standard input", false},
+    {"format", 0, "FORMAT", "the format of the file (default: by its name)", false},
+    {"ignore-extra", 0, NULL, "ignore the keys that the file does not have", false},
+    {"keys-only", 'k', NULL, "show only names, without values", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_diff = {
+    "diff", DTCTL_SECTION_HISTORY, "PATH FROM [TO] | PATH --file FILE",
+    "show what changed between two indexes, or compare with a file",
+    "An index is the position of a write in the group's log, like a revision in etcd. Without TO,\n"
+    "diff compares the state at FROM with the current state. Nodes keep only recent history.\n"
+    "\n"
+    "Prints one line per key or directory that differs: + (created), - (removed) or ~ (changed), the\n"
+    "path, and the old and new values. The path of a directory ends with a dot. A key that was\n"
+    "created and removed again between the two indexes is not shown.\n"
+    "\n"
+    "With --file, diff shows what apply --prune would change, and exits with 4 if anything differs.\n"
+    "\n"
+    "  dtctl diff shop --file shop.yaml\n"
+    "  dtctl diff app 1234\n"
+    "  dtctl diff -o json . 1234 2000\n",
+    s_diff_flags, 1, 3, dtctl_diff};
+// clang-format on

@@ -4,10 +4,11 @@
 
 #include "dtkv/cli/data/dtctl_versions.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_lease.h"
 
-int dtctl_forget (dtctl_t *self)
+static int dtctl_forget (dtctl_t *self)
 {
     if (dtctl_args_has (&self->args, "versions")) {
         return dtctl_forget_versions (self);
@@ -42,3 +43,21 @@ int dtctl_forget (dtctl_t *self)
     dt_result_free (&result);
     return DTCTL_EXIT_OK;
 }
+
+// clang-format off
+static const dtctl_flag_t s_forget_flags[] = {
+    {"versions", 0, NULL, "take a path instead of INDEX, and also erase its kept values", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_forget = {
+    "forget", DTCTL_SECTION_HISTORY, "INDEX", "discard the history up to an index (etcd: compact)",
+    "Applies to all nodes of the group. Afterwards, get --at, diff and watch fail if they ask for an\n"
+    "older state. Current keys and values are not affected.\n"
+    "Kept versions stay. To erase a secret, replace it and use --versions with its path. That\n"
+    "erases all earlier values at and below the path, and discards the history up to now.\n"
+    "\n"
+    "  dtctl forget --versions app.db.password\n"
+    "  dtctl forget 123456\n",
+    s_forget_flags, 1, 1, dtctl_forget};
+// clang-format on

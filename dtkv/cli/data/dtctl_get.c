@@ -7,6 +7,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_range.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_path.h"
@@ -91,7 +92,7 @@ void dtctl_simple_left (dtctl_t *self, uint64_t left_ms)
     dt_buffer_deinit (&text);
 }
 
-int dtctl_get (dtctl_t *self)
+static int dtctl_get (dtctl_t *self)
 {
     uint64_t connect_us = 0;
     dt_bytes_t path;
@@ -324,7 +325,7 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
     return rc;
 }
 
-int dtctl_list (dtctl_t *self)
+static int dtctl_list (dtctl_t *self)
 {
     dtctl_range_t range = {0};
     int rc = s_list (self, &range);
@@ -421,7 +422,7 @@ static void s_drawing_finish (s_drawing_t *self, dtctl_t *dtctl)
                          self->count - directories);
 }
 
-int dtctl_tree (dtctl_t *self)
+static int dtctl_tree (dtctl_t *self)
 {
     dt_bytes_t path = {0};
     uint64_t depth_max = UINT32_MAX;
@@ -461,3 +462,70 @@ int dtctl_tree (dtctl_t *self)
     dt_buffer_deinit (&drawing.text);
     return rc;
 }
+
+// clang-format off
+#define S_FLAG_RECURSIVE(text) {"recursive", 'R', NULL, text, false}
+#define S_FLAG_LONG {"long", 'l', NULL, "show metadata: size, version, index, time", false}
+
+static const dtctl_flag_t s_get_flags[] = {
+    S_FLAG_LONG,
+    {"at", 0, "INDEX", "read the state at this index, which must still be in the history", false},
+    DTCTL_FLAG_TRACE,
+    {0},
+};
+
+const dtctl_command_t dtctl_command_get = {
+    "get", DTCTL_SECTION_KEYS, "KEY", "print the value of a key",
+    "Writes the exact bytes of the value and nothing else. On a terminal, it escapes control\n"
+    "characters and adds a newline.\n"
+    "\n"
+    "  dtctl get app.db.url\n"
+    "  dtctl get app.logo > logo.png\n"
+    "  dtctl get -o json app.db.url\n"
+    "  dtctl get -l app.db.url            show its size, version, index and time\n"
+    "  dtctl get --at 1234 app.db.url     show the value that it had at index 1234\n",
+    s_get_flags, 1, 1, dtctl_get};
+
+static const dtctl_flag_t s_ls_flags[] = {
+    S_FLAG_RECURSIVE ("list the whole subtree, not only direct children"),
+    S_FLAG_LONG,
+    {"values", 'v', NULL, "show values, escaped to stay on one line", false},
+    {"keys-only", 'k', NULL,
+     "show only names; this is the fastest listing, but it does not mark directories", false},
+    {"count-only", 'c', NULL, "print only the number of entries", false},
+    {"limit", 0, "NUMBER", "show at most this many entries", false},
+    DTCTL_FLAG_PREFIX ("include only children whose names begin with TEXT"),
+    DTCTL_FLAG_FROM_NAME,
+    DTCTL_FLAG_TO_NAME,
+    {"reverse", 0, NULL, "list in reverse order", false},
+    {"at", 0, "INDEX", "read the state at this index, which must still be in the history", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_ls = {
+    "ls", DTCTL_SECTION_KEYS, "[PATH]", "list a directory",
+    "Lists names in byte order. The name of a directory ends with a dot. Control characters and\n"
+    "bytes that are not valid UTF-8 are escaped. Without PATH, it lists the root directory.\n"
+    "With -l, a topic has the type q, and its consumers have the type c. Inside a topic, @timers,\n"
+    "@producers and @source hold its timers, its named producers and the source of its change feed.\n"
+    "\n"
+    "  dtctl ls\n"
+    "  dtctl ls -lR app\n"
+    "  dtctl ls -Rv app                   print names and values, separated by a tab\n"
+    "  dtctl ls -R --count-only app       count the entries; a mount point counts as one entry\n"
+    "  dtctl ls -o json app | jq -r .name.text\n"
+    "  dtctl ls app.users --prefix adm\n"
+    "  dtctl ls app.jobs --from 2026-01-31 --to 2026-02 --reverse --limit 10\n",
+    s_ls_flags, 0, 1, dtctl_list};
+
+static const dtctl_flag_t s_tree_flags[] = {
+    {"depth", 'L', "NUMBER", "show at most this many levels", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_tree = {
+    "tree", DTCTL_SECTION_KEYS, "[PATH]", "show a directory and its contents as a tree",
+    "  dtctl tree app\n"
+    "  dtctl tree -L 2\n",
+    s_tree_flags, 0, 1, dtctl_tree};
+// clang-format on

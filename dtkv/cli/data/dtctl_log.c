@@ -4,8 +4,9 @@
 
 #include "dtkv/cli/data/dtctl_versions.h"
 #include "dtkv/cli/dtctl_caller.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/document/document_typed_log.h"
+#include "dtkv/service/tree/document_typed_log.h"
 
 static const char *const s_kinds[] = {"absent", "key", "directory", "erased", "unknown"};
 
@@ -99,7 +100,7 @@ static bool s_print (void *user, const dt_version_t *version, const char *before
     return true;
 }
 
-int dtctl_log (dtctl_t *self)
+static int dtctl_log (dtctl_t *self)
 {
     s_log_t log = {.out = self->out,
                    .has_values = !dtctl_args_has (&self->args, "keys-only"),
@@ -126,3 +127,20 @@ int dtctl_log (dtctl_t *self)
     document_typed_log_deinit (&pages);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_log_flags[] = {
+    {"count", 'n', "NUMBER", "show only this many writes", false},
+    {"keys-only", 0, NULL, "do not show values", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_log = {
+    "log", DTCTL_SECTION_HISTORY, "PATH [INDEX]", "show who changed what, when and why",
+    "PATH must be in a subtree that keeps versions (see dtctl versions). The newest write comes\n"
+    "first, or the newest one up to INDEX. Each change is shown as + (created), - (removed) or\n"
+    "~ (changed), with the old and the new value.\n"
+    "\n"
+    "  dtctl log app.db -n 5\n",
+    s_log_flags, 1, 2, dtctl_log};
+// clang-format on

@@ -5,6 +5,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/client/dt_client_path.h"
 
 // A script gets the exact bytes, because it passes them on as an argument.
@@ -81,7 +82,7 @@ static int s_url (dtctl_t *self, dt_bytes_t path)
     return DTCTL_EXIT_OK;
 }
 
-int dtctl_path_command (dtctl_t *self)
+static int dtctl_path_command (dtctl_t *self)
 {
     const char *verb = self->args.arguments[0];
     if (strcmp (verb, "join") == 0) {
@@ -100,3 +101,24 @@ int dtctl_path_command (dtctl_t *self)
     }
     return splits ? s_split (self, path) : s_url (self, path);
 }
+
+// clang-format off
+static const dtctl_flag_t s_path_flags[] = {
+    {"null", 0, NULL, "end each result with a NUL byte instead of a line feed", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_path = {
+    "path", DTCTL_SECTION_KEYS, "join|split|url TEXT...", "build a path from names that contain dots, or split one",
+    "join NAME...   print the path that consists of these names\n"
+    "split PATH     print the names of a path, one on each line\n"
+    "url PATH       print a path as it is written after /v1/keys/ in a URL\n"
+    "\n"
+    "In a path, a name's `.` is written %2E, its `%` is written %25, and the empty name is %-.\n"
+    "Put -- before names that may begin with a dash. This command does not contact a node.\n"
+    "\n"
+    "  dtctl path join svc web 10.0.0.5:80\n"
+    "  dtctl path split etc.nginx%2Econf\n"
+    "  dtctl path url etc.nginx%2Econf\n",
+    s_path_flags, 2, DTCTL_ARGUMENTS_MAX, dtctl_path_command};
+// clang-format on

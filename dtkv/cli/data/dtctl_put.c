@@ -8,6 +8,7 @@
 #include "base/dt_level.h"
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/dtctl_survey.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -158,7 +159,7 @@ static int s_check_keeps_ttl (dtctl_t *self, dt_bytes_t path)
                               DT_LEVEL_CORRECTIONS);
 }
 
-int dtctl_put (dtctl_t *self)
+static int dtctl_put (dtctl_t *self)
 {
     uint64_t connect_us = 0;
     dt_bytes_t path;
@@ -257,7 +258,7 @@ static int s_show_left (dtctl_t *self)
     return DTCTL_EXIT_OK;
 }
 
-int dtctl_ttl (dtctl_t *self)
+static int dtctl_ttl (dtctl_t *self)
 {
     if (self->args.arguments_count == 1) {
         return s_show_left (self);
@@ -299,7 +300,7 @@ static int s_take_delta (dtctl_t *self, int64_t *delta)
     return digits && errno == 0 ? 0 : dtctl_usage (self, "%s is not a 64-bit integer", text);
 }
 
-int dtctl_increment (dtctl_t *self)
+static int dtctl_increment (dtctl_t *self)
 {
     dt_bytes_t path;
     int64_t delta;
@@ -364,7 +365,7 @@ static int s_check_not_mounted (dtctl_t *self, dt_bytes_t from)
     return holder != 0 ? DTCTL_EXIT_PRECONDITION : 0;
 }
 
-int dtctl_move (dtctl_t *self)
+static int dtctl_move (dtctl_t *self)
 {
     dt_bytes_t from;
     dt_bytes_t to;
@@ -405,7 +406,7 @@ int dtctl_move (dtctl_t *self)
     return DTCTL_EXIT_OK;
 }
 
-int dtctl_mkdir (dtctl_t *self)
+static int dtctl_mkdir (dtctl_t *self)
 {
     dt_bytes_t path;
     s_life_t life = {0};
@@ -466,7 +467,7 @@ static int s_take_condition (dtctl_t *self, dt_condition_t *condition)
     return 0;
 }
 
-int dtctl_cas (dtctl_t *self)
+static int dtctl_cas (dtctl_t *self)
 {
     dt_condition_t condition;
     dt_bytes_t path;
@@ -498,3 +499,110 @@ int dtctl_cas (dtctl_t *self)
     dt_buffer_deinit (&buffer);
     return rc;
 }
+
+// clang-format off
+#define S_FLAG_PREVIOUS {"previous", 0, NULL, "also show the previous value", false}
+#define S_FLAG_TTL {"ttl", 0, "DURATION", "make the key expire after this time, such as 500ms, 30s or 5m", false}
+#define S_FLAG_OWNED \
+    {"owned", 0, NULL, "make the session in --session own the key; the key is removed when it ends", false}
+#define S_FLAG_TAKE_OVER \
+    {"take-over", 0, NULL, "like --owned, even if another session of the same principal owns the key", false}
+#define S_FLAG_CONVERT \
+    {"convert", 0, NULL, "allow a permanent key to become temporary (--ttl, --owned), or the reverse", false}
+
+static const dtctl_flag_t s_put_flags[] = {
+    DTCTL_FLAG_FILE,
+    DTCTL_FLAG_PARENTS,
+    S_FLAG_PREVIOUS,
+    S_FLAG_TTL,
+    S_FLAG_OWNED,
+    S_FLAG_TAKE_OVER,
+    S_FLAG_CONVERT,
+    {"keep-ttl", 0, NULL, "replace the value of a temporary key and keep its expiry", false},
+    {"attach", 0, "ID",
+     "remove the key when this session ends; other clients can still change the key", false},
+    {"sequential", 's', NULL, "append an increasing 20-digit number to the key", false},
+    DTCTL_FLAG_TRACE,
+    {0},
+};
+
+const dtctl_command_t dtctl_command_put = {
+    "put", DTCTL_SECTION_KEYS, "KEY VALUE | KEY - | KEY --file FILE", "set the value of a key",
+    "A key is a path of names joined by dots, such as app.db.url. VALUE may be empty ('').\n"
+    "Use - to read the value from standard input. Standard input and --file accept any bytes.\n"
+    "\n"
+    "If a temporary key has expired, --keep-ttl creates a permanent key in its place. To prevent\n"
+    "that, add --ttl or --owned, which then apply only to a new key (from feature level 11).\n\n"
+    "  dtctl put -p app.db.url postgres://db/app\n"
+    "  dtctl put app.logo --file logo.png\n"
+    "  date | dtctl put app.started -\n"
+    "  dtctl put -s queue.job- work       create queue.job-00000000000000000042 and print that key\n"
+    "  dtctl put --ttl 30s services.web.10-0-0-7 up\n",
+    s_put_flags, 1, 2, dtctl_put};
+
+static const dtctl_flag_t s_mkdir_flags[] = {
+    DTCTL_FLAG_PARENTS,   S_FLAG_PREVIOUS, S_FLAG_TTL, S_FLAG_OWNED,
+    S_FLAG_TAKE_OVER, S_FLAG_CONVERT,  {0}};
+
+const dtctl_command_t dtctl_command_mkdir = {
+    "mkdir", DTCTL_SECTION_KEYS, "PATH", "create a directory",
+    "With -p, it also creates missing parent directories, and succeeds if the directory exists.\n"
+    "\n"
+    "  dtctl mkdir -p app.db\n",
+    s_mkdir_flags, 1, 1, dtctl_mkdir};
+
+static const dtctl_flag_t s_parents_flags[] = {DTCTL_FLAG_PARENTS, {0}};
+
+const dtctl_command_t dtctl_command_mv = {
+    "mv", DTCTL_SECTION_KEYS, "KEY NEW-KEY", "move or rename a key or a directory",
+    "The move is atomic: readers see either the old or the new state. NEW-KEY must not exist (exit\n"
+    "code 4) and must not be inside KEY. A move of more than batch_items_max keys (see dtctl info)\n"
+    "fails with exit code 8. Locks and temporary keys cannot be moved.\n"
+    "\n"
+    "  dtctl mv app.next app.current\n"
+    "  dtctl mv -p app archive.2026.app\n",
+    s_parents_flags, 2, 2, dtctl_move};
+
+const dtctl_command_t dtctl_command_incr = {
+    "incr", DTCTL_SECTION_KEYS, "KEY [NUMBER]", "add to a counter",
+    "Adds NUMBER (default: 1; may be negative) to the decimal number stored in KEY, and prints the\n"
+    "sum. A missing key counts as 0. The exit code is 4 if the stored value is not a number or the\n"
+    "sum would overflow.\n"
+    "\n"
+    "  dtctl incr app.visits\n"
+    "  dtctl incr -p app.stock.bolts 500\n"
+    "  dtctl incr app.stock.bolts -12\n",
+    s_parents_flags, 1, 2, dtctl_increment};
+
+const dtctl_command_t dtctl_command_ttl = {
+    "ttl", DTCTL_SECTION_KEYS, "KEY [DURATION]", "show or renew the time to live of a temporary key",
+    "Without DURATION, it prints the time left until the key or directory expires. With DURATION,\n"
+    "it sets the time left. A renewal does not change the key's version or index.\n"
+    "\n"
+    "  dtctl ttl services.web.10-0-0-7\n"
+    "  dtctl ttl services.web.10-0-0-7 30s\n",
+    NULL, 1, 2, dtctl_ttl};
+
+static const dtctl_flag_t s_cas_flags[] = {
+    {"value", 0, "VALUE", "condition: the key has this value", false},
+    {"version", 0, "NUMBER", "condition: the key has this version", false},
+    {"index", 0, "NUMBER", "condition: the key was last changed at this index", false},
+    {"absent", 0, NULL, "condition: the key does not exist", false},
+    {"remove", 0, NULL, "remove the key instead of setting it", false},
+    DTCTL_FLAG_FILE,
+    DTCTL_FLAG_PARENTS,
+    S_FLAG_PREVIOUS,
+    {0},
+};
+
+const dtctl_command_t dtctl_command_cas = {
+    "cas", DTCTL_SECTION_TRANSACTIONS, "KEY CONDITION NEW | --remove",
+    "compare and swap: set or remove a key if a condition holds",
+    "Give exactly one CONDITION: --value V, --version N, --index N or --absent. If the condition\n"
+    "does not hold, nothing is changed and the exit code is 4.\n"
+    "\n"
+    "  dtctl cas app.leader --absent node-1\n"
+    "  dtctl cas app.leader --value node-1 node-2\n"
+    "  dtctl cas app.leader --version 7 --remove\n",
+    s_cas_flags, 1, 2, dtctl_cas};
+// clang-format on

@@ -1,7 +1,8 @@
-#include "dtkv/cli/data/dtctl_raise_index.h"
+// dtctl_raise_index - the command raise-index.
 
 #include <inttypes.h>
 
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_lease.h"
 
@@ -24,7 +25,7 @@ static int s_add_present (dtctl_t *self, uint64_t *index)
                               *index, INDEX_MAX);
 }
 
-int dtctl_raise_index (dtctl_t *self)
+static int dtctl_raise_index (dtctl_t *self)
 {
     uint64_t index;
     const char *text = self->args.arguments[0];
@@ -58,3 +59,23 @@ int dtctl_raise_index (dtctl_t *self)
     dtctl_output_end (self->out);
     return DTCTL_EXIT_OK;
 }
+
+// clang-format off
+static const dtctl_flag_t s_raise_index_flags[] = {
+    {"by", 0, NULL, "add NUMBER to the present index, instead of raising the index to NUMBER",
+     false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_raise_index = {
+    "raise-index", DTCTL_SECTION_HISTORY, "NUMBER", "raise the index, and discard the history (etcd: bump revision)",
+    "Raises the index of the group to at least NUMBER, and discards all history before the new index.\n"
+    "A client that resumes a watch from an older index is told to read everything again. Use this\n"
+    "when clients may remember higher indexes than the group has, for example after you have loaded\n"
+    "older data under a running Kubernetes. Keys and values are not affected. An index can never be\n"
+    "lowered again. The command needs the permission admin.\n"
+    "\n"
+    "  dtctl raise-index 5000000000\n"
+    "  dtctl raise-index --by 1000000000\n",
+    s_raise_index_flags, 1, 1, dtctl_raise_index};
+// clang-format on

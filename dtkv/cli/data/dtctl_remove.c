@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_range.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -422,7 +423,7 @@ static int s_take_range (dtctl_t *self, dtctl_range_t *range)
     return rc ? rc : s_remove_range (self, path, &range->range);
 }
 
-int dtctl_remove (dtctl_t *self)
+static int dtctl_remove (dtctl_t *self)
 {
     dt_bytes_t path;
     dtctl_range_t range = {0};
@@ -455,3 +456,30 @@ int dtctl_remove (dtctl_t *self)
     dt_result_free (&result);
     return DTCTL_EXIT_OK;
 }
+
+// clang-format off
+static const dtctl_flag_t s_rm_flags[] = {
+    {"recursive", 'r', NULL, "remove a directory and everything in it", false},
+    {"yes", 'y', NULL, "do not ask for confirmation", false},
+    {"dry-run", 'n', NULL, "only count what would be removed", false},
+    DTCTL_FLAG_PREFIX ("include only children whose names begin with TEXT"),
+    DTCTL_FLAG_FROM_NAME,
+    DTCTL_FLAG_TO_NAME,
+    {0},
+};
+
+const dtctl_command_t dtctl_command_rm = {
+    "rm", DTCTL_SECTION_KEYS, "KEY", "remove a key or a directory",
+    "To remove a directory that is not empty, give -r, and confirm on the terminal or with -y.\n"
+    "A subtree with more temporary entries than batch_items_max (see dtctl info) is removed in\n"
+    "several steps. Below feature level 10, permanent entries count too.\n"
+    "If the subtree contains a topic, nothing is removed; use dtctl topic rm first.\n"
+    "With --prefix, --from or --to, KEY names a directory. Only the matching keys in that directory\n"
+    "are removed. The directory itself and its subdirectories are kept.\n"
+    "\n"
+    "  dtctl rm app.db.url\n"
+    "  dtctl rm -rn app                   count what would be removed\n"
+    "  dtctl rm -ry app\n"
+    "  dtctl rm app.jobs --to 2026-01-01 -y\n",
+    s_rm_flags, 1, 1, dtctl_remove};
+// clang-format on

@@ -3,8 +3,9 @@
 #include <inttypes.h>
 
 #include "dtkv/cli/dtctl_caller.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_topics.h"
-#include "dtkv/document/document_revert.h"
+#include "dtkv/service/tree/document_revert.h"
 
 void dtctl_show_change (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
                         bool directory)
@@ -66,7 +67,7 @@ static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t pat
     return document_revert_say_rest (revert) ? DTCTL_EXIT_OK : DTCTL_EXIT_ERROR;
 }
 
-int dtctl_revert (dtctl_t *self)
+static int dtctl_revert (dtctl_t *self)
 {
     document_revert_options_t options = {
         .message = dt_text (dtctl_args_value (&self->args, "message")),
@@ -92,3 +93,30 @@ int dtctl_revert (dtctl_t *self)
     document_revert_destroy (&revert);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_revert_flags[] = {
+    {"undo", 0, NULL, "take back only the write at INDEX; needs kept versions", false},
+    {"skip-lost", 0, NULL, "leave keys as they are if their version is no longer kept", false},
+    {"remove-moved", 0, NULL, "with --undo: remove keys that were moved in; do not move them back",
+     false},
+    {"message", 'm', "TEXT", "the reason for the change, which dtctl log shows", false},
+    {"dry-run", 'n', NULL, "only show what would be done", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_revert = {
+    "revert", DTCTL_SECTION_HISTORY, "PATH INDEX", "roll a subtree back to its state at an earlier index",
+    "The rollback is atomic. If the subtree changes while revert runs, nothing is written and the\n"
+    "exit code is 4. A rollback of more than batch_items_max keys (see dtctl info) fails with exit\n"
+    "code 8. Locks and temporary keys are not touched. INDEX must be recent enough to be in the\n"
+    "history. You can undo a revert with another revert.\n"
+    "Subtrees mounted below PATH are left out. The exit code is 1 if they may have changed.\n"
+    "In a subtree that keeps versions, INDEX can be any kept index, and the limit is 200000 keys.\n"
+    "Topics, their consumers, timers and producers, and the directories above them stay as they are.\n"
+    "\n"
+    "  dtctl revert -n app 1234           show what would change\n"
+    "  dtctl revert --undo app 1240       take back one write that dtctl log shows\n"
+    "  dtctl revert app 1234\n",
+    s_revert_flags, 2, 2, dtctl_revert};
+// clang-format on

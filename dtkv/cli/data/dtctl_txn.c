@@ -7,6 +7,7 @@
 
 #include "dtkv/cli/data/dtctl_statement.h"
 #include "dtkv/cli/data/dtctl_txn.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -619,7 +620,7 @@ static void s_print_back (dtctl_t *self, const dtctl_statements_t *statements)
     dt_buffer_deinit (&text);
 }
 
-int dtctl_transaction (dtctl_t *self)
+static int dtctl_transaction (dtctl_t *self)
 {
     dtctl_statements_t statements;
     dtctl_statements_init (&statements);
@@ -639,3 +640,52 @@ int dtctl_transaction (dtctl_t *self)
     dtctl_statements_deinit (&statements);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_txn_flags[] = {
+    {"file", 'f', "FILE", "read the transaction from a file", false},
+    {"dry-run", 'n', NULL, "only parse the transaction and print how it was understood", false},
+    DTCTL_FLAG_TABS,
+    {0},
+};
+
+const dtctl_command_t dtctl_command_txn = {
+    "txn", DTCTL_SECTION_TRANSACTIONS, "LINE... | -",
+    "run an atomic if/then/else transaction",
+    "Each line is `if CONDITION`, `then OPERATION` or `else OPERATION`. A line without one of these\n"
+    "words continues the current section. Quotes and comments work as in dtctl batch.\n"
+    "\n"
+    "Conditions:\n"
+    "  exists KEY           absent KEY             value KEY VALUE\n"
+    "  version KEY N        index KEY N            create-index KEY N\n"
+    "  owner KEY SESSION    child-version KEY N    lock KEY TOKEN\n"
+    "  topic-end TOPIC OFFSET                      position TOPIC CONSUMER OFFSET\n"
+    "To compare, write =, !=, < or > before VALUE, N or SESSION. In a comparison with N, a missing\n"
+    "key counts as 0. Write --children before KEY to test all children of a directory.\n"
+    "\n"
+    "Operations:\n"
+    "  get KEY              put [-p] [--previous] [--attach=ID] KEY VALUE\n"
+    "  ls [-r] KEY          rm [-r] [--previous] KEY\n"
+    "  mkdir [-p] KEY       mv [-p] FROM TO        incr [-p] KEY [N]\n"
+    "  publish [DUE] [-k MESSAGE-KEY] TOPIC VALUE  position TOPIC CONSUMER OFFSET\n"
+    "  timer-set DUE [-k MESSAGE-KEY] [--keep-existing] TOPIC NAME VALUE\n"
+    "  timer-move DUE [-k MESSAGE-KEY] TOPIC NAME  timer-cancel [-k MESSAGE-KEY] TOPIC NAME\n"
+    "In a partitioned topic, -k selects the partition, which must be in the group of the other paths.\n"
+    "DUE is --delay DURATION or --at TIME. A missing timer fails timer-move, but not timer-cancel.\n"
+    "\n"
+    "`ls` returns one page: at most 10,000 keys, or 1 MiB with their values. If there are more,\n"
+    "dtctl says so on standard error, and the JSON field `truncated` is true.\n"
+    "\n"
+    "The transaction may also be JSON: {\"if\": [...], \"then\": [...], \"else\": [...]}. An item looks\n"
+    "like {\"verb\": \"put\", \"path\": \"a\", \"value\": {\"base64\": \"AA==\"}}. Other fields of an item include\n"
+    "\"number\", \"to\", \"consumer\", \"parents\", \"name\", \"key\", \"delay\", \"at\" and \"keep_existing\".\n"
+    "\n"
+    "The exit code is 0 if the conditions held, and 10 if they did not and the `else` section ran.\n"
+    "\n"
+    "  dtctl txn 'if version app.db 7' 'then put app.db new' 'else get app.db'\n"
+    "  dtctl txn 'if absent app.old' 'then put -p app.a \"two words\"' 'incr app.count'\n"
+    "  dtctl txn 'if version --children app.jobs < 2' 'then put app.state new'\n"
+    "  dtctl txn -f change.txt\n"
+    "  dtctl txn -o json - < change.json\n",
+    s_txn_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_transaction};
+// clang-format on

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/dt_quantity.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_versions.h"
@@ -109,7 +110,7 @@ static int s_take_limits (dtctl_t *self, dt_versions_limits_t *given)
     return dtctl_take_number (self, "count", COUNT_MAX, &given->count);
 }
 
-int dtctl_versions (dtctl_t *self)
+static int dtctl_versions (dtctl_t *self)
 {
     const bool is_off = dtctl_args_has (&self->args, "off");
     const bool changes =
@@ -184,3 +185,24 @@ int dtctl_forget_versions (dtctl_t *self)
     dt_result_free (&result);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_versions_flags[] = {
+    {"count", 0, "NUMBER", "keep at most this many earlier versions of each key; 0: no limit",
+     false},
+    {"age", 0, "DURATION", "keep a version at most this long after it was replaced; 0: no limit",
+     false},
+    {"off", 0, NULL, "stop keeping versions, and delete them", false},
+    {"yes", 'y', NULL, "do not ask for confirmation", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_versions = {
+    "versions", DTCTL_SECTION_HISTORY, "PATH", "keep earlier versions of a subtree's keys, or show the setting",
+    "Versions are replicated, survive restarts, and count towards quotas. A version is dropped when\n"
+    "it exceeds either limit. A limit that you do not give stays as it is.\n"
+    "\n"
+    "  dtctl versions app --count 20 --age 30d\n"
+    "  dtctl versions .                   show the subtrees of this group that keep versions\n",
+    s_versions_flags, 1, 1, dtctl_versions};
+// clang-format on

@@ -5,7 +5,7 @@
 
 #include "dtkv/cli/dtctl.h"
 
-// The last one is `forget --versions`.
-dtctl_run_fn dtctl_versions, dtctl_log, dtctl_forget_versions;
+// forget --versions.
+dtctl_run_fn dtctl_forget_versions;
 
 #endif // DTCTL_VERSIONS_H

@@ -5,10 +5,11 @@
 #include <string.h>
 
 #include "dtkv/cli/dtctl_caller.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/files/dtctl_changes_show.h"
 #include "dtkv/cli/files/dtctl_load.h"
 #include "dtkv/config/config_schema.h"
-#include "dtkv/document/document_apply.h"
+#include "dtkv/service/tree/document_apply.h"
 
 enum { SESSION_MS = 30000 };
 
@@ -204,7 +205,7 @@ static int s_apply (s_apply_t *self)
     return rc;
 }
 
-int dtctl_apply (dtctl_t *dtctl)
+static int dtctl_apply (dtctl_t *dtctl)
 {
     s_apply_t self = {.dtctl = dtctl,
                       .file = dtctl->args.arguments[0],
@@ -237,3 +238,32 @@ int dtctl_diff_file (dtctl_t *dtctl)
     s_deinit (&self);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_apply_flags[] = {
+    {"to", 0, "PATH", "the directory in the store that is to hold the file's content", false},
+    {"prune", 0, NULL, "also remove the keys that the file does not have", false},
+    {"allow-empty", 0, NULL, "let --prune remove everything if the file is empty", false},
+    {"dry-run", 'n', NULL, "only show the changes, and a token for --expect", false},
+    {"keys-only", 'k', NULL, "in a dry run, show only names, without values", false},
+    {"expect", 0, "TOKEN", "fail if the subtree or the changes differ from that dry run", false},
+    {"message", 'm', "TEXT", "the reason for the change, at most 1024 bytes", false},
+    {"schema", 0, "FILE", "check the resulting subtree against this JSON Schema", false},
+    {"format", 0, "FORMAT", "the format of the file (default: by its name)", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_apply = {
+    "apply", DTCTL_SECTION_BACKUP, "FILE --to PATH", "make a subtree match a configuration file, atomically",
+    "Compares FILE with the subtree, and writes what differs in one atomic write. FILE can also be a\n"
+    "directory of files, or - for standard input. The formats are json, yaml, toml, env, properties,\n"
+    "ini, consul (from consul kv export) and etcd (from etcdctl get -w json).\n"
+    "\n"
+    "Keys that the file does not have stay unless you give --prune, but a list is always replaced as\n"
+    "a whole. Temporary keys, locks and topics are left alone. If the subtree changes while apply\n"
+    "runs, nothing is written and the exit code is 4.\n"
+    "\n"
+    "  dtctl apply shop.yaml --to shop --prune --dry-run\n"
+    "  dtctl apply shop.yaml --to shop --prune -m 'use the new database'\n",
+    s_apply_flags, 1, 1, dtctl_apply};
+// clang-format on

@@ -8,10 +8,11 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_hosts.h"
 #include "dtkv/backup/backup_save.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/cli/files/dtctl_source.h"
+#include "dtkv/service/cluster/admin_hosts.h"
 #include "transport/security/curve_key_read.h"
 #include "transport/security/key_file_posix.h"
 
@@ -315,7 +316,7 @@ static int s_check_flags (dtctl_t *self, const char *verb)
     return 0;
 }
 
-int dtctl_backup (dtctl_t *self)
+static int dtctl_backup (dtctl_t *self)
 {
     const char *verb = self->args.arguments[0];
     const char *directory = self->args.arguments[1];
@@ -335,3 +336,48 @@ int dtctl_backup (dtctl_t *self)
            : restores ? dtctl_backup_restore (self, "backup restore", directory, path)
                       : dtctl_backup_verify (self, "backup verify", directory);
 }
+
+// clang-format off
+static const dtctl_flag_t s_backup_flags[] = {
+    {"encrypt-to", 0, "KEY", "save: encrypt to this public key, or to the one in this key file",
+     true},
+    {"decrypt-with", 0, "FILE", "verify, restore: the key file that opens an encrypted backup",
+     false},
+    {"to", 0, "PATH", "restore: write the subtree to PATH instead of its original path", false},
+    {"dry-run", 'n', NULL, "restore: only show what would change", false},
+    {"keep-new", 0, NULL, "restore: keep keys that are not in the backup, and existing topics",
+     false},
+    {"keys-only", 0, NULL, "restore: leave out topics and their messages", false},
+    {"yes", 'y', NULL, "restore: do not ask for confirmation", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_backup = {
+    "backup", DTCTL_SECTION_BACKUP, "save DIR | verify DIR | restore DIR [PATH]",
+    "back up the whole cluster; verify or restore a backup",
+    "save DIR             back up every group, on whichever nodes it lives, into DIR\n"
+    "verify DIR           check a backup without contacting a node; exit code 9 if it is damaged\n"
+    "restore DIR [PATH]   put all keys, or the subtree at PATH, back into the running cluster\n"
+    "\n"
+    "A backup contains every write that was acknowledged before it began. The groups are saved one\n"
+    "after another, so they are not from the same instant. If a group cannot be saved, the command\n"
+    "names it and fails, and an earlier backup in DIR stays as it was.\n"
+    "\n"
+    "--encrypt-to takes a public key or a key file, such as one from `dtctl key new`, and can be\n"
+    "repeated. Without the secret key, `verify` checks only completeness and checksums.\n"
+    "\n"
+    "`restore` uses ordinary writes and follows mount points. It removes keys that are not in the\n"
+    "backup, after asking. It does not change access rules, quotas, locks, temporary keys, groups or\n"
+    "mount points. If it is interrupted, run it again. To restore everything into a new cluster, run\n"
+    "`dtd --restore DIR` on each new node instead. See docs/BACKUP.md.\n"
+    "\n"
+    "`restore` also brings back topics, with their offsets, consumers, queues, timers and producers.\n"
+    "It asks before it replaces a topic, and says how many messages that discards. A partition\n"
+    "that was removed with its mount point is mounted again. Topics that the backup lacks are kept.\n"
+    "\n"
+    "  dtctl backup save monday\n"
+    "  dtctl backup save monday --encrypt-to backup.key\n"
+    "  dtctl backup verify monday --decrypt-with backup.key\n"
+    "  dtctl backup restore monday app.db --dry-run\n",
+    s_backup_flags, 2, 3, dtctl_backup};
+// clang-format on

@@ -4,7 +4,7 @@
 #define DTCTL_CHANGES_SHOW_H
 
 #include "dtkv/cli/dtctl.h"
-#include "dtkv/document/document_changes.h"
+#include "dtkv/service/tree/document_changes.h"
 
 // Print the change at the whole path `path`. The command must have the flag --keys-only.
 void dtctl_change_show (dtctl_t *dtctl, dt_bytes_t path, const document_change_t *change);

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/dtctl_progress.h"
 #include "dtkv/cli/files/dtctl_name.h"
@@ -443,7 +444,7 @@ static int s_check_source (dtctl_t *dtctl, dt_bytes_t path)
     return rc;
 }
 
-int dtctl_export (dtctl_t *dtctl)
+static int dtctl_export (dtctl_t *dtctl)
 {
     if (dtctl->args.arguments_count < 2 || dtctl_args_has (&dtctl->args, "format") ||
         dtctl_args_has (&dtctl->args, "no-types")) {
@@ -494,3 +495,31 @@ int dtctl_export (dtctl_t *dtctl)
     }
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_export_flags[] = {
+    {"format", 0, "FORMAT", "print one document in this format; see dtctl apply --help", false},
+    {"no-types", 0, NULL, "with --format: write all values as text, and lists as maps", false},
+    {"links", 0, "HOW", "what to do with symbolic links: keep or skip (default: keep)", false},
+    DTCTL_FLAG_SKIP_OK,
+    {0},
+};
+
+const dtctl_command_t dtctl_command_export = {
+    "export", DTCTL_SECTION_BACKUP, "PATH DIR | PATH --format FORMAT",
+    "copy a subtree into a directory of files, or print it as a document",
+    "The reverse of import. DIR is created if it is missing. A file that already exists for a key is\n"
+    "overwritten and keeps its permissions; other files are not touched. New files are readable\n"
+    "only by you, because values may be secrets. Nothing is ever written outside DIR.\n"
+    "\n"
+    "A name that is not a valid file name is URL-encoded and gets the suffix .dtkey. For example, the\n"
+    "key /app/host is written to %2Fapp%2Fhost.dtkey, and import restores the original name.\n"
+    "If a key's file name is taken by a directory, pipe or device, the key is skipped with a message.\n"
+    "Topics are skipped with a message too; save their messages with dtctl read -o json.\n"
+    "\n"
+    "With --format, export is the reverse of apply: it prints the subtree as it was at one moment.\n"
+    "\n"
+    "  dtctl export shop --format yaml > shop.yaml\n"
+    "  dtctl export etc /tmp/etc-copy && diff -r /etc /tmp/etc-copy\n",
+    s_export_flags, 1, 2, dtctl_export};
+// clang-format on

@@ -6,7 +6,7 @@
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/files/dtctl_load.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/document/document_stored.h"
+#include "dtkv/service/tree/document_stored.h"
 
 // Some formats have no escapes for control characters, and those must not reach a terminal.
 static void s_print (dtctl_t *dtctl, const dt_buffer_t *text)

@@ -20,6 +20,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_progress.h"
 #include "dtkv/cli/files/dtctl_walk.h"
 #include "dtkv/cli/text/dtctl_path.h"
@@ -452,7 +453,7 @@ static void s_run (s_import_t *self, dtctl_walk_t *walk)
     s_drain (self);
 }
 
-int dtctl_import (dtctl_t *dtctl)
+static int dtctl_import (dtctl_t *dtctl)
 {
     s_import_t self = {.dtctl = dtctl};
     dtctl_walk_t *walk = NULL;
@@ -480,3 +481,34 @@ int dtctl_import (dtctl_t *dtctl)
     pthread_mutex_destroy (&self.lock);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_import_flags[] = {
+    {"to", 0, "PATH", "the directory in the store to import into", false},
+    {"links", 0, "HOW", "what to do with symbolic links: keep, follow or skip (default: keep)",
+     false},
+    {"max-file-size", 0, "SIZE",
+     "skip files larger than this, such as 64KiB (default: the value size limit)", false},
+    {"acked-log", 0, "FILE", "append the name of each key to FILE once its write is acknowledged",
+     false},
+    DTCTL_FLAG_SKIP_OK,
+    {0},
+};
+
+const dtctl_command_t dtctl_command_import = {
+    "import", DTCTL_SECTION_BACKUP, "DIR --to PATH", "copy a directory of files into the store",
+    "Each file becomes a key, and the directory structure is kept. In names, `.` becomes %2E and\n"
+    "`%` becomes %25. File modes, owners and times are not stored. A symbolic link becomes a key\n"
+    "named NAME%@ whose value is the link's target. A relative target outside DIR is made absolute.\n"
+    "\n"
+    "Devices, sockets, pipes, unreadable files and files over the size limit are skipped with a\n"
+    "message. All other files are imported, including editor backups such as foo~. If DIR is a\n"
+    "mounted Kubernetes ConfigMap or Secret, its files are imported regardless of --links.\n"
+    "\n"
+    "It is safe to run import again, for example after an interruption. It does not remove keys\n"
+    "whose files no longer exist.\n"
+    "\n"
+    "  dtctl import /etc --to etc\n"
+    "  dtctl import conf --to app.conf --links follow --max-file-size 64KiB\n",
+    s_import_flags, 1, 1, dtctl_import};
+// clang-format on

@@ -10,7 +10,7 @@
 
 #include "dtkv/cli/files/dtctl_walk.h"
 #include "dtkv/cli/text/dtctl_path.h"
-#include "dtkv/document/document_entries.h"
+#include "dtkv/service/tree/document_entries.h"
 #include "transport/protocol/protocol.h"
 
 int dtctl_take_format (dtctl_t *dtctl, config_format_t *format)

@@ -14,6 +14,7 @@
 #include "dtkv/backup/backup_moves.h"
 #include "dtkv/backup/backup_queue.h"
 #include "dtkv/backup/backup_trees.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/files/dtctl_backup.h"
 #include "dtkv/cli/files/dtctl_snapshot_replace.h"
 #include "dtkv/cli/files/dtctl_snapshot_take.h"
@@ -384,7 +385,7 @@ static int s_take_only (dtctl_t *self)
     return rc ? rc : s_show (self, "taken", taken.index, taken.bytes);
 }
 
-int dtctl_snapshot (dtctl_t *self)
+static int dtctl_snapshot (dtctl_t *self)
 {
     const char *verb = self->args.arguments[0];
     const char *name = self->args.arguments_count > 1 ? self->args.arguments[1] : NULL;
@@ -420,3 +421,58 @@ int dtctl_snapshot (dtctl_t *self)
     dtctl_catch_signals ();
     return save ? s_save_one_or_all (self, name, all) : s_take_only (self);
 }
+
+// clang-format off
+static const dtctl_flag_t s_snapshot_flags[] = {
+    {"all", 0, NULL, "save: back up every group of the cluster", false},
+    {"decrypt-with", 0, "FILE", "status, restore: the key file that opens an encrypted backup",
+     false},
+    {"to", 0, "PATH", "restore: write the subtree to PATH instead of its original path", false},
+    {"dry-run", 'n', NULL, "restore: only show what would change", false},
+    {"keep-new", 0, NULL, "restore: keep keys that are not in the backup", false},
+    {"keys-only", 0, NULL, "leave out topics and their messages, instead of failing", false},
+    {"yes", 'y', NULL, "restore: do not ask for confirmation", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_snapshot = {
+    "snapshot", DTCTL_SECTION_BACKUP, "take | save FILE | save --all DIR | status FILE | restore FILE PATH",
+    "take, save, verify or restore a snapshot",
+    "take                make the node write a snapshot to its own disk\n"
+    "save FILE           back up the group to FILE while writes continue; - is standard output\n"
+    "save --all DIR      back up every group of the cluster, with one file per group in DIR\n"
+    "status FILE         verify a backup without contacting a node; exit code 9 if it is damaged\n"
+    "restore FILE PATH   restore the subtree at PATH from a backup into the running cluster\n"
+    "\n"
+    "A backup contains every write that was acknowledged before the backup began. For that reason,\n"
+    "`snapshot save` fails on a node that is lagging or cut off from the others. To save that node's\n"
+    "data anyway, give --consistency stale.\n"
+    "FILE is replaced atomically and only its owner can read it. To create a new cluster from FILE\n"
+    "or DIR, use `dtd --restore`. If the backup does not contain group 1, also pass --groups\n"
+    "to dtd, with the ids of the groups in the backup.\n"
+    "\n"
+    "If FILE already holds a backup of the same group with a higher index than the new backup, the\n"
+    "cluster may have lost data. In that case, dtctl either fails with exit code 4 or keeps the old\n"
+    "file as FILE.kept-N. Its message tells you which of the two happened.\n"
+    "\n"
+    "If `snapshot save --all` cannot save a group, it saves the other groups, reports the group that\n"
+    "failed, and exits with an error. `dtctl backup save` instead saves all groups or none.\n"
+    "With a directory from either command as FILE, `status` and `restore` work like `backup verify`\n"
+    "and `backup restore`.\n"
+    "\n"
+    "`snapshot restore` uses ordinary writes. It splits the changes into several transactions if they\n"
+    "do not fit in one. If the restore is interrupted, run it again. It does not restore or change\n"
+    "locks, temporary keys or mount points. It loads the whole backup into memory.\n"
+    "If FILE is -, `status` and `restore` first copy standard input to a file in /tmp and read that.\n"
+    "\n"
+    "A snapshot file cannot hold the messages of topics; use `dtctl backup save` for those. Without\n"
+    "--keys-only, `save`, `status` and `restore` fail with exit code 4 rather than leave them out.\n"
+    "\n"
+    "  dtctl snapshot save monday.snapshot --timeout 5m\n"
+    "  dtctl snapshot save - | gzip > monday.snapshot.gz\n"
+    "  dtctl snapshot status monday.snapshot\n"
+    "  zcat monday.snapshot.gz | dtctl snapshot status -\n"
+    "  dtctl snapshot restore monday.snapshot app.db --dry-run\n"
+    "  dtctl snapshot restore monday.snapshot app.db --to old.db\n",
+    s_snapshot_flags, 1, 3, dtctl_snapshot};
+// clang-format on

@@ -3,10 +3,10 @@
 #ifndef DTCTL_SOURCE_H
 #define DTCTL_SOURCE_H
 
-#include "dtkv/admin/admin_cluster.h"
 #include "dtkv/backup/backup_source.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_progress.h"
+#include "dtkv/service/cluster/admin_cluster.h"
 
 typedef struct {
     backup_source_t source;

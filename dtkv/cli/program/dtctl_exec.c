@@ -4,10 +4,10 @@
 #include <strings.h>
 
 #include "base/dt_quantity.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/program/dtctl_draft.h"
 #include "dtkv/cli/program/dtctl_environment.h"
 #include "dtkv/cli/program/dtctl_feed.h"
-#include "dtkv/cli/program/dtctl_program.h"
 #include "dtkv/cli/run/dtctl_child.h"
 
 enum {
@@ -205,7 +205,7 @@ static int s_open_feed (s_exec_t *self)
     return rc;
 }
 
-int dtctl_exec (dtctl_t *self)
+static int dtctl_exec (dtctl_t *self)
 {
     s_exec_t run = {.ctl = self, .grace_ms = S_GRACE_MS};
     int rc = s_take_options (&run);
@@ -222,3 +222,32 @@ int dtctl_exec (dtctl_t *self)
     dtctl_environment_deinit (&run.environment);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_exec_flags[] = {
+    {"env", 0, "PATH", "the directory whose keys become environment variables", false},
+    {"prefix", 0, "TEXT", "put this before each variable's name, such as SHOP_", false},
+    {"allow", 0, "NAME", "let a key set this protected or inherited variable", true},
+    {"grace", 0, "DURATION", "time between SIGTERM and SIGKILL in a restart (default: 10s)", false},
+    {"signal", 0, "NAME", "on a change, send this signal instead of restarting", false},
+    {"env-file", 0, "FILE", "also keep the variables in this file, in shell syntax", false},
+    {"once", 0, NULL, "read the keys once, and ignore later changes", false},
+    DTCTL_FLAG_CACHE,
+    {0},
+};
+
+const dtctl_command_t dtctl_command_exec = {
+    "exec", DTCTL_SECTION_PROGRAMS, "--env PATH -- COMMAND...", "run a program with keys as its environment",
+    "The key PATH.db.port becomes DB_PORT. When a variable changes, the program is restarted. Signals\n"
+    "are passed to the program, and its exit code is dtctl's.\n"
+    "\n"
+    "Two keys may not set the same variable. Without --allow, a key may not set a variable that is\n"
+    "already set, or one such as LD_PRELOAD that controls how programs run. At the start, this gives\n"
+    "exit code 1; later, the program keeps running unchanged. If the cluster is unavailable at the\n"
+    "start, exec uses the cached state and says so.\n"
+    "\n"
+    "  dtctl exec --env shop -- ./server\n"
+    "  dtctl exec --env shop --prefix SHOP_ --once -- env\n"
+    "  dtctl exec --env shop --env-file shop.env --signal HUP -- ./server\n",
+    s_exec_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_exec};
+// clang-format on

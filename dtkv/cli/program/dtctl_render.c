@@ -13,11 +13,11 @@
 
 #include "base/dt_memory.h"
 #include "base/dt_quantity.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/program/dtctl_document.h"
 #include "dtkv/cli/program/dtctl_draft.h"
 #include "dtkv/cli/program/dtctl_feed.h"
 #include "dtkv/cli/program/dtctl_notice.h"
-#include "dtkv/cli/program/dtctl_program.h"
 #include "dtkv/cli/run/dtctl_child.h"
 #include "dtkv/config/config_template.h"
 
@@ -346,7 +346,7 @@ static int s_open_feed (s_render_t *self)
     return rc;
 }
 
-int dtctl_render (dtctl_t *self)
+static int dtctl_render (dtctl_t *self)
 {
     s_render_t run = {.ctl = self, .command_ms = S_COMMAND_MS, .is_reload_due = true};
     run.count = self->args.before_dashes ? self->args.before_dashes : self->args.arguments_count;
@@ -373,3 +373,29 @@ int dtctl_render (dtctl_t *self)
     free (run.files);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_render_flags[] = {
+    {"from", 0, "PATH", "the subtree that the templates read (default: the whole tree)", false},
+    {"watch", 'w', NULL, "keep running, and follow changes to the keys and templates", false},
+    {"check", 0, "COMMAND", "shell command that must accept the new files, given as $1, $2 ...", false},
+    {"mode", 0, "OCTAL", "mode of files that do not exist yet, less the umask (default: 666)", false},
+    {"command-timeout", 0, "DURATION", "kill a check or reload after this time (default: 1m)", false},
+    DTCTL_FLAG_CACHE,
+    {0},
+};
+
+const dtctl_command_t dtctl_command_render = {
+    "render", DTCTL_SECTION_PROGRAMS, "TEMPLATE:FILE... [-- COMMAND...]", "write files from templates and keys",
+    "Fills Mustache templates, such as `port = {{db.port}}`, from one consistent state. Each file is\n"
+    "replaced atomically, only if it changes, and keeps its owner and mode. COMMAND then runs once, to\n"
+    "reload your program. If a template or --check fails, no file is changed.\n"
+    "\n"
+    "Without --watch, a failed template, check or COMMAND gives exit code 1. With --watch, it is\n"
+    "reported and retried. If the cluster is unavailable at the start, render uses the cached state\n"
+    "and says so.\n"
+    "\n"
+    "  dtctl render --from shop app.mustache:app.conf\n"
+    "  dtctl render --from web site.mustache:site.conf --watch -- nginx -s reload\n",
+    s_render_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_render};
+// clang-format on

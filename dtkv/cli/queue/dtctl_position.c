@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/queue/dtctl_start.h"
 
@@ -22,7 +23,7 @@ static void s_print (dtctl_output_t *out, const dt_position_t *position, bool se
     dtctl_output_end (out);
 }
 
-int dtctl_position (dtctl_t *self)
+static int dtctl_position (dtctl_t *self)
 {
     const char *const *words = self->args.arguments;
     const bool sets = self->args.arguments_count == 4;
@@ -50,3 +51,18 @@ int dtctl_position (dtctl_t *self)
     dt_result_free (&result);
     return 0;
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_position = {
+    "position", DTCTL_SECTION_TOPICS, "set|rm PATH NAME [PLACE]",
+    "move or remove a topic's consumer",
+    "set     create the consumer NAME or move it. It reads the message at PLACE next (see dtctl read\n"
+    "        --help). Stop its reader first, because a running reader saves its own position\n"
+    "rm      remove the consumer\n"
+    "\n"
+    "dtctl topic show lists the consumers with their positions and lag.\n"
+    "\n"
+    "  dtctl position set jobs.resize archive first\n"
+    "  dtctl position rm jobs.resize archive\n",
+    NULL, 3, 4, dtctl_position};
+// clang-format on

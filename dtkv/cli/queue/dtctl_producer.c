@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -73,7 +74,7 @@ static int s_remove (dtctl_t *dtctl, dt_bytes_t path, uint32_t number, void *use
     return 0;
 }
 
-int dtctl_producer (dtctl_t *dtctl)
+static int dtctl_producer (dtctl_t *dtctl)
 {
     const char *const *words = dtctl->args.arguments;
     const bool removes = dtctl->args.arguments_count == 3;
@@ -95,3 +96,17 @@ int dtctl_producer (dtctl_t *dtctl)
     }
     return rc;
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_producer = {
+    "producer", DTCTL_SECTION_TOPICS, "list|rm PATH [NAME]",
+    "list or remove a topic's named producers",
+    "list    print each producer's name, number of messages, time of last use and checkpoint\n"
+    "rm      forget the producer NAME. Its messages stay, so the same input would be published again\n"
+    "\n"
+    "Both act on all partitions of a partitioned topic. There, each counts the messages of all.\n"
+    "\n"
+    "  dtctl producer list jobs.mail\n"
+    "  dtctl producer rm jobs.mail import-may\n",
+    NULL, 2, 3, dtctl_producer};
+// clang-format on

@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/queue/dtctl_sink.h"
@@ -233,7 +234,7 @@ int dtctl_publish_collect (dtctl_t *dtctl, size_t argument, dtctl_outbox_t *outb
     return rc;
 }
 
-int dtctl_publish (dtctl_t *dtctl)
+static int dtctl_publish (dtctl_t *dtctl)
 {
     s_publish_t self = {.dtctl = dtctl, .argument = 1};
     dtctl->session_ttl_ms = dtctl->owner_session ? 0 : DTCTL_QUEUE_SESSION_MS;
@@ -247,3 +248,49 @@ int dtctl_publish (dtctl_t *dtctl)
     dt_buffer_deinit (&self.draft.bytes);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_publish_flags[] = {
+    DTCTL_FLAG_FILE,
+    {"nil", 0, NULL, "publish one message that has no value", false},
+    {"message-key", 'k', "TEXT", "the key of each message", false},
+    {"header", 'H', "NAME=VALUE", "a header of each message; repeat the flag for more", true},
+    {"input", 0, "FORMAT", "format of the lines: text, raw or json", false},
+    {"delay", 0, "DURATION", "publish the messages after this time", false},
+    {"at", 0, "TIME", "publish the messages at this time, such as 2031-05-01T09:00:00Z", false},
+    {"producer", 0, "NAME", "skip what was published under this name, and continue there", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_publish = {
+    "publish", DTCTL_SECTION_TOPICS, "PATH [VALUE]",
+    "append messages to a topic",
+    "Publishes each line of standard input as one message, in order and as soon as it arrives. An\n"
+    "empty line is an empty message. With VALUE, --file or --nil, it publishes one message instead.\n"
+    "The VALUE - stands for all of standard input, byte for byte.\n"
+    "\n"
+    "text    lines end with LF or CRLF, and a byte order mark before the first line is dropped\n"
+    "raw     lines end with LF, and every other byte is kept\n"
+    "json    each line is like {\"value\": \"v\", \"key\": \"k\", \"headers\": [{\"name\": \"n\", \"value\": \"v\"}]}.\n"
+    "        Only \"value\" is required. Write nil as null, and binary data as {\"base64\": \"AA==\"}\n"
+    "Choose the format with --input. The default is text. JSON can have blank lines only at its end.\n"
+    "\n"
+    "A change of leader neither repeats nor reorders messages. At the first failure, publish stops and\n"
+    "reports how many lines were published.\n"
+    "\n"
+    "With --producer, run the same command again after a failure: it skips the messages that the topic\n"
+    "already has. If the input does not begin with those, nothing is published and the exit code is 4.\n"
+    "\n"
+    "With --delay or --at, lines that arrive together share a timer (see dtctl timer --help), and dtctl\n"
+    "prints each timer's name. Timers that are due at the same time can fire in any order.\n"
+    "\n"
+    "In a partitioned topic, a message's key selects its partition. If only some partitions fail, dtctl\n"
+    "lists the lines that are missing.\n"
+    "\n"
+    "  seq 1000 | dtctl publish jobs.resize\n"
+    "  dtctl publish jobs.resize --file photo.jpg -k user-17 -H type=image/jpeg\n"
+    "  dtctl publish jobs.mail --delay 10m 'send the survey'\n"
+    "  dtctl publish jobs.mail --producer import-may < addresses.txt\n"
+    "  dtctl read -o json jobs.resize | dtctl publish jobs.copy --input json\n",
+    s_publish_flags, 1, 2, dtctl_publish};
+// clang-format on

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/dt_quantity.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_start.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -411,7 +412,7 @@ static int s_run (dtctl_t *self, const s_action_t *action)
     return rc;
 }
 
-int dtctl_queue (dtctl_t *self)
+static int dtctl_queue (dtctl_t *self)
 {
     static const s_action_t actions[] = {
         {"add", NULL, s_add, "lease max-attempts backoff max-backoff max-open order-by-key from",
@@ -440,3 +441,53 @@ int dtctl_queue (dtctl_t *self)
                         "redrive or discard",
                         self->args.arguments[0]);
 }
+
+// clang-format off
+static const dtctl_flag_t s_queue_flags[] = {
+    {"from", 0, "PLACE", "add: where to start (default: first)", false},
+    {"lease", 0, "DURATION", "add, set: how long a silent worker keeps a job (default: 30s)",
+     false},
+    {"max-attempts", 0, "NUMBER", "add, set: attempts of a job; 0: no limit (default: 5)", false},
+    {"backoff", 0, "DURATION", "add, set: first retry delay, which doubles (default: 1s)", false},
+    {"max-backoff", 0, "DURATION", "add, set: longest retry delay (default: 1h)", false},
+    {"max-open", 0, "NUMBER", "add, set: most jobs that are open at once (default: 10000)", false},
+    {"order-by-key", 0, "yes|no", "add, set: run the jobs of each key in order (default: no)",
+     false},
+    {"values", 'v', NULL, "jobs, dead: also print the messages", false},
+    {"all", 0, NULL, "redrive, discard: all dead letters", false},
+    {"yes", 'y', NULL, "rm, seek, discard: do not ask for confirmation", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_queue = {
+    "queue", DTCTL_SECTION_TOPICS,
+    "add|set|show|ls|rm|pause|resume|seek|jobs|dead|redrive|discard PATH NAME [PLACE]",
+    "manage a work queue and its dead letters",
+    "add      create the queue NAME of the topic PATH\n"
+    "set      change the given settings\n"
+    "show     print the state, the numbers of jobs and the settings\n"
+    "ls       print the queues of the topics at or below PATH (default: all). It takes no NAME\n"
+    "rm       remove the queue with its jobs and dead letters\n"
+    "pause    hand out no more jobs. Workers can finish those that they hold\n"
+    "resume   hand out jobs again\n"
+    "seek     continue at PLACE (see dtctl read --help). The queue forgets all open jobs, and the dead\n"
+    "         letters from there on. A seek to the topic's oldest offset keeps the open jobs before it,\n"
+    "         because they exist only as the queue's copies. dtctl says how many stay\n"
+    "jobs     print the open jobs: offset, state, attempts, and the cause and reason of the last failure.\n"
+    "         With an offset after NAME, print only that job\n"
+    "dead     the same for dead letters\n"
+    "redrive  retry the dead letter at an offset, or --all. Its attempts start again\n"
+    "discard  delete the dead letter at an offset, or --all\n"
+    "\n"
+    "In a partitioned topic, seek, jobs, dead, redrive and discard need one partition. The other actions\n"
+    "cover all partitions.\n"
+    "\n"
+    "If rm, seek or discard --all could drop messages, confirm on the terminal or with -y.\n"
+    "\n"
+    "  dtctl queue add jobs.resize thumbnails --from end --lease 2m --max-attempts 10\n"
+    "  dtctl queue show jobs.resize thumbnails\n"
+    "  dtctl queue dead jobs.resize thumbnails --values\n"
+    "  dtctl queue redrive jobs.resize thumbnails --all\n"
+    "  dtctl queue discard jobs.resize thumbnails 17\n",
+    s_queue_flags, 1, 4, dtctl_queue};
+// clang-format on

@@ -12,9 +12,6 @@
 // publish, read and work write under a session, so that they can retry when the leader fails.
 enum { DTCTL_QUEUE_SESSION_MS = 60000 };
 
-dtctl_run_fn dtctl_topic, dtctl_publish, dtctl_read, dtctl_position, dtctl_queue, dtctl_work,
-    dtctl_timer, dtctl_producer;
-
 int dtctl_topic_show (dtctl_t *self, const dtctl_partitions_t *topics);
 int dtctl_topic_list (dtctl_t *self, const dtctl_partitions_t *below);
 

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/dt_streams_posix.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/queue/dtctl_start.h"
@@ -170,7 +171,7 @@ static int s_run (s_read_t *self)
     return rc == S_UNWRITTEN ? 0 : rc;
 }
 
-int dtctl_read (dtctl_t *dtctl)
+static int dtctl_read (dtctl_t *dtctl)
 {
     if (dt_streams_output_was_closed ()) {
         dtctl_complain ("read: standard output is closed");
@@ -194,3 +195,36 @@ int dtctl_read (dtctl_t *dtctl)
     dt_reader_close (&self.reader);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_read_flags[] = {
+    {"from", 0, "PLACE", "where to start (default: first)", false},
+    {"follow", 'f', NULL, "wait for new messages", false},
+    {"consumer", 0, "NAME", "start at this consumer's position, and save the new position", false},
+    {"count", 'n', "NUMBER", "stop after this many messages", false},
+    {"long", 'l', NULL, "show offset, time, key, headers and value, separated by tabs", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_read = {
+    "read", DTCTL_SECTION_TOPICS, "PATH",
+    "print the messages of a topic",
+    "Prints each value and a newline. Control characters are escaped on a terminal and with --long.\n"
+    "Use -o json if values may be nil or contain newlines. Without --follow, read stops at the end\n"
+    "that the topic had when it began. With --follow, it keeps trying while the cluster is down.\n"
+    "\n"
+    "A PLACE is first, last (the newest message), end (after the newest message), an offset, an age\n"
+    "such as 90s or 2h, or a time such as 2026-01-31 or 2026-01-31T12:00:00+01:00 (default zone: UTC).\n"
+    "\n"
+    "With --consumer, the position is saved after the messages have been written, so a crash can\n"
+    "repeat messages. A message in a pipe counts as written: use --count rather than head. --from\n"
+    "applies only if the consumer is new. To share messages among several readers, use dtctl work.\n"
+    "\n"
+    "In a partitioned topic, read one partition, such as events.3.\n"
+    "If messages were deleted before they were read, read reports their number and exits with 12.\n"
+    "\n"
+    "  dtctl read jobs.resize --from first --follow\n"
+    "  dtctl read jobs.resize --from 2h -l\n"
+    "  dtctl read jobs.resize --consumer archive --count 100 >> archive.txt\n",
+    s_read_flags, 1, 1, dtctl_read};
+// clang-format on

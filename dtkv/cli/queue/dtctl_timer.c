@@ -4,6 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
@@ -284,7 +285,7 @@ static int s_run (dtctl_t *dtctl, const s_action_t *action)
     return rc;
 }
 
-int dtctl_timer (dtctl_t *self)
+static int dtctl_timer (dtctl_t *self)
 {
     static const s_action_t actions[] = {
         {"set", s_set, NULL, true, true},
@@ -302,3 +303,39 @@ int dtctl_timer (dtctl_t *self)
     return dtctl_usage (self, "timer %s: give set, move, cancel, list or show",
                         self->args.arguments[0]);
 }
+
+// clang-format off
+static const dtctl_flag_t s_timer_flags[] = {
+    {"delay", 0, "DURATION", "set, move: fire after this time", false},
+    {"at", 0, "TIME", "set, move: fire at this time, such as 2031-05-01T09:00:00Z", false},
+    {"keep-existing", 0, NULL, "set: if the timer exists, leave it as it is", false},
+    {"file", 'f', "FILE", "set: read the value from a file", false},
+    {"nil", 0, NULL, "set: the message has no value", false},
+    {"message-key", 'k', "TEXT", "the message's key, which also selects the partition", false},
+    {"input", 0, "FORMAT", "set: the format of the lines, text (default) or raw", false},
+    {"header", 'H', "NAME=VALUE", "set: a header of the message; repeat the flag for more", true},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_timer = {
+    "timer", DTCTL_SECTION_TOPICS, "set|move|cancel|list|show PATH [NAME] [VALUE]",
+    "publish a message later, or move or cancel it",
+    "set     create or replace the timer NAME, which publishes VALUE to the topic PATH once. As with\n"
+    "        publish, the VALUE - stands for all of standard input, and without VALUE, --file or --nil,\n"
+    "        each line of standard input is a message\n"
+    "move    change when a timer is due, and keep its messages\n"
+    "cancel  remove a timer. The exit code is 3 if it does not exist, for example because it has fired\n"
+    "list    print each timer's name, time left, number of messages and size. A terminal and JSON also\n"
+    "        get its due time, and whether it is a delay or a time of day\n"
+    "show    print that line, and then each message's key, headers and value. With -o json, print one\n"
+    "        record for each message\n"
+    "\n"
+    "The default zone of --at is UTC, and a time in the past fires at once. In a partitioned topic, list\n"
+    "covers all partitions, and the other actions need -k or the path of one partition.\n"
+    "dtctl txn changes timers together with keys.\n"
+    "\n"
+    "  dtctl timer set jobs.mail order-17 --delay 2d 'remind the customer'\n"
+    "  dtctl timer move jobs.mail order-17 --at 2031-05-01T09:00:00Z\n"
+    "  dtctl timer cancel jobs.mail order-17\n",
+    s_timer_flags, 2, 4, dtctl_timer};
+// clang-format on

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/dt_quantity.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_layout.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/queue/dtctl_start.h"
@@ -382,7 +383,7 @@ static int s_run (dtctl_t *self, const s_action_t *action)
 
 #define S_SETTINGS "keep max-bytes max-messages until-consumed refuse-when-full source"
 
-int dtctl_topic (dtctl_t *self)
+static int dtctl_topic (dtctl_t *self)
 {
     static const s_action_t actions[] = {
         {"add", s_add, S_SETTINGS " partitions groups"},
@@ -402,3 +403,50 @@ int dtctl_topic (dtctl_t *self)
     return dtctl_usage (self, "topic %s: give add, set, show, list, partition, trim or rm",
                         self->args.arguments[0]);
 }
+
+// clang-format off
+static const dtctl_flag_t s_topic_flags[] = {
+    {"keep", 0, "DURATION", "add, set: delete messages that are older than this", false},
+    {"max-bytes", 0, "SIZE", "add, set: limit the size of the topic", false},
+    {"max-messages", 0, "NUMBER", "add, set: limit the number of messages", false},
+    {"until-consumed", 0, "yes|no", "add, set: delete messages that all consumers have read",
+     false},
+    {"refuse-when-full", 0, "yes|no", "add, set: at a limit, refuse messages and delete none",
+     false},
+    {"source", 0, "PATH", "add, set: make the topic a change feed of this key or directory", false},
+    {"no-source", 0, NULL, "set: make a change feed an ordinary topic again", false},
+    {"partitions", 0, "NUMBER", "add: create this many partitions, at most 256", false},
+    {"groups", 0, "IDS", "add: put the partitions into these groups in turn, such as 2,3,4", false},
+    {"message-key", 'k', "TEXT", "partition: the key to look up", false},
+    {"before", 0, "PLACE", "trim: the first message to keep", false},
+    {"yes", 'y', NULL, "rm: do not ask for confirmation", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_topic = {
+    "topic", DTCTL_SECTION_TOPICS, "add|set|show|list|partition|trim|rm [PATH]",
+    "create, inspect or remove a topic",
+    "add     create a topic and its parent directories. Without limits, it keeps every message\n"
+    "set     change the settings that you give. The value `none` removes a limit\n"
+    "show    print the offsets, the settings and the consumers. A consumer's lag is the number of\n"
+    "        messages that it can still read; `missed` counts those that were deleted unread\n"
+    "list    print the topics at or below PATH, group by group. It follows mount points\n"
+    "trim    delete the messages before a PLACE (see dtctl read --help)\n"
+    "rm      remove a topic and its consumers. If it has messages, timers, jobs or dead letters,\n"
+    "        confirm on the terminal or with -y\n"
+    "\n"
+    "With --source, the topic gets a message for each change at or below that path, and nobody can\n"
+    "publish to it. Give it a retention. If the source is refused, add removes the new topic again.\n"
+    "\n"
+    "--partitions N creates the topics PATH.0 to PATH.N-1, each with the given settings. set, show and rm\n"
+    "then act on all of them, and trim needs one. If add or rm fails partway, run it again.\n"
+    "`topic partition PATH -k KEY` prints the path of a key's partition, or PATH for an ordinary topic.\n"
+    "\n"
+    "  dtctl topic add jobs.resize --keep 7d --max-bytes 100GiB\n"
+    "  dtctl topic add feeds.orders --source shop.orders --keep 7d\n"
+    "  dtctl topic add events --partitions 6 --groups 2,3,4 --keep 7d\n"
+    "  dtctl topic set jobs.resize --keep none --until-consumed yes\n"
+    "  dtctl topic show jobs.resize\n"
+    "  dtctl topic trim jobs.resize --before 2d\n",
+    s_topic_flags, 1, 2, dtctl_topic};
+// clang-format on

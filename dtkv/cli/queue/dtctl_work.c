@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <sys/wait.h>
 
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_job.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
@@ -285,7 +286,7 @@ static int s_take_flags (s_work_t *self, dt_worker_options_t *how)
     return rc;
 }
 
-int dtctl_work (dtctl_t *dtctl)
+static int dtctl_work (dtctl_t *dtctl)
 {
     s_work_t self = {.options.dtctl = dtctl, .parallel = 1, .count = UINT64_MAX};
     dt_worker_options_t how = {.notice = s_notice, .user = &self};
@@ -322,3 +323,52 @@ int dtctl_work (dtctl_t *dtctl)
     dtctl_partitions_close (&self.topics);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_work_flags[] = {
+    {"consumer", 0, "NAME", "the name of the queue (required)", false},
+    {"parallel", 0, "NUMBER", "run up to this many commands at once (default: 1)", false},
+    {"lease", 0, "DURATION", "use this lease instead of the queue's", false},
+    {"job-timeout", 0, "DURATION", "stop a command after this time, and fail its job", false},
+    {"drain", 0, NULL, "exit when the queue has no unfinished message", false},
+    {"count", 'n', "NUMBER", "exit after running the command this many times", false},
+    {"json-input", 0, NULL, "pass the whole message, as dtctl read -o json prints it", false},
+    {"txn", 0, NULL, "commit the command's output together with the acknowledgement", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_work = {
+    "work", DTCTL_SECTION_TOPICS, "PATH -- COMMAND...",
+    "run a command for each job of a work queue",
+    "Workers with the same --consumer share the topic's messages. The first one creates the queue. The\n"
+    "command gets the value on standard input. Its environment has DONGTING_JOB_TOPIC, _CONSUMER,\n"
+    "_OFFSET, _ATTEMPT and _TIME_MS, and DONGTING_JOB_KEY if the message has a key without NUL bytes.\n"
+    "\n"
+    "Exit code 0 acknowledges the job, and 65 makes it a dead letter at once. Any other code fails it,\n"
+    "so that it is retried. If the command cannot be started, the job is given back without losing an\n"
+    "attempt, and dtctl exits with 126 or 127.\n"
+    "\n"
+    "With --txn, the command prints a transaction (see dtctl txn --help) without an else section. It\n"
+    "takes effect exactly once. If it is invalid or fails, or a condition does not hold, the job fails.\n"
+    "So does a command that prints more than a transaction may have (32 MiB by default). If a topic,\n"
+    "quota, disk or memory is full, dtctl keeps the job and retries the transaction. It fails that job\n"
+    "at --job-timeout, and gives it back after a signal.\n"
+    "\n"
+    "dtctl extends the lease while the command runs, and keeps trying while the cluster is down. After\n"
+    "SIGINT or SIGTERM, it finishes the running jobs. Another signal, at least a second later, stops\n"
+    "the commands and fails their jobs. A command is also stopped if its job is lost or dtctl is\n"
+    "killed. It and its child processes then get SIGTERM, and SIGKILL after 5 seconds.\n"
+    "\n"
+    "dtctl exits with 1 if --drain ends with dead letters in the queue, or if --count is reached and\n"
+    "one of the jobs was not acknowledged. --drain exits with 12 if unfinished messages were deleted\n"
+    "while it ran. Earlier losses are reported, but do not change the exit code.\n"
+    "\n"
+    "In a partitioned topic, jobs come from all partitions, and DONGTING_JOB_TOPIC is the partition. A\n"
+    "transaction can use only paths in that partition's group.\n"
+    "\n"
+    "With -o json, dtctl prints a record for each job, and the command's output goes to standard error.\n"
+    "\n"
+    "  dtctl work jobs.resize --consumer thumbnails --parallel 8 -- ./resize.sh\n"
+    "  dtctl work jobs.resize --consumer counter --drain --txn -- echo incr jobs.count\n",
+    s_work_flags, 2, DTCTL_ARGUMENTS_MAX, dtctl_work};
+// clang-format on

@@ -14,6 +14,7 @@
 
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/run/dtctl_child.h"
 #include "dtkv/client/dt_client_election.h"
 #include "dtkv/client/dt_client_watch.h"
@@ -73,7 +74,7 @@ static int s_take_options (s_run_t *self)
     dtctl_t *ctl = self->ctl;
     uint64_t permits = 0;
     uint64_t lease_ms = S_LEASE_MS;
-    bool elects = ctl->command->run == dtctl_elect;
+    bool elects = dtctl_is (ctl, "elect");
     bool shared = !elects && dtctl_args_has (&ctl->args, "shared");
     bool semaphore = !elects && dtctl_args_has (&ctl->args, "semaphore");
     const char *value = dtctl_args_value (&ctl->args, "value");
@@ -364,7 +365,7 @@ static int s_lock (dtctl_t *self)
     return rc;
 }
 
-int dtctl_lock (dtctl_t *self)
+static int dtctl_lock (dtctl_t *self)
 {
     dt_bytes_t path;
     if (!dtctl_args_has (&self->args, "list")) {
@@ -444,7 +445,7 @@ static int s_observe (dtctl_t *self)
     return rc;
 }
 
-int dtctl_elect (dtctl_t *self)
+static int dtctl_elect (dtctl_t *self)
 {
     if (dtctl_args_has (&self->args, "observe")) {
         return s_observe (self);
@@ -479,7 +480,7 @@ static int s_force (dtctl_t *self, dt_bytes_t path, const dt_contender_t *conten
     return contender->holding ? s_end_grant (self, path, contender->token, true) : 0;
 }
 
-int dtctl_unlock (dtctl_t *self)
+static int dtctl_unlock (dtctl_t *self)
 {
     dt_bytes_t path;
     if (!dtctl_args_has (&self->args, "force")) {
@@ -495,3 +496,92 @@ int dtctl_unlock (dtctl_t *self)
     }
     return token ? s_end_grant (self, path, token, false) : s_each (self, "unlock", path, s_force);
 }
+
+// clang-format off
+static const dtctl_flag_t s_lock_flags[] = {
+    {"shared", 0, NULL, "take a shared lock, which other clients with --shared can also hold",
+     false},
+    {"semaphore", 0, "NUMBER",
+     "let this many clients hold the lock at once; all must give the same number", false},
+    {"wait", 'w', "DURATION",
+     "wait at most this long for the lock; 0ms: do not wait (default: no limit)", false},
+    {"lease", 0, "DURATION",
+     "release the lock this long after dtctl stops renewing it (default: 10s)", false},
+    {"value", 0, "TEXT", "text that other clients can read while you wait for or hold the lock",
+     false},
+    {"list", 0, NULL, "only list the clients that hold or wait for the lock", false},
+    DTCTL_FLAG_PARENTS,
+    {0},
+};
+
+const dtctl_command_t dtctl_command_lock = {
+    "lock", DTCTL_SECTION_LOCKS, "PATH [-- COMMAND...]", "run a command while holding a lock",
+    "Waits for the lock, runs the command, and releases the lock when the command exits. Without a\n"
+    "command, it prints the lock's fencing token and holds the lock until you interrupt it.\n"
+    "dtctl exits with the command's exit code, with 4 if --wait expired, or with 11 if the lock\n"
+    "was lost.\n"
+    "\n"
+    "The command's environment has DONGTING_LOCK_PATH and DONGTING_LOCK_TOKEN. The token increases\n"
+    "each time the lock is granted, so other systems can reject writes that carry an older token.\n"
+    "The environment also has DTCTL_GUARD, which makes dtctl writes inside the command fail with exit\n"
+    "code 4 once the lock is no longer held. These writes also fail if the key is in a different\n"
+    "group than the lock (see dtctl mounts). Give --guard '' to write without this check.\n"
+    "\n"
+    "dtctl renews the lease while the command runs. If renewal fails, the command and all processes\n"
+    "that it started get SIGTERM when a third of the lease is left, and SIGKILL when a tenth is left.\n"
+    "If a renewal shows that the lock is lost, these processes are killed immediately. If someone runs\n"
+    "`dtctl unlock --force`, the command keeps running until the next renewal.\n"
+    "\n"
+    "Background jobs of the command (`rsync ... &`) keep the lock until they exit. A process that\n"
+    "detaches (nohup, setsid, ssh-agent) does not keep the lock. A shell that is only waiting\n"
+    "for a detached process does not keep the lock either. To detach a whole pipeline, use\n"
+    "setsid sh -c 'server | logger' &.\n"
+    "If dtctl itself runs under nohup, use setsid to detach processes, because dtctl may not\n"
+    "recognize a process that was detached with nohup.\n"
+    "A detached server inherits DTCTL_GUARD, so its own dtctl writes fail once the lock is released.\n"
+    "To avoid that, start it with env -u DTCTL_GUARD setsid server &.\n"
+    "\n"
+    "  dtctl lock jobs.nightly -- ./backup.sh\n"
+    "  dtctl lock jobs.nightly --wait 0ms --lease 30s -- ./backup.sh --all\n"
+    "  dtctl lock gpu --semaphore 4 --value $(hostname) -- ./train\n"
+    "  dtctl lock --list jobs.nightly\n",
+    s_lock_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_lock};
+
+static const dtctl_flag_t s_unlock_flags[] = {
+    {"force", 0, NULL, "confirm that you want to take the lock from its holder", false},
+    {"token", 0, "NUMBER", "release the lock only if the holder has this fencing token", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_unlock = {
+    "unlock", DTCTL_SECTION_LOCKS, "PATH", "force the release of a lock that another client holds",
+    "As soon as the lock is released, the former holder's guarded writes (see --guard) fail. The\n"
+    "former holder learns that it has lost the lock when it next renews its lease.\n"
+    "\n"
+    "  dtctl unlock jobs.nightly --force\n"
+    "  dtctl unlock jobs.nightly --force --token 1234\n",
+    s_unlock_flags, 1, 1, dtctl_unlock};
+
+static const dtctl_flag_t s_elect_flags[] = {
+    {"value", 0, "TEXT", "the name of this candidate", false},
+    {"observe", 0, NULL,
+     "print the current leader and each new leader, without becoming a candidate", false},
+    {"wait", 'w', "DURATION", "give up if not elected within this time (default: no limit)", false},
+    {"lease", 0, "DURATION",
+     "end the leadership this long after dtctl stops renewing it (default: 10s)", false},
+    DTCTL_FLAG_PARENTS,
+    {0},
+};
+
+const dtctl_command_t dtctl_command_elect = {
+    "elect", DTCTL_SECTION_LOCKS, "PATH [-- COMMAND...]",
+    "join a leader election, and run a command while elected",
+    "Works like dtctl lock, and also publishes the candidate's name to other clients.\n"
+    "A candidate must give that name with --value.\n"
+    "With --observe, it prints the fencing token and name of the current leader and of each new one.\n"
+    "Token 0 means that there is no leader.\n"
+    "\n"
+    "  dtctl elect scheduler --value $(hostname) -- ./scheduler\n"
+    "  dtctl elect scheduler --observe -o json\n",
+    s_elect_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_elect};
+// clang-format on

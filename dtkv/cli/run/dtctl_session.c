@@ -5,6 +5,7 @@
 
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_lease.h"
 
@@ -91,7 +92,7 @@ static int s_keep_or_close (dtctl_t *self, bool close)
     return DTCTL_EXIT_OK;
 }
 
-int dtctl_session (dtctl_t *self)
+static int dtctl_session (dtctl_t *self)
 {
     const char *verb = self->args.arguments[0];
     bool lists = dtctl_args_has (&self->args, "long") || dtctl_args_has (&self->args, "limit");
@@ -110,3 +111,43 @@ int dtctl_session (dtctl_t *self)
     return dtctl_usage (self, "session %s: unknown subcommand; use open, ls, keepalive or close",
                         verb);
 }
+
+// clang-format off
+static const dtctl_flag_t s_session_flags[] = {
+    {"ttl", 0, "DURATION",
+     "open: the session expires after this long without a keepalive (default: 60s)", false},
+    {"id", 0, "NUMBER",
+     "open: derive the session id from this number; fail if that session is open", false},
+    {"long", 'l', NULL, "ls: show the keys that each session owns", false},
+    {"limit", 0, "NUMBER", "ls: show at most this many sessions", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_session = {
+    "session", DTCTL_SECTION_LOCKS, "open|ls|keepalive|close [ID]",
+    "open, list, renew or close sessions (etcd: leases)",
+    "open        start a session and print its id\n"
+    "ls [ID]     list the group's sessions, with the time left and the number of keys owned. With\n"
+    "            an ID or with -l, also list those keys\n"
+    "keepalive   renew a session\n"
+    "close       end a session\n"
+    "\n"
+    "A session expires if it receives no keepalive or write within its time to live. When a\n"
+    "session ends, the keys it owns are removed. The exit code is 3 if the session has already\n"
+    "ended.\n"
+    "A session belongs to one group. To use a session for keys in a mounted subtree, give that\n"
+    "subtree's group with --group in each command.\n"
+    "\n"
+    "Session 0 means no session. The JSON fields session and owner_session are numbers, which jq and\n"
+    "JavaScript may round. The fields session_id and owner_session_id have the exact ids as strings.\n"
+    "\n"
+    "  id=$(dtctl session open --ttl 30s)\n"
+    "  dtctl put --session $id --owned services.web.7 up\n"
+    "  dtctl put --session $id --take-over services.web.7 up    even if an earlier run still owns it\n"
+    "  dtctl session keepalive $id\n"
+    "  dtctl session ls $id\n"
+    "  dtctl session close $id\n"
+    "  id=$(dtctl session open --id 4711 --ttl 720h)   --id 4711 always gives the same $id\n"
+    "  dtctl put --attach $id app.banner 'all is well'\n",
+    s_session_flags, 1, 2, dtctl_session};
+// clang-format on

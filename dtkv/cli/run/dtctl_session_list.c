@@ -5,11 +5,11 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/admin/admin_page.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
+#include "dtkv/service/cluster/admin_page.h"
 
 enum {
     S_PAGE = 1000, // sessions

@@ -12,6 +12,7 @@
 
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_range.h"
 #include "dtkv/cli/run/dtctl_child.h"
 #include "dtkv/cli/text/dtctl_path.h"
@@ -514,7 +515,7 @@ static void s_note_slashes (dtctl_t *self, dt_bytes_t path)
     dt_result_free (&result);
 }
 
-int dtctl_watch (dtctl_t *self)
+static int dtctl_watch (dtctl_t *self)
 {
     s_run_t run = {.ctl = self};
     if (dtctl_args_has (&self->args, "list")) {
@@ -541,3 +542,54 @@ int dtctl_watch (dtctl_t *self)
     dtctl_range_deinit (&run.names);
     return rc;
 }
+
+// clang-format off
+static const dtctl_flag_t s_watch_flags[] = {
+    {"initial", 'i', NULL,
+     "print the existing keys first, then a line that marks their end, then changes", false},
+    {"from", 0, "INDEX",
+     "start after this index, which must still be in the history (default: now)", false},
+    {"depth", 0, "WHAT",
+     "what to watch: subtree (default), children (direct children) or node (only PATH)", false},
+    DTCTL_FLAG_PREFIX ("include only children whose names begin with TEXT, and their subtrees"),
+    {"only", 0, "CHANGE", "report only this kind of change: put or remove", false},
+    {"keys-only", 'k', NULL, "show only names, without values", false},
+    {"previous", 0, NULL, "also show the previous value", false},
+    {"latest", 0, NULL, "skip a change if a newer change to the same key is already known", false},
+    {"restart", 0, NULL, "if changes were missed, start again from the current state", false},
+    {"progress", 0, NULL, "while nothing changes, print the current index every second", false},
+    {"count", 'n', "NUMBER",
+     "exit after this many changes; changes made by one write are all printed", false},
+    {"wait", 'w', "DURATION",
+     "exit after this time, with code 4 if fewer than --count changes have arrived", false},
+    {"together", 0, NULL, "run the command once for all pending changes, not once per change",
+     false},
+    {"list", 0, NULL, "list the watches on this node and their lag, instead of watching", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_watch = {
+    "watch", DTCTL_SECTION_HISTORY, "PATH [-- COMMAND...]", "print changes as they happen",
+    "Prints one line per change: the index, the kind of change (put or remove), the path, and the\n"
+    "value. The path of a directory ends with a dot. PATH does not have to exist. The watch survives\n"
+    "restarts and failovers, and reports each change exactly once. To resume later, pass the last\n"
+    "printed index to --from. The exit code is 12 if no node's history reaches back that far.\n"
+    "\n"
+    "If you give a COMMAND, it runs once per change, one run at a time, with the value on its\n"
+    "standard input. Its environment has DONGTING_WATCH_INDEX, DONGTING_WATCH_CHANGE,\n"
+    "DONGTING_WATCH_PATH, DONGTING_WATCH_VALUE (at most 64 KiB) and DONGTING_WATCH_COUNT.\n"
+    "If the command fails, dtctl exits with the command's exit code.\n"
+    "\n"
+    "A watch covers one group. It reports nothing from subtrees that are mounted below PATH, not even\n"
+    "with --initial, so watch each mount point separately. If you have permission to list PATH, a\n"
+    "note on standard error names the mount points that exist when the watch begins.\n"
+    "\n"
+    "  dtctl watch app\n"
+    "  dtctl watch -i app.db -o json | jq -r .path.text\n"
+    "  dtctl watch app --from 1234 --only remove\n"
+    "  dtctl watch app.users --prefix adm\n"
+    "  dtctl watch app.flag -n 1 -w 30s             wait up to 30 seconds for one change\n"
+    "  dtctl watch -i services.web --together -- ./reload.sh\n"
+    "  dtctl watch --list -o table\n",
+    s_watch_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_watch};
+// clang-format on

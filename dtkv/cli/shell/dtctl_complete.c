@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/shell/dtctl_bash.h"
 #include "dtkv/cli/shell/dtctl_completion.h"
 
@@ -159,7 +160,7 @@ static int s_complete_for_bash (dtctl_t *self, const char *text)
     return DTCTL_EXIT_OK;
 }
 
-int dtctl_complete (dtctl_t *self)
+static int dtctl_complete (dtctl_t *self)
 {
     char *words[DTCTL_ARGUMENTS_MAX];
     size_t count = self->args.arguments_count;
@@ -222,7 +223,7 @@ static const char s_fish[] =
     "end\n"
     "complete -c dtctl -f -a '(__dtctl_complete)'\n";
 
-int dtctl_completion_script (dtctl_t *self)
+static int dtctl_completion_script (dtctl_t *self)
 {
     const char *shell = self->args.arguments[0];
     const char *script = strcmp (shell, "bash") == 0   ? s_bash
@@ -235,3 +236,31 @@ int dtctl_completion_script (dtctl_t *self)
     dtctl_output_simple_raw (self->out, script, strlen (script));
     return DTCTL_EXIT_OK;
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_completion = {
+    "completion", DTCTL_SECTION_SELF, "bash|zsh|fish", "print a Tab completion script for bash, zsh or fish",
+    "  source <(dtctl completion bash)\n"
+    "  source <(dtctl completion zsh)     run this after compinit\n"
+    "  dtctl completion fish | source\n",
+    NULL, 1, 1, dtctl_completion_script};
+
+static const dtctl_flag_t s_complete_flags[] = {
+    {"raw", 0, NULL, "also print names that contain spaces or quotes; the shell must escape them",
+     false},
+    {"line", 0, "LINE",
+     "print completions for LINE, the text of a bash command line up to the cursor", false},
+    {"breaks", 0, "CHARACTERS",
+     "with --line: the characters at which bash splits words (COMP_WORDBREAKS)", false},
+    {0},
+};
+
+const dtctl_command_t dtctl_command_complete = {
+    "complete", DTCTL_SECTION_SELF, "-- WORDS... | --line LINE",
+    "print the completions of a command line (used by the completion scripts)",
+    "Prints one candidate per line. A trailing space means that the word is complete. The last of\n"
+    "WORDS is the word being typed, and may be empty ('').\n"
+    "\n"
+    "  dtctl complete -- get app.\n",
+    s_complete_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_complete};
+// clang-format on

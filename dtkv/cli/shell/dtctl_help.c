@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
 enum { S_VERSION_WAIT_MS = 1000 };
@@ -107,7 +108,7 @@ int dtctl_help (dtctl_t *self)
     return DTCTL_EXIT_OK;
 }
 
-int dtctl_version (dtctl_t *self)
+static int dtctl_version (dtctl_t *self)
 {
     dtctl_output_simple (self->out, "dtctl %s, protocol 1\n", DTCTL_VERSION);
     dtctl_output_begin (self->out);
@@ -135,3 +136,18 @@ int dtctl_version (dtctl_t *self)
     dtctl_output_end (self->out);
     return DTCTL_EXIT_OK;
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_help = {
+    "help", DTCTL_SECTION_SELF, "[COMMAND]", "show the list of commands, or the help of one command",
+    "  dtctl help\n"
+    "  dtctl help import\n",
+    NULL, 0, DTCTL_ARGUMENTS_MAX, dtctl_help};
+
+const dtctl_command_t dtctl_command_version = {
+    "version", DTCTL_SECTION_SELF, "", "show the version of dtctl, and of the node if one answers",
+    "`dtctl --version` does not contact a node.\n"
+    "\n"
+    "  dtctl version\n",
+    NULL, 0, 0, dtctl_version};
+// clang-format on

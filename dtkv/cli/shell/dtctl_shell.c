@@ -19,6 +19,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/shell/dtctl_completion.h"
 #include "dtkv/cli/text/dtctl_words.h"
 
@@ -264,7 +265,23 @@ static int s_read_script (dtctl_t *self)
     return rc;
 }
 
-int dtctl_shell (dtctl_t *self)
+static int dtctl_shell (dtctl_t *self)
 {
     return isatty (STDIN_FILENO) ? s_talk (self) : s_read_script (self);
 }
+
+// clang-format off
+const dtctl_command_t dtctl_command_shell = {
+    "shell", DTCTL_SECTION_SELF, "", "run commands interactively or from a script",
+    "Type commands without the leading `dtctl`. Quotes and comments work as in dtctl batch. Global\n"
+    "flags given to the shell apply to every line, unless the line overrides them.\n"
+    "\n"
+    "On a terminal you get line editing, history, and Tab completion of commands and keys. The history\n"
+    "is saved in ~/.dtctl_history, or in the file named by DTCTL_HISTORY. Lines that begin with a\n"
+    "space are not saved. When it reads a file or a pipe, the shell stops at the first line that\n"
+    "fails, and exits with that line's exit code.\n"
+    "\n"
+    "  dtctl shell\n"
+    "  dtctl shell -o json < commands.txt\n",
+    NULL, 0, 0, dtctl_shell};
+// clang-format on

@@ -1,7 +1,7 @@
 # KV, Cluster, Maintenance and Auth.
 dt_library (dt_etcd_kv SOURCES etcd_auth.c etcd_cluster.c etcd_hash.c etcd_kv.c etcd_maintenance.c etcd_txn.c
                                etcd_alarm.c etcd_download.c etcd_move.c etcd_range_stream.c etcd_snapshot.c
-    LINK dt_etcd_auth dt_etcd_store dt_admin dt_backup)
+    LINK dt_etcd_auth dt_etcd_store dt_service dt_backup)
 
 # The pages for probes and monitoring.
 dt_library (dt_etcd_pages SOURCES etcd_metrics_page.c etcd_probes.c LINK dt_etcd_auth dt_etcd_store)

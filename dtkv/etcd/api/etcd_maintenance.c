@@ -1,6 +1,5 @@
 // Maintenance: what the gateway's own node says of itself, and who leads.
 
-#include "dtkv/admin/admin_node.h"
 #include "dtkv/etcd/api/etcd_alarm.h"
 #include "dtkv/etcd/api/etcd_download.h"
 #include "dtkv/etcd/api/etcd_hash.h"
@@ -10,6 +9,7 @@
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_version.h"
 #include "dtkv/etcd/store/etcd_monitor.h"
+#include "dtkv/service/cluster/admin_node.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { S_PAGE_BYTES = 4096, S_STATUS_MS = 5000 };

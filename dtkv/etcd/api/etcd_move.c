@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/admin/admin_page.h"
 #include "dtkv/client/calls/client_txn.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_txn.h"
@@ -14,6 +13,7 @@
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/store/etcd_range.h"
 #include "dtkv/etcd/store/etcd_store.h"
+#include "dtkv/service/cluster/admin_page.h"
 #include "transport/protocol/protocol_hello.h"
 
 // --- RaiseRevision -------------------------------------------------------------------------------

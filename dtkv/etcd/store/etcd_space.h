@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dtkv/admin/admin_page.h"
+#include "dtkv/service/cluster/admin_page.h"
 
 // The quotas over etcd's keys at one moment.
 typedef struct {

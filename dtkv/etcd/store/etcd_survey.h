@@ -6,9 +6,9 @@
 #ifndef ETCD_SURVEY_H
 #define ETCD_SURVEY_H
 
-#include "dtkv/admin/admin_node.h"
 #include "dtkv/etcd/store/etcd_space.h"
 #include "dtkv/etcd/store/etcd_store.h"
+#include "dtkv/service/cluster/admin_node.h"
 
 typedef struct etcd_survey etcd_survey_t;
 

@@ -1,0 +1,465 @@
+#include "dtkv/console/api/console_call.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <time.h>
+
+#include "dtkv/console/api/console_guard.h"
+#include "dtkv/console/api/console_path.h"
+#include "dtkv/console/api/console_status.h"
+#include "transport/protocol/protocol_topic.h"
+
+bool console_call_has (const console_call_t *self, const char *name)
+{
+    return http_request_parameter (self->request, name, NULL);
+}
+
+bool console_call_allows (console_call_t *self, const char *const *names)
+{
+    const char *foreign = http_request_foreign (self->request, names);
+    if (foreign) {
+        console_refuse (self, 400, DT_INVALID, "unknown parameter '%.60s' for this route", foreign);
+    }
+    return !foreign;
+}
+
+static bool s_refuse_repeated (console_call_t *self, const char *name)
+{
+    console_refuse (self, 400, DT_INVALID, "%s is given more than once, with different values",
+                    name);
+    return false;
+}
+
+// False: the text means neither on nor off. Some libraries write a bare flag as `name=`.
+static bool s_read_flag (const char *text, bool *flag)
+{
+    static const struct {
+        const char *word;
+        bool flag;
+    } words[] = {{"", true},       {"true", true}, {"1", true},   {"yes", true}, {"on", true},
+                 {"false", false}, {"0", false},   {"no", false}, {"off", false}};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (strcasecmp (text, words[i].word) == 0) {
+            *flag = words[i].flag;
+            return true;
+        }
+    }
+    return false;
+}
+
+bool console_call_flag (console_call_t *self, const char *name, bool *flag)
+{
+    dt_buffer_t values = {0};
+    bool good = true;
+    *flag = false;
+    http_request_parameter_values (self->request, name, &values);
+    for (size_t at = 0; good && at < values.bytes; at += strlen ((char *) values.data + at) + 1) {
+        const char *value = (char *) values.data + at;
+        bool before = *flag;
+        console_word_t word;
+        if (!s_read_flag (console_path_word (&word, value), flag)) {
+            console_refuse (self, 400, DT_INVALID, "%s must be true or false, not '%.60s'", name,
+                            value);
+            good = false;
+        } else if (at > 0 && *flag != before) {
+            good = s_refuse_repeated (self, name);
+        }
+    }
+    dt_buffer_deinit (&values);
+    return good;
+}
+
+bool console_call_parameter (console_call_t *self, const char *name, const char **text)
+{
+    if (!http_request_parameter (self->request, name, text)) {
+        *text = NULL;
+        return true;
+    }
+    dt_buffer_t values = {0};
+    bool same = true;
+    http_request_parameter_values (self->request, name, &values);
+    for (size_t at = 0; same && at < values.bytes; at += strlen (*text) + 1) {
+        same = strcmp ((char *) values.data + at, *text) == 0;
+    }
+    dt_buffer_deinit (&values);
+    return same || s_refuse_repeated (self, name);
+}
+
+bool console_call_number (console_call_t *self, const char *name, uint64_t max, uint64_t *number)
+{
+    const char *text;
+    if (!console_call_parameter (self, name, &text)) {
+        return false;
+    }
+    if (!text) {
+        return true;
+    }
+    console_word_t word;
+    text = console_path_word (&word, text);
+    errno = 0;
+    char *end;
+    uint64_t found = strtoull (text, &end, 10);
+    if (*text < '0' || *text > '9' || *end || errno || found > max) {
+        console_refuse (self, 400, DT_INVALID, "%s must be a number no greater than %" PRIu64, name,
+                        max);
+        return false;
+    }
+    *number = found;
+    return true;
+}
+
+bool console_call_text (console_call_t *self, const char *name, dt_buffer_t *text)
+{
+    const char *raw;
+    if (!console_call_parameter (self, name, &raw)) {
+        return false;
+    }
+    if (raw && !console_path_decode (text, raw)) {
+        console_refuse (
+            self, 400, DT_INVALID,
+            "the parameter %s has invalid percent-encoding; write a percent sign as %%25", name);
+        return false;
+    }
+    return true;
+}
+
+bool console_call_place (console_call_t *self, const char *name, dt_buffer_t *path)
+{
+    const char *raw;
+    bool directory;
+    if (!console_call_parameter (self, name, &raw)) {
+        return false;
+    }
+    if (raw && !console_path_read (path, raw, &directory)) {
+        console_refuse (
+            self, 400, DT_INVALID,
+            "the parameter %s has invalid percent-encoding; write a percent sign as %%25", name);
+        return false;
+    }
+    return true;
+}
+
+bool console_call_limit (console_call_t *self, uint64_t *limit)
+{
+    *limit = 100;
+    bool good = console_call_number (self, "limit", 1000, limit);
+    *limit = *limit ? *limit : 1;
+    return good;
+}
+
+bool console_call_json (console_call_t *self, size_t flags, json_t **body)
+{
+    const dt_buffer_t *text = &self->request->body;
+    json_error_t error;
+    if (!console_guard_is_json (http_request_header (self->request, "Content-Type"))) {
+        console_refuse (self, 415, DT_INVALID, "send JSON, with Content-Type: application/json");
+        return false;
+    }
+    *body = json_loadb (text->bytes ? (char *) text->data : "", text->bytes,
+                        JSON_REJECT_DUPLICATES | flags, &error);
+    if (!*body) {
+        console_refuse (self, 400, DT_INVALID, "line %d: %s", error.line, error.text);
+    }
+    return *body != NULL;
+}
+
+bool console_call_has_path (console_call_t *self)
+{
+    if (self->path.bytes == 0) {
+        console_refuse (self, 400, DT_INVALID_KEY, "the URL must name a path other than the root");
+    }
+    return self->path.bytes > 0;
+}
+
+bool console_call_is_unconditional (console_call_t *self)
+{
+    const bool has_condition = self->condition.match || self->condition.none_match;
+    if (has_condition) {
+        console_refuse (self, 400, DT_INVALID,
+                        "this route supports neither If-Match nor If-None-Match");
+    }
+    return !has_condition;
+}
+
+bool console_call_has_no_tag (console_call_t *self)
+{
+    const char *match = self->condition.match, *none_match = self->condition.none_match;
+    const char *condition = match ? match : none_match;
+    if ((match && none_match) || (condition && strcmp (condition, "*") != 0)) {
+        console_refuse (
+            self, 400, DT_INVALID,
+            "a topic or queue has no ETag; send either If-Match: * or If-None-Match: *");
+        return false;
+    }
+    return true;
+}
+
+bool console_call_is_removal (console_call_t *self, const char *const *parameters)
+{
+    if (self->request->body.bytes > 0) {
+        console_refuse (self, 400, DT_INVALID,
+                        "this request takes its parameters in the URL, and no body");
+        return false;
+    }
+    return console_call_allows (self, parameters) && console_call_is_unconditional (self);
+}
+
+bool console_call_take_turn (console_call_t *self)
+{
+    enum { TURN_WAIT_S = 20 };
+    struct timespec deadline;
+    clock_gettime (CLOCK_REALTIME, &deadline);
+    deadline.tv_sec += TURN_WAIT_S;
+    while (!self->has_turn && sem_timedwait (self->turns, &deadline) != 0) {
+        if (errno != EINTR) {
+            console_refuse (self, 503, DT_BUSY,
+                            "the console runs at most %d reads or large writes at a time, and this "
+                            "request has waited for %d seconds; try again",
+                            CONSOLE_TURNS, TURN_WAIT_S);
+            return false;
+        }
+    }
+    self->has_turn = true;
+    return true;
+}
+
+void console_call_leave_turn (console_call_t *self)
+{
+    if (self->has_turn) {
+        sem_post (self->turns);
+        self->has_turn = false;
+    }
+}
+
+bool console_call_consumer (console_call_t *self, dt_bytes_t *topic, dt_bytes_t *name)
+{
+    const dt_buffer_t *path = &self->path;
+    const uint8_t *dot = self->directory ? NULL : memrchr (path->data, '.', path->bytes);
+    if (!dot) {
+        console_refuse (self, 400, DT_INVALID_KEY,
+                        "give the topic's path, a slash and the name of its consumer, queue, timer "
+                        "or producer");
+        return false;
+    }
+    *topic = dt_bytes (path->data, (size_t) (dot - path->data));
+    *name = dt_bytes (dot + 1, path->bytes - topic->bytes - 1);
+    return console_call_check_consumer (self, *name);
+}
+
+bool console_call_child (console_call_t *self, const char *directory, dt_bytes_t *topic,
+                         dt_bytes_t *name)
+{
+    if (!console_call_consumer (self, topic, name)) {
+        return false;
+    }
+    const char *path = topic->data;
+    const size_t bytes = strlen (directory);
+    if (topic->bytes > bytes && path[topic->bytes - bytes - 1] == '.' &&
+        memcmp (path + topic->bytes - bytes, directory, bytes) == 0) {
+        topic->bytes -= bytes + 1;
+    }
+    return true;
+}
+
+bool console_call_id (console_call_t *self, const char *name, uint64_t *id)
+{
+    *id = 0;
+    if (!console_call_number (self, name, UINT64_MAX, id)) {
+        return false;
+    }
+    if (*id == 0 && console_call_has (self, name)) { // The node would accept any id.
+        console_refuse (self, 400, DT_INVALID, "%s must not be 0", name);
+        return false;
+    }
+    return true;
+}
+
+bool console_call_check_consumer (console_call_t *self, dt_bytes_t name)
+{
+    if (name.bytes == 0 || name.bytes > PROTOCOL_CONSUMER_NAME_BYTES_MAX ||
+        memchr (name.data, '.', name.bytes)) {
+        console_refuse (
+            self, 400, DT_INVALID_KEY,
+            "the name of a consumer, timer or producer must have 1 to %d bytes, and no dot",
+            PROTOCOL_CONSUMER_NAME_BYTES_MAX);
+        return false;
+    }
+    return true;
+}
+
+static int s_append (const char *text, size_t bytes, void *buffer)
+{
+    dt_buffer_append (buffer, text, bytes);
+    return 0;
+}
+
+void console_answer_json (console_call_t *self, int status, json_t *json)
+{
+    self->answer->status = status;
+    self->answer->type = "application/json";
+    dt_buffer_clear (&self->answer->body);
+    (void) json_dump_callback (json, s_append, &self->answer->body, 0);
+    dt_buffer_append (&self->answer->body, "\n", 1);
+    json_decref (json);
+}
+
+void console_answer_empty (console_call_t *self, int status)
+{
+    self->answer->status = status;
+}
+
+void console_answer_page (console_call_t *self, json_t *items, json_t *next)
+{
+    console_answer_json (self, 200, json_pack ("{s:o, s:o}", "next", next, "items", items));
+}
+
+void console_answer_tag (console_call_t *self, uint64_t index)
+{
+    char tag[32];
+    snprintf (tag, sizeof tag, "\"%" PRIu64 "\"", index);
+    http_answer_header (self->answer, "ETag", tag);
+}
+
+void console_answer_index (console_call_t *self, uint64_t index)
+{
+    if (index > 0) {
+        char text[32];
+        snprintf (text, sizeof text, "%" PRIu64, index);
+        http_answer_header (self->answer, "Dongting-Index", text);
+    }
+}
+
+static void s_fail (console_call_t *self, int status, int code, dt_outcome_t outcome,
+                    dt_bytes_t detail)
+{
+    if (status == 503) {
+        http_answer_header (self->answer, "Retry-After", "1");
+    } else if (status == 401) {
+        http_answer_header (self->answer, "WWW-Authenticate", "Bearer");
+    }
+    json_t *error = console_json_error (code, outcome, detail);
+    json_object_update (error, self->error_fields);
+    console_answer_json (self, status, error);
+}
+
+void console_error_field (console_call_t *self, const char *name, json_t *value)
+{
+    self->error_fields = self->error_fields ? self->error_fields : json_object ();
+    json_object_set_new (self->error_fields, name, value);
+}
+
+static void s_hint_quorum (console_call_t *self)
+{
+    console_error_field (self, "hint",
+                         json_string ("the group may have lost its quorum; dtctl cluster shows "
+                                      "which nodes are down"));
+}
+
+void console_fail (console_call_t *self, int code, const dt_result_t *result)
+{
+    dt_outcome_t outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
+    if (code == DT_TIMEOUT || code == DT_OUTCOME_UNKNOWN || code == DT_NOT_LEADER ||
+        code == DT_NOT_READY) {
+        s_hint_quorum (self);
+    }
+    // Only the routes of the cluster and of sessions name a group. Elsewhere the client was sent in circles to
+    // the nodes of a path's group, and 404 would pass for "there is no such key".
+    const char *target = self->request->target;
+    if (code == DT_UNKNOWN_GROUP && outcome == DT_OUTCOME_NOT_DONE &&
+        strncmp (target, "/v1/cluster", 11) != 0 && strncmp (target, "/v1/sessions", 12) != 0) {
+        s_hint_quorum (self);
+        s_fail (self, 503, code, outcome,
+                dt_text ("no node that hosts the path's group has served the request; the group "
+                         "may have lost its quorum"));
+        return;
+    }
+    s_fail (self, console_status (code, outcome), code, outcome,
+            result ? result->message : dt_bytes (NULL, 0));
+}
+
+void console_fail_free (console_call_t *self, int code, dt_result_t **result_p)
+{
+    console_fail (self, code, *result_p);
+    dt_result_free (result_p);
+}
+
+void console_finish (console_call_t *self, int code, dt_result_t **result_p, int status)
+{
+    if (dt_code_is_success (code)) {
+        console_answer_empty (self, status);
+    } else {
+        console_fail (self, code, *result_p);
+    }
+    dt_result_free (result_p);
+}
+
+void console_finish_json (console_call_t *self, int code, dt_result_t **result_p, int status,
+                          json_t *json)
+{
+    if (json) {
+        console_answer_json (self, status, json);
+    } else {
+        console_fail (self, dt_code_is_success (code) ? DT_MALFORMED : code, *result_p);
+    }
+    dt_result_free (result_p);
+}
+
+void console_refuse (console_call_t *self, int status, int code, const char *format, ...)
+{
+    char text[CONSOLE_ERROR_BYTES];
+    va_list arguments;
+    va_start (arguments, format);
+    vsnprintf (text, sizeof text, format, arguments);
+    va_end (arguments);
+    s_fail (self, status, code, DT_OUTCOME_NOT_DONE, dt_text (text));
+}
+
+// The group that requests without a group reach. The last hello is only a fallback, because it may be
+// from a node that hosts nothing but a mounted group.
+static uint32_t s_default_group (dt_client_t *client)
+{
+    enum { STATUS_MS = 2000 };
+    static const char name[] = "group";
+    uint32_t group = 0;
+    (void) dt_client_groups (client, &group, 1);
+    dt_result_t *result = NULL;
+    dt_iterator_t items;
+    if (dt_client_status (client, &(dt_call_options_t){.timeout_ms = STATUS_MS}, &result) ==
+            DT_SUCCESS &&
+        dt_result_status (result, &items)) {
+        for (dt_status_item_t item; dt_status_item_next (&items, &item);) {
+            if (item.name.bytes == strlen (name) &&
+                memcmp (item.name.data, name, item.name.bytes) == 0) {
+                group = (uint32_t) item.number;
+            }
+        }
+    }
+    dt_result_free (&result);
+    return group;
+}
+
+uint32_t console_group_of (dt_client_t *client, dt_bytes_t path)
+{
+    dt_result_t *result = NULL;
+    (void) dt_client_get (client, path, NULL, &result);
+    uint32_t group = result ? result->group : 0;
+    dt_result_free (&result);
+    return group ? group : s_default_group (client);
+}
+
+int console_ask_page (console_call_t *self, dt_admin_t operation, dt_buffer_t *body, uint32_t group,
+                      dt_result_t **result)
+{
+    const dt_call_options_t options = {.group = group};
+    int code = dt_client_admin (self->client, operation, dt_bytes (body->data, body->bytes),
+                                &options, result);
+    dt_buffer_deinit (body);
+    if (!dt_code_is_success (code)) {
+        console_fail_free (self, code, result);
+    }
+    return code;
+}

@@ -1,0 +1,174 @@
+// console_call - one request while it is answered: what handlers of routes share.
+
+#ifndef CONSOLE_CALL_H
+#define CONSOLE_CALL_H
+
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdatomic.h>
+
+#include "base/dt_env.h"
+#include "dtkv/client/dt_client.h"
+#include "dtkv/console/api/console_clients.h"
+#include "dtkv/console/api/console_condition.h"
+#include "dtkv/console/api/console_json.h"
+#include "dtkv/console/api/console_view.h"
+#include "transport/http/http_server.h"
+
+enum { CONSOLE_TURNS = 8 }; // Requests that may work with large values at the same time.
+
+// The cluster as it was seen last, for all who ask soon after.
+typedef struct {
+    pthread_mutex_t lock; // one thread queries, the others wait for its result
+    uint64_t who;         // number of the client; 0: nothing was seen
+    uint64_t question;    // What the parameters of the request asked for.
+    int64_t at_ns;
+    dt_buffer_t text;
+} console_seen_t;
+
+typedef struct {
+    const dt_env_t *env;
+    console_clients_t *clients;
+    atomic_uint *watches;      // that are open
+    atomic_uint *waiting;      // Counts the reads that wait for a message.
+    atomic_uint *takes;        // Counts the takes that may wait for a job.
+    sem_t *turns;              // For requests that may work with large values.
+    pthread_mutex_t *encoding; // Held by the watch that turns changes into JSON.
+    console_seen_t *seen;      // For /v1/cluster.
+    console_seen_t *overview;  // For /v1/cluster/overview.
+    const http_request_t *request;
+    http_answer_t *answer;
+    dt_client_t *client;           // of who asks
+    dt_buffer_t path;              // of the key, behind the route's part of the address
+    bool directory;                // it ended with a slash
+    bool has_turn;                 // The request holds one of `turns`.
+    console_condition_t condition; // All lines of If-Match and If-None-Match.
+    dt_call_options_t reading;     // How to read. Only console_stale_run sets it.
+    json_t *error_fields;          // What console_error_field has collected, or NULL. Owned.
+} console_call_t;
+
+static inline dt_bytes_t console_call_path (const console_call_t *self)
+{
+    return dt_bytes (self->path.data, self->path.bytes);
+}
+
+static inline console_asker_t console_call_asker (const console_call_t *self)
+{
+    return (console_asker_t){.clients = self->clients,
+                             .authorization = http_request_header (self->request, "Authorization"),
+                             .client = self->client};
+}
+
+// The options of a read with these flags, which is stale if the request asks for that.
+static inline dt_call_options_t console_call_reading (const console_call_t *self, uint32_t flags)
+{
+    dt_call_options_t options = self->reading;
+    options.flags = flags;
+    return options;
+}
+
+static inline bool console_call_is_stale (const console_call_t *self)
+{
+    return self->reading.read_mode == DT_READ_STALE;
+}
+
+// Whether the address has a parameter, whatever its value. Flags take console_call_flag.
+bool console_call_has (const console_call_t *self, const char *name);
+
+// These take what is wrong upon themselves: after false the answer says it.
+//
+// All parameters of the address are among these names, which end with NULL.
+bool console_call_allows (console_call_t *self, const char *const *names);
+// A parameter that is on or off: `name` alone, or with true, 1, yes, on, false, 0, no or off in any
+// case. *flag is false if there is none.
+bool console_call_flag (console_call_t *self, const char *name, bool *flag);
+// A parameter as it was sent; *text is NULL if there is none. Here and below, a parameter that is
+// repeated with another value is refused.
+bool console_call_parameter (console_call_t *self, const char *name, const char **text);
+// A parameter that is a number; *number stays as it is if there is none.
+bool console_call_number (console_call_t *self, const char *name, uint64_t max, uint64_t *number);
+// A parameter's bytes, decoded.
+bool console_call_text (console_call_t *self, const char *name, dt_buffer_t *text);
+// A parameter that is a path as addresses have it.
+bool console_call_place (console_call_t *self, const char *name, dt_buffer_t *path);
+
+// How many items a list is to have, 1 to 1000; 100 if the address does not say.
+bool console_call_limit (console_call_t *self, uint64_t *limit);
+
+// The body as JSON, which the caller owns. `flags` are added to those for json_loadb.
+bool console_call_json (console_call_t *self, size_t flags, json_t **body);
+
+// The path is not the root.
+bool console_call_has_path (console_call_t *self);
+
+// The request has neither If-Match nor If-None-Match.
+bool console_call_is_unconditional (console_call_t *self);
+
+// The request has no condition other than either If-Match: * or If-None-Match: *.
+bool console_call_has_no_tag (console_call_t *self);
+
+// The request has only these parameters, no condition and no body. A body is refused because it may
+// hold a condition that was meant to limit a removal.
+bool console_call_is_removal (console_call_t *self, const char *const *parameters);
+
+// Wait for one of the turns, unless the request has one or the wait gets too long.
+bool console_call_take_turn (console_call_t *self);
+// Give up the request's turn, if it has one.
+void console_call_leave_turn (console_call_t *self);
+
+// Split the path into that of a topic and the name of its consumer, timer or producer.
+bool console_call_consumer (console_call_t *self, dt_bytes_t *topic, dt_bytes_t *name);
+
+// The same for a timer or producer, whose path is TOPIC/DIRECTORY/NAME or only TOPIC/NAME.
+bool console_call_child (console_call_t *self, const char *directory, dt_bytes_t *topic,
+                         dt_bytes_t *name);
+
+// A parameter that is the id of a topic or queue; *id is 0 if there is none.
+bool console_call_id (console_call_t *self, const char *name, uint64_t *id);
+
+// A consumer may have this name.
+bool console_call_check_consumer (console_call_t *self, dt_bytes_t name);
+
+// The group where a path lives; 0: nobody knows.
+uint32_t console_group_of (dt_client_t *client, dt_bytes_t path);
+
+// Answers. JSON belongs to the answer from then on.
+void console_answer_json (console_call_t *self, int status, json_t *json);
+void console_answer_empty (console_call_t *self, int status);
+// Items of a list, and where the next page begins (null: nowhere).
+void console_answer_page (console_call_t *self, json_t *items, json_t *next);
+// The index of a key's last change, as its entity tag.
+void console_answer_tag (console_call_t *self, uint64_t index);
+
+// The index of the state that was read, as the header Dongting-Index. 0 adds no header.
+void console_answer_index (console_call_t *self, uint64_t index);
+
+// Answer as `look` does, or with its last answer if that was given within a second, to the same client
+// key and for the same question. So several open pages cost no more than one.
+void console_answer_seen (console_call_t *self, console_seen_t *seen, uint64_t question,
+                          void (*look) (console_call_t *self, uint64_t question));
+
+// Ask a group for a page (admin_page.h); takes the body. Returns a code, after answering if it is no
+// success.
+int console_ask_page (console_call_t *self, dt_admin_t operation, dt_buffer_t *body, uint32_t group,
+                      dt_result_t **result);
+
+// Answer a write with `status` if it has succeeded, and free its result.
+void console_finish (console_call_t *self, int code, dt_result_t **result_p, int status);
+
+// The same with a body. `json` is NULL if the request has failed or its reply is malformed.
+void console_finish_json (console_call_t *self, int code, dt_result_t **result_p, int status,
+                          json_t *json);
+
+// Set a field of the error that the request may get later. Takes ownership of `value`.
+void console_error_field (console_call_t *self, const char *name, json_t *value);
+
+// Answer why something was not done. result may be NULL.
+void console_fail (console_call_t *self, int code, const dt_result_t *result);
+// The same, and free the result.
+void console_fail_free (console_call_t *self, int code, dt_result_t **result_p);
+// The same in words of our own.
+void console_refuse (console_call_t *self, int status, int code, const char *format, ...)
+    __attribute__ ((format (printf, 4, 5)));
+
+#endif // CONSOLE_CALL_H

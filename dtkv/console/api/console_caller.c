@@ -1,0 +1,119 @@
+#include "dtkv/console/api/console_caller.h"
+
+#include "dtkv/client/dt_client_patch.h"
+
+enum { ANSWERED = 1 };
+
+// Far less than dtctl allows, because the memory is the node's and CONSOLE_TURNS requests run at once.
+static const service_room_t s_room = {100000, 8 << 20, "100000 keys and directories or 8 MiB"};
+
+static dt_call_options_t s_options (service_caller_t *base, uint32_t flags)
+{
+    return console_call_reading (((console_caller_t *) base)->call, flags);
+}
+
+static dt_call_options_t s_write_options (service_caller_t *base)
+{
+    (void) base;
+    return (dt_call_options_t){0};
+}
+
+static int s_fail (service_caller_t *base, dt_bytes_t path, int code, const dt_result_t *result)
+{
+    console_call_t *call = ((console_caller_t *) base)->call;
+    console_error_field (call, "path", console_json_path (path, false));
+    if (code == DT_CAS_MISMATCH && result) { // A conflict, since no header's condition has failed.
+        console_refuse (call, 409, code, "%.*s", (int) result->message.bytes,
+                        result->message.bytes ? (const char *) result->message.data : "");
+    } else {
+        console_fail (call, code, result);
+    }
+    return ANSWERED;
+}
+
+static int s_refuse (service_caller_t *base, service_fault_t fault, const char *why)
+{
+    static const struct {
+        int status, code;
+    } answers[] = {
+        [SERVICE_INVALID] = {400, DT_INVALID},       [SERVICE_BAD_RANGE] = {400, DT_INVALID},
+        [SERVICE_IN_THE_WAY] = {409, DT_BAD_CHANGE}, [SERVICE_CHANGED] = {409, DT_CAS_MISMATCH},
+        [SERVICE_TOO_BIG] = {413, DT_TOO_BIG},       [SERVICE_UNSTEADY] = {503, DT_BUSY},
+        [SERVICE_BAD_TYPES] = {409, DT_BAD_CHANGE},  [SERVICE_BAD_REPLY] = {500, DT_MALFORMED},
+    };
+    console_call_t *call = ((console_caller_t *) base)->call;
+    if (fault == SERVICE_BAD_CONFIRMATION) {
+        console_fail (call, DT_MALFORMED,
+                      &(dt_result_t){.outcome = DT_OUTCOME_UNCERTAIN, .message = dt_text (why)});
+        return ANSWERED;
+    }
+    const bool fails_condition =
+        fault == SERVICE_CHANGED && (call->condition.match || call->condition.none_match);
+    console_refuse (call, fails_condition ? 412 : answers[fault].status, answers[fault].code, "%s",
+                    why);
+    return ANSWERED;
+}
+
+static void s_note (service_caller_t *base, const char *text)
+{
+    enum { NOTES_MAX = 100 };
+    console_caller_t *self = (console_caller_t *) base;
+    self->notes = self->notes ? self->notes : json_array ();
+    const size_t count = json_array_size (self->notes);
+    if (count <= NOTES_MAX) {
+        text = count < NOTES_MAX ? text : "further notes are left out";
+        json_array_append_new (self->notes, console_json_text (dt_text (text)));
+    }
+}
+
+static dt_client_t *s_open (service_caller_t *base, const char *endpoint)
+{
+    const console_asker_t asker = console_call_asker (((console_caller_t *) base)->call);
+    char error[CONSOLE_ERROR_BYTES];
+    dt_client_t *client = NULL;
+    const int code =
+        console_clients_take (asker.clients, asker.authorization, endpoint, &client, error);
+    return code == DT_SUCCESS ? client : NULL;
+}
+
+static void s_close (service_caller_t *base, dt_client_t *client)
+{
+    console_clients_give_back (console_call_asker (((console_caller_t *) base)->call).clients,
+                               client);
+}
+
+bool console_caller_init (console_caller_t *self, console_call_t *call)
+{
+    *self = (console_caller_t){.base = {.client = call->client,
+                                        .room = &s_room,
+                                        .options = s_options,
+                                        .write_options = s_write_options,
+                                        .fail = s_fail,
+                                        .refuse = s_refuse,
+                                        .note = s_note,
+                                        .open = s_open,
+                                        .close = s_close},
+                               .call = call};
+    const int code = dt_client_limits (call->client, &self->base.limits);
+    if (code != DT_SUCCESS) {
+        console_fail (call, code, NULL);
+        return false;
+    }
+    // A short request can make the library read a large subtree.
+    return call->has_turn || console_call_take_turn (call);
+}
+
+void console_caller_deinit (console_caller_t *self)
+{
+    json_decref (self->notes);
+}
+
+bool console_check_message (console_call_t *call, dt_bytes_t message)
+{
+    if (message.bytes > DT_PATCH_MESSAGE_BYTES_MAX) {
+        console_refuse (call, 400, DT_INVALID, "message has %zu bytes, but at most %d are allowed",
+                        message.bytes, DT_PATCH_MESSAGE_BYTES_MAX);
+        return false;
+    }
+    return true;
+}

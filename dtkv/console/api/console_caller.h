@@ -1,0 +1,24 @@
+// console_caller - lets dtkv/service work for a request. A failure answers the request.
+
+#ifndef CONSOLE_CALLER_H
+#define CONSOLE_CALLER_H
+
+#include "dtkv/console/api/console_call.h"
+#include "dtkv/service/service_caller.h"
+
+typedef struct {
+    service_caller_t base;
+    console_call_t *call;
+    json_t *notes; // Owned: the library's notes, or NULL while there are none.
+} console_caller_t;
+
+// Set up the caller, and wait for a turn unless the request has one. Returns false after answering.
+bool console_caller_init (console_caller_t *self, console_call_t *call);
+
+// Also accepts a zeroed struct.
+void console_caller_deinit (console_caller_t *self);
+
+// A write may carry this message. Returns false after answering.
+bool console_check_message (console_call_t *call, dt_bytes_t message);
+
+#endif // CONSOLE_CALLER_H

@@ -1,0 +1,44 @@
+// console_check - says whether a text is valid in a format.
+
+#include "dtkv/console/api/console_documents.h"
+#include "dtkv/console/api/console_fields.h"
+#include "dtkv/console/api/console_file.h"
+
+static void s_check (console_call_t *call, config_format_t format, dt_bytes_t text)
+{
+    console_caller_t caller;
+    config_value_t *document = NULL;
+    config_error_t error;
+    if (console_caller_init (&caller, call) &&
+        console_file_read (&caller, format, text, &document, &error)) {
+        json_t *answer = json_pack ("{s:b}", "valid", document != NULL);
+        if (!document) {
+            json_object_set_new (answer, "line",
+                                 error.line ? json_integer (error.line) : json_null ());
+            json_object_set_new (answer, "cause", console_json_text (dt_text (error.text)));
+        }
+        console_answer_json (call, 200, answer);
+    }
+    config_value_destroy (&document);
+    console_caller_deinit (&caller);
+}
+
+void console_check (console_call_t *call)
+{
+    static const char *const parameters[] = {NULL};
+    static const char *const names[] = {"format", "text", NULL};
+    console_fields_t fields = {.call = call};
+    dt_bytes_t name = {0}, text = {0};
+    config_format_t format;
+    if (console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
+        console_call_json (call, JSON_ALLOW_NUL, &fields.body) &&
+        console_fields_allow (&fields, names) && console_fields_text (&fields, "format", &name) &&
+        console_fields_text (&fields, "text", &text)) {
+        if (!name.data || !text.data) {
+            console_refuse (call, 400, DT_INVALID, "give the fields format and text");
+        } else if (console_file_format (call, name, &format)) {
+            s_check (call, format, text);
+        }
+    }
+    json_decref (fields.body);
+}

@@ -1,0 +1,94 @@
+#include "dtkv/console/api/console_credential.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include "base/dt_base64.h"
+#include "base/dt_calendar.h"
+#include "dtkv/core/ops/dtkv_own.h"
+#include "dtkv/service/cluster/admin_token.h"
+#include "transport/security/key_file.h"
+
+// What follows "Bearer ", or "" for any other header.
+static const char *s_bearer (const char *authorization)
+{
+    static const char scheme[] = "Bearer ";
+    const size_t skipped = sizeof scheme - 1;
+    if (!authorization || strncasecmp (authorization, scheme, skipped) != 0) {
+        return "";
+    }
+    return authorization + skipped + strspn (authorization + skipped, " ");
+}
+
+static void s_write_key_file (const curve_pair_t *own, const curve_keyring_t *cluster,
+                              dt_buffer_t *out)
+{
+    key_file_t file = {.kind = KEY_FILE_CLIENT,
+                       .own = {.pairs = {*own}, .count = 1},
+                       .cluster_key_count = cluster->count};
+    for (size_t i = 0; i < cluster->count; i++) {
+        file.cluster_keys[i] = cluster->pairs[i].public_key;
+    }
+    key_file_format (&file, out);
+    key_file_wipe (&file);
+}
+
+bool console_credential_read (console_credential_t *self, const char *authorization,
+                              const curve_keyring_t *cluster, int64_t now_ms,
+                              char error[CONSOLE_ERROR_BYTES])
+{
+    const char *text = s_bearer (authorization);
+    const size_t bytes = strcspn (text, " ");
+    *self = (console_credential_t){0};
+    if (strncmp (text, ADMIN_TOKEN_PREFIX, strlen (ADMIN_TOKEN_PREFIX)) != 0) {
+        const bool is_read = bytes > 0 && dt_base64_read (&self->key_file, text, bytes) == 0;
+        if (!is_read) {
+            snprintf (error, CONSOLE_ERROR_BYTES,
+                      "a key is needed: send a token from dtctl token new, or the client key file, "
+                      "base64-encoded, in the header Authorization: Bearer");
+        }
+        return is_read;
+    }
+    admin_token_t token;
+    if (!admin_token_open (&token, text, bytes, cluster)) {
+        snprintf (error, CONSOLE_ERROR_BYTES,
+                  "the token is not valid: it is incomplete, or was made for another cluster or "
+                  "an earlier cluster key");
+        return false;
+    }
+    const bool is_current = (uint64_t) now_ms < token.expires_ms;
+    if (is_current) {
+        self->expires_ms = token.expires_ms;
+        s_write_key_file (&token.pair, cluster, &self->key_file);
+    } else {
+        char moment[DT_CALENDAR_BYTES];
+        dt_calendar_write (token.expires_ms, moment);
+        snprintf (error, CONSOLE_ERROR_BYTES,
+                  "the token expired at %.*s; get a new one with dtctl token new",
+                  DT_CALENDAR_BYTES, moment);
+    }
+    curve_wipe (&token, sizeof token);
+    return is_current;
+}
+
+bool console_credential_is_revoked (dt_client_t *client)
+{
+    // The store checks each request anyway, so this does not wait for a group that is down.
+    const dt_call_options_t options = {.timeout_ms = 300, .read_mode = DT_READ_STALE};
+    dt_result_t *result = NULL;
+    dt_node_t node;
+    const int code = dt_client_get (client, dt_text (DTKV_OWN_PATH), &options, &result);
+    const bool is_anyone = code == DT_SUCCESS && dt_result_node (result, &node) &&
+                           node.value.bytes == strlen (DTKV_ACCESS_ANYONE) &&
+                           memcmp (node.value.data, DTKV_ACCESS_ANYONE, node.value.bytes) == 0;
+    dt_result_free (&result);
+    return is_anyone || code == DT_DENIED || code == DT_NOT_FOUND;
+}
+
+void console_credential_deinit (console_credential_t *self)
+{
+    if (self->key_file.data) {
+        curve_wipe (self->key_file.data, self->key_file.capacity);
+    }
+    dt_buffer_deinit (&self->key_file);
+}

@@ -1,0 +1,239 @@
+// console_documents - reads and writes a subtree as one document.
+
+#include "dtkv/console/api/console_documents.h"
+
+#include <inttypes.h>
+
+#include "dtkv/console/api/console_changes_json.h"
+#include "dtkv/console/api/console_file.h"
+#include "dtkv/console/api/console_stale.h"
+#include "dtkv/service/tree/document_apply.h"
+
+// The parameters of a PUT, and its work.
+typedef struct {
+    console_caller_t caller;
+    document_apply_t apply;
+    config_format_t format;
+    dt_buffer_t message;
+    const char *token; // The parameter `expect`, or NULL.
+    bool is_dry_run;
+    bool allows_empty;
+} s_put_t;
+
+// *format stays as it is if there is no such parameter.
+static bool s_take_format (console_call_t *call, config_format_t *format)
+{
+    dt_buffer_t name = {0};
+    const bool is_valid = !console_call_has (call, "format") ||
+                          (console_call_text (call, "format", &name) &&
+                           console_file_format (call, dt_bytes (name.data, name.bytes), format));
+    dt_buffer_deinit (&name);
+    return is_valid;
+}
+
+// The entity tag, which is 0 only if the subtree does not exist. It is the same in all formats.
+static uint64_t s_tag (const document_stored_t *stored)
+{
+    return stored->entries.count > 0 ? stored->fingerprint | 1 : 0;
+}
+
+// Returns false after answering.
+static bool s_meets_condition (console_call_t *call, const document_stored_t *stored, bool reads)
+{
+    const console_verdict_t verdict =
+        console_condition_judge (&call->condition, s_tag (stored), reads);
+    if (verdict == CONSOLE_SAME_AS_IS) {
+        console_answer_tag (call, s_tag (stored));
+        console_answer_empty (call, 304);
+    } else if (verdict == CONSOLE_FAILS) {
+        console_refuse (call, 412, DT_CAS_MISMATCH,
+                        "the subtree is not as If-Match or If-None-Match requires");
+    }
+    return verdict == CONSOLE_HOLDS;
+}
+
+static void s_show (console_call_t *call, const document_stored_t *stored, config_format_t format,
+                    bool no_types)
+{
+    config_value_t *document = NULL;
+    config_error_t error;
+    if (document_entries_document (&stored->entries, &document, &error) != 0) {
+        console_refuse (call, 409, DT_BAD_CHANGE, "%s", error.text);
+        return;
+    }
+    config_value_t *plain = no_types ? config_without_types (document) : NULL;
+    if (config_write (format, plain ? plain : document, &call->answer->body, &error) == 0) {
+        call->answer->status = 200;
+        call->answer->type = console_file_type (format);
+        console_answer_tag (call, s_tag (stored));
+    } else {
+        console_refuse (call, 409, DT_BAD_CHANGE, "%s; try another format%s", error.text,
+                        no_types ? "" : ", or no_types to get all values as text");
+    }
+    config_value_destroy (&plain);
+    config_value_destroy (&document);
+}
+
+static void s_get (console_call_t *call)
+{
+    static const char *const parameters[] = {"format", "no_types", "stale", "max_age_ms", NULL};
+    config_format_t format = CONFIG_FORMAT_JSON;
+    bool no_types;
+    console_caller_t caller = {0};
+    document_stored_t stored = {0};
+    if (console_call_allows (call, parameters) && s_take_format (call, &format) &&
+        console_call_flag (call, "no_types", &no_types) && console_caller_init (&caller, call) &&
+        document_stored_read (&stored, &caller.base, console_call_path (call), false) == 0) {
+        console_answer_index (call, stored.state_index);
+        if (stored.entries.count == 0) {
+            console_fail (call, DT_NOT_FOUND, NULL);
+        } else if (s_meets_condition (call, &stored, true)) {
+            s_show (call, &stored, format, no_types);
+        }
+    }
+    document_entries_deinit (&stored.entries);
+    console_caller_deinit (&caller);
+}
+
+void console_documents_get (console_call_t *call)
+{
+    console_stale_run (call, s_get);
+}
+
+static bool s_take_parameters (s_put_t *self, console_call_t *call)
+{
+    static const char *const parameters[] = {"format",  "prune",  "allow_empty", "dry_run",
+                                             "message", "expect", NULL};
+    self->format =
+        console_file_format_of_type (http_request_header (call->request, "Content-Type"));
+    if (!console_call_allows (call, parameters) || !s_take_format (call, &self->format) ||
+        !console_call_flag (call, "prune", &self->apply.prune) ||
+        !console_call_flag (call, "allow_empty", &self->allows_empty) ||
+        !console_call_flag (call, "dry_run", &self->is_dry_run) ||
+        !console_call_text (call, "message", &self->message) ||
+        !console_check_message (call, dt_bytes (self->message.data, self->message.bytes)) ||
+        !console_call_parameter (call, "expect", &self->token)) {
+        return false;
+    }
+    if (self->token && !document_is_token (self->token)) {
+        console_refuse (call, 400, DT_INVALID, "expect must be the token that a dry run returned");
+        return false;
+    }
+    return true;
+}
+
+static bool s_load (s_put_t *self, console_call_t *call)
+{
+    const dt_buffer_t *body = &call->request->body;
+    config_error_t error;
+    if (!console_file_read (&self->caller, self->format, dt_bytes (body->data, body->bytes),
+                            &self->apply.document, &error)) {
+        return false;
+    }
+    const config_value_t *document = self->apply.document;
+    if (!document) {
+        console_error_field (call, "line", error.line ? json_integer (error.line) : json_null ());
+        console_error_field (call, "cause", console_json_text (dt_text (error.text)));
+        console_refuse (call, 400, DT_INVALID_VALUE, "%s%.0" PRIu32 "%s%s",
+                        error.line ? "line " : "", error.line, error.line ? ": " : "", error.text);
+    } else if (!config_value_is_container (document)) {
+        console_refuse (call, 400, DT_INVALID_VALUE,
+                        "the body holds a single value, but a subtree needs a map or a list");
+    } else if (self->apply.prune && document->count == 0 && !self->allows_empty) {
+        console_refuse (call, 400, DT_INVALID_VALUE,
+                        "the document is empty, so prune would remove the whole subtree; give "
+                        "allow_empty to do that");
+    } else {
+        return true;
+    }
+    return false;
+}
+
+// Refuse what the node would refuse, so that a dry run finds it too.
+static int s_check_entry (void *user, dt_bytes_t path, const document_entry_t *entry)
+{
+    console_caller_t *caller = user;
+    const dt_limits_t *limits = &caller->base.limits;
+    const char *text = path.data;
+    uint64_t depth = 1;
+    for (size_t i = 0; i < path.bytes; i++) {
+        depth += text[i] == '.';
+    }
+    const bool is_long = path.bytes > limits->key_bytes_max || depth > limits->depth_max;
+    const bool is_large = entry->value.bytes > limits->value_bytes_max;
+    if (!is_long && !is_large && *text != '@') {
+        return 0;
+    }
+    console_error_field (caller->call, "path", console_json_path (path, entry->is_directory));
+    console_error_field (caller->call, "line",
+                         entry->line ? json_integer (entry->line) : json_null ());
+    if (is_long) {
+        return service_refuse (&caller->base, SERVICE_TOO_BIG,
+                               "%.200s: a path can have at most %" PRIu64 " bytes and %" PRIu64
+                               " names",
+                               text, limits->key_bytes_max, limits->depth_max);
+    }
+    return is_large ? service_refuse (&caller->base, SERVICE_TOO_BIG,
+                                      "%.200s: a value can have at most %" PRIu64 " bytes", text,
+                                      limits->value_bytes_max)
+                    : service_refuse (&caller->base, SERVICE_INVALID,
+                                      "%.200s: a name in the root cannot begin with @", text);
+}
+
+static dt_state_t s_state (const document_entry_t *entry)
+{
+    return entry ? console_state (true, entry->is_directory, entry->value) : (dt_state_t){0};
+}
+
+static json_t *s_type (const document_entry_t *entry)
+{
+    return entry ? json_string (config_type_name (entry->type)) : json_null ();
+}
+
+static void s_add_change (void *user, dt_bytes_t path, const document_change_t *change)
+{
+    json_t *item =
+        console_changes_add (user, path, s_state (change->before), s_state (change->after));
+    if (item) {
+        json_object_set_new (item, "before_type", s_type (change->before));
+        json_object_set_new (item, "after_type", s_type (change->after));
+    }
+}
+
+static void s_apply (s_put_t *self, console_call_t *call)
+{
+    document_apply_t *apply = &self->apply;
+    if (document_stored_read (&apply->stored, apply->caller, apply->path, true) != 0 ||
+        !s_meets_condition (call, &apply->stored, false) || document_apply_compare (apply) != 0 ||
+        document_apply_check (apply, s_check_entry, &self->caller) != 0) {
+        return;
+    }
+    if (self->token && strcmp (self->token, apply->token) != 0) {
+        console_refuse (call, 412, DT_CAS_MISMATCH,
+                        "the subtree, the document or prune has changed since the dry run, so "
+                        "nothing was written; review a new dry run");
+        return;
+    }
+    uint64_t index = 0;
+    const dt_bytes_t message = dt_bytes (self->message.data, self->message.bytes);
+    if (!self->is_dry_run && document_apply_send (apply, message, &index) != 0) {
+        return;
+    }
+    console_changes_t changes = {0};
+    document_apply_each (apply, s_add_change, &changes);
+    json_t *answer = console_changes_answer (&changes, apply->changes.item_count > 0 ? index : 0);
+    json_object_set_new (answer, "token", json_string (apply->token));
+    console_answer_json (call, 200, answer);
+}
+
+void console_documents_put (console_call_t *call)
+{
+    s_put_t self = {.apply = {.caller = &self.caller.base, .path = console_call_path (call)}};
+    if (s_take_parameters (&self, call) && console_caller_init (&self.caller, call) &&
+        s_load (&self, call)) {
+        s_apply (&self, call);
+    }
+    document_apply_deinit (&self.apply);
+    console_caller_deinit (&self.caller);
+    dt_buffer_deinit (&self.message);
+}

@@ -1,0 +1,123 @@
+#include "dtkv/console/api/console_file.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include "base/dt_error.h"
+#include "base/dt_heap_posix.h"
+
+enum { FILE_MIB_MAX = 2 };
+
+#define FILE_NAME "body"
+
+// These are above what a document may have, because a dump of Consul or etcd has several values for
+// each key, and because the expansion includes 128 bytes for each value.
+static const config_limits_t s_limits = {.values_max = 250000, .expansion_mib_max = 24};
+
+// While it is parsed, a file may take more memory than a document. The memory belongs to the whole
+// process, and so does this lock, which lets only one file be in that state.
+static pthread_mutex_t s_parsing = PTHREAD_MUTEX_INITIALIZER;
+
+bool console_file_format (console_call_t *call, dt_bytes_t name, config_format_t *format)
+{
+    char word[32];
+    (void) snprintf (word, sizeof word, "%.*s", (int) name.bytes,
+                     name.bytes ? (const char *) name.data : "");
+    *format = strlen (word) == name.bytes ? config_format_named (word) : CONFIG_FORMAT_NONE;
+    if (*format == CONFIG_FORMAT_NONE) {
+        console_refuse (call, 400, DT_INVALID,
+                        "unknown format '%s'; give one of " CONFIG_FORMAT_NAMES, word);
+    }
+    return *format != CONFIG_FORMAT_NONE;
+}
+
+const char *console_file_type (config_format_t format)
+{
+    switch (format) {
+    case CONFIG_FORMAT_YAML:
+        return "application/yaml";
+    case CONFIG_FORMAT_TOML:
+        return "application/toml";
+    case CONFIG_FORMAT_JSON:
+    case CONFIG_FORMAT_CONSUL:
+    case CONFIG_FORMAT_ETCD:
+        return "application/json";
+    default:
+        return "text/plain; charset=utf-8";
+    }
+}
+
+config_format_t console_file_format_of_type (const char *type)
+{
+    for (config_format_t format = CONFIG_FORMAT_YAML; type && format <= CONFIG_FORMAT_TOML;
+         format++) {
+        const char *own = console_file_type (format);
+        if (strcspn (type, "; \t") == strlen (own) && strncasecmp (type, own, strlen (own)) == 0) {
+            return format;
+        }
+    }
+    return CONFIG_FORMAT_JSON;
+}
+
+// Add up the values and their bytes. CONFIG_DEPTH_MAX bounds the recursion.
+static void s_measure (const config_value_t *value, size_t *count, size_t *bytes)
+{
+    *count += 1;
+    *bytes += value->name_bytes + value->bytes;
+    for (size_t i = 0; i < value->count; i++) {
+        s_measure (value->children[i], count, bytes);
+    }
+}
+
+// The text begins with "FILE: " or "FILE:LINE: ".
+static void s_keep_cause (config_error_t *error)
+{
+    const char *space = strchr (error->text, ' ');
+    if (space && strncmp (error->text, FILE_NAME ":", strlen (FILE_NAME ":")) == 0) {
+        memmove (error->text, space + 1, strlen (space));
+    }
+}
+
+// Whether an invalid file may have taken much memory. YAML's aliases begin with a star.
+static bool s_may_be_large (config_format_t format, dt_bytes_t text)
+{
+    enum { SMALL_BYTES = 64 * 1024 };
+    return text.bytes > SMALL_BYTES ||
+           (format == CONFIG_FORMAT_YAML && text.bytes > 0 && memchr (text.data, '*', text.bytes));
+}
+
+bool console_file_read (console_caller_t *caller, config_format_t format, dt_bytes_t text,
+                        config_value_t **document, config_error_t *error)
+{
+    const service_room_t *room = caller->base.room;
+    *document = NULL;
+    if (text.bytes > (size_t) FILE_MIB_MAX << 20) {
+        console_refuse (caller->call, 413, DT_TOO_BIG,
+                        "the file is larger than %d MiB; use dtctl apply", FILE_MIB_MAX);
+        return false;
+    }
+    size_t count = 0, bytes = 0;
+    pthread_mutex_lock (&s_parsing);
+    const int rc =
+        config_read_within (&s_limits, format, FILE_NAME, text.data, text.bytes, document, error);
+    if (rc == 0) {
+        s_measure (*document, &count, &bytes);
+    } else {
+        s_keep_cause (error);
+    }
+    const bool fits = rc != DT_ERR_TOO_BIG && count <= room->count_max && bytes <= room->bytes_max;
+    if (rc == DT_ERR_TOO_BIG) {
+        console_refuse (caller->call, 413, DT_TOO_BIG, "%s; use dtctl apply", error->text);
+    } else if (!fits) {
+        config_value_destroy (document);
+        console_refuse (caller->call, 413, DT_TOO_BIG,
+                        "the document has more than %s; use dtctl apply", room->text);
+    }
+    if (!*document && (!fits || s_may_be_large (format, text))) {
+        // Otherwise the allocator keeps that memory for each thread.
+        dt_heap_trim ();
+        dt_heap_trim_thread ();
+    }
+    pthread_mutex_unlock (&s_parsing);
+    return fits;
+}

@@ -1,0 +1,173 @@
+// console_jobs - lists a queue's jobs, shows their messages, and extends and settles them.
+
+#include "dtkv/console/api/console_path.h"
+#include "dtkv/console/api/console_routes.h"
+#include "dtkv/console/api/console_take.h"
+#include "dtkv/console/api/console_topic_json.h"
+#include "transport/protocol/protocol_queue.h"
+
+static bool s_read_states (console_call_t *call, uint32_t *states)
+{
+    const char *text;
+    if (!console_call_parameter (call, "state", &text)) {
+        return false;
+    }
+    console_word_t word;
+    for (text = console_path_word (&word, text); text;) {
+        const size_t bytes = strcspn (text, ",");
+        dt_job_state_t state;
+        if (!console_job_state_find (dt_bytes (text, bytes), &state)) {
+            console_refuse (
+                call, 400, DT_INVALID,
+                "state must be held, delayed, ready or dead, or several of them with commas");
+            return false;
+        }
+        *states |= 1U << state;
+        text = text[bytes] ? text + bytes + 1 : NULL;
+    }
+    return true;
+}
+
+// Returns NULL if the reply is malformed.
+static json_t *s_show_jobs (const dt_result_t *result)
+{
+    dt_iterator_t jobs;
+    bool has_more;
+    if (!dt_result_jobs (result, &jobs, &has_more)) {
+        return NULL;
+    }
+    json_t *items = json_array ();
+    uint64_t next = 0;
+    for (dt_job_info_t job; dt_job_info_next (&jobs, &job); next = job.offset + 1) {
+        json_array_append_new (items, console_json_job (&job));
+    }
+    if (jobs.malformed) {
+        json_decref (items);
+        return NULL;
+    }
+    return json_pack ("{s:o, s:o}", "next", has_more ? console_json_number (next) : json_null (),
+                      "items", items);
+}
+
+static void s_list (console_call_t *call, const dt_queue_name_t *queue)
+{
+    static const char *const parameters[] = {"state", "from", "limit", NULL};
+    dt_job_list_t list = {0};
+    uint64_t limit;
+    if (!console_call_allows (call, parameters) || !s_read_states (call, &list.states) ||
+        !console_call_number (call, "from", INT64_MAX, &list.offset) ||
+        !console_call_limit (call, &limit)) {
+        return;
+    }
+    list.items_max = (uint32_t) limit;
+    dt_result_t *result = NULL;
+    const int code = dt_client_job_list (call->client, queue, &list, NULL, &result);
+    json_t *page = code == DT_SUCCESS ? s_show_jobs (result) : NULL;
+    if (page) {
+        const uint32_t group =
+            result->group ? result->group : console_group_of (call->client, queue->topic);
+        json_object_set_new (page, "group", json_integer (group));
+        console_answer_json (call, 200, page);
+    } else {
+        console_fail (call, code ? code : DT_MALFORMED, result);
+    }
+    dt_result_free (&result);
+}
+
+static void s_show_message (console_call_t *call, const dt_queue_name_t *queue)
+{
+    static const char *const parameters[] = {"message", NULL};
+    uint64_t offset = 0;
+    if (!console_call_allows (call, parameters) ||
+        !console_call_number (call, "message", INT64_MAX, &offset)) {
+        return;
+    }
+    dt_result_t *result = NULL;
+    dt_topic_page_t page;
+    dt_message_t message;
+    const int code = dt_client_job_read (call->client, queue, offset, NULL, &result);
+    if (code == DT_SUCCESS && dt_result_take_page (result, &page, NULL) &&
+        dt_message_next (&page, &message)) {
+        console_answer_json (call, 200, console_json_message (&message));
+    } else {
+        console_fail (call, code ? code : DT_MALFORMED, result);
+    }
+    dt_result_free (&result);
+}
+
+void console_jobs_get (console_call_t *call)
+{
+    dt_queue_name_t queue;
+    if (!console_call_is_unconditional (call) ||
+        !console_call_consumer (call, &queue.topic, &queue.consumer)) {
+        return;
+    }
+    if (console_call_has (call, "message")) {
+        s_show_message (call, &queue);
+    } else {
+        s_list (call, &queue);
+    }
+}
+
+static void s_settle (const console_fields_t *fields, int action)
+{
+    dt_settle_t settle = {.action = (dt_settle_action_t) action,
+                          .delay_ms = action == DT_SETTLE_FAIL ? DT_BACKOFF : 0};
+    uint64_t count = 1;
+    if (console_fields_number (fields, "token", 1, UINT64_MAX, &settle.token) &&
+        console_fields_number (fields, "offset", 0, INT64_MAX, &settle.offset) &&
+        console_fields_number (fields, "count", 1, DT_TAKE_MAX, &count) &&
+        console_fields_number (fields, "delay_ms", 0, PROTOCOL_QUEUE_MS_MAX, &settle.delay_ms) &&
+        console_fields_text (fields, "reason", &settle.reason)) {
+        settle.count = (uint32_t) count;
+        dt_result_t *result = NULL;
+        const int code =
+            dt_client_settle (fields->call->client, &fields->queue, &settle, NULL, &result);
+        console_answer_count (fields->call, "dead", code, &result);
+    }
+}
+
+static void s_extend (const console_fields_t *fields, int variant)
+{
+    (void) variant;
+    uint64_t token = 0, lease_ms = 0;
+    if (console_fields_number (fields, "token", 1, UINT64_MAX, &token) &&
+        console_fields_number (fields, "lease_ms", PROTOCOL_LEASE_MS_MIN, PROTOCOL_QUEUE_MS_MAX,
+                               &lease_ms)) {
+        dt_result_t *result = NULL;
+        const int code = dt_client_take_extend (fields->call->client, &fields->queue, token,
+                                                (uint32_t) lease_ms, NULL, &result);
+        console_answer_count (fields->call, "count", code, &result);
+    }
+}
+
+static void s_end (const console_fields_t *fields, int variant)
+{
+    (void) variant;
+    uint64_t token = 0;
+    if (console_fields_number (fields, "token", 1, UINT64_MAX, &token)) {
+        dt_result_t *result = NULL;
+        const int code =
+            dt_client_take_end (fields->call->client, &fields->queue, token, NULL, &result);
+        console_answer_count (fields->call, "count", code, &result);
+    }
+}
+
+void console_jobs_post (console_call_t *call)
+{
+    static const console_action_t actions[] = {
+        {"take", console_take, 0, 1, {"do", "count", "wait_ms", "lease_ms", "queue_id"}},
+        {"ack", s_settle, DT_SETTLE_ACK, 3, {"do", "token", "offset", "count"}},
+        {"fail",
+         s_settle,
+         DT_SETTLE_FAIL,
+         3,
+         {"do", "token", "offset", "count", "delay_ms", "reason"}},
+        {"reject", s_settle, DT_SETTLE_REJECT, 3, {"do", "token", "offset", "count", "reason"}},
+        {"release", s_settle, DT_SETTLE_RELEASE, 3, {"do", "token", "offset", "count", "delay_ms"}},
+        {"extend", s_extend, 0, 2, {"do", "token", "lease_ms"}},
+        {"end", s_end, 0, 2, {"do", "token"}},
+        {0},
+    };
+    console_fields_dispatch (call, actions);
+}

@@ -1,0 +1,176 @@
+#include "dtkv/console/api/console_json.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/dt_base64.h"
+#include "base/dt_escape.h"
+#include "base/dt_text.h"
+#include "dtkv/client/dt_client.h"
+#include "dtkv/console/api/console_path.h"
+#include "transport/protocol/protocol_topic.h"
+
+json_t *console_json_bytes (dt_bytes_t bytes)
+{
+    json_t *self = json_object ();
+    json_t *text = json_stringn (bytes.bytes ? bytes.data : "", bytes.bytes); // NULL: no UTF-8
+    if (text) {
+        json_object_set_new (self, "text", text);
+        return self;
+    }
+    dt_buffer_t digits = {0};
+    dt_base64_write (&digits, bytes.data, bytes.bytes);
+    json_object_set_new (self, "base64", json_stringn ((char *) digits.data, digits.bytes));
+    dt_buffer_deinit (&digits);
+    return self;
+}
+
+json_t *console_json_text (dt_bytes_t bytes)
+{
+    json_t *plain = json_stringn (bytes.bytes ? bytes.data : "", bytes.bytes);
+    if (plain) {
+        return plain;
+    }
+    dt_buffer_t text = {0};
+    const uint8_t *place = bytes.data;
+    for (size_t i = 0; i < bytes.bytes;) {
+        size_t length = dt_utf8_length (place + i, bytes.bytes - i);
+        dt_buffer_append (&text, length ? (const char *) place + i : "\xef\xbf\xbd",
+                          length ? length : 3);
+        i += length ? length : 1;
+    }
+    json_t *self = json_stringn ((char *) text.data, text.bytes);
+    dt_buffer_deinit (&text);
+    return self;
+}
+
+json_t *console_json_digits (uint64_t number)
+{
+    char text[24];
+    snprintf (text, sizeof text, "%" PRIu64, number);
+    return json_string (text);
+}
+
+json_t *console_json_number (uint64_t number)
+{
+    return number >> 53 ? console_json_digits (number) : json_integer ((json_int_t) number);
+}
+
+json_t *console_json_path (dt_bytes_t path, bool directory)
+{
+    dt_buffer_t text = {0};
+    console_path_write (&text, path.data, path.bytes);
+    dt_buffer_append (&text, "/", directory && path.bytes);
+    json_t *self = json_stringn (text.bytes ? (char *) text.data : "", text.bytes);
+    dt_buffer_deinit (&text);
+    return self;
+}
+
+json_t *console_json_key (dt_bytes_t path, bool directory)
+{
+    json_t *self = json_object ();
+    const char *dot = path.bytes ? memrchr (path.data, '.', path.bytes) : NULL;
+    size_t skipped = dot ? (size_t) (dot - (const char *) path.data) + 1 : 0;
+    json_object_set_new (
+        self, "name",
+        console_json_text (dt_bytes ((const char *) path.data + skipped, path.bytes - skipped)));
+    json_object_set_new (self, "path", console_json_path (path, directory));
+    return self;
+}
+
+static bool s_ends_with (dt_bytes_t path, const char *end)
+{
+    const size_t bytes = strlen (end);
+    return path.bytes > bytes &&
+           memcmp ((const char *) path.data + path.bytes - bytes, end, bytes) == 0;
+}
+
+// A topic and everything inside it have the same flag.
+static const char *s_topic_kind (dt_bytes_t path, const dt_node_t *node)
+{
+    if (node->flags & DT_NODE_DIRECTORY) {
+        return s_ends_with (path, "." PROTOCOL_TOPIC_TIMERS)      ? "timer directory"
+               : s_ends_with (path, "." PROTOCOL_TOPIC_PRODUCERS) ? "producer directory"
+                                                                  : "topic";
+    }
+    const char *dot = memrchr (path.data, '.', path.bytes);
+    const dt_bytes_t parent =
+        dt_bytes (path.data, dot ? (size_t) (dot - (const char *) path.data) : 0);
+    return node->flags & DT_NODE_TEMPORARY                      ? "timer"
+           : s_ends_with (parent, "." PROTOCOL_TOPIC_PRODUCERS) ? "producer"
+           : s_ends_with (path, "." PROTOCOL_TOPIC_SOURCE_KEY)  ? "feed source"
+           : s_ends_with (path, "." PROTOCOL_PARTITIONS_KEY)    ? "partition count"
+                                                                : "consumer";
+}
+
+// As dtctl calls them.
+static const char *s_kind (dt_bytes_t path, const dt_node_t *node)
+{
+    if (node->flags & DT_NODE_TOPIC) {
+        return s_topic_kind (path, node);
+    }
+    bool temporary = node->flags & DT_NODE_TEMPORARY;
+    return node->flags & DT_NODE_MOUNT       ? "mount point"
+           : node->flags & DT_NODE_LOCK      ? "lock"
+           : node->flags & DT_NODE_DIRECTORY ? (temporary ? "temporary directory" : "directory")
+           : temporary                       ? "temporary"
+                                             : "value";
+}
+
+static void s_add_number (json_t *self, const char *name, uint64_t number)
+{
+    json_object_set_new (self, name, json_integer ((json_int_t) number));
+}
+
+static void s_add_meta (json_t *self, const dt_node_t *node, uint64_t left_ms)
+{
+    const dt_node_meta_t *meta = &node->meta;
+    s_add_number (self, "version", meta->version);
+    s_add_number (self, "index", meta->modify_index);
+    s_add_number (self, "create_index", meta->create_index);
+    s_add_number (self, "create_time_ms", meta->create_time_ms);
+    s_add_number (self, "modify_time_ms", meta->modify_time_ms);
+    json_object_set_new (self, "writer", console_json_digits (meta->writer));
+    if (node->flags & DT_NODE_TEMPORARY) {
+        s_add_number (self, "ttl_ms", meta->ttl_ms);
+        if (left_ms != UINT64_MAX) {
+            s_add_number (self, "left_ms", left_ms);
+        }
+        if (meta->owner_session) {
+            json_object_set_new (self, "owner_session", console_json_digits (meta->owner_session));
+        }
+    }
+}
+
+json_t *console_json_node (dt_bytes_t path, const dt_node_t *node, bool with_value,
+                           uint64_t left_ms)
+{
+    json_t *self = console_json_key (path, console_is_directory (node));
+    json_object_set_new (self, "kind", json_string (s_kind (path, node)));
+    if (node->has_value) {
+        s_add_number (self, "bytes", node->value.bytes);
+    }
+    if (node->has_meta) {
+        s_add_meta (self, node, left_ms);
+    }
+    if (with_value && node->has_value) {
+        json_object_set_new (self, "value", console_json_bytes (node->value));
+    }
+    return self;
+}
+
+json_t *console_json_error (int code, dt_outcome_t outcome, dt_bytes_t detail)
+{
+    json_t *self = json_object ();
+    const char *text = dt_code_text (code);
+    bool news = detail.bytes > 0 &&
+                (detail.bytes != strlen (text) || memcmp (detail.data, text, detail.bytes) != 0);
+    json_object_set_new (self, "error", json_string (dt_code_name (code)));
+    s_add_number (self, "code", (uint64_t) code);
+    bool cannot = code == DT_BAD_CHANGE && news; // the detail says it all
+    json_object_set_new (self, "text", json_string (cannot ? "this cannot be done" : text));
+    json_object_set_new (self, "detail", news ? console_json_text (detail) : json_null ());
+    json_object_set_new (self, "outcome",
+                         json_string (outcome == DT_OUTCOME_UNCERTAIN ? "unknown" : "not done"));
+    return self;
+}

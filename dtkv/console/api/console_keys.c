@@ -1,0 +1,254 @@
+// console_keys - one key: read, written, removed, on conditions.
+
+#include "dtkv/console/api/console_keys.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "dtkv/client/dt_client_lock.h"
+#include "dtkv/client/dt_client_past.h"
+#include "dtkv/console/api/console_condition.h"
+#include "dtkv/console/api/console_move.h"
+#include "dtkv/console/api/console_path.h"
+#include "dtkv/console/api/console_rewrite.h"
+#include "dtkv/console/api/console_routes.h"
+#include "dtkv/console/api/console_stale.h"
+#include "dtkv/console/api/console_ttl.h"
+#include "dtkv/console/api/console_writers.h"
+
+// --- reading -------------------------------------------------------------------------------------
+
+// A program that wants a value must not take a list for one.
+static void s_lead_to_directory (console_call_t *self)
+{
+    dt_buffer_t place = {0};
+    dt_buffer_printf (&place, "%s/v1/keys/", console_clients_options (self->clients)->prefix);
+    console_path_write (&place, self->path.data, self->path.bytes);
+    dt_buffer_printf (&place, "/%s", console_call_is_stale (self) ? "?stale" : "");
+    if (self->reading.max_age_ms > 0) {
+        dt_buffer_printf (&place, "&max_age_ms=%" PRIu32, self->reading.max_age_ms);
+    }
+    dt_buffer_append (&place, "", 1);
+    http_answer_header (self->answer, "Location", (char *) place.data);
+    console_refuse (self, 307, DT_DIR_EXISTS,
+                    "this is a directory; request it with a slash at the end");
+    dt_buffer_deinit (&place);
+}
+
+static void s_show_value (console_call_t *self, const dt_node_t *node)
+{
+    // Text of users: no browser may take it for a page, nor run what stands in it.
+    json_t *text = json_stringn (node->value.bytes ? node->value.data : "", node->value.bytes);
+    self->answer->type = text ? "text/plain; charset=utf-8" : "application/octet-stream";
+    json_decref (text);
+    self->answer->status = 200;
+    dt_buffer_append (&self->answer->body, node->value.data, node->value.bytes);
+}
+
+static void s_show (console_call_t *self, const dt_result_t *result, bool meta)
+{
+    dt_node_t node;
+    bool past = console_call_has (self, "at");
+    if (!dt_result_node (result, &node)) {
+        console_fail (self, DT_MALFORMED, NULL);
+        return;
+    }
+    if (!meta && !node.has_value && past) {
+        console_refuse (self, 409, DT_DIR_EXISTS,
+                        "the path was a directory at the requested index, so it had no value");
+        return;
+    }
+    if (!meta && (!node.has_value || console_is_directory (&node))) {
+        s_lead_to_directory (self);
+        return;
+    }
+    console_answer_tag (self, node.meta.modify_index);
+    switch (console_condition_judge (&self->condition, node.meta.modify_index, true)) {
+    case CONSOLE_SAME_AS_IS:
+        console_answer_empty (self, 304);
+        return;
+    case CONSOLE_FAILS:
+        console_fail (self, DT_CAS_MISMATCH, NULL);
+        return;
+    case CONSOLE_HOLDS:
+        break;
+    }
+    if (meta) {
+        json_t *shown = console_json_node (console_call_path (self), &node, true,
+                                           past ? UINT64_MAX : dt_result_left_ms (result));
+        // Looking up the names needs a quorum.
+        json_t *names = console_call_is_stale (self) ? NULL : console_writers_ask (self);
+        console_writers_name (names, shown);
+        json_decref (names);
+        console_answer_json (self, 200, shown);
+    } else {
+        s_show_value (self, &node);
+    }
+}
+
+static void s_get (console_call_t *self)
+{
+    static const char *const parameters[] = {"at", "meta", "stale", "max_age_ms", NULL};
+    uint64_t at = 0;
+    bool meta;
+    if (!console_call_flag (self, "meta", &meta)) {
+        return;
+    }
+    if (self->directory && !meta) {
+        console_list (self);
+        return;
+    }
+    if (!console_call_allows (self, parameters) ||
+        !console_call_number (self, "at", UINT64_MAX, &at)) {
+        return;
+    }
+    bool past = console_call_has (self, "at");
+    const dt_call_options_t options = console_call_reading (self, DT_META);
+    dt_result_t *result = NULL;
+    int code =
+        past ? dt_client_get_at (self->client, console_call_path (self), at, &options, &result)
+             : dt_client_get (self->client, console_call_path (self), &options, &result);
+    console_answer_index (self, result ? result->index : 0);
+    if (dt_code_is_success (code)) {
+        s_show (self, result, meta);
+    } else if (code == DT_CLIENT_REQ_ERROR && past) {
+        console_refuse (self, 400, code, "the requested index is in the future");
+    } else {
+        console_fail (self, code, result);
+    }
+    dt_result_free (&result);
+}
+
+void console_keys_get (console_call_t *self)
+{
+    console_stale_run (self, s_get);
+}
+
+// --- writing -------------------------------------------------------------------------------------
+
+// What is to become of a key.
+typedef enum { S_PUT, S_MKDIR, S_REMOVE } s_what_t;
+
+typedef struct {
+    s_what_t what;
+    dt_bytes_t value;
+    uint32_t flags;
+    uint64_t ttl_ms; // Of a put, or 0.
+} s_write_t;
+
+static int s_write (console_call_t *self, const s_write_t *write, dt_result_t **result)
+{
+    const dt_call_options_t options = {.flags = write->flags};
+    dt_bytes_t path = console_call_path (self);
+    if (write->ttl_ms > 0) {
+        return dt_client_put_temp (self->client, path, write->value, write->ttl_ms, &options,
+                                   result);
+    }
+    return write->what == S_PUT ? dt_client_put (self->client, path, write->value, &options, result)
+           : write->what == S_MKDIR ? dt_client_mkdir (self->client, path, &options, result)
+                                    : dt_client_remove (self->client, path, &options, result);
+}
+
+static bool s_plan (console_call_t *self, const dt_node_t *node, const void *wanted, dt_txn_t *txn)
+{
+    const s_write_t *write = wanted;
+    const dt_bytes_t path = console_call_path (self);
+    if (node->has_value && !console_is_directory (node) && self->directory &&
+        write->what == S_REMOVE) {
+        console_fail (self, DT_PARENT_NOT_DIR, NULL);
+        return false;
+    }
+    console_expect (txn, path, node->meta.modify_index);
+    if (write->ttl_ms > 0) {
+        dt_txn_put_temp (txn, path, write->value, write->ttl_ms, write->flags);
+    } else if (write->what == S_PUT) {
+        dt_txn_put (txn, path, write->value, write->flags);
+    } else if (write->what == S_MKDIR) {
+        dt_txn_mkdir (txn, path, write->flags);
+    } else {
+        dt_txn_remove (txn, path, write->flags);
+    }
+    return true;
+}
+
+static void s_answer_written (console_call_t *self, const s_write_t *write,
+                              const dt_result_t *result)
+{
+    if (write->what == S_PUT) {
+        console_answer_tag (self, result->index);
+    }
+    const bool created = write->what != S_REMOVE && result->code == DT_SUCCESS;
+    console_answer_empty (self, created ? 201 : 204);
+}
+
+static void s_carry_out (console_call_t *self, const s_write_t *write)
+{
+    // Not the root, which has no index: the store says that it stays.
+    bool of_directory =
+        write->what == S_REMOVE && self->directory && console_call_path (self).bytes > 0;
+    if (self->condition.match || self->condition.none_match || of_directory) {
+        dt_result_t written;
+        if (console_rewrite (self, s_plan, write, &written)) {
+            s_answer_written (self, write, &written);
+        }
+        return;
+    }
+    dt_result_t *result = NULL;
+    const int code = s_write (self, write, &result);
+    if (dt_code_is_success (code) || (write->what == S_MKDIR && code == DT_DIR_EXISTS)) {
+        s_answer_written (self, write, result);
+    } else {
+        console_fail (self, code, result);
+    }
+    dt_result_free (&result);
+}
+
+void console_keys_put (console_call_t *self)
+{
+    static const char *const of_keys[] = {"keep_ttl", "ttl_ms", NULL};
+    static const char *const of_directories[] = {NULL};
+    const dt_buffer_t *body = &self->request->body;
+    s_write_t write = {.what = self->directory ? S_MKDIR : S_PUT,
+                       .value = dt_bytes (body->data, body->bytes)};
+    bool keep_ttl;
+    if (!console_call_allows (self, self->directory ? of_directories : of_keys) ||
+        !console_call_flag (self, "keep_ttl", &keep_ttl) ||
+        !console_call_number (self, "ttl_ms", CONSOLE_TTL_MS_MAX, &write.ttl_ms) ||
+        !console_ttl_put_flags (self, write.ttl_ms, keep_ttl, &write.flags)) {
+        return;
+    }
+    if (write.ttl_ms == 0 && console_call_has (self, "ttl_ms")) {
+        console_refuse (self, 400, DT_INVALID_TTL,
+                        "ttl_ms must not be 0; leave it out to write a permanent key");
+        return;
+    }
+    if (self->directory && body->bytes > 0) {
+        console_refuse (self, 400, DT_INVALID,
+                        "a directory has no value; remove the slash at the end to write a key");
+        return;
+    }
+    s_carry_out (self, &write);
+}
+
+void console_keys_post (console_call_t *self)
+{
+    static const console_action_t actions[] = {
+        {"renew", console_ttl, CONSOLE_RENEW, 1, {"do", "ttl_ms"}},
+        {"set_ttl", console_ttl, CONSOLE_SET_TTL, 2, {"do", "ttl_ms"}},
+        {"move", console_move, CONSOLE_MOVE, 2, {"do", "to"}},
+        {"copy", console_move, CONSOLE_COPY, 2, {"do", "to"}},
+        {0}};
+    if (console_call_has_path (self)) {
+        console_fields_run (&(console_fields_t){.call = self}, actions);
+    }
+}
+
+void console_keys_delete (console_call_t *self)
+{
+    static const char *const parameters[] = {"recursive", NULL};
+    bool recursive;
+    if (console_call_allows (self, parameters) &&
+        console_call_flag (self, "recursive", &recursive)) {
+        s_carry_out (self, &(s_write_t){.what = S_REMOVE, .flags = recursive ? DT_RECURSIVE : 0U});
+    }
+}

@@ -1,0 +1,112 @@
+// console_log - returns a page of the writes that a subtree has kept.
+
+#include "dtkv/console/api/console_caller.h"
+#include "dtkv/console/api/console_changes_json.h"
+#include "dtkv/console/api/console_documents.h"
+#include "dtkv/service/tree/document_typed_log.h"
+
+// A page takes no further write once it has this many changes, or CONSOLE_CHANGES_BYTES.
+enum { PAGE_CHANGES = 5000 };
+
+typedef struct {
+    uint64_t limit;            // The most writes.
+    uint64_t before;           // Only writes with a lower index are shown.
+    json_t *items;             // The writes, newest first.
+    json_t *write;             // The last item while it still takes changes, or else NULL.
+    uint64_t index;            // Of the last item.
+    console_changes_t changes; // Of `write`.
+    size_t count, bytes;       // Of the changes of all finished items.
+    bool is_full;              // An older write did not fit.
+} s_page_t;
+
+static void s_finish_write (s_page_t *self)
+{
+    if (self->write) {
+        self->count += json_array_size (self->changes.items);
+        self->bytes += self->changes.bytes;
+        console_changes_move (&self->changes, self->write);
+        self->write = NULL;
+    }
+}
+
+static void s_begin_write (s_page_t *self, const dt_version_t *version)
+{
+    const dt_bytes_t name = version->writer_name;
+    self->index = version->index;
+    self->write =
+        json_pack ("{s:o, s:o, s:o, s:o, s:b}", "index", console_json_number (version->index),
+                   "time_ms", console_json_number (version->time_ms), "writer_name",
+                   name.bytes ? console_json_text (name) : json_null (), "message",
+                   console_json_text (version->message), "complete", version->is_complete);
+    json_array_append_new (self->items, self->write);
+}
+
+static bool s_take (void *user, const dt_version_t *version, const char *before_type,
+                    const char *after_type)
+{
+    s_page_t *self = user;
+    if (version->index >= self->before) {
+        return true;
+    }
+    if (version->index != self->index) {
+        s_finish_write (self);
+        self->is_full = json_array_size (self->items) == self->limit ||
+                        self->count >= PAGE_CHANGES || self->bytes >= CONSOLE_CHANGES_BYTES;
+        if (self->is_full) {
+            return false;
+        }
+        s_begin_write (self, version);
+    }
+    json_t *item =
+        console_changes_add (&self->changes, version->path, version->before, version->after);
+    if (item && before_type) {
+        json_object_set_new (item, "before_type", json_string (before_type));
+        json_object_set_new (item, "after_type", json_string (after_type));
+    }
+    return item != NULL;
+}
+
+static void s_answer (s_page_t *self, console_caller_t *caller)
+{
+    document_typed_log_t typed = {
+        {&caller->base, console_call_path (caller->call), .may_keep_none = true},
+        s_take,
+        .user = self};
+    document_log_t *log = &typed.log;
+    if (self->before != UINT64_MAX) { // An index of 0 would begin with the newest write.
+        log->cursor.index = self->before > 1 ? self->before - 1 : 1;
+    }
+    int rc = 0;
+    for (bool more = true; rc == 0 && more;) {
+        rc = document_typed_log_page (&typed);
+        more = log->has_more;
+        if (self->changes.has_more) { // Skip the rest of this write without reading it.
+            s_finish_write (self);
+            log->cursor = (dt_versions_cursor_t){.index = self->index - 1};
+            more = log->cursor.index > 0;
+        }
+    }
+    s_finish_write (self);
+    document_typed_log_deinit (&typed);
+    if (rc == 0) {
+        console_answer_json (
+            caller->call, 200,
+            json_pack ("{s:b, s:o, s:O}", "kept", log->is_kept || self->index > 0, "next",
+                       self->is_full ? console_json_number (self->index) : json_null (), "items",
+                       self->items));
+    }
+}
+
+void console_log_get (console_call_t *call)
+{
+    static const char *const parameters[] = {"limit", "before", NULL};
+    s_page_t self = {.before = UINT64_MAX, .items = json_array ()};
+    console_caller_t caller = {0};
+    if (console_call_allows (call, parameters) && console_call_limit (call, &self.limit) &&
+        console_call_number (call, "before", UINT64_MAX, &self.before) &&
+        console_caller_init (&caller, call)) {
+        s_answer (&self, &caller);
+    }
+    console_caller_deinit (&caller);
+    json_decref (self.items);
+}

@@ -1,0 +1,22 @@
+// console_options - the settings of the HTTP port.
+
+#ifndef CONSOLE_OPTIONS_H
+#define CONSOLE_OPTIONS_H
+
+#include "transport/http/http_tls.h"
+#include "transport/security/curve_key.h"
+#include "transport/security/plain_access.h"
+
+typedef struct {
+    const char *endpoint; // where to listen
+    const char *node;     // endpoint of the node for its clients, as reached from here
+    bool needs_key;       // that takes no client without a key
+    const plain_access_t
+        *plain;           // Borrowed; may be NULL. While it allows clients, a key is optional.
+    http_tls_files_t tls; // Empty names mean plain HTTP.
+    const char *prefix; // Borrowed. Empty, or a path that URLs may begin with, such as "/dongting".
+    const char *hosts;  // Borrowed. Names for the header Host, with commas between them.
+    unsigned watches_max; // Of open watches.
+} console_options_t;
+
+#endif // CONSOLE_OPTIONS_H

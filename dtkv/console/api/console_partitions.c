@@ -1,0 +1,133 @@
+// console_partitions - adds a partitioned topic, finds a key's partition, and publishes by key.
+
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/client/dt_client_partition.h"
+#include "dtkv/console/api/console_routes.h"
+
+// Returns NULL after answering the request.
+static dt_partitioned_t *s_open (console_call_t *call)
+{
+    dt_partitioned_t *topic = NULL;
+    dt_result_t *result = NULL;
+    const int code =
+        dt_partitioned_open (call->client, console_call_path (call), NULL, &topic, &result);
+    if (code == DT_NOT_FOUND || code == DT_INVALID_VALUE) {
+        console_refuse (call, 404, DT_NOT_FOUND, "there is no partitioned topic at this path");
+    } else if (code != DT_SUCCESS) {
+        console_fail (call, code, result);
+    }
+    dt_result_free (&result);
+    return topic;
+}
+
+void console_partitions_get (console_call_t *call)
+{
+    static const char *const parameters[] = {"key", NULL};
+    dt_buffer_t key = {0};
+    const bool is_valid = console_call_allows (call, parameters) &&
+                          console_call_is_unconditional (call) &&
+                          console_call_text (call, "key", &key);
+    dt_partitioned_t *topic = is_valid ? s_open (call) : NULL;
+    if (topic) {
+        const uint32_t count = dt_partitioned_count (topic);
+        json_t *answer = json_pack ("{s:I}", "count", (json_int_t) count);
+        if (console_call_has (call, "key")) {
+            json_object_set_new (
+                answer, "partition",
+                json_integer (dt_partition_of (dt_bytes (key.data, key.bytes), count)));
+        }
+        console_answer_json (call, 200, answer);
+    }
+    dt_partitioned_close (&topic);
+    dt_buffer_deinit (&key);
+}
+
+void console_partitions_put (console_call_t *call)
+{
+    static const char *const parameters[] = {"count", NULL};
+    dt_topic_settings_t settings = DT_TOPIC_UNCHANGED;
+    uint64_t count = 0;
+    if (!console_call_allows (call, parameters) || !console_call_is_unconditional (call) ||
+        !console_call_number (call, "count", DT_PARTITIONS_MAX, &count) ||
+        (call->request->body.bytes > 0 && !console_topic_settings (call, &settings))) {
+        return;
+    }
+    if (count == 0) {
+        console_refuse (call, 400, DT_INVALID,
+                        "add ?count=N, the number of partitions from 1 to %d", DT_PARTITIONS_MAX);
+        return;
+    }
+    const dt_call_options_t options = {.flags = DT_PARENTS};
+    dt_result_t *result = NULL;
+    const int code = dt_client_partitioned_add (call->client, console_call_path (call),
+                                                (uint32_t) count, &settings, &options, &result);
+    if (code ==
+        DT_SUCCESS_OVERWRITE) { // Success would suggest that the settings have been applied.
+        console_refuse (
+            call, 409, DT_IS_TOPIC,
+            "the partitioned topic already exists; change its settings in each partition");
+    } else {
+        console_finish (call, code, &result, 201);
+    }
+}
+
+static json_t *s_show_published (const dt_published_t *published)
+{
+    const json_int_t partition = published->partition;
+    if (published->code == DT_SUCCESS) {
+        return json_pack ("{s:I, s:o}", "partition", partition, "offset",
+                          console_json_number (published->offset));
+    }
+    return json_pack ("{s:I, s:s, s:s}", "partition", partition, "error",
+                      dt_code_name (published->code), "outcome",
+                      published->outcome == DT_OUTCOME_UNCERTAIN ? "unknown" : "not done");
+}
+
+static void s_answer (console_call_t *call, const dt_published_t *published, size_t count, int code,
+                      const dt_result_t *result)
+{
+    json_t *items = json_array ();
+    bool has_done = false, has_unknown = false;
+    for (size_t i = 0; i < count; i++) {
+        json_array_append_new (items, s_show_published (&published[i]));
+        has_done |= published[i].code == DT_SUCCESS;
+        has_unknown |= published[i].outcome == DT_OUTCOME_UNCERTAIN;
+    }
+    if (code == DT_SUCCESS) {
+        console_answer_json (call, 201, json_pack ("{s:o}", "items", items));
+        return;
+    }
+    console_error_field (call, "items", items);
+    if (!has_done && !has_unknown) {
+        console_fail (call, code, result);
+        return;
+    }
+    // HTTP libraries repeat a request after a status such as 503, which would publish a part twice.
+    console_error_field (call, "outcome", json_string (has_done ? "partly done" : "unknown"));
+    console_refuse (call, has_done ? 409 : 504, code,
+                    "a partition has failed; items has the result of each message");
+}
+
+static void s_send (console_call_t *call, const dt_message_t *messages, size_t count)
+{
+    dt_assert (count > 0);
+    dt_partitioned_t *topic = s_open (call);
+    if (!topic) {
+        return;
+    }
+    dt_published_t *published = dt_zalloc (count, sizeof *published);
+    dt_result_t *result = NULL;
+    const int code = dt_partitioned_publish (topic, messages, count, NULL, published, &result);
+    s_answer (call, published, count, code, result);
+    dt_result_free (&result);
+    free (published);
+    dt_partitioned_close (&topic);
+}
+
+void console_partitions_post (console_call_t *call)
+{
+    console_publish (call, s_send);
+}

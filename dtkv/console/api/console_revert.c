@@ -1,0 +1,82 @@
+// console_revert - takes a subtree back to an earlier state, or undoes one write.
+
+#include "dtkv/console/api/console_caller.h"
+#include "dtkv/console/api/console_changes_json.h"
+#include "dtkv/console/api/console_documents.h"
+#include "dtkv/console/api/console_fields.h"
+#include "dtkv/service/tree/document_revert.h"
+
+static void s_add_change (void *user, const document_step_t *step)
+{
+    (void) console_changes_add (user, step->path,
+                                console_state (step->has_before, step->is_directory, step->before),
+                                console_state (step->has_after, step->is_directory, step->after));
+}
+
+static void s_carry_out (console_caller_t *caller, document_revert_t *revert, bool is_dry_run)
+{
+    uint64_t index;
+    if (document_revert_plan (revert) != 0 ||
+        (is_dry_run && document_revert_check_directories (revert) != 0) ||
+        document_revert_send (revert, is_dry_run, &index) != 0) {
+        return;
+    }
+    (void) document_revert_say_topics (revert);
+    document_revert_say_temporary (revert);
+    const bool has_lost = document_revert_say_lost (revert);
+    const bool is_complete = document_revert_say_rest (revert) && !has_lost;
+    console_changes_t changes = {0};
+    document_revert_each (revert, s_add_change, &changes);
+    json_t *answer = console_changes_answer (&changes, index);
+    json_object_set_new (answer, "token", json_null ());
+    json_object_set_new (answer, "complete", json_boolean (is_complete));
+    json_object_set_new (answer, "notes",
+                         caller->notes ? json_incref (caller->notes) : json_array ());
+    console_answer_json (caller->call, 200, answer);
+}
+
+static void s_revert (const console_fields_t *fields, int is_undo)
+{
+    console_call_t *call = fields->call;
+    document_revert_options_t options = {
+        .path = console_call_path (call), .is_undo = is_undo, .keeps_values = true};
+    uint64_t is_dry_run = 0, skips_lost = 0, removes_moved = 0;
+    console_caller_t caller = {0};
+    if (console_fields_number (fields, "index", is_undo ? 1 : 0, UINT64_MAX, &options.index) &&
+        console_fields_text (fields, "message", &options.message) &&
+        console_check_message (call, options.message) &&
+        console_fields_flag (fields, "dry_run", &is_dry_run) &&
+        console_fields_flag (fields, "skip_lost", &skips_lost) &&
+        console_fields_flag (fields, "remove_moved", &removes_moved) &&
+        console_caller_init (&caller, call)) {
+        options.skips_lost = skips_lost;
+        options.removes_moved = removes_moved;
+        document_revert_t *revert = document_revert_new (&caller.base, options);
+        s_carry_out (&caller, revert, is_dry_run);
+        document_revert_destroy (&revert);
+    }
+    console_caller_deinit (&caller);
+}
+
+void console_log_post (console_call_t *call)
+{
+    static const char *const parameters[] = {NULL};
+    static const console_action_t actions[] = {
+        {"revert", s_revert, false, 2, {"do", "index", "message", "dry_run", "skip_lost"}},
+        {"undo",
+         s_revert,
+         true,
+         2,
+         {"do", "index", "message", "dry_run", "skip_lost", "remove_moved"}},
+        {0},
+    };
+    console_fields_t fields = {.call = call};
+    if (console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
+        console_call_json (call, JSON_ALLOW_NUL, &fields.body)) {
+        const console_action_t *action = console_fields_choose (&fields, actions);
+        if (action) {
+            action->run (&fields, action->variant);
+        }
+    }
+    json_decref (fields.body);
+}

@@ -1,0 +1,153 @@
+#include "dtkv/console/api/console_timers.h"
+
+#include "base/dt_assert.h"
+#include "dtkv/console/api/console_routes.h"
+#include "dtkv/console/api/console_topic_json.h"
+#include "transport/protocol/protocol_topic.h"
+
+enum { PAGE_BYTES = 1024 * 1024 }; // An answer ends after so many bytes of messages.
+
+static const char *const s_no_parameters[] = {NULL};
+
+// Returns NULL if the reply is malformed.
+static json_t *s_show_timer (dt_bytes_t topic, const dt_result_t *result, uint64_t from)
+{
+    dt_timer_t timer;
+    dt_timer_page_t page;
+    if (!dt_result_timer (result, &timer, &page)) {
+        return NULL;
+    }
+    json_t *messages = json_array ();
+    uint64_t next = 0;
+    for (size_t bytes = 0; bytes < PAGE_BYTES && next < timer.count; next++) {
+        dt_message_t message;
+        if (!dt_timer_message_next (&page, &message)) {
+            json_decref (messages);
+            return NULL;
+        }
+        if (next >= from) {
+            json_t *item = console_json_message (&message);
+            json_object_del (item, "offset");
+            json_object_del (item, "time_ms");
+            json_array_append_new (messages, item);
+            bytes += console_message_bytes (&message);
+        }
+    }
+    json_t *self = console_json_timer (topic, &timer);
+    json_object_set_new (self, "next",
+                         next < timer.count ? console_json_number (next) : json_null ());
+    json_object_set_new (self, "messages", messages);
+    return self;
+}
+
+void console_timers_get (console_call_t *call)
+{
+    static const char *const parameters[] = {"from", NULL};
+    dt_bytes_t topic, name;
+    uint64_t from = 0;
+    if (call->directory) {
+        console_topic_children (call, dt_client_timer_page, console_json_timers);
+    } else if (console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
+               console_call_number (call, "from", UINT32_MAX, &from) &&
+               console_call_child (call, PROTOCOL_TOPIC_TIMERS, &topic, &name)) {
+        dt_result_t *result = NULL;
+        const int code = dt_client_timer_get (call->client, topic, name, NULL, &result);
+        console_finish_json (call, code, &result, 200,
+                             code == DT_SUCCESS ? s_show_timer (topic, result, from) : NULL);
+    }
+}
+
+bool console_timer_read (const console_fields_t *fields, console_batch_t *batch,
+                         dt_timer_set_t *timer)
+{
+    dt_assert (batch->count == 0);
+    json_t *messages = json_object_get (fields->body, "messages");
+    if (!json_object_get (fields->body, "delay_ms") == !json_object_get (fields->body, "at_ms")) {
+        console_refuse (fields->call, 400, DT_INVALID, "give exactly one of delay_ms and at_ms");
+        return false;
+    }
+    if (!messages && (!timer->name.data || timer->keep_existing)) {
+        console_refuse (fields->call, 400, DT_INVALID, "a new timer needs the field messages");
+        return false;
+    }
+    if (messages && !console_batch_read (batch, fields->call, messages)) {
+        return false;
+    }
+    timer->messages = batch->messages;
+    timer->count = batch->count;
+    return console_fields_number (fields, "delay_ms", 0, INT64_MAX, &timer->due.delay_ms) &&
+           console_fields_number (fields, "at_ms", 0, INT64_MAX, &timer->due.at_ms);
+}
+
+static void s_send (console_call_t *call, dt_bytes_t topic, const dt_timer_set_t *timer)
+{
+    dt_result_t *result = NULL;
+    const int code =
+        timer->count > 0
+            ? dt_client_timer_set (call->client, topic, timer, NULL, &result)
+            : dt_client_timer_move (call->client, topic, timer->name, timer->due, NULL, &result);
+    dt_bytes_t name;
+    if (code == DT_SUCCESS) {
+        console_finish_json (call, code, &result, 201,
+                             dt_result_timer_name (result, &name)
+                                 ? console_json_child (topic, PROTOCOL_TOPIC_TIMERS, name)
+                                 : NULL);
+    } else if (code == DT_SUCCESS_OVERWRITE && timer->keep_existing) {
+        console_refuse (call, 412, DT_CAS_MISMATCH, "the timer already exists");
+        dt_result_free (&result);
+    } else {
+        console_finish (call, code, &result, 204);
+    }
+}
+
+static void s_set (console_call_t *call, dt_bytes_t topic, dt_timer_set_t timer)
+{
+    static const char *const names[] = {"messages", "delay_ms", "at_ms", NULL};
+    console_fields_t fields = {.call = call};
+    console_batch_t batch = {0};
+    if (console_call_allows (call, s_no_parameters) &&
+        console_call_json (call, JSON_ALLOW_NUL, &fields.body) &&
+        console_fields_allow (&fields, names) && console_timer_read (&fields, &batch, &timer)) {
+        s_send (call, topic, &timer);
+    }
+    console_batch_deinit (&batch);
+    json_decref (fields.body);
+}
+
+void console_timers_put (console_call_t *call)
+{
+    const char *none_match = call->condition.none_match;
+    dt_bytes_t topic, name;
+    if (call->condition.match || (none_match && strcmp (none_match, "*") != 0)) {
+        console_refuse (call, 400, DT_INVALID,
+                        "the only condition for a timer is If-None-Match: *");
+    } else if (console_call_child (call, PROTOCOL_TOPIC_TIMERS, &topic, &name)) {
+        s_set (call, topic, (dt_timer_set_t){.name = name, .keep_existing = none_match != NULL});
+    }
+}
+
+void console_timers_post (console_call_t *call)
+{
+    if (console_call_is_unconditional (call)) {
+        s_set (call, console_call_path (call), (dt_timer_set_t){0});
+    }
+}
+
+void console_timers_delete (console_call_t *call)
+{
+    dt_bytes_t topic, name;
+    if (!console_call_is_removal (call, s_no_parameters) ||
+        !console_call_child (call, PROTOCOL_TOPIC_TIMERS, &topic, &name)) {
+        return;
+    }
+    dt_result_t *result = NULL;
+    bool existed = false;
+    const int code = dt_client_timer_cancel (call->client, topic, name, NULL, &existed, &result);
+    if (code == DT_SUCCESS && !existed) {
+        console_refuse (call, 404, DT_NOT_FOUND,
+                        "there is no such timer; it may have fired or been cancelled");
+        dt_result_free (&result);
+    } else {
+        console_finish (call, code, &result, 204);
+    }
+}

@@ -1,0 +1,278 @@
+#include "dtkv/console/api/console_topic_json.h"
+
+#include "base/dt_buffer.h"
+#include "transport/protocol/protocol_topic.h"
+
+#define COUNT(array) (sizeof (array) / sizeof *(array))
+
+enum { HEADER_BYTES = 256 }; // What a header counts in addition, because it is large as a json_t.
+
+static const char *const s_states[] = {"held", "delayed", "ready", "dead"};
+static const char *const s_causes[] = {NULL, "failed", "rejected", "lease", "session"};
+static const char *const s_blocks[] = {NULL, "paused", "max_open", "dead_letters", "group_jobs"};
+
+// A newer node may send a number that has no name here.
+static json_t *s_show_name (unsigned number, const char *const *names, size_t count)
+{
+    const char *name = number < count ? names[number] : "unknown";
+    return name ? json_string (name) : json_null ();
+}
+
+static json_t *s_show_id (uint64_t id)
+{
+    return id == 0 ? json_null () : console_json_digits (id);
+}
+
+static json_t *s_show_limit (uint64_t limit)
+{
+    return limit == 0 ? json_null () : console_json_number (limit);
+}
+
+static json_t *s_show_settings (const dt_topic_settings_t *settings)
+{
+    return json_pack ("{s:o, s:o, s:o, s:b, s:b}", "keep_ms", s_show_limit (settings->keep_ms),
+                      "max_bytes", s_show_limit (settings->max_bytes), "max_messages",
+                      s_show_limit (settings->max_messages), "until_consumed",
+                      settings->until_consumed != 0, "refuse_when_full",
+                      settings->refuse_when_full != 0);
+}
+
+static void s_set (json_t *self, const char *name, uint64_t number)
+{
+    json_object_set_new (self, name, console_json_number (number));
+}
+
+static json_t *s_show_queue_settings (const dt_queue_settings_t *settings)
+{
+    json_t *self = json_object ();
+    s_set (self, "lease_ms", settings->lease_ms);
+    json_object_set_new (self, "max_attempts", s_show_limit (settings->max_attempts));
+    s_set (self, "backoff_ms", settings->backoff_ms);
+    s_set (self, "max_backoff_ms", settings->max_backoff_ms);
+    s_set (self, "max_open", settings->max_open);
+    json_object_set_new (self, "paused", json_boolean (settings->paused));
+    json_object_set_new (self, "order_by_key", json_boolean (settings->order_by_key));
+    return self;
+}
+
+static json_t *s_show_queue (const dt_queue_t *queue)
+{
+    json_t *self = json_pack ("{s:o}", "queue_id", s_show_id (queue->id));
+    s_set (self, "next", queue->next);
+    s_set (self, "held", queue->held);
+    s_set (self, "delayed", queue->delayed);
+    s_set (self, "ready", queue->ready);
+    s_set (self, "dead", queue->dead);
+    s_set (self, "acknowledged", queue->acknowledged);
+    s_set (self, "failures", queue->failures);
+    s_set (self, "waiting_takes", queue->waiting_takes);
+    s_set (self, "copied_bytes", queue->copied_bytes);
+    json_object_set_new (self, "blocked", s_show_name (queue->blocked, s_blocks, COUNT (s_blocks)));
+    json_object_set_new (self, "settings", s_show_queue_settings (&queue->settings));
+    return self;
+}
+
+json_t *console_json_consumer (dt_bytes_t path, const dt_topic_t *topic,
+                               const dt_consumer_t *consumer)
+{
+    const dt_queue_t *queue = &consumer->queue;
+    const uint64_t offset = consumer->position;
+    json_t *self = console_json_key (path, false);
+    s_set (self, "offset", offset);
+    s_set (self, "modify_time_ms", consumer->time_ms);
+    if (consumer->is_queue) {
+        s_set (self, "lag", topic->end - queue->next + queue->held + queue->delayed + queue->ready);
+        s_set (self, "missed", queue->missed);
+        json_object_set_new (self, "queue", s_show_queue (queue));
+    } else {
+        s_set (self, "lag", topic->end - offset);
+        s_set (self, "missed", topic->first > offset ? topic->first - offset : 0);
+    }
+    return self;
+}
+
+static json_t *s_show_consumers (dt_bytes_t path, const dt_topic_t *topic)
+{
+    json_t *list = json_array ();
+    dt_iterator_t consumers = topic->consumers;
+    dt_buffer_t whole = {0};
+    for (dt_consumer_t consumer; dt_consumer_next (&consumers, &consumer);) {
+        dt_buffer_clear (&whole);
+        dt_buffer_append (&whole, path.data, path.bytes);
+        dt_buffer_append (&whole, ".", 1);
+        dt_buffer_append (&whole, consumer.name.data, consumer.name.bytes);
+        json_array_append_new (
+            list, console_json_consumer (dt_bytes (whole.data, whole.bytes), topic, &consumer));
+    }
+    dt_buffer_deinit (&whole);
+    return list;
+}
+
+json_t *console_json_topic (dt_bytes_t path, const dt_topic_t *topic)
+{
+    json_t *self = console_json_key (path, false);
+    json_object_set_new (self, "topic_id", console_json_digits (topic->id));
+    s_set (self, "first", topic->first);
+    s_set (self, "end", topic->end);
+    s_set (self, "messages", topic->end - topic->first);
+    s_set (self, "bytes", topic->bytes);
+    json_object_set_new (self, "time_ms",
+                         topic->end > 0 ? console_json_number (topic->time_ms) : json_null ());
+    json_object_set_new (self, "settings", s_show_settings (&topic->settings));
+    s_set (self, "timers", topic->timers);
+    s_set (self, "producers", topic->producers);
+    json_object_set_new (self, "source",
+                         topic->source.data ? console_json_path (topic->source, false)
+                                            : json_null ());
+    json_object_set_new (self, "consumers", s_show_consumers (path, topic));
+    return self;
+}
+
+static json_t *s_show_part (dt_bytes_t bytes, bool is_nil)
+{
+    return is_nil ? json_null () : console_json_bytes (bytes);
+}
+
+json_t *console_json_message (const dt_message_t *message)
+{
+    json_t *headers = json_array ();
+    for (uint32_t i = 0; i < message->header_count; i++) {
+        const dt_header_t *header = &message->headers[i];
+        json_array_append_new (headers,
+                               json_pack ("{s:o, s:o}", "name", console_json_bytes (header->name),
+                                          "value", s_show_part (header->value, header->is_nil)));
+    }
+    json_t *self = json_object ();
+    s_set (self, "offset", message->offset);
+    s_set (self, "time_ms", message->time_ms);
+    json_object_set_new (self, "key", s_show_part (message->key, !message->key.data));
+    json_object_set_new (self, "value", s_show_part (message->value, message->is_nil));
+    json_object_set_new (self, "headers", headers);
+    return self;
+}
+
+size_t console_message_bytes (const dt_message_t *message)
+{
+    size_t bytes = message->key.bytes + message->value.bytes;
+    for (uint32_t i = 0; i < message->header_count; i++) {
+        bytes += HEADER_BYTES + message->headers[i].name.bytes + message->headers[i].value.bytes;
+    }
+    return bytes;
+}
+
+json_t *console_json_child (dt_bytes_t topic, const char *directory, dt_bytes_t name)
+{
+    dt_buffer_t path = {0};
+    dt_buffer_append (&path, topic.data, topic.bytes);
+    dt_buffer_printf (&path, ".%s.", directory);
+    dt_buffer_append (&path, name.data, name.bytes);
+    json_t *self = console_json_key (dt_bytes (path.data, path.bytes), false);
+    dt_buffer_deinit (&path);
+    return self;
+}
+
+json_t *console_json_timer (dt_bytes_t topic, const dt_timer_t *timer)
+{
+    json_t *self = console_json_child (topic, PROTOCOL_TOPIC_TIMERS, timer->name);
+    s_set (self, "left_ms", timer->left_ms);
+    s_set (self, "count", timer->count);
+    s_set (self, "bytes", timer->bytes);
+    s_set (self, "modify_time_ms", timer->time_ms);
+    return self;
+}
+
+json_t *console_json_producer (dt_bytes_t topic, const dt_producer_info_t *producer)
+{
+    json_t *self = console_json_child (topic, PROTOCOL_TOPIC_PRODUCERS, producer->name);
+    json_object_set_new (self, "epoch", console_json_digits (producer->epoch));
+    s_set (self, "sequence", producer->sequence);
+    json_object_set_new (self, "checkpoint",
+                         s_show_part (producer->checkpoint, !producer->checkpoint.data));
+    s_set (self, "modify_time_ms", producer->time_ms);
+    return self;
+}
+
+static json_t *s_show_page (json_t *items, const dt_iterator_t *list, const dt_bytes_t *next)
+{
+    if (list->malformed) {
+        json_decref (items);
+        return NULL;
+    }
+    return json_pack ("{s:o, s:o}", "next", next ? console_json_path (*next, false) : json_null (),
+                      "items", items);
+}
+
+json_t *console_json_timers (dt_bytes_t topic, const dt_result_t *result)
+{
+    dt_iterator_t list;
+    bool has_more;
+    if (!dt_result_timers (result, &list, &has_more)) {
+        return NULL;
+    }
+    json_t *items = json_array ();
+    dt_bytes_t last = {0};
+    for (dt_timer_t timer; dt_timer_next (&list, &timer); last = timer.name) {
+        json_array_append_new (items, console_json_timer (topic, &timer));
+    }
+    return s_show_page (items, &list, has_more ? &last : NULL);
+}
+
+json_t *console_json_producers (dt_bytes_t topic, const dt_result_t *result)
+{
+    dt_iterator_t list;
+    bool has_more;
+    if (!dt_result_producers (result, &list, &has_more)) {
+        return NULL;
+    }
+    json_t *items = json_array ();
+    dt_bytes_t last = {0};
+    for (dt_producer_info_t producer; dt_producer_info_next (&list, &producer);
+         last = producer.name) {
+        json_array_append_new (items, console_json_producer (topic, &producer));
+    }
+    return s_show_page (items, &list, has_more ? &last : NULL);
+}
+
+json_t *console_json_job (const dt_job_info_t *job)
+{
+    json_t *self = json_object ();
+    s_set (self, "offset", job->offset);
+    json_object_set_new (self, "state", s_show_name (job->state, s_states, COUNT (s_states)));
+    s_set (self, "attempts", job->attempts);
+    json_object_set_new (self, "token", s_show_id (job->token));
+    json_object_set_new (self, "session", s_show_id (job->session_id));
+    s_set (self, "left_ms", job->left_ms);
+    s_set (self, "time_ms", job->time_ms);
+    json_object_set_new (self, "cause", s_show_name (job->cause, s_causes, COUNT (s_causes)));
+    json_object_set_new (self, "reason",
+                         job->reason.data ? console_json_text (job->reason) : json_null ());
+    return self;
+}
+
+json_t *console_json_taken (const dt_taken_t *taken, json_t *items)
+{
+    json_t *self = json_pack ("{s:o, s:o}", "queue_id", s_show_id (taken->queue_id), "token",
+                              s_show_id (taken->token));
+    s_set (self, "lease_ms", taken->lease_ms);
+    // The figures date from before the wait, and must not contradict the jobs that ended it.
+    const uint64_t count = json_array_size (items);
+    s_set (self, "unfinished", taken->unfinished > count ? taken->unfinished : count);
+    s_set (self, "missed", taken->missed);
+    json_object_set_new (
+        self, "blocked",
+        s_show_name (count ? DT_BLOCKED_NOT : taken->blocked, s_blocks, COUNT (s_blocks)));
+    json_object_set_new (self, "items", items);
+    return self;
+}
+
+bool console_job_state_find (dt_bytes_t name, dt_job_state_t *state)
+{
+    for (unsigned i = 0; i < COUNT (s_states); i++) {
+        if (strlen (s_states[i]) == name.bytes &&
+            memcmp (s_states[i], name.data, name.bytes) == 0) {
+            *state = (dt_job_state_t) i;
+            return true;
+        }
+    }
+    return false;
+}

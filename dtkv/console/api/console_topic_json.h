@@ -1,0 +1,46 @@
+// console_topic_json - topics, queues, messages and jobs as JSON (docs/HTTP.md). It does no I/O.
+//
+// The caller owns each result.
+
+#ifndef CONSOLE_TOPIC_JSON_H
+#define CONSOLE_TOPIC_JSON_H
+
+#include "dtkv/client/dt_client_producer.h"
+#include "dtkv/client/dt_client_timer.h"
+#include "dtkv/client/dt_client_work.h"
+#include "dtkv/console/api/console_json.h"
+
+// A topic with its settings and consumers.
+json_t *console_json_topic (dt_bytes_t path, const dt_topic_t *topic);
+
+// A message that has been read.
+json_t *console_json_message (const dt_message_t *message);
+
+// What a message counts towards the size of an answer.
+size_t console_message_bytes (const dt_message_t *message);
+
+// The name and path of a topic's timer or producer. The path is its key's, so conditions can use it.
+json_t *console_json_child (dt_bytes_t topic, const char *directory, dt_bytes_t name);
+
+// The same with its figures.
+json_t *console_json_timer (dt_bytes_t topic, const dt_timer_t *timer);
+json_t *console_json_producer (dt_bytes_t topic, const dt_producer_info_t *producer);
+
+// A page of them, or NULL if the reply is malformed.
+json_t *console_json_timers (dt_bytes_t topic, const dt_result_t *result);
+json_t *console_json_producers (dt_bytes_t topic, const dt_result_t *result);
+
+// A position or a queue of this topic. `path` includes the consumer's name.
+json_t *console_json_consumer (dt_bytes_t path, const dt_topic_t *topic,
+                               const dt_consumer_t *consumer);
+
+// A job in a list.
+json_t *console_json_job (const dt_job_info_t *job);
+
+// The answer to a take. It takes ownership of `items`.
+json_t *console_json_taken (const dt_taken_t *taken, json_t *items);
+
+// The state that console_json_job shows under this name. False if there is none.
+bool console_job_state_find (dt_bytes_t name, dt_job_state_t *state);
+
+#endif // CONSOLE_TOPIC_JSON_H

@@ -1,0 +1,73 @@
+// console_usage - what each principal uses of the nodes and groups, and may use.
+
+#include "dtkv/console/api/console_routes.h"
+#include "dtkv/service/cluster/admin_usage.h"
+
+enum { ANSWER_MS = 3000 };
+
+static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options)
+{
+    const console_asker_t *asker = context;
+    return console_clients_open (asker->clients, asker->authorization, options, client_p);
+}
+
+static json_t *s_number (uint64_t number, uint64_t none)
+{
+    return number == none ? json_null () : json_integer ((json_int_t) number);
+}
+
+static json_t *s_show_row (const admin_usage_row_t *row)
+{
+    const protocol_usage_t *usage = &row->usage;
+    const dt_bytes_t name = dt_bytes (usage->principal.data, usage->principal.bytes);
+    return json_pack ("{s:o, s:s, s:o, s:o, s:o, s:o, s:b}", "principal",
+                      name.bytes ? console_json_text (name) : json_null (), "pool",
+                      protocol_pool_name (usage->pool), "node", s_number (row->node, 0), "group",
+                      s_number (row->group, 0), "used", s_number (usage->used, PROTOCOL_USAGE_NONE),
+                      "limit", s_number (usage->limit, PROTOCOL_USAGE_NONE), "own_limit",
+                      usage->is_own_limit);
+}
+
+static json_t *s_show (const admin_usage_t *usage)
+{
+    json_t *items = json_array ();
+    json_t *left_out = json_array ();
+    for (size_t i = 0; i < usage->count; i++) {
+        json_array_append_new (items, s_show_row (&usage->rows[i]));
+    }
+    for (size_t i = 0; i < usage->gaps_count; i++) {
+        const admin_usage_gap_t *gap = &usage->gaps[i];
+        dt_buffer_t text = {0};
+        admin_usage_describe_gap (gap, &text);
+        json_array_append_new (left_out,
+                               json_pack ("{s:o, s:o, s:s, s:s}", "node", s_number (gap->node, 0),
+                                          "group", s_number (gap->group, 0), "error",
+                                          dt_code_name (gap->code), "detail", (char *) text.data));
+        dt_buffer_deinit (&text);
+    }
+    return json_pack ("{s:o, s:o}", "items", items, "left_out", left_out);
+}
+
+void console_usage (console_call_t *call)
+{
+    static const char *const parameters[] = {NULL};
+    if (!console_call_allows (call, parameters)) {
+        return;
+    }
+    console_asker_t asker = console_call_asker (call);
+    const admin_cluster_source_t source = {.client = call->client,
+                                           .endpoints = console_clients_endpoint (call->clients),
+                                           .open = s_open,
+                                           .context = &asker,
+                                           .timeout_ms = ANSWER_MS};
+    admin_usage_t usage = {0};
+    const int code = admin_usage_collect (&usage, &source);
+    if (code == DT_SUCCESS) {
+        console_answer_json (call, 200, s_show (&usage));
+    } else if (code == DT_DENIED) {
+        console_refuse (call, 403, DT_DENIED, "needs operate");
+    } else {
+        console_fail (call, code, NULL);
+    }
+    admin_usage_deinit (&usage);
+}

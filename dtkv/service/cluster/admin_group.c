@@ -1,0 +1,41 @@
+#include "dtkv/service/cluster/admin_group.h"
+
+#include "dtkv/service/cluster/admin_change.h"
+
+const char *admin_group_role (const dt_group_t *config, uint32_t id)
+{
+    if (id == config->leader) {
+        return "leader";
+    }
+    if (admin_change_has (&config->voters, id)) {
+        return config->joint && !admin_change_has (&config->next_voters, id) ? "leaving" : "voter";
+    }
+    return admin_change_has (&config->next_voters, id) ? "joining" : "observer";
+}
+
+uint64_t admin_group_last (const dt_group_t *config)
+{
+    uint64_t last = 0;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        last = config->members[i].match > last ? config->members[i].match : last;
+    }
+    return last;
+}
+
+int admin_group_spare (const dt_group_t *config, const dt_node_ids_t *well)
+{
+    int spare = admin_change_spare (&config->voters, well);
+    int next = config->joint ? admin_change_spare (&config->next_voters, well) : spare;
+    return next < spare ? next : spare;
+}
+
+bool admin_group_lives (const dt_group_t *config, const dt_node_ids_t *voters)
+{
+    dt_node_ids_t alive = {0};
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        if (config->members[i].active || config->members[i].id == config->leader) {
+            alive.ids[alive.count++] = config->members[i].id;
+        }
+    }
+    return admin_change_spare (voters, &alive) >= 0;
+}

@@ -1,0 +1,171 @@
+#include "dtkv/service/cluster/admin_node.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/dt_level.h"
+#include "dtkv/client/dt_client_group.h"
+#include "raft/core/raft_origin.h"
+
+static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
+{
+    const struct {
+        const char *name;
+        uint64_t *place;
+    } numbers[] = {
+        {"term", &self->term},
+        {"commit_index", &self->commit_index},
+        {"applied_index", &self->applied_index},
+        {"digest", &self->digest},
+        {"leader", &self->leader},
+        {"node", &self->id},
+        {"origin_conflict", &self->origin_conflict},
+        {"level", &self->level},
+        {"level_known", &self->level_known},
+        {"plain_peers", &self->plain_peers},
+        {"topic_damaged_files", &self->damaged_files},
+        {"topic_low_disk_node", &self->low_disk_node},
+        {"snapshot_alarms", &self->snapshot_alarms},
+        {"clock_jump_ms", &self->clock_jump_ms},
+        {"clock_ahead_node", &self->clock_ahead_node},
+        {"compared_index", &self->compared.index},
+        {"compared_digest", &self->compared.digest},
+    };
+    const struct {
+        const char *name;
+        bool *place;
+    } truths[] = {
+        {"disk_full", &self->disk_full},     {"repairing", &self->repairing},
+        {"superseded", &self->superseded},   {"insecure", &self->insecure},
+        {"astray", &self->diverged},         {"ready", &self->ready},
+        {"rules_stale", &self->rules_stale}, {"snapshot_rejected", &self->snapshot_rejected},
+    };
+    const struct {
+        const char *name;
+        char *place;
+        size_t room;
+    } texts[] = {
+        {"role", self->role, sizeof self->role},
+        {"disk", self->disk, sizeof self->disk},
+        {"setting_alarms", self->setting_alarms, sizeof self->setting_alarms},
+        {"downgrade_obstacle", self->downgrade_obstacle, sizeof self->downgrade_obstacle},
+        {"snapshot_alarm_groups", self->alarm_groups, sizeof self->alarm_groups},
+    };
+    char name[32];
+    snprintf (name, sizeof name, "%.*s", (int) item->name.bytes, (const char *) item->name.data);
+    self->started_plain |= strcmp (name, "plain_peers") == 0;
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
+        if (item->kind == DT_STATUS_UNSIGNED && strcmp (name, numbers[i].name) == 0) {
+            *numbers[i].place = item->number;
+        }
+    }
+    for (size_t i = 0; i < sizeof truths / sizeof *truths; i++) {
+        if (item->kind == DT_STATUS_BOOL && strcmp (name, truths[i].name) == 0) {
+            *truths[i].place = item->number != 0;
+        }
+    }
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        if (item->kind == DT_STATUS_TEXT && strcmp (name, texts[i].name) == 0) {
+            snprintf (texts[i].place, texts[i].room, "%.*s", (int) item->text.bytes,
+                      (const char *) item->text.data);
+        }
+    }
+}
+
+void admin_node_read (admin_node_t *self, const dt_result_t *result)
+{
+    dt_iterator_t items;
+    dt_status_item_t item;
+    if (dt_result_status (result, &items)) {
+        self->level = DT_LEVEL_FIRST; // the first release reports none
+        while (dt_status_item_next (&items, &item)) {
+            s_take_item (self, &item);
+        }
+        self->answers = !items.malformed;
+    }
+}
+
+// Nodes of 0.3.0 and before follow a leader whose log is not theirs, and report nothing.
+static bool s_has_other_log (const admin_node_t *self, const admin_node_t *nodes, uint32_t count)
+{
+    for (const admin_node_t *leader = nodes; self->leader != 0 && leader < nodes + count;
+         leader++) {
+        if (leader->answers && leader->id == self->leader) {
+            return leader->origin_conflict == self->id ||
+                   raft_origin_are_apart (leader->commit_index, self->commit_index);
+        }
+    }
+    return false;
+}
+
+// Only a node whose clock is behind notices a difference. If most nodes do, the fault is with the node
+// that they name, so the alarm moves there, with that node's own id in `clock_ahead_node`.
+static void s_blame_clocks (admin_node_t *nodes, uint32_t count)
+{
+    bool is_behind[DT_GROUP_NODES_MAX];
+    uint32_t behind_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        is_behind[i] = nodes[i].clock_ahead_node != 0;
+        behind_count += is_behind[i];
+    }
+    for (uint32_t i = 0; i < count && behind_count > count / 2; i++) {
+        for (uint32_t j = 0; j < count && is_behind[i]; j++) {
+            if (nodes[j].answers && !is_behind[j] && nodes[j].id == nodes[i].clock_ahead_node) {
+                nodes[j].clock_ahead_node = nodes[j].id;
+                nodes[j].clock_jump_ms = nodes[i].clock_jump_ms;
+                nodes[i].clock_ahead_node = nodes[i].clock_jump_ms = 0;
+            }
+        }
+    }
+}
+
+void admin_nodes_compare (admin_node_t *nodes, uint32_t count)
+{
+    s_blame_clocks (nodes, count);
+    admin_state_t compared[DT_GROUP_NODES_MAX];
+    for (uint32_t i = 0; i < count; i++) {
+        compared[i] = nodes[i].compared;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        nodes[i].differs =
+            admin_states_differ (compared, count, i) || s_has_other_log (&nodes[i], nodes, count);
+    }
+}
+
+const char *admin_node_health (const admin_node_t *self)
+{
+    if (!self->answers) {
+        return self->why[0] ? self->why : "does not answer";
+    }
+    if (self->superseded) {
+        return "superseded";
+    }
+    if (self->origin_conflict != 0 && !self->ready) {
+        return "other origin";
+    }
+    if (self->disk_full && !self->diverged && !self->differs) {
+        return "disk full";
+    }
+    if (strcmp (self->disk, "ok") != 0) {
+        return self->disk;
+    }
+    return self->diverged || self->differs ? "state differs"
+           : self->repairing               ? "repairing"
+           : self->ready                   ? "ok"
+           : self->leader == 0             ? "knows no leader"
+                                           : "begins";
+}
+
+const char *admin_node_condition (const admin_node_t *self)
+{
+    const char *health = admin_node_health (self);
+    return strcmp (health, "ok") != 0    ? health
+           : self->rules_stale           ? "stale rules"
+           : self->snapshot_rejected     ? "snapshot rejected"
+           : self->damaged_files > 0     ? "damaged messages"
+           : self->low_disk_node != 0    ? "publishes refused"
+           : self->clock_ahead_node != 0 ? "clocks differ"
+           : self->clock_jump_ms > 0     ? "clock jumped"
+           : self->setting_alarms[0]     ? "setting alarm"
+                                         : health;
+}

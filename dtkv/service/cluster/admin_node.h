@@ -1,0 +1,63 @@
+// admin_node - what a node says of itself and of a group, and whether all is well there. Pure.
+
+#ifndef ADMIN_NODE_H
+#define ADMIN_NODE_H
+
+#include "dtkv/client/dt_client.h"
+#include "dtkv/service/cluster/admin_states.h"
+
+enum { ADMIN_WHY_BYTES = 512 };
+
+// A zeroed one has not answered.
+typedef struct {
+    bool answers;
+    char why[ADMIN_WHY_BYTES]; // it does not; empty: nobody knows
+    char role[16];
+    char disk[64];
+    uint64_t term;
+    uint64_t commit_index;
+    uint64_t applied_index;
+    uint64_t digest;
+    uint64_t leader;
+    uint64_t level;       // the feature level of the group at this node
+    uint64_t level_known; // The level that all members support; 0 unless the node leads.
+    char downgrade_obstacle[32];
+    bool ready; // linearizable requests are answered there
+    bool disk_full;
+    bool repairing;
+    bool superseded;        // The group was revived without this replica.
+    bool insecure;          // whoever reaches it may do everything
+    bool started_plain;     // It was started with allow-plain, so `insecure` is about that setting.
+    uint64_t plain_peers;   // Open unencrypted connections from other nodes.
+    bool diverged;          // it knows that its state is wrong, and waits for another
+    bool rules_stale;       // No other node confirms its access rules.
+    uint64_t damaged_files; // Message files that need repair.
+    uint64_t snapshot_alarms; // The node's groups whose last snapshot was rejected.
+    char alarm_groups[200];   // Their ids, as a text.
+    bool snapshot_rejected;   // This group is one of them.
+    uint64_t clock_jump_ms;   // The size of a recent jump of the node's wall clock, or 0.
+    uint64_t
+        clock_ahead_node;     // Not 0: it is no jump, but this other node's clock was so far ahead.
+    uint64_t low_disk_node;   // The member for whose disk publishes are refused, or 0.
+    uint64_t id;              // Of the node.
+    uint64_t origin_conflict; // The node that it refuses because their logs differ, or 0.
+    char setting_alarms[96];  // The names of the settings that it cannot follow.
+    admin_state_t compared;   // what its state was lately
+    bool differs;             // that is not what the others had
+} admin_node_t;
+
+// Take what `status` answered.
+void admin_node_read (admin_node_t *self, const dt_result_t *result);
+
+// Compare what the nodes of a group say of their states: sets `differs`.
+void admin_nodes_compare (admin_node_t *nodes, uint32_t count);
+
+// "ok", or what is not: "does not answer", "disk full", "state differs", "repairing", "begins" ...
+const char *admin_node_health (const admin_node_t *self);
+
+// The health, or in place of "ok" a problem with which the node still counts towards the quorum:
+// "stale rules", "snapshot rejected", "damaged messages", "publishes refused", "clock jumped",
+// "clocks differ" or "setting alarm".
+const char *admin_node_condition (const admin_node_t *self);
+
+#endif // ADMIN_NODE_H

@@ -1,0 +1,165 @@
+#include "dtkv/service/cluster/admin_page.h"
+
+#include "dtkv/client/dt_client_lease.h"
+#include "transport/protocol/msgpack_writer.h"
+
+enum { DEPTH = 4 }; // of what newer nodes may add
+
+static void s_write_after (dt_buffer_t *body, const dt_bytes_t *after)
+{
+    if (after) {
+        msgpack_write_bin (body, after->data, (uint32_t) after->bytes);
+    } else {
+        msgpack_write_nil (body);
+    }
+}
+
+void admin_page_ask_quotas (dt_buffer_t *body, dt_bytes_t path, uint64_t items_max,
+                            const dt_bytes_t *after)
+{
+    msgpack_write_array (body, 3);
+    msgpack_write_bin (body, path.data, (uint32_t) path.bytes);
+    msgpack_write_uint (body, items_max);
+    s_write_after (body, after);
+}
+
+void admin_page_ask_sessions (dt_buffer_t *body, uint64_t after, uint64_t items_max)
+{
+    msgpack_write_array (body, 2);
+    msgpack_write_uint (body, after);
+    msgpack_write_uint (body, items_max);
+}
+
+void admin_page_ask_owned (dt_buffer_t *body, uint64_t session, const dt_bytes_t *after)
+{
+    msgpack_write_array (body, 2);
+    msgpack_write_uint (body, session);
+    s_write_after (body, after);
+}
+
+void admin_page_open (admin_page_t *self, const dt_result_t *result)
+{
+    *self = (admin_page_t){0};
+    msgpack_cursor_init (&self->cursor, result->body.data, result->body.bytes);
+    if (msgpack_cursor_array (&self->cursor) < 2) {
+        msgpack_cursor_fail (&self->cursor);
+    }
+    self->left = msgpack_cursor_array (&self->cursor);
+}
+
+// Begin the next item. Returns how many elements it has, 0 at the end.
+static uint32_t s_begin (admin_page_t *self)
+{
+    if (self->left == 0 || self->cursor.rc != 0) {
+        return 0;
+    }
+    self->left--;
+    return msgpack_cursor_array (&self->cursor);
+}
+
+// End an item of which so many elements were read. False: it was none.
+static bool s_end (admin_page_t *self, uint32_t elements, uint32_t read)
+{
+    if (elements < read) {
+        msgpack_cursor_fail (&self->cursor);
+    }
+    for (; elements > read && self->cursor.rc == 0; elements--) {
+        msgpack_cursor_skip (&self->cursor, DEPTH);
+    }
+    return self->cursor.rc == 0;
+}
+
+static uint64_t s_read_max (msgpack_cursor_t *cursor)
+{
+    return msgpack_cursor_take_nil (cursor) ? PROTOCOL_QUOTA_NONE : msgpack_cursor_uint (cursor);
+}
+
+static dt_bytes_t s_read_path (msgpack_cursor_t *cursor)
+{
+    const msgpack_slice_t path = msgpack_cursor_bytes (cursor);
+    return dt_bytes (path.data, path.bytes);
+}
+
+bool admin_page_next_quota (admin_page_t *self, admin_quota_t *quota)
+{
+    msgpack_cursor_t *cursor = &self->cursor;
+    uint32_t elements = s_begin (self);
+    if (elements == 0) {
+        return false;
+    }
+    quota->path = s_read_path (cursor);
+    quota->keys = msgpack_cursor_uint (cursor);
+    quota->limits.keys_max = s_read_max (cursor);
+    quota->bytes = msgpack_cursor_uint (cursor);
+    quota->limits.bytes_max = s_read_max (cursor);
+    quota->limits.warn_percent = (uint32_t) msgpack_cursor_uint_max (cursor, 100);
+    const bool has_disk = elements >= 8;
+    quota->disk = has_disk ? msgpack_cursor_uint (cursor) : 0;
+    quota->limits.disk_max = has_disk ? s_read_max (cursor) : PROTOCOL_QUOTA_NONE;
+    return s_end (self, elements, has_disk ? 8 : 6);
+}
+
+bool admin_page_next_session (admin_page_t *self, admin_session_t *session)
+{
+    msgpack_cursor_t *cursor = &self->cursor;
+    uint32_t elements = s_begin (self);
+    if (elements == 0) {
+        return false;
+    }
+    session->id = msgpack_cursor_uint (cursor);
+    session->ttl_ms = msgpack_cursor_uint (cursor);
+    session->left_ms = msgpack_cursor_uint (cursor);
+    session->owned = msgpack_cursor_uint (cursor);
+    const bool keeps = elements >= 6;
+    session->kept_bytes = keeps ? msgpack_cursor_uint (cursor) : 0;
+    session->principal =
+        keeps && !msgpack_cursor_take_nil (cursor) ? s_read_path (cursor) : dt_bytes (NULL, 0);
+    return s_end (self, elements, keeps ? 6 : 4);
+}
+
+bool admin_page_next_owned (admin_page_t *self, dt_bytes_t *path)
+{
+    if (self->left == 0 || self->cursor.rc != 0) {
+        return false;
+    }
+    self->left--;
+    *path = s_read_path (&self->cursor);
+    return self->cursor.rc == 0;
+}
+
+bool admin_page_close (admin_page_t *self)
+{
+    msgpack_cursor_t *cursor = &self->cursor;
+    if (self->left > 0) { // an item was none
+        msgpack_cursor_fail (cursor);
+    }
+    self->more = cursor->rc == 0 && !msgpack_cursor_take_nil (cursor);
+    if (self->more && msgpack_cursor_kind (cursor) == MSGPACK_KIND_BYTES) {
+        self->after_path = s_read_path (cursor);
+    } else if (self->more) {
+        self->after_number = msgpack_cursor_uint (cursor);
+    }
+    return cursor->rc == 0;
+}
+
+bool admin_session_read (const dt_result_t *result, admin_session_t *session)
+{
+    dt_session_t read;
+    dt_iterator_t paths;
+    const bool good = dt_result_session_get (result, &read, &paths);
+    if (good) {
+        *session = (admin_session_t){
+            .id = read.id, .ttl_ms = read.ttl_ms, .left_ms = read.left_ms, .owned = read.nodes};
+    }
+    return good;
+}
+
+const char *admin_quota_state (const admin_quota_t *self)
+{
+    const protocol_quota_t *limits = &self->limits;
+    if (self->keys >= limits->keys_max || self->bytes >= limits->bytes_max ||
+        self->disk >= limits->disk_max) {
+        return "full";
+    }
+    return protocol_quota_is_near (limits, self->keys, self->bytes, self->disk) ? "near" : "ok";
+}

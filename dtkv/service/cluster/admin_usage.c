@@ -1,0 +1,252 @@
+#include "dtkv/service/cluster/admin_usage.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/core/tree/dtkv_limits.h"
+#include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/cluster/admin_page.h"
+
+enum { ASK_MS = 2000, SESSIONS_PAGE = 1000 };
+
+static void s_add (admin_usage_t *self, const protocol_usage_t *usage, uint32_t node,
+                   uint32_t group)
+{
+    if ((self->count & (self->count - 1)) == 0) {
+        self->rows = dt_realloc (self->rows, (2 * self->count + 1) * sizeof *self->rows);
+    }
+    admin_usage_row_t *row = &self->rows[self->count++];
+    const msgpack_slice_t name = usage->principal;
+    *row = (admin_usage_row_t){*usage, node, group,
+                               name.bytes ? dt_memdup (name.data, name.bytes) : NULL};
+    row->usage.principal.data = row->name;
+}
+
+static void s_add_gap (admin_usage_t *self, admin_usage_gap_t gap)
+{
+    self->gaps = dt_realloc (self->gaps, (self->gaps_count + 1) * sizeof *self->gaps);
+    self->gaps[self->gaps_count++] = gap;
+}
+
+void admin_usage_deinit (admin_usage_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        free (self->rows[i].name);
+    }
+    free (self->rows);
+    free (self->gaps);
+    *self = (admin_usage_t){0};
+}
+
+static int s_compare_names (msgpack_slice_t one, msgpack_slice_t other)
+{
+    return dtkv_bytes_compare (one.data, one.bytes, other.data, other.bytes);
+}
+
+// The first row about a principal's kept replies, from a position on. NULL if there is none.
+static admin_usage_row_t *s_find_kept (admin_usage_t *self, size_t from, msgpack_slice_t principal)
+{
+    for (size_t i = from; i < self->count; i++) {
+        if (self->rows[i].usage.pool == PROTOCOL_POOL_KEPT_BYTES &&
+            s_compare_names (self->rows[i].usage.principal, principal) == 0) {
+            return &self->rows[i];
+        }
+    }
+    return NULL;
+}
+
+// A node knows the limits of kept replies but not their size. Those rows go to `kept`.
+static int s_ask_node (admin_usage_t *self, admin_usage_t *kept, dt_client_t *client, uint32_t id)
+{
+    const dt_call_options_t options = {.timeout_ms = ASK_MS};
+    dt_result_t *result = NULL;
+    int code = dt_client_admin (client, DT_ADMIN_USAGE, dt_bytes (NULL, 0), &options, &result);
+    if (code == DT_SUCCESS && result->node_id != id) {
+        code = DT_TIMEOUT; // Another node has answered in its place.
+    }
+    if (code == DT_SUCCESS) {
+        msgpack_cursor_t cursor;
+        msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+        for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && cursor.rc == 0; left--) {
+            protocol_usage_t usage;
+            protocol_usage_read (&cursor, &usage);
+            if (cursor.rc != 0 || usage.pool == PROTOCOL_POOLS) {
+                continue;
+            }
+            if (usage.pool != PROTOCOL_POOL_KEPT_BYTES) {
+                s_add (self, &usage, id, 0);
+            } else if (!s_find_kept (kept, 0, usage.principal)) {
+                s_add (kept, &usage, 0, 0);
+            }
+        }
+        code = cursor.rc == 0 ? DT_SUCCESS : DT_MALFORMED;
+    }
+    dt_result_free (&result);
+    return code;
+}
+
+static int s_visit_node (admin_usage_t *self, admin_usage_t *kept,
+                         const admin_cluster_source_t *source, const cluster_node_t *node)
+{
+    dt_limits_t limits;
+    if (dt_client_limits (source->client, &limits) == DT_SUCCESS && limits.node_id == node->id) {
+        const int code = s_ask_node (self, kept, source->client, node->id);
+        if (code != DT_TIMEOUT) {
+            return code;
+        }
+    }
+    if (!*node->service) {
+        return DT_TIMEOUT;
+    }
+    dt_client_options_t options;
+    dt_client_options_init (&options);
+    options.endpoints = node->service;
+    options.name = "usage"; // A name of its own gives it connections of its own.
+    options.connect_timeout_ms = ASK_MS;
+    dt_client_t *client = NULL;
+    int code = source->open ? source->open (source->context, &client, &options)
+                            : dt_client_open (&client, &options, NULL, 0);
+    code = code == DT_SUCCESS ? s_ask_node (self, kept, client, node->id) : DT_TIMEOUT;
+    dt_client_close (&client);
+    return code;
+}
+
+static void s_count_kept (admin_usage_t *self, size_t from, msgpack_slice_t principal,
+                          uint32_t group, uint64_t bytes)
+{
+    admin_usage_row_t *row = s_find_kept (self, from, principal);
+    if (row) {
+        row->usage.used += bytes;
+    } else {
+        s_add (self, &(protocol_usage_t){principal, PROTOCOL_POOL_KEPT_BYTES, bytes, 0, false}, 0,
+               group);
+    }
+}
+
+// The first of the group's rows, which begin at `from`, is that for all clients.
+static void s_limit_kept (admin_usage_t *self, size_t from, admin_usage_t *kept)
+{
+    const uint64_t all = DTKV_LIMITS_DEFAULT.session_all_bytes_max;
+    for (size_t i = from; i < self->count; i++) {
+        protocol_usage_t *usage = &self->rows[i].usage;
+        const uint64_t others = self->rows[from].usage.used - usage->used;
+        const uint64_t share = all - all / 4 > others ? (all - all / 4 - others) / 2 : 0;
+        const admin_usage_row_t *own = s_find_kept (kept, 0, usage->principal);
+        usage->is_own_limit = own && own->usage.limit <= share;
+        usage->limit = i == from ? all : usage->is_own_limit ? own->usage.limit : share;
+    }
+}
+
+static int s_ask_group (admin_usage_t *self, admin_usage_t *kept, dt_client_t *client, uint32_t id)
+{
+    const dt_call_options_t options = {
+        .group = id, .timeout_ms = ASK_MS, .read_mode = DT_READ_STALE};
+    const size_t from = self->count;
+    admin_page_t page = {.more = true};
+    dt_buffer_t body = {0};
+    int code = DT_SUCCESS;
+    while (code == DT_SUCCESS && page.more) {
+        dt_result_t *result = NULL;
+        dt_buffer_clear (&body);
+        admin_page_ask_sessions (&body, page.after_number, SESSIONS_PAGE);
+        code = dt_client_admin (client, DT_ADMIN_SESSION_LIST, dt_bytes (body.data, body.bytes),
+                                &options, &result);
+        if (code == DT_SUCCESS) {
+            admin_page_open (&page, result);
+            for (admin_session_t session; admin_page_next_session (&page, &session);) {
+                const msgpack_slice_t name = {session.principal.data, session.principal.bytes};
+                if (session.kept_bytes > 0) {
+                    s_count_kept (self, from, (msgpack_slice_t){0}, id, session.kept_bytes);
+                }
+                if (session.kept_bytes > 0 && name.bytes > 0) {
+                    s_count_kept (self, from, name, id, session.kept_bytes);
+                }
+            }
+            code = admin_page_close (&page) ? DT_SUCCESS : DT_MALFORMED;
+        }
+        dt_result_free (&result);
+    }
+    dt_buffer_deinit (&body);
+    s_limit_kept (self, from, kept);
+    return code;
+}
+
+static int s_compare_rows (const void *one, const void *other)
+{
+    const admin_usage_row_t *a = one;
+    const admin_usage_row_t *b = other;
+    int order = s_compare_names (a->usage.principal, b->usage.principal);
+    order = order ? order : (int) a->usage.pool - (int) b->usage.pool;
+    order = order ? order : (a->node > b->node) - (a->node < b->node);
+    return order ? order : (a->group > b->group) - (a->group < b->group);
+}
+
+static bool s_serves (const cluster_catalog_t *catalog, const cluster_node_t *node)
+{
+    return cluster_health_share (catalog, node->id).replicas > 0 ||
+           (node->state != CLUSTER_NODE_NEW && node->state != CLUSTER_NODE_REMOVED);
+}
+
+static int s_ask_all (admin_usage_t *self, const admin_cluster_source_t *source,
+                      const cluster_catalog_t *catalog)
+{
+    admin_usage_t kept = {0};
+    int code = DT_SUCCESS;
+    for (size_t i = 0; i < catalog->nodes_count && code != DT_DENIED; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        code = s_serves (catalog, node) ? s_visit_node (self, &kept, source, node) : DT_SUCCESS;
+        if (code != DT_SUCCESS) {
+            s_add_gap (self, (admin_usage_gap_t){.node = node->id, .code = code});
+        }
+    }
+    for (size_t i = 0; i < catalog->groups_count && code != DT_DENIED; i++) {
+        const cluster_group_t *group = &catalog->groups[i];
+        code = group->is_tree ? s_ask_group (self, &kept, source->client, group->id) : DT_SUCCESS;
+        if (code != DT_SUCCESS) {
+            s_add_gap (self, (admin_usage_gap_t){.group = group->id, .code = code});
+        }
+    }
+    for (size_t i = 0; i < kept.count; i++) { // A limit is shown even if nothing counts for it.
+        protocol_usage_t *usage = &kept.rows[i].usage;
+        usage->used = 0;
+        if (!s_find_kept (self, 0, usage->principal)) {
+            s_add (self, usage, 0, 0);
+        }
+    }
+    admin_usage_deinit (&kept);
+    return code == DT_DENIED ? DT_DENIED : DT_SUCCESS;
+}
+
+int admin_usage_collect (admin_usage_t *self, const admin_cluster_source_t *source)
+{
+    admin_cluster_t view = {0};
+    int code = admin_cluster_view (&view, source);
+    code = code == DT_SUCCESS ? s_ask_all (self, source, &view.catalog) : code;
+    if (code == DT_SUCCESS && !view.is_complete && self->gaps_count == 0) {
+        s_add_gap (self, (admin_usage_gap_t){.code = DT_TIMEOUT});
+    }
+    if (self->count > 0) {
+        qsort (self->rows, self->count, sizeof *self->rows, s_compare_rows);
+    }
+    admin_cluster_deinit (&view);
+    return code;
+}
+
+void admin_usage_describe_gap (const admin_usage_gap_t *gap, dt_buffer_t *text)
+{
+    const char *why = gap->code == DT_UNKNOWN_OPERATION
+                          ? "it runs an older version, which does not count usage"
+                      : gap->code == DT_UNKNOWN_GROUP ? "no node that hosts it answers"
+                      : gap->code == DT_TIMEOUT       ? "it does not answer"
+                                                      : dt_code_text (gap->code);
+    if (gap->node || gap->group) {
+        dt_buffer_printf (text, "%s %u was left out: %s", gap->node ? "node" : "group",
+                          gap->node ? gap->node : gap->group, why);
+    } else {
+        dt_buffer_printf (text, "nodes may have been left out, because not all groups of the "
+                                "cluster could be found");
+    }
+    dt_buffer_append (text, "", 1);
+}

@@ -1,0 +1,57 @@
+#include "dtkv/service/service_caller.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_escape.h"
+
+int service_fail_free (service_caller_t *self, dt_bytes_t path, int code, dt_result_t **result_p)
+{
+    const int rc = self->fail (self, path, code, *result_p);
+    dt_result_free (result_p);
+    return rc;
+}
+
+int service_refuse (service_caller_t *self, service_fault_t fault, const char *format, ...)
+{
+    char *why;
+    va_list arguments;
+    va_start (arguments, format);
+    const int bytes = vasprintf (&why, format, arguments);
+    va_end (arguments);
+    dt_assert (bytes >= 0);
+    const int rc = self->refuse (self, fault, why);
+    free (why);
+    return rc;
+}
+
+int service_refuse_reply (service_caller_t *self)
+{
+    return self->refuse (self, SERVICE_BAD_REPLY, "the node's answer could not be read");
+}
+
+static const char *s_sentence (dt_buffer_t *text, dt_bytes_t path, const char *rest)
+{
+    dt_escape (text, path.data, path.bytes, "\\");
+    dt_buffer_printf (text, " %s", rest);
+    dt_buffer_append (text, "", 1);
+    return (const char *) text->data;
+}
+
+int service_refuse_at (service_caller_t *self, service_fault_t fault, dt_bytes_t path,
+                       const char *rest)
+{
+    dt_buffer_t text = {0};
+    const int rc = self->refuse (self, fault, s_sentence (&text, path, rest));
+    dt_buffer_deinit (&text);
+    return rc;
+}
+
+void service_note_at (service_caller_t *self, dt_bytes_t path, const char *rest)
+{
+    dt_buffer_t text = {0};
+    self->note (self, s_sentence (&text, path, rest));
+    dt_buffer_deinit (&text);
+}

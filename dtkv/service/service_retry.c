@@ -1,0 +1,77 @@
+#include "dtkv/service/service_retry.h"
+
+#include <time.h>
+
+uint64_t service_now_ms (void)
+{
+    struct timespec now;
+    (void) clock_gettime (CLOCK_MONOTONIC, &now);
+    return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
+}
+
+void service_sleep (uint32_t duration_ms)
+{
+    const struct timespec pause = {duration_ms / 1000, (long) (duration_ms % 1000) * 1000000};
+    (void) nanosleep (&pause, NULL);
+}
+
+service_retry_t service_retry (uint64_t timeout_ms, uint32_t pause_ms,
+                               bool (*is_interrupted) (void))
+{
+    const uint64_t now_ms = service_now_ms ();
+    return (service_retry_t){.deadline_ms = timeout_ms > UINT64_MAX - now_ms ? UINT64_MAX
+                                                                             : now_ms + timeout_ms,
+                             .pause_ms = pause_ms,
+                             .is_interrupted = is_interrupted};
+}
+
+bool service_retry_is_over (const service_retry_t *self)
+{
+    return service_now_ms () >= self->deadline_ms ||
+           (self->is_interrupted && self->is_interrupted ());
+}
+
+bool service_retry_wait (const service_retry_t *self)
+{
+    if (service_retry_is_over (self)) {
+        return false;
+    }
+    service_sleep (self->pause_ms);
+    return true;
+}
+
+bool service_may_pass (int code)
+{
+    switch (code) {
+    case DT_INSTALL_SNAPSHOT:
+    case DT_NOT_LEADER:
+    case DT_NOT_READY:
+    case DT_BUSY:
+    case DT_TIMEOUT:
+    case DT_STOPPING:
+    case DT_DISK_FAILED:
+    case DT_SNAPSHOT_BUSY:
+    case DT_TOO_STALE:
+    case DT_CHANGE_BUSY:
+    case DT_CLOSED:
+    case DT_NO_QUORUM:
+    case DT_OUTCOME_UNKNOWN:
+        return true;
+    default:
+        return false;
+    }
+}
+
+bool service_retry_again (service_retry_t *self, int *code, const dt_result_t *result)
+{
+    self->is_in_doubt |=
+        *code == DT_OUTCOME_UNKNOWN || (result && result->outcome == DT_OUTCOME_UNCERTAIN);
+    if (!service_may_pass (*code)) {
+        return false;
+    }
+    if (service_retry_wait (self)) {
+        return true;
+    }
+    *code = self->is_in_doubt ? DT_OUTCOME_UNKNOWN : *code;
+    return false;
+}

@@ -1,0 +1,132 @@
+#include "dtkv/service/tree/document_apply.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/dt_error.h"
+#include "base/dt_hash.h"
+#include "transport/protocol/protocol_patch.h"
+
+enum { ITEM_BYTES = 6 }; // The encoding of a short item, beside its path and value.
+
+void document_apply_deinit (document_apply_t *self)
+{
+    config_value_destroy (&self->document);
+    document_changes_deinit (&self->changes);
+    document_entries_deinit (&self->stored.entries);
+    dt_buffer_deinit (&self->whole);
+}
+
+bool document_is_token (const char *text)
+{
+    return strspn (text, "0123456789abcdef") == DOCUMENT_TOKEN_DIGITS &&
+           !text[DOCUMENT_TOKEN_DIGITS];
+}
+
+static void s_make_token (document_apply_t *self)
+{
+    uint64_t hash = dt_hash64 (self->path.data, self->path.bytes, self->stored.fingerprint);
+    for (size_t i = 0; i < self->changes.item_count; i++) {
+        const dt_patch_item_t *item = &self->changes.items[i];
+        hash = dt_hash64 (item->path.data, item->path.bytes, hash + item->action);
+        hash = dt_hash64 (item->value.data, item->value.bytes, hash);
+    }
+    (void) snprintf (self->token, sizeof self->token, "%016" PRIx64, hash);
+}
+
+int document_apply_compare (document_apply_t *self)
+{
+    service_caller_t *caller = self->caller;
+    config_error_t error;
+    const int rc = document_changes_init (&self->changes, &self->stored.entries, self->document,
+                                          self->prune, caller->room, &error);
+    if (rc == DT_ERR_TOO_BIG) {
+        return service_refuse (caller, SERVICE_TOO_BIG, "the document has more than %s",
+                               caller->room->text);
+    }
+    if (rc != 0) {
+        return caller->refuse (caller, SERVICE_IN_THE_WAY, error.text);
+    }
+    s_make_token (self);
+    return 0;
+}
+
+int document_apply_check (document_apply_t *self,
+                          int (*check) (void *user, dt_bytes_t path, const document_entry_t *entry),
+                          void *user)
+{
+    const document_changes_t *changes = &self->changes;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < changes->count; i++) {
+        const document_entry_t *entry = changes->changes[i].after;
+        rc = entry
+                 ? check (user, document_whole_path (&self->whole, self->path, entry->path), entry)
+                 : 0;
+    }
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < changes->item_count; i++) {
+        bytes += ITEM_BYTES + changes->items[i].path.bytes + changes->items[i].value.bytes;
+    }
+    const uint64_t bytes_max = self->caller->limits.frame_bytes_max;
+    if (rc == 0 && (changes->item_count > PROTOCOL_PATCH_ITEMS_MAX || bytes > bytes_max)) {
+        return service_refuse (self->caller, SERVICE_TOO_BIG,
+                               "there are %zu changes with %" PRIu64 " bytes, but one atomic write "
+                               "holds at most %d changes and %" PRIu64
+                               " bytes; apply the file in parts",
+                               changes->item_count, bytes, PROTOCOL_PATCH_ITEMS_MAX, bytes_max);
+    }
+    return rc;
+}
+
+void document_apply_each (document_apply_t *self,
+                          void (*each) (void *user, dt_bytes_t path,
+                                        const document_change_t *change),
+                          void *user)
+{
+    bool has_shown = false;
+    for (int pass = 0; pass < 2 && !has_shown; pass++) {
+        for (size_t i = 0; i < self->changes.count; i++) {
+            const document_change_t *change = &self->changes.changes[i];
+            if (pass > 0 || !document_change_is_of_types (change)) {
+                const dt_bytes_t name = document_change_entry (change)->path;
+                each (user, document_whole_path (&self->whole, self->path, name), change);
+                has_shown = true;
+            }
+        }
+    }
+}
+
+int document_apply_send (document_apply_t *self, dt_bytes_t message, uint64_t *index)
+{
+    service_caller_t *caller = self->caller;
+    const dt_patch_t patch = {.items = self->changes.items,
+                              .count = self->changes.item_count,
+                              .message = message,
+                              .if_unchanged = true,
+                              .read_index = self->stored.index,
+                              .read_count = self->stored.entries.count - self->stored.foreign};
+    const dt_call_options_t options = caller->write_options (caller);
+    dt_result_t *result = NULL;
+    const int code = dt_client_patch (caller->client, self->path, &patch, &options, &result);
+    size_t item;
+    dt_bytes_t path = self->path;
+    if (dt_result_patch_failed (result, &item) && item < patch.count) {
+        path = document_whole_path (&self->whole, path, patch.items[item].path);
+    }
+    int rc = 0;
+    if (code == DT_SUCCESS) {
+        *index = result->index;
+    } else if (code == DT_CAS_MISMATCH) {
+        rc = caller->refuse (
+            caller, SERVICE_CHANGED,
+            "the subtree changed while apply ran, so nothing was written; try again");
+    } else if (code == DT_IS_TEMP_NODE) {
+        rc = caller->refuse (caller, SERVICE_IN_THE_WAY,
+                             "a temporary key or directory is in the way, so nothing was written");
+    } else {
+        rc = caller->fail (caller, path, code, result);
+    }
+    dt_result_free (&result);
+    return rc;
+}

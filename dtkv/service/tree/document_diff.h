@@ -1,0 +1,29 @@
+// document_diff - reads what became of the nodes of a subtree, page after page.
+
+#ifndef DOCUMENT_DIFF_H
+#define DOCUMENT_DIFF_H
+
+#include "dtkv/client/dt_client_versions.h"
+#include "dtkv/service/service_caller.h"
+
+// Take one difference. A result other than 0 ends the reading, and is returned.
+typedef int (document_diff_fn) (void *user, const dt_diff_item_t *item);
+
+// Read the node's history. range->to_index is set if it was 0.
+int document_diff_each (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
+                        dt_diff_range_t *range, document_diff_fn *each, void *user);
+
+// Not failures: the versions cannot answer, but the node's history may.
+enum {
+    DOCUMENT_NONE_KEPT = -1, // The path keeps no versions.
+    DOCUMENT_SOME_LOST = -2, // It does, but one that is needed is gone.
+    DOCUMENT_SKIP_LOST = -3, // Likewise, and the history cannot help. See `may_skip`.
+};
+
+// Read the kept versions, up to the present. After a negative result nothing was reported, and what
+// `each` has got must be thrown away. With `may_skip`, the caller can do without the keys whose
+// versions are gone.
+int document_diff_each_kept (service_caller_t *caller, dt_bytes_t path, dt_versions_diff_t diff,
+                             bool may_skip, document_diff_fn *each, void *user);
+
+#endif // DOCUMENT_DIFF_H

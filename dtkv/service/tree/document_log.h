@@ -1,0 +1,25 @@
+// document_log - reads the kept changes of a subtree, newest write first.
+
+#ifndef DOCUMENT_LOG_H
+#define DOCUMENT_LOG_H
+
+#include "dtkv/client/dt_client_versions.h"
+#include "dtkv/service/service_caller.h"
+
+// Set the first members, and leave the rest zero.
+typedef struct {
+    service_caller_t *caller;
+    dt_bytes_t path;
+    bool (*each) (void *user, const dt_version_t *version); // Returns false to stop.
+    void *user;
+    bool may_keep_none;          // It is no failure if the path keeps no versions.
+    dt_versions_cursor_t cursor; // Where the next page begins. It may be set between pages.
+    bool is_kept;                // The path keeps versions.
+    bool has_more;               // Another page follows, and `each` has not stopped the reading.
+    dt_result_t *result; // The last page, into which the cursor points. The caller frees it.
+} document_log_t;
+
+// Read the next page, which may be empty.
+int document_log_page (document_log_t *self);
+
+#endif // DOCUMENT_LOG_H

@@ -1,0 +1,62 @@
+// document_revert - takes a subtree back to an earlier state, or undoes one write, atomically.
+
+#ifndef DOCUMENT_REVERT_H
+#define DOCUMENT_REVERT_H
+
+#include "dtkv/client/dt_client_patch.h"
+#include "dtkv/service/service_caller.h"
+
+typedef struct document_revert document_revert_t;
+
+typedef struct {
+    dt_bytes_t path;    // Borrowed for the life of the revert.
+    dt_bytes_t message; // Likewise. It may be empty.
+    uint64_t index;
+    bool is_undo;       // Take back only the write at the index.
+    bool skips_lost;    // Leave keys as they are if their versions are gone, instead of refusing.
+    bool removes_moved; // An undo removes what the write moved in, instead of moving it back.
+    // Keep the present values for document_step_t, and refuse differences that exceed the caller's room.
+    bool keeps_values;
+} document_revert_options_t;
+
+// One operation. A key that becomes a directory, or the reverse, is a removal and a creation.
+typedef struct {
+    dt_bytes_t path;
+    bool is_directory;
+    bool has_before, has_after; // Whether it exists now, and after the revert.
+    dt_bytes_t before, after;   // The values of a key. `before` needs `keeps_values`.
+} document_step_t;
+
+document_revert_t *document_revert_new (service_caller_t *caller,
+                                        document_revert_options_t options);
+
+// Accepts NULL.
+void document_revert_destroy (document_revert_t **self_p);
+
+// Find the operations. The functions below may be called once this has succeeded.
+int document_revert_plan (document_revert_t *self);
+
+// For a dry run: refuse an undo that would fail because a directory to remove has other keys by now.
+int document_revert_check_directories (const document_revert_t *self);
+
+// Call `each` for the operations, in their order.
+void document_revert_each (const document_revert_t *self,
+                           void (*each) (void *user, const document_step_t *step), void *user);
+
+// Note the topics that differ and stay. Returns false if there are none.
+bool document_revert_say_topics (const document_revert_t *self);
+
+// Note the locks and temporary keys that differ and stay.
+void document_revert_say_temporary (const document_revert_t *self);
+
+// Note the keys that stay because of `skips_lost`. Returns false if there are none.
+bool document_revert_say_lost (const document_revert_t *self);
+
+// Check that the operations fit one write, and make it unless this is a dry run. *index is set to the index of the write, or to 0 if there was none.
+int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *index);
+
+// Note what lies outside the revert. Returns false if subtrees in other groups may have changed, or
+// if the earlier type of a key is lost.
+bool document_revert_say_rest (const document_revert_t *self);
+
+#endif // DOCUMENT_REVERT_H

@@ -1,0 +1,558 @@
+#include "dtkv/service/tree/document_revert_types.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "dtkv/client/dt_client_versions.h"
+#include "dtkv/client/mirror/client_types.h"
+#include "dtkv/config/config_keys.h"
+#include "dtkv/service/tree/document_revert_lists.h"
+
+#define NOW  UINT64_MAX
+#define LIST "." // Stands for the directory among its segments, which have no dots.
+
+// The types of one directory. The maps lead from segments to a dt_value_type_t.
+typedef struct {
+    document_revert_types_t *filter;
+    dt_bytes_t prefix;
+    json_t *before, *after, *now; // `after` is the state that the write to undo left.
+    json_t *parts;                // The modify index of each present `%types` key.
+    json_t *part_values;          // The value of each of those keys.
+    size_t written;               // The number of `%types` keys passed on.
+    dt_buffer_t path;             // Scratch space.
+    dt_result_t *result;          // Of the last request.
+    bool is_malformed;
+    bool is_trimmed; // The versions no longer have the node that was last asked for.
+    int rc;          // The first failure in passing a key on.
+} s_merge_t;
+
+static json_int_t s_find (const json_t *map, dt_bytes_t name)
+{
+    return json_integer_value (json_object_getn (map, name.data, name.bytes));
+}
+
+void document_revert_map_set (json_t **map, dt_bytes_t name, json_t *value)
+{
+    *map = *map ? *map : json_object ();
+    const int rc =
+        json_object_setn_new_nocheck (*map, name.bytes ? name.data : "", name.bytes, value);
+    dt_assert (rc == 0);
+}
+
+static dt_bytes_t s_name (void *at)
+{
+    return dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at));
+}
+
+dt_bytes_t document_revert_prefix (dt_bytes_t path)
+{
+    while (path.bytes > 0 && ((const char *) path.data)[path.bytes - 1] != '.') {
+        path.bytes--;
+    }
+    return path;
+}
+
+static dt_bytes_t s_segment (dt_bytes_t path)
+{
+    const size_t start = document_revert_prefix (path).bytes;
+    return start ? dt_bytes ((const char *) path.data + start, path.bytes - start) : path;
+}
+
+bool document_revert_is_types (dt_bytes_t path)
+{
+    return client_types_is_segment (s_segment (path));
+}
+
+static bool s_goes_back_whole (const document_revert_types_t *self, dt_bytes_t prefix)
+{
+    return prefix.bytes > 0 && s_find (self->changes, dt_bytes (prefix.data, prefix.bytes - 1));
+}
+
+static json_t *s_at (const json_t *map, dt_bytes_t name)
+{
+    return json_object_getn (map, name.bytes ? name.data : "", name.bytes);
+}
+
+// Put a value, which is consumed, into the map that `maps` has for a directory.
+static void s_set_in (json_t **maps, dt_bytes_t prefix, dt_bytes_t name, json_t *value)
+{
+    json_t *map = json_incref (s_at (*maps, prefix));
+    document_revert_map_set (&map, name, value);
+    document_revert_map_set (maps, prefix, map);
+}
+
+// Note that a path is written although its directory does not go back as a whole. `is_named` says
+// that the user has asked for it, and so must be told if its type cannot be read.
+static void s_add_child (document_revert_types_t *self, dt_bytes_t path, bool will_exist,
+                         bool is_named)
+{
+    const dt_bytes_t prefix = document_revert_prefix (path);
+    const json_t *known = s_at (self->directories, prefix);
+    if (!known || (is_named && json_is_null (known))) {
+        document_revert_map_set (&self->directories, prefix,
+                                 is_named ? json_false () : json_null ());
+    }
+    s_set_in (&self->children, prefix, s_segment (path), json_boolean (will_exist));
+}
+
+int document_revert_types_note (void *user, const dt_diff_item_t *item)
+{
+    document_revert_types_t *self = user;
+    const dt_bytes_t prefix = document_revert_prefix (item->path);
+    const bool is_top = item->path.bytes == self->path.bytes;
+    if (!is_top && document_revert_is_types (item->path) &&
+        document_revert_lost_is_in (self->lost, prefix)) {
+        document_revert_map_set (&self->directories, prefix, json_true ());
+        return 0;
+    }
+    if (self->is_undo && !is_top) {
+        const bool is_whole = s_goes_back_whole (self, prefix);
+        const bool is_newer = item->has_after && item->after.meta.modify_index > self->index;
+        if (document_revert_is_types (item->path) && (!is_whole || is_newer)) {
+            document_revert_map_set (&self->directories, prefix, json_true ());
+            return 0;
+        }
+    }
+    const bool stays_directory = item->has_before && item->has_after &&
+                                 (item->before.flags & item->after.flags & DT_NODE_DIRECTORY);
+    const bool is_part = is_top || (self->is_undo && !s_goes_back_whole (self, prefix)) ||
+                         document_revert_lost_is_in (self->lost, prefix);
+    if (is_part && !stays_directory) {
+        s_add_child (self, item->path, item->has_before, true);
+    }
+    if ((self->is_undo || is_top || self->lost->paths) && !stays_directory) {
+        document_revert_map_set (&self->changes, item->path, json_integer (item->kind));
+    }
+    self->needs_no_type |= is_top && (!item->has_before || item->before.flags & DT_NODE_DIRECTORY);
+    return self->each (self->user, item);
+}
+
+// The path of a child. A number is appended to its segment unless it is negative.
+static dt_bytes_t s_child (s_merge_t *self, dt_bytes_t segment, int64_t number)
+{
+    dt_buffer_clear (&self->path);
+    dt_buffer_append (&self->path, self->prefix.data, self->prefix.bytes);
+    dt_buffer_append (&self->path, segment.data, segment.bytes);
+    if (number >= 0) {
+        dt_buffer_printf (&self->path, "%" PRId64, number);
+    }
+    return dt_bytes (self->path.data, self->path.bytes);
+}
+
+static dt_bytes_t s_part (s_merge_t *self, size_t part)
+{
+    return s_child (self, dt_text ("%types"), part ? (int64_t) part + 1 : -1);
+}
+
+// Read a node at an index, from the versions or else the history. Returns a code of the client.
+static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *node)
+{
+    dt_client_t *client = self->filter->caller->client;
+    dt_call_options_t options = self->filter->caller->options (self->filter->caller, 0);
+    dt_iterator_t items;
+    dt_diff_item_t item;
+    *node = (dt_node_t){0};
+    dt_result_free (&self->result);
+    const int kept =
+        index == NOW ? DT_NOT_FOUND
+                     : dt_client_versions_diff (client, path, (dt_versions_diff_t){.index = index},
+                                                &options, &self->result);
+    self->is_trimmed = kept == DT_COMPACTED;
+    if (kept == DT_SUCCESS && dt_result_diff (self->result, &items, NULL)) {
+        if (dt_diff_item_next (&items, &item) && item.path.bytes == path.bytes) {
+            *node = item.before;
+            return item.has_before ? DT_SUCCESS : DT_NOT_FOUND;
+        }
+        index = NOW;
+    }
+    dt_result_free (&self->result);
+    options = self->filter->caller->options (self->filter->caller, DT_META);
+    const int code = index == NOW ? dt_client_get (client, path, &options, &self->result)
+                                  : dt_client_get_at (client, path, index, &options, &self->result);
+    self->is_malformed |= code == DT_SUCCESS && !dt_result_node (self->result, node);
+    return code == DT_PARENT_NOT_DIR ? DT_NOT_FOUND : code;
+}
+
+static void s_add_type (void *user, dt_value_type_t type, dt_bytes_t segment)
+{
+    document_revert_map_set (user, type == DT_VALUE_LIST ? dt_text (LIST) : segment,
+                             json_integer (type));
+}
+
+static int s_read (s_merge_t *self, uint64_t index, json_t **types)
+{
+    for (size_t part = 0;; part++) {
+        dt_node_t node;
+        const dt_bytes_t path = s_part (self, part);
+        const int code = s_get (self, path, index, &node);
+        if (code != DT_SUCCESS) {
+            return code == DT_NOT_FOUND ? DT_SUCCESS : code;
+        }
+        self->is_malformed |= !client_types_read (node.value, s_add_type, types);
+        if (index == NOW) {
+            document_revert_map_set (&self->parts, path,
+                                     json_integer ((json_int_t) node.meta.modify_index));
+            document_revert_map_set (
+                &self->part_values, path,
+                json_stringn_nocheck (node.value.bytes ? node.value.data : "", node.value.bytes));
+        }
+    }
+}
+
+// Pass on the next `%types` key. An empty value removes it.
+static void s_pass (s_merge_t *self, dt_bytes_t value)
+{
+    dt_diff_item_t item = {.path = s_part (self, self->written++), .has_before = value.bytes > 0};
+    item.before.value = value;
+    item.after.meta.modify_index = (uint64_t) s_find (self->parts, item.path);
+    const json_t *now = json_object_getn (self->part_values, item.path.data, item.path.bytes);
+    item.after.value = dt_bytes (json_string_value (now), json_string_length (now));
+    item.has_after = item.after.meta.modify_index > 0;
+    self->rc = self->rc ? self->rc : self->filter->each (self->filter->user, &item);
+}
+
+static int s_pass_part (void *context, const config_key_t *key, const config_value_t *value)
+{
+    s_merge_t *self = context;
+    if (!value) {
+        const bool says_list = self->written == 0 && s_find (self->now, dt_text (LIST));
+        dt_buffer_t text = {0};
+        dt_buffer_printf (&text, "{%s", says_list ? "\"list\":true," : "");
+        dt_buffer_append (&text, (const char *) key->value + 1, key->value_bytes - 1);
+        s_pass (self, dt_bytes (text.data, text.bytes));
+        dt_buffer_deinit (&text);
+    }
+    return 0;
+}
+
+// Add a key with a sample value for each name of a type, and return the names.
+static json_t *s_add_samples (const s_merge_t *self, config_builder_t *builder,
+                              dt_value_type_t type, const char *sample)
+{
+    json_t *names = json_array ();
+    for (void *at = json_object_iter (self->now); at; at = json_object_iter_next (self->now, at)) {
+        const dt_bytes_t name = s_name (at);
+        if (s_find (self->now, name) == type && name.bytes > 0 &&
+            document_revert_prefix (name).bytes == 0 && !client_types_is_segment (name)) {
+            json_array_append_new (names, json_stringn (name.data, name.bytes));
+            config_builder_add (
+                builder, &(config_key_t){name.data, name.bytes, false, sample, strlen (sample)});
+        }
+    }
+    return names;
+}
+
+// The types go through a document, so that they are spelled and split as apply does it.
+static int s_write (s_merge_t *self)
+{
+    config_builder_t *builder = config_builder_new ();
+    json_t *types =
+        json_pack ("{sosososo}", "number", s_add_samples (self, builder, DT_VALUE_NUMBER, "0"),
+                   "boolean", s_add_samples (self, builder, DT_VALUE_BOOLEAN, "true"), "null",
+                   s_add_samples (self, builder, DT_VALUE_NULL, "null"), "datetime",
+                   s_add_samples (self, builder, DT_VALUE_DATETIME, "00:00:00"));
+    char *text = json_dumps (types, JSON_COMPACT);
+    dt_assert (text);
+    config_builder_add (builder,
+                        &(config_key_t){"%types", strlen ("%types"), false, text, strlen (text)});
+    free (text);
+    json_decref (types);
+    config_value_t *document = NULL;
+    config_error_t error;
+    if (config_builder_finish (&builder, &document, &error) != 0) {
+        return service_refuse_at (self->filter->caller, SERVICE_BAD_TYPES, s_part (self, 0),
+                                  error.text);
+    }
+    (void) config_flatten (document, NULL, s_pass_part, self);
+    config_value_destroy (&document);
+    if (self->written == 0 && s_find (self->now, dt_text (LIST))) {
+        s_pass (self, dt_text ("{\"list\":true}"));
+    }
+    while (self->written < json_object_size (self->parts)) {
+        s_pass (self, dt_bytes (NULL, 0));
+    }
+    return self->rc;
+}
+
+// Give one name its earlier type, if it takes part in the revert.
+static int s_merge_name (s_merge_t *self, dt_bytes_t name, bool *has_changed)
+{
+    const document_revert_types_t *filter = self->filter;
+    const bool is_key = document_revert_prefix (name).bytes == 0;
+    const dt_bytes_t path = is_key ? s_child (self, name, -1) : self->prefix;
+    const json_int_t before = s_find (self->before, name);
+    const json_int_t after = s_find (self->after, name);
+    const json_int_t now = s_find (self->now, name);
+    const json_int_t change = s_find (filter->changes, path);
+    const bool stays = is_key ? document_revert_lost_covers (filter->lost, path)
+                              : !before && document_revert_lost_is_in (filter->lost, path);
+    if (stays || before == now || (filter->is_undo && before == after && !change)) {
+        return 0;
+    }
+    dt_node_t node = {0};
+    const int code = filter->is_undo && is_key && !change ? s_get (self, path, NOW, &node) : 0;
+    if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
+        return filter->caller->fail (filter->caller, path, code, self->result);
+    }
+    if (filter->is_undo &&
+        ((now != after && change != DT_DIFF_REMOVED) || node.meta.modify_index > filter->index)) {
+        return service_refuse_at (filter->caller, SERVICE_IN_THE_WAY, path,
+                                  "was changed again; undo the later changes first");
+    }
+    document_revert_map_set (&self->now, name, json_integer (before));
+    *has_changed = true;
+    return 0;
+}
+
+static bool s_starts_with (dt_bytes_t text, dt_bytes_t start)
+{
+    return start.bytes <= text.bytes &&
+           (start.bytes == 0 || memcmp (text.data, start.data, start.bytes) == 0);
+}
+
+static bool s_is_inside (const document_revert_types_t *filter, dt_bytes_t prefix)
+{
+    return prefix.bytes > filter->path.bytes && s_starts_with (prefix, filter->path) &&
+           ((const char *) prefix.data)[filter->path.bytes] == '.';
+}
+
+static bool s_is_parent (const document_revert_types_t *filter, dt_bytes_t prefix)
+{
+    return prefix.bytes == document_revert_prefix (filter->path).bytes &&
+           s_starts_with (filter->path, prefix);
+}
+
+static int s_merge_names (s_merge_t *self, bool *has_changed)
+{
+    int rc = 0;
+    if (s_is_parent (self->filter, self->prefix)) {
+        rc = s_merge_name (self, s_segment (self->filter->path), has_changed);
+    } else if (s_is_inside (self->filter, self->prefix)) {
+        json_t *all = json_object ();
+        (void) json_object_update (all, self->before);
+        (void) json_object_update (all, self->now);
+        for (void *at = json_object_iter (all); at && !rc; at = json_object_iter_next (all, at)) {
+            rc = s_merge_name (self, s_name (at), has_changed);
+        }
+        json_decref (all);
+    }
+    return rc;
+}
+
+// Give a name its earlier type. If the earlier types could not be read, `moved` has what is known.
+static bool s_restore (s_merge_t *self, dt_bytes_t name, bool is_read)
+{
+    const json_t *moved = s_at (self->filter->moved, self->prefix);
+    const json_int_t type = s_find (is_read ? self->before : moved, name);
+    if ((!is_read && !type) || type == s_find (self->now, name)) {
+        return false;
+    }
+    document_revert_map_set (&self->now, name, json_integer (type));
+    return true;
+}
+
+// Restore the kind of a directory that is created on the way, and the types of keys that move back.
+static bool s_restore_rest (s_merge_t *self, bool is_read)
+{
+    bool has_changed =
+        s_at (self->filter->missing, self->prefix) && s_restore (self, dt_text (LIST), is_read);
+    json_t *moved = s_at (self->filter->moved, self->prefix);
+    for (void *at = json_object_iter (moved); at; at = json_object_iter_next (moved, at)) {
+        if (document_revert_prefix (s_name (at)).bytes == 0) {
+            has_changed |= s_restore (self, s_name (at), is_read);
+        }
+    }
+    return has_changed;
+}
+
+// Whether the directory existed at the target index.
+static bool s_existed (s_merge_t *self)
+{
+    json_t *map = s_at (self->filter->children, self->prefix);
+    bool existed = self->prefix.bytes == 0;
+    for (void *at = json_object_iter (map); at; at = json_object_iter_next (map, at)) {
+        existed |= json_is_true (json_object_iter_value (at));
+    }
+    dt_node_t node;
+    return existed || (s_get (self, dt_bytes (self->prefix.data, self->prefix.bytes - 1),
+                              self->filter->index - self->filter->is_undo, &node) == DT_SUCCESS &&
+                       node.flags & DT_NODE_DIRECTORY);
+}
+
+// Merge the types, check the result, and pass it on. `is_read`: the earlier types are known.
+static int s_settle (s_merge_t *self, bool is_read)
+{
+    const document_revert_types_t *filter = self->filter;
+    const json_t *before = is_read ? self->before : s_at (filter->moved, self->prefix);
+    document_revert_directory_t directory = {.prefix = self->prefix,
+                                             .children = s_at (filter->children, self->prefix),
+                                             .was_list = s_find (before, dt_text (LIST)) != 0,
+                                             .is_list = s_find (self->now, dt_text (LIST)) != 0};
+    bool has_changed = s_restore_rest (self, is_read);
+    int rc = is_read ? s_merge_names (self, &has_changed) : 0;
+    if (rc != 0 || (!has_changed && !directory.children)) {
+        return rc;
+    }
+    directory.will_be_list = s_find (self->now, dt_text (LIST)) != 0;
+    directory.is_known =
+        directory.was_list || (is_read && directory.will_be_list && s_existed (self));
+    rc = document_revert_lists_check (filter->caller, &directory);
+    return rc == 0 && has_changed ? s_write (self) : rc;
+}
+
+static void s_deinit (s_merge_t *self)
+{
+    json_decref (self->before);
+    json_decref (self->after);
+    json_decref (self->now);
+    json_decref (self->parts);
+    json_decref (self->part_values);
+    dt_buffer_deinit (&self->path);
+    dt_result_free (&self->result);
+}
+
+// Whether a key is out of reach, so that trying again would not help.
+static bool s_is_out_of_reach (int code)
+{
+    return code == DT_COMPACTED || code == DT_DENIED;
+}
+
+// `need` is the directory's value in the filter's `directories`.
+static int s_merge (document_revert_types_t *filter, dt_bytes_t prefix, const json_t *need)
+{
+    if (document_revert_lost_is_untyped (filter->lost, prefix)) {
+        return 0;
+    }
+    const bool is_needed = json_is_true (need);
+    s_merge_t self = {.filter = filter, .prefix = prefix};
+    int code = s_read (&self, NOW, &self.now);
+    const bool has_present = code == DT_SUCCESS && !self.is_malformed;
+    code = code ? code : s_read (&self, filter->index - filter->is_undo, &self.before);
+    code = code || !filter->is_undo ? code : s_read (&self, filter->index, &self.after);
+    const bool is_read = code == DT_SUCCESS && !self.is_malformed;
+    // A directory that is only on the way needs no earlier types, unless it is created.
+    const bool is_missed =
+        !json_is_null (need) ||
+        (s_at (filter->moved, prefix) ? !has_present : s_at (filter->missing, prefix) != NULL);
+    int rc = 0;
+    if (code && (is_needed || !s_is_out_of_reach (code))) {
+        rc = filter->caller->fail (filter->caller, s_part (&self, 0), code, self.result);
+    } else if (self.is_malformed && is_needed) {
+        rc = service_refuse_at (filter->caller, SERVICE_BAD_TYPES, s_part (&self, 0),
+                                "is or was malformed; revert that key by itself");
+    } else if (code && self.is_trimmed && s_is_parent (filter, prefix) && !filter->needs_no_type) {
+        filter->has_lost_type = true;
+    } else if (!is_read && is_missed) {
+        service_note_at (filter->caller, s_part (&self, 0),
+                         "cannot be read, so any types stay as they are now");
+    }
+    rc = rc == 0 && has_present ? s_settle (&self, is_read) : rc;
+    s_deinit (&self);
+    return rc;
+}
+
+// Note the types that a move took from `source` to the directory of `target`, and likewise for the
+// directories above them. The source may have no versions, so this is all that is sure to be known.
+static int s_note_moved (document_revert_types_t *filter, dt_bytes_t source, dt_bytes_t target)
+{
+    const dt_bytes_t name = s_segment (source);
+    int rc = 0;
+    for (bool is_first = true; rc == 0 && source.bytes > 0 && target.bytes > 0; is_first = false) {
+        const dt_bytes_t prefix = document_revert_prefix (source);
+        s_merge_t self = {.filter = filter, .prefix = document_revert_prefix (target)};
+        int code = s_read (&self, filter->index - 1, &self.before);
+        code = code ? code : s_read (&self, filter->index, &self.after);
+        const bool came_along = code == DT_SUCCESS && !self.is_malformed && !self.before;
+        const json_t *types = came_along ? self.after : NULL;
+        if (is_first) {
+            s_set_in (&filter->moved, prefix, name,
+                      json_integer (s_find (types, s_segment (target))));
+        }
+        s_set_in (&filter->moved, prefix, dt_text (LIST),
+                  json_integer (s_find (types, dt_text (LIST))));
+        if (code && !s_is_out_of_reach (code)) {
+            rc = filter->caller->fail (filter->caller, s_part (&self, 0), code, self.result);
+        }
+        source.bytes = prefix.bytes - (prefix.bytes > 0);
+        target.bytes = self.prefix.bytes - (self.prefix.bytes > 0);
+        s_deinit (&self);
+    }
+    return rc;
+}
+
+int document_revert_types_move_back (document_revert_types_t *self, const dt_diff_item_t *item,
+                                     dt_bytes_t target, bool is_outermost)
+{
+    int rc = 0;
+    if (is_outermost && !document_revert_is_types (item->path)) {
+        s_add_child (self, item->path, true, false);
+        rc = s_note_moved (self, item->path, target);
+    }
+    return rc ? rc : self->each (self->user, item);
+}
+
+// If a directory is gone, writing into it creates it, which is a write into the directory above.
+static int s_note_missing (document_revert_types_t *filter, dt_bytes_t prefix)
+{
+    if (prefix.bytes == 0 || s_goes_back_whole (filter, prefix)) {
+        return 0;
+    }
+    const dt_bytes_t path = dt_bytes (prefix.data, prefix.bytes - 1);
+    s_merge_t self = {.filter = filter};
+    dt_node_t node;
+    const int code = s_get (&self, path, NOW, &node);
+    int rc = 0;
+    if (code == DT_NOT_FOUND) {
+        document_revert_map_set (&filter->missing, prefix, json_true ());
+        s_add_child (filter, path, true, false);
+    } else if (code != DT_SUCCESS && !s_is_out_of_reach (code)) {
+        rc = filter->caller->fail (filter->caller, path, code, self.result);
+    }
+    s_deinit (&self);
+    return rc;
+}
+
+// If the path is an ordinary key, its type in the directory above may differ although its value does not.
+static int s_note_top (document_revert_types_t *filter)
+{
+    s_merge_t self = {.filter = filter};
+    dt_node_t node;
+    const int code = s_get (&self, filter->path, NOW, &node);
+    int rc = 0;
+    if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
+        rc = filter->caller->fail (filter->caller, filter->path, code, self.result);
+    } else if (code == DT_SUCCESS && node.flags == 0) {
+        document_revert_map_set (&filter->directories, document_revert_prefix (filter->path),
+                                 json_false ());
+    }
+    s_deinit (&self);
+    return rc;
+}
+
+int document_revert_types_finish (document_revert_types_t *self)
+{
+    if (self->path.bytes == 0 || document_revert_is_types (self->path)) {
+        return 0;
+    }
+    int rc = s_note_top (self);
+    json_t *map = self->children; // It grows at its end meanwhile, so the loop reaches each parent.
+    for (void *at = json_object_iter (map); at && !rc; at = json_object_iter_next (map, at)) {
+        rc = s_note_missing (self, s_name (at));
+    }
+    map = self->directories;
+    for (void *at = json_object_iter (map); at && !rc; at = json_object_iter_next (map, at)) {
+        rc = s_merge (self, s_name (at), json_object_iter_value (at));
+    }
+    return rc;
+}
+
+void document_revert_types_clear (document_revert_types_t *self)
+{
+    json_decref (self->changes);
+    json_decref (self->directories);
+    json_decref (self->children);
+    json_decref (self->missing);
+    json_decref (self->moved);
+    self->changes = self->directories = self->children = self->missing = self->moved = NULL;
+}

@@ -1,0 +1,36 @@
+// document_typed_log - reads a log as document_log does, and shows each change of a type on its key.
+
+#ifndef DOCUMENT_TYPED_LOG_H
+#define DOCUMENT_TYPED_LOG_H
+
+#include <jansson.h>
+
+#include "dtkv/service/tree/document_log.h"
+#include "dtkv/service/tree/document_type_log.h"
+
+// Of the keys whose type alone one write has changed, at most so many are shown.
+enum { DOCUMENT_RETYPED_MAX = 1000 };
+
+// The names of the types are NULL unless the key's type has changed. Returns false to stop.
+typedef bool (document_typed_fn) (void *user, const dt_version_t *version, const char *before_type,
+                                  const char *after_type);
+
+// Set `each`, `user`, and the members of `log` other than its own `each` and `user`.
+typedef struct {
+    document_log_t log;
+    document_typed_fn *each;
+    void *user;
+    document_type_log_t *own; // If the path is a key: the changes of its type, which is beside it.
+    json_t *before, *after;   // The dt_value_type_t of the keys that `write` lists in `%types`.
+    dt_version_t write;       // The last write that has changed a `%types` key.
+    dt_buffer_t texts;        // Its writer's name and its message.
+    bool is_stopped;          // This page was not read to its end.
+    int rc;                   // The first failure.
+} document_typed_log_t;
+
+// As document_log_page.
+int document_typed_log_page (document_typed_log_t *self);
+
+void document_typed_log_deinit (document_typed_log_t *self);
+
+#endif // DOCUMENT_TYPED_LOG_H
