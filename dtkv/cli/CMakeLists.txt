@@ -6,14 +6,13 @@ list (APPEND tested
     cluster/dtctl_stages.c
     cluster/dtctl_trace.c
     data/dtctl_statement.c
-    data/dtctl_statement_json.c
     files/dtctl_name.c
     files/dtctl_walk.c
     run/dtctl_family.c
     run/dtctl_supervisor.c
     shell/dtctl_bash.c
     shell/dtctl_completion.c)
-dt_library (dt_ctl SOURCES ${tested} LINK dt_protocol dt_base PkgConfig::JANSSON m)
+dt_library (dt_ctl SOURCES ${tested} LINK dt_service dt_protocol dt_base PkgConfig::JANSSON m)
 
 file (GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
 list (REMOVE_ITEM sources ${tested})

@@ -48,8 +48,7 @@ bool dtctl_note_topic (dtctl_t *self, dt_bytes_t path, const char *consequence)
 
 int dtctl_check_consumer (dtctl_t *self, const char *where, dt_bytes_t name)
 {
-    if (name.bytes == 0 || name.bytes > PROTOCOL_CONSUMER_NAME_BYTES_MAX ||
-        memchr (name.data, '.', name.bytes)) {
+    if (!topic_check_name (name, &(service_problem_t){0})) {
         return dtctl_usage (self, "%s: the name of a consumer must have 1 to %d bytes and no dots",
                             where, PROTOCOL_CONSUMER_NAME_BYTES_MAX);
     }
@@ -58,8 +57,7 @@ int dtctl_check_consumer (dtctl_t *self, const char *where, dt_bytes_t name)
 
 int dtctl_check_name (dtctl_t *self, const char *where, dt_bytes_t name)
 {
-    if (name.bytes == 0 || name.bytes > PROTOCOL_TIMER_NAME_BYTES_MAX ||
-        memchr (name.data, '.', name.bytes)) {
+    if (!topic_check_name (name, &(service_problem_t){0})) {
         return dtctl_usage (self, "%s: the name must have 1 to %d bytes and no dots", where,
                             PROTOCOL_TIMER_NAME_BYTES_MAX);
     }
@@ -68,11 +66,16 @@ int dtctl_check_name (dtctl_t *self, const char *where, dt_bytes_t name)
 
 static _Thread_local bool s_was_denied;
 
+void dtctl_partitioned_note (int code)
+{
+    s_was_denied = code == DT_DENIED;
+}
+
 int dtctl_partitioned_open (dtctl_t *self, dt_bytes_t path, const dt_call_options_t *options,
                             dt_partitioned_t **topic_p, dt_result_t **result_p)
 {
     const int code = dt_partitioned_open (self->client, path, options, topic_p, result_p);
-    s_was_denied = code == DT_DENIED;
+    dtctl_partitioned_note (code);
     return code;
 }
 
@@ -106,39 +109,18 @@ int dtctl_fail_topic (dtctl_t *self, const char *action, dt_bytes_t path, bool t
     return rc;
 }
 
-// Take the last segment off a path.
-static dt_bytes_t s_pop (dt_bytes_t *path)
-{
-    const dt_bytes_t whole = *path;
-    const char *dot = whole.bytes ? memrchr (whole.data, '.', whole.bytes) : NULL;
-    path->bytes = dot ? (size_t) (dot - (const char *) whole.data) : 0;
-    return dot ? dt_bytes (dot + 1, whole.bytes - path->bytes - 1) : whole;
-}
-
-static bool s_is (dt_bytes_t name, const char *text)
-{
-    return name.bytes == strlen (text) && memcmp (name.data, text, name.bytes) == 0;
-}
-
 dtctl_topic_part_t dtctl_topic_part (dt_bytes_t top, dt_bytes_t name, const dt_node_t *node)
 {
-    const dt_bytes_t last = s_pop (name.bytes ? &name : &top);
-    const dt_bytes_t parent = s_pop (name.bytes ? &name : &top);
-    const bool is_key = !(node->flags & DT_NODE_DIRECTORY);
-    if (s_is (is_key ? parent : last, PROTOCOL_TOPIC_TIMERS)) {
-        return is_key ? (dtctl_topic_part_t){"timer", "timer show", '-'}
-                      : (dtctl_topic_part_t){"timer directory", "timer list", 'd'};
-    }
-    if (s_is (is_key ? parent : last, PROTOCOL_TOPIC_PRODUCERS)) {
-        return is_key ? (dtctl_topic_part_t){"producer", "producer list", '-'}
-                      : (dtctl_topic_part_t){"producer directory", "producer list", 'd'};
-    }
-    if (is_key && s_is (last, PROTOCOL_TOPIC_SOURCE_KEY)) {
-        return (dtctl_topic_part_t){"feed source", "topic show", '-'};
-    }
-    if (is_key && s_is (last, PROTOCOL_PARTITIONS_KEY)) {
-        return (dtctl_topic_part_t){"partition count", "topic show", '-'};
-    }
-    return is_key ? (dtctl_topic_part_t){"consumer", "topic show", 'c'}
-                  : (dtctl_topic_part_t){"topic", "read", 'q'};
+    static const dtctl_topic_part_t parts[] = {
+        [TOPIC_ITSELF] = {NULL, "read", 'q'},
+        [TOPIC_CONSUMER] = {NULL, "topic show", 'c'},
+        [TOPIC_TIMERS] = {NULL, "timer list", 'd'},
+        [TOPIC_TIMER] = {NULL, "timer show", '-'},
+        [TOPIC_PRODUCERS] = {NULL, "producer list", 'd'},
+        [TOPIC_PRODUCER] = {NULL, "producer list", '-'},
+        [TOPIC_SOURCE] = {NULL, "topic show", '-'},
+        [TOPIC_PARTITION_COUNT] = {NULL, "topic show", '-'},
+    };
+    const topic_part_t part = topic_part (top, name, node);
+    return (dtctl_topic_part_t){topic_part_names[part], parts[part].command, parts[part].letter};
 }

@@ -5,6 +5,7 @@
 
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/client/dt_client_partition.h"
+#include "dtkv/service/topic/topic_rules.h"
 
 // Describe a topic. On success, its consumers and source point into *result_p, which the caller
 // frees. If result_p is NULL, it has none. Returns 0, or an exit code after complaining.
@@ -25,6 +26,9 @@ int dtctl_check_name (dtctl_t *self, const char *where, dt_bytes_t name);
 int dtctl_partitioned_open (dtctl_t *self, dt_bytes_t path, const dt_call_options_t *options,
                             dt_partitioned_t **topic_p, dt_result_t **result_p);
 bool dtctl_partitioned_was_denied (void);
+
+// Note the code of a dt_partitioned_open that was called elsewhere.
+void dtctl_partitioned_note (int code);
 
 // Complain that the command needs one of the `count` partitions, and return the exit code.
 int dtctl_need_one_partition (dt_bytes_t path, uint32_t count, bool takes_key);

@@ -9,6 +9,7 @@
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_write_headers.h"
 #include "dtkv/console/console_page.h"
+#include "dtkv/service/service_json.h"
 
 enum {
     CONNECTIONS_BESIDE_WATCHES = 224,
@@ -135,7 +136,7 @@ static void s_answer_route (console_call_t *call)
     if (!route) {
         return;
     }
-    if (!console_path_read (&call->path, rest, &call->directory)) {
+    if (!service_path_read (&call->path, rest, &call->directory)) {
         console_refuse (call, 400, DT_INVALID_KEY,
                         "the path has invalid percent-encoding; write a percent sign as %%25");
         return;

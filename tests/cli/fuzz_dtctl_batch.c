@@ -74,7 +74,7 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
     if (dtctl_line_parse (data, bytes, 0, &words, &line, &problem, &column) == 0) {
         dt_assert (line.key_at + line.key_bytes <= words.bytes);
         dt_assert (line.value_at + line.value_bytes <= words.bytes);
-        if (line.verb != DTCTL_LINE_NOTHING) {
+        if (line.verb != TXN_NOTHING) {
             const uint8_t *key = words.data + line.key_at;
             dtctl_path_check (key, line.key_bytes, 8192, 128);
             s_check_segment (key, line.key_bytes);

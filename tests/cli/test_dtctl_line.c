@@ -28,7 +28,7 @@ static s_parsed_t s_parse (const char *text, size_t bytes)
     return result;
 }
 
-static void s_expect (const char *text, dtctl_line_verb_t verb, const char *key, size_t key_bytes,
+static void s_expect (const char *text, txn_verb_t verb, const char *key, size_t key_bytes,
                       const char *value, size_t value_bytes)
 {
     s_parsed_t parsed = s_parse (text, strlen (text));
@@ -53,9 +53,9 @@ static void s_refuse (const char *text, const char *problem, size_t column)
 
 START_TEST (verbs_take_their_words)
 {
-    s_expect ("put a.b 1", DTCTL_LINE_PUT, "a.b", 3, "1", 1);
-    s_expect ("rm a.b", DTCTL_LINE_REMOVE, "a.b", 3, "", 0);
-    s_expect (" \tget\ta.b  \r\n", DTCTL_LINE_GET, "a.b", 3, "", 0);
+    s_expect ("put a.b 1", TXN_PUT, "a.b", 3, "1", 1);
+    s_expect ("rm a.b", TXN_REMOVE, "a.b", 3, "", 0);
+    s_expect (" \tget\ta.b  \r\n", TXN_GET, "a.b", 3, "", 0);
 }
 END_TEST
 
@@ -65,7 +65,7 @@ START_TEST (empty_lines_and_comments_do_nothing)
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         s_parsed_t parsed = s_parse (lines[i], strlen (lines[i]));
         ck_assert_int_eq (parsed.rc, 0);
-        ck_assert_int_eq (parsed.line.verb, DTCTL_LINE_NOTHING);
+        ck_assert_int_eq (parsed.line.verb, TXN_NOTHING);
         ck_assert_uint_eq (parsed.words.bytes, 6);
         dt_buffer_deinit (&parsed.words);
     }
@@ -74,28 +74,28 @@ END_TEST
 
 START_TEST (a_comment_may_follow_and_a_hash_inside_a_word_is_none)
 {
-    s_expect ("put a b # c", DTCTL_LINE_PUT, "a", 1, "b", 1);
-    s_expect ("put a#x b#y", DTCTL_LINE_PUT, "a#x", 3, "b#y", 3);
-    s_expect ("put a '#'", DTCTL_LINE_PUT, "a", 1, "#", 1);
+    s_expect ("put a b # c", TXN_PUT, "a", 1, "b", 1);
+    s_expect ("put a#x b#y", TXN_PUT, "a#x", 3, "b#y", 3);
+    s_expect ("put a '#'", TXN_PUT, "a", 1, "#", 1);
 }
 END_TEST
 
 START_TEST (single_quotes_take_everything_as_it_is)
 {
-    s_expect ("put 'a b' 'c\\n \"d\"'", DTCTL_LINE_PUT, "a b", 3, "c\\n \"d\"", 7);
+    s_expect ("put 'a b' 'c\\n \"d\"'", TXN_PUT, "a b", 3, "c\\n \"d\"", 7);
 }
 END_TEST
 
 START_TEST (double_quotes_know_escapes)
 {
-    s_expect ("put k \"\\\\ \\\" \\n\\r\\t\\0\\x7f\\xFf\"", DTCTL_LINE_PUT, "k", 1,
+    s_expect ("put k \"\\\\ \\\" \\n\\r\\t\\0\\x7f\\xFf\"", TXN_PUT, "k", 1,
               "\\ \" \n\r\t\0\x7f\xff", 10);
 }
 END_TEST
 
 START_TEST (pieces_without_a_blank_between_are_one_word)
 {
-    s_expect ("put a'b c'\"d\\x20e\"f ''", DTCTL_LINE_PUT, "ab cd ef", 8, "", 0);
+    s_expect ("put a'b c'\"d\\x20e\"f ''", TXN_PUT, "ab cd ef", 8, "", 0);
 }
 END_TEST
 
@@ -124,7 +124,7 @@ START_TEST (what_only_looks_like_a_blank_or_a_quote_is_named)
     s_refuse ("put a \xe2\x80\x9ctwo words\xe2\x80\x9d", "typographic quotes", 22);
     s_expect ("put a b\xc2\xa0"
               "c",
-              DTCTL_LINE_PUT, "a", 1,
+              TXN_PUT, "a", 1,
               "b\xc2\xa0"
               "c",
               4);

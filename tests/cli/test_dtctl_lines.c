@@ -22,7 +22,6 @@ static void s_read_pieces (const char *text, size_t bytes, size_t piece, dt_buff
         size_t line_bytes;
         rc = dtctl_lines_next (&lines, &line, &line_bytes);
         if (rc == 0 && line) {
-            static const char *const verbs[] = {"", "put", "rm", "get"};
             dt_buffer_t words = {0};
             dtctl_line_t read;
             const char *problem;
@@ -30,10 +29,10 @@ static void s_read_pieces (const char *text, size_t bytes, size_t piece, dt_buff
             if (dtctl_line_parse (line, line_bytes, lines.separator, &words, &read, &problem,
                                   &column) != 0) {
                 dt_buffer_printf (out, "line %d: %s|", (int) lines.number, problem);
-            } else if (read.verb != DTCTL_LINE_NOTHING) {
-                dt_buffer_printf (out, "%s %.*s=%.*s|", verbs[read.verb], (int) read.key_bytes,
-                                  words.data + read.key_at, (int) read.value_bytes,
-                                  words.data + read.value_at);
+            } else if (read.verb != TXN_NOTHING) {
+                dt_buffer_printf (out, "%s %.*s=%.*s|", txn_verbs[read.verb].name,
+                                  (int) read.key_bytes, words.data + read.key_at,
+                                  (int) read.value_bytes, words.data + read.value_at);
             }
             dt_buffer_deinit (&words);
         } else if (rc == 0 && lines.is_complete) {

@@ -7,6 +7,7 @@
 #include "base/dt_error.h"
 #include "dtkv/cli/data/dtctl_statement.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/service/txn/txn_json.h"
 #include "tests/run_suite.h"
 
 static dtctl_statements_t s_statements;
@@ -25,13 +26,12 @@ static void s_teardown (void)
 // Read a text and write it again, a line with its section for each statement.
 static void s_expect (const char *text, const char *expected)
 {
-    static const char *const sections[] = {"if", "then", "else"};
     dt_buffer_t out = {0};
     int rc = dtctl_statements_parse (&s_statements, text, strlen (text), &s_problem);
     ck_assert_msg (rc == 0, "%s: %s", text, s_problem.problem);
-    for (size_t i = 0; i < s_statements.count; i++) {
-        dt_buffer_printf (&out, "%s ", sections[s_statements.items[i].section]);
-        dtctl_statement_write (&s_statements, &s_statements.items[i], &out);
+    for (size_t i = 0; i < s_statements.txn.count; i++) {
+        dt_buffer_printf (&out, "%s ", txn_sections[s_statements.txn.items[i].section]);
+        dtctl_statement_write (&s_statements.txn, &s_statements.txn.items[i], &out);
         dt_buffer_printf (&out, "\n");
     }
     dt_buffer_append (&out, "", 1);
@@ -136,6 +136,14 @@ START_TEST (wrong_json_is_refused)
 }
 END_TEST
 
+static int s_unhex (dt_buffer_t *out, const char *text, size_t bytes)
+{
+    json_t *string = json_stringn (text, bytes);
+    const bool is_valid = service_json_decode (out, "hex", string);
+    json_decref (string);
+    return is_valid ? 0 : DT_ERR_INVALID;
+}
+
 START_TEST (base64_and_hex_read_back)
 {
     static const char *const wrong[] = {
@@ -151,7 +159,7 @@ START_TEST (base64_and_hex_read_back)
         dt_base64_write (&text, data, bytes);
         dtctl_text_hex (&hex, data, bytes);
         ck_assert_int_eq (dt_base64_read (&back, (char *) text.data, text.bytes), 0);
-        ck_assert_int_eq (dtctl_text_unhex (&back, (char *) hex.data, hex.bytes), 0);
+        ck_assert_int_eq (s_unhex (&back, (char *) hex.data, hex.bytes), 0);
         ck_assert_uint_eq (back.bytes, 2 * bytes);
         ck_assert (bytes == 0 || memcmp (back.data, data, bytes) == 0);
         ck_assert (bytes == 0 || memcmp (back.data + bytes, data, bytes) == 0);
@@ -165,9 +173,9 @@ START_TEST (base64_and_hex_read_back)
                        "%s", wrong[i]);
         ck_assert_uint_eq (out.bytes, 0);
     }
-    ck_assert_int_eq (dtctl_text_unhex (&out, "abc", 3), DT_ERR_INVALID);
-    ck_assert_int_eq (dtctl_text_unhex (&out, "0g", 2), DT_ERR_INVALID);
-    ck_assert_int_eq (dtctl_text_unhex (&out, "g0", 2), DT_ERR_INVALID);
+    ck_assert_int_eq (s_unhex (&out, "abc", 3), DT_ERR_INVALID);
+    ck_assert_int_eq (s_unhex (&out, "0g", 2), DT_ERR_INVALID);
+    ck_assert_int_eq (s_unhex (&out, "g0", 2), DT_ERR_INVALID);
     dt_buffer_deinit (&out);
 }
 END_TEST
@@ -190,6 +198,74 @@ START_TEST (conditions_compare_in_words)
 }
 END_TEST
 
+// Turn single quotes into double ones. The text is valid until the next call.
+static const char *s_json (const char *text)
+{
+    static char json[1000];
+    snprintf (json, sizeof json, "%s", text);
+    for (char *quote = json; (quote = strchr (quote, '\''));) {
+        *quote = '"';
+    }
+    return json;
+}
+
+START_TEST (text_and_both_spellings_say_the_same)
+{
+    static const char expected[] =
+        "if position \"t\" \"c\" 2\nthen put -p --ttl=5000ms \"a.b\" \"\\x00\"\n"
+        "then renew --ttl=9ms \"a.b\"\nthen ack --token=7 --count=2 \"t\" \"q\" 3\n"
+        "then timer-move --delay=1ms \"t\" \"n\"\n"
+        "then publish --messages \"[{\\\"value\\\":null}]\" \"t\"\nelse rm --absent-ok \"a\"\n";
+    s_expect (expected, expected);
+    s_expect (s_json ("{'if': [{'path': 't/c', 'position': 2}], 'then': ["
+                      "{'do': 'put', 'path': 'a/%62', 'value': {'base64': 'AA=='}, 'ttl_ms': 5000},"
+                      "{'do': 'renew', 'path': 'a/b', 'ttl_ms': '9'},"
+                      "{'do': 'ack', 'path': 't/q', 'token': 7, 'offset': 3, 'count': 2},"
+                      "{'do': 'timer_set', 'path': 't/@timers/n', 'delay_ms': 1},"
+                      "{'do': 'publish', 'path': 't', 'messages': [{'value': null}]}],"
+                      "'else': [{'do': 'delete', 'path': 'a', 'absent_ok': true}]}"),
+              expected);
+    s_expect (
+        s_json ("{'if': [{'verb': 'position', 'path': 't', 'consumer': 'c', 'number': 2}], 'then': ["
+                "{'verb': 'put', 'path': 'a.b', 'value': {'hex': '00'}, 'ttl': '5s', 'parents': true},"
+                "{'verb': 'renew', 'path': 'a.b', 'ttl': '9ms'},"
+                "{'verb': 'ack', 'path': 't', 'consumer': 'q', 'token': 7, 'number': 3, 'count': 2},"
+                "{'verb': 'timer-move', 'path': 't', 'name': 'n', 'delay': '1ms'},"
+                "{'verb': 'publish', 'path': 't', 'messages': [{'value': null}]}],"
+                "'else': [{'verb': 'rm', 'path': 'a', 'absent_ok': true}]}"),
+        expected);
+}
+END_TEST
+
+START_TEST (fields_that_exclude_each_other_are_refused)
+{
+    s_refuse ("put --ttl 1s --keep-ttl a b", "only one of them", 1, 26);
+    s_refuse ("publish -k a --messages {} t", "give no other value or key", 1, 29);
+    s_refuse ("publish --messages [] t", "at least one message", 1, 24);
+    s_refuse ("ack t q 1", "write --token", 1, 6);
+    s_refuse (s_json ("{'then': [{'verb': 'renew', 'path': 'a', 'ttl': 5}]}"), "must be a string", 0,
+              0);
+    s_refuse (s_json ("{'then': [{'do': 'get', 'path': 'a'}, {'verb': 'get', 'path': 'a'}]}"),
+              "then, item 2: expected an object whose field", 0, 0);
+    s_refuse (s_json ("{'if': [{'path': 'a', 'exists': true}], 'then': [{'verb': 'get'}]}"),
+              "if, item 1: an item must be an object with a `verb`", 0, 0);
+}
+END_TEST
+
+START_TEST (only_dtctl_overlooks_text_beside_base64)
+{
+    json_t *root = json_loads (
+        s_json ("{'then': [{'verb': 'get', 'path': {'text': 'b', 'base64': 'YQ=='}}]}"), 0, NULL);
+    txn_reader_t reader = {.txn = &s_statements.txn, .native = TXN_SPELLING_DO};
+    ck_assert (!txn_json_read (&reader, root));
+    ck_assert_ptr_nonnull (strstr (reader.problem.text, "agree"));
+    reader.native = TXN_SPELLING_VERB;
+    ck_assert (txn_json_read (&reader, root));
+    ck_assert_mem_eq (txn_bytes (reader.txn, &reader.txn->items[0], TXN_PATH).data, "a", 1);
+    json_decref (root);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("statement");
@@ -201,6 +277,9 @@ int main (void)
     tcase_add_test (tcase, conditions_compare_in_words);
     tcase_add_test (tcase, json_says_the_same);
     tcase_add_test (tcase, wrong_json_is_refused);
+    tcase_add_test (tcase, text_and_both_spellings_say_the_same);
+    tcase_add_test (tcase, fields_that_exclude_each_other_are_refused);
+    tcase_add_test (tcase, only_dtctl_overlooks_text_beside_base64);
     tcase_add_test (tcase, base64_and_hex_read_back);
     Suite *suite = suite_create ("dtctl_statement");
     suite_add_tcase (suite, tcase);

@@ -9,6 +9,7 @@
 #include "dtkv/console/api/console_guard.h"
 #include "dtkv/console/api/console_json.h"
 #include "dtkv/console/api/console_path.h"
+#include "dtkv/service/service_json.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 
@@ -23,7 +24,7 @@ static void s_check_path (dt_bytes_t path)
         dt_assert (address.data[i] > ' ' && address.data[i] < 127);
     }
     dt_buffer_append (&address, "", 1);
-    dt_assert (console_path_read (&back, (char *) address.data, &directory));
+    dt_assert (service_path_read (&back, (char *) address.data, &directory));
     size_t ended = path.bytes && ((const char *) path.data)[path.bytes - 1] == '.';
     dt_assert (back.bytes + ended == path.bytes); // a last dot is that of a directory
     dt_assert (back.bytes == 0 || memcmp (back.data, path.data, back.bytes) == 0);
@@ -49,7 +50,7 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
     dt_buffer_t path = {0};
     bool directory;
     memcpy (text, data, bytes);
-    (void) console_path_read (&path, text, &directory);
+    (void) service_path_read (&path, text, &directory);
     s_check_path (dt_bytes (data, bytes));
     s_check_headers (text);
     json_t *key = console_json_key (dt_bytes (data, bytes), false);

@@ -8,6 +8,7 @@
 #include "dtkv/console/api/console_json.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_status.h"
+#include "dtkv/service/service_json.h"
 #include "tests/run_suite.h"
 
 // --- addresses -----------------------------------------------------------------------------------
@@ -16,7 +17,7 @@ static void s_expect_path (const char *address, const char *path, size_t bytes, 
 {
     dt_buffer_t found = {0};
     bool ended;
-    ck_assert_msg (console_path_read (&found, address, &ended), "%s", address);
+    ck_assert_msg (service_path_read (&found, address, &ended), "%s", address);
     ck_assert_msg (found.bytes == bytes && (bytes == 0 || memcmp (found.data, path, bytes) == 0),
                    "%s", address);
     ck_assert_msg (ended == directory, "%s", address);
@@ -41,7 +42,7 @@ START_TEST (a_percent_sign_needs_two_digits)
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
         dt_buffer_t path = {0};
         bool directory;
-        ck_assert_msg (!console_path_read (&path, wrong[i], &directory), "%s", wrong[i]);
+        ck_assert_msg (!service_path_read (&path, wrong[i], &directory), "%s", wrong[i]);
         dt_buffer_deinit (&path);
     }
 }

@@ -44,12 +44,6 @@ typedef struct {
     bool doubted;      // it was said that a line could be read in another way
 } s_batch_t;
 
-static const char *s_verb_name (dtctl_line_verb_t verb)
-{
-    static const char *const names[] = {"nothing", "put", "rm", "get"};
-    return names[verb];
-}
-
 static dt_bytes_t s_key (const s_batch_t *self, const dtctl_line_t *line)
 {
     return dt_bytes (self->words.data + line->key_at, line->key_bytes);
@@ -68,7 +62,7 @@ static void s_print (s_batch_t *self, size_t i, const dt_batch_item_t *item)
     bool success = dt_code_is_success (item->code);
     bool value = success && item->has_node && item->node.has_value;
     dtctl_output_simple (out, "%" PRIu64 "\t%s\t", self->numbers[i],
-                         s_verb_name (self->lines[i].verb));
+                         txn_verbs[self->lines[i].verb].name);
     dtctl_output_simple_bytes (out, key.data, key.bytes);
     dtctl_output_simple (out, "\t%s", dt_code_name (item->code));
     if (value) {
@@ -79,7 +73,7 @@ static void s_print (s_batch_t *self, size_t i, const dt_batch_item_t *item)
 
     dtctl_output_begin (out);
     dtctl_output_number (out, "line", self->numbers[i]);
-    dtctl_output_text (out, "verb", s_verb_name (self->lines[i].verb));
+    dtctl_output_text (out, "verb", txn_verbs[self->lines[i].verb].name);
     dtctl_output_bytes (out, "key", key.data, key.bytes);
     dtctl_output_text (out, "result", dt_code_name (item->code));
     if (value) {
@@ -105,11 +99,11 @@ static int s_call (s_batch_t *self, size_t first, size_t count, dt_result_t **re
     uint32_t flags = (self->atomic ? DT_ATOMIC : 0u) |
                      (dtctl_args_has (&dtctl->args, "parents") ? DT_PARENTS : 0u);
     const dtctl_line_t *lines = self->lines + first;
-    dtctl_line_verb_t verb = lines[0].verb;
-    dt_call_options_t options = verb == DTCTL_LINE_GET ? dtctl_call_options (dtctl, flags)
+    txn_verb_t verb = lines[0].verb;
+    dt_call_options_t options = verb == TXN_GET ? dtctl_call_options (dtctl, flags)
                                                        : dtctl_write_options (dtctl, flags);
     int code;
-    if (verb == DTCTL_LINE_PUT) {
+    if (verb == TXN_PUT) {
         dt_pair_t *pairs = dt_malloc (count * sizeof *pairs);
         for (size_t i = 0; i < count; i++) {
             pairs[i] = (dt_pair_t){s_key (self, &lines[i]), s_value (self, &lines[i])};
@@ -122,8 +116,8 @@ static int s_call (s_batch_t *self, size_t first, size_t count, dt_result_t **re
     for (size_t i = 0; i < count; i++) {
         paths[i] = s_key (self, &lines[i]);
     }
-    options.flags &= verb == DTCTL_LINE_GET ? 0u : (uint32_t) DT_ATOMIC;
-    code = verb == DTCTL_LINE_GET
+    options.flags &= verb == TXN_GET ? 0u : (uint32_t) DT_ATOMIC;
+    code = verb == TXN_GET
                ? dt_client_gather (dtctl->client, paths, count, &options, &parts, result_p)
                : dt_client_batch_remove (dtctl->client, paths, count, &options, result_p);
     free (paths);
@@ -133,7 +127,7 @@ static int s_call (s_batch_t *self, size_t first, size_t count, dt_result_t **re
 
 static int s_fail_answer (const s_batch_t *self, size_t first, const char *action)
 {
-    return self->lines[first].verb == DTCTL_LINE_GET ? dtctl_fail_answer (action)
+    return self->lines[first].verb == TXN_GET ? dtctl_fail_answer (action)
                                                      : dtctl_fail_written (action);
 }
 
@@ -166,7 +160,7 @@ static int s_send (s_batch_t *self, size_t first, size_t count)
         rc = s_fail_answer (self, first, action);
     } else {
         rc = dtctl_fail (action, dt_bytes (NULL, 0), code, result);
-        self->dtctl->read_failed = self->lines[first].verb == DTCTL_LINE_GET;
+        self->dtctl->read_failed = self->lines[first].verb == TXN_GET;
     }
     dt_result_free (&result);
     return rc;
@@ -187,26 +181,26 @@ static int s_check (s_batch_t *self, const dtctl_line_t *line, uint64_t number)
 {
     char where[32];
     snprintf (where, sizeof where, "line %" PRIu64, number);
-    bool get = line->verb == DTCTL_LINE_GET;
+    bool get = line->verb == TXN_GET;
     int rc = dtctl_check_key (self->dtctl, where, s_key (self, line), get);
     return rc ? rc : dtctl_check_value (self->dtctl, where, s_value (self, line));
 }
 
 // True if another line still fits into the run.
-static bool s_fits (const s_batch_t *self, dtctl_line_verb_t verb, size_t bytes)
+static bool s_fits (const s_batch_t *self, txn_verb_t verb, size_t bytes)
 {
     return self->count == 0 ||
            (self->lines[0].verb == verb && self->count < self->items_max &&
             self->words.bytes + bytes + (self->count + 1) * S_ITEM_OVERHEAD <= self->bytes_max);
 }
 
-static int s_refuse_atomic (s_batch_t *self, dtctl_line_verb_t verb, uint64_t number)
+static int s_refuse_atomic (s_batch_t *self, txn_verb_t verb, uint64_t number)
 {
     if (self->lines[0].verb != verb) {
         return dtctl_usage (self->dtctl,
                             "line %" PRIu64 ": an atomic batch must contain only puts or only "
                             "removals, and this batch began with %s",
-                            number, s_verb_name (self->lines[0].verb));
+                            number, txn_verbs[self->lines[0].verb].name);
     }
     dtctl_complain ("line %" PRIu64 ": an atomic batch can contain at most %" PRIu64
                     " operations and %" PRIu64 " bytes",
@@ -240,14 +234,14 @@ static int s_take (s_batch_t *self, const char *text, size_t bytes, uint64_t num
         return dtctl_usage (self->dtctl, "line %" PRIu64 ", column %zu: %s", number, column,
                             problem);
     }
-    if (line.verb != DTCTL_LINE_NOTHING && !s_fits (self, line.verb, words.bytes)) {
+    if (line.verb != TXN_NOTHING && !s_fits (self, line.verb, words.bytes)) {
         rc = self->atomic ? s_refuse_atomic (self, line.verb, number) : s_flush (self);
     }
-    if (rc == 0 && line.verb == DTCTL_LINE_GET && self->atomic) {
+    if (rc == 0 && line.verb == TXN_GET && self->atomic) {
         rc = dtctl_usage (self->dtctl, "line %" PRIu64 ": an atomic batch cannot contain get",
                           number);
     }
-    if (rc == 0 && line.verb != DTCTL_LINE_NOTHING) {
+    if (rc == 0 && line.verb != TXN_NOTHING) {
         size_t at = self->words.bytes;
         dt_buffer_append (&self->words, words.data, words.bytes);
         line.key_at += at;

@@ -2,128 +2,99 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "base/dt_memory.h"
 #include "dtkv/cli/text/dtctl_lines.h"
-#include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_row.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cli/text/dtctl_words.h"
+#include "dtkv/service/topic/topic_rules.h"
+#include "dtkv/service/txn/txn_json.h"
 
+#define S_UNKNOWN_FLAG                                                                             \
+    "unknown flag for this statement; if this is a key that begins with a hyphen, put it in quotes"
+#define S_ONE_DUE "give only one --delay or --at"
+#define S_ONE_KEY "a message has only one key"
+#define S_ONCE    "this flag is given twice"
+
+// In the order in which they are written. A field's first name is its usual one.
 static const struct {
     const char *name;
-    dtctl_verb_needs_t needs;
-} s_verbs[DTCTL_VERBS] = {
-    [DTCTL_IF_EXISTS] = {"exists", {0}},
-    [DTCTL_IF_ABSENT] = {"absent", {0}},
-    [DTCTL_IF_VALUE] = {"value", {.value = true, .compares = true}},
-    [DTCTL_IF_VERSION] = {"version", {.number = true, .compares = true}},
-    [DTCTL_IF_INDEX] = {"index", {.number = true, .compares = true}},
-    [DTCTL_IF_CREATE_INDEX] = {"create-index", {.number = true, .compares = true}},
-    [DTCTL_IF_CHILD_VERSION] = {"child-version", {.number = true}},
-    [DTCTL_IF_OWNER] = {"owner", {.number = true, .compares = true}},
-    [DTCTL_IF_TOPIC_END] = {"topic-end", {.number = true}},
-    [DTCTL_IF_POSITION] = {"position", {.value = true, .number = true, .consumer = true}},
-    [DTCTL_IF_LOCK] = {"lock", {.number = true}},
-    [DTCTL_DO_GET] = {"get", {0}},
-    [DTCTL_DO_LIST] = {"ls", {.recursive = true}},
-    [DTCTL_DO_PUT] = {"put", {.value = true, .parents = true, .previous = true, .attach = true}},
-    [DTCTL_DO_REMOVE] = {"rm", {.recursive = true, .previous = true}},
-    [DTCTL_DO_MKDIR] = {"mkdir", {.parents = true}},
-    [DTCTL_DO_MOVE] = {"mv", {.value = true, .parents = true}},
-    [DTCTL_DO_INCREMENT] = {"incr", {.number = true, .number_optional = true, .parents = true}},
-    [DTCTL_DO_PUBLISH] = {"publish", {.value = true, .due = true, .key = true}},
-    [DTCTL_DO_TIMER_SET] =
-        {"timer-set",
-         {.value = true, .timer = true, .due = true, .key = true, .keep_existing = true}},
-    [DTCTL_DO_TIMER_MOVE] = {"timer-move", {.timer = true, .due = true, .key = true}},
-    [DTCTL_DO_TIMER_CANCEL] = {"timer-cancel", {.timer = true, .key = true}},
-    [DTCTL_DO_POSITION] = {"position", {.value = true, .number = true, .consumer = true}},
+    txn_field_t field;
+    const char *wrong; // What to say about an invalid value,
+    const char *twice; // and about a second one. NULL: the last one counts.
+} s_flags[] = {
+    {"-p", TXN_PARENTS, NULL, NULL},
+    {"-r", TXN_RECURSIVE, NULL, NULL},
+    {"-R", TXN_RECURSIVE, NULL, NULL},
+    {"--previous", TXN_PREVIOUS, NULL, NULL},
+    {"--children", TXN_CHILDREN, NULL, NULL},
+    {"--absent-ok", TXN_ABSENT_OK, NULL, NULL},
+    {"--keep-ttl", TXN_KEEP_TTL, NULL, NULL},
+    {"--attach", TXN_ATTACH, NULL, NULL},
+    {"--ttl", TXN_TTL, "--ttl needs " TOPIC_DELAY_FORM ", and not 0", S_ONCE},
+    {"--token", TXN_TOKEN, "--token needs the token of a take", S_ONCE},
+    {"--count", TXN_COUNT, "--count needs a number from 1 to 1000", S_ONCE},
+    {"--topic-id", TXN_TOPIC_ID, "--topic-id needs a topic's id", S_ONCE},
+    {"--at", TXN_AT, "--at needs " TOPIC_AT_FORM, S_ONE_DUE},
+    {"--delay", TXN_DELAY, "--delay needs " TOPIC_DELAY_FORM, S_ONE_DUE},
+    {"-k", TXN_KEY, NULL, S_ONE_KEY},
+    {"--message-key", TXN_KEY, NULL, S_ONE_KEY},
+    {"--messages", TXN_MESSAGES, NULL, S_ONCE},
+    {"--keep-existing", TXN_KEEP_EXISTING, NULL, NULL},
 };
-
-const char *dtctl_verb_name (dtctl_verb_t verb)
-{
-    return s_verbs[verb].name;
-}
-
-dtctl_verb_needs_t dtctl_verb_needs (dtctl_verb_t verb)
-{
-    return s_verbs[verb].needs;
-}
-
-dtctl_verb_t dtctl_verb_find (const char *name, size_t bytes, dtctl_section_t section)
-{
-    size_t verb = 0;
-    while (verb < DTCTL_VERBS && !dtctl_text_is_name (name, bytes, s_verbs[verb].name)) {
-        verb++;
-    }
-    const bool sets_position = verb == DTCTL_IF_POSITION && section != DTCTL_SECTION_IF;
-    return sets_position ? DTCTL_DO_POSITION : (dtctl_verb_t) verb;
-}
-
-static const char *const s_relations[DTCTL_RELATIONS] = {"", "=", "!=", "<", ">"};
-
-const char *dtctl_relation_name (dtctl_relation_t relation)
-{
-    return s_relations[relation];
-}
-
-dtctl_relation_t dtctl_relation_find (const char *name, size_t bytes)
-{
-    size_t relation = DTCTL_EQUAL;
-    while (relation < DTCTL_RELATIONS && !(strlen (s_relations[relation]) == bytes &&
-                                           memcmp (s_relations[relation], name, bytes) == 0)) {
-        relation++;
-    }
-    return (dtctl_relation_t) relation;
-}
 
 void dtctl_statements_init (dtctl_statements_t *self)
 {
-    *self = (dtctl_statements_t){.section = DTCTL_SECTION_THEN};
+    *self = (dtctl_statements_t){.txn.keeps_text = true, .section = TXN_THEN};
 }
 
 void dtctl_statements_deinit (dtctl_statements_t *self)
 {
-    free (self->items);
-    dt_buffer_deinit (&self->words);
+    txn_deinit (&self->txn);
     dtctl_statements_init (self);
 }
 
-bool dtctl_statements_add (dtctl_statements_t *self, const dtctl_statement_t *item)
+static dt_bytes_t s_bytes (const dtctl_words_t *words, const dtctl_word_t *word)
 {
-    if (self->count == DTCTL_STATEMENTS_MAX) {
-        return false;
-    }
-    if (self->count == self->capacity) {
-        self->capacity = self->capacity ? 2 * self->capacity : 16;
-        self->items = dt_realloc (self->items, self->capacity * sizeof *self->items);
-    }
-    self->items[self->count++] = *item;
+    return dt_bytes (words->out->data + word->at, word->bytes);
+}
+
+static bool s_keep (const dtctl_word_t *word, txn_statement_t *item, txn_field_t field)
+{
+    txn_set (item, field, word->at);
+    item->bytes[field] = word->bytes;
     return true;
+}
+
+static bool s_fail_at (dtctl_words_t *words, const dtctl_word_t *word, const char *problem)
+{
+    words->place = word->written;
+    return dtctl_words_fail (words, problem);
+}
+
+// A word is missing, unless the words already have a problem.
+static bool s_miss (dtctl_words_t *words, const char *problem)
+{
+    return !words->problem && dtctl_words_fail (words, problem);
 }
 
 // Begin a section if the word names one. False with a problem if it is out of order.
 static bool s_take_section (dtctl_statements_t *self, dtctl_words_t *words,
                             const dtctl_word_t *word, bool *taken)
 {
-    static const char *const names[] = {"if", "then", "else"};
     *taken = false;
-    for (unsigned i = 0; i < 3; i++) {
-        if (word->bare && dtctl_text_is_name (words->out->data + word->at, word->bytes, names[i])) {
+    for (txn_section_t section = TXN_IF; section < TXN_SECTIONS; section++) {
+        if (word->bare && txn_is_name (s_bytes (words, word), txn_sections[section])) {
             *taken = true;
-            dtctl_section_t section = (dtctl_section_t) i;
-            bool begun = self->section == DTCTL_SECTION_THEN && self->count == 0;
-            if (section < self->section && !(begun && section == DTCTL_SECTION_IF)) {
-                words->place = word->written;
-                return dtctl_words_fail (
-                    words, "sections are out of order: write `if` first, then `then`, then `else`");
+            bool begun = self->section == TXN_THEN && self->txn.count == 0;
+            if (section < self->section && !(begun && section == TXN_IF)) {
+                return s_fail_at (
+                    words, word, "sections are out of order: write `if` first, then `then`, then `else`");
             }
             self->section = section;
-            self->has_else |= section == DTCTL_SECTION_ELSE;
+            self->txn.has_else |= section == TXN_ELSE;
             return true;
         }
     }
@@ -131,43 +102,25 @@ static bool s_take_section (dtctl_statements_t *self, dtctl_words_t *words,
 }
 
 static bool s_take_verb (dtctl_statements_t *self, dtctl_words_t *words, const dtctl_word_t *word,
-                         dtctl_statement_t *item)
+                         txn_statement_t *item)
 {
-    item->verb = dtctl_verb_find ((char *) words->out->data + word->at, word->bytes, self->section);
+    item->verb = txn_find (s_bytes (words, word), self->section);
     item->section = self->section;
-    bool conditions = self->section == DTCTL_SECTION_IF;
+    bool conditions = self->section == TXN_IF;
     const char *problem = NULL;
-    if (word->bytes == 0 || item->verb == DTCTL_VERBS) {
+    if (item->verb == TXN_NOTHING) {
         problem = conditions ? "unknown condition; use exists, absent, value, version, index, "
                                "create-index, child-version, owner, lock, topic-end or position"
-                             : "unknown operation; use get, ls, put, rm, mkdir, mv, incr, publish, "
-                               "position, timer-set, timer-move or timer-cancel";
-    } else if (conditions && !dtctl_verb_is_condition (item->verb)) {
+                             : "unknown operation; use get, ls, put, rm, mkdir, mv, incr, renew, "
+                               "publish, position, ack, timer-set, timer-move or timer-cancel";
+    } else if (conditions && !txn_suits (item->verb, TXN_IF)) {
         problem =
             "an operation is not allowed in the `if` section; write `then` before the operation";
-    } else if (!conditions && dtctl_verb_is_condition (item->verb)) {
+    } else if (!txn_suits (item->verb, item->section)) {
         problem = "a condition is not allowed in a `then` or `else` section; write conditions "
                   "after `if` and before `then`";
     }
-    if (problem) {
-        words->place = word->written;
-        return dtctl_words_fail (words, problem);
-    }
-    return true;
-}
-
-// --attach=SESSION
-static bool s_take_attach (dtctl_words_t *words, const dtctl_word_t *word, dtctl_statement_t *item)
-{
-    static const char name[] = "--attach=";
-    const size_t begun = sizeof name - 1;
-    char text[32] = "";
-    if (word->bytes <= begun || word->bytes - begun >= sizeof text ||
-        memcmp (words->out->data + word->at, name, begun) != 0) {
-        return false;
-    }
-    memcpy (text, words->out->data + word->at + begun, word->bytes - begun);
-    return dtctl_parse_number (text, UINT64_MAX, &item->attach) == 0 && item->attach > 0;
+    return !problem || s_fail_at (words, word, problem);
 }
 
 // Whether the word is this flag. Its value follows = or is the next word. If it is missing, the
@@ -184,109 +137,68 @@ static bool s_is_flag (dtctl_words_t *words, const dtctl_word_t *word, const cha
         *value = (dtctl_word_t){word->at + bytes + 1, word->bytes - bytes - 1, true, word->written};
         return text[bytes] == '=';
     }
-    if (!dtctl_words_next_value (words, value) && !words->problem) {
-        (void) dtctl_words_fail (words, "the flag's value is missing");
+    if (!dtctl_words_next_value (words, value)) {
+        (void) s_miss (words, "the flag's value is missing");
     }
-    return true;
-}
-
-static bool s_take_due (dtctl_words_t *words, const dtctl_word_t *value, bool is_time,
-                        dtctl_statement_t *item)
-{
-    if (item->due.is_given) {
-        return dtctl_words_fail (words, "give only one --delay or --at");
-    }
-    return dtctl_parse_due (dt_bytes (words->out->data + value->at, value->bytes), is_time,
-                            &item->due) == 0 ||
-           dtctl_words_fail (words, is_time ? "--at needs " DTCTL_AT_FORM
-                                            : "--delay needs " DTCTL_DELAY_FORM);
-}
-
-static bool s_take_key (dtctl_words_t *words, const dtctl_word_t *value, dtctl_statement_t *item)
-{
-    if (item->has_key) {
-        return dtctl_words_fail (words, "a message has only one key");
-    }
-    item->has_key = true;
-    item->key_at = value->at;
-    item->key_bytes = value->bytes;
     return true;
 }
 
 // Take a flag. False with a problem if the verb has no such flag.
-static bool s_take_flag (dtctl_words_t *words, const dtctl_word_t *word, dtctl_statement_t *item)
+static bool s_take_flag (dtctl_words_t *words, const dtctl_word_t *word, txn_statement_t *item)
 {
-    dtctl_verb_needs_t needs = dtctl_verb_needs (item->verb);
-    dtctl_word_t value = {0};
-    const bool is_time = needs.due && s_is_flag (words, word, "--at", &value);
-    if (is_time || (needs.due && s_is_flag (words, word, "--delay", &value))) {
-        return !words->problem && s_take_due (words, &value, is_time, item);
+    for (size_t i = 0; i < sizeof s_flags / sizeof *s_flags; i++) {
+        const txn_field_t field = s_flags[i].field;
+        const uint32_t rivals = TXN_BIT (field) & TXN_DUE ? TXN_DUE : TXN_BIT (field);
+        dtctl_word_t value = {0};
+        if (!txn_takes (item, field) ||
+            !(field >= TXN_PARENTS ? dtctl_words_is (words, word, s_flags[i].name)
+                                   : s_is_flag (words, word, s_flags[i].name, &value))) {
+            continue;
+        }
+        if (words->problem || (s_flags[i].twice && item->given & rivals)) {
+            return s_miss (words, s_flags[i].twice);
+        }
+        if (field >= TXN_PARENTS) {
+            txn_set (item, field, true);
+            return true;
+        }
+        if (field < TXN_NUMBER ? s_keep (&value, item, field)
+                               : txn_set_text (item, field, s_bytes (words, &value))) {
+            return true;
+        }
+        if (s_flags[i].wrong) {
+            return dtctl_words_fail (words, s_flags[i].wrong);
+        }
     }
-    if (needs.key && (s_is_flag (words, word, "-k", &value) ||
-                      s_is_flag (words, word, "--message-key", &value))) {
-        return !words->problem && s_take_key (words, &value, item);
-    }
-    if (needs.keep_existing && dtctl_words_is (words, word, "--keep-existing")) {
-        item->keep_existing = true;
-    } else if (needs.parents && dtctl_words_is (words, word, "-p")) {
-        item->parents = true;
-    } else if (needs.recursive &&
-               (dtctl_words_is (words, word, "-r") || dtctl_words_is (words, word, "-R"))) {
-        item->recursive = true;
-    } else if (needs.previous && dtctl_words_is (words, word, "--previous")) {
-        item->previous = true;
-    } else if (needs.compares && dtctl_words_is (words, word, "--children")) {
-        item->children = true;
-    } else if (!needs.attach || !s_take_attach (words, word, item)) {
-        words->place = word->written;
-        return dtctl_words_fail (words, "unknown flag for this statement; if this is a key that "
-                                        "begins with a hyphen, put it in quotes");
-    }
-    return true;
+    return s_fail_at (words, word, S_UNKNOWN_FLAG);
 }
 
 // Take the flags and the path behind them.
-static bool s_take_path (dtctl_words_t *words, dtctl_statement_t *item)
+static bool s_take_path (dtctl_words_t *words, txn_statement_t *item)
 {
     dtctl_word_t word;
     while (dtctl_words_next (words, &word)) {
         if (!word.bare || word.bytes < 2 || words->out->data[word.at] != '-') {
-            item->path_at = word.at;
-            item->path_bytes = word.bytes;
-            return true;
+            return s_keep (&word, item, TXN_PATH);
         }
         if (!s_take_flag (words, &word, item)) {
             return false;
         }
     }
-    return words->problem ? false : dtctl_words_fail (words, "the path is missing");
-}
-
-// Read a decimal number with a sign.
-static bool s_signed (const char *text, uint64_t *number)
-{
-    bool negative = text[0] == '-';
-    uint64_t size;
-    if (dtctl_parse_number (text + (negative || text[0] == '+'), (uint64_t) INT64_MAX + negative,
-                            &size) != 0) {
-        return false;
-    }
-    *number = negative ? 0 - size : size;
-    return true;
+    return s_miss (words, "the path is missing");
 }
 
 // A relation has something behind it; alone the word is what is compared with.
-static void s_take_relation (dtctl_words_t *words, dtctl_statement_t *item)
+static void s_take_relation (dtctl_words_t *words, txn_statement_t *item)
 {
     const dtctl_words_t before = *words;
     const size_t bytes = words->out->bytes;
     dtctl_word_t word;
     if (dtctl_words_next (words, &word) && word.bare) {
-        const dtctl_relation_t relation =
-            dtctl_relation_find ((const char *) words->out->data + word.at, word.bytes);
         dtctl_words_t behind = *words;
-        if (relation < DTCTL_RELATIONS && dtctl_words_next_value (&behind, &word)) {
-            item->relation = relation;
+        dtctl_word_t operand;
+        if (dtctl_words_next_value (&behind, &operand) &&
+            txn_set_text (item, TXN_RELATION, s_bytes (words, &word))) {
             words->out->bytes = bytes;
             return;
         }
@@ -295,77 +207,52 @@ static void s_take_relation (dtctl_words_t *words, dtctl_statement_t *item)
     words->out->bytes = bytes;
 }
 
-static bool s_take_number (dtctl_words_t *words, dtctl_statement_t *item)
+static bool s_take_number (dtctl_words_t *words, txn_statement_t *item)
 {
-    dtctl_verb_needs_t needs = dtctl_verb_needs (item->verb);
+    const bool is_delta = txn_takes (item, TXN_DELTA);
     dtctl_word_t word;
     if (!dtctl_words_next (words, &word)) {
-        if (words->problem) {
-            return false;
-        }
-        item->number = 1;
-        return needs.number_optional || dtctl_words_fail (words, "the number is missing");
+        return is_delta ? !words->problem : s_miss (words, "the number is missing");
     }
-    char text[32] = "";
-    bool good = word.bytes > 0 && word.bytes < sizeof text &&
-                !memchr (words->out->data + word.at, 0, word.bytes);
-    if (good) {
-        memcpy (text, words->out->data + word.at, word.bytes);
-        good = needs.number_optional ? s_signed (text, &item->number)
-                                     : dtctl_parse_number (text, UINT64_MAX, &item->number) == 0;
-    }
-    if (!good) {
-        words->place = word.written;
-        return dtctl_words_fail (words, needs.number_optional
-                                            ? "this is not a signed 64-bit integer"
-                                            : "this is not an unsigned 64-bit integer");
+    if (!txn_set_text (item, is_delta ? TXN_DELTA : TXN_NUMBER, s_bytes (words, &word))) {
+        return s_fail_at (words, &word,
+                          is_delta ? "this is not a signed 64-bit integer"
+                                   : "this is not an unsigned 64-bit integer");
     }
     words->out->bytes = word.at;
     return true;
 }
 
-static bool s_take_value (dtctl_words_t *words, dtctl_statement_t *item)
+// Take what stands behind the path.
+static bool s_take_operands (dtctl_words_t *words, txn_statement_t *item)
 {
     dtctl_word_t word;
-    if (!dtctl_words_next_value (words, &word)) {
-        return words->problem
-                   ? false
-                   : dtctl_words_fail (words,
-                                       item->verb == DTCTL_DO_MOVE
-                                           ? "the destination path is missing"
-                                           : "the value is missing; write '' for an empty value");
+    if (txn_takes (item, TXN_RELATION)) {
+        s_take_relation (words, item);
     }
-    item->value_at = word.at;
-    item->value_bytes = word.bytes;
-    return true;
-}
-
-static bool s_take_timer (dtctl_words_t *words, dtctl_statement_t *item)
-{
-    dtctl_word_t word;
-    if (dtctl_verb_needs (item->verb).due && !item->due.is_given) {
-        return dtctl_words_fail (words, "write --delay or --at before the topic's path");
+    if (txn_lacks (item, TXN_NAME) &&
+        !(dtctl_words_next (words, &word) && s_keep (&word, item, TXN_NAME))) {
+        return s_miss (words, "the timer's name is missing");
     }
-    if (!dtctl_words_next (words, &word)) {
-        return !words->problem && dtctl_words_fail (words, "the timer's name is missing");
+    for (txn_field_t field = TXN_TO; field <= TXN_VALUE; field++) {
+        if (txn_lacks (item, field) &&
+            !(dtctl_words_next_value (words, &word) && s_keep (&word, item, field))) {
+            return s_miss (words, field == TXN_TO
+                                      ? "the destination path is missing"
+                                      : "the value is missing; write '' for an empty value");
+        }
     }
-    item->name_at = word.at;
-    item->name_bytes = word.bytes;
-    return true;
-}
-
-static bool s_take_end (dtctl_words_t *words)
-{
-    dtctl_word_t word;
-    if (dtctl_words_next (words, &word)) {
-        words->place = word.written;
-        return dtctl_words_fail (words, "too many words; quote text that contains spaces");
+    if ((txn_takes (item, TXN_NUMBER) || txn_takes (item, TXN_DELTA)) &&
+        !s_take_number (words, item)) {
+        return false;
     }
-    return !words->problem;
+    return dtctl_words_next (words, &word)
+               ? s_fail_at (words, &word, "too many words; quote text that contains spaces")
+               : !words->problem;
 }
 
 // Read a line. *is_item: it holds a condition or operation.
-static bool s_read (dtctl_statements_t *self, dtctl_words_t *words, dtctl_statement_t *item,
+static bool s_read (dtctl_statements_t *self, dtctl_words_t *words, txn_statement_t *item,
                     bool *is_item)
 {
     dtctl_word_t word;
@@ -386,40 +273,89 @@ static bool s_read (dtctl_statements_t *self, dtctl_words_t *words, dtctl_statem
     if (!s_take_verb (self, words, &word, item) || !s_take_path (words, item)) {
         return false;
     }
-    dtctl_verb_needs_t needs = dtctl_verb_needs (item->verb);
-    if (needs.compares) {
-        s_take_relation (words, item);
+    const char *problem =
+        txn_lacks (item, TXN_DELAY)   ? "write --delay or --at before the topic's path"
+        : txn_lacks (item, TXN_TTL)   ? "write --ttl before the path"
+        : txn_lacks (item, TXN_TOKEN) ? "write --token before the topic's path"
+                                      : txn_conflict (item);
+    return problem ? dtctl_words_fail (words, problem) : s_take_operands (words, item);
+}
+
+// Add a statement that was read well, after reading the JSON of its --messages.
+static bool s_add (txn_t *txn, txn_statement_t *item, service_problem_t *problem)
+{
+    if (txn->count == TXN_STATEMENTS_MAX) {
+        return service_json_fail (problem, "too many conditions and operations");
     }
-    return (!needs.timer || s_take_timer (words, item)) &&
-           (!needs.value || s_take_value (words, item)) &&
-           (!needs.number || s_take_number (words, item)) && s_take_end (words);
+    const dt_bytes_t text = txn_bytes (txn, item, TXN_MESSAGES);
+    bool good = true;
+    if (text.data) {
+        json_error_t error;
+        json_t *json =
+            json_loadb (text.data, text.bytes, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+        good = json ? topic_batch_read (&item->batch, json, problem)
+                    : service_json_fail (problem, "--messages needs JSON: %s", error.text);
+        json_decref (json);
+    }
+    if (good) {
+        txn_add (txn, item);
+    } else {
+        topic_batch_deinit (&item->batch);
+    }
+    return good;
 }
 
 int dtctl_statements_line (dtctl_statements_t *self, const void *data, size_t bytes, uint64_t line,
                            dtctl_statement_problem_t *problem)
 {
-    dtctl_statement_t item = {.line = line};
+    txn_statement_t item = {.line = line};
     dtctl_words_t words;
     bool is_item;
-    size_t before = self->words.bytes;
-    dtctl_words_init (&words, data, bytes, &self->words);
+    size_t before = self->txn.words.bytes;
+    dtctl_words_init (&words, data, bytes, &self->txn.words);
     words.row.separator = dtctl_row_separator (data, bytes, self->separator);
     bool good = s_read (self, &words, &item, &is_item);
     if (!good && !words.row.separator && dtctl_row_may_have_tabs (data, bytes)) {
         dtctl_words_t cells;
-        self->words.bytes = before;
-        item = (dtctl_statement_t){.line = line};
-        dtctl_words_init (&cells, data, bytes, &self->words);
+        self->txn.words.bytes = before;
+        item = (txn_statement_t){.line = line};
+        dtctl_words_init (&cells, data, bytes, &self->txn.words);
         cells.row.separator = '\t';
         good = s_read (self, &cells, &item, &is_item);
     }
-    const char *cause = good ? "too many conditions and operations" : dtctl_words_cause (&words);
-    good = good && (!is_item || dtctl_statements_add (self, &item));
+    service_problem_t refusal;
+    const char *cause = good ? refusal.text : dtctl_words_cause (&words);
+    good = good && (!is_item || s_add (&self->txn, &item, &refusal));
     if (!good) {
-        self->words.bytes = before;
+        self->txn.words.bytes = before;
         problem->line = line;
         problem->column = dtctl_words_column (&words);
         snprintf (problem->problem, sizeof problem->problem, "%s", cause);
+    }
+    return good ? 0 : DT_ERR_INVALID;
+}
+
+static int s_parse_json (dtctl_statements_t *self, const dt_buffer_t *text,
+                         dtctl_statement_problem_t *problem)
+{
+    json_error_t error;
+    json_t *root = json_loadb ((const char *) text->data, text->bytes,
+                               JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+    if (!root) {
+        problem->line = error.line > 0 ? (uint64_t) error.line : 1;
+        problem->column = error.column > 0 ? (size_t) error.column : 1;
+        snprintf (problem->problem, sizeof problem->problem, "%s", error.text);
+        return DT_ERR_INVALID;
+    }
+    txn_reader_t reader = {.txn = &self->txn, .native = TXN_SPELLING_VERB};
+    const bool good = txn_json_read (&reader, root);
+    json_decref (root);
+    *problem = (dtctl_statement_problem_t){0};
+    if (!good && reader.place) {
+        snprintf (problem->problem, sizeof problem->problem, "%s, item %zu: %s",
+                  txn_sections[reader.section], reader.place, reader.problem.text);
+    } else if (!good) {
+        snprintf (problem->problem, sizeof problem->problem, "%s", reader.problem.text);
     }
     return good ? 0 : DT_ERR_INVALID;
 }
@@ -436,7 +372,7 @@ static int s_parse_lines (dtctl_statements_t *self, dtctl_lines_t *lines,
         first++;
     }
     if (first < end && *first == '{') {
-        return dtctl_statements_json (self, lines->text.data, lines->text.bytes, problem);
+        return s_parse_json (self, &lines->text, problem);
     }
     while (rc == 0 && dtctl_lines_next (lines, &line, &bytes) == 0 && line) {
         self->separator = lines->separator;
@@ -461,42 +397,41 @@ int dtctl_statements_parse (dtctl_statements_t *self, const void *data, size_t b
     return rc;
 }
 
-void dtctl_statement_write (const dtctl_statements_t *self, const dtctl_statement_t *item,
-                            dt_buffer_t *out)
+static void s_write_field (const txn_t *txn, const txn_statement_t *item, txn_field_t field,
+                           dt_buffer_t *out)
 {
-    dtctl_verb_needs_t needs = dtctl_verb_needs (item->verb);
-    dt_buffer_printf (out, "%s%s%s%s%s", dtctl_verb_name (item->verb), item->parents ? " -p" : "",
-                      item->recursive ? " -r" : "", item->previous ? " --previous" : "",
-                      item->children ? " --children" : "");
-    if (item->attach) {
-        dt_buffer_printf (out, " --attach=%" PRIu64, item->attach);
+    const uint64_t value = item->values[field];
+    dt_buffer_printf (out, field >= TXN_ATTACH ? "=" : " ");
+    if (field < TXN_NUMBER) {
+        dtctl_text_quote (out, txn->words.data + value, item->bytes[field]);
+    } else if (field == TXN_RELATION) {
+        dt_buffer_printf (out, "%s", txn_relations[value]);
+    } else if (field == TXN_AT) {
+        dtctl_text_time (out, value);
+    } else if (field == TXN_DELTA) {
+        dt_buffer_printf (out, "%" PRId64, (int64_t) value);
+    } else {
+        dt_buffer_printf (out, "%" PRIu64 "%s", value, field >= TXN_TTL ? "ms" : "");
     }
-    if (item->due.at_ms) {
-        dt_buffer_printf (out, " --at=");
-        dtctl_text_time (out, item->due.at_ms);
-    } else if (item->due.is_given) {
-        dt_buffer_printf (out, " --delay=%" PRIu64 "ms", item->due.delay_ms);
+}
+
+void dtctl_statement_write (const txn_t *txn, const txn_statement_t *item, dt_buffer_t *out)
+{
+    static const txn_field_t operands[] = {TXN_PATH,     TXN_NAME,  TXN_RELATION, TXN_TO,
+                                           TXN_CONSUMER, TXN_VALUE, TXN_NUMBER,   TXN_DELTA};
+    dt_buffer_printf (out, "%s", txn_verbs[item->verb].name);
+    for (size_t i = 0; i < sizeof s_flags / sizeof *s_flags; i++) {
+        const txn_field_t field = s_flags[i].field;
+        if (txn_has (item, field) && (i == 0 || s_flags[i - 1].field != field)) {
+            dt_buffer_printf (out, " %s", s_flags[i].name);
+            if (field < TXN_PARENTS) {
+                s_write_field (txn, item, field, out);
+            }
+        }
     }
-    if (item->has_key) {
-        dt_buffer_printf (out, " -k ");
-        dtctl_text_quote (out, self->words.data + item->key_at, item->key_bytes);
-    }
-    dt_buffer_printf (out, "%s ", item->keep_existing ? " --keep-existing" : "");
-    dtctl_text_quote (out, self->words.data + item->path_at, item->path_bytes);
-    if (needs.timer) {
-        dt_buffer_printf (out, " ");
-        dtctl_text_quote (out, self->words.data + item->name_at, item->name_bytes);
-    }
-    if (item->relation) {
-        dt_buffer_printf (out, " %s", dtctl_relation_name (item->relation));
-    }
-    if (needs.value) {
-        dt_buffer_printf (out, " ");
-        dtctl_text_quote (out, self->words.data + item->value_at, item->value_bytes);
-    }
-    if (needs.number_optional) {
-        dt_buffer_printf (out, " %" PRId64, (int64_t) item->number);
-    } else if (needs.number) {
-        dt_buffer_printf (out, " %" PRIu64, item->number);
+    for (size_t i = 0; i < sizeof operands / sizeof *operands; i++) {
+        if (txn_has (item, operands[i])) {
+            s_write_field (txn, item, operands[i], out);
+        }
     }
 }

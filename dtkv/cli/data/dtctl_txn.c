@@ -11,26 +11,9 @@
 #include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/client/dt_client_lease.h"
-#include "dtkv/client/dt_client_timer.h"
-#include "dtkv/client/dt_client_txn.h"
+#include "dtkv/service/service_retry.h"
 
 enum { S_ITEM_OVERHEAD = 32 }; // msgpack around a path and a value, generously
-
-static dt_bytes_t s_path (const dtctl_statements_t *self, const dtctl_statement_t *item)
-{
-    return dt_bytes (self->words.data + item->path_at, item->path_bytes);
-}
-
-static dt_bytes_t s_value (const dtctl_statements_t *self, const dtctl_statement_t *item)
-{
-    return dt_bytes (self->words.data + item->value_at, item->value_bytes);
-}
-
-static dt_bytes_t s_timer (const dtctl_statements_t *self, const dtctl_statement_t *item)
-{
-    return dt_bytes (self->words.data + item->name_at, item->name_bytes);
-}
 
 // Reading ------------------------------------------------------------------------------------
 
@@ -97,26 +80,25 @@ static int s_read (dtctl_t *self, dtctl_statements_t *statements)
     return rc;
 }
 
-static void s_name (const dtctl_statement_t *item, char *name, size_t room)
+static void s_name (const txn_statement_t *item, char *name, size_t room)
 {
-    static const char *const sections[] = {"if", "then", "else"};
-    snprintf (name, room, "txn, %s, line %" PRIu64 ", %s", sections[item->section], item->line,
-              dtctl_verb_name (item->verb));
+    snprintf (name, room, "txn, %s, line %" PRIu64 ", %s", txn_sections[item->section], item->line,
+              txn_verbs[item->verb].name);
 }
 
 // Hold the transaction against the node's limits.
-static int s_check (dtctl_t *self, const dtctl_statements_t *statements)
+static int s_check (dtctl_t *self, const txn_t *txn)
 {
     const dt_limits_t *limits = &self->limits;
-    uint64_t bytes = statements->words.bytes + statements->count * S_ITEM_OVERHEAD;
-    if (statements->count == 0) {
+    uint64_t bytes = txn->words.bytes + txn->count * S_ITEM_OVERHEAD;
+    if (txn->count == 0) {
         return dtctl_usage (self, "the transaction is empty");
     }
-    if (statements->count > limits->batch_items_max) {
+    if (txn->count > limits->batch_items_max) {
         dtctl_complain (
             "txn: the transaction has %zu conditions and operations, but the node allows %" PRIu64
             "; make it several transactions",
-            statements->count, limits->batch_items_max);
+            txn->count, limits->batch_items_max);
         return DTCTL_EXIT_LIMIT;
     }
     if (bytes > limits->frame_bytes_max / 2) {
@@ -125,192 +107,26 @@ static int s_check (dtctl_t *self, const dtctl_statements_t *statements)
                         bytes, limits->frame_bytes_max / 2);
         return DTCTL_EXIT_LIMIT;
     }
-    for (size_t i = 0; i < statements->count; i++) {
-        const dtctl_statement_t *item = &statements->items[i];
-        bool reads = dtctl_verb_is_condition (item->verb) || item->verb == DTCTL_DO_GET ||
-                     item->verb == DTCTL_DO_LIST;
+    for (size_t i = 0; i < txn->count; i++) {
+        const txn_statement_t *item = &txn->items[i];
         char where[64];
         s_name (item, where, sizeof where);
-        int rc = dtctl_check_key (self, where, s_path (statements, item), reads);
-        if (rc == 0 && dtctl_verb_needs (item->verb).timer) {
-            rc = dtctl_check_name (self, where, s_timer (statements, item));
+        int rc = dtctl_check_key (self, where, txn_bytes (txn, item, TXN_PATH), item->verb < TXN_PUT);
+        if (rc == 0 && txn_has (item, TXN_NAME)) {
+            rc = dtctl_check_name (self, where, txn_bytes (txn, item, TXN_NAME));
         }
-        if (rc == 0 && item->verb == DTCTL_DO_MOVE) {
-            rc = dtctl_check_key (self, where, s_value (statements, item), false);
-        } else if (rc == 0 && dtctl_verb_needs (item->verb).consumer) {
-            rc = dtctl_check_consumer (self, where, s_value (statements, item));
+        if (rc == 0 && txn_has (item, TXN_TO)) {
+            rc = dtctl_check_key (self, where, txn_bytes (txn, item, TXN_TO), false);
+        } else if (rc == 0 && txn_has (item, TXN_CONSUMER)) {
+            rc = dtctl_check_consumer (self, where, txn_bytes (txn, item, TXN_CONSUMER));
         } else if (rc == 0) {
-            rc = dtctl_check_value (self, where, s_value (statements, item));
+            rc = dtctl_check_value (self, where, txn_bytes (txn, item, TXN_VALUE));
         }
         if (rc != 0) {
             return rc;
         }
     }
     return 0;
-}
-
-// Sending ------------------------------------------------------------------------------------
-
-// A path as the node wants it: the root has no bytes.
-static dt_bytes_t s_sent_path (const dtctl_statements_t *self, const dtctl_statement_t *item)
-{
-    dt_bytes_t path = s_path (self, item);
-    bool root = path.bytes == 1 && *(const char *) path.data == '.';
-    return root ? dt_bytes (NULL, 0) : path;
-}
-
-// One that is more than equality with what is there.
-static void s_add_comparison (dt_txn_t *txn, const dtctl_statements_t *statements,
-                              const dtctl_statement_t *item)
-{
-    static const dt_txn_what_t whats[DTCTL_VERBS] = {
-        [DTCTL_IF_VALUE] = DT_TXN_VALUE,        [DTCTL_IF_VERSION] = DT_TXN_VERSION,
-        [DTCTL_IF_INDEX] = DT_TXN_MODIFY_INDEX, [DTCTL_IF_CREATE_INDEX] = DT_TXN_CREATE_INDEX,
-        [DTCTL_IF_OWNER] = DT_TXN_OWNER,
-    };
-    static const dt_txn_relation_t relations[DTCTL_RELATIONS] = {
-        DT_TXN_EQUAL, DT_TXN_EQUAL, DT_TXN_NOT_EQUAL, DT_TXN_LESS, DT_TXN_GREATER};
-    const dt_range_t all = {.to_end = true};
-    const dt_comparison_t comparison = {
-        .what = whats[item->verb],
-        .relation = relations[item->relation],
-        .number = item->number,
-        .value = s_value (statements, item),
-    };
-    if (item->children) {
-        dt_txn_compare_range (txn, s_sent_path (statements, item), &all, &comparison);
-    } else {
-        dt_txn_compare (txn, s_sent_path (statements, item), &comparison);
-    }
-}
-
-static void s_add_condition (dt_txn_t *txn, const dtctl_statements_t *statements,
-                             const dtctl_statement_t *item)
-{
-    dt_bytes_t path = s_sent_path (statements, item);
-    if (item->relation || item->children || item->verb == DTCTL_IF_OWNER) {
-        s_add_comparison (txn, statements, item);
-        return;
-    }
-    switch (item->verb) {
-    case DTCTL_IF_EXISTS:
-        dt_txn_if_exists (txn, path);
-        break;
-    case DTCTL_IF_ABSENT:
-        dt_txn_if_absent (txn, path);
-        break;
-    case DTCTL_IF_VALUE:
-        dt_txn_if_value (txn, path, s_value (statements, item));
-        break;
-    case DTCTL_IF_VERSION:
-        dt_txn_if_version (txn, path, item->number);
-        break;
-    case DTCTL_IF_INDEX:
-        dt_txn_if_modify_index (txn, path, item->number);
-        break;
-    case DTCTL_IF_CREATE_INDEX:
-        dt_txn_if_create_index (txn, path, item->number);
-        break;
-    case DTCTL_IF_CHILD_VERSION:
-        dt_txn_if_child_version (txn, path, item->number);
-        break;
-    case DTCTL_IF_TOPIC_END:
-        dt_txn_if_topic_end (txn, path, item->number);
-        break;
-    case DTCTL_IF_POSITION:
-        dt_txn_if_position (txn, path, s_value (statements, item), item->number);
-        break;
-    default:
-        dt_txn_if_lock (txn, path, item->number);
-    }
-}
-
-static void s_add_message (dt_txn_t *txn, const dtctl_statements_t *statements,
-                           const dtctl_statement_t *item)
-{
-    const dt_bytes_t path = s_path (statements, item);
-    const dt_due_t due = {item->due.delay_ms, item->due.at_ms};
-    dt_message_t message = {.value = s_value (statements, item)};
-    if (item->has_key) {
-        message.key = dt_bytes (statements->words.data + item->key_at, item->key_bytes);
-    }
-    if (item->verb == DTCTL_DO_TIMER_SET) {
-        const dt_timer_set_t timer = {s_timer (statements, item), &message, 1, due,
-                                      item->keep_existing};
-        dt_txn_timer_set (txn, path, &timer);
-    } else if (item->due.is_given) {
-        dt_txn_publish_later (txn, path, &message, 1, due);
-    } else {
-        dt_txn_publish (txn, path, &message, 1);
-    }
-}
-
-static void s_add_operation (dt_txn_t *txn, const dtctl_statements_t *statements,
-                             const dtctl_statement_t *item)
-{
-    dt_bytes_t path = s_sent_path (statements, item);
-    dt_bytes_t value = s_value (statements, item);
-    uint32_t flags = (item->parents ? DT_PARENTS : 0u) | (item->recursive ? DT_RECURSIVE : 0u) |
-                     (item->previous ? DT_PREVIOUS : 0u);
-    switch (item->verb) {
-    case DTCTL_DO_GET:
-        dt_txn_get (txn, path, flags | DT_META);
-        break;
-    case DTCTL_DO_LIST:
-        dt_txn_list (txn, path, flags);
-        break;
-    case DTCTL_DO_PUT:
-        if (item->attach) {
-            dt_txn_put_attached (txn, path, value, item->attach, flags);
-        } else {
-            dt_txn_put (txn, path, value, flags);
-        }
-        break;
-    case DTCTL_DO_REMOVE:
-        dt_txn_remove (txn, path, flags);
-        break;
-    case DTCTL_DO_MKDIR:
-        dt_txn_mkdir (txn, path, flags);
-        break;
-    case DTCTL_DO_MOVE:
-        dt_txn_move (txn, path, value, flags);
-        break;
-    case DTCTL_DO_PUBLISH:
-    case DTCTL_DO_TIMER_SET:
-        s_add_message (txn, statements, item);
-        break;
-    case DTCTL_DO_TIMER_MOVE:
-        dt_txn_timer_move (txn, path, s_timer (statements, item),
-                           (dt_due_t){item->due.delay_ms, item->due.at_ms});
-        break;
-    case DTCTL_DO_TIMER_CANCEL:
-        dt_txn_timer_cancel (txn, path, s_timer (statements, item));
-        break;
-    case DTCTL_DO_POSITION:
-        dt_txn_position_set (txn, &(dt_position_t){path, value, item->number, 0});
-        break;
-    default:
-        dt_txn_increment (txn, path, (int64_t) item->number, flags);
-    }
-}
-
-static dt_txn_t *s_build (const dtctl_statements_t *statements)
-{
-    dt_txn_t *txn = dt_txn_new ();
-    bool in_else = false;
-    for (size_t i = 0; i < statements->count; i++) {
-        const dtctl_statement_t *item = &statements->items[i];
-        if (item->section == DTCTL_SECTION_IF) {
-            s_add_condition (txn, statements, item);
-            continue;
-        }
-        if (item->section == DTCTL_SECTION_ELSE && !in_else) {
-            in_else = true;
-            dt_txn_else (txn);
-        }
-        s_add_operation (txn, statements, item);
-    }
-    return txn;
 }
 
 int dtctl_txn_read (dtctl_t *self, int fd, const char *name, dtctl_statements_t *statements, dt_txn_t **txn_p)
@@ -323,85 +139,50 @@ int dtctl_txn_read (dtctl_t *self, int fd, const char *name, dtctl_statements_t 
         dtctl_statements_parse (statements, text.data, text.bytes, &problem) != 0) {
         rc = s_refuse (self, &problem);
     }
-    if (rc == 0 && statements->count > 0) {
-        rc = statements->items[statements->count - 1].section == DTCTL_SECTION_ELSE
+    const txn_t *txn = &statements->txn;
+    if (rc == 0 && txn->count > 0) {
+        rc = txn->items[txn->count - 1].section == TXN_ELSE
                  ? dtctl_usage (self, "%s must not have an else section", name)
-                 : s_check (self, statements);
+                 : s_check (self, txn);
     }
     if (rc == 0) {
-        *txn_p = s_build (statements);
+        *txn_p = txn_build (txn);
     }
     dt_buffer_deinit (&text);
     return rc;
 }
 
-static bool s_route (dtctl_t *self, dtctl_statements_t *statements)
+static void s_report_lookup (const txn_t *txn)
 {
-    const dt_call_options_t options = {.group = self->group};
-    dt_partitioned_t *topic = NULL;
-    dtctl_statement_t opened = {0}; // It has the path of `topic`.
-    bool has_changed = false;
-    for (size_t i = 0; i < statements->count; i++) {
-        dtctl_statement_t *item = &statements->items[i];
-        const dt_bytes_t path = s_path (statements, item);
-        if (item->has_key && (path.bytes != opened.path_bytes ||
-                              memcmp (path.data, s_path (statements, &opened).data, path.bytes) != 0)) {
-            opened = *item;
-            dt_partitioned_close (&topic);
-            const int code = dtctl_partitioned_open (self, path, &options, &topic, NULL);
-            if (dtctl_exit_of (code, DT_OUTCOME_NOT_DONE) == DTCTL_EXIT_UNAVAILABLE) {
-                (void) dtctl_fail ("txn, looking for partitions of", path, code, NULL);
-                break;
-            }
-        }
-        if (item->has_key && topic) {
-            const dt_bytes_t partition = dt_partitioned_path_for (
-                topic, dt_bytes (statements->words.data + item->key_at, item->key_bytes));
-            item->path_at = statements->words.bytes;
-            item->path_bytes = partition.bytes;
-            dt_buffer_append (&statements->words, partition.data, partition.bytes);
-            has_changed = true;
-        }
+    if (txn->lookup) {
+        dtctl_partitioned_note (txn->lookup_code);
     }
-    dt_partitioned_close (&topic);
+    if (service_may_pass (txn->lookup_code)) {
+        (void) dtctl_fail ("txn, looking for partitions of", txn_bytes (txn, txn->lookup, TXN_PATH),
+                           txn->lookup_code, NULL);
+    }
+}
+
+bool dtctl_txn_route (dtctl_t *self, txn_t *txn, const dt_result_t *result, dt_txn_t **txn_p)
+{
+    const bool has_changed = txn_route (txn, self->client, self->group, result);
+    s_report_lookup (txn);
+    if (has_changed) {
+        dt_txn_destroy (txn_p);
+        *txn_p = txn_build (txn);
+    }
     return has_changed;
 }
 
-bool dtctl_txn_route (dtctl_t *self, dtctl_statements_t *statements, const dt_result_t *result,
-                      dt_txn_t **txn_p)
+void dtctl_txn_blame (const txn_t *txn, const dt_result_t *result, char *name, size_t room)
 {
-    // A partition can have another group and other permissions than its directory.
-    const int code = result && result->outcome == DT_OUTCOME_NOT_DONE ? result->code : DT_SUCCESS;
-    const bool may_help = code == DT_NOT_TOPIC || code == DT_SPANS_GROUPS || code == DT_MOVED ||
-                          code == DT_DENIED || code == DT_READ_ONLY || code == DT_NOT_FOUND;
-    if (!may_help || !s_route (self, statements)) {
-        return false;
-    }
-    dt_txn_destroy (txn_p);
-    *txn_p = s_build (statements);
-    return true;
-}
-
-void dtctl_txn_blame (const dtctl_statements_t *statements, const dt_result_t *result, char *name,
-                      size_t room)
-{
-    bool has_held;
-    dt_iterator_t results;
-    if (!result || !dt_result_txn (result, &has_held, &results)) {
-        return;
-    }
-    for (size_t i = 0; i < statements->count; i++) {
-        const dtctl_statement_t *item = &statements->items[i];
-        dt_result_t each;
-        // The last match counts, because a transaction goes on after a read that finds nothing.
-        if (item->section == DTCTL_SECTION_THEN && dt_txn_result_next (&results, &each) &&
-            each.code == result->code) {
-            dt_buffer_t path = {0};
-            dtctl_text_escape (&path, s_path (statements, item).data, item->path_bytes);
-            (void) snprintf (name, room, "line %" PRIu64 ", %s %.*s", item->line,
-                             dtctl_verb_name (item->verb), (int) path.bytes, (char *) path.data);
-            dt_buffer_deinit (&path);
-        }
+    const txn_statement_t *item = txn_culprit (txn, result);
+    if (item) {
+        dt_buffer_t path = {0};
+        dtctl_text_escape (&path, txn_bytes (txn, item, TXN_PATH).data, item->bytes[TXN_PATH]);
+        (void) snprintf (name, room, "line %" PRIu64 ", %s %.*s", item->line,
+                         txn_verbs[item->verb].name, (int) path.bytes, (char *) path.data);
+        dt_buffer_deinit (&path);
     }
 }
 
@@ -442,28 +223,28 @@ static void s_print_list (dtctl_t *self, size_t number, const dt_result_t *resul
 }
 
 // What became of one operation.
-static void s_print (dtctl_t *self, const dtctl_statements_t *statements,
-                     const dtctl_statement_t *item, size_t number, dt_result_t *result)
+static void s_print (dtctl_t *self, const txn_t *txn, const txn_statement_t *item, size_t number,
+                     dt_result_t *result)
 {
     dtctl_output_t *out = self->out;
-    dt_bytes_t path = s_path (statements, item);
+    dt_bytes_t path = txn_bytes (txn, item, TXN_PATH);
     bool json = dtctl_output_format (out) == DTCTL_FORMAT_JSON;
     bool success = dt_code_is_success (result->code);
     int64_t sum = 0;
     dt_node_t node = {0};
-    bool counted = success && item->verb == DTCTL_DO_INCREMENT && dt_result_number (result, &sum);
+    bool counted = success && item->verb == TXN_INCREMENT && dt_result_number (result, &sum);
     uint64_t offset = 0;
-    bool published = success && item->verb == DTCTL_DO_PUBLISH && dt_result_offset (result, &offset);
-    bool has_node =
-        success && (item->verb == DTCTL_DO_GET || item->previous) && dt_result_node (result, &node);
-    bool listed = success && item->verb == DTCTL_DO_LIST;
+    bool published = success && item->verb == TXN_PUBLISH && dt_result_offset (result, &offset);
+    bool has_node = success && (item->verb == TXN_GET || txn_has (item, TXN_PREVIOUS)) &&
+                    dt_result_node (result, &node);
+    bool listed = success && item->verb == TXN_LIST;
     dt_bytes_t timer = {0};
-    bool is_timer = success && item->due.is_given && dt_result_timer_name (result, &timer);
+    bool is_timer = success && item->given & TXN_DUE && dt_result_timer_name (result, &timer);
     bool existed = false;
-    bool cancels = success && item->verb == DTCTL_DO_TIMER_CANCEL &&
+    bool cancels = success && item->verb == TXN_TIMER_CANCEL &&
                    dt_result_timer_existed (result, &existed);
 
-    dtctl_output_simple (out, "%zu\t%s\t", number, dtctl_verb_name (item->verb));
+    dtctl_output_simple (out, "%zu\t%s\t", number, txn_verbs[item->verb].name);
     dtctl_output_simple_bytes (out, path.data, path.bytes);
     dtctl_output_simple (out, "\t%s", dt_code_name (result->code));
     if (counted) {
@@ -483,7 +264,7 @@ static void s_print (dtctl_t *self, const dtctl_statements_t *statements,
 
     dtctl_output_begin (out);
     dtctl_output_number (out, "operation", number);
-    dtctl_output_text (out, "verb", dtctl_verb_name (item->verb));
+    dtctl_output_text (out, "verb", txn_verbs[item->verb].name);
     dtctl_output_bytes (out, "path", path.data, path.bytes);
     dtctl_output_text (out, "result", dt_code_name (result->code));
     if (json && has_node) {
@@ -507,32 +288,6 @@ static void s_print (dtctl_t *self, const dtctl_statements_t *statements,
     dtctl_output_end (out);
 }
 
-// Print every operation of the branch taken. *failed is the place of the one that failed.
-// False: the answer could not be read.
-static bool s_print_branch (dtctl_t *self, const dtctl_statements_t *statements,
-                            dtctl_section_t section, dt_iterator_t *iterator,
-                            const dtctl_statement_t **failed)
-{
-    size_t number = 0;
-    dt_result_t result;
-    for (size_t i = 0; i < statements->count; i++) {
-        const dtctl_statement_t *item = &statements->items[i];
-        if (item->section != section) {
-            continue;
-        }
-        if (!dt_txn_result_next (iterator, &result)) {
-            return false;
-        }
-        bool tolerated = result.code == DT_NOT_FOUND || result.code == DT_DIR_EXISTS;
-        if (!dt_code_is_success (result.code) && result.code != DT_BATCH_ABORTED &&
-            (!tolerated || !*failed)) {
-            *failed = item;
-        }
-        s_print (self, statements, item, ++number, &result);
-    }
-    return true;
-}
-
 static void s_print_head (dtctl_t *self, bool succeeded, uint64_t index)
 {
     const char *branch = succeeded ? "then" : "else";
@@ -546,74 +301,59 @@ static void s_print_head (dtctl_t *self, bool succeeded, uint64_t index)
     }
 }
 
-static bool s_sets_time_of_day (const dtctl_statements_t *statements, bool succeeded)
-{
-    bool sets = false;
-    for (size_t i = 0; i < statements->count; i++) {
-        const dtctl_statement_t *item = &statements->items[i];
-        sets |= item->due.at_ms != 0 && (item->section == DTCTL_SECTION_THEN) == succeeded;
-    }
-    return sets;
-}
-
-static int s_send (dtctl_t *self, dtctl_statements_t *statements)
+static int s_send (dtctl_t *self, txn_t *txn)
 {
     dt_result_t *result = NULL;
-    dt_iterator_t iterator;
-    bool succeeded = false;
-    dt_txn_t *txn = s_build (statements);
     dt_call_options_t options =
-        dt_txn_writes (txn) ? dtctl_write_options (self, 0) : dtctl_call_options (self, 0);
-    int code = dt_client_transaction (self->client, txn, &options, &result);
-    if (dtctl_txn_route (self, statements, result, &txn)) {
-        dt_result_free (&result);
-        code = dt_client_transaction (self->client, txn, &options, &result);
-    }
+        txn_writes (txn) ? dtctl_write_options (self, 0) : dtctl_call_options (self, 0);
+    int code = txn_send (txn, self->client, &options, &result);
+    s_report_lookup (txn);
     bool done = dt_code_is_success (code);
-    dt_txn_destroy (&txn);
-    char action[64] = "txn";
-    bool readable = result && dt_result_txn (result, &succeeded, &iterator);
-    const dtctl_statement_t *failed = NULL;
-    if (readable) {
-        if (done) {
-            s_print_head (self, succeeded, result->index);
-        }
-        readable =
-            s_print_branch (self, statements, succeeded ? DTCTL_SECTION_THEN : DTCTL_SECTION_ELSE,
-                            &iterator, &failed);
+    txn_results_t results;
+    bool readable = txn_results (&results, txn, result);
+    if (readable && done) {
+        s_print_head (self, results.holds, result->index);
     }
-    if (done && readable && s_sets_time_of_day (statements, succeeded)) {
+    const txn_statement_t *item;
+    dt_result_t each;
+    bool sets_time_of_day = false;
+    for (size_t number = 1; readable && (item = txn_results_next (&results, &each)); number++) {
+        s_print (self, txn, item, number, &each);
+        sets_time_of_day |= txn_has (item, TXN_AT);
+    }
+    readable = readable && !results.is_cut;
+    if (done && readable && sets_time_of_day) {
         (void) dtctl_level_warn_of_delay (self, result->group);
     }
-    int rc;
-    if (!done) {
-        if (failed) {
-            s_name (failed, action, sizeof action);
-        }
-        rc = failed ? dtctl_fail_topic (self, action, s_path (statements, failed),
-                                        dtctl_verb_needs (failed->verb).key, code, result)
-                    : dtctl_fail (action, dt_bytes (NULL, 0), code, result);
-    } else {
-        rc = !readable ? dtctl_fail_written ("txn") : succeeded ? DTCTL_EXIT_OK : DTCTL_EXIT_ELSE;
+    const txn_statement_t *failed = txn_culprit (txn, result);
+    int rc = results.holds ? DTCTL_EXIT_OK : DTCTL_EXIT_ELSE;
+    if (failed) {
+        char action[64];
+        s_name (failed, action, sizeof action);
+        rc = dtctl_fail_topic (self, action, txn_bytes (txn, failed, TXN_PATH),
+                               txn_takes (failed, TXN_KEY), code, result);
+    } else if (!done) {
+        rc = dtctl_fail ("txn", dt_bytes (NULL, 0), code, result);
+    } else if (!readable) {
+        rc = dtctl_fail_written ("txn");
     }
     dt_result_free (&result);
     return rc;
 }
 
 // Print the transaction as it was understood, in the text form.
-static void s_print_back (dtctl_t *self, const dtctl_statements_t *statements)
+static void s_print_back (dtctl_t *self, const txn_t *txn)
 {
-    static const char *const sections[] = {"if", "then", "else"};
     dt_buffer_t text = {0};
-    for (size_t i = 0; i < statements->count; i++) {
-        const dtctl_statement_t *item = &statements->items[i];
+    for (size_t i = 0; i < txn->count; i++) {
+        const txn_statement_t *item = &txn->items[i];
         dt_buffer_clear (&text);
-        dtctl_statement_write (statements, item, &text);
-        dtctl_output_simple (self->out, "%s ", sections[item->section]);
+        dtctl_statement_write (txn, item, &text);
+        dtctl_output_simple (self->out, "%s ", txn_sections[item->section]);
         dtctl_output_simple_raw (self->out, text.data, text.bytes);
         dtctl_output_simple (self->out, "\n");
         dtctl_output_begin (self->out);
-        dtctl_output_text (self->out, "section", sections[item->section]);
+        dtctl_output_text (self->out, "section", txn_sections[item->section]);
         dtctl_output_bytes (self->out, "statement", text.data, text.bytes);
         dtctl_output_end (self->out);
     }
@@ -630,12 +370,12 @@ static int dtctl_transaction (dtctl_t *self)
         rc = s_read (self, &statements);
     }
     if (rc == 0) {
-        rc = s_check (self, &statements);
+        rc = s_check (self, &statements.txn);
     }
     if (rc == 0 && dtctl_args_has (&self->args, "dry-run")) {
-        s_print_back (self, &statements);
+        s_print_back (self, &statements.txn);
     } else if (rc == 0) {
-        rc = s_send (self, &statements);
+        rc = s_send (self, &statements.txn);
     }
     dtctl_statements_deinit (&statements);
     return rc;
@@ -664,21 +404,24 @@ const dtctl_command_t dtctl_command_txn = {
     "key counts as 0. Write --children before KEY to test all children of a directory.\n"
     "\n"
     "Operations:\n"
-    "  get KEY              put [-p] [--previous] [--attach=ID] KEY VALUE\n"
-    "  ls [-r] KEY          rm [-r] [--previous] KEY\n"
+    "  get KEY              put [-p] [--previous] [--attach=ID|--ttl DURATION|--keep-ttl] KEY VALUE\n"
+    "  ls [-r] KEY          rm [-r] [--previous] [--absent-ok] KEY\n"
     "  mkdir [-p] KEY       mv [-p] FROM TO        incr [-p] KEY [N]\n"
-    "  publish [DUE] [-k MESSAGE-KEY] TOPIC VALUE  position TOPIC CONSUMER OFFSET\n"
+    "  renew --ttl DURATION KEY                    ack --token N [--count N] TOPIC QUEUE OFFSET\n"
+    "  publish [DUE] [-k MESSAGE-KEY] TOPIC VALUE  position [--topic-id N] TOPIC CONSUMER OFFSET\n"
     "  timer-set DUE [-k MESSAGE-KEY] [--keep-existing] TOPIC NAME VALUE\n"
     "  timer-move DUE [-k MESSAGE-KEY] TOPIC NAME  timer-cancel [-k MESSAGE-KEY] TOPIC NAME\n"
     "In a partitioned topic, -k selects the partition, which must be in the group of the other paths.\n"
     "DUE is --delay DURATION or --at TIME. A missing timer fails timer-move, but not timer-cancel.\n"
+    "In place of -k and VALUE, --messages JSON gives several messages, as in the HTTP API.\n"
     "\n"
     "`ls` returns one page: at most 10,000 keys, or 1 MiB with their values. If there are more,\n"
     "dtctl says so on standard error, and the JSON field `truncated` is true.\n"
     "\n"
     "The transaction may also be JSON: {\"if\": [...], \"then\": [...], \"else\": [...]}. An item looks\n"
-    "like {\"verb\": \"put\", \"path\": \"a\", \"value\": {\"base64\": \"AA==\"}}. Other fields of an item include\n"
-    "\"number\", \"to\", \"consumer\", \"parents\", \"name\", \"key\", \"delay\", \"at\" and \"keep_existing\".\n"
+    "like {\"verb\": \"put\", \"path\": \"a\", \"value\": {\"base64\": \"AA==\"}}. Its other fields are number,\n"
+    "to, consumer, name, relation, key, parents, recursive, and the long flags, such as keep_ttl.\n"
+    "The HTTP API's spelling works too: {\"do\": \"put\", \"path\": \"app/a\", \"value\": \"1\"}.\n"
     "\n"
     "The exit code is 0 if the conditions held, and 10 if they did not and the `else` section ran.\n"
     "\n"

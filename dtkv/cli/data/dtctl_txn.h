@@ -12,18 +12,14 @@
 int dtctl_txn_read (dtctl_t *self, int fd, const char *name, dtctl_statements_t *statements,
                     dt_txn_t **txn_p);
 
-// Call this with the transaction's result, which may be NULL. After a refusal, it directs each statement
-// with a message key and a partitioned topic to the key's partition. If there was one, it replaces
-// *txn_p and returns true: send it again. Ordinary topics thus cost no extra request.
-bool dtctl_txn_route (dtctl_t *self, dtctl_statements_t *statements, const dt_result_t *result,
-                      dt_txn_t **txn_p);
+// txn_route, which also reports its look for partitions. If it returns true, it has replaced *txn_p.
+bool dtctl_txn_route (dtctl_t *self, txn_t *txn, const dt_result_t *result, dt_txn_t **txn_p);
 
 // The limit on the text of a transaction, in bytes.
 uint64_t dtctl_txn_text_max (const dtctl_t *self);
 
 // Name the statement that made such a transaction fail, as in "line 2, publish a.b". `name` stays as
 // it is if the result blames none of them. `result` may be NULL.
-void dtctl_txn_blame (const dtctl_statements_t *statements, const dt_result_t *result, char *name,
-                      size_t room);
+void dtctl_txn_blame (const txn_t *txn, const dt_result_t *result, char *name, size_t room);
 
 #endif // DTCTL_TXN_H

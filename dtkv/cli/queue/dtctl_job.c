@@ -18,6 +18,7 @@
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/run/dtctl_supervisor.h"
+#include "dtkv/service/service_retry.h"
 
 #define S_GRACE_NS INT64_C (5000000000) // From SIGTERM to SIGKILL.
 
@@ -267,7 +268,7 @@ static int s_send (const s_job_t *self, dt_result_t **result_p)
 // Send until a node answers. Repeating is safe, because a job can be settled only once.
 static int s_insist (const s_job_t *self, dt_result_t **result_p, bool *is_uncertain)
 {
-    for (uint64_t remind_ms = 0;; dtctl_nap (S_RETRY_MS)) {
+    for (uint64_t remind_ms = 0;; service_sleep (S_RETRY_MS)) {
         dt_result_free (result_p);
         const int code = s_send (self, result_p);
         const int rc = dtctl_exit_of (code, *result_p ? (*result_p)->outcome : DT_OUTCOME_NOT_DONE);
@@ -291,7 +292,7 @@ static int s_insist (const s_job_t *self, dt_result_t **result_p, bool *is_uncer
 static int s_explain (s_job_t *self, int code, const dt_result_t *result)
 {
     char statement[160] = "", action[240];
-    dtctl_txn_blame (&self->statements, result, statement, sizeof statement);
+    dtctl_txn_blame (&self->statements.txn, result, statement, sizeof statement);
     (void) snprintf (self->end.reason, sizeof self->end.reason, "the %s failed%s%s: %s",
                      self->txn ? "transaction" : "acknowledgement", *statement ? " at " : "",
                      statement, dt_code_text (code));
@@ -309,15 +310,15 @@ static bool s_lacks_space (int code)
 // Sleep, unless the job must be given up first; its action is then no longer to acknowledge.
 static void s_pause (s_job_t *self, uint64_t pause_ms)
 {
-    const uint64_t until_ms = dtctl_now_ms () + pause_ms;
+    const service_retry_t pause = service_retry (pause_ms, S_POLL_MS, NULL);
     do {
-        dtctl_nap (S_POLL_MS);
+        (void) service_retry_wait (&pause);
         if (atomic_load (&self->options->is_stopping) || !dt_job_held (self->job)) {
             self->action = DT_SETTLE_RELEASE;
         } else if (s_is_overdue (self)) {
             self->action = DT_SETTLE_FAIL;
         }
-    } while (self->action == DT_SETTLE_ACK && dtctl_now_ms () < until_ms);
+    } while (self->action == DT_SETTLE_ACK && !service_retry_is_over (&pause));
 }
 
 // A lack of space would hit every job, so failing them would turn the backlog into dead letters.
@@ -364,7 +365,7 @@ static dtctl_job_result_t s_settle (s_job_t *self)
     bool is_uncertain = false;
     int code = s_insist_on_space (self, &result, &is_uncertain);
     if (self->action == DT_SETTLE_ACK &&
-        dtctl_txn_route (self->options->dtctl, &self->statements, result, &self->txn)) {
+        dtctl_txn_route (self->options->dtctl, &self->statements.txn, result, &self->txn)) {
         code = s_insist_on_space (self, &result, &is_uncertain);
     }
     if (self->action == DT_SETTLE_ACK && s_is_refused (self, code, result)) {

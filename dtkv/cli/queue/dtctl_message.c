@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_base64.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
 void dtctl_message_field (dtctl_output_t *out, const char *name, dt_bytes_t bytes, bool is_nil)
@@ -110,32 +109,6 @@ static bool s_refuse (dtctl_message_t *self, const char *name, const char *probl
     return false;
 }
 
-static bool s_decode (dt_buffer_t *out, const char *encoding, const json_t *string)
-{
-    const char *text = json_string_value (string);
-    const size_t bytes = json_string_length (string);
-    if (text && strcmp (encoding, "text") == 0) {
-        dt_buffer_append (out, text, bytes);
-        return true;
-    }
-    return text && ((strcmp (encoding, "base64") == 0 && dt_base64_read (out, text, bytes) == 0) ||
-                    (strcmp (encoding, "hex") == 0 && dtctl_text_unhex (out, text, bytes) == 0));
-}
-
-// Decode one spelling of a field. All must agree, or a script's edit of "text" alone would be lost.
-static bool s_spelling (dtctl_message_t *self, const char *encoding, const json_t *string,
-                        dt_bytes_t *bytes)
-{
-    const size_t at = self->bytes.bytes;
-    const dt_bytes_t other = *bytes;
-    if (!s_decode (&self->bytes, encoding, string)) {
-        return false;
-    }
-    *bytes = dt_bytes (self->bytes.data + at, self->bytes.bytes - at);
-    return !other.data ||
-           (other.bytes == bytes->bytes && memcmp (other.data, bytes->data, other.bytes) == 0);
-}
-
 // bytes->data is NULL for null.
 static bool s_bytes (dtctl_message_t *self, json_t *object, const char *name, dt_bytes_t *bytes)
 {
@@ -144,11 +117,10 @@ static bool s_bytes (dtctl_message_t *self, json_t *object, const char *name, dt
     if (!value) {
         return s_refuse (self, name, "is missing");
     }
-    bool is_valid = json_is_null (value) || json_object_size (value) > 0 ||
-                    s_spelling (self, "text", value, bytes);
-    for (void *at = json_object_iter (value); at && is_valid;
-         at = json_object_iter_next (value, at)) {
-        is_valid = s_spelling (self, json_object_iter_key (at), json_object_iter_value (at), bytes);
+    const size_t at = self->bytes.bytes;
+    const bool is_valid = json_is_null (value) || service_json_bytes (&self->bytes, value);
+    if (!json_is_null (value)) {
+        *bytes = dt_bytes (self->bytes.data + at, self->bytes.bytes - at);
     }
     return is_valid || s_refuse (self, name,
                                  "must be null, a string, or an object whose base64, hex and text "

@@ -2,6 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/cli/text/dtctl_path.h"
+#include "dtkv/service/service_retry.h"
 
 enum { S_RETRY_MS = 200, S_REMIND_MS = 60000 };
 
@@ -31,7 +32,8 @@ int dtctl_partitions_open (dtctl_partitions_t *self, dtctl_t *dtctl, dt_bytes_t 
 int dtctl_partitions_await (dtctl_partitions_t *self, dtctl_t *dtctl, dt_bytes_t path)
 {
     dtctl_catch_signals ();
-    for (uint64_t remind_ms = 0;; dtctl_nap (S_RETRY_MS)) {
+    const service_retry_t retry = service_retry (UINT64_MAX, S_RETRY_MS, dtctl_interrupted);
+    for (uint64_t remind_ms = 0;; (void) service_retry_wait (&retry)) {
         dt_result_t *result;
         const int code = s_open (self, dtctl, path, &result);
         dt_result_free (&result);

@@ -4,7 +4,6 @@
 
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
-#include "dtkv/cli/queue/dtctl_start.h"
 
 static void s_print (dtctl_output_t *out, const dt_position_t *position, bool sets, uint64_t index)
 {

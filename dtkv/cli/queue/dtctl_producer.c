@@ -60,14 +60,10 @@ static int s_remove (dtctl_t *dtctl, dt_bytes_t path, uint32_t number, void *use
     if (code == DT_SUCCESS) {
         self->has_removed = true;
         dtctl_partitions_label (dtctl, path, ": ");
-        dtctl_output_simple (dtctl->out, "removed, index %" PRIu64 "\n", result->index);
-        dtctl_output_begin (dtctl->out);
-        dtctl_output_bytes (dtctl->out, "topic", path.data, path.bytes);
-        dtctl_output_bytes (dtctl->out, "producer", self->name.data, self->name.bytes);
-        dtctl_output_text (dtctl->out, "result", "removed");
-        dtctl_output_number (dtctl->out, "index", result->index);
-        dtctl_output_end (dtctl->out);
-    } else if (code != DT_NOT_FOUND) {
+        return dtctl_report (
+            dtctl, &(dtctl_report_t){path, "producer", self->name, "removed", NULL, 0}, &result);
+    }
+    if (code != DT_NOT_FOUND) {
         return dtctl_fail_free ("producer rm", path, code, &result);
     }
     dt_result_free (&result);

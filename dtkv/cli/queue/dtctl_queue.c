@@ -7,10 +7,41 @@
 
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl_command.h"
-#include "dtkv/cli/queue/dtctl_start.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "transport/protocol/protocol_queue.h"
+
+int dtctl_check_action_flags (dtctl_t *self, const char *flags)
+{
+    for (const dtctl_flag_t *flag = self->command->flags; flag->name; flag++) {
+        if (dtctl_args_has (&self->args, flag->name) && !strstr (flags, flag->name)) {
+            return dtctl_usage (self, "%s %s does not take --%s", self->command->name,
+                                self->args.arguments[0], flag->name);
+        }
+    }
+    return 0;
+}
+
+int dtctl_report (dtctl_t *self, const dtctl_report_t *report, dt_result_t **result_p)
+{
+    dtctl_output_t *out = self->out;
+    dtctl_output_simple (out, "%s", report->done);
+    dtctl_output_begin (out);
+    dtctl_output_bytes (out, "topic", report->topic.data, report->topic.bytes);
+    if (report->kind) {
+        dtctl_output_bytes (out, report->kind, report->name.data, report->name.bytes);
+    }
+    dtctl_output_text (out, "result", report->done);
+    if (report->counted) {
+        dtctl_output_simple (out, " %" PRIu64, report->count);
+        dtctl_output_number (out, report->counted, report->count);
+    }
+    dtctl_output_simple (out, ", index %" PRIu64 "\n", (*result_p)->index);
+    dtctl_output_number (out, "index", (*result_p)->index);
+    dtctl_output_end (out);
+    dt_result_free (result_p);
+    return 0;
+}
 
 int dtctl_queue_fail (const char *action, const dt_queue_name_t *queue, int code,
                       const dt_result_t *result)
@@ -81,22 +112,10 @@ static int s_report (dtctl_t *self, const dt_queue_name_t *queue, const char *do
         dt_result_free (result_p);
         return rc;
     }
-    uint64_t jobs;
+    dtctl_report_t report = {queue->topic, "consumer", queue->consumer, done, NULL, 0};
+    report.counted = dt_result_count (*result_p, &report.count) ? "jobs" : NULL;
     dtctl_partitions_label (self, queue->topic, ": ");
-    dtctl_output_simple (self->out, "%s", done);
-    dtctl_output_begin (self->out);
-    dtctl_output_bytes (self->out, "topic", queue->topic.data, queue->topic.bytes);
-    dtctl_output_bytes (self->out, "consumer", queue->consumer.data, queue->consumer.bytes);
-    dtctl_output_text (self->out, "result", done);
-    if (dt_result_count (*result_p, &jobs)) {
-        dtctl_output_simple (self->out, " %" PRIu64, jobs);
-        dtctl_output_number (self->out, "jobs", jobs);
-    }
-    dtctl_output_simple (self->out, ", index %" PRIu64 "\n", (*result_p)->index);
-    dtctl_output_number (self->out, "index", (*result_p)->index);
-    dtctl_output_end (self->out);
-    dt_result_free (result_p);
-    return 0;
+    return dtctl_report (self, &report, result_p);
 }
 
 // An action on the queue of one name in each partition, or in an ordinary topic.
@@ -125,7 +144,7 @@ static int s_count_losses (dtctl_t *self, dt_bytes_t path, uint32_t number, void
     const int code = dt_client_queue_get (self->client, &queue, &options, &consumer, &result);
     if (code == DT_SUCCESS && dt_result_topic (result, &topic)) {
         change->ids[number] = consumer.queue.id;
-        change->unfinished += dtctl_queue_unfinished (&topic, &consumer.queue);
+        change->unfinished += topic_lag (&topic, &consumer);
         change->dead += consumer.queue.dead;
     } else if (code != DT_NOT_FOUND || !change->is_partitioned) {
         rc = code ? dtctl_queue_fail ("queue", &queue, code, result) : dtctl_fail_answer ("queue");
@@ -383,10 +402,9 @@ typedef struct {
 
 static int s_run (dtctl_t *self, const s_action_t *action)
 {
-    for (const dtctl_flag_t *flag = self->command->flags; flag->name; flag++) {
-        if (dtctl_args_has (&self->args, flag->name) && !strstr (action->flags, flag->name)) {
-            return dtctl_usage (self, "queue %s does not take --%s", action->name, flag->name);
-        }
+    int rc = dtctl_check_action_flags (self, action->flags);
+    if (rc) {
+        return rc;
     }
     const size_t count = self->args.arguments_count - 1;
     if (count < action->arguments_min || count > action->arguments_max) {
@@ -394,7 +412,7 @@ static int s_run (dtctl_t *self, const s_action_t *action)
     }
     const bool lists = action->run == dtctl_queue_list;
     dt_queue_name_t queue = {.consumer = dt_text (lists ? NULL : self->args.arguments[2])};
-    int rc = lists ? 0 : dtctl_check_consumer (self, "queue", queue.consumer);
+    rc = lists ? 0 : dtctl_check_consumer (self, "queue", queue.consumer);
     rc = rc ? rc : dtctl_connect (self);
     rc = rc ? rc
             : dtctl_take_path (self, count ? self->args.arguments[1] : ".", lists, &queue.topic);

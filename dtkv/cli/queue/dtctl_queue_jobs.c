@@ -18,10 +18,7 @@ typedef struct {
 // Leaves the line and the record open.
 static void s_print_job (dtctl_output_t *out, const dt_job_info_t *job)
 {
-    static const char *const states[] = {"held", "delayed", "ready", "dead"};
-    static const char *const causes[] = {"none", "failed", "rejected", "lease", "session"};
-    const char *state = job->state <= DT_JOB_DEAD ? states[job->state] : "unknown";
-    const char *cause = job->cause <= DT_CAUSE_SESSION ? causes[job->cause] : "unknown";
+    const char *state = topic_job_state (job->state), *cause = topic_job_cause (job->cause);
     dtctl_output_simple (out, "%" PRIu64 "\t%s\t%" PRIu64 "\t%s\t", job->offset, state,
                          job->attempts, cause);
     dtctl_output_simple_bytes (out, job->reason.data, job->reason.bytes);

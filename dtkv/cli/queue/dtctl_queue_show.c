@@ -6,11 +6,6 @@
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
-uint64_t dtctl_queue_unfinished (const dt_topic_t *topic, const dt_queue_t *queue)
-{
-    return topic->end - queue->next + queue->held + queue->delayed + queue->ready;
-}
-
 // A word, and its explanation.
 static const char *const *s_state (const dt_topic_t *topic, const dt_queue_t *queue)
 {
@@ -44,7 +39,7 @@ static void s_print (dtctl_output_t *out, dt_bytes_t path, const dt_topic_t *top
         {"id", "id", queue->id, NULL},
         {"position", "position", consumer->position, NULL},
         {"next", "next", queue->next, NULL},
-        {"unfinished", "unfinished", dtctl_queue_unfinished (topic, queue), NULL},
+        {"unfinished", "unfinished", topic_lag (topic, consumer), NULL},
         {"held", "held", queue->held, NULL},
         {"delayed", "delayed", queue->delayed, NULL},
         {"ready", "ready", queue->ready, NULL},
@@ -121,8 +116,8 @@ static bool s_list_topic (void *user, dt_bytes_t path, const dt_topic_t *topic)
             dtctl_output_simple_bytes (out, each.name.data, each.name.bytes);
             dtctl_output_simple (
                 out, "\t%s\t%" PRIu64 " unfinished\t%" PRIu64 " dead\t%" PRIu64 " missed\n",
-                s_state (topic, &each.queue)[0], dtctl_queue_unfinished (topic, &each.queue),
-                each.queue.dead, each.queue.missed);
+                s_state (topic, &each.queue)[0], topic_lag (topic, &each), each.queue.dead,
+                each.queue.missed);
             s_print (out, path, topic, &each, false);
         }
     }

@@ -8,7 +8,7 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
-#include "dtkv/cli/queue/dtctl_start.h"
+#include "dtkv/service/service_retry.h"
 
 enum {
     S_WAIT_MS = 500,     // An idle reader notices a signal or a closed pipe after this long.
@@ -89,7 +89,7 @@ static int s_fail (s_read_t *self, const char *action, int code, const dt_result
                         dt_code_text (code));
         self->reported_ms = dtctl_now_ms ();
     }
-    dtctl_nap (S_RETRY_MS);
+    service_sleep (S_RETRY_MS);
     return dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : 0;
 }
 

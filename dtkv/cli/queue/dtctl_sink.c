@@ -117,7 +117,7 @@ static int s_set_timer (dtctl_sink_t *self, dt_bytes_t path, const dt_message_t 
                         size_t count, dt_outcome_t *outcome)
 {
     dtctl_output_t *out = self->dtctl->out;
-    const dt_due_t due = {self->due.delay_ms, self->due.at_ms};
+    const dt_due_t due = self->due.when;
     dt_result_t *result;
     dt_bytes_t name = {0};
     const int code = dt_client_publish_later (self->dtctl->client, path, messages, count, due,

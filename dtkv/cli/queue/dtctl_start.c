@@ -1,9 +1,9 @@
-#include "dtkv/cli/queue/dtctl_start.h"
+// dtctl_start - a place in a topic as people write it: first, last, end, an offset, a time or an age.
 
 #include <time.h>
 
 #include "base/dt_quantity.h"
-#include "dtkv/cli/text/dtctl_parse.h"
+#include "dtkv/cli/queue/dtctl_queue.h"
 
 static bool s_parse_age (const char *text, uint64_t *time_ms)
 {
@@ -29,7 +29,7 @@ int dtctl_start_parse (dtctl_t *self, const char *text, dt_topic_read_t *start)
         start->from = DT_FROM_END;
     } else if (dtctl_parse_number (text, UINT64_MAX, &start->number) == 0) {
         start->from = DT_FROM_OFFSET;
-    } else if (s_parse_age (text, &start->number) || dtctl_parse_time (text, &start->number) == 0) {
+    } else if (s_parse_age (text, &start->number) || topic_parse_time (text, &start->number)) {
         start->from = DT_FROM_TIME;
     } else {
         return dtctl_usage (self,

@@ -25,12 +25,13 @@ int dtctl_take_due (dtctl_t *self, dtctl_due_t *due)
     if (delay && at) {
         return dtctl_usage (self, "give only one of --delay and --at");
     }
-    if (delay && dtctl_parse_due (dt_text (delay), false, due) != 0) {
-        return dtctl_usage (self, "--delay %s: give " DTCTL_DELAY_FORM, delay);
+    if (delay && !topic_parse_delay (delay, &due->when.delay_ms)) {
+        return dtctl_usage (self, "--delay %s: give " TOPIC_DELAY_FORM, delay);
     }
-    if (at && dtctl_parse_due (dt_text (at), true, due) != 0) {
-        return dtctl_usage (self, "--at %s: give " DTCTL_AT_FORM, at);
+    if (at && !topic_parse_time (at, &due->when.at_ms)) {
+        return dtctl_usage (self, "--at %s: give " TOPIC_AT_FORM, at);
     }
+    due->is_given = delay || at;
     return 0;
 }
 
@@ -48,26 +49,16 @@ static int s_fail (const s_timer_t *self, int code, dt_result_t **result_p)
 // Report the result of a write, and free it.
 static int s_report (const s_timer_t *self, const char *done, int code, dt_result_t **result_p)
 {
-    if (!dt_code_is_success (code)) {
-        return s_fail (self, code, result_p);
-    }
-    dtctl_output_t *out = self->dtctl->out;
-    dtctl_output_simple (out, "%s, index %" PRIu64 "\n", done, (*result_p)->index);
-    dtctl_output_begin (out);
-    dtctl_output_bytes (out, "topic", self->path.data, self->path.bytes);
-    dtctl_output_bytes (out, "timer", self->name.data, self->name.bytes);
-    dtctl_output_text (out, "result", done);
-    dtctl_output_number (out, "index", (*result_p)->index);
-    dtctl_output_end (out);
-    dt_result_free (result_p);
-    return 0;
+    const dtctl_report_t report = {self->path, "timer", self->name, done, NULL, 0};
+    return dt_code_is_success (code) ? dtctl_report (self->dtctl, &report, result_p)
+                                     : s_fail (self, code, result_p);
 }
 
 static int s_take_due (dtctl_t *dtctl, dt_due_t *due)
 {
     dtctl_due_t given = {0};
     const int rc = dtctl_take_due (dtctl, &given);
-    *due = (dt_due_t){given.delay_ms, given.at_ms};
+    *due = given.when;
     return rc || given.is_given
                ? rc
                : dtctl_usage (dtctl, "timer %s needs --delay or --at", dtctl->args.arguments[0]);
@@ -149,8 +140,8 @@ static void s_print_line (const s_timer_t *self, const dt_timer_t *timer, uint64
 {
     dt_buffer_t line = {0};
     dtctl_text_duration (&line, timer->left_ms);
-    dt_buffer_printf (&line, " left\t%" PRIu64 " messages\t%" PRIu64 " bytes", timer->count,
-                      timer->bytes);
+    dt_buffer_printf (&line, " left\t%" PRIu64 " message%s\t%" PRIu64 " bytes", timer->count,
+                      timer->count == 1 ? "" : "s", timer->bytes);
     if (isatty (STDOUT_FILENO)) { // Scripts rely on the released columns.
         dt_buffer_printf (&line, at_ms ? "\ttime of day " : "\tdelay until about ");
         dtctl_text_time (&line, s_due_ms (timer, at_ms));
@@ -255,11 +246,9 @@ typedef struct {
 static int s_run (dtctl_t *dtctl, const s_action_t *action)
 {
     const bool sets = action->run == s_set;
-    for (const dtctl_flag_t *flag = dtctl->command->flags; flag->name; flag++) {
-        if (action->flags && !strstr (action->flags, flag->name) &&
-            dtctl_args_has (&dtctl->args, flag->name)) {
-            return dtctl_usage (dtctl, "timer %s does not take --%s", action->name, flag->name);
-        }
+    int rc = action->flags ? dtctl_check_action_flags (dtctl, action->flags) : 0;
+    if (rc) {
+        return rc;
     }
     const size_t count = dtctl->args.arguments_count;
     if ((count > 2) != action->has_name || (count > 3 && !sets)) {
@@ -271,7 +260,7 @@ static int s_run (dtctl_t *dtctl, const s_action_t *action)
     s_timer_t self = {.dtctl = dtctl,
                       .name = dt_text (count > 2 ? dtctl->args.arguments[2] : NULL)};
     dtctl->session_ttl_ms = action->writes && !dtctl->owner_session ? DTCTL_QUEUE_SESSION_MS : 0;
-    int rc = action->has_name ? dtctl_check_name (dtctl, "timer", self.name) : 0;
+    rc = action->has_name ? dtctl_check_name (dtctl, "timer", self.name) : 0;
     rc = rc ? rc : dtctl_connect (dtctl);
     rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[1], false, &self.path);
     const dt_bytes_t key = dt_text (dtctl_args_value (&dtctl->args, "message-key"));

@@ -4,11 +4,12 @@
 #include <stdio.h>
 
 #include "base/dt_quantity.h"
+#include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_mount.h"
 #include "dtkv/cli/dtctl_command.h"
-#include "dtkv/cli/queue/dtctl_layout.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
-#include "dtkv/cli/queue/dtctl_start.h"
 #include "dtkv/cli/text/dtctl_parse.h"
+#include "dtkv/service/topic/topic_layout.h"
 #include "transport/protocol/protocol_topic.h"
 
 static bool s_is_none (const char *text, uint64_t *number)
@@ -76,22 +77,13 @@ static int s_report (dtctl_t *self, dt_bytes_t path, const char *done, int code,
         (void) snprintf (action, sizeof action, "topic %s", self->args.arguments[0]);
         return dtctl_fail_free (action, path, code, result_p);
     }
-    uint64_t messages;
-    dtctl_partitions_label (self, path, ": ");
-    dtctl_output_simple (self->out, "%s", done);
-    dtctl_output_begin (self->out);
-    dtctl_output_bytes (self->out, "topic", path.data, path.bytes);
-    dtctl_output_text (self->out, "result", done);
+    dtctl_report_t report = {.topic = path, .done = done};
     if ((*result_p)->operation != DT_OPERATION_TOPIC_SOURCE &&
-        dt_result_offset (*result_p, &messages)) {
-        dtctl_output_simple (self->out, " %" PRIu64, messages);
-        dtctl_output_number (self->out, "messages", messages);
+        dt_result_offset (*result_p, &report.count)) {
+        report.counted = "messages";
     }
-    dtctl_output_simple (self->out, ", index %" PRIu64 "\n", (*result_p)->index);
-    dtctl_output_number (self->out, "index", (*result_p)->index);
-    dtctl_output_end (self->out);
-    dt_result_free (result_p);
-    return 0;
+    dtctl_partitions_label (self, path, ": ");
+    return dtctl_report (self, &report, result_p);
 }
 
 static void s_warn_if_never_full (const dt_topic_settings_t *settings)
@@ -161,6 +153,92 @@ static int s_set_source (dtctl_t *self, dt_bytes_t path, dt_bytes_t source, cons
     return s_report (self, path, done, code, &result);
 }
 
+static int s_take_layout (dtctl_t *self, topic_layout_t *layout)
+{
+    uint64_t count = 0;
+    const int rc = dtctl_take_number (self, "partitions", DT_PARTITIONS_MAX, &count);
+    if (rc || count == 0) {
+        return rc ? rc
+                  : dtctl_usage (self, "give --partitions with a number from 1 to %d",
+                                 DT_PARTITIONS_MAX);
+    }
+    layout->count = (uint32_t) count;
+    const char *list = dtctl_args_value (&self->args, "groups");
+    if (list && (self->group || self->guard_count || self->owner_session)) {
+        return dtctl_usage (self, "--groups cannot be used with --group, --guard or --session, "
+                                  "which belong to one group");
+    }
+    for (const char *text = list; text; text = *text ? text + 1 : NULL) {
+        uint64_t group;
+        if (dt_quantity_digits (&text, UINT32_MAX, &group) != 0 || group == 0 ||
+            (*text && *text != ',') || layout->group_count == count) {
+            return dtctl_usage (
+                self,
+                "--groups %s: give group ids such as 2,3,4, and no more than there are partitions",
+                list);
+        }
+        layout->groups[layout->group_count++] = (uint32_t) group;
+    }
+    return 0;
+}
+
+static void s_note_partition (dt_bytes_t path, const char *text)
+{
+    dtctl_complain ("note: %.*s %s", (int) path.bytes, (const char *) path.data, text);
+}
+
+static int s_fail_layout (dtctl_t *self, const topic_layout_t *layout, int code,
+                          const dt_result_t *result)
+{
+    if (layout->existing) {
+        dtctl_complain ("topic add %s: it already exists, with %u partitions",
+                        self->args.arguments[1], layout->existing);
+        return DTCTL_EXIT_PRECONDITION;
+    }
+    if (layout->unknown_group) {
+        return dtctl_usage (
+            self, "--groups: no node that answers has group %u; dtctl group ls lists the groups",
+            layout->unknown_group);
+    }
+    const dt_bytes_t partition = dt_bytes (layout->partition.data, layout->partition.bytes);
+    const int rc =
+        dtctl_fail ("topic add", partition.bytes ? partition : layout->path, code, result);
+    if (layout->has_begun) {
+        dtctl_complain ("topic add: the topic is incomplete; once the problem is solved, run the "
+                        "same command again");
+    }
+    return rc;
+}
+
+static int s_add_partitioned (dtctl_t *self, dt_bytes_t path, const dt_topic_settings_t *settings)
+{
+    topic_layout_t layout = {
+        .client = self->client, .path = path, .settings = settings, .note = s_note_partition};
+    int rc = s_take_layout (self, &layout);
+    if (rc) {
+        return rc;
+    }
+    layout.home = layout.group_count > 0 ? dtctl_group_id (self) : 0;
+    layout.options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    const int code = topic_layout_add (&layout, &result);
+    if (layout.has_begun && layout.group_count > 0) {
+        dtctl_mount_update_catalog (self);
+    }
+    rc = code ? s_fail_layout (self, &layout, code, result) : 0;
+    dt_result_free (&result);
+    dt_buffer_deinit (&layout.partition);
+    if (rc == 0) {
+        dtctl_output_simple (self->out, "created, %u partitions\n", layout.count);
+        dtctl_output_begin (self->out);
+        dtctl_output_bytes (self->out, "topic", path.data, path.bytes);
+        dtctl_output_text (self->out, "result", "created");
+        dtctl_output_number (self->out, "partitions", layout.count);
+        dtctl_output_end (self->out);
+    }
+    return rc;
+}
+
 static int s_add (dtctl_t *self, const dtctl_partitions_t *topics)
 {
     const dt_bytes_t path = topics->path;
@@ -176,7 +254,7 @@ static int s_add (dtctl_t *self, const dtctl_partitions_t *topics)
     dtctl_note_slashes (path);
     s_warn_if_never_full (&settings);
     if (is_partitioned) {
-        return dtctl_layout_add (self, path, &settings);
+        return s_add_partitioned (self, path, &settings);
     }
     const dt_call_options_t options = dtctl_write_options (self, DT_PARENTS);
     dt_result_t *result;
@@ -278,8 +356,7 @@ typedef struct {
 // Whether an interrupted removal has already got to this partition.
 static bool s_is_gone (const dtctl_t *self, const s_removal_t *removal, int code)
 {
-    return removal->is_partitioned &&
-           (code == DT_NOT_FOUND || code == DT_NOT_TOPIC || (code == DT_MOVED && self->group == 0));
+    return removal->is_partitioned && topic_layout_is_gone (code, self->group);
 }
 
 static int s_count_losses (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
@@ -331,12 +408,33 @@ static int s_remove_one (dtctl_t *self, dt_bytes_t path, uint32_t number, void *
     const s_removal_t *removal = user;
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;
-    const int code =
-        dt_client_topic_remove (self->client, path, removal->ids[number], &options, &result);
-    const int rc =
-        s_is_gone (self, removal, code) ? 0 : s_report (self, path, "removed", code, &result);
+    int code = dt_client_topic_remove (self->client, path, removal->ids[number], &options, &result);
+    int rc = s_is_gone (self, removal, code) ? 0 : s_report (self, path, "removed", code, &result);
     dt_result_free (&result);
-    return rc || !removal->is_partitioned ? rc : dtctl_layout_unmount (self, path);
+    if (rc == 0 && removal->is_partitioned) {
+        code = topic_layout_unmount (self->client, path, &options, &result);
+        rc = code ? dtctl_fail ("topic rm", path, code, result) : 0;
+        dt_result_free (&result);
+    }
+    return rc;
+}
+
+// Remove the key `partitions`, and then the directory if it is empty.
+static int s_remove_directory (dtctl_t *self, dt_bytes_t path)
+{
+    const dt_call_options_t options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    int code = dt_client_partitions_set (self->client, path, 0, &options, &result);
+    if (!dt_code_is_success (code) && code != DT_NOT_FOUND) {
+        return dtctl_fail_free ("topic rm", path, code, &result);
+    }
+    dt_result_free (&result);
+    code = dt_client_remove (self->client, path, &options, NULL);
+    if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
+        dtctl_complain ("note: the topic is removed, but its directory stays: %s",
+                        dt_code_text (code));
+    }
+    return 0;
 }
 
 static int s_remove (dtctl_t *self, const dtctl_partitions_t *topics)
@@ -348,7 +446,7 @@ static int s_remove (dtctl_t *self, const dtctl_partitions_t *topics)
         rc = rc ? rc : s_confirm_removal (self, &removal);
     }
     rc = rc ? rc : dtctl_partitions_each (topics, self, s_remove_one, &removal);
-    return rc || !removal.is_partitioned ? rc : dtctl_layout_remove (self, topics->path);
+    return rc || !removal.is_partitioned ? rc : s_remove_directory (self, topics->path);
 }
 
 typedef struct {
@@ -359,10 +457,9 @@ typedef struct {
 
 static int s_run (dtctl_t *self, const s_action_t *action)
 {
-    for (const dtctl_flag_t *flag = self->command->flags; flag->name; flag++) {
-        if (dtctl_args_has (&self->args, flag->name) && !strstr (action->flags, flag->name)) {
-            return dtctl_usage (self, "topic %s does not take --%s", action->name, flag->name);
-        }
+    int rc = dtctl_check_action_flags (self, action->flags);
+    if (rc) {
+        return rc;
     }
     const bool lists = action->run == dtctl_topic_list;
     const bool has_path = self->args.arguments_count > 1;
@@ -370,7 +467,7 @@ static int s_run (dtctl_t *self, const s_action_t *action)
         return dtctl_usage (self, "topic %s needs the path of a topic", action->name);
     }
     dtctl_partitions_t topics = {0};
-    int rc = dtctl_connect (self);
+    rc = dtctl_connect (self);
     rc = rc ? rc
             : dtctl_take_path (self, has_path ? self->args.arguments[1] : ".", lists, &topics.path);
     if (rc == 0 && !lists && action->run != s_add) {

@@ -7,24 +7,6 @@
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
-// The messages that were deleted before the consumer read them.
-static uint64_t s_missed (const dt_topic_t *topic, const dt_consumer_t *consumer)
-{
-    if (consumer->is_queue) {
-        return consumer->queue.missed;
-    }
-    return topic->first > consumer->position ? topic->first - consumer->position : 0;
-}
-
-// The messages that the consumer can still read.
-static uint64_t s_lag (const dt_topic_t *topic, const dt_consumer_t *consumer)
-{
-    if (consumer->is_queue) {
-        return dtctl_queue_unfinished (topic, &consumer->queue);
-    }
-    return topic->end - consumer->position - s_missed (topic, consumer);
-}
-
 static void s_json_number (dt_buffer_t *json, const char *name, uint64_t number)
 {
     dt_buffer_printf (json, ",\"%s\":", name);
@@ -40,14 +22,14 @@ static void s_record_consumers (dtctl_t *self, const dt_topic_t *topic)
         if (!is_json) {
             dt_buffer_printf (&text, "%s", text.bytes ? ", " : "");
             dtctl_text_escape (&text, consumer.name.data, consumer.name.bytes);
-            dt_buffer_printf (&text, " (lag %" PRIu64 ")", s_lag (topic, &consumer));
+            dt_buffer_printf (&text, " (lag %" PRIu64 ")", topic_lag (topic, &consumer));
             continue;
         }
         dt_buffer_printf (&text, "%s{\"name\":", text.bytes ? "," : "[");
         dtctl_output_json_bytes (&text, consumer.name.data, consumer.name.bytes, self->hex);
         s_json_number (&text, "position", consumer.position);
-        s_json_number (&text, "lag", s_lag (topic, &consumer));
-        s_json_number (&text, "missed", s_missed (topic, &consumer));
+        s_json_number (&text, "lag", topic_lag (topic, &consumer));
+        s_json_number (&text, "missed", topic_missed (topic, &consumer));
         s_json_number (&text, "time_ms", consumer.time_ms);
         s_json_number (&text, "dead", consumer.queue.dead);
         dt_buffer_printf (&text, ",\"queue\":%s}", consumer.is_queue ? "true" : "false");
@@ -150,12 +132,12 @@ static int s_show (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
         dtctl_output_simple (self->out, "%-18s", consumer.is_queue ? "queue" : "consumer");
         dtctl_output_simple_bytes (self->out, consumer.name.data, consumer.name.bytes);
         dtctl_output_simple (self->out, "\tposition %" PRIu64 ", lag %" PRIu64, consumer.position,
-                             s_lag (&topic, &consumer));
+                             topic_lag (&topic, &consumer));
         if (consumer.queue.dead) {
             dtctl_output_simple (self->out, ", dead %" PRIu64, consumer.queue.dead);
         }
-        if (s_missed (&topic, &consumer)) {
-            dtctl_output_simple (self->out, ", missed %" PRIu64, s_missed (&topic, &consumer));
+        if (topic_missed (&topic, &consumer)) {
+            dtctl_output_simple (self->out, ", missed %" PRIu64, topic_missed (&topic, &consumer));
         }
         dtctl_output_simple (self->out, "\n");
     }

@@ -9,6 +9,7 @@
 #include "dtkv/cli/queue/dtctl_job.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
+#include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_queue.h"
 
 enum {
@@ -143,7 +144,7 @@ static bool s_wait (s_work_t *self, size_t threads)
 {
     uint64_t signalled_ms = 0;
     while (atomic_load (&self->ended_threads) < threads) {
-        dtctl_nap (S_POLL_MS);
+        service_sleep (S_POLL_MS);
         while (waitpid (-1, NULL, WNOHANG) > 0) {
             // The first process of a container inherits the daemons that commands leave behind.
         }

@@ -5,7 +5,6 @@
 
 #include "base/dt_error.h"
 #include "dtkv/cli/text/dtctl_row.h"
-#include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cli/text/dtctl_words.h"
 
 static bool s_read_word (dtctl_words_t *self, size_t *at, size_t *bytes)
@@ -19,24 +18,18 @@ static bool s_read_word (dtctl_words_t *self, size_t *at, size_t *bytes)
     return true;
 }
 
-static bool s_read_verb (dtctl_words_t *self, dtctl_line_verb_t *verb)
+static bool s_read_verb (dtctl_words_t *self, txn_verb_t *verb)
 {
-    static const struct {
-        const char *name;
-        dtctl_line_verb_t verb;
-    } verbs[] = {{"put", DTCTL_LINE_PUT}, {"rm", DTCTL_LINE_REMOVE}, {"get", DTCTL_LINE_GET}};
     size_t at;
     size_t bytes;
     if (!s_read_word (self, &at, &bytes)) {
-        *verb = DTCTL_LINE_NOTHING;
+        *verb = TXN_NOTHING;
         return !self->problem;
     }
-    for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
-        if (dtctl_text_is_name (self->out->data + at, bytes, verbs[i].name)) {
-            *verb = verbs[i].verb;
-            self->out->bytes = at;
-            return true;
-        }
+    *verb = txn_find (dt_bytes (self->out->data + at, bytes), TXN_THEN);
+    if (*verb == TXN_PUT || *verb == TXN_REMOVE || *verb == TXN_GET) {
+        self->out->bytes = at;
+        return true;
     }
     self->place = self->start;
     return dtctl_words_fail (self, "unknown verb; a line must begin with put, rm or get");
@@ -47,14 +40,14 @@ static bool s_read_line (dtctl_words_t *self, dtctl_line_t *line)
     if (!s_read_verb (self, &line->verb)) {
         return false;
     }
-    if (line->verb == DTCTL_LINE_NOTHING) {
+    if (line->verb == TXN_NOTHING) {
         return true;
     }
     if (!s_read_word (self, &line->key_at, &line->key_bytes)) {
         return self->problem ? false : dtctl_words_fail (self, "the key is missing");
     }
     dtctl_word_t value = {0};
-    if (line->verb == DTCTL_LINE_PUT && !dtctl_words_next_value (self, &value)) {
+    if (line->verb == TXN_PUT && !dtctl_words_next_value (self, &value)) {
         return self->problem
                    ? false
                    : dtctl_words_fail (self, "the value is missing; write '' for an empty value");

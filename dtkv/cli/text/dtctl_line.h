@@ -13,16 +13,10 @@
 #include <stddef.h>
 
 #include "base/dt_buffer.h"
-
-typedef enum {
-    DTCTL_LINE_NOTHING,
-    DTCTL_LINE_PUT,
-    DTCTL_LINE_REMOVE,
-    DTCTL_LINE_GET,
-} dtctl_line_verb_t;
+#include "dtkv/service/txn/txn.h"
 
 typedef struct {
-    dtctl_line_verb_t verb;
+    txn_verb_t verb; // TXN_PUT, TXN_REMOVE, TXN_GET or TXN_NOTHING
     size_t key_at; // the words lie in `words`, key first
     size_t key_bytes;
     size_t value_at;

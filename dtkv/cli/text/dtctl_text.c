@@ -7,17 +7,6 @@
 #include "base/dt_error.h"
 #include "base/dt_escape.h"
 
-bool dtctl_text_is_name (const void *word, size_t bytes, const char *name)
-{
-    const char *text = word;
-    size_t same = 0;
-    while (same < bytes && name[same] &&
-           (text[same] >= 'A' && text[same] <= 'Z' ? text[same] + 32 : text[same]) == name[same]) {
-        same++;
-    }
-    return same == bytes && !name[same];
-}
-
 static const char s_hex[] = "0123456789abcdef";
 
 void dtctl_text_escape (dt_buffer_t *out, const void *data, size_t bytes)
@@ -46,32 +35,6 @@ void dtctl_text_hex (dt_buffer_t *out, const void *data, size_t bytes)
         to[2 * i + 1] = (uint8_t) s_hex[place[i] & 15];
     }
     out->bytes += 2 * bytes;
-}
-
-static int s_hex_digit (char byte)
-{
-    const char *found = byte ? strchr (s_hex, byte >= 'A' && byte <= 'F' ? byte + 32 : byte) : NULL;
-    return found ? (int) (found - s_hex) : -1;
-}
-
-int dtctl_text_unhex (dt_buffer_t *out, const char *text, size_t bytes)
-{
-    size_t before = out->bytes;
-    for (size_t i = 0; i + 1 < bytes; i += 2) {
-        int high = s_hex_digit (text[i]);
-        int low = s_hex_digit (text[i + 1]);
-        if (high < 0 || low < 0) {
-            out->bytes = before;
-            return DT_ERR_INVALID;
-        }
-        uint8_t byte = (uint8_t) (high << 4 | low);
-        dt_buffer_append (out, &byte, 1);
-    }
-    if (bytes % 2) {
-        out->bytes = before;
-        return DT_ERR_INVALID;
-    }
-    return 0;
 }
 
 static void s_json_number (dt_buffer_t *out, const char *sign, uint64_t magnitude)

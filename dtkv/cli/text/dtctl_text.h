@@ -9,9 +9,6 @@
 
 #include "base/dt_buffer.h"
 
-// True if a word is this name, whatever its capitals. `name` is in small letters.
-bool dtctl_text_is_name (const void *word, size_t bytes, const char *name);
-
 // Append bytes so that they stand on one line and can be told apart: printable characters as they
 // are, \\ \n \r \t as in C, everything else (control characters, bytes that are no UTF-8) as \xNN.
 // dtctl_line_parse reads it back inside double quotes.
@@ -26,10 +23,6 @@ void dtctl_text_quote (dt_buffer_t *out, const void *data, size_t bytes);
 
 // Append two lower-case hexadecimal digits per byte.
 void dtctl_text_hex (dt_buffer_t *out, const void *data, size_t bytes);
-
-// The reverse, to the letter (digits of either case). DT_ERR_INVALID: the text is none; nothing is
-// appended then.
-int dtctl_text_unhex (dt_buffer_t *out, const char *text, size_t bytes);
 
 // Append well-formed UTF-8 as a JSON string, with its quotes [RFC 8259 7].
 void dtctl_text_json (dt_buffer_t *out, const void *data, size_t bytes);

@@ -11,7 +11,7 @@
 #include "dtkv/console/api/console_guard.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_status.h"
-#include "transport/protocol/protocol_topic.h"
+#include "dtkv/service/topic/topic_rules.h"
 
 bool console_call_has (const console_call_t *self, const char *name)
 {
@@ -118,7 +118,7 @@ bool console_call_text (console_call_t *self, const char *name, dt_buffer_t *tex
     if (!console_call_parameter (self, name, &raw)) {
         return false;
     }
-    if (raw && !console_path_decode (text, raw)) {
+    if (raw && !service_path_decode (text, raw)) {
         console_refuse (
             self, 400, DT_INVALID,
             "the parameter %s has invalid percent-encoding; write a percent sign as %%25", name);
@@ -134,7 +134,7 @@ bool console_call_place (console_call_t *self, const char *name, dt_buffer_t *pa
     if (!console_call_parameter (self, name, &raw)) {
         return false;
     }
-    if (raw && !console_path_read (path, raw, &directory)) {
+    if (raw && !service_path_read (path, raw, &directory)) {
         console_refuse (
             self, 400, DT_INVALID,
             "the parameter %s has invalid percent-encoding; write a percent sign as %%25", name);
@@ -237,32 +237,16 @@ void console_call_leave_turn (console_call_t *self)
 
 bool console_call_consumer (console_call_t *self, dt_bytes_t *topic, dt_bytes_t *name)
 {
-    const dt_buffer_t *path = &self->path;
-    const uint8_t *dot = self->directory ? NULL : memrchr (path->data, '.', path->bytes);
-    if (!dot) {
-        console_refuse (self, 400, DT_INVALID_KEY,
-                        "give the topic's path, a slash and the name of its consumer, queue, timer "
-                        "or producer");
-        return false;
-    }
-    *topic = dt_bytes (path->data, (size_t) (dot - path->data));
-    *name = dt_bytes (dot + 1, path->bytes - topic->bytes - 1);
-    return console_call_check_consumer (self, *name);
+    return console_call_child (self, NULL, topic, name);
 }
 
 bool console_call_child (console_call_t *self, const char *directory, dt_bytes_t *topic,
                          dt_bytes_t *name)
 {
-    if (!console_call_consumer (self, topic, name)) {
-        return false;
-    }
-    const char *path = topic->data;
-    const size_t bytes = strlen (directory);
-    if (topic->bytes > bytes && path[topic->bytes - bytes - 1] == '.' &&
-        memcmp (path + topic->bytes - bytes, directory, bytes) == 0) {
-        topic->bytes -= bytes + 1;
-    }
-    return true;
+    const dt_bytes_t path = self->directory ? dt_bytes (NULL, 0) : console_call_path (self);
+    service_problem_t problem;
+    return topic_split (path, directory, topic, name, &problem) ||
+           console_refuse_input (self, &problem);
 }
 
 bool console_call_id (console_call_t *self, const char *name, uint64_t *id)
@@ -280,15 +264,14 @@ bool console_call_id (console_call_t *self, const char *name, uint64_t *id)
 
 bool console_call_check_consumer (console_call_t *self, dt_bytes_t name)
 {
-    if (name.bytes == 0 || name.bytes > PROTOCOL_CONSUMER_NAME_BYTES_MAX ||
-        memchr (name.data, '.', name.bytes)) {
-        console_refuse (
-            self, 400, DT_INVALID_KEY,
-            "the name of a consumer, timer or producer must have 1 to %d bytes, and no dot",
-            PROTOCOL_CONSUMER_NAME_BYTES_MAX);
-        return false;
-    }
-    return true;
+    service_problem_t problem;
+    return topic_check_name (name, &problem) || console_refuse_input (self, &problem);
+}
+
+bool console_refuse_input (console_call_t *self, const service_problem_t *problem)
+{
+    console_refuse (self, 400, problem->code, "%s", problem->text);
+    return false;
 }
 
 static int s_append (const char *text, size_t bytes, void *buffer)

@@ -13,6 +13,7 @@
 #include "dtkv/console/api/console_condition.h"
 #include "dtkv/console/api/console_json.h"
 #include "dtkv/console/api/console_view.h"
+#include "dtkv/service/service_json.h"
 #include "transport/http/http_server.h"
 
 enum { CONSOLE_TURNS = 8 }; // Requests that may work with large values at the same time.
@@ -128,6 +129,9 @@ bool console_call_id (console_call_t *self, const char *name, uint64_t *id);
 
 // A consumer may have this name.
 bool console_call_check_consumer (console_call_t *self, dt_bytes_t name);
+
+// Answer with the status 400. Returns false.
+bool console_refuse_input (console_call_t *self, const service_problem_t *problem);
 
 // The group where a path lives; 0: nobody knows.
 uint32_t console_group_of (dt_client_t *client, dt_bytes_t path);

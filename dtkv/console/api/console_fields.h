@@ -7,6 +7,7 @@
 
 #include "dtkv/client/dt_client_work.h"
 #include "dtkv/console/api/console_call.h"
+#include "dtkv/service/topic/topic_batch.h"
 
 typedef struct {
     console_call_t *call;
@@ -34,21 +35,22 @@ void console_fields_dispatch (console_call_t *call, const console_action_t *acti
 const console_action_t *console_fields_choose (const console_fields_t *self,
                                                const console_action_t *actions);
 
-// The body is an object, and has no field outside `names`, which end with NULL.
+// As the functions of these names in service_json.h.
 bool console_fields_allow (const console_fields_t *self, const char *const *names);
-
-// A whole number from `min` to `max`, which may be written as a string of digits.
 bool console_fields_number (const console_fields_t *self, const char *name, uint64_t min,
                             uint64_t max, uint64_t *number);
-
-// True or false, as 1 or 0.
 bool console_fields_flag (const console_fields_t *self, const char *name, uint64_t *flag);
+bool console_fields_path (const console_fields_t *self, const char *name, dt_buffer_t *path);
+
+// As topic_batch_bytes and topic_batch_read.
+bool console_fields_bytes (const console_fields_t *self, const char *name, dt_bytes_t *bytes);
+bool console_fields_messages (const console_fields_t *self, json_t *json, topic_batch_t *batch);
 
 // A string. It points into the body.
 bool console_fields_text (const console_fields_t *self, const char *name, dt_bytes_t *text);
 
-// A path as in a URL, without a slash at its end. This field must be present. It replaces *path.
-bool console_fields_path (const console_fields_t *self, const char *name, dt_buffer_t *path);
+// The action "take" of /v1/jobs, in console_take.c.
+void console_take (const console_fields_t *fields, int variant);
 
 // Answer with {name: the result's count}, or with the error. Frees the result.
 void console_answer_count (console_call_t *call, const char *name, int code,

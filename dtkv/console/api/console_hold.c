@@ -4,7 +4,7 @@
 
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
-#include "dtkv/console/api/console_batch.h"
+#include "dtkv/console/api/console_fields.h"
 
 enum {
     WAITERS_MAX = 32,
@@ -231,7 +231,7 @@ static void s_acquire (const console_fields_t *fields, int variant)
     if (!console_fields_number (fields, "lease_ms", LEASE_MS_MIN, LEASE_MS_MAX,
                                 &self.request.lease_ms) ||
         !console_fields_number (fields, "wait_ms", 0, WAIT_MS_MAX, &wait_ms) ||
-        !console_batch_bytes (fields, "value", &self.request.value) ||
+        !console_fields_bytes (fields, "value", &self.request.value) ||
         !s_read_mode (fields, &self.request)) {
         return;
     }

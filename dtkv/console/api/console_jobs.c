@@ -1,8 +1,8 @@
 // console_jobs - lists a queue's jobs, shows their messages, and extends and settles them.
 
+#include "dtkv/console/api/console_fields.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_routes.h"
-#include "dtkv/console/api/console_take.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_queue.h"
 
@@ -15,8 +15,12 @@ static bool s_read_states (console_call_t *call, uint32_t *states)
     console_word_t word;
     for (text = console_path_word (&word, text); text;) {
         const size_t bytes = strcspn (text, ",");
-        dt_job_state_t state;
-        if (!console_job_state_find (dt_bytes (text, bytes), &state)) {
+        unsigned state = 0;
+        while (state <= DT_JOB_DEAD && (strlen (topic_job_state (state)) != bytes ||
+                                        memcmp (topic_job_state (state), text, bytes) != 0)) {
+            state++;
+        }
+        if (state > DT_JOB_DEAD) {
             console_refuse (
                 call, 400, DT_INVALID,
                 "state must be held, delayed, ready or dead, or several of them with commas");
@@ -41,12 +45,7 @@ static json_t *s_show_jobs (const dt_result_t *result)
     for (dt_job_info_t job; dt_job_info_next (&jobs, &job); next = job.offset + 1) {
         json_array_append_new (items, console_json_job (&job));
     }
-    if (jobs.malformed) {
-        json_decref (items);
-        return NULL;
-    }
-    return json_pack ("{s:o, s:o}", "next", has_more ? console_json_number (next) : json_null (),
-                      "items", items);
+    return console_json_page (items, &jobs, has_more ? console_json_number (next) : json_null ());
 }
 
 static void s_list (console_call_t *call, const dt_queue_name_t *queue)
@@ -67,11 +66,8 @@ static void s_list (console_call_t *call, const dt_queue_name_t *queue)
         const uint32_t group =
             result->group ? result->group : console_group_of (call->client, queue->topic);
         json_object_set_new (page, "group", json_integer (group));
-        console_answer_json (call, 200, page);
-    } else {
-        console_fail (call, code ? code : DT_MALFORMED, result);
     }
-    dt_result_free (&result);
+    console_finish_json (call, code, &result, 200, page);
 }
 
 static void s_show_message (console_call_t *call, const dt_queue_name_t *queue)
@@ -86,13 +82,10 @@ static void s_show_message (console_call_t *call, const dt_queue_name_t *queue)
     dt_topic_page_t page;
     dt_message_t message;
     const int code = dt_client_job_read (call->client, queue, offset, NULL, &result);
-    if (code == DT_SUCCESS && dt_result_take_page (result, &page, NULL) &&
-        dt_message_next (&page, &message)) {
-        console_answer_json (call, 200, console_json_message (&message));
-    } else {
-        console_fail (call, code ? code : DT_MALFORMED, result);
-    }
-    dt_result_free (&result);
+    const bool is_read = code == DT_SUCCESS && dt_result_take_page (result, &page, NULL) &&
+                         dt_message_next (&page, &message);
+    console_finish_json (call, code, &result, 200,
+                         is_read ? console_json_message (&message) : NULL);
 }
 
 void console_jobs_get (console_call_t *call)

@@ -8,7 +8,7 @@
 #include "base/dt_text.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/console/api/console_path.h"
-#include "transport/protocol/protocol_topic.h"
+#include "dtkv/service/topic/topic_rules.h"
 
 json_t *console_json_bytes (dt_bytes_t bytes)
 {
@@ -78,36 +78,11 @@ json_t *console_json_key (dt_bytes_t path, bool directory)
     return self;
 }
 
-static bool s_ends_with (dt_bytes_t path, const char *end)
-{
-    const size_t bytes = strlen (end);
-    return path.bytes > bytes &&
-           memcmp ((const char *) path.data + path.bytes - bytes, end, bytes) == 0;
-}
-
-// A topic and everything inside it have the same flag.
-static const char *s_topic_kind (dt_bytes_t path, const dt_node_t *node)
-{
-    if (node->flags & DT_NODE_DIRECTORY) {
-        return s_ends_with (path, "." PROTOCOL_TOPIC_TIMERS)      ? "timer directory"
-               : s_ends_with (path, "." PROTOCOL_TOPIC_PRODUCERS) ? "producer directory"
-                                                                  : "topic";
-    }
-    const char *dot = memrchr (path.data, '.', path.bytes);
-    const dt_bytes_t parent =
-        dt_bytes (path.data, dot ? (size_t) (dot - (const char *) path.data) : 0);
-    return node->flags & DT_NODE_TEMPORARY                      ? "timer"
-           : s_ends_with (parent, "." PROTOCOL_TOPIC_PRODUCERS) ? "producer"
-           : s_ends_with (path, "." PROTOCOL_TOPIC_SOURCE_KEY)  ? "feed source"
-           : s_ends_with (path, "." PROTOCOL_PARTITIONS_KEY)    ? "partition count"
-                                                                : "consumer";
-}
-
 // As dtctl calls them.
 static const char *s_kind (dt_bytes_t path, const dt_node_t *node)
 {
     if (node->flags & DT_NODE_TOPIC) {
-        return s_topic_kind (path, node);
+        return topic_part_names[topic_part (path, dt_bytes (NULL, 0), node)];
     }
     bool temporary = node->flags & DT_NODE_TEMPORARY;
     return node->flags & DT_NODE_MOUNT       ? "mount point"

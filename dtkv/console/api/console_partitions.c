@@ -4,8 +4,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/client/dt_client_partition.h"
 #include "dtkv/console/api/console_routes.h"
+#include "dtkv/service/topic/topic_layout.h"
 
 // Returns NULL after answering the request.
 static dt_partitioned_t *s_open (console_call_t *call)
@@ -60,18 +60,24 @@ void console_partitions_put (console_call_t *call)
                         "add ?count=N, the number of partitions from 1 to %d", DT_PARTITIONS_MAX);
         return;
     }
-    const dt_call_options_t options = {.flags = DT_PARENTS};
-    dt_result_t *result = NULL;
-    const int code = dt_client_partitioned_add (call->client, console_call_path (call),
-                                                (uint32_t) count, &settings, &options, &result);
-    if (code ==
-        DT_SUCCESS_OVERWRITE) { // Success would suggest that the settings have been applied.
+    topic_layout_t layout = {.client = call->client,
+                             .path = console_call_path (call),
+                             .settings = &settings,
+                             .count = (uint32_t) count};
+    dt_result_t *result;
+    const int code = topic_layout_add (&layout, &result);
+    if (layout.existing == count) {
         console_refuse (
-            call, 409, DT_IS_TOPIC,
+            call, 409, code,
             "the partitioned topic already exists; change its settings in each partition");
+    } else if (layout.existing) {
+        console_refuse (call, 409, code, "the number of partitions is %u, and cannot change",
+                        layout.existing);
     } else {
         console_finish (call, code, &result, 201);
     }
+    dt_result_free (&result);
+    dt_buffer_deinit (&layout.partition);
 }
 
 static json_t *s_show_published (const dt_published_t *published)

@@ -3,7 +3,7 @@
 // The HTTP client keeps the epoch and the sequence, so it can continue at any node's console.
 
 #include "dtkv/client/calls/client_sync.h"
-#include "dtkv/console/api/console_batch.h"
+#include "dtkv/console/api/console_fields.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_topic.h"
@@ -60,14 +60,14 @@ static void s_send (const console_fields_t *fields, const dt_producer_batch_t *b
 static void s_publish (const console_fields_t *fields, int variant)
 {
     (void) variant;
-    console_batch_t batch = {0};
+    topic_batch_t batch = {0};
     dt_producer_batch_t numbered = {.name = fields->queue.consumer};
-    if (console_batch_read (&batch, fields->call, json_object_get (fields->body, "messages")) &&
+    if (console_fields_messages (fields, json_object_get (fields->body, "messages"), &batch) &&
         console_fields_number (fields, "epoch", 1, UINT64_MAX, &numbered.epoch) &&
         console_fields_number (fields, "sequence", 0, INT64_MAX - batch.count,
                                &numbered.sequence) &&
         (json_is_null (json_object_get (fields->body, "checkpoint")) ||
-         console_batch_bytes (fields, "checkpoint", &numbered.checkpoint))) {
+         console_fields_bytes (fields, "checkpoint", &numbered.checkpoint))) {
         numbered.messages = batch.messages;
         numbered.count = batch.count;
         numbered.next_sequence = numbered.sequence + batch.count;
@@ -78,7 +78,7 @@ static void s_publish (const console_fields_t *fields, int variant)
             s_send (fields, &numbered);
         }
     }
-    console_batch_deinit (&batch);
+    topic_batch_deinit (&batch);
 }
 
 void console_producers_post (console_call_t *call)

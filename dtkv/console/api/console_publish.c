@@ -1,6 +1,6 @@
 // console_publish - publishes one message or a batch: all of it or nothing.
 
-#include "dtkv/console/api/console_batch.h"
+#include "dtkv/console/api/console_fields.h"
 #include "dtkv/console/api/console_routes.h"
 
 static void s_send (console_call_t *call, const dt_message_t *messages, size_t count)
@@ -23,13 +23,13 @@ void console_publish (console_call_t *call, console_send_fn *send)
 {
     static const char *const parameters[] = {NULL};
     json_t *body = NULL;
-    console_batch_t batch = {0};
+    topic_batch_t batch = {0};
     if (console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
         console_call_json (call, JSON_ALLOW_NUL, &body) &&
-        console_batch_read (&batch, call, body)) {
+        console_fields_messages (&(console_fields_t){.call = call}, body, &batch)) {
         send (call, batch.messages, batch.count);
     }
-    console_batch_deinit (&batch);
+    topic_batch_deinit (&batch);
     json_decref (body);
 }
 

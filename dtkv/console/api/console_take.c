@@ -1,5 +1,9 @@
-#include "dtkv/console/api/console_take.h"
+// console_take - takes jobs for an HTTP worker, and waits for them if there are none.
+//
+// The take has no session, so its jobs outlive this console. When the request ends, the token holds
+// exactly the jobs in the answer, and is not waiting.
 
+#include "dtkv/console/api/console_fields.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_queue.h"
 #include "transport/protocol/protocol_topic.h"

@@ -1,6 +1,6 @@
-#include "dtkv/console/api/console_timers.h"
+// console_timers - lists, shows, sets, moves and cancels the timers of a topic.
 
-#include "base/dt_assert.h"
+#include "dtkv/console/api/console_fields.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_topic.h"
@@ -57,26 +57,19 @@ void console_timers_get (console_call_t *call)
     }
 }
 
-bool console_timer_read (const console_fields_t *fields, console_batch_t *batch,
-                         dt_timer_set_t *timer)
+// The timer's count stays 0 if it is only to be moved. Its messages belong to `batch`.
+static bool s_read (const console_fields_t *fields, topic_batch_t *batch, dt_timer_set_t *timer)
 {
-    dt_assert (batch->count == 0);
     json_t *messages = json_object_get (fields->body, "messages");
-    if (!json_object_get (fields->body, "delay_ms") == !json_object_get (fields->body, "at_ms")) {
-        console_refuse (fields->call, 400, DT_INVALID, "give exactly one of delay_ms and at_ms");
-        return false;
-    }
-    if (!messages && (!timer->name.data || timer->keep_existing)) {
-        console_refuse (fields->call, 400, DT_INVALID, "a new timer needs the field messages");
-        return false;
-    }
-    if (messages && !console_batch_read (batch, fields->call, messages)) {
-        return false;
+    service_problem_t problem;
+    if (!topic_batch_due (fields->body, timer->name.data && !timer->keep_existing, &timer->due,
+                          &problem) ||
+        (messages && !topic_batch_read (batch, messages, &problem))) {
+        return console_refuse_input (fields->call, &problem);
     }
     timer->messages = batch->messages;
     timer->count = batch->count;
-    return console_fields_number (fields, "delay_ms", 0, INT64_MAX, &timer->due.delay_ms) &&
-           console_fields_number (fields, "at_ms", 0, INT64_MAX, &timer->due.at_ms);
+    return true;
 }
 
 static void s_send (console_call_t *call, dt_bytes_t topic, const dt_timer_set_t *timer)
@@ -104,13 +97,13 @@ static void s_set (console_call_t *call, dt_bytes_t topic, dt_timer_set_t timer)
 {
     static const char *const names[] = {"messages", "delay_ms", "at_ms", NULL};
     console_fields_t fields = {.call = call};
-    console_batch_t batch = {0};
+    topic_batch_t batch = {0};
     if (console_call_allows (call, s_no_parameters) &&
         console_call_json (call, JSON_ALLOW_NUL, &fields.body) &&
-        console_fields_allow (&fields, names) && console_timer_read (&fields, &batch, &timer)) {
+        console_fields_allow (&fields, names) && s_read (&fields, &batch, &timer)) {
         s_send (call, topic, &timer);
     }
-    console_batch_deinit (&batch);
+    topic_batch_deinit (&batch);
     json_decref (fields.body);
 }
 

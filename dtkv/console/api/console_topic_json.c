@@ -3,19 +3,13 @@
 #include "base/dt_buffer.h"
 #include "transport/protocol/protocol_topic.h"
 
-#define COUNT(array) (sizeof (array) / sizeof *(array))
-
 enum { HEADER_BYTES = 256 }; // What a header counts in addition, because it is large as a json_t.
 
-static const char *const s_states[] = {"held", "delayed", "ready", "dead"};
-static const char *const s_causes[] = {NULL, "failed", "rejected", "lease", "session"};
-static const char *const s_blocks[] = {NULL, "paused", "max_open", "dead_letters", "group_jobs"};
-
 // A newer node may send a number that has no name here.
-static json_t *s_show_name (unsigned number, const char *const *names, size_t count)
+static json_t *s_show_blocked (unsigned why)
 {
-    const char *name = number < count ? names[number] : "unknown";
-    return name ? json_string (name) : json_null ();
+    static const char *const names[] = {NULL, "paused", "max_open", "dead_letters", "group_jobs"};
+    return why ? json_string (why <= DT_BLOCKED_GROUP ? names[why] : "unknown") : json_null ();
 }
 
 static json_t *s_show_id (uint64_t id)
@@ -67,7 +61,7 @@ static json_t *s_show_queue (const dt_queue_t *queue)
     s_set (self, "failures", queue->failures);
     s_set (self, "waiting_takes", queue->waiting_takes);
     s_set (self, "copied_bytes", queue->copied_bytes);
-    json_object_set_new (self, "blocked", s_show_name (queue->blocked, s_blocks, COUNT (s_blocks)));
+    json_object_set_new (self, "blocked", s_show_blocked (queue->blocked));
     json_object_set_new (self, "settings", s_show_queue_settings (&queue->settings));
     return self;
 }
@@ -75,18 +69,15 @@ static json_t *s_show_queue (const dt_queue_t *queue)
 json_t *console_json_consumer (dt_bytes_t path, const dt_topic_t *topic,
                                const dt_consumer_t *consumer)
 {
-    const dt_queue_t *queue = &consumer->queue;
-    const uint64_t offset = consumer->position;
+    const uint64_t missed = topic_missed (topic, consumer);
     json_t *self = console_json_key (path, false);
-    s_set (self, "offset", offset);
+    s_set (self, "offset", consumer->position);
     s_set (self, "modify_time_ms", consumer->time_ms);
+    // In this API, the lag of a position includes what it has missed.
+    s_set (self, "lag", topic_lag (topic, consumer) + (consumer->is_queue ? 0 : missed));
+    s_set (self, "missed", missed);
     if (consumer->is_queue) {
-        s_set (self, "lag", topic->end - queue->next + queue->held + queue->delayed + queue->ready);
-        s_set (self, "missed", queue->missed);
-        json_object_set_new (self, "queue", s_show_queue (queue));
-    } else {
-        s_set (self, "lag", topic->end - offset);
-        s_set (self, "missed", topic->first > offset ? topic->first - offset : 0);
+        json_object_set_new (self, "queue", s_show_queue (&consumer->queue));
     }
     return self;
 }
@@ -192,14 +183,14 @@ json_t *console_json_producer (dt_bytes_t topic, const dt_producer_info_t *produ
     return self;
 }
 
-static json_t *s_show_page (json_t *items, const dt_iterator_t *list, const dt_bytes_t *next)
+json_t *console_json_page (json_t *items, const dt_iterator_t *list, json_t *next)
 {
+    json_t *page = json_pack ("{s:o, s:o}", "next", next, "items", items);
     if (list->malformed) {
-        json_decref (items);
+        json_decref (page);
         return NULL;
     }
-    return json_pack ("{s:o, s:o}", "next", next ? console_json_path (*next, false) : json_null (),
-                      "items", items);
+    return page;
 }
 
 json_t *console_json_timers (dt_bytes_t topic, const dt_result_t *result)
@@ -214,7 +205,8 @@ json_t *console_json_timers (dt_bytes_t topic, const dt_result_t *result)
     for (dt_timer_t timer; dt_timer_next (&list, &timer); last = timer.name) {
         json_array_append_new (items, console_json_timer (topic, &timer));
     }
-    return s_show_page (items, &list, has_more ? &last : NULL);
+    return console_json_page (items, &list,
+                              has_more ? console_json_path (last, false) : json_null ());
 }
 
 json_t *console_json_producers (dt_bytes_t topic, const dt_result_t *result)
@@ -230,20 +222,22 @@ json_t *console_json_producers (dt_bytes_t topic, const dt_result_t *result)
          last = producer.name) {
         json_array_append_new (items, console_json_producer (topic, &producer));
     }
-    return s_show_page (items, &list, has_more ? &last : NULL);
+    return console_json_page (items, &list,
+                              has_more ? console_json_path (last, false) : json_null ());
 }
 
 json_t *console_json_job (const dt_job_info_t *job)
 {
     json_t *self = json_object ();
     s_set (self, "offset", job->offset);
-    json_object_set_new (self, "state", s_show_name (job->state, s_states, COUNT (s_states)));
+    json_object_set_new (self, "state", json_string (topic_job_state (job->state)));
     s_set (self, "attempts", job->attempts);
     json_object_set_new (self, "token", s_show_id (job->token));
     json_object_set_new (self, "session", s_show_id (job->session_id));
     s_set (self, "left_ms", job->left_ms);
     s_set (self, "time_ms", job->time_ms);
-    json_object_set_new (self, "cause", s_show_name (job->cause, s_causes, COUNT (s_causes)));
+    json_object_set_new (self, "cause",
+                         job->cause ? json_string (topic_job_cause (job->cause)) : json_null ());
     json_object_set_new (self, "reason",
                          job->reason.data ? console_json_text (job->reason) : json_null ());
     return self;
@@ -258,21 +252,7 @@ json_t *console_json_taken (const dt_taken_t *taken, json_t *items)
     const uint64_t count = json_array_size (items);
     s_set (self, "unfinished", taken->unfinished > count ? taken->unfinished : count);
     s_set (self, "missed", taken->missed);
-    json_object_set_new (
-        self, "blocked",
-        s_show_name (count ? DT_BLOCKED_NOT : taken->blocked, s_blocks, COUNT (s_blocks)));
+    json_object_set_new (self, "blocked", s_show_blocked (count ? DT_BLOCKED_NOT : taken->blocked));
     json_object_set_new (self, "items", items);
     return self;
-}
-
-bool console_job_state_find (dt_bytes_t name, dt_job_state_t *state)
-{
-    for (unsigned i = 0; i < COUNT (s_states); i++) {
-        if (strlen (s_states[i]) == name.bytes &&
-            memcmp (s_states[i], name.data, name.bytes) == 0) {
-            *state = (dt_job_state_t) i;
-            return true;
-        }
-    }
-    return false;
 }

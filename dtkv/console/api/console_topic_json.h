@@ -9,6 +9,7 @@
 #include "dtkv/client/dt_client_timer.h"
 #include "dtkv/client/dt_client_work.h"
 #include "dtkv/console/api/console_json.h"
+#include "dtkv/service/topic/topic_rules.h"
 
 // A topic with its settings and consumers.
 json_t *console_json_topic (dt_bytes_t path, const dt_topic_t *topic);
@@ -26,7 +27,10 @@ json_t *console_json_child (dt_bytes_t topic, const char *directory, dt_bytes_t 
 json_t *console_json_timer (dt_bytes_t topic, const dt_timer_t *timer);
 json_t *console_json_producer (dt_bytes_t topic, const dt_producer_info_t *producer);
 
-// A page of them, or NULL if the reply is malformed.
+// A page with the items of a list, or NULL if the list is malformed. It takes `items` and `next`.
+json_t *console_json_page (json_t *items, const dt_iterator_t *list, json_t *next);
+
+// A page of timers or producers, or NULL if the reply is malformed.
 json_t *console_json_timers (dt_bytes_t topic, const dt_result_t *result);
 json_t *console_json_producers (dt_bytes_t topic, const dt_result_t *result);
 
@@ -39,8 +43,5 @@ json_t *console_json_job (const dt_job_info_t *job);
 
 // The answer to a take. It takes ownership of `items`.
 json_t *console_json_taken (const dt_taken_t *taken, json_t *items);
-
-// The state that console_json_job shows under this name. False if there is none.
-bool console_job_state_find (dt_bytes_t name, dt_job_state_t *state);
 
 #endif // CONSOLE_TOPIC_JSON_H

@@ -24,12 +24,9 @@ void console_topics_get (console_call_t *call)
     dt_result_t *result = NULL;
     dt_topic_t topic;
     const int code = dt_client_topic_get (call->client, console_call_path (call), NULL, &result);
-    if (code == DT_SUCCESS && dt_result_topic (result, &topic)) {
-        console_answer_json (call, 200, console_json_topic (console_call_path (call), &topic));
-    } else {
-        console_fail (call, code ? code : DT_MALFORMED, result);
-    }
-    dt_result_free (&result);
+    const bool is_read = code == DT_SUCCESS && dt_result_topic (result, &topic);
+    console_finish_json (call, code, &result, 200,
+                         is_read ? console_json_topic (console_call_path (call), &topic) : NULL);
 }
 
 void console_topic_children (console_call_t *call, console_page_fn *ask,
@@ -181,13 +178,10 @@ void console_messages_delete (console_call_t *call)
     dt_result_t *result = NULL;
     const int code =
         dt_client_topic_trim (call->client, console_call_path (call), before, id, NULL, &result);
-    if (code == DT_SUCCESS && dt_result_offset (result, &deleted)) {
-        console_answer_json (call, 200,
-                             json_pack ("{s:o}", "deleted", console_json_number (deleted)));
-    } else {
-        console_fail (call, code ? code : DT_MALFORMED, result);
-    }
-    dt_result_free (&result);
+    const bool is_done = code == DT_SUCCESS && dt_result_offset (result, &deleted);
+    console_finish_json (call, code, &result, 200,
+                         is_done ? json_pack ("{s:o}", "deleted", console_json_number (deleted))
+                                 : NULL);
 }
 
 static bool s_read_offset (console_call_t *call, uint64_t *offset)

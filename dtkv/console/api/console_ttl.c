@@ -47,9 +47,7 @@ void console_ttl (const console_fields_t *fields, int variant)
 bool console_ttl_put_flags (console_call_t *call, uint64_t ttl_ms, bool keeps_ttl, uint32_t *flags)
 {
     if (ttl_ms > 0 && keeps_ttl) {
-        console_refuse (call, 400, DT_INVALID,
-                        "ttl_ms cannot be combined with keep_ttl; send keep_ttl on the condition "
-                        "that the key exists, and ttl_ms if it does not");
+        console_refuse (call, 400, DT_INVALID, TXN_TTL_CONFLICT);
         return false;
     }
     *flags = DT_PARENTS | (keeps_ttl ? DT_KEEP_TTL : 0U);

@@ -4,8 +4,9 @@
 #define CONSOLE_TTL_H
 
 #include "dtkv/console/api/console_fields.h"
+#include "dtkv/service/txn/txn_json.h"
 
-#define CONSOLE_TTL_MS_MAX UINT64_C (3153600000000) // 100 years, which is the store's limit.
+#define CONSOLE_TTL_MS_MAX TXN_TTL_MS_MAX
 
 enum { CONSOLE_RENEW, CONSOLE_SET_TTL };
 

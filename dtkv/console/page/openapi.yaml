@@ -217,7 +217,9 @@ paths:
       operationId: commitTransaction
       tags: [keys]
       summary: Apply several operations together or not at all
-      description: All paths must be in one group. If a condition is false and there is no `else`, the status is 412.
+      description: >-
+        All paths must be in one group. If a condition is false and there is no `else`, the status is 412. The body may
+        also be the JSON of `dtctl txn`, whose items have a `verb`; the schema does not describe that spelling.
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Transaction'}}}}
       responses:
         '200':
@@ -1285,6 +1287,9 @@ components:
         existed: {type: boolean}
         item:
           description: Null if the key does not exist.
+          oneOf: [{$ref: '#/components/schemas/Item'}, {type: object, nullable: true, enum: [null]}]
+        previous:
+          description: Only in the `verb` spelling. Null if the key did not exist.
           oneOf: [{$ref: '#/components/schemas/Item'}, {type: object, nullable: true, enum: [null]}]
         next: {type: string, nullable: true}
         items: {type: array, items: {$ref: '#/components/schemas/Item'}}

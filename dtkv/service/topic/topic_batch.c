@@ -1,9 +1,8 @@
-#include "dtkv/console/api/console_batch.h"
+#include "dtkv/service/topic/topic_batch.h"
 
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_base64.h"
 #include "base/dt_memory.h"
 
 #define FORMS "a string, {\"text\": ...} or {\"base64\": ...} with valid, padded base64"
@@ -12,8 +11,7 @@ static bool s_decode (json_t *string)
 {
     dt_buffer_t bytes = {0};
     const bool is_valid =
-        json_is_string (string) &&
-        dt_base64_read (&bytes, json_string_value (string), json_string_length (string)) == 0 &&
+        service_json_decode (&bytes, "base64", string) &&
         json_string_setn_nocheck (string, bytes.bytes ? (char *) bytes.data : "", bytes.bytes) == 0;
     dt_buffer_deinit (&bytes);
     return is_valid;
@@ -75,43 +73,53 @@ static const char *s_read_message (json_t *json, dt_message_t *message)
     return headers ? s_read_headers (headers, message) : NULL;
 }
 
-bool console_batch_read (console_batch_t *self, console_call_t *call, json_t *json)
+bool topic_batch_read (topic_batch_t *self, json_t *json, service_problem_t *problem)
 {
     dt_assert (json);
     dt_assert (!self->messages);
     self->count = json_is_array (json) ? json_array_size (json) : 1;
     if (self->count == 0) {
-        console_refuse (call, 400, DT_INVALID, "a batch must have at least one message");
-        return false;
+        return service_json_fail (problem, "a batch must have at least one message");
     }
+    self->json = json_incref (json);
     self->messages = dt_zalloc (self->count, sizeof *self->messages);
     for (size_t i = 0; i < self->count; i++) {
         const char *wrong = s_read_message (json_is_array (json) ? json_array_get (json, i) : json,
                                             &self->messages[i]);
         if (wrong) {
-            console_refuse (call, 400, DT_INVALID, "message %zu of %zu: %s", i + 1, self->count,
-                            wrong);
-            return false;
+            return service_json_fail (problem, "message %zu of %zu: %s", i + 1, self->count, wrong);
         }
     }
     return true;
 }
 
-void console_batch_deinit (console_batch_t *self)
+void topic_batch_deinit (topic_batch_t *self)
 {
     for (size_t i = 0; i < self->count; i++) {
         free ((void *) self->messages[i].headers);
     }
     free (self->messages);
-    *self = (console_batch_t){0};
+    json_decref (self->json);
+    *self = (topic_batch_t){0};
 }
 
-bool console_batch_bytes (const console_fields_t *fields, const char *name, dt_bytes_t *bytes)
+bool topic_batch_bytes (const json_t *object, const char *name, dt_bytes_t *bytes,
+                        service_problem_t *problem)
 {
-    json_t *value = json_object_get (fields->body, name);
-    if (value && (json_is_null (value) || !s_read_bytes (value, bytes))) {
-        console_refuse (fields->call, 400, DT_INVALID, "%s must be " FORMS, name);
-        return false;
+    json_t *value = json_object_get (object, name);
+    return !value || (!json_is_null (value) && s_read_bytes (value, bytes)) ||
+           service_json_fail (problem, "%s must be " FORMS, name);
+}
+
+bool topic_batch_due (const json_t *object, bool may_move, dt_due_t *due,
+                      service_problem_t *problem)
+{
+    if (!json_object_get (object, "delay_ms") == !json_object_get (object, "at_ms")) {
+        return service_json_fail (problem, "give exactly one of delay_ms and at_ms");
     }
-    return true;
+    if (!may_move && !json_object_get (object, "messages")) {
+        return service_json_fail (problem, "a new timer needs the field messages");
+    }
+    return service_json_number (object, "delay_ms", 0, INT64_MAX, &due->delay_ms, problem) &&
+           service_json_number (object, "at_ms", 0, INT64_MAX, &due->at_ms, problem);
 }

@@ -1,0 +1,187 @@
+#include "dtkv/service/service_json.h"
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdarg.h>
+
+#include "base/dt_base64.h"
+#include "base/dt_quantity.h"
+
+bool service_json_fail (service_problem_t *problem, const char *format, ...)
+{
+    va_list arguments;
+    va_start (arguments, format);
+    (void) vsnprintf (problem->text, sizeof problem->text, format, arguments);
+    va_end (arguments);
+    problem->code = DT_INVALID;
+    return false;
+}
+
+// NULL unless the value is a string without a zero byte.
+static const char *s_text (const json_t *value)
+{
+    const char *text = json_string_value (value);
+    return text && strlen (text) == json_string_length (value) ? text : NULL;
+}
+
+static const char *s_name (const void *table, size_t row_bytes, size_t row)
+{
+    return *(const char *const *) ((const char *) table + row * row_bytes);
+}
+
+// The row with this name, or NULL.
+static const void *s_find (const void *table, size_t row_bytes, const char *name)
+{
+    for (size_t i = 0; name && s_name (table, row_bytes, i); i++) {
+        if (strcmp (s_name (table, row_bytes, i), name) == 0) {
+            return (const char *) table + i * row_bytes;
+        }
+    }
+    return NULL;
+}
+
+// Append the names of all rows to a problem.
+static void s_offer (const void *table, size_t row_bytes, service_problem_t *problem)
+{
+    for (size_t i = 0; s_name (table, row_bytes, i); i++) {
+        const size_t used = strlen (problem->text);
+        (void) snprintf (problem->text + used, sizeof problem->text - used, "%s%s", i ? ", " : "",
+                         s_name (table, row_bytes, i));
+    }
+}
+
+const void *service_json_action (const json_t *object, const void *table, size_t row_bytes,
+                                 service_problem_t *problem)
+{
+    const void *row = s_find (table, row_bytes, s_text (json_object_get (object, "do")));
+    if (!row) {
+        (void) service_json_fail (problem, "expected an object whose field \"do\" is one of: ");
+        s_offer (table, row_bytes, problem);
+    }
+    return row;
+}
+
+bool service_json_allow (json_t *object, const char *const *names, const char *action,
+                         unsigned required, service_problem_t *problem)
+{
+    for (void *at = json_object_iter (object); at; at = json_object_iter_next (object, at)) {
+        const char *name = json_object_iter_key (at);
+        if (!s_find (names, sizeof *names, name)) {
+            (void) service_json_fail (problem, "unknown field '%.60s'; this request takes: ", name);
+            s_offer (names, sizeof *names, problem);
+            return false;
+        }
+    }
+    for (unsigned i = 0; i < required; i++) {
+        if (!json_object_get (object, names[i])) {
+            return service_json_fail (problem, "%s needs the field %s", action, names[i]);
+        }
+    }
+    return json_is_object (object) || service_json_fail (problem, "the body must be a JSON object");
+}
+
+static bool s_read_number (const json_t *value, uint64_t *number)
+{
+    const char *text = s_text (value);
+    *number = (uint64_t) json_integer_value (value);
+    return text ? dt_quantity_digits (&text, UINT64_MAX, number) == 0 && !*text
+                : json_is_integer (value) && json_integer_value (value) >= 0;
+}
+
+bool service_json_number (const json_t *object, const char *name, uint64_t min, uint64_t max,
+                          uint64_t *number, service_problem_t *problem)
+{
+    const json_t *value = json_object_get (object, name);
+    return !value || (s_read_number (value, number) && *number >= min && *number <= max) ||
+           service_json_fail (problem, "%s must be a whole number from %" PRIu64 " to %" PRIu64,
+                              name, min, max);
+}
+
+bool service_json_flag (const json_t *object, const char *name, uint64_t *flag,
+                        service_problem_t *problem)
+{
+    const json_t *value = json_object_get (object, name);
+    *flag = value ? json_is_true (value) : *flag;
+    return !value || json_is_boolean (value) ||
+           service_json_fail (problem, "%s must be true or false", name);
+}
+
+bool service_json_path (const json_t *object, const char *name, dt_buffer_t *path,
+                        service_problem_t *problem)
+{
+    const char *text = s_text (json_object_get (object, name));
+    bool is_directory;
+    dt_buffer_clear (path);
+    if (text && service_path_read (path, text, &is_directory) && !is_directory) {
+        return true;
+    }
+    (void) service_json_fail (
+        problem, "%s must be a percent-encoded path such as \"app/db\", without a slash at the end",
+        name);
+    problem->code = DT_INVALID_KEY;
+    return false;
+}
+
+static bool s_unhex (dt_buffer_t *out, const char *digits, size_t count)
+{
+    uint8_t *place = dt_buffer_reserve (out, count / 2);
+    const bool is_valid = sodium_hex2bin (place, count / 2, digits, count, NULL, NULL, NULL) == 0;
+    out->bytes += is_valid ? count / 2 : 0;
+    return is_valid;
+}
+
+bool service_json_decode (dt_buffer_t *out, const char *encoding, const json_t *string)
+{
+    const char *text = json_string_value (string);
+    const size_t bytes = json_string_length (string);
+    if (text && strcmp (encoding, "text") == 0) {
+        dt_buffer_append (out, text, bytes);
+        return true;
+    }
+    return text && ((strcmp (encoding, "base64") == 0 && dt_base64_read (out, text, bytes) == 0) ||
+                    (strcmp (encoding, "hex") == 0 && s_unhex (out, text, bytes)));
+}
+
+bool service_json_bytes (dt_buffer_t *out, json_t *value)
+{
+    const size_t start = out->bytes;
+    void *at = json_object_iter (value);
+    bool is_valid = service_json_decode (out, at ? json_object_iter_key (at) : "text",
+                                         at ? json_object_iter_value (at) : value);
+    const size_t end = out->bytes;
+    while (is_valid && at && (at = json_object_iter_next (value, at))) {
+        is_valid =
+            service_json_decode (out, json_object_iter_key (at), json_object_iter_value (at)) &&
+            out->bytes - end == end - start &&
+            (end == start || memcmp (out->data + start, out->data + end, end - start) == 0);
+        out->bytes = end;
+    }
+    return is_valid;
+}
+
+// Decode so many bytes of a text, and write `slash` for each slash.
+static bool s_decode (dt_buffer_t *out, const char *text, size_t bytes, char slash)
+{
+    for (size_t i = 0; i < bytes; i++) {
+        if (text[i] != '%') {
+            dt_buffer_append (out, text[i] == '/' ? &slash : text + i, 1);
+        } else if (bytes - i > 2 && s_unhex (out, text + i + 1, 2)) {
+            i += 2;
+        } else {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool service_path_decode (dt_buffer_t *out, const char *text)
+{
+    return s_decode (out, text, strlen (text), '/');
+}
+
+bool service_path_read (dt_buffer_t *path, const char *text, bool *directory)
+{
+    const size_t bytes = strlen (text);
+    *directory = bytes == 0 || text[bytes - 1] == '/';
+    return s_decode (path, text, bytes - (bytes > 0 && *directory), '.');
+}

@@ -1,0 +1,62 @@
+// service_json - reads the fields of a JSON object strictly. Pure.
+//
+// A function that returns false has filled in *problem. A missing field leaves the output as it is.
+
+#ifndef SERVICE_JSON_H
+#define SERVICE_JSON_H
+
+#include <jansson.h>
+
+#include "base/dt_buffer.h"
+#include "dtkv/client/dt_client_types.h"
+
+// Why an input is refused.
+typedef struct {
+    int code; // DT_INVALID or DT_INVALID_KEY.
+    char text[300];
+} service_problem_t;
+
+// Fill in a problem with the code DT_INVALID. Returns false.
+bool service_json_fail (service_problem_t *problem, const char *format, ...)
+    __attribute__ ((format (printf, 2, 3)));
+
+// The row that the field "do" names, or NULL with a problem. Each row of the table begins with its
+// name, and the table ends with a NULL name.
+const void *service_json_action (const json_t *object, const void *table, size_t row_bytes,
+                                 service_problem_t *problem);
+
+// It is an object, and has no field outside `names`, which end with NULL. It has the first `required`
+// of them, or the problem says that `action` needs them.
+bool service_json_allow (json_t *object, const char *const *names, const char *action,
+                         unsigned required, service_problem_t *problem);
+
+// A whole number from `min` to `max`, which may be written as a string of digits.
+bool service_json_number (const json_t *object, const char *name, uint64_t min, uint64_t max,
+                          uint64_t *number, service_problem_t *problem);
+
+// True or false, as 1 or 0.
+bool service_json_flag (const json_t *object, const char *name, uint64_t *flag,
+                        service_problem_t *problem);
+
+// A path as service_path_read takes it, without a slash at its end. This field must be present. It
+// replaces *path.
+bool service_json_path (const json_t *object, const char *name, dt_buffer_t *path,
+                        service_problem_t *problem);
+
+// The functions below have no problem to report. After false, a part may have been appended.
+
+// Append the bytes of a JSON string in the encoding "text", "base64" or "hex".
+bool service_json_decode (dt_buffer_t *out, const char *encoding, const json_t *string);
+
+// Append the bytes of a string, or of an object with one or more of those encodings. They must
+// agree, or a script's edit of "text" alone would be lost.
+bool service_json_bytes (dt_buffer_t *out, json_t *value);
+
+// Append what a percent-encoded text stands for. False: a percent sign lacks its two digits.
+bool service_path_decode (dt_buffer_t *out, const char *text);
+
+// The same for a path with a slash for each dot, such as app/db/url. *directory: it ended with a
+// slash, or was empty, which is the root.
+bool service_path_read (dt_buffer_t *path, const char *text, bool *directory);
+
+#endif // SERVICE_JSON_H
