@@ -266,7 +266,7 @@ def test_the_node_serves_the_description(workspace: Workspace) -> None:
 
 
 def test_the_routes_in_the_source_are_the_described_ones(_workspace: Workspace) -> None:
-    tables = "".join(path.read_text() for path in CONSOLE.glob("console_routes_*.c"))
+    tables = "".join(path.read_text() for path in CONSOLE.rglob("console_routes_*.c"))
     routes = set(re.findall(r'\{"([A-Z]+)",\s*"([^"]+?)/?"', tables))
     check_equal(routes ^ Description(DOCUMENT).routes(), set(), "routes on one side only")
 
@@ -290,7 +290,7 @@ def test_the_index_in_the_manual_has_the_described_routes(_workspace: Workspace)
 
 
 def test_the_parameters_in_the_source_are_described(_workspace: Workspace) -> None:
-    source = "".join(path.read_text() for path in CONSOLE.glob("*.c"))
+    source = "".join(path.read_text() for path in CONSOLE.rglob("*.c"))
     read = set(re.findall(r'console_call_\w+ \([\w>.-]+,\s*"(\w+)"', source))
     check("wait_ms" in read, "the search finds the parameters")
     operations = Description(DOCUMENT).operations.values()
