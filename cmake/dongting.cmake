@@ -59,7 +59,7 @@ add_compile_options (-Wall -Wextra -Wshadow -Wvla -fno-strict-aliasing
 add_compile_definitions (_GNU_SOURCE)
 
 # GCC clears and copies structures of some 100 bytes by `rep stos` and `rep movs`, which take longer
-# to begin than the rest takes; a decoded request has 288. Others do not, and do not know these options.
+# to begin than the rest takes; a decoded request has 232. Others do not, and do not know these options.
 set (DT_STRATEGY vector_loop:320:noalign,libcall:-1:noalign)
 set (DT_SHORT_COPIES -mmemset-strategy=${DT_STRATEGY} -mmemcpy-strategy=${DT_STRATEGY})
 include (CheckCCompilerFlag)

@@ -176,7 +176,7 @@ client_verdict_t client_accounts_judge (const client_accounts_t *self,
         if (limit > 0 && used + amount > limit) {
             return CLIENT_OVER_OWN_LIMIT;
         }
-        if (used + amount > client_share (size, total, used)) {
+        if (used + amount > protocol_share (size, total, used)) {
             return CLIENT_OVER_SHARE;
         }
     }

@@ -4,15 +4,14 @@
 // keys belong to which account. Without access rules there are no accounts, and only the totals are
 // counted. Accounts live as long as the table, so a pointer to one may be kept.
 //
-// A principal's share of a pool is three quarters of what the others leave of it, or its own limit if
-// that is lower. So no principal can take everything, however many connections it has.
+// A principal may use its share of a pool (protocol_share.h), or its own limit if that is lower.
 
 #ifndef CLIENT_ACCOUNTS_H
 #define CLIENT_ACCOUNTS_H
 
 #include <stdatomic.h>
 
-#include "transport/protocol/protocol_usage.h"
+#include "transport/protocol/protocol_share.h"
 
 typedef struct client_accounts client_accounts_t;
 
@@ -66,14 +65,6 @@ void client_accounts_add (client_accounts_t *self, client_account_t *account, pr
 
 uint64_t client_accounts_total (const client_accounts_t *self, protocol_pool_t pool);
 uint64_t client_accounts_size (const client_accounts_t *self, protocol_pool_t pool);
-
-// The share of a client that uses `used` of a pool of which `total` is in use.
-static inline uint64_t client_share (uint64_t size, uint64_t total, uint64_t used)
-{
-    const uint64_t others = total > used ? total - used : 0;
-    const uint64_t left = size > others ? size - others : 0;
-    return size == 0 ? PROTOCOL_USAGE_NONE : left - left / 4;
-}
 
 typedef enum {
     CLIENT_FITS,

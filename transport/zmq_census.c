@@ -252,7 +252,7 @@ static void s_limit_principals (zmq_census_t *self)
         const uint64_t size = client_accounts_size (self->accounts, PROTOCOL_POOL_CONNECTIONS);
         if (own > 0 && used > own) {
             s_close (self, connection, client_verdict_of_connection (CLIENT_OVER_OWN_LIMIT));
-        } else if (used > client_share (size, used, used)) {
+        } else if (used > protocol_share (size, used, used)) {
             s_close (self, connection, client_verdict_of_connection (CLIENT_OVER_SHARE));
         }
     }

@@ -5,7 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_export.h"
-#include "dtkv/core/ops/dtkv_visit.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -105,23 +105,6 @@ typedef struct {
     bool waits;   // The write concerns what is frozen.
 } s_verdict_t;
 
-static bool s_uproots (uint16_t operation)
-{
-    switch (operation) {
-    case PROTOCOL_REMOVE:
-    case PROTOCOL_BATCH_REMOVE:
-    case PROTOCOL_COMPARE_AND_SET:
-    case PROTOCOL_MOVE:
-    case PROTOCOL_MKDIR_TEMP:
-    case PROTOCOL_MOUNT:
-    case PROTOCOL_UNMOUNT:
-    case PROTOCOL_TOPIC_REMOVE:
-        return true;
-    default:
-        return false;
-    }
-}
-
 static bool s_is_at_or_above (const dtkv_path_t *path, const dt_buffer_t *other)
 {
     return other->bytes > 0 &&
@@ -134,15 +117,15 @@ static void s_judge (void *context, const dtkv_place_t *place)
     const dtkv_tree_t *tree = &verdict->store->tree;
     const dtkv_departure_t *departure = &tree->migration.departure;
     const dtkv_path_t *path = &place->path;
-    const bool is_beside =
-        (place->flags & PROTOCOL_FLAG_SEQUENTIAL) && place->operation == PROTOCOL_MKDIR_TEMP;
-    if (s_uproots (place->operation) && !is_beside) {
+    const bool is_beside = (place->flags & PROTOCOL_FLAG_SEQUENTIAL) &&
+                           protocol_row (place->operation)->entry == PROTOCOL_ENTRY_SEQUENTIAL;
+    if (dtkv_operation_has (place->operation, DTKV_UPROOTS) && !is_beside) {
         verdict->uproots |=
             s_is_at_or_above (path, &tree->hidden.path) ||
             (dtkv_departure_is_copying (departure) && s_is_at_or_above (path, &departure->path));
     }
     // Only a patch's own path is visited, and its items may be anywhere below that.
-    if (place->operation == PROTOCOL_PATCH) {
+    if (dtkv_operation_has (place->operation, DTKV_REACHES_BELOW)) {
         verdict->uproots |=
             s_is_at_or_above (path, &tree->hidden.path) ||
             (dtkv_departure_is_copying (departure) && path->bytes < departure->path.bytes &&

@@ -15,7 +15,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_migrate.h"
-#include "dtkv/core/ops/dtkv_visit.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 
 enum { UNIDENTIFIED_MAX = 4096 }; // Sessions that wait for the leader. Others ask again.
 
@@ -145,9 +145,9 @@ static bool s_may_take (const s_claim_t *claim, const dtkv_node_t *contender)
 {
     const dtkv_lock_place_t place = dtkv_lock_place (contender);
     if (claim->entry->operation != PROTOCOL_LOCK) {
-        return place.token == claim->request->number;
+        return place.token == claim->request->lock.token;
     }
-    return place.mode == claim->request->mode &&
+    return place.mode == claim->request->lock.mode &&
            (place.token == 0 || contender->version == DTKV_GRANT_UNTOLD_VERSION ||
             (claim->request->flags & PROTOCOL_FLAG_CONVERT));
 }
@@ -174,11 +174,9 @@ static void s_claim (void *context, const dtkv_place_t *place)
 {
     s_claim_t *claim = context;
     dtkv_store_t *store = claim->store;
-    const uint16_t operation = place->operation;
     dtkv_node_t *node = dtkv_tree_find (&store->tree, place->path.data, place->path.bytes);
     if (node && dtkv_node_is_lock (node)) {
-        const bool contends = operation == PROTOCOL_LOCK || operation == PROTOCOL_UNLOCK ||
-                              operation == PROTOCOL_LOCK_RENEW;
+        const bool contends = dtkv_operation_has (place->operation, DTKV_CONTENDS);
         node = contends && dtkv_node_is_directory (node)
                    ? s_own_contender (claim, dtkv_node_directory (node))
                    : NULL;

@@ -20,7 +20,7 @@ static int s_open (dtkv_stepping_t *self)
     dtkv_tree_t *tree = &self->store->tree;
     dtkv_migration_t *migration = &tree->migration;
     const dtkv_step_t *step = &self->step;
-    dtkv_request_t request = {.flags = PROTOCOL_FLAG_PARENTS};
+    dtkv_request_t request = {.flags = PROTOCOL_FLAG_PARENTS, .subtree.target = 0};
     const dtkv_path_t *path = &request.path;
     if (!dtkv_stepping_path (&request.path, step->path) || step->groups.source == 0) {
         return DTKV_CLIENT_REQ_ERROR;

@@ -6,15 +6,12 @@
 
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_migrate.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_expire.h"
-#include "dtkv/core/ops/dtkv_reply_size.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
 #include "transport/protocol/msgpack_writer.h"
-#include "transport/protocol/protocol_operation.h"
 
-enum { SHARE = 10 };   // of all sessions a principal may have a tenth
-enum { S_SHARED = 1 }; // S_SHARED: in the request's flags
+enum { SHARE = 10 }; // of all sessions a principal may have a tenth
 
 // The session that an entry names. NULL: there is none for whoever asks; DTKV_SESSION_UNKNOWN.
 static dtkv_session_t *s_find (const dtkv_store_t *self, uint64_t id)
@@ -67,55 +64,41 @@ static int s_answer_nil (dt_buffer_t *body, int code)
     return code;
 }
 
-int dtkv_decode_session_open (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_open (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
-    if (request->number < DTKV_SESSION_TTL_MS_MIN || request->number > DTKV_SESSION_TTL_MS_MAX) {
+    request->session.ttl_ms = msgpack_cursor_uint (&decoder->cursor);
+    if (request->session.ttl_ms < DTKV_SESSION_TTL_MS_MIN ||
+        request->session.ttl_ms > DTKV_SESSION_TTL_MS_MAX) {
         dtkv_decoder_refuse (decoder, DTKV_INVALID_TTL);
     }
-    return dtkv_decoder_close (decoder);
 }
 
 // A client-chosen id is never one that the store gives, now or later: who had a session that ended
 // must not take another one's for it.
-int dtkv_decode_session_open_as (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_open_as (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
-    request->lease_ms = msgpack_cursor_uint (&decoder->cursor);
+    request->session.id = msgpack_cursor_uint (&decoder->cursor);
+    request->session.ttl_ms = msgpack_cursor_uint (&decoder->cursor);
     // Older versions skip a third element of a log entry, whatever it is. So one that is not a boolean
     // stays an unknown element, and is not an error.
     msgpack_cursor_t *cursor = &decoder->cursor;
     if (decoder->left > 0 && msgpack_cursor_kind (cursor) == MSGPACK_KIND_BOOL) {
         decoder->left--;
-        request->flags = msgpack_cursor_bool (cursor) ? S_SHARED : 0;
+        request->session.is_shared = msgpack_cursor_bool (cursor);
     }
-    if (request->number < DTKV_SESSION_CLIENT_CHOSEN) {
+    if (request->session.id < DTKV_SESSION_CLIENT_CHOSEN) {
         msgpack_cursor_fail (&decoder->cursor);
     }
-    if (request->lease_ms < DTKV_SESSION_TTL_MS_MIN || request->lease_ms > DTKV_TTL_MS_MAX) {
+    if (request->session.ttl_ms < DTKV_SESSION_TTL_MS_MIN ||
+        request->session.ttl_ms > DTKV_TTL_MS_MAX) {
         dtkv_decoder_refuse (decoder, DTKV_INVALID_TTL);
     }
-    return dtkv_decoder_close (decoder);
 }
 
 // [ session-id ]
-static int s_decode_session (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_session (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
-    return dtkv_decoder_close (decoder);
-}
-
-int dtkv_decode_session_close (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return s_decode_session (request, decoder);
-}
-
-int dtkv_decode_session_keepalive (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return s_decode_session (request, decoder);
+    request->session.id = msgpack_cursor_uint (&decoder->cursor);
 }
 
 static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_request_t *request)
@@ -125,7 +108,7 @@ static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_re
     if (refusal) {
         return refusal;
     }
-    dtkv_session_t *there = dtkv_sessions_find (&self->sessions, request->number, 0);
+    dtkv_session_t *there = dtkv_sessions_find (&self->sessions, request->session.id, 0);
     if (there && there->deadline_ms > self->cluster_time_ms) {
         return DTKV_SESSION_EXISTS;
     }
@@ -137,11 +120,11 @@ static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_re
         dtkv_end_session (&self->tree, &self->sessions, there, &change, self->cluster_time_ms);
     }
     // Shared sessions came with the same feature level as the shares of replies.
-    if ((request->flags & S_SHARED) && self->access.in_force && self->agreed.reply_shares) {
-        return dtkv_sessions_open_shared (&self->sessions, request->number, entry->index,
-                                          request->lease_ms, self->cluster_time_ms);
+    if (request->session.is_shared && self->access.in_force && self->agreed.reply_shares) {
+        return dtkv_sessions_open_shared (&self->sessions, request->session.id, entry->index,
+                                          request->session.ttl_ms, self->cluster_time_ms);
     }
-    return s_open (self, request->number, entry->index, request->lease_ms);
+    return s_open (self, request->session.id, entry->index, request->session.ttl_ms);
 }
 
 // The audit names the owner, who cannot be looked up once the session is gone.
@@ -206,19 +189,22 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
     int code = dtkv_request_decode (&request, entry->operation, entry->payload,
                                     entry->payload_bytes, &self->limits);
     if (!code && entry->operation == PROTOCOL_SESSION_OPEN) {
-        code = s_open (self, entry->index, entry->index, request.number);
-        return code ? s_answer_nil (body, code) : s_answer (body, entry->index, request.number);
+        code = s_open (self, entry->index, entry->index, request.session.ttl_ms);
+        return code ? s_answer_nil (body, code)
+                    : s_answer (body, entry->index, request.session.ttl_ms);
     }
     if (!code && entry->operation == PROTOCOL_SESSION_OPEN_AS) {
         code = s_open_as (self, entry, &request);
-        return code ? s_answer_nil (body, code) : s_answer (body, request.number, request.lease_ms);
+        return code ? s_answer_nil (body, code)
+                    : s_answer (body, request.session.id, request.session.ttl_ms);
     }
     if (!code && entry->operation == PROTOCOL_SESSION_CLOSE) {
-        s_note_closing (self, entry, request.number);
+        s_note_closing (self, entry, request.session.id);
     }
-    dtkv_session_t *session = code ? NULL
-                                   : dtkv_session_or_shared_for (&self->sessions, request.number,
-                                                                 self->cluster_time_ms, self->who);
+    dtkv_session_t *session = code
+                                  ? NULL
+                                  : dtkv_session_or_shared_for (&self->sessions, request.session.id,
+                                                                self->cluster_time_ms, self->who);
     if (!session) {
         return s_answer_nil (body, code ? code : DTKV_SESSION_UNKNOWN);
     }
@@ -361,3 +347,8 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
                             outcome->code, body->data + start, body->bytes - start);
     }
 }
+
+DTKV_DEFINE (session_open, 1, s_decode_open);
+DTKV_DEFINE (session_open_as, 2, s_decode_open_as);
+DTKV_DEFINE (session_close, 1, s_decode_session, .traits = DTKV_OPEN_ENDED);
+DTKV_DEFINE (session_keepalive, 1, s_decode_session);

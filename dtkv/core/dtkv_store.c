@@ -13,8 +13,8 @@
 #include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/ops/dtkv_audit.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_expire.h"
-#include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/ops/dtkv_route.h"
@@ -389,8 +389,8 @@ static void s_set_history_rests (dtkv_store_t *self, bool rests)
 static void s_pace_history (dtkv_store_t *self, const dt_entry_t *entry)
 {
     uint64_t passed_ms = self->cluster_time_ms - self->pace_from_ms;
-    if (entry->operation != PROTOCOL_PUBLISH && entry->operation != DTKV_JOB_COPY &&
-        entry->operation != PROTOCOL_TOPIC_FILL) {
+    if (entry->operation != DTKV_JOB_COPY &&
+        !dtkv_operation_has (entry->operation, DTKV_BYPASSES_TREE)) {
         // A small value is in the history twice, and a large one once.
         const uint64_t bytes = entry->payload_bytes;
         self->pace_bytes += (bytes < DTKV_IMAGE_LARGE_BYTES ? 2 * bytes : bytes) + EVENT_BYTES;

@@ -100,8 +100,8 @@ static void s_find_in_request (s_finding_t *self, uint16_t operation, msgpack_sl
     dtkv_request_t request;
     bool decodes = !dtkv_request_decode (&request, operation, body.data, body.bytes, limits);
     if (decodes && operation == PROTOCOL_GUARDED) {
-        operation = request.operation;
-        body = request.body;
+        operation = request.guarded.operation;
+        body = request.guarded.body;
         decodes = !dtkv_request_decode (&request, operation, body.data, body.bytes, limits);
     }
     const protocol_row_t *row = protocol_row (operation);

@@ -21,7 +21,7 @@ int dtkv_store_expect_page (const dtkv_store_t *self, const dt_buffer_t *reply, 
 static int s_read_transaction (const dtkv_store_t *self, const dtkv_request_t *request,
                                dt_buffer_t *reply)
 {
-    if (request->writes) {
+    if (request->transaction.writes) {
         msgpack_write_nil (reply);
         return DTKV_CLIENT_REQ_ERROR;
     }
@@ -33,8 +33,8 @@ static bool s_is_to_come (const dtkv_store_t *self, uint16_t operation,
                           const dtkv_request_t *request)
 {
     bool at = operation == PROTOCOL_GET_AT || operation == PROTOCOL_RANGE_LIST;
-    return (at && request->number > self->applied_index) ||
-           (operation == PROTOCOL_DIFF && request->to_index > self->applied_index);
+    return (at && request->scan.index > self->applied_index) ||
+           (operation == PROTOCOL_DIFF && request->scan.to_index > self->applied_index);
 }
 
 // Translate the indexes of a read of the past across the moves of subtrees. False if the data that it
@@ -44,12 +44,13 @@ static bool s_look_back (const dtkv_store_t *self, uint16_t operation, dtkv_requ
     const dtkv_switches_t *switches = &self->switches;
     const dtkv_path_t *path = &request->path;
     if (operation == PROTOCOL_DIFF) {
-        return dtkv_switches_look_back (switches, path->data, path->bytes, true, &request->number);
+        return dtkv_switches_look_back (switches, path->data, path->bytes, true,
+                                        &request->scan.index);
     }
-    const bool is_past =
-        operation == PROTOCOL_GET_AT || (operation == PROTOCOL_RANGE_LIST && request->number != 0);
+    const bool is_past = operation == PROTOCOL_GET_AT ||
+                         (operation == PROTOCOL_RANGE_LIST && request->scan.index != 0);
     return !is_past ||
-           dtkv_switches_look_back (switches, path->data, path->bytes, false, &request->number);
+           dtkv_switches_look_back (switches, path->data, path->bytes, false, &request->scan.index);
 }
 
 // A tracked subtree can be read at an index that the history has lost, if it did not change between
@@ -58,16 +59,16 @@ static uint16_t s_skip_quiet_past (const dtkv_store_t *self, uint16_t operation,
                                    dtkv_request_t *request)
 {
     if ((operation != PROTOCOL_GET_AT && operation != PROTOCOL_RANGE_LIST) ||
-        request->number == 0) {
+        request->scan.index == 0) {
         return operation;
     }
     const uint64_t until =
-        dtkv_tracks_same_until (self->tree.tracks, &request->path, request->number);
-    if (until == request->number) {
+        dtkv_tracks_same_until (self->tree.tracks, &request->path, request->scan.index);
+    if (until == request->scan.index) {
         return operation;
     }
     const bool is_present = until == self->applied_index;
-    request->number = is_present ? 0 : until;
+    request->scan.index = is_present ? 0 : until;
     return is_present && operation == PROTOCOL_GET_AT ? PROTOCOL_GET : operation;
 }
 

@@ -111,35 +111,20 @@ static int s_check_inner (const session_machine_t *self, uint32_t operation, con
     return unknown ? PROTOCOL_HAS_UNKNOWN : 0;
 }
 
-// Does the store answer this read?
-static bool s_is_about_sessions (uint32_t operation)
-{
-    return operation == PROTOCOL_SESSION_LIST || operation == PROTOCOL_SESSION_NODES ||
-           operation == PROTOCOL_SESSION_GET;
-}
-
 static int s_check (const dt_machine_t *machine, uint32_t operation, const uint8_t *body,
                     size_t bytes, bool *writes, const char **text)
 {
     const session_machine_t *self = s_of_const (machine);
-    *writes = operation != PROTOCOL_QUERY && !s_is_about_sessions (operation);
-    switch (operation) {
-    case PROTOCOL_COMMAND:
-    case PROTOCOL_QUERY:
+    *writes = operation != PROTOCOL_QUERY && !protocol_reads_sessions (operation);
+    if (operation == PROTOCOL_COMMAND || operation == PROTOCOL_QUERY) {
         return s_check_inner (self, operation, body, bytes, text);
-    case PROTOCOL_SESSION_OPEN:
-    case PROTOCOL_SESSION_CLOSE:
-    case PROTOCOL_SESSION_KEEPALIVE:
-    case PROTOCOL_SESSION_LIST:
-    case PROTOCOL_SESSION_NODES:
-    case PROTOCOL_SESSION_OPEN_AS:
-    case PROTOCOL_SESSION_GET:
-        return dtkv_operation_admit ((uint16_t) operation, body, bytes, &self->options.limits);
-    default:
-        *text = "this group runs a custom state machine, which accepts only the operations command "
-                "and query";
-        return DT_ERR_UNKNOWN_OPERATION;
     }
+    if (protocol_is_of_sessions (operation) || protocol_reads_sessions (operation)) {
+        return dtkv_operation_admit ((uint16_t) operation, body, bytes, &self->options.limits);
+    }
+    *text = "this group runs a custom state machine, which accepts only the operations command "
+            "and query";
+    return DT_ERR_UNKNOWN_OPERATION;
 }
 
 // Its time has come for something; whatever it appends to the reply is for nobody.
@@ -174,7 +159,7 @@ static int s_query (const dt_machine_t *machine, uint16_t operation, const uint8
     const session_machine_t *self = s_of_const (machine);
     uint16_t number;
     msgpack_slice_t payload;
-    if (s_is_about_sessions (operation)) {
+    if (protocol_reads_sessions (operation)) {
         return dtkv_store_read_for (self->sessions, self->who, operation, body, bytes,
                                     self->cluster_ms, reply);
     }

@@ -7,12 +7,12 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "raft/machine/raft_machine_client.h"
+#include "transport/protocol/protocol_share.h"
 
 enum {
     BUCKETS = 4096,
     RESERVE_PART = 2 * RAFT_MEMORY_OVERDRAFT, // Of the memory limit.
     RESERVE_BYTES_MIN = 4 * WATCH_MEMORY_SMALL_BYTES,
-    UNUSED_TIMES = 3, // A client may hold this multiple of what remains unused.
 };
 
 typedef struct s_account s_account_t;
@@ -93,7 +93,7 @@ static const char *s_refusal (const s_memory_t *self, uint64_t client, uint64_t 
     if (limit == 0 || (is_small && self->small_bytes + bytes <= s_reserve (self))) {
         return NULL;
     }
-    if (held + bytes <= UNUSED_TIMES * s_minus (s_capacity (self), self->bytes + bytes)) {
+    if (protocol_share_fits_watches (s_capacity (self), self->bytes + bytes, held + bytes)) {
         return NULL;
     }
     return is_small ? "other clients use all of this node's memory for watches; use another node, "
@@ -205,8 +205,8 @@ uint64_t watch_memory_share (dtkv_watch_pool_t *pool, uint64_t client)
     s_memory_t *self = (s_memory_t *) pool;
     pthread_mutex_lock (&self->lock);
     const s_account_t *account = *s_find (self, client);
-    const uint64_t left = s_minus (s_capacity (self), self->bytes - (account ? account->bytes : 0));
-    const uint64_t share = left / (UNUSED_TIMES + 1) * UNUSED_TIMES;
+    const uint64_t share =
+        protocol_share_of_watches (s_capacity (self), self->bytes, account ? account->bytes : 0);
     const uint64_t setting = s_own_limit (self, client) ? 0 : self->client_bytes_max;
     pthread_mutex_unlock (&self->lock);
     return setting > 0 && setting < share ? setting : share;

@@ -7,6 +7,7 @@
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/ops/dtkv_work.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/machine/session_machine.h"
 #include "transport/protocol/protocol_settings.h"
@@ -219,12 +220,12 @@ static void s_limits (const void *machine, protocol_limits_t *limits)
     dtkv_machine_tell_limits (machine, limits);
 }
 
-// An item takes about two microseconds. If the group limits the work of a transaction, a write whose work
-// depends on the data is assumed to use all of it, however fast the client's earlier writes were.
+// If the group limits the work of a transaction, a write whose work depends on the data is assumed to
+// use all of it, however fast the client's earlier writes were.
 static net_weight_t s_weigh (const void *machine, uint16_t operation, const uint8_t *body, size_t bytes)
 {
     const dtkv_work_t work = dtkv_work_of (operation, body, bytes);
-    uint64_t us = 2 * (uint64_t) work.items;
+    uint64_t us = DTKV_WEIGHT_ITEM_US * (uint64_t) work.items;
     if (work.is_open_ended) {
         us += 1 + 1000 * dtkv_machine_transaction_ms_max (machine);
     }

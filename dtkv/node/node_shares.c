@@ -200,7 +200,7 @@ static protocol_usage_t s_usage (const s_report_t *report, const client_account_
         const uint64_t size = client_accounts_size (self->accounts, pool);
         const uint64_t total = client_accounts_total (self->accounts, pool);
         row.used = account ? atomic_load (&account->used[pool]) : total;
-        row.limit = account ? client_share (size, total, row.used) : size;
+        row.limit = account ? protocol_share (size, total, row.used) : size;
     }
     }
     return row;

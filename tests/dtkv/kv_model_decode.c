@@ -209,7 +209,8 @@ static int s_decode_temp (const kv_model_t *self, const kv_object_t *body, bool 
 {
     const kv_object_t *ttl = &body->items[value ? 2 : 1];
     if (ttl->kind != MSGPACK_KIND_UINT ||
-        (flags && !s_flags_of (body, value ? 3 : 2, DTKV_FLAGS_OF_TEMP, &request->flags))) {
+        (flags && !s_flags_of (body, value ? 3 : 2, DTKV_FLAGS_ALL | PROTOCOL_FLAG_TAKE_OVER,
+                               &request->flags))) {
         return DTKV_CLIENT_REQ_ERROR;
     }
     request->flags |= request->flags & PROTOCOL_FLAG_TAKE_OVER ? PROTOCOL_FLAG_OWNED : 0;

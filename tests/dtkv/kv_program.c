@@ -604,7 +604,7 @@ bool kv_program_is_past (uint16_t operation, const void *body, size_t bytes)
     dtkv_request_t request;
     return operation == PROTOCOL_GET_AT || operation == PROTOCOL_DIFF ||
            (operation == PROTOCOL_RANGE_LIST &&
-            !dtkv_request_decode (&request, operation, body, bytes, &limits) && request.number);
+            !dtkv_request_decode (&request, operation, body, bytes, &limits) && request.scan.index);
 }
 
 void kv_program_read_both (const dtkv_store_t *store, const kv_model_t *model, uint16_t operation,

@@ -1,7 +1,9 @@
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_refusal.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "tests/dtkv/kv_request.h"
@@ -667,6 +669,41 @@ START_TEST (operations_are_known_and_read_or_write)
 }
 END_TEST
 
+// The arguments in a form such as "get takes [ path, flags ? ]" that come before the first optional one.
+static const char *s_skip_required (const char *form, uint32_t *count)
+{
+    const char *argument = strchr (form, '[') + 1;
+    *count = 0;
+    int depth = 1;
+    for (const char *at = argument; depth > 0 && !(depth == 1 && *at == '?'); at++) {
+        depth += (*at == '[') - (*at == ']');
+        if (depth == 0 || (depth == 1 && *at == ',')) {
+            argument = at + 1;
+            ++*count;
+        }
+    }
+    return argument;
+}
+
+START_TEST (definitions_agree_with_the_forms_of_their_rows)
+{
+    for (uint32_t operation = 0; operation < PROTOCOL_ROWS; operation++) {
+        const dtkv_definition_t *definition = dtkv_definition (operation);
+        if (definition == &dtkv_undefined) {
+            continue;
+        }
+        const protocol_row_t *row = protocol_row (operation);
+        uint32_t required;
+        const char *optional = s_skip_required (row->form, &required);
+        ck_assert_msg (definition->required == required, "%s", row->form);
+        const bool is_peeked = row->more_flags || (definition->traits & DTKV_RECURSES);
+        ck_assert_msg (!is_peeked || strncmp (optional, " flags ?", 8) == 0, "%s", row->form);
+        ck_assert_msg (definition->write || definition->read || protocol_is_of_sessions (operation),
+                       "%s has no handler", row->name);
+    }
+}
+END_TEST
+
 int main (void)
 {
     const TTest *const tests[] = {
@@ -717,6 +754,7 @@ int main (void)
         digest_is_right_however_many_nodes_were_overwritten_since_it_was_asked_for,
         digest_forgets_what_an_overwritten_node_owes_when_it_is_replaced_moved_or_removed,
         operations_are_known_and_read_or_write,
+        definitions_agree_with_the_forms_of_their_rows,
     };
     Suite *suite = suite_create ("dtkv_ops");
     TCase *tcase = tcase_create ("ops");

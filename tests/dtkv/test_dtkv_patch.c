@@ -17,6 +17,7 @@
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_patch.h"
 
 static kv_fixture_t s_kv;
 

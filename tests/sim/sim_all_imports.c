@@ -30,8 +30,8 @@ void sim_all_imports_see_entry (void *argument, const dtkv_store_t *store, const
         group->old_content = s_content (key);
         return;
     }
-    const uint64_t wanted = group->old_version < request.version
-                                ? request.version
+    const uint64_t wanted = group->old_version < request.key.version
+                                ? request.key.version
                                 : group->old_version + (s_content (key) != group->old_content);
     if (key && key->modify_index == dtkv_store_applied_index (store) && key->version != wanted) {
         sim_fail (group->all, "the imported key '%.*s' has the version %" PRIu64 ", not %" PRIu64,

@@ -150,21 +150,15 @@ static void s_refuse_connection (net_t *self, const net_client_t *client, uint64
                        : "this principal has used up its share of `connections` (see dtctl usage)");
 }
 
-// Refusing these would cost a client its session or lock, or keep others waiting for what it holds.
-static bool s_is_upkeep (uint32_t operation)
-{
-    return operation == PROTOCOL_SESSION_KEEPALIVE || operation == PROTOCOL_SESSION_CLOSE ||
-           operation == PROTOCOL_LOCK_RENEW || operation == PROTOCOL_UNLOCK;
-}
-
 // False: the client has to wait, and was told so. The local administrator never has.
 static bool s_take_share (net_t *self, const net_client_t *client,
                           const protocol_request_t *request, uint16_t kind)
 {
+    const protocol_row_t *row = protocol_row (request->operation);
     const char *refusal = client->who == ZAP_ADMINISTRATOR
                               ? NULL
                               : net_common_take_share (self->common, client, kind == NET_WRITE,
-                                                       s_is_upkeep (request->operation));
+                                                       row && row->is_upkeep);
     if (refusal) {
         s_refuse_busy (self, client, request->id, refusal);
     }

@@ -94,7 +94,7 @@ static const char *s_refusal (const net_common_t *self, uint64_t own, uint64_t u
         return "this principal's waiting requests have reached its limit `request-bytes` on this "
                "node (see dtctl usage); try again";
     }
-    if (used > 0 && used + bytes > client_share (size, self->shares.bytes, used)) {
+    if (used > 0 && used + bytes > protocol_share (size, self->shares.bytes, used)) {
         return "this client's waiting requests have used up its share of memory-max on this node "
                "(request-bytes in dtctl usage); try again";
     }
@@ -162,7 +162,7 @@ void net_common_usage (net_common_t *self, const client_account_t *account, prot
     pthread_mutex_unlock (&self->lock);
     if (row->pool == PROTOCOL_POOL_REQUEST_BYTES) {
         row->used = account ? use.bytes : total;
-        row->limit = account ? client_share (s_size (self), total, use.bytes) : s_size (self);
+        row->limit = account ? protocol_share (s_size (self), total, use.bytes) : s_size (self);
     } else if (row->pool == PROTOCOL_POOL_IN_FLIGHT && (!account || s_has_own_rates (account))) {
         row->used = account ? use.in_flight : atomic_load (&self->in_flight);
         row->limit = net_common_in_flight_max (self);

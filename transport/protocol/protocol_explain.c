@@ -208,13 +208,9 @@ static bool s_number (s_reader_t *self, const char *word, const s_term_t *term)
     }
     uint64_t number = msgpack_cursor_uint (&self->cursor);
     uint64_t limit = term->limit;
-    if (limit && strcmp (term->name, "flags") == 0 &&
-        (self->operation == PROTOCOL_PUT_TEMP || self->operation == PROTOCOL_MKDIR_TEMP)) {
-        limit |= PROTOCOL_FLAG_TAKE_OVER;
-    } else if (limit && strcmp (term->name, "flags") == 0 &&
-               (self->operation == PROTOCOL_GET || self->operation == PROTOCOL_GET_AT ||
-                self->operation == PROTOCOL_RANGE_LIST)) {
-        limit |= number & PROTOCOL_FLAG_NO_VALUES;
+    const protocol_row_t *row = protocol_row (self->operation);
+    if (limit && row && strcmp (term->name, "flags") == 0) {
+        limit |= row->more_flags & (number | PROTOCOL_FLAG_TAKE_OVER);
     }
     if (limit && number > limit) {
         dt_buffer_printf (self->out, "`%.*s` is %llu, but must be at most %llu", s_word (word),

@@ -1,9 +1,10 @@
 #include "transport/protocol/protocol_operation.h"
 
+#include "base/dt_level.h"
 #include "transport/protocol/protocol.h"
 
 // Columns that must agree. The compiler checks them, so that no new operation escapes the audit.
-#define CHECK(NAME, number, name, kind, right, entry, level, paths, inside, audit, space, body)    \
+#define CHECK(NAME, number, name, kind, right, entry, level, paths, inside, audit, space, ...)     \
     _Static_assert((PROTOCOL_AUDIT_##audit != PROTOCOL_AUDIT_NO) ==                                \
                        (PROTOCOL_KIND_##kind == PROTOCOL_KIND_WRITE ||                             \
                         PROTOCOL_RIGHT_##right >= PROTOCOL_RIGHT_OPERATE),                         \
@@ -17,18 +18,17 @@ PROTOCOL_OPERATION_TABLE (CHECK)
 #undef CHECK
 
 const protocol_row_t protocol_rows[PROTOCOL_ROWS] = {
-#define ROW(NAME, number, name, kind, right, entry, level, paths, inside, audit, space, body)      \
-    [number] = {                                                                                   \
-        #name,                                                                                     \
-        #name " takes " body,                                                                      \
-        PROTOCOL_KIND_##kind,                                                                      \
-        PROTOCOL_RIGHT_##right,                                                                    \
-        PROTOCOL_ENTRY_##entry,                                                                    \
-        PROTOCOL_PATHS_##paths,                                                                    \
-        PROTOCOL_INSIDE_##inside,                                                                  \
-        PROTOCOL_AUDIT_##audit,                                                                    \
-        PROTOCOL_SPACE_##space,                                                                    \
-    },
+#define ROW(NAME, number, word, KIND, RIGHT, ENTRY, LEVEL, PATHS, INSIDE, AUDIT, SPACE, ...)       \
+    [number] = {.name = #word,                                                                     \
+                .kind = PROTOCOL_KIND_##KIND,                                                      \
+                .right = PROTOCOL_RIGHT_##RIGHT,                                                   \
+                .entry = PROTOCOL_ENTRY_##ENTRY,                                                   \
+                .level = DT_LEVEL_##LEVEL,                                                         \
+                .paths = PROTOCOL_PATHS_##PATHS,                                                   \
+                .inside = PROTOCOL_INSIDE_##INSIDE,                                                \
+                .audit = PROTOCOL_AUDIT_##AUDIT,                                                   \
+                .space = PROTOCOL_SPACE_##SPACE,                                                   \
+                .form = #word " takes " __VA_ARGS__},
     PROTOCOL_OPERATION_TABLE (ROW)
 #undef ROW
 };
@@ -37,18 +37,6 @@ const char *protocol_operation_name (uint32_t operation)
 {
     const protocol_row_t *row = protocol_row (operation);
     return row ? row->name : NULL;
-}
-
-bool protocol_is_of_sessions (uint32_t operation)
-{
-    switch (operation) {
-#define OF_SESSIONS(NAME, ...) case PROTOCOL_##NAME:
-        PROTOCOL_SESSION_TABLE (OF_SESSIONS)
-#undef OF_SESSIONS
-        return protocol_is (operation, PROTOCOL_KIND_WRITE);
-    default:
-        return false;
-    }
 }
 
 bool protocol_names_entry (uint32_t operation, uint32_t flags)

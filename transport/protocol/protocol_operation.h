@@ -1,10 +1,11 @@
 // protocol_operation - every operation of the client protocol, one row each.
 //
-// A row has all that the code needs to know about an operation apart from its decoder and its
-// handler. Every other list of operations is made from these rows or checked against them, also the
-// client library's numbers and docs/PROTOCOL.md. README.md in this folder says how to add one.
+// A row has what all parts of a node and the clients know about an operation. What only the store
+// needs is beside the operation's handler (dtkv/core/ops/dtkv_definition.h). Every other list of
+// operations is made from these rows or checked against them, also the client library's numbers and
+// docs/PROTOCOL.md. README.md in this folder says how to add one.
 //
-// X (NAME, number, name, kind, right, entry, level, paths, inside, audit, space, "body")
+// X (NAME, number, name, kind, right, entry, level, paths, inside, audit, space, "body", ...)
 //
 //     number   1 .. 255. A number is never used again. 127 is not available: the C libraries of 0.1.0
 //              and 0.2.0 give it to a request that they withdraw, and leave its body as it is.
@@ -20,6 +21,7 @@
 //     audit    When it is recorded: PROTOCOL_AUDIT_...
 //     space    How much it may add to memory and disk: PROTOCOL_SPACE_...
 //     body     Its form. After a semicolon: limits on its numbers.
+//     ...      The optional fields of protocol_row_t, by name.
 
 #ifndef PROTOCOL_OPERATION_H
 #define PROTOCOL_OPERATION_H
@@ -57,12 +59,13 @@ typedef enum {
 
 // Access rules, mount points and the audit file see exactly these paths (dtkv_visit.h).
 typedef enum {
-    PROTOCOL_PATHS_NONE,    // Its permission is checked at the root.
-    PROTOCOL_PATHS_ONE,     // The first argument.
-    PROTOCOL_PATHS_TWO,     // The first argument, and the second, which a move writes to.
-    PROTOCOL_PATHS_ITEMS,   // One in each item of the first argument.
-    PROTOCOL_PATHS_GUARDS,  // One in each guard, and those of the write that it contains.
-    PROTOCOL_PATHS_NESTED,  // One in each condition, and those of the operations that it contains.
+    PROTOCOL_PATHS_NONE,   // Its permission is checked at the root.
+    PROTOCOL_PATHS_ONE,    // The first argument.
+    PROTOCOL_PATHS_TWO,    // The first argument, and the second, which a move writes to.
+    PROTOCOL_PATHS_SOURCE, // The first argument, and the second unless it is nil, which is watched.
+    PROTOCOL_PATHS_ITEMS,  // One in each item of the first argument.
+    PROTOCOL_PATHS_GUARDS, // One in each guard, and those of the write that it contains.
+    PROTOCOL_PATHS_NESTED, // One in each condition, and those of the operations that it contains.
     PROTOCOL_PATHS_WATCHES, // One in each watch. The watch code checks each by itself.
 } protocol_paths_t;
 
@@ -104,9 +107,10 @@ typedef enum {
     X (USAGE,             131, usage,             PORT,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        "nil") \
     X (GROUP_ADD,          52, group_add,         NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ [ voter ... ], [ observer ... ], [ [ node, peer, service ] ... ], add-flags ?, settings ?, term ? ]") \
+       "[ [ voter ... ], [ observer ... ], [ [ node, peer, service ] ... ], add-flags ?, settings ?, term ? ]", \
+       .labels = "voters,observers,nodes,flags,settings,term") \
     X (GROUP_REMOVE,       53, group_remove,      NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ remove-flags ?, config-index ?, term ? ]") \
+       "[ remove-flags ?, config-index ?, term ? ]", .labels = "flags,configuration") \
     X (GROUP_LIST,         55, group_list,        NODE,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
        "[ list-flags ? ]") \
     X (GROUP_RESTART,      58, group_restart,     NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
@@ -114,59 +118,61 @@ typedef enum {
     X (NODE_SETTINGS,     119, node_settings,     NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        "nil") \
     X (NODE_SET,          120, node_set,          NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ [ [ name, text or nil ] ... ], keep ? ]")
+       "[ [ [ name, text or nil ] ... ], keep ? ]", .labels = "settings,keep")
 
 // The cluster as a whole. Any node answers, with the help of the reconciler.
 #define PROTOCOL_CLUSTER_TABLE(X) \
     X (CLUSTER_GET,       121, cluster_get,       NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        "[ flags ? ]") \
     X (PLAN_SUBMIT,       122, plan_submit,       NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ goal, token, dry-run ]") \
+       "[ goal, token, dry-run ]", .labels = "goal,token,dry run") \
     X (PLAN_CANCEL,       123, plan_cancel,       NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ plan-id, dry-run ? ]") \
+       "[ plan-id, dry-run ? ]", .labels = "plan,dry run") \
     X (CLUSTER_SET,       124, cluster_set,       NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ [ name, text or nil ] ... ]") \
     X (CATALOG_REBUILD,   125, catalog_rebuild,   NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ dry-run ? ]") \
+       "[ dry-run ? ]", .labels = "dry run") \
     X (BACKUP_NOTE,       126, backup_note,       NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ node ? ]") \
     X (GROUP_REVIVE,      189, group_revive,      NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ group, dry-run ?, source ?, last-index ? ]")
+       "[ group, dry-run ?, source ?, last-index ? ]", .labels = "group,dry run,from node,last index")
 
 // A group, whatever its state machine.
 #define PROTOCOL_GROUP_TABLE(X) \
     X (TRANSFER_LEADER,    44, transfer_leader,   ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ node ? ]") \
+       "[ node ? ]", .labels = "to node") \
     X (STATUS,             46, status,            ADMIN,  NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
        "[ latencies ? ]") \
     X (CONFIG_PREPARE,     47, config_prepare,    ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ [ voter ... ], [ observer ... ], [ [ node, peer, service, succeeds ? ] ... ], change-flags ?, [ ] ?, " \
-       "made-from ? ]") \
+       "made-from ? ]", .labels = "voters,observers,nodes,flags,,made from") \
     X (CONFIG_COMMIT,      48, config_commit,     ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ joint-index ? ]") \
+       "[ joint-index ? ]", .labels = "joint index") \
     X (CONFIG_ABORT,       49, config_abort,      ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ joint-index ? ]") \
+       "[ joint-index ? ]", .labels = "joint index") \
     X (CONFIG_GET,         57, config_get,        ADMIN,  NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
        "nil") \
     X (CONFIG_SET,         59, config_set,        ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ [ name, number or nil ] ... ]") \
     X (SNAPSHOT_READ,      99, snapshot_read,     ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ index, offset ]") \
+       "[ index, offset ]", .labels = "index,offset") \
     X (TOPIC_FILE_READ,   140, topic_file_read,   ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ index, create-index, first-offset, block, blocks ]; at most 128 blocks") \
+       "[ index, create-index, first-offset, block, blocks ]; at most 128 blocks", \
+       .labels = "index,topic,first offset,block") \
     X (REPLICA_REVIVE,    190, replica_revive,    ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ step, revival, source, commit-index, last-index, last-term, [ node ... ] ]") \
+       "[ step, revival, source, commit-index, last-index, last-term, [ node ... ] ]", \
+       .labels = "step,revival,from node,commit index,last index") \
     X (SNAPSHOT_TAKE,     100, snapshot_take,     ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ in-memory ? ]")
+       "[ in-memory ? ]", .labels = "in memory")
 
 // Sessions, which every group keeps.
 #define PROTOCOL_SESSION_TABLE(X) \
     X (SESSION_OPEN,       90, session_open,      WRITE,  NONE,    NO,         FIRST,    NONE,    NO,          YES,    SMALL,   \
        "[ ttl-ms ]") \
     X (SESSION_CLOSE,      91, session_close,     WRITE,  NONE,    NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ session-id ]") \
+       "[ session-id ]", .is_upkeep = true) \
     X (SESSION_KEEPALIVE,  92, session_keepalive, WRITE,  NONE,    NO,         FIRST,    NONE,    NO,          FAILED, NONE,    \
-       "[ session-id ]") \
+       "[ session-id ]", .is_upkeep = true) \
     X (SESSION_LIST,      103, session_list,      READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        "[ after ?, items-max ? ]") \
     X (SESSION_NODES,     104, session_nodes,     READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
@@ -186,11 +192,11 @@ typedef enum {
 // The tree. To list names only takes the right LIST; what is guarded, its own right too.
 #define PROTOCOL_TREE_TABLE(X) \
     X (GET,                 5, get,               READ,   READ,    NO,         FIRST,    ONE,     TRANSACTION, NO,     NONE,    \
-       "[ path, flags ? ]") \
+       "[ path, flags ? ]", .more_flags = PROTOCOL_FLAG_NO_VALUES) \
     X (PUT,                 6, put,               WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    ANY,     \
        "[ path, value, flags ? ]") \
     X (REMOVE,             70, remove,            WRITE,  WRITE,   YES,        FIRST,    ONE,     BOTH,        YES,    NONE,    \
-       "[ path, flags ? ]") \
+       "[ path, flags ? ]", .more_flags = PROTOCOL_FLAG_ABSENT_OK) \
     X (MKDIR,              71, mkdir,             WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    SMALL,   \
        "[ path, flags ? ]") \
     X (LIST,               72, list,              READ,   READ,    NO,         FIRST,    ONE,     TRANSACTION, NO,     NONE,    \
@@ -200,21 +206,21 @@ typedef enum {
     X (BATCH_PUT,          74, batch_put,         WRITE,  WRITE,   SEQUENTIAL, FIRST,    ITEMS,   BOTH,        YES,    ANY,     \
        "[ [ [ path, value ] ... ], flags ? ]") \
     X (BATCH_REMOVE,       75, batch_remove,      WRITE,  WRITE,   YES,        FIRST,    ITEMS,   BOTH,        YES,    NONE,    \
-       "[ [ path ... ], flags ? ]") \
+       "[ [ path ... ], flags ? ]", .more_flags = PROTOCOL_FLAG_ABSENT_OK) \
     X (COMPARE_AND_SET,    76, compare_and_set,   WRITE,  WRITE,   NO,         FIRST,    ONE,     BOTH,        YES,    CONTENT, \
        "[ path, condition, expected or nil, value or nil, flags ? ]") \
     X (PUT_TEMP,           80, put_temp,          WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    ANY,     \
-       "[ path, value, ttl-ms, flags ? ]") \
+       "[ path, value, ttl-ms, flags ? ]", .more_flags = PROTOCOL_FLAG_TAKE_OVER) \
     X (MKDIR_TEMP,         81, mkdir_temp,        WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    SMALL,   \
-       "[ path, ttl-ms, flags ? ]") \
+       "[ path, ttl-ms, flags ? ]", .more_flags = PROTOCOL_FLAG_TAKE_OVER) \
     X (UPDATE_TTL,         82, update_ttl,        WRITE,  WRITE,   NO,         FIRST,    ONE,     BOTH,        YES,    NONE,    \
        "[ path, ttl-ms ]") \
     X (LOCK,               83, lock,              WRITE,  LOCK,    NO,         FIRST,    ONE,     NO,          YES,    SMALL,   \
        "[ path, mode, wait-ms, lease-ms ?, value ?, permits ?, flags ? ]; mode 0 to 2") \
     X (UNLOCK,             84, unlock,            WRITE,  LOCK,    NO,         FIRST,    ONE,     NO,          YES,    NONE,    \
-       "[ path, token, flags ? ]") \
+       "[ path, token, flags ? ]", .is_upkeep = true) \
     X (LOCK_RENEW,         86, lock_renew,        WRITE,  LOCK,    NO,         FIRST,    ONE,     NO,          FAILED, NONE,    \
-       "[ path, token, lease-ms ? ]") \
+       "[ path, token, lease-ms ? ]", .is_upkeep = true) \
     X (MOVE,               87, move,              WRITE,  WRITE,   YES,        FIRST,    TWO,     BOTH,        YES,    SMALL,   \
        "[ from, to, flags ? ]") \
     X (INCREMENT,          88, increment,         WRITE,  WRITE,   NO,         FIRST,    ONE,     BOTH,        YES,    SMALL,   \
@@ -225,19 +231,20 @@ typedef enum {
        "[ [ [ lock-path, token ] ... ], operation, body ]; 1 to 16 guards; the operation must be a write, " \
        "but not a session, lock or guarded operation") \
     X (GET_AT,             96, get_at,            READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, index, flags ? ]") \
+       "[ path, index, flags ? ]", .more_flags = PROTOCOL_FLAG_NO_VALUES) \
     X (DIFF,               97, diff,              READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, from-index, to-index ?, flags ?, items-max ?, after ? ]") \
     X (MOUNT,             101, mount,             WRITE,  ADMIN,   YES,        FIRST,    ONE,     GUARDED,     YES,    SMALL,   \
-       "[ path, group, flags ? ]") \
+       "[ path, group, flags ? ]", .labels = "path,group,flags") \
     X (UNMOUNT,           102, unmount,           WRITE,  ADMIN,   YES,        FIRST,    ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, group ? ]") \
+       "[ path, group ? ]", .labels = "path,group") \
     X (QUOTA_LIST,        105, quota_list,        READ,   LIST,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, items-max ?, after ? ]") \
     X (RANGE_LIST,        108, range_list,        READ,   READ,    NO,         RANGES,   ONE,     TRANSACTION, NO,     NONE,    \
-       "[ path, from or nil, to or nil, flags ?, items-max ?, bytes-max ?, index ? ]") \
+       "[ path, from or nil, to or nil, flags ?, items-max ?, bytes-max ?, index ? ]", \
+       .more_flags = PROTOCOL_FLAG_ABSENT_OK | PROTOCOL_FLAG_REVERSE | PROTOCOL_FLAG_NO_VALUES) \
     X (RANGE_REMOVE,      109, range_remove,      WRITE,  WRITE,   NO,         RANGES,   ONE,     BOTH,        YES,    NONE,    \
-       "[ path, from or nil, to or nil, flags ? ]") \
+       "[ path, from or nil, to or nil, flags ? ]", .more_flags = PROTOCOL_FLAG_ABSENT_OK | PROTOCOL_FLAG_REVERSE) \
     X (PATCH,             160, patch,             WRITE,  WRITE,   NO,         PATCH,    ONE,     GUARDED,     YES,    CONTENT, \
        "[ path, message or nil, [ index, count ] or nil, [ [ action, name, value ? ] ... ] ]; action 0 to 3, a value " \
        "only with action 0, a message of at most 1024 bytes") \
@@ -248,11 +255,12 @@ typedef enum {
     X (HISTORY_SEEK,      181, history_seek,      READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, writes, time-ms ?, index ? ]") \
     X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         ATTACHED, NONE,    GUARDED,     YES,    NONE,    \
-       "[ index ]") \
+       "[ index ]", .labels = "up to index") \
     X (RAISE_INDEX,       166, raise_index,       WRITE,  ADMIN,   NO,         SUBTREES, NONE,    NO,          YES,    NONE,    \
-       "[ index ]; the index is at most 2^52") \
+       "[ index ]; the index is at most 2^52", .labels = "to index") \
     X (VERSIONS_SET,      161, versions_set,      WRITE,  ADMIN,   NO,         VERSIONS, ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, count, keep-ms ]; count at most 1000000, keep-ms 0 or from 1 s to 100 years") \
+       "[ path, count, keep-ms ]; count at most 1000000, keep-ms 0 or from 1 s to 100 years", \
+       .labels = "path,count,keep-ms") \
     X (VERSIONS_LIST,     162, versions_list,     READ,   LIST,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path ]") \
     X (VERSIONS_LOG,      163, versions_log,      READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
@@ -260,24 +268,25 @@ typedef enum {
     X (VERSIONS_DIFF,     164, versions_diff,     READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, index, mode ?, after ? ]; mode 0, or 1 with an index above 0") \
     X (VERSIONS_FORGET,   165, versions_forget,   WRITE,  ADMIN,   NO,         VERSIONS, ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, index ?, after ? ]") \
+       "[ path, index ?, after ? ]", .labels = "path,from index,from path") \
     X (TRACK,             167, track,             WRITE,  WRITE,   NO,         TRACKS,   ONE,     NO,          YES,    SMALL,   \
-       "[ path, stop ? ]; stop 0 or 1") \
+       "[ path, stop ? ]; stop 0 or 1", .labels = "path,stop") \
     X (SUBTREE_MOVE,      141, subtree_move,      WRITE,  OPERATE, NO,         SUBTREES, ONE,     NO,          YES,    NONE,    \
-       "[ path, target, holder, token ]; the token must not be 0") \
+       "[ path, target, holder, token ]; the token must not be 0", .labels = "path,to group,mounted by group,token") \
     X (SUBTREE_CANCEL,    128, subtree_cancel,    WRITE,  OPERATE, NO,         SUBTREES, NONE,    NO,          YES,    NONE,    \
-       "[ token ]; the token must not be 0") \
+       "[ token ]; the token must not be 0", .labels = "token") \
     X (SUBTREE_STATUS,    129, subtree_status,    READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        "[ [ [ session-id, opened ] ... ] ? ]; at most 4096 sessions") \
     X (SUBTREE_CHECK,     130, subtree_check,     READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        "[ path, source, target, holder ]") \
     X (TOPIC_SET,         132, topic_set,         WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
        "[ path, mode, [ keep-ms ?, bytes-max ?, messages-max ?, until-consumed ?, refuse-when-full ? ], flags ? ]; " \
-       "mode 0 to 3, keep-ms 0 or from 1 s to 100 years, bytes-max 0 or at least 65536") \
+       "mode 0 to 3, keep-ms 0 or from 1 s to 100 years, bytes-max 0 or at least 65536", \
+       .labels = "path,mode,settings,flags") \
     X (TOPIC_REMOVE,      133, topic_remove,      WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, topic-id ? ]") \
+       "[ path, topic-id ? ]", .labels = "path,topic") \
     X (TOPIC_TRIM,        134, topic_trim,        WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, offset, topic-id ? ]") \
+       "[ path, offset, topic-id ? ]", .labels = "path,before offset,topic") \
     X (TOPIC_GET,         135, topic_get,         READ,   READ,    NO,         TOPICS,   ONE,     TRANSACTION, NO,     NONE,    \
        "[ path ]") \
     X (TOPIC_LIST,        136, topic_list,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
@@ -291,9 +300,9 @@ typedef enum {
        "[ path, offset or nil, topic-id ? ]") \
     X (QUEUE_SET,         142, queue_set,         WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
        "[ path, mode, [ lease-ms ?, max-attempts ?, backoff-ms ?, max-backoff-ms ?, max-open ?, paused ?, " \
-       "order-by-key ? ], offset ? ]; mode 0 to 3") \
+       "order-by-key ? ], offset ? ]; mode 0 to 3", .labels = "path,mode,settings,to offset") \
     X (QUEUE_REMOVE,      143, queue_remove,      WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, queue-id ? ]") \
+       "[ path, queue-id ? ]", .labels = "path,queue") \
     X (TAKE,              144, take,              WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, SMALL,   \
        "[ path, count, wait-ms ?, lease-ms ?, queue-id ? ]; count 1 to 1000, lease-ms 0 or from 100 ms to 7 days") \
     X (TAKE_READ,         145, take_read,         READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
@@ -308,7 +317,7 @@ typedef enum {
     X (JOB_LIST,          149, job_list,          READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, states ?, offset ?, items-max ? ]; states at most 15") \
     X (DEAD_SETTLE,       150, dead_settle,       WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, action, offset ?, count ? ]; action 0 or 1") \
+       "[ path, action, offset ?, count ? ]; action 0 or 1", .labels = "path,redrive,from offset,count") \
     X (TIMER_SET,         151, timer_set,         WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        YES,    ANY,     \
        "[ path, name or nil, [ message ... ] or nil, delay-ms, time-ms ?, mode ? ]; a name or a message, mode 0 to 3") \
     X (TIMER_CANCEL,      152, timer_cancel,      WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        YES,    NONE,    \
@@ -323,16 +332,17 @@ typedef enum {
        "[ path, name ]") \
     X (PRODUCER_LIST,     157, producer_list,     READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, items-max ?, after ? ]") \
-    X (TOPIC_SOURCE,      158, topic_source,      WRITE,  ADMIN,   NO,         TOPICS,   TWO,     NO,          YES,    SMALL,   \
-       "[ path, source-path or nil ]") \
+    X (TOPIC_SOURCE,      158, topic_source,      WRITE,  ADMIN,   NO,         TOPICS,   SOURCE,  NO,          YES,    SMALL,   \
+       "[ path, source-path or nil ]", .labels = "path,source") \
     X (PARTITIONS_SET,    159, partitions_set,    WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
-       "[ path, count or nil ]; count 1 to 256") \
+       "[ path, count or nil ]; count 1 to 256", .labels = "path,count") \
     X (TOPIC_BEGIN,       192, topic_begin,       WRITE,  ADMIN,   NO,    TOPIC_RESTORE, ONE,     GUARDED,     YES,    SMALL,   \
-       "[ path, topic-id, first, time-ms ]; first and time-ms at most 2^53") \
+       "[ path, topic-id, first, time-ms ]; first and time-ms at most 2^53", \
+       .labels = "path,replaces topic,first offset,time") \
     X (TOPIC_FILL,        193, topic_fill,        WRITE,  WRITE,   NO,    TOPIC_RESTORE, ONE,     GUARDED,     FAILED, ANY,     \
        "[ path, restore-id, kind, [ field ... ], [ item ... ] ]; kind 0 to 5, at most 1000 items") \
-    X (TOPIC_FINISH,      194, topic_finish,      WRITE,  ADMIN,   NO,    TOPIC_RESTORE, TWO,     GUARDED,     YES,    SMALL,   \
-       "[ path, source-path or nil, restore-id, retention ]")
+    X (TOPIC_FINISH,      194, topic_finish,      WRITE,  ADMIN,   NO,    TOPIC_RESTORE, SOURCE,  GUARDED,     YES,    SMALL,   \
+       "[ path, source-path or nil, restore-id, retention ]", .labels = "path,source,restore,settings")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \
@@ -372,11 +382,12 @@ enum {
     PROTOCOL_CLUSTER_PLANS = 4, // The reply has only the head and the plans.
 };
 
+#define PROTOCOL_OR_IS(NAME, ...) || operation == PROTOCOL_##NAME
+
 // Whether the operation is one of PROTOCOL_CLUSTER_TABLE.
 static inline bool protocol_is_of_cluster (uint32_t operation)
 {
-    return (operation >= PROTOCOL_CLUSTER_GET && operation <= PROTOCOL_BACKUP_NOTE) ||
-           operation == PROTOCOL_GROUP_REVIVE;
+    return false PROTOCOL_CLUSTER_TABLE (PROTOCOL_OR_IS);
 }
 
 // A row.
@@ -386,10 +397,15 @@ typedef struct {
     uint8_t kind;     // protocol_kind_t
     uint8_t right;    // protocol_right_t
     uint8_t entry;    // protocol_entry_t
+    uint8_t level;    // DT_LEVEL_...
     uint8_t paths;    // protocol_paths_t
     uint8_t inside;   // protocol_inside_t
     uint8_t audit;    // protocol_audit_t
     uint8_t space;    // protocol_space_t
+    // Optional:
+    bool is_upkeep;      // No rate limit refuses it, or its client could lose a session or a lock.
+    uint32_t more_flags; // Its flags from ABSENT_OK on. They must follow the required arguments.
+    const char *labels;  // What the audit file calls its arguments, separated by commas.
 } protocol_row_t;
 
 // By number. Each request is looked up several times, so that is done in place.
@@ -419,8 +435,19 @@ static inline bool protocol_may_be_inside (uint64_t operation, protocol_inside_t
     return operation < PROTOCOL_ROWS && (protocol_rows[operation].inside & outer);
 }
 
+// Whether it asks about sessions, which every group answers.
+static inline bool protocol_reads_sessions (uint32_t operation)
+{
+    return protocol_is (operation, PROTOCOL_KIND_READ) &&
+           (false PROTOCOL_SESSION_TABLE (PROTOCOL_OR_IS));
+}
+
 // Does it open a session, end it or keep it alive? Such a write is carried out under no session.
-bool protocol_is_of_sessions (uint32_t operation);
+static inline bool protocol_is_of_sessions (uint32_t operation)
+{
+    return (false PROTOCOL_SESSION_TABLE (PROTOCOL_OR_IS)) &&
+           protocol_is (operation, PROTOCOL_KIND_WRITE);
+}
 
 // Is its path, with these request flags, the name of an entry? False for unknown ones.
 bool protocol_names_entry (uint32_t operation, uint32_t flags);

@@ -6,56 +6,14 @@
 #include "base/dt_assert.h"
 #include "base/dt_calendar.h"
 #include "base/dt_escape.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_access.h"
-#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_result.h"
-#include "transport/protocol/protocol_operation.h"
-#include "transport/protocol/protocol_queue.h"
-#include "transport/protocol/protocol_topic.h"
 
 enum {
-    LABELS_MAX = 6,
     ARGUMENT_BYTES_MAX = 16 * 1024, // of text for one argument: 64 members with endpoints fit
     TEXT_BYTES_MAX = 4096,          // of one text inside it
     REFUSED_BYTES_MAX = 300,        // of the details of a refused act
-};
-
-// What the elements of a body are called. An operation without a row has them shown unnamed.
-static const char *const s_labels[PROTOCOL_ROWS][LABELS_MAX] = {
-    [PROTOCOL_GROUP_ADD] = {"voters", "observers", "nodes", "flags", "settings", "term"},
-    [PROTOCOL_GROUP_REMOVE] = {"flags", "configuration"},
-    [PROTOCOL_NODE_SET] = {"settings", "keep"},
-    [PROTOCOL_PLAN_SUBMIT] = {"goal", "token", "dry run"},
-    [PROTOCOL_PLAN_CANCEL] = {"plan", "dry run"},
-    [PROTOCOL_CATALOG_REBUILD] = {"dry run"},
-    [PROTOCOL_GROUP_REVIVE] = {"group", "dry run", "from node", "last index"},
-    [PROTOCOL_REPLICA_REVIVE] = {"step", "revival", "from node", "commit index", "last index"},
-    [PROTOCOL_TRANSFER_LEADER] = {"to node"},
-    [PROTOCOL_CONFIG_PREPARE] = {"voters", "observers", "nodes", "flags", NULL, "made from"},
-    [PROTOCOL_CONFIG_COMMIT] = {"joint index"},
-    [PROTOCOL_CONFIG_ABORT] = {"joint index"},
-    [PROTOCOL_SNAPSHOT_TAKE] = {"in memory"},
-    [PROTOCOL_SNAPSHOT_READ] = {"index", "offset"},
-    [PROTOCOL_TOPIC_FILE_READ] = {"index", "topic", "first offset", "block"},
-    [PROTOCOL_MOUNT] = {"path", "group", "flags"},
-    [PROTOCOL_UNMOUNT] = {"path", "group"},
-    [PROTOCOL_SUBTREE_MOVE] = {"path", "to group", "mounted by group", "token"},
-    [PROTOCOL_SUBTREE_CANCEL] = {"token"},
-    [PROTOCOL_TOPIC_SET] = {"path", "mode", "settings", "flags"},
-    [PROTOCOL_TOPIC_TRIM] = {"path", "before offset", "topic"},
-    [PROTOCOL_TOPIC_REMOVE] = {"path", "topic"},
-    [PROTOCOL_TOPIC_SOURCE] = {"path", "source"},
-    [PROTOCOL_TOPIC_BEGIN] = {"path", "replaces topic", "first offset", "time"},
-    [PROTOCOL_TOPIC_FINISH] = {"path", "source", "restore", "settings"},
-    [PROTOCOL_PARTITIONS_SET] = {"path", "count"},
-    [PROTOCOL_QUEUE_SET] = {"path", "mode", "settings", "to offset"},
-    [PROTOCOL_QUEUE_REMOVE] = {"path", "queue"},
-    [PROTOCOL_DEAD_SETTLE] = {"path", "redrive", "from offset", "count"},
-    [PROTOCOL_FORGET] = {"up to index"},
-    [PROTOCOL_RAISE_INDEX] = {"to index"},
-    [PROTOCOL_TRACK] = {"path", "stop"},
-    [PROTOCOL_VERSIONS_SET] = {"path", "count", "keep-ms"},
-    [PROTOCOL_VERSIONS_FORGET] = {"path", "from index", "from path"},
 };
 
 bool dtkv_act_is_done (uint32_t code)
@@ -109,17 +67,13 @@ static void s_describe_object (dt_buffer_t *out, msgpack_cursor_t *cursor, size_
     }
 }
 
-// The settings of a topic or a queue that the request gives, by name.
-static void s_describe_settings (dt_buffer_t *out, msgpack_cursor_t *cursor, bool of_queue)
+// The settings that the request gives, by name.
+static void s_describe_settings (dt_buffer_t *out, msgpack_cursor_t *cursor,
+                                 const char *(*name) (uint32_t))
 {
-    static const char *const names[PROTOCOL_TOPIC_SETTINGS] = {
-        "keep-ms", "max-bytes", "max-messages", "until-consumed", "refuse-when-full"};
-    const uint32_t known = of_queue ? PROTOCOL_QUEUE_SETTINGS : PROTOCOL_TOPIC_SETTINGS;
-    for (uint32_t i = 0, count = msgpack_cursor_array (cursor); i < count && i < known; i++) {
+    for (uint32_t i = 0, count = msgpack_cursor_array (cursor); i < count && name (i); i++) {
         if (!msgpack_cursor_take_nil (cursor)) {
-            dt_buffer_printf (out, ", %s %" PRIu64,
-                              of_queue ? protocol_queue_range (i).name : names[i],
-                              msgpack_cursor_uint (cursor));
+            dt_buffer_printf (out, ", %s %" PRIu64, name (i), msgpack_cursor_uint (cursor));
         }
     }
 }
@@ -133,19 +87,23 @@ void dtkv_act_describe (dt_buffer_t *details, uint32_t operation, msgpack_slice_
     msgpack_cursor_init (&cursor, body.data, body.bytes);
     uint32_t count = msgpack_cursor_array (&cursor);
     const char *separator = "";
+    const protocol_row_t *row = protocol_row (operation);
+    const dtkv_definition_t *definition = dtkv_definition (operation);
+    const char *labels = row && row->labels ? row->labels : "";
     for (uint32_t i = 0; i < count && i < ARGUMENTS_MAX; i++) {
-        const char *label =
-            operation < PROTOCOL_ROWS && i < LABELS_MAX ? s_labels[operation][i] : NULL;
+        const char *label = labels;
+        const int length = (int) strcspn (label, ",");
+        labels += length + (label[length] == ',');
         const msgpack_slice_t bytes = msgpack_cursor_object (&cursor, MSGPACK_REQUEST_DEPTH_MAX);
         bool says_nothing = bytes.bytes == 0 || *bytes.data == 0xc0 || *bytes.data == 0x90;
         if (!says_nothing) { // neither nil nor an empty list
             msgpack_cursor_t argument;
             msgpack_cursor_init (&argument, bytes.data, bytes.bytes);
-            if (i == 2 && (operation == PROTOCOL_TOPIC_SET || operation == PROTOCOL_QUEUE_SET)) {
-                s_describe_settings (details, &argument, operation == PROTOCOL_QUEUE_SET);
+            if (definition->name_setting && strncmp (label, "settings", strlen ("settings")) == 0) {
+                s_describe_settings (details, &argument, definition->name_setting);
                 continue;
             }
-            dt_buffer_printf (details, "%s%s%s", separator, label ? label : "", label ? " " : "");
+            dt_buffer_printf (details, "%s%.*s%s", separator, length, label, length ? " " : "");
             s_describe_object (details, &argument, details->bytes + ARGUMENT_BYTES_MAX);
             separator = ", ";
         }

@@ -2,19 +2,15 @@
 
 #include <inttypes.h>
 
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
 #include "transport/protocol/protocol.h"
 
-int dtkv_decode_put_attached (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 3);
-    dtkv_decoder_path (decoder, &request->path);
     dtkv_decoder_value (decoder, &request->value);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
+    request->key.session = msgpack_cursor_uint (&decoder->cursor);
     request->flags = dtkv_decoder_flags (decoder);
-    return dtkv_decoder_close (decoder);
 }
 
 // Does a session own the node at the request's path already? Then it gets none more.
@@ -24,7 +20,7 @@ static bool s_owns (const dtkv_context_t *self, const dtkv_request_t *request)
         request->flags & PROTOCOL_FLAG_SEQUENTIAL
             ? NULL
             : dtkv_tree_find (self->tree, request->path.data, request->path.bytes);
-    return node && dtkv_node_lifetime (node).owner == request->number;
+    return node && dtkv_node_lifetime (node).owner == request->key.session;
 }
 
 // A program whose subtree has moved would otherwise take NOT_FOUND to be about its key.
@@ -42,7 +38,7 @@ static void s_blame_session (const dtkv_context_t *self, uint64_t session)
 
 int dtkv_put_attached (dtkv_context_t *self, const dtkv_request_t *request)
 {
-    const uint64_t session = request->number;
+    const uint64_t session = request->key.session;
     if (session) {
         if (!dtkv_session_or_shared_for (self->sessions, session, self->now_ms, self->who)) {
             s_blame_session (self, session);
@@ -61,3 +57,5 @@ int dtkv_put_attached (dtkv_context_t *self, const dtkv_request_t *request)
     self->lifetime = (dtkv_lifetime_t){0};
     return code;
 }
+
+DTKV_WRITE (put_attached, 3, s_decode, .traits = DTKV_MAKES_PARENTS | DTKV_RETURNS_KEY);

@@ -3,18 +3,15 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_patch.h"
-#include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/ops/dtkv_step.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
-#include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
-#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_node.h"
 #include "dtkv/core/tree/dtkv_remote.h"
 #include "dtkv/core/tree/dtkv_result.h"
-#include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_topic.h"
 
 enum { NUMBER_BYTES = 20 };
@@ -238,33 +235,18 @@ static void s_tell_range (const s_deed_t *self)
 // A timer or a producer is told by the path of its key. The reply has a name that was made up.
 static void s_tell_member (s_deed_t *self, uint16_t operation, const dtkv_request_t *request)
 {
-    const bool is_timer = operation == PROTOCOL_TIMER_SET || operation == PROTOCOL_TIMER_CANCEL;
     msgpack_cursor_t reply;
     msgpack_cursor_init (&reply, self->body.data, self->body.bytes);
     const msgpack_slice_t name =
-        msgpack_cursor_has_bytes (&reply) ? msgpack_cursor_bytes (&reply) : request->name;
+        msgpack_cursor_has_bytes (&reply) ? msgpack_cursor_bytes (&reply) : request->publish.name;
     dt_buffer_t path = {0};
     dt_buffer_append (&path, request->path.data, request->path.bytes);
     if (name.bytes > 0 && name.bytes <= PROTOCOL_TIMER_NAME_BYTES_MAX) {
-        dt_buffer_printf (&path, ".%s.",
-                          is_timer ? PROTOCOL_TOPIC_TIMERS : PROTOCOL_TOPIC_PRODUCERS);
+        dt_buffer_printf (&path, ".%s.", dtkv_definition (operation)->members);
         dt_buffer_append (&path, name.data, name.bytes);
     }
     s_on_place (self, &(dtkv_place_t){.operation = operation,
                                       .path = {.data = path.data, .bytes = (uint32_t) path.bytes}});
-    dt_buffer_deinit (&path);
-}
-
-static void s_tell_patch (dtkv_audit_t *self, dtkv_request_t request)
-{
-    static const uint16_t operations[] = {PROTOCOL_PUT, PROTOCOL_MKDIR, PROTOCOL_REMOVE,
-                                          PROTOCOL_REMOVE};
-    dt_buffer_t path = {0};
-    for (uint32_t i = 0; i < request.item_count; i++) {
-        const dtkv_patch_item_t item = dtkv_patch_next (&request, &path);
-        s_add_path (self, path.data, path.bytes);
-        s_add_deed (self, operations[item.action], DTKV_SUCCESS);
-    }
     dt_buffer_deinit (&path);
 }
 
@@ -278,12 +260,16 @@ static void s_tell_deed (s_deed_t *self, uint16_t operation, const dtkv_request_
     }
     self->item = 0;
     self->answers = (s_answers_t){0};
-    if (operation == PROTOCOL_TIMER_SET || operation == PROTOCOL_TIMER_CANCEL ||
-        operation == PROTOCOL_PRODUCER_OPEN || operation == PROTOCOL_PRODUCER_REMOVE) {
+    const dtkv_definition_t *definition = dtkv_definition (operation);
+    if (definition->members) {
         s_tell_member (self, operation, request);
         return;
     }
-    if (operation == PROTOCOL_BATCH_PUT || operation == PROTOCOL_BATCH_REMOVE) {
+    if (definition->list_changes && s_is_done (self->code)) {
+        definition->list_changes (*request, s_on_place, self);
+        return;
+    }
+    if (protocol_row (operation)->paths == PROTOCOL_PATHS_ITEMS) {
         s_open_answers (&self->answers, self->body);
     }
     dtkv_visit (operation, request, self->limits, s_on_place, self);
@@ -324,12 +310,6 @@ static void s_on_operation (void *context, uint16_t operation, msgpack_slice_t b
     }
 }
 
-static void s_on_condition (void *context, msgpack_slice_t path)
-{
-    (void) context;
-    (void) path; // was not changed
-}
-
 // The branch that was carried out, or both if none was.
 static void s_tell_transaction (s_deed_t *deed, const dtkv_request_t *request)
 {
@@ -341,7 +321,7 @@ static void s_tell_transaction (s_deed_t *deed, const dtkv_request_t *request)
         s_open_answers (&self.answers, msgpack_cursor_object (&answer.cursor, MSGPACK_DEPTH_MAX));
         dtkv_transaction_visit_branch (request->items, hold, s_on_operation, &self);
     } else {
-        dtkv_transaction_visit (request->items, s_on_condition, s_on_operation, &self);
+        dtkv_transaction_visit (request->items, NULL, s_on_operation, &self);
     }
     deed->failed = self.deed.failed;
 }
@@ -354,8 +334,8 @@ static int s_decode (const dt_entry_t *entry, const dtkv_limits_t *limits, uint1
     int code =
         dtkv_request_decode (request, *operation, entry->payload, entry->payload_bytes, limits);
     if (!code && *operation == PROTOCOL_GUARDED) {
-        const msgpack_slice_t body = request->body;
-        *operation = request->operation;
+        const msgpack_slice_t body = request->guarded.body;
+        *operation = request->guarded.operation;
         code = dtkv_request_decode (request, *operation, body.data, body.bytes, limits);
     }
     return code;
@@ -401,14 +381,13 @@ static void s_tell_write (dtkv_audit_t *self, const dtkv_applied_t *applied,
             operation != asked || request.item_count > 0 || operation == PROTOCOL_TRANSACTION;
         if (operation == PROTOCOL_TRANSACTION) {
             s_tell_transaction (&deed, &request);
-        } else if (operation == PROTOCOL_PATCH && s_is_done (applied->code)) {
-            s_tell_patch (self, request);
         } else {
             s_tell_deed (&deed, operation, &request);
         }
     }
     s_end (self, applied,
-           operation != asked || operation == PROTOCOL_TRANSACTION || operation == PROTOCOL_PATCH,
+           operation != asked || operation == PROTOCOL_TRANSACTION ||
+               dtkv_definition (operation)->list_changes,
            deed.failed && s_is_done (applied->code));
 }
 

@@ -1,8 +1,7 @@
 // batch_put, batch_remove: items in order, each with its own code, or all or nothing.
 
 #include "base/dt_assert.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -113,9 +112,10 @@ static int s_batch (dtkv_context_t *self, const dtkv_request_t *request, s_item_
     return code;
 }
 
-int dtkv_decode_batch_put (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_put (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    return dtkv_decoder_many (decoder, request, true);
+    request->has_values = true;
+    dtkv_decode_batch (request, decoder);
 }
 
 int dtkv_batch_put (dtkv_context_t *self, const dtkv_request_t *request)
@@ -123,12 +123,12 @@ int dtkv_batch_put (dtkv_context_t *self, const dtkv_request_t *request)
     return s_batch (self, request, s_put_item);
 }
 
-int dtkv_decode_batch_remove (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return dtkv_decoder_many (decoder, request, false);
-}
-
 int dtkv_batch_remove (dtkv_context_t *self, const dtkv_request_t *request)
 {
     return s_batch (self, request, s_remove_item);
 }
+
+DTKV_WRITE (batch_put, 1, s_decode_put,
+            .traits = DTKV_MAKES_PARENTS | DTKV_SETS_QUOTAS | DTKV_EDITS_RULES);
+DTKV_WRITE (batch_remove, 1, dtkv_decode_batch,
+            .traits = DTKV_RECURSES | DTKV_EDITS_RULES | DTKV_UPROOTS);

@@ -58,9 +58,9 @@ int dtkv_consumer_find_queue (const dtkv_tree_t *tree, const dtkv_request_t *req
         return code;
     }
     const dtkv_node_t *node = dtkv_tree_find (tree, request->path.data, request->path.bytes);
-    if (!node || (request->queue_id != 0 && request->queue_id != node->create_index)) {
+    if (!node || (request->queue.id != 0 && request->queue.id != node->create_index)) {
         return dtkv_topic_refuse (why, DTKV_NOT_FOUND,
-                                  request->queue_id ? "the queue has been removed"
+                                  request->queue.id ? "the queue has been removed"
                                                     : "the topic has no such queue");
     }
     if (!dtkv_consumer_is_queue (node)) {

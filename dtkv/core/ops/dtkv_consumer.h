@@ -18,7 +18,7 @@ bool dtkv_consumer_has_valid_name (const dtkv_path_t *path, dt_buffer_t *why);
 int dtkv_consumer_add (dtkv_context_t *self, const dtkv_path_t *path, const char *value,
                        size_t bytes);
 
-// Find the queue at the request's path. It must have the request's queue_id, unless that is 0.
+// Find the queue at the request's path. It must have the request's queue.id, unless that is 0.
 int dtkv_consumer_find_queue (const dtkv_tree_t *tree, const dtkv_request_t *request,
                               dt_buffer_t *why, dtkv_found_queue_t *found);
 

@@ -1,8 +1,8 @@
 // dtkv_decoder - reads the body of an operation of the store, element by element.
 //
-// Each operation has a function dtkv_decode_<name> of these steps: open the body, read what must be
-// there, then what may be, close it. Nothing of the bytes is believed. A wrong form beats all that
-// is wrong with the content, and of that the first thing counts.
+// dtkv_request_decode opens the body, reads the paths, lets the operation's decoder read the other
+// arguments, and closes the body. Nothing of the bytes is believed. A wrong form beats all that is
+// wrong with the content, and of that the first thing counts.
 
 #ifndef DTKV_DECODER_H
 #define DTKV_DECODER_H
@@ -21,23 +21,24 @@ typedef struct {
     int code;      // first thing wrong with the content
     const dtkv_limits_t *limits;
     uint32_t flags_all; // that the operation takes
-    uint8_t paths;      // how many it has read
     bool unknown;       // there are elements that this version does not know
 } dtkv_decoder_t;
 
-// Returns what dtkv_request_decode does.
-typedef int (dtkv_decode_fn) (dtkv_request_t *request, dtkv_decoder_t *decoder);
-
-#define DTKV_DECODE_DECLARE(NAME, number, name, ...) dtkv_decode_fn dtkv_decode_##name;
-PROTOCOL_TREE_TABLE (DTKV_DECODE_DECLARE)
-PROTOCOL_SESSION_TABLE (DTKV_DECODE_DECLARE)
-#undef DTKV_DECODE_DECLARE
+typedef void (dtkv_decode_fn) (dtkv_request_t *request, dtkv_decoder_t *decoder);
 
 static inline void dtkv_decoder_refuse (dtkv_decoder_t *self, int code)
 {
     if (!self->code) {
         self->code = code;
     }
+}
+
+// Refuse a body with too many items without reading the rest, which would hold up other clients.
+static inline void dtkv_decoder_abandon (dtkv_decoder_t *self)
+{
+    self->code = DTKV_BATCH_TOO_LARGE;
+    self->cursor.place = self->cursor.end;
+    self->left = 0;
 }
 
 // Open the body, an array of at least `required` elements.
@@ -66,30 +67,12 @@ static inline bool dtkv_decoder_bytes (dtkv_decoder_t *self, int code, msgpack_s
     return false;
 }
 
-static inline void dtkv_decoder_path (dtkv_decoder_t *self, dtkv_path_t *path)
-{
-    msgpack_slice_t slice;
-    self->paths++;
-    if (dtkv_decoder_bytes (self, DTKV_INVALID_KEY, &slice)) {
-        int code = dtkv_path_parse (path, slice.data, slice.bytes, self->limits);
-        if (code) {
-            dtkv_decoder_refuse (self, code);
-        }
-    }
-}
-
 static inline void dtkv_decoder_value (dtkv_decoder_t *self, msgpack_slice_t *value)
 {
     if (dtkv_decoder_bytes (self, DTKV_INVALID_VALUE, value) &&
         value->bytes > self->limits->value_bytes_max) {
         dtkv_decoder_refuse (self, DTKV_VALUE_TOO_LONG);
     }
-}
-
-// The names of a range, each of which may be nil: from the first one, to the last one.
-static inline void dtkv_decoder_range (dtkv_decoder_t *self, dtkv_range_t *range)
-{
-    dtkv_range_read (range, &self->cursor);
 }
 
 // Begin to read the next element, if it is there and not nil.
@@ -140,17 +123,10 @@ static inline int dtkv_decoder_close (dtkv_decoder_t *self)
     return msgpack_cursor_finished (&self->cursor) ? self->code : DTKV_CLIENT_REQ_ERROR;
 }
 
-// The body [ path, flags ? ].
-static inline int dtkv_decoder_one (dtkv_decoder_t *self, dtkv_request_t *request)
-{
-    dtkv_decoder_open (self, 1);
-    dtkv_decoder_path (self, &request->path);
-    request->flags = dtkv_decoder_flags (self);
-    return dtkv_decoder_close (self);
-}
-
-// The body [ [ path ... ], flags ? ], or with [ path, value ] for each path.
-int dtkv_decoder_many (dtkv_decoder_t *self, dtkv_request_t *request, bool with_values);
+// Decoders that several operations have.
+dtkv_decode_fn dtkv_decode_flags; // [ path, flags ? ]
+dtkv_decode_fn dtkv_decode_page;  // [ path, items-max ?, after ? ]
+dtkv_decode_fn dtkv_decode_batch; // [ [ path ... ], flags ? ], or [ path, value ] with has_values
 
 // The optional path behind which a page begins.
 void dtkv_decoder_after (dtkv_decoder_t *self, dtkv_request_t *request);

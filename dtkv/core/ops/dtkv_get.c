@@ -1,7 +1,6 @@
 // get, batch_get, and how a node is shown in a reply.
 
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -61,11 +60,6 @@ int dtkv_reply_nil (dtkv_context_t *self, int code)
     return code;
 }
 
-int dtkv_decode_get (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return dtkv_decoder_one (decoder, request);
-}
-
 int dtkv_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_node_t *node = dtkv_tree_find (view->tree, request->path.data, request->path.bytes);
@@ -75,11 +69,6 @@ int dtkv_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_
     }
     dtkv_show_node (view, node, request->flags, reply);
     return DTKV_SUCCESS;
-}
-
-int dtkv_decode_batch_get (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return dtkv_decoder_many (decoder, request, false);
 }
 
 static void s_get_item (const dtkv_view_t *view, dtkv_request_t *request, size_t reply_bytes_max,
@@ -117,3 +106,6 @@ int dtkv_batch_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_b
     }
     return DTKV_SUCCESS;
 }
+
+DTKV_READ (get, 1, dtkv_decode_flags, .traits = DTKV_RETURNS_KEY, .harmless_code = DTKV_NOT_FOUND);
+DTKV_READ (batch_get, 1, dtkv_decode_batch);

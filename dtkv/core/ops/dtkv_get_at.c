@@ -3,8 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_event_order.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -15,24 +14,21 @@ static bool s_is_at (const dtkv_event_t *event, const dtkv_path_t *path)
     return event->path_bytes == path->bytes && memcmp (event->path, path->data, path->bytes) == 0;
 }
 
-int dtkv_decode_get_at (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_get_at (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
+    request->scan.index = msgpack_cursor_uint (&decoder->cursor);
     request->flags = dtkv_decoder_flags (decoder);
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_get_at (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_history_t *history = view->history;
-    if (!view->tree->history || request->number < dtkv_history_oldest (history)) {
+    if (!view->tree->history || request->scan.index < dtkv_history_oldest (history)) {
         msgpack_write_nil (reply);
         return DTKV_COMPACTED;
     }
     bool meta = request->flags & PROTOCOL_FLAG_META;
-    uint64_t position = dtkv_history_find (history, request->number);
+    uint64_t position = dtkv_history_find (history, request->scan.index);
     for (; position < history->next; position++) {
         // What was there before the first later change was there then.
         const dtkv_event_t *event = dtkv_history_at (history, position);
@@ -57,7 +53,7 @@ typedef struct {
 static s_changes_t s_collect (const dtkv_history_t *history, const dtkv_request_t *request,
                               uint64_t to, raft_pacer_t *pacer)
 {
-    uint64_t first = dtkv_history_find (history, request->number);
+    uint64_t first = dtkv_history_find (history, request->scan.index);
     uint64_t end = dtkv_history_find (history, to);
     end = end < first ? first : end; // nothing lies between indexes the wrong way round
     s_changes_t changes = {.events = dt_malloc ((end - first + 1) * sizeof *changes.events)};
@@ -89,24 +85,21 @@ static void s_write_change (dt_buffer_t *out, const dtkv_event_t *first, const d
     dtkv_image_write (out, dtkv_event_after (last), last->after_bytes, values, meta);
 }
 
-int dtkv_decode_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
-    request->to_index = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->scan.index = msgpack_cursor_uint (&decoder->cursor);
+    request->scan.to_index = dtkv_decoder_optional (decoder, UINT64_MAX);
     request->flags = (uint32_t) dtkv_decoder_optional (decoder, DTKV_FLAGS_ALL);
     request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
     request->bytes_max = decoder->limits->list_bytes_max;
     dtkv_decoder_after (decoder, request);
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_history_t *history = view->history;
-    uint64_t to = request->to_index ? request->to_index : view->applied_index;
-    if (!history->bytes_max || request->number < dtkv_history_oldest (history) ||
+    uint64_t to = request->scan.to_index ? request->scan.to_index : view->applied_index;
+    if (!history->bytes_max || request->scan.index < dtkv_history_oldest (history) ||
         to < dtkv_history_oldest (history)) {
         msgpack_write_nil (reply);
         return DTKV_COMPACTED;
@@ -142,3 +135,6 @@ int dtkv_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer
     free (changes.events);
     return DTKV_SUCCESS;
 }
+
+DTKV_READ (get_at, 2, s_decode_get_at);
+DTKV_READ (diff, 2, s_decode_diff);

@@ -3,22 +3,18 @@
 // Indexes cannot be subtracted to count writes, because most entries may change nothing at the path.
 // So the history is read backwards, one page for each request.
 
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_history_dates.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { PAGE_EVENTS = 20000 }; // A page ends with the entry that reaches this number.
 
-int dtkv_decode_history_seek (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->items_max = msgpack_cursor_uint (&decoder->cursor);
-    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
-    request->to_index = dtkv_decoder_optional (decoder, UINT64_MAX);
-    return dtkv_decoder_close (decoder);
+    request->scan.later_writes = msgpack_cursor_uint (&decoder->cursor);
+    request->scan.time_ms = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->scan.to_index = dtkv_decoder_optional (decoder, UINT64_MAX);
 }
 
 // Only a put says when it was made: a removal leaves no key, and a moved key keeps its time.
@@ -45,14 +41,15 @@ static int s_reply (dt_buffer_t *reply, uint64_t index, const uint64_t *writes_l
 int dtkv_history_seek (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_history_t *history = view->history;
-    const uint64_t time_ms = request->number;
+    const uint64_t time_ms = request->scan.time_ms;
     // The entries up to this one are old enough. A put at any path may show that of a later one.
     uint64_t old = time_ms == 0 ? UINT64_MAX : dtkv_history_dates_find (view->dates, time_ms);
     const uint64_t first = dtkv_history_find (history, dtkv_history_oldest (history));
-    const uint64_t end =
-        request->to_index ? dtkv_history_find (history, request->to_index) : history->next;
-    uint64_t left = request->items_max; // Writes that are still to be passed.
-    uint64_t entry = 0, passed = 0;     // The last entry that was seen, and the last one passed.
+    const uint64_t end = request->scan.to_index
+                             ? dtkv_history_find (history, request->scan.to_index)
+                             : history->next;
+    uint64_t left = request->scan.later_writes; // Writes that are still to be passed.
+    uint64_t entry = 0, passed = 0; // The last entry that was seen, and the last one passed.
     for (uint64_t position = end; view->tree->history && position > first; position--) {
         const dtkv_event_t *event = dtkv_history_at (history, position - 1);
         if (event->index != entry && end - position >= PAGE_EVENTS) {
@@ -75,3 +72,5 @@ int dtkv_history_seek (const dtkv_view_t *view, const dtkv_request_t *request, d
     msgpack_write_nil (reply);
     return DTKV_COMPACTED;
 }
+
+DTKV_READ (history_seek, 2, s_decode);

@@ -2,9 +2,8 @@
 
 #include <stdio.h>
 
-#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_lock.h"
-#include "dtkv/core/ops/dtkv_ops.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
@@ -13,13 +12,11 @@ enum {
     COUNTER_FLAGS = PROTOCOL_FLAG_PARENTS | PROTOCOL_FLAG_KEEP_TTL,
 };
 
-int dtkv_decode_increment (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->delta = msgpack_cursor_int (&decoder->cursor);
+    request->key.delta = msgpack_cursor_int (&decoder->cursor);
     request->flags = dtkv_decoder_flags (decoder);
-    return dtkv_decoder_close (decoder);
+    request->rights = PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_READ;
 }
 
 // Read a whole value as a decimal int64_t. False: it is none.
@@ -55,7 +52,7 @@ int dtkv_increment (dtkv_context_t *self, const dtkv_request_t *request)
         return dtkv_reply_nil (self, DTKV_DIR_EXISTS);
     }
     if ((node && !s_parse (dtkv_node_value (node), node->value_bytes, &number)) ||
-        __builtin_add_overflow (number, request->delta, &number)) {
+        __builtin_add_overflow (number, request->key.delta, &number)) {
         return dtkv_reply_nil (self, DTKV_NOT_A_COUNTER);
     }
     char text[NUMBER_BYTES_MAX + 1];
@@ -74,3 +71,5 @@ int dtkv_increment (dtkv_context_t *self, const dtkv_request_t *request)
     msgpack_write_int (self->body, number);
     return DTKV_SUCCESS;
 }
+
+DTKV_WRITE (increment, 2, s_decode, .traits = DTKV_MAKES_PARENTS);

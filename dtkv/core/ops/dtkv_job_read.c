@@ -4,18 +4,15 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_consumer.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 
 enum { LISTED_JOBS_MAX = 1000, ALL_STATES = (1 << PROTOCOL_JOB_STATES) - 1 };
 
-int dtkv_decode_take_read (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_take_read (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->token = msgpack_cursor_uint (&decoder->cursor);
-    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
-    request->wait_ms = dtkv_decoder_optional (decoder, PROTOCOL_TOPIC_WAIT_MS_MAX);
-    return dtkv_decoder_close (decoder);
+    request->queue.token = msgpack_cursor_uint (&decoder->cursor);
+    request->queue.offset = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->queue.wait_ms = dtkv_decoder_optional (decoder, PROTOCOL_TOPIC_WAIT_MS_MAX);
 }
 
 static bool s_is_readable (const dtkv_found_queue_t *found, const dtkv_job_t *job)
@@ -68,12 +65,12 @@ static int s_read_held (const dtkv_view_t *view, const dtkv_found_queue_t *found
 {
     raft_topic_plan_t plan = {.bytes_max = view->limits->list_bytes_max};
     const dtkv_job_t *first = NULL;
-    for (dtkv_job_t *job = dtkv_queue_first_held (found->queue, request->token, view->now_ms); job;
-         job = dtkv_queue_next_held (found->queue, job, request->token)) {
-        if (job->offset >= request->number && s_is_readable (found, job)) {
+    for (dtkv_job_t *job = dtkv_queue_first_held (found->queue, request->queue.token, view->now_ms);
+         job; job = dtkv_queue_next_held (found->queue, job, request->queue.token)) {
+        if (job->offset >= request->queue.offset && s_is_readable (found, job)) {
             first = first ? first : job;
-            plan.page = (protocol_topic_page_t){request->token, first->attempts, job->offset + 1,
-                                                first->offset};
+            plan.page = (protocol_topic_page_t){request->queue.token, first->attempts,
+                                                job->offset + 1, first->offset};
             plan.items_max += job->offset == first->offset + plan.items_max;
         }
     }
@@ -92,13 +89,14 @@ int dtkv_take_read (const dtkv_view_t *view, const dtkv_request_t *request, dt_b
         msgpack_write_nil (reply);
         return code;
     }
-    if (request->token == 0) {
-        return s_read_one (view, &found, request->number, reply);
+    if (request->queue.token == 0) {
+        return s_read_one (view, &found, request->queue.offset, reply);
     }
-    if (!dtkv_queue_has_take (found.queue, request->token)) {
+    if (!dtkv_queue_has_take (found.queue, request->queue.token)) {
         return s_read_held (view, &found, request, reply);
     }
-    const raft_topic_plan_t plan = {.page.topic = request->token, .wait_ms = request->wait_ms};
+    const raft_topic_plan_t plan = {.page.topic = request->queue.token,
+                                    .wait_ms = request->queue.wait_ms};
     if (plan.wait_ms == 0) {
         protocol_topic_page_write (&plan.page, 0, reply);
         return DTKV_SUCCESS;
@@ -107,14 +105,11 @@ int dtkv_take_read (const dtkv_view_t *view, const dtkv_request_t *request, dt_b
     return RAFT_READ_PLANNED;
 }
 
-int dtkv_decode_job_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_job_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    dtkv_decoder_path (decoder, &request->path);
-    request->mode = dtkv_decoder_optional (decoder, ALL_STATES);
-    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->queue.states = (uint32_t) dtkv_decoder_optional (decoder, ALL_STATES);
+    request->queue.offset = dtkv_decoder_optional (decoder, UINT64_MAX);
     request->items_max = dtkv_decoder_page (decoder, LISTED_JOBS_MAX);
-    return dtkv_decoder_close (decoder);
 }
 
 static void s_describe (const dtkv_job_t *job, uint64_t now_ms, dt_buffer_t *out)
@@ -145,9 +140,9 @@ int dtkv_job_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_bu
     }
     dt_buffer_t items = {0};
     uint32_t count = 0;
-    dtkv_job_t *job = dtkv_jobs_from (&found.queue->jobs, request->number);
+    dtkv_job_t *job = dtkv_jobs_from (&found.queue->jobs, request->queue.offset);
     for (; job; job = dtkv_jobs_next (&found.queue->jobs, job)) {
-        if (request->mode != 0 && !(request->mode >> job->state & 1)) {
+        if (request->queue.states != 0 && !(request->queue.states >> job->state & 1)) {
             continue;
         }
         if (count == request->items_max) {
@@ -163,3 +158,6 @@ int dtkv_job_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_bu
     dt_buffer_deinit (&items);
     return DTKV_SUCCESS;
 }
+
+DTKV_READ (take_read, 2, s_decode_take_read, .traits = DTKV_READS_PARENT);
+DTKV_READ (job_list, 1, s_decode_job_list);

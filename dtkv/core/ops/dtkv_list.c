@@ -2,8 +2,7 @@
 
 #include <string.h>
 
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
@@ -184,10 +183,8 @@ static void s_count (const dtkv_request_t *request, const dtkv_directory_t *dire
                                    : directory->children.nodes);
 }
 
-int dtkv_decode_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    dtkv_decoder_path (decoder, &request->path);
     request->flags = dtkv_decoder_flags (decoder);
     request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
     request->bytes_max = dtkv_decoder_page (decoder, decoder->limits->list_bytes_max);
@@ -199,7 +196,9 @@ int dtkv_decode_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
             dtkv_decoder_refuse (decoder, DTKV_INVALID_CURSOR);
         }
     }
-    return dtkv_decoder_close (decoder);
+    if (request->flags & (PROTOCOL_FLAG_KEYS_ONLY | PROTOCOL_FLAG_COUNT_ONLY)) {
+        request->rights = PROTOCOL_RIGHT_LIST;
+    }
 }
 
 int dtkv_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
@@ -219,3 +218,25 @@ int dtkv_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer
     }
     return DTKV_SUCCESS;
 }
+
+// By how many keys it may look at.
+static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t *request)
+{
+    const uint32_t flags = request->flags;
+    const dtkv_directory_t *directory =
+        dtkv_find_directory (context->tree, request->path.data, request->path.bytes);
+    if (!directory) {
+        return 0;
+    }
+    if (flags & PROTOCOL_FLAG_MOUNTS_ONLY) {
+        return (uint64_t) context->tree->mounts.count * DTKV_ESTIMATE_LISTED_NS;
+    }
+    const uint64_t keys =
+        flags & PROTOCOL_FLAG_RECURSIVE ? directory->descendants : directory->children.nodes;
+    const uint64_t most = flags & PROTOCOL_FLAG_DIRECTORIES_ONLY ? context->limits->list_items_max
+                          : flags & PROTOCOL_FLAG_COUNT_ONLY     ? 0
+                                                                 : request->items_max;
+    return dtkv_least (keys, most) * DTKV_ESTIMATE_LISTED_NS;
+}
+
+DTKV_READ (list, 1, s_decode, .traits = DTKV_OPEN_ENDED, .estimate = s_estimate);

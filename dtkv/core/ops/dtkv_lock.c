@@ -4,8 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -255,14 +254,14 @@ static int s_lock_again (dtkv_context_t *self, const dtkv_request_t *request,
 {
     const s_contender_t state = s_read (contender);
     if (state.holds) {
-        s_renew (self, contender, request->lease_ms);
-        return s_reply (self, DTKV_LOCK_BY_SELF, state.token, contender, request->lease_ms);
+        s_renew (self, contender, request->lock.lease_ms);
+        return s_reply (self, DTKV_LOCK_BY_SELF, state.token, contender, request->lock.lease_ms);
     }
-    if (request->wait_ms == 0) {
+    if (request->lock.wait_ms == 0) {
         return dtkv_reply_nil (self, DTKV_LOCK_BY_OTHER);
     }
-    s_renew (self, contender, s_wait_ttl (request->wait_ms));
-    return s_reply (self, DTKV_LOCK_BY_OTHER, 0, contender, request->wait_ms);
+    s_renew (self, contender, s_wait_ttl (request->lock.wait_ms));
+    return s_reply (self, DTKV_LOCK_BY_OTHER, 0, contender, request->lock.wait_ms);
 }
 
 // Do the contenders' modes go with each other?
@@ -367,7 +366,7 @@ static int s_queue (dtkv_context_t *self, const dtkv_request_t *request, dtkv_di
                     const s_contender_t *contender, const dt_buffer_t *value)
 {
     dt_buffer_t bytes = {0};
-    uint64_t ttl_ms = contender->holds ? contender->lease_ms : s_wait_ttl (request->wait_ms);
+    uint64_t ttl_ms = contender->holds ? contender->lease_ms : s_wait_ttl (request->lock.wait_ms);
     const dtkv_lifetime_t lifetime = s_lifetime (self->session, ttl_ms, self->now_ms);
     dt_buffer_append (&bytes, request->path.data, request->path.bytes);
     dt_buffer_printf (&bytes, ".%016llx", (unsigned long long) self->change.index);
@@ -388,7 +387,7 @@ static int s_queue (dtkv_context_t *self, const dtkv_request_t *request, dtkv_di
     dt_buffer_deinit (&bytes);
     return contender->holds
                ? s_reply (self, DTKV_SUCCESS, contender->token, node, contender->lease_ms)
-               : s_reply (self, DTKV_LOCK_BY_OTHER, 0, node, request->wait_ms);
+               : s_reply (self, DTKV_LOCK_BY_OTHER, 0, node, request->lock.wait_ms);
 }
 
 // Whether a lock can be at a path and its contenders below it. 0, or why not.
@@ -438,25 +437,23 @@ static uint64_t s_read_lease (dtkv_decoder_t *decoder)
     return lease_ms;
 }
 
-int dtkv_decode_lock (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_lock (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 3);
-    dtkv_decoder_path (decoder, &request->path);
-    request->mode = msgpack_cursor_uint_max (&decoder->cursor, DTKV_LOCK_SEMAPHORE);
-    request->wait_ms = msgpack_cursor_uint (&decoder->cursor);
-    if (request->wait_ms > DTKV_TTL_MS_MAX && request->wait_ms != DTKV_LOCK_WAIT_FOR_EVER) {
+    request->lock.mode = msgpack_cursor_uint_max (&decoder->cursor, DTKV_LOCK_SEMAPHORE);
+    request->lock.wait_ms = msgpack_cursor_uint (&decoder->cursor);
+    if (request->lock.wait_ms > DTKV_TTL_MS_MAX &&
+        request->lock.wait_ms != DTKV_LOCK_WAIT_FOR_EVER) {
         dtkv_decoder_refuse (decoder, DTKV_INVALID_TTL);
     }
-    request->lease_ms = s_read_lease (decoder);
+    request->lock.lease_ms = s_read_lease (decoder);
     s_read_value (request, decoder);
-    request->permits = dtkv_decoder_optional (decoder, UINT32_MAX);
-    if (request->mode != DTKV_LOCK_SEMAPHORE) {
-        request->permits = 0;
-    } else if (request->permits == 0) {
-        request->permits = 1;
+    request->lock.permits = dtkv_decoder_optional (decoder, UINT32_MAX);
+    if (request->lock.mode != DTKV_LOCK_SEMAPHORE) {
+        request->lock.permits = 0;
+    } else if (request->lock.permits == 0) {
+        request->lock.permits = 1;
     }
     request->flags = (uint32_t) dtkv_decoder_optional (decoder, DTKV_FLAGS_ALL);
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_lock (dtkv_context_t *self, const dtkv_request_t *request)
@@ -474,10 +471,10 @@ int dtkv_lock (dtkv_context_t *self, const dtkv_request_t *request)
     }
     s_contender_t contender = {
         .holds = true,
-        .mode = request->mode,
+        .mode = request->lock.mode,
         .token = self->change.index,
-        .lease_ms = request->lease_ms,
-        .permits = request->permits,
+        .lease_ms = request->lock.lease_ms,
+        .permits = request->lock.permits,
         .value = request->value,
     };
     if (lock && lock->descendants > 0) {
@@ -492,7 +489,7 @@ int dtkv_lock (dtkv_context_t *self, const dtkv_request_t *request)
         contender.holds =
             s_read (s_last (lock)).holds && s_compatible (&contender, &first, lock->descendants);
     }
-    if (!contender.holds && request->wait_ms == 0) {
+    if (!contender.holds && request->lock.wait_ms == 0) {
         return dtkv_reply_nil (self, DTKV_LOCK_BY_OTHER);
     }
     if (dtkv_temporaries_owns_at_least (&self->tree->temporaries, self->session,
@@ -512,13 +509,12 @@ static void s_leave (dtkv_context_t *self, dtkv_node_t *contender)
     dtkv_lock_leave (self->tree, self->sessions, &self->change, self->now_ms, contender);
 }
 
-int dtkv_decode_unlock (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_unlock (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
+    request->lock.token = msgpack_cursor_uint (&decoder->cursor);
     request->flags = (uint32_t) dtkv_decoder_optional (decoder, DTKV_FLAGS_ALL);
-    return dtkv_decoder_close (decoder);
+    request->rights =
+        request->flags & PROTOCOL_FLAG_FORCE ? PROTOCOL_RIGHT_ADMIN : PROTOCOL_RIGHT_LOCK;
 }
 
 int dtkv_unlock (dtkv_context_t *self, const dtkv_request_t *request)
@@ -533,13 +529,13 @@ int dtkv_unlock (dtkv_context_t *self, const dtkv_request_t *request)
         return dtkv_reply_nil (self, code);
     }
     dtkv_node_t *contender =
-        force ? s_holder (lock, request->number)
+        force ? s_holder (lock, request->lock.token)
               : dtkv_temporaries_find (&self->tree->temporaries, self->session, lock);
     if (!contender) {
         return dtkv_reply_nil (self, DTKV_FENCED);
     }
     const s_contender_t state = s_read (contender);
-    if (state.token != request->number && !dt_planted (DT_PLANTED_RELEASE_WITHOUT_TOKEN)) {
+    if (state.token != request->lock.token && !dt_planted (DT_PLANTED_RELEASE_WITHOUT_TOKEN)) {
         return dtkv_reply_nil (self, DTKV_FENCED);
     }
     code = state.holds ? DTKV_SUCCESS : DTKV_LOCK_BY_OTHER;
@@ -547,13 +543,10 @@ int dtkv_unlock (dtkv_context_t *self, const dtkv_request_t *request)
     return dtkv_reply_nil (self, code);
 }
 
-int dtkv_decode_lock_renew (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_renew (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
-    request->lease_ms = s_read_lease (decoder);
-    return dtkv_decoder_close (decoder);
+    request->lock.token = msgpack_cursor_uint (&decoder->cursor);
+    request->lock.lease_ms = s_read_lease (decoder);
 }
 
 int dtkv_lock_renew (dtkv_context_t *self, const dtkv_request_t *request)
@@ -567,59 +560,36 @@ int dtkv_lock_renew (dtkv_context_t *self, const dtkv_request_t *request)
         return dtkv_reply_nil (self, code);
     }
     dtkv_node_t *contender = dtkv_temporaries_find (&self->tree->temporaries, self->session, lock);
-    if (!contender || !s_read (contender).holds || s_read (contender).token != request->number) {
+    if (!contender || !s_read (contender).holds ||
+        s_read (contender).token != request->lock.token) {
         return dtkv_reply_nil (self, DTKV_FENCED);
     }
     uint64_t lease_ms =
-        request->lease_ms ? request->lease_ms : dtkv_node_lifetime (contender).ttl_ms;
+        request->lock.lease_ms ? request->lock.lease_ms : dtkv_node_lifetime (contender).ttl_ms;
     s_renew (self, contender, lease_ms);
     msgpack_write_array (self->body, 2);
-    msgpack_write_uint (self->body, request->number);
+    msgpack_write_uint (self->body, request->lock.token);
     msgpack_write_uint (self->body, lease_ms);
     return DTKV_SUCCESS;
 }
 
 // --- guards --------------------------------------------------------------------------------------
 
-static void s_read_guards (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_guarded (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    msgpack_cursor_t *cursor = &decoder->cursor;
-    request->item_count = msgpack_cursor_array (cursor);
-    if (request->item_count == 0 || request->item_count > DTKV_LOCK_GUARDS_MAX) {
-        msgpack_cursor_fail (cursor);
-    }
-    request->items = *cursor;
-    for (uint32_t i = 0; i < request->item_count && cursor->rc == 0; i++) {
-        uint32_t elements = msgpack_cursor_array (cursor);
-        if (elements < 2) {
-            msgpack_cursor_fail (cursor);
-            return;
-        }
-        dtkv_path_t path;
-        dtkv_decoder_path (decoder, &path);
-        msgpack_cursor_uint (cursor);
-        dtkv_decoder_skip (decoder, elements - 2, DTKV_INNER_DEPTH - 3);
-    }
-    request->items.end = cursor->place;
-}
-
-int dtkv_decode_guarded (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    dtkv_decoder_open (decoder, 3);
-    s_read_guards (request, decoder);
     uint64_t operation = msgpack_cursor_uint (&decoder->cursor);
-    request->body = msgpack_cursor_object (&decoder->cursor, DTKV_INNER_DEPTH);
-    int code = dtkv_decoder_close (decoder);
-    if (code == DTKV_CLIENT_REQ_ERROR ||
-        !protocol_may_be_inside (operation, PROTOCOL_INSIDE_GUARDED)) {
-        return DTKV_CLIENT_REQ_ERROR;
+    const msgpack_slice_t body = msgpack_cursor_object (&decoder->cursor, DTKV_INNER_DEPTH);
+    if (!protocol_may_be_inside (operation, PROTOCOL_INSIDE_GUARDED)) {
+        msgpack_cursor_fail (&decoder->cursor);
+        return;
     }
-    request->operation = (uint16_t) operation;
+    request->guarded.operation = (uint16_t) operation;
+    request->guarded.body = body;
     dtkv_request_t inner;
-    int inner_code = dtkv_request_decode (&inner, request->operation, request->body.data,
-                                          request->body.bytes, decoder->limits);
+    int code =
+        dtkv_request_decode (&inner, (uint16_t) operation, body.data, body.bytes, decoder->limits);
     decoder->unknown |= inner.unknown;
-    return inner_code == DTKV_CLIENT_REQ_ERROR || !code ? inner_code : code;
+    decoder->code = code == DTKV_CLIENT_REQ_ERROR || !decoder->code ? code : decoder->code;
 }
 
 int dtkv_guarded (dtkv_context_t *self, const dtkv_request_t *request)
@@ -635,7 +605,13 @@ int dtkv_guarded (dtkv_context_t *self, const dtkv_request_t *request)
         }
     }
     dtkv_request_t inner;
-    int code = dtkv_request_decode (&inner, request->operation, request->body.data,
-                                    request->body.bytes, self->limits);
-    return code ? dtkv_reply_nil (self, code) : dtkv_run_write (self, request->operation, &inner);
+    int code = dtkv_request_decode (&inner, request->guarded.operation, request->guarded.body.data,
+                                    request->guarded.body.bytes, self->limits);
+    return code ? dtkv_reply_nil (self, code)
+                : dtkv_run_write (self, request->guarded.operation, &inner);
 }
+
+DTKV_WRITE (lock, 3, s_decode_lock, .traits = DTKV_MAKES_PARENTS | DTKV_CONTENDS);
+DTKV_WRITE (unlock, 2, s_decode_unlock, .traits = DTKV_CONTENDS);
+DTKV_WRITE (lock_renew, 2, s_decode_renew, .traits = DTKV_CONTENDS);
+DTKV_WRITE (guarded, 3, s_decode_guarded);

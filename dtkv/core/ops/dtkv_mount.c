@@ -4,8 +4,7 @@
 // unmount it is mounted away there (docs/PROTOCOL.md, "Mount points"). Both are done again without
 // harm.
 
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
@@ -67,7 +66,7 @@ static int s_make_parent (dtkv_context_t *self, const dtkv_request_t *request,
 {
     const dtkv_load_t load = {
         .nodes = 1,
-        .bytes = s_value_bytes ((uint32_t) request->number),
+        .bytes = s_value_bytes (request->subtree.target),
     };
     self->lifetime = (dtkv_lifetime_t){.ttl_ms = 1}; // as what may not be below a temporary one
     int code = dtkv_make_parent (self, &request->path, request->flags, &load, parent);
@@ -75,19 +74,16 @@ static int s_make_parent (dtkv_context_t *self, const dtkv_request_t *request,
     return code;
 }
 
-int dtkv_decode_mount (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_mount (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->number = msgpack_cursor_uint_max (&decoder->cursor, UINT32_MAX);
+    request->subtree.target = (uint32_t) msgpack_cursor_uint_max (&decoder->cursor, UINT32_MAX);
     request->flags = dtkv_decoder_flags (decoder);
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const dtkv_path_t *path = &request->path;
-    uint32_t group = (uint32_t) request->number;
+    uint32_t group = request->subtree.target;
     if (path->bytes == 0) {
         return dtkv_reply_nil (self, DTKV_INVALID_KEY);
     }
@@ -127,15 +123,12 @@ int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
     return dtkv_reply_nil (self, DTKV_SUCCESS);
 }
 
-int dtkv_decode_unmount (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_unmount (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    dtkv_decoder_path (decoder, &request->path);
-    request->any_group = !dtkv_decoder_more (decoder);
-    if (!request->any_group) {
-        request->number = msgpack_cursor_uint_max (&decoder->cursor, UINT32_MAX);
+    request->subtree.is_any_target = !dtkv_decoder_more (decoder);
+    if (!request->subtree.is_any_target) {
+        request->subtree.target = (uint32_t) msgpack_cursor_uint_max (&decoder->cursor, UINT32_MAX);
     }
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_unmount (dtkv_context_t *self, const dtkv_request_t *request)
@@ -150,7 +143,7 @@ int dtkv_unmount (dtkv_context_t *self, const dtkv_request_t *request)
                                dtkv_node_is_directory (node) ? DTKV_DIR_EXISTS : DTKV_VALUE_EXISTS);
     }
     const dtkv_mount_t *mount = dtkv_mounts_above (&self->tree->mounts, path->data, path->bytes);
-    if (!request->any_group && request->number != mount->group) {
+    if (!request->subtree.is_any_target && request->subtree.target != mount->group) {
         return dtkv_reply_moved (self->body, mount);
     }
     dtkv_directory_t *parent = node->parent;
@@ -159,3 +152,6 @@ int dtkv_unmount (dtkv_context_t *self, const dtkv_request_t *request)
                       dtkv_node_new_directory (dtkv_path_name (path), dtkv_path_name_bytes (path)));
     return dtkv_reply_nil (self, DTKV_SUCCESS);
 }
+
+DTKV_WRITE (mount, 2, s_decode_mount, .traits = DTKV_UPROOTS);
+DTKV_WRITE (unmount, 1, s_decode_unmount, .traits = DTKV_UPROOTS);

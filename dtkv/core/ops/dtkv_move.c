@@ -2,18 +2,15 @@
 
 #include <string.h>
 
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
-int dtkv_decode_move (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    dtkv_decoder_path (decoder, &request->to);
     request->flags = dtkv_decoder_flags (decoder);
-    return dtkv_decoder_close (decoder);
+    // Otherwise a client could move a key to where it may read it.
+    request->rights = PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_READ;
 }
 
 // Is a path below another one?
@@ -111,3 +108,22 @@ int dtkv_move (dtkv_context_t *self, const dtkv_request_t *request)
     }
     return dtkv_reply_nil (self, code);
 }
+
+// Only the key that is named gets new memory, so the values below a directory are not copied.
+static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t *request)
+{
+    const dtkv_node_t *node =
+        dtkv_tree_find (context->tree, request->path.data, request->path.bytes);
+    return node ? (dtkv_node_subtree_nodes (node) - 1) * DTKV_ESTIMATE_ITEM_NS +
+                      node->value_bytes / DTKV_ESTIMATE_BYTES_PER_NS
+                : 0;
+}
+
+static void s_size_reply (const dtkv_request_t *request, dtkv_reply_size_t *size)
+{
+    (void) request;
+    size->written_bytes = DTKV_VALUE_BYTES_CEILING;
+}
+
+DTKV_WRITE (move, 2, s_decode, .traits = DTKV_OPEN_ENDED | DTKV_SETS_QUOTAS | DTKV_UPROOTS,
+            .estimate = s_estimate, .size_reply = s_size_reply);

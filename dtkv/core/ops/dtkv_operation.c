@@ -1,42 +1,28 @@
 #include "dtkv/core/ops/dtkv_operation.h"
 
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
-// What carries out an operation, by its number.
-typedef struct {
-    dtkv_write_fn *write;
-    dtkv_read_fn *read;
-} s_handler_t;
+#define DECLARE(NAME, number, name, ...) extern const dtkv_definition_t dtkv_definition_of_##name;
+#define ENTRY(NAME, number, name, ...)   [number] = &dtkv_definition_of_##name,
+#define TABLES(X)                        PROTOCOL_TREE_TABLE (X) PROTOCOL_SESSION_TABLE (X)
+TABLES (DECLARE)
 
-static const s_handler_t s_handlers[] = {[PROTOCOL_SESSION_LIST] = {.read = dtkv_session_list},
-                                         [PROTOCOL_SESSION_NODES] = {.read = dtkv_session_nodes},
-                                         [PROTOCOL_SESSION_GET] = {.read = dtkv_session_get},
-#define HANDLER_WRITE(name)                    .write = dtkv_##name
-#define HANDLER_READ(name)                     .read = dtkv_##name
-#define HANDLER(NAME, number, name, kind, ...) [number] = {HANDLER_##kind (name)},
-                                         PROTOCOL_TREE_TABLE (HANDLER)
-#undef HANDLER
-};
-
-static s_handler_t s_handler (uint16_t operation)
-{
-    bool known = operation < sizeof s_handlers / sizeof *s_handlers;
-    return known ? s_handlers[operation] : (s_handler_t){0};
-}
+const dtkv_definition_t *const dtkv_definitions[PROTOCOL_ROWS] = {TABLES (ENTRY)};
+const dtkv_definition_t dtkv_undefined = {0};
 
 int dtkv_run_write (dtkv_context_t *self, uint16_t operation, const dtkv_request_t *request)
 {
-    dtkv_write_fn *write = s_handler (operation).write;
+    dtkv_write_fn *write = dtkv_definition (operation)->write;
     return write ? write (self, request) : dtkv_reply_nil (self, DTKV_CLIENT_REQ_ERROR);
 }
 
 int dtkv_run_read (const dtkv_view_t *view, uint16_t operation, const dtkv_request_t *request,
                    dt_buffer_t *reply)
 {
-    dtkv_read_fn *read = s_handler (operation).read;
+    dtkv_read_fn *read = dtkv_definition (operation)->read;
     if (!read) {
         msgpack_write_nil (reply);
         return DTKV_CLIENT_REQ_ERROR;
@@ -46,16 +32,8 @@ int dtkv_run_read (const dtkv_view_t *view, uint16_t operation, const dtkv_reque
 
 bool dtkv_operation_known (uint32_t operation)
 {
-    switch (operation) {
-#define KNOWN(NAME, ...) case PROTOCOL_##NAME:
-        PROTOCOL_TREE_TABLE (KNOWN)
-        PROTOCOL_SESSION_TABLE (KNOWN)
-        PROTOCOL_WATCH_TABLE (KNOWN)
-#undef KNOWN
-        return true;
-    default:
-        return false;
-    }
+    return dtkv_definition (operation) != &dtkv_undefined ||
+           protocol_is (operation, PROTOCOL_KIND_STREAM);
 }
 
 bool dtkv_operation_writes (uint16_t operation, const void *body, size_t bytes)

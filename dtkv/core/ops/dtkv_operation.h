@@ -10,15 +10,8 @@
 #include "dtkv/core/tree/dtkv_limits.h"
 #include "transport/protocol/protocol.h"
 
-// Request flags: bits of PROTOCOL_FLAG_TABLE.
-enum {
-    DTKV_FLAGS_ALL = PROTOCOL_FLAG_ABSENT_OK - 1, // that every operation takes
-    DTKV_FLAGS_OF_REMOVE = DTKV_FLAGS_ALL | PROTOCOL_FLAG_ABSENT_OK,
-    DTKV_FLAGS_OF_RANGE = DTKV_FLAGS_OF_REMOVE | PROTOCOL_FLAG_REVERSE,
-    DTKV_FLAGS_OF_GET = DTKV_FLAGS_ALL | PROTOCOL_FLAG_NO_VALUES,
-    DTKV_FLAGS_OF_RANGE_LIST = DTKV_FLAGS_OF_RANGE | PROTOCOL_FLAG_NO_VALUES,
-    DTKV_FLAGS_OF_TEMP = DTKV_FLAGS_ALL | PROTOCOL_FLAG_TAKE_OVER,
-};
+// The request flags that every operation takes. Its row may allow more.
+enum { DTKV_FLAGS_ALL = PROTOCOL_FLAG_ABSENT_OK - 1 };
 
 // compare_and_set: what is compared.
 typedef enum {

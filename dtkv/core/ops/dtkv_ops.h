@@ -1,8 +1,8 @@
 // dtkv_ops - the operations on the tree, one file per topic.
 //
-// What the protocol's table calls `put` is carried out by dtkv_put, and its body read by
-// dtkv_decode_put (dtkv_decoder.h). Each returns a dtkv_result_t and appends exactly one msgpack
-// object to the reply, whatever the code: nil where there is nothing to say.
+// What the protocol's table calls `put` is carried out by dtkv_put (see dtkv_definition.h). Each
+// returns a dtkv_result_t and appends exactly one msgpack object to the reply, whatever the code: nil
+// where there is nothing to say.
 
 #ifndef DTKV_OPS_H
 #define DTKV_OPS_H
@@ -86,9 +86,6 @@ PROTOCOL_TREE_TABLE (DTKV_DECLARE)
 #undef DTKV_DECLARE
 #undef DTKV_DECLARE_READ
 #undef DTKV_DECLARE_WRITE
-dtkv_read_fn dtkv_session_list;
-dtkv_read_fn dtkv_session_nodes;
-dtkv_read_fn dtkv_session_get;
 
 // One decoded operation by its number (dtkv_operation.c).
 int dtkv_run_write (dtkv_context_t *self, uint16_t operation, const dtkv_request_t *request);

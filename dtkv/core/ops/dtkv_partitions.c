@@ -4,22 +4,18 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 
-int dtkv_decode_partitions_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->value_nil = msgpack_cursor_take_nil (&decoder->cursor);
-    if (!request->value_nil) {
-        request->number = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_PARTITIONS_MAX);
-        if (request->number == 0) {
+    if (!msgpack_cursor_take_nil (&decoder->cursor)) {
+        request->topic.partitions =
+            (uint32_t) msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_PARTITIONS_MAX);
+        if (request->topic.partitions == 0) {
             msgpack_cursor_fail (&decoder->cursor);
         }
     }
-    return dtkv_decoder_close (decoder);
 }
 
 static int s_create (dtkv_context_t *self, dtkv_directory_t *directory, const dtkv_path_t *key,
@@ -70,8 +66,8 @@ static int s_set (dtkv_context_t *self, const dtkv_request_t *request, const dtk
         return dtkv_topic_refuse (self->why, DTKV_VALUE_EXISTS,
                                   "the name `partitions` is already in use in this directory");
     }
-    if (!request->value_nil) {
-        return s_create (self, dtkv_node_directory (parent), key, request->number);
+    if (request->topic.partitions > 0) {
+        return s_create (self, dtkv_node_directory (parent), key, request->topic.partitions);
     }
     if (node) {
         dtkv_tree_remove (self->tree, &self->change, node, key);
@@ -93,3 +89,5 @@ int dtkv_partitions_set (dtkv_context_t *self, const dtkv_request_t *request)
     dt_buffer_deinit (&text);
     return dtkv_reply_nil (self, code);
 }
+
+DTKV_WRITE (partitions_set, 2, s_decode);

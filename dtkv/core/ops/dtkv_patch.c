@@ -8,16 +8,21 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_estimate.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_patch.h"
 
-static dtkv_patch_item_t s_read_item (msgpack_cursor_t *cursor)
+typedef struct {
+    protocol_patch_action_t action;
+    msgpack_slice_t name;  // Relative to the patch's path, and not checked.
+    msgpack_slice_t value; // Of a put.
+} s_item_t;
+
+static s_item_t s_read_item (msgpack_cursor_t *cursor)
 {
-    dtkv_patch_item_t item = {0};
+    s_item_t item = {0};
     const uint32_t elements = msgpack_cursor_array (cursor);
     item.action =
         (protocol_patch_action_t) msgpack_cursor_uint_max (cursor, PROTOCOL_PATCH_REMOVE_TREE);
@@ -40,42 +45,42 @@ static msgpack_slice_t s_read_message (msgpack_cursor_t *cursor)
     return cursor->rc == 0 ? message : (msgpack_slice_t){0};
 }
 
-int dtkv_decode_patch (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     msgpack_cursor_t *cursor = &decoder->cursor;
-    dtkv_decoder_open (decoder, 4);
-    dtkv_decoder_path (decoder, &request->path);
-    request->name = s_read_message (cursor);
+    (void) s_read_message (cursor);
     request->flags = PROTOCOL_FLAG_PARENTS;
     if (!msgpack_cursor_take_nil (cursor)) {
         if (msgpack_cursor_array (cursor) != 2) {
             msgpack_cursor_fail (cursor);
         }
-        request->flags |= DTKV_PATCH_CONDITIONAL;
-        request->number = msgpack_cursor_uint (cursor);
-        request->items_max = msgpack_cursor_uint (cursor);
+        request->patch.is_conditional = true;
+        request->rights = PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_READ;
+        request->patch.index = msgpack_cursor_uint (cursor);
+        request->patch.count = msgpack_cursor_uint (cursor);
     }
     request->item_count = msgpack_cursor_array (cursor);
     if (request->item_count > PROTOCOL_PATCH_ITEMS_MAX) {
-        return DTKV_BATCH_TOO_LARGE;
+        dtkv_decoder_abandon (decoder);
+        return;
     }
     request->items = *cursor;
-    request->value_nil = true;
+    request->only_removes = true;
     uint64_t paths_bytes = 0;
     for (uint32_t i = 0; i < request->item_count && cursor->rc == 0; i++) {
-        const dtkv_patch_item_t item = s_read_item (cursor);
-        request->value_nil &= item.action >= PROTOCOL_PATCH_REMOVE;
+        const s_item_t item = s_read_item (cursor);
+        request->only_removes &= item.action >= PROTOCOL_PATCH_REMOVE;
         paths_bytes += request->path.bytes + 1 + item.name.bytes;
     }
     if (paths_bytes > PROTOCOL_PATCH_PATHS_BYTES_MAX) {
         dtkv_decoder_refuse (decoder, DTKV_BATCH_TOO_LARGE);
     }
-    return dtkv_decoder_close (decoder);
 }
 
-dtkv_patch_item_t dtkv_patch_next (dtkv_request_t *request, dt_buffer_t *path)
+// Read the next item, and replace `path` with the item's whole path.
+static s_item_t s_next (dtkv_request_t *request, dt_buffer_t *path)
 {
-    const dtkv_patch_item_t item = s_read_item (&request->items);
+    const s_item_t item = s_read_item (&request->items);
     dt_assert (request->items.rc == 0);
     dt_buffer_clear (path);
     dt_buffer_append (path, request->path.data, request->path.bytes);
@@ -114,21 +119,21 @@ static bool s_is_unchanged (const dtkv_tree_t *tree, const dtkv_request_t *reque
 {
     const dtkv_node_t *top = dtkv_tree_find (tree, request->path.data, request->path.bytes);
     if (!top || !s_is_ordinary (tree, top)) {
-        return request->items_max == 0;
+        return request->patch.count == 0;
     }
     // Renaming a directory above the path can bring other keys here, which keep their old indexes.
-    bool is_newer = top->modify_index > request->number;
+    bool is_newer = top->modify_index > request->patch.index;
     for (const dtkv_directory_t *above = top->parent; above; above = above->node.parent) {
-        is_newer |= above->node.modify_index > request->number;
+        is_newer |= above->node.modify_index > request->patch.index;
     }
     uint64_t count = 1;
     if (dtkv_node_is_directory (top)) {
         dtkv_walk_t walk;
         dtkv_walk_init (&walk, dtkv_node_directory (top), NULL, 0);
         for (const dtkv_node_t *node;
-             !is_newer && count <= request->items_max && (node = dtkv_walk_next (&walk));) {
+             !is_newer && count <= request->patch.count && (node = dtkv_walk_next (&walk));) {
             if (s_is_ordinary (tree, node)) {
-                is_newer = node->modify_index > request->number;
+                is_newer = node->modify_index > request->patch.index;
                 count++;
             } else {
                 walk.entered = NULL;
@@ -138,22 +143,31 @@ static bool s_is_unchanged (const dtkv_tree_t *tree, const dtkv_request_t *reque
         dtkv_walk_deinit (&walk);
     }
     return !is_newer &&
-           (count == request->items_max || dt_planted (DT_PLANTED_PATCH_MISSES_REMOVAL));
+           (count == request->patch.count || dt_planted (DT_PLANTED_PATCH_MISSES_REMOVAL));
+}
+
+// FROZEN, like the estimates of transactions.
+static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t *request)
+{
+    const dtkv_directory_t *top =
+        dtkv_find_directory (context->tree, request->path.data, request->path.bytes);
+    const uint64_t walked = top && request->patch.is_conditional ? top->descendants : 0;
+    return (uint64_t) request->item_count * DTKV_ESTIMATE_ITEM_NS +
+           walked * DTKV_ESTIMATE_LISTED_NS;
 }
 
 // 0, or why the patch is refused as a whole.
 static int s_admit (const dtkv_context_t *self, const dtkv_request_t *request)
 {
     const uint64_t limit_ms = self->limits->transaction_ms_max;
-    if (limit_ms > 0 && dtkv_estimate_operation (self->tree, self->limits, PROTOCOL_PATCH,
-                                                 request) > limit_ms * 1000000) {
+    if (limit_ms > 0 && s_estimate (self, request) > limit_ms * 1000000) {
         return dtkv_migration_refuse (self->why, DTKV_BATCH_TOO_LARGE,
                                       "the estimated work exceeds the group's transaction-work-max "
                                       "of %" PRIu64
                                       " ms; use a smaller subtree, or raise the setting",
                                       limit_ms);
     }
-    if (!(request->flags & DTKV_PATCH_CONDITIONAL)) {
+    if (!request->patch.is_conditional) {
         return 0;
     }
     if (dtkv_mounts_below (&self->tree->mounts, request->path.data, request->path.bytes)) {
@@ -183,7 +197,7 @@ static int s_judge_temporary (const dtkv_tree_t *tree, const dtkv_path_t *path, 
                : 0;
 }
 
-static int s_remove (dtkv_context_t *self, const dtkv_patch_item_t *item, const dtkv_path_t *path)
+static int s_remove (dtkv_context_t *self, const s_item_t *item, const dtkv_path_t *path)
 {
     // Another group may mount the patch's own directory, and only that group would know.
     const dtkv_node_t *top =
@@ -195,8 +209,7 @@ static int s_remove (dtkv_context_t *self, const dtkv_patch_item_t *item, const 
         self, path, item->action == PROTOCOL_PATCH_REMOVE_TREE ? PROTOCOL_FLAG_RECURSIVE : 0);
 }
 
-static int s_run_item (dtkv_context_t *self, const dtkv_patch_item_t *item,
-                       const dt_buffer_t *whole)
+static int s_run_item (dtkv_context_t *self, const s_item_t *item, const dt_buffer_t *whole)
 {
     const dtkv_tree_t *tree = self->tree;
     if (whole->bytes == 0 || *whole->data == '@') {
@@ -243,7 +256,7 @@ int dtkv_patch (dtkv_context_t *self, const dtkv_request_t *request)
     uint32_t begun = 0;
     self->tree->undo = &undo;
     for (; code == 0 && begun < request->item_count; begun++) {
-        const dtkv_patch_item_t item = dtkv_patch_next (&items, &path);
+        const s_item_t item = s_next (&items, &path);
         code = s_run_item (self, &item, &path);
         self->body->bytes = reply_at;
         raft_pacer_charge (self->tree->pacer, dtkv_cost_of_item (path.bytes + item.value.bytes));
@@ -258,3 +271,35 @@ int dtkv_patch (dtkv_context_t *self, const dtkv_request_t *request)
     msgpack_write_uint (self->body, begun - 1);
     return code;
 }
+
+static void s_weigh (dtkv_work_t *work, msgpack_cursor_t arguments)
+{
+    msgpack_cursor_skip (&arguments, DTKV_INNER_DEPTH);
+    msgpack_cursor_skip (&arguments, DTKV_INNER_DEPTH);
+    work->items += msgpack_cursor_array (&arguments);
+}
+
+static void s_size_reply (const dtkv_request_t *request, dtkv_reply_size_t *size)
+{
+    (void) request;
+    *size = (dtkv_reply_size_t){0}; // The reply has no part for each item.
+}
+
+static void s_list_changes (dtkv_request_t request, dtkv_place_fn *place, void *context)
+{
+    static const uint16_t operations[] = {PROTOCOL_PUT, PROTOCOL_MKDIR, PROTOCOL_REMOVE,
+                                          PROTOCOL_REMOVE};
+    dt_buffer_t path = {0};
+    for (uint32_t i = 0; i < request.item_count; i++) {
+        const uint16_t operation = operations[s_next (&request, &path).action];
+        place (context,
+               &(dtkv_place_t){.operation = operation,
+                               .path = {.data = path.data, .bytes = (uint32_t) path.bytes}});
+    }
+    dt_buffer_deinit (&path);
+}
+
+DTKV_WRITE (
+    patch, 4, s_decode, .traits = DTKV_OPEN_ENDED | DTKV_REACHES_BELOW, .weigh = s_weigh,
+    .size_reply = s_size_reply, .list_changes = s_list_changes,
+    .too_many = "a patch can have 200000 items, whose whole paths can have 32 MiB together");

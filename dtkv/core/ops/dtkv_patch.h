@@ -1,25 +1,9 @@
 // dtkv_patch - what other parts of the store read from a patch, which changes many keys atomically.
-//
-// A decoded patch has its message in `name`. With a precondition it has the flag
-// DTKV_PATCH_CONDITIONAL, the index in `number` and the count in `items_max`. `value_nil` is set if
-// it only removes.
 
 #ifndef DTKV_PATCH_H
 #define DTKV_PATCH_H
 
-#include "dtkv/core/ops/dtkv_request.h"
-#include "transport/protocol/protocol_patch.h"
-
-enum { DTKV_PATCH_CONDITIONAL = PROTOCOL_FLAG_META };
-
-typedef struct {
-    protocol_patch_action_t action;
-    msgpack_slice_t name;  // Relative to the patch's path, and not checked.
-    msgpack_slice_t value; // Of a put.
-} dtkv_patch_item_t;
-
-// Read the next item of a decoded patch, and replace `path` with the item's whole path.
-dtkv_patch_item_t dtkv_patch_next (dtkv_request_t *request, dt_buffer_t *path);
+#include "transport/protocol/msgpack_cursor.h"
 
 // The message of a log entry that is a patch, with or without guards. It points into the body, and
 // has no bytes for any other entry. This does not read the items, and accepts any bytes.

@@ -5,12 +5,11 @@
 #include "base/dt_error.h"
 #include "base/dt_planted.h"
 #include "base/dt_text.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_own.h"
-#include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/tree/dtkv_access_limits.h"
 #include "dtkv/core/tree/dtkv_access_text.h"
 #include "dtkv/core/tree/dtkv_result.h"
-#include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_quota.h"
 
 _Static_assert((int) DTKV_DENIED == -(int) DT_ERR_DENIED, "one number");
@@ -239,17 +238,8 @@ static int s_judge_value (s_judge_t *judge, const dtkv_place_t *place)
 
 static bool s_changes_rules (const dtkv_place_t *place)
 {
-    switch (place->operation) {
-    case PROTOCOL_PUT:
-    case PROTOCOL_MKDIR:
-    case PROTOCOL_REMOVE:
-    case PROTOCOL_BATCH_PUT:
-    case PROTOCOL_BATCH_REMOVE:
-    case PROTOCOL_COMPARE_AND_SET:
-        return !(place->flags & (PROTOCOL_FLAG_SEQUENTIAL | PROTOCOL_FLAG_CONVERT));
-    default:
-        return false;
-    }
+    return dtkv_operation_has (place->operation, DTKV_EDITS_RULES) &&
+           !(place->flags & (PROTOCOL_FLAG_SEQUENTIAL | PROTOCOL_FLAG_CONVERT));
 }
 
 // A change at or below @access, by somebody who may write there.
@@ -357,7 +347,7 @@ int dtkv_permit (const dtkv_permit_t *self, uint16_t operation, const dtkv_reque
     s_judge_t judge = {.permit = self, .operation = operation};
     dtkv_visit (operation, request, self->limits, s_judge, &judge);
     // Permissions on a consumer's path alone must not open the messages of its topic.
-    if (!judge.code && (operation == PROTOCOL_TAKE || operation == PROTOCOL_TAKE_READ)) {
+    if (!judge.code && dtkv_operation_has (operation, DTKV_READS_PARENT)) {
         return dtkv_permit_path (self, PROTOCOL_RIGHT_READ, request->path.data,
                                  request->path.parent_bytes);
     }

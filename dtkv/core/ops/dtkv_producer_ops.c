@@ -22,11 +22,6 @@ static int s_store (dtkv_context_t *self, dtkv_member_t *member, const dtkv_prod
     return code;
 }
 
-int dtkv_decode_producer_open (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return dtkv_member_decode (request, decoder);
-}
-
 int dtkv_producer_open (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_member_t member;
@@ -50,13 +45,13 @@ int dtkv_producer_open (dtkv_context_t *self, const dtkv_request_t *request)
 static int s_judge_sender (const dtkv_member_t *member, const dtkv_request_t *request,
                            dt_buffer_t *why)
 {
-    if (request->value.bytes > PROTOCOL_CHECKPOINT_BYTES_MAX) {
+    if (request->publish.checkpoint.bytes > PROTOCOL_CHECKPOINT_BYTES_MAX) {
         return dtkv_topic_refuse (why, DTKV_VALUE_TOO_LONG,
                                   "a checkpoint can have at most %d bytes",
                                   PROTOCOL_CHECKPOINT_BYTES_MAX);
     }
-    if (request->next_sequence <= request->number ||
-        request->next_sequence - request->number < request->items_max) {
+    if (request->publish.next_sequence <= request->publish.sequence ||
+        request->publish.next_sequence - request->publish.sequence < request->publish.count) {
         return dtkv_topic_refuse (why, DTKV_CLIENT_REQ_ERROR,
                                   "next-sequence must exceed sequence by at least 1, and by at "
                                   "least the number of messages");
@@ -65,7 +60,7 @@ static int s_judge_sender (const dtkv_member_t *member, const dtkv_request_t *re
         return dtkv_topic_refuse (why, DTKV_FENCED,
                                   "the producer has been removed, or was never opened");
     }
-    return dtkv_producer_read (member->node).epoch == request->epoch
+    return dtkv_producer_read (member->node).epoch == request->publish.epoch
                ? 0
                : dtkv_topic_refuse (
                      why, DTKV_FENCED,
@@ -76,20 +71,20 @@ static int s_refuse_sequence (dtkv_context_t *self, const dtkv_producer_t *produ
                               const dtkv_request_t *request)
 {
     const dtkv_producer_batch_t *batch =
-        dtkv_producer_find (producer, request->number, request->next_sequence);
+        dtkv_producer_find (producer, request->publish.sequence, request->publish.next_sequence);
     msgpack_write_uint (self->body, batch ? batch->offset : producer->sequence);
     return batch ? DTKV_DUPLICATE
                  : dtkv_topic_refuse (self->why, DTKV_OUT_OF_SEQUENCE,
                                       "the producer's next sequence number is %" PRIu64
                                       ", not %" PRIu64,
-                                      producer->sequence, request->number);
+                                      producer->sequence, request->publish.sequence);
 }
 
 // The sequence is checked first, so that the retry of a publish that has filled the topic is a duplicate.
 static int s_publish (dtkv_context_t *self, dtkv_member_t *member, const dtkv_request_t *request)
 {
     dtkv_producer_t producer = dtkv_producer_read (member->node);
-    if (request->number != producer.sequence &&
+    if (request->publish.sequence != producer.sequence &&
         !dt_planted (DT_PLANTED_PRODUCER_SEQUENCE_UNCHECKED)) {
         return s_refuse_sequence (self, &producer, request);
     }
@@ -97,10 +92,10 @@ static int s_publish (dtkv_context_t *self, dtkv_member_t *member, const dtkv_re
     if (code) {
         return dtkv_reply_nil (self, code);
     }
-    dtkv_producer_advance (&producer, request->next_sequence,
+    dtkv_producer_advance (&producer, request->publish.next_sequence,
                            member->topic->end + member->topic->staged_count);
-    producer.checkpoint = request->value;
-    producer.digest = request->after;
+    producer.checkpoint = request->publish.checkpoint;
+    producer.digest = request->publish.digest;
     code = s_store (self, member, &producer);
     dt_assert (code == 0);
     dtkv_publish_accept (self, member->topic, request);
@@ -117,11 +112,6 @@ int dtkv_publish_in_sequence (dtkv_context_t *self, const dtkv_request_t *reques
     return code;
 }
 
-int dtkv_decode_producer_remove (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return dtkv_member_decode (request, decoder);
-}
-
 int dtkv_producer_remove (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_member_t member;
@@ -135,11 +125,6 @@ int dtkv_producer_remove (dtkv_context_t *self, const dtkv_request_t *request)
     return dtkv_reply_nil (self, code);
 }
 
-int dtkv_decode_producer_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return dtkv_member_decode_list (request, decoder);
-}
-
 static void s_describe (const dtkv_view_t *view, const dtkv_node_t *node, dt_buffer_t *out)
 {
     (void) view;
@@ -150,3 +135,14 @@ int dtkv_producer_list (const dtkv_view_t *view, const dtkv_request_t *request, 
 {
     return dtkv_member_list (view, request, PROTOCOL_TOPIC_PRODUCERS, s_describe, reply);
 }
+
+static void s_size_reply (const dtkv_request_t *request, dtkv_reply_size_t *size)
+{
+    *size = (dtkv_reply_size_t){request->publish.name.bytes + DTKV_PRODUCER_BYTES,
+                                DTKV_PRODUCER_BYTES, false};
+}
+
+DTKV_WRITE (producer_open, 2, dtkv_member_decode, .members = PROTOCOL_TOPIC_PRODUCERS,
+            .size_reply = s_size_reply);
+DTKV_WRITE (producer_remove, 2, dtkv_member_decode, .members = PROTOCOL_TOPIC_PRODUCERS);
+DTKV_READ (producer_list, 1, dtkv_member_decode_list);

@@ -2,8 +2,7 @@
 
 #include <string.h>
 
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -222,13 +221,10 @@ int dtkv_make_directory (dtkv_context_t *self, const dtkv_path_t *path, uint32_t
     return node ? s_refuse_existing (self, node) : s_create_below (self, path, flags, NULL);
 }
 
-int dtkv_decode_put (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_put (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
     dtkv_decoder_value (decoder, &request->value);
     request->flags = dtkv_decoder_flags (decoder);
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_put (dtkv_context_t *self, const dtkv_request_t *request)
@@ -236,12 +232,12 @@ int dtkv_put (dtkv_context_t *self, const dtkv_request_t *request)
     return dtkv_put_value (self, &request->path, request->value, request->flags);
 }
 
-int dtkv_decode_mkdir (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return dtkv_decoder_one (decoder, request);
-}
-
 int dtkv_mkdir (dtkv_context_t *self, const dtkv_request_t *request)
 {
     return dtkv_make_directory (self, &request->path, request->flags);
 }
+
+DTKV_WRITE (put, 2, s_decode_put,
+            .traits = DTKV_MAKES_PARENTS | DTKV_SETS_QUOTAS | DTKV_EDITS_RULES | DTKV_RETURNS_KEY);
+DTKV_WRITE (mkdir, 1, dtkv_decode_flags, .traits = DTKV_MAKES_PARENTS | DTKV_EDITS_RULES,
+            .harmless_code = DTKV_DIR_EXISTS);

@@ -3,36 +3,32 @@
 #include <string.h>
 
 #include "base/dt_planted.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "transport/protocol/protocol.h"
 
 // JavaScript counts exactly up to 2^53. The other half is left for later writes.
 #define VERSION_MAX (UINT64_C (1) << 52)
 
-int dtkv_decode_put_imported (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 4);
-    dtkv_decoder_path (decoder, &request->path);
     dtkv_decoder_value (decoder, &request->value);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
-    request->version = msgpack_cursor_uint_max (&decoder->cursor, VERSION_MAX);
-    if (request->version == 0) {
+    request->key.session = msgpack_cursor_uint (&decoder->cursor);
+    request->key.version = msgpack_cursor_uint_max (&decoder->cursor, VERSION_MAX);
+    if (request->key.version == 0) {
         msgpack_cursor_fail (&decoder->cursor);
     }
     request->flags = dtkv_decoder_flags (decoder);
-    return dtkv_decoder_close (decoder);
 }
 
 // A version never falls, and never stands for two contents. A change that is sent twice counts once.
 static uint64_t s_version (const dtkv_node_t *old, const dtkv_request_t *request)
 {
-    if (!old || old->version < request->version) {
-        return request->version;
+    if (!old || old->version < request->key.version) {
+        return request->key.version;
     }
     const msgpack_slice_t value = request->value;
     const bool is_same =
-        dtkv_node_lifetime (old).owner == request->number && old->value_bytes == value.bytes &&
+        dtkv_node_lifetime (old).owner == request->key.session && old->value_bytes == value.bytes &&
         (value.bytes == 0 || memcmp (dtkv_node_value (old), value.data, value.bytes) == 0);
     return old->version + !is_same;
 }
@@ -52,3 +48,5 @@ int dtkv_put_imported (dtkv_context_t *self, const dtkv_request_t *request)
     tree->imported_version = 0;
     return code;
 }
+
+DTKV_WRITE (put_imported, 4, s_decode, .traits = DTKV_MAKES_PARENTS | DTKV_RETURNS_KEY);

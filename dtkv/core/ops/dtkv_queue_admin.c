@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "dtkv/core/ops/dtkv_consumer.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 
 // Replace the settings that the request gives. Returns 0, or a refusal if one is out of its range.
 static int s_read_settings (msgpack_cursor_t *cursor,
@@ -31,17 +31,15 @@ static int s_read_settings (msgpack_cursor_t *cursor,
 }
 
 // The ranges are checked when the request is applied, where the refusal can name the setting.
-int dtkv_decode_queue_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_queue_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     uint64_t settings[PROTOCOL_QUEUE_SETTINGS];
-    dtkv_decoder_open (decoder, 3);
-    dtkv_decoder_path (decoder, &request->path);
-    request->mode = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TOPIC_CREATE_OR_KEEP);
-    request->items = decoder->cursor;
+    request->queue.mode =
+        (uint32_t) msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TOPIC_CREATE_OR_KEEP);
+    request->queue.settings = decoder->cursor;
     (void) s_read_settings (&decoder->cursor, settings, NULL);
-    request->value_nil = !dtkv_decoder_more (decoder);
-    request->number = request->value_nil ? 0 : msgpack_cursor_uint (&decoder->cursor);
-    return dtkv_decoder_close (decoder);
+    request->queue.has_start = dtkv_decoder_more (decoder);
+    request->queue.start = request->queue.has_start ? msgpack_cursor_uint (&decoder->cursor) : 0;
 }
 
 static bool s_turns_order_on (const dtkv_queue_t *queue, msgpack_cursor_t cursor)
@@ -79,30 +77,31 @@ static int s_set (dtkv_context_t *self, const dtkv_request_t *request)
     dtkv_found_queue_t found;
     int code = dtkv_consumer_find_queue (self->tree, request, self->why, &found);
     const bool creates =
-        code == DTKV_NOT_FOUND && found.topic && request->mode != PROTOCOL_TOPIC_CHANGE;
+        code == DTKV_NOT_FOUND && found.topic && request->queue.mode != PROTOCOL_TOPIC_CHANGE;
     if (code && !creates) {
         return code;
     }
-    if (!creates && request->mode == PROTOCOL_TOPIC_CREATE) {
+    if (!creates && request->queue.mode == PROTOCOL_TOPIC_CREATE) {
         return dtkv_topic_refuse (self->why, DTKV_IS_TOPIC, "the queue already exists");
     }
-    if (!creates && request->mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
-        return s_judge_keeping (found.queue, request->items, self->why);
+    if (!creates && request->queue.mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
+        return s_judge_keeping (found.queue, request->queue.settings, self->why);
     }
-    code =
-        request->value_nil ? 0 : dtkv_topic_judge_start (found.topic, request->number, self->why);
+    code = request->queue.has_start
+               ? dtkv_topic_judge_start (found.topic, request->queue.start, self->why)
+               : 0;
     if (code == 0) {
         code = creates ? dtkv_consumer_add_queue (self, &request->path, &found)
-                       : s_judge_order (found.queue, request->items, self->why);
+                       : s_judge_order (found.queue, request->queue.settings, self->why);
     }
     if (code) {
         return code;
     }
     dtkv_queue_t *queue = dtkv_consumer_open_queue (self, &found);
-    msgpack_cursor_t settings = request->items;
+    msgpack_cursor_t settings = request->queue.settings;
     (void) s_read_settings (&settings, queue->settings, NULL);
-    if (!request->value_nil) {
-        dtkv_queue_seek (queue, request->number, request->number > found.topic->first);
+    if (request->queue.has_start) {
+        dtkv_queue_seek (queue, request->queue.start, request->queue.start > found.topic->first);
     }
     return creates ? DTKV_SUCCESS : DTKV_SUCCESS_OVERWRITE;
 }
@@ -110,17 +109,14 @@ static int s_set (dtkv_context_t *self, const dtkv_request_t *request)
 int dtkv_queue_set (dtkv_context_t *self, const dtkv_request_t *request)
 {
     uint64_t settings[PROTOCOL_QUEUE_SETTINGS];
-    msgpack_cursor_t cursor = request->items;
+    msgpack_cursor_t cursor = request->queue.settings;
     const int code = s_read_settings (&cursor, settings, self->why);
     return dtkv_reply_nil (self, code ? code : s_set (self, request));
 }
 
-int dtkv_decode_queue_remove (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_queue_remove (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    dtkv_decoder_path (decoder, &request->path);
-    request->queue_id = dtkv_decoder_optional (decoder, UINT64_MAX);
-    return dtkv_decoder_close (decoder);
+    request->queue.id = dtkv_decoder_optional (decoder, UINT64_MAX);
 }
 
 int dtkv_queue_remove (dtkv_context_t *self, const dtkv_request_t *request)
@@ -136,15 +132,13 @@ int dtkv_queue_remove (dtkv_context_t *self, const dtkv_request_t *request)
     return dtkv_reply_nil (self, code);
 }
 
-int dtkv_decode_dead_settle (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_dead_settle (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->mode = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_DEAD_REDRIVE);
-    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
-    request->items_max =
+    request->queue.action =
+        (uint32_t) msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_DEAD_REDRIVE);
+    request->queue.offset = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->queue.count =
         dtkv_decoder_more (decoder) ? msgpack_cursor_uint (&decoder->cursor) : UINT64_MAX;
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_dead_settle (dtkv_context_t *self, const dtkv_request_t *request)
@@ -154,8 +148,19 @@ int dtkv_dead_settle (dtkv_context_t *self, const dtkv_request_t *request)
     if (code) {
         return dtkv_reply_nil (self, code);
     }
-    msgpack_write_uint (self->body, dtkv_queue_settle_dead (dtkv_consumer_open_queue (self, &found),
-                                                            (protocol_dead_action_t) request->mode,
-                                                            request->number, request->items_max));
+    msgpack_write_uint (self->body,
+                        dtkv_queue_settle_dead (dtkv_consumer_open_queue (self, &found),
+                                                (protocol_dead_action_t) request->queue.action,
+                                                request->queue.offset, request->queue.count));
     return DTKV_SUCCESS;
 }
+
+static const char *s_name_setting (uint32_t position)
+{
+    return position < PROTOCOL_QUEUE_SETTINGS ? protocol_queue_range (position).name : NULL;
+}
+
+DTKV_WRITE (queue_set, 3, s_decode_queue_set, .traits = DTKV_OPEN_ENDED,
+            .name_setting = s_name_setting);
+DTKV_WRITE (queue_remove, 1, s_decode_queue_remove, .traits = DTKV_OPEN_ENDED);
+DTKV_WRITE (dead_settle, 2, s_decode_dead_settle, .traits = DTKV_OPEN_ENDED);

@@ -1,17 +1,7 @@
 // quota_list: the quotas at and below a path, and what is used of each.
 
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "transport/protocol/msgpack_writer.h"
-
-int dtkv_decode_quota_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    dtkv_decoder_open (decoder, 1);
-    dtkv_decoder_path (decoder, &request->path);
-    request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
-    dtkv_decoder_after (decoder, request);
-    return dtkv_decoder_close (decoder);
-}
 
 static void s_write_max (uint64_t most, dt_buffer_t *reply)
 {
@@ -85,3 +75,5 @@ int dtkv_quota_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
     }
     return DTKV_SUCCESS;
 }
+
+DTKV_READ (quota_list, 1, dtkv_decode_page);

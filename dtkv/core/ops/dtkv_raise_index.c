@@ -4,18 +4,15 @@
 // from the offset when the entry ends.
 
 #include "base/dt_planted.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // JavaScript counts exactly up to 2^53. The other half is left for writes and restores.
 #define INDEX_MAX (UINT64_C (1) << 52)
 
-int dtkv_decode_raise_index (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    request->number = msgpack_cursor_uint_max (&decoder->cursor, INDEX_MAX);
-    return dtkv_decoder_close (decoder);
+    request->scan.index = msgpack_cursor_uint_max (&decoder->cursor, INDEX_MAX);
 }
 
 int dtkv_raise_index (dtkv_context_t *self, const dtkv_request_t *request)
@@ -31,10 +28,10 @@ int dtkv_raise_index (dtkv_context_t *self, const dtkv_request_t *request)
                                          "again when the move has ended"));
     }
     uint64_t index = self->change.index;
-    if (request->number > index) {
-        migration->index_offset += request->number - index;
+    if (request->scan.index > index) {
+        migration->index_offset += request->scan.index - index;
         migration->is_used = true;
-        index = request->number;
+        index = request->scan.index;
     }
     tree->forgotten = dt_planted (DT_PLANTED_RAISE_KEEPS_PAST) ? self->change.index : index;
     if (tree->history) {
@@ -44,3 +41,5 @@ int dtkv_raise_index (dtkv_context_t *self, const dtkv_request_t *request)
     msgpack_write_uint (self->body, index);
     return DTKV_SUCCESS;
 }
+
+DTKV_WRITE (raise_index, 1, s_decode);

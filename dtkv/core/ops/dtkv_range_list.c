@@ -4,24 +4,23 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_past.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
-int dtkv_decode_range_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 3);
-    dtkv_decoder_path (decoder, &request->path);
-    dtkv_decoder_range (decoder, &request->range);
+    dtkv_range_read (&request->scan.range, &decoder->cursor);
     request->flags = dtkv_decoder_flags (decoder);
     request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
     request->bytes_max = dtkv_decoder_page (decoder, decoder->limits->list_bytes_max);
-    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
-    return dtkv_decoder_close (decoder);
+    request->scan.index = dtkv_decoder_optional (decoder, UINT64_MAX);
+    if (request->flags & (PROTOCOL_FLAG_KEYS_ONLY | PROTOCOL_FLAG_COUNT_ONLY)) {
+        request->rights = PROTOCOL_RIGHT_LIST;
+    }
 }
 
 // What is left of a range: children that are there, and in a past one those that were changed
@@ -158,7 +157,7 @@ static void s_write_next (msgpack_slice_t last, bool reverse, dt_buffer_t *reply
 static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request, s_rest_t *rest,
                           dt_buffer_t *reply)
 {
-    const uint64_t count = s_begin (rest, &request->range);
+    const uint64_t count = s_begin (rest, &request->scan.range);
     uint64_t left = request->flags & PROTOCOL_FLAG_COUNT_ONLY ? 0 : count;
     msgpack_slice_t last = {0};
     dtkv_page_t page;
@@ -222,9 +221,9 @@ static int s_find_directory (const dtkv_view_t *view, const dtkv_request_t *requ
 int dtkv_range_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     s_rest_t rest = {.reverse = request->flags & PROTOCOL_FLAG_REVERSE};
-    int code = request->number ? s_check_index (view, request->number) : 0;
-    if (!code && request->number && view->history->bytes_max) {
-        rest.past = dtkv_pasts_get (view->pasts, view->history, &request->path, request->number,
+    int code = request->scan.index ? s_check_index (view, request->scan.index) : 0;
+    if (!code && request->scan.index && view->history->bytes_max) {
+        rest.past = dtkv_pasts_get (view->pasts, view->history, &request->path, request->scan.index,
                                     view->tree->pacer);
     }
     code = code ? code : s_find_directory (view, request, &rest);
@@ -235,3 +234,15 @@ int dtkv_range_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
     s_write_page (view, request, &rest, reply);
     return DTKV_SUCCESS;
 }
+
+static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t *request)
+{
+    const dtkv_directory_t *directory =
+        dtkv_find_directory (context->tree, request->path.data, request->path.bytes);
+    const uint64_t keys = dtkv_count_range (directory, &request->scan.range);
+    const uint64_t listed =
+        request->flags & PROTOCOL_FLAG_COUNT_ONLY ? 0 : dtkv_least (keys, request->items_max);
+    return keys / DTKV_ESTIMATE_COUNTED_PER_NS + listed * DTKV_ESTIMATE_LISTED_NS;
+}
+
+DTKV_READ (range_list, 3, s_decode, .weigh = dtkv_work_of_range, .estimate = s_estimate);

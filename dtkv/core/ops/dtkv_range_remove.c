@@ -1,19 +1,15 @@
 // range_remove: the values among the children of a directory between two names, all or none.
 
 #include "dtkv/core/ops/dtkv_audit.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
-int dtkv_decode_range_remove (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 3);
-    dtkv_decoder_path (decoder, &request->path);
-    dtkv_decoder_range (decoder, &request->range);
+    dtkv_range_read (&request->scan.range, &decoder->cursor);
     request->flags = dtkv_decoder_flags (decoder);
-    return dtkv_decoder_close (decoder);
 }
 
 static int s_may_remove (const dtkv_context_t *self, const dtkv_node_t *node)
@@ -30,7 +26,7 @@ static int s_may_remove (const dtkv_context_t *self, const dtkv_node_t *node)
 static int s_survey (const dtkv_context_t *self, const dtkv_request_t *request,
                      const dtkv_order_t *children, dtkv_range_span_t *span, uint64_t *cost)
 {
-    if (dtkv_range_find (&request->range, children, &span->begin, &span->end) == 0) {
+    if (dtkv_range_find (&request->scan.range, children, &span->begin, &span->end) == 0) {
         return 0;
     }
     uint64_t marked = 0;
@@ -113,3 +109,19 @@ int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
     dtkv_tree_remove_span (self->tree, &self->change, directory, path, &span);
     return DTKV_SUCCESS;
 }
+
+// A large removal visits the leaves, and at worst the directories and temporary keys (ADR 0041).
+static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t *request)
+{
+    const dtkv_directory_t *directory =
+        dtkv_find_directory (context->tree, request->path.data, request->path.bytes);
+    if (!directory) {
+        return 0;
+    }
+    const uint64_t keys = dtkv_count_range (directory, &request->scan.range);
+    const uint64_t marked = (uint64_t) directory->sums.directories + directory->sums.temporaries;
+    return keys + dtkv_least (keys, DTKV_ESTIMATE_CUT_ITEMS) * DTKV_ESTIMATE_ITEM_NS +
+           dtkv_least (keys, marked) * DTKV_ESTIMATE_LISTED_NS;
+}
+
+DTKV_WRITE (range_remove, 3, s_decode, .weigh = dtkv_work_of_range, .estimate = s_estimate);

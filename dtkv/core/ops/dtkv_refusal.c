@@ -3,6 +3,7 @@
 
 #include "dtkv/core/ops/dtkv_refusal.h"
 
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
@@ -10,6 +11,7 @@
 const char *dtkv_refusal_text (uint32_t operation, int code)
 {
     const protocol_row_t *row = protocol_row (operation);
+    const dtkv_definition_t *definition = dtkv_definition (operation);
     switch (code) {
     case PROTOCOL_HAS_UNKNOWN:
     case DTKV_CLIENT_REQ_ERROR:
@@ -20,13 +22,11 @@ const char *dtkv_refusal_text (uint32_t operation, int code)
         return "the path is longer than key_bytes_max or has more names than depth_max (see "
                "dtctl info)";
     case DTKV_VALUE_TOO_LONG:
-        return operation == PROTOCOL_PUBLISH || operation == PROTOCOL_TIMER_SET
-                   ? "a message's value is longer than value_bytes_max (see dtctl info), or its key "
-                     "and headers are longer than 64 KiB together"
-                   : "the value is longer than value_bytes_max (see dtctl info)";
+        return definition->too_long ? definition->too_long
+                                    : "the value is longer than value_bytes_max (see dtctl info)";
     case DTKV_BATCH_TOO_LARGE:
-        if (operation == PROTOCOL_PATCH) {
-            return "a patch can have 200000 items, whose whole paths can have 32 MiB together";
+        if (definition->too_many) {
+            return definition->too_many;
         }
         return "the request has more than batch_items_max items (see dtctl info), or its ranges "
                "cover more than a million keys: split it into several requests";

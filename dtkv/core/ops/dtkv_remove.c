@@ -1,7 +1,6 @@
 // remove, of one node or a whole subtree.
 
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "transport/protocol/protocol.h"
 
 int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags)
@@ -50,12 +49,10 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
     return DTKV_SUCCESS;
 }
 
-int dtkv_decode_remove (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return dtkv_decoder_one (decoder, request);
-}
-
 int dtkv_remove (dtkv_context_t *self, const dtkv_request_t *request)
 {
     return dtkv_remove_node (self, &request->path, request->flags);
 }
+
+DTKV_WRITE (remove, 1, dtkv_decode_flags,
+            .traits = DTKV_RECURSES | DTKV_EDITS_RULES | DTKV_RETURNS_KEY | DTKV_UPROOTS);

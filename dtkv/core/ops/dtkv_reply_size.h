@@ -14,6 +14,13 @@
 #include "dtkv/core/tree/dtkv_limits.h"
 #include "transport/protocol/msgpack_cursor.h"
 
+// Upper bounds for an operation.
+typedef struct {
+    uint64_t bytes;         // Of the paths, values and items in its reply.
+    uint64_t written_bytes; // Of a value that it writes, which a later operation may return.
+    bool is_unbounded;      // It returns any number of values.
+} dtkv_reply_size_t;
+
 // The size of the value at a path; 0 if there is none.
 typedef size_t (dtkv_value_bytes_fn) (const void *context, const uint8_t *path, size_t bytes);
 

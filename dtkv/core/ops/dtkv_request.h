@@ -14,53 +14,128 @@
 #include "dtkv/core/tree/dtkv_range.h"
 #include "transport/protocol/msgpack_cursor.h"
 
+// The puts, mkdir_temp, update_ttl and increment.
 typedef struct {
-    uint32_t flags;           // dtkv_flag_t
-    dtkv_path_t path;         // checked
-    dtkv_path_t to;           // move; checked
-    int64_t delta;            // increment
-    msgpack_slice_t value;    // put, compare_and_set; checked
-    bool value_nil;           // compare_and_set: remove
-    bool expect_absent;       // compare_and_set: the node must not exist
-    uint32_t condition;       // compare_and_set: dtkv_condition_t
-    union {
-        msgpack_slice_t expected; // condition VALUE
-        msgpack_slice_t name;     // Of a timer or a producer. Its data is NULL if there is none.
+    uint64_t ttl_ms;
+    uint64_t session; // To which the value is attached; 0: none.
+    uint64_t version; // That an imported key had.
+    int64_t delta;
+} dtkv_key_request_t;
+
+typedef struct {
+    uint32_t condition; // dtkv_condition_t
+    bool expects_absent;
+    uint64_t expected_number;
+    msgpack_slice_t expected_value;
+} dtkv_cas_request_t;
+
+// Ranges, reads of the past, history_seek, forget and raise_index.
+typedef struct {
+    dtkv_range_t range;
+    uint64_t index;
+    uint64_t to_index;              // 0: up to now.
+    uint64_t time_ms, later_writes; // What history_seek looks for.
+} dtkv_scan_request_t;
+
+typedef struct {
+    uint64_t mode; // dtkv_lock_mode_t
+    uint64_t wait_ms, permits, token;
+    uint64_t lease_ms; // 0: as long as the session, or as before.
+} dtkv_lock_request_t;
+
+typedef struct {
+    uint64_t id, ttl_ms;
+    uint64_t opened_after; // The index behind which a page of sessions begins.
+    bool is_shared;
+} dtkv_session_request_t;
+
+// Mount points and moves of subtrees.
+typedef struct {
+    dtkv_path_t checked; // It is not the request's path, because no mount point may redirect it.
+    uint64_t token;
+    uint32_t source, target, holder; // Groups.
+    bool is_any_target;              // Of unmount.
+} dtkv_subtree_request_t;
+
+typedef struct {
+    uint64_t count, keep_ms, index;
+    uint64_t mode; // Of versions_diff.
+} dtkv_versions_request_t;
+
+// Topics, their restore, and positions.
+typedef struct {
+    uint64_t id; // That the topic must have; 0 accepts any.
+    uint64_t mode, offset, time_ms, restore_id;
+    uint32_t partitions; // 0: none any more.
+    bool has_source;
+    dtkv_path_t source;
+    msgpack_cursor_t settings;
+} dtkv_topic_request_t;
+
+// publish, timers and named producers. The messages are the request's items.
+typedef struct {
+    msgpack_slice_t name;  // Of the timer or producer. Its data is NULL if there is none.
+    uint64_t count, bytes; // The messages, and what they add to the topic's size.
+    uint64_t epoch, sequence, next_sequence;
+    msgpack_slice_t checkpoint, digest;
+    uint64_t delay_ms, time_ms, mode; // Of a timer, whose delay starts at that time; 0: now.
+} dtkv_publish_request_t;
+
+typedef struct {
+    uint64_t id; // That the queue must have; 0 accepts any.
+    uint64_t token, offset, count, wait_ms, lease_ms, delay_ms;
+    uint32_t mode, action, states;
+    bool has_start;
+    uint64_t start;
+    msgpack_slice_t reason;
+    msgpack_cursor_t settings;
+} dtkv_queue_request_t;
+
+// What the operation does not have is zero. docs/PROTOCOL.md explains the arguments.
+typedef struct {
+    dtkv_path_t path;
+    msgpack_slice_t value;  // That it would store, which may also be a checkpoint or a reason.
+    uint32_t flags;         // PROTOCOL_FLAG_...
+    uint32_t rights;        // That it needs at its path; 0: those that its row and flags ask for.
+    bool only_removes;      // It needs no space, if its row says CONTENT.
+    bool unknown;           // It has elements that this version does not know.
+    uint32_t item_count;    // How many items it counts as.
+    msgpack_cursor_t items; // At the first item, guard or message, or a transaction's conditions.
+    uint64_t items_max, bytes_max; // Of the page that it asks for, clamped to the limits.
+    msgpack_slice_t after;         // The path behind which that page begins; no bytes: none.
+    union {                        // By the operation's family.
+        dtkv_path_t to;            // move
+        bool has_values;           // A batch, whose items are [ path, value ].
+        bool stops_tracking;       // track
+        dtkv_key_request_t key;
+        dtkv_cas_request_t cas;
+        dtkv_scan_request_t scan;
+        dtkv_lock_request_t lock;
+        dtkv_session_request_t session;
+        dtkv_subtree_request_t subtree;
+        dtkv_versions_request_t versions;
+        dtkv_topic_request_t topic;
+        dtkv_publish_request_t publish;
+        dtkv_queue_request_t queue;
+        struct {
+            bool writes, nests;
+        } transaction;
+        struct {
+            uint16_t operation;
+            msgpack_slice_t body; // It has been checked.
+        } guarded;
+        struct {
+            bool is_conditional;
+            uint64_t index, count; // The subtree must have so many keys, and none that is newer.
+        } patch;
+        struct {
+            uint64_t topic_id, wait_ms;
+            uint64_t start, start_at; // PROTOCOL_START_..., and its offset, distance or time.
+        } reading;
+        struct {
+            uint64_t restore_id, kind; // Its fields and then its items are at `items`.
+        } fill;
     };
-    uint64_t number;          // expected version or index; session id; ttl in ms; get_at, diff,
-                              // range_list: index; mount, unmount: group
-    union {
-        uint64_t to_index; // diff
-        uint64_t topic_id; // The id that the topic must have; 0 accepts any.
-        uint64_t queue_id; // Likewise.
-        uint64_t next_sequence; // Of a named producer.
-        uint64_t version;  // put_imported
-    };
-    bool any_group;           // unmount: none is given in `number`
-    uint64_t items_max;       // list, clamped to the limit
-    uint64_t bytes_max;       // list, clamped to the limit
-    msgpack_slice_t after;    // list: checked; no bytes: from the start
-    dtkv_range_t range;       // range_list, range_remove
-    uint64_t wait_ms;         // lock
-    uint64_t lease_ms;        // lock, lock_renew; 0: as long as the session, or as before
-    uint64_t mode;            // lock: dtkv_lock_mode_t
-    union {
-        uint64_t permits; // lock: of a semaphore
-        uint64_t token;   // Of a take.
-        uint64_t epoch;   // Of a named producer.
-    };
-    uint16_t operation;       // guarded: the write
-    msgpack_slice_t body;     // guarded: its body, checked
-    msgpack_cursor_t items;   // of a batch, or guards: at the first, ends behind the last;
-                              // transaction: its conditions and branches
-    uint32_t target;          // subtree_move, subtree_check: a group
-    uint32_t holder;          // subtree_move, subtree_check: a group, or 0
-    uint32_t item_count;      // of a batch, guards
-    bool with_values;         // of a batch: each item is [ path, value ]
-    bool writes;              // transaction
-    bool nests;               // transaction: it holds another one
-    uint8_t paths;            // how many arguments were read as paths
-    bool unknown;             // it has elements that this version does not know
 } dtkv_request_t;
 
 // Decode the body of an operation. 0, or the code to answer: CLIENT_REQ_ERROR for what is not of
@@ -76,5 +151,10 @@ int dtkv_request_item (dtkv_request_t *self, dtkv_path_t *path, msgpack_slice_t 
 
 // Read the next guard: a lock's path and a token.
 void dtkv_request_guard (dtkv_request_t *self, msgpack_slice_t *path, uint64_t *token);
+
+// These are faster than decoding, for a body that was checked before. The first replaces a guarded write
+// by the write that it contains. The second reads flags that follow the required arguments.
+void dtkv_request_unguard (uint16_t *operation, msgpack_slice_t *body);
+uint64_t dtkv_request_peek_flags (uint16_t operation, msgpack_slice_t body);
 
 #endif // DTKV_REQUEST_H

@@ -1,17 +1,9 @@
 #include "dtkv/core/ops/dtkv_room.h"
 
-#include "dtkv/core/ops/dtkv_request.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_step.h"
-#include "dtkv/core/ops/dtkv_topic_admin.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "dtkv/core/tree/dtkv_remote.h"
-#include "transport/protocol/protocol_operation.h"
-
-static void s_add_condition (void *context, msgpack_slice_t path)
-{
-    (void) context;
-    (void) path;
-}
 
 static void s_add_operation (void *context, uint16_t operation, msgpack_slice_t body)
 {
@@ -31,10 +23,10 @@ static raft_room_t s_by_content (uint16_t operation, const uint8_t *body, size_t
     }
     raft_room_t most = RAFT_ROOM_REMOVALS;
     if (operation == PROTOCOL_GUARDED) {
-        s_add_operation (&most, request.operation, request.body);
+        s_add_operation (&most, request.guarded.operation, request.guarded.body);
     } else if (operation == PROTOCOL_TRANSACTION) {
-        dtkv_transaction_visit (request.items, s_add_condition, s_add_operation, &most);
-    } else if (!request.value_nil) {
+        dtkv_transaction_visit (request.items, NULL, s_add_operation, &most);
+    } else if (!request.only_removes) {
         most = RAFT_ROOM_ANY;
     }
     return most;
@@ -70,27 +62,20 @@ bool dtkv_room_publishes (uint16_t operation, const uint8_t *body, size_t bytes)
         dtkv_step_t step;
         return dtkv_step_read (&step, (msgpack_slice_t){body, bytes}) && step.topics.bytes > 0;
     }
-    dtkv_request_t inner = {.operation = operation, .body = {body, bytes}};
-    if (operation == PROTOCOL_GUARDED &&
-        dtkv_request_decode (&inner, operation, body, bytes, &DTKV_LIMITS_WIDEST) != 0) {
-        return false;
-    }
-    return inner.operation == PROTOCOL_TRANSACTION
-               ? dtkv_transaction_publishes (inner.body.data, inner.body.bytes)
-               : inner.operation == PROTOCOL_PUBLISH || inner.operation == PROTOCOL_TIMER_SET ||
-                     inner.operation == PROTOCOL_TOPIC_FILL;
+    msgpack_slice_t write = {body, bytes};
+    dtkv_request_unguard (&operation, &write);
+    return operation == PROTOCOL_TRANSACTION ? dtkv_transaction_publishes (write.data, write.bytes)
+                                             : dtkv_operation_has (operation, DTKV_PUBLISHES);
 }
 
 bool dtkv_room_adds_copies (uint16_t operation, const uint8_t *body, size_t bytes)
 {
-    dtkv_request_t inner = {.operation = operation, .body = {body, bytes}};
-    if (operation == PROTOCOL_GUARDED &&
-        dtkv_request_decode (&inner, operation, body, bytes, &DTKV_LIMITS_WIDEST) != 0) {
-        return false;
-    }
-    dtkv_request_t fill;
-    return inner.operation == PROTOCOL_TOPIC_FILL &&
-           dtkv_request_decode (&fill, inner.operation, inner.body.data, inner.body.bytes,
+    msgpack_slice_t write = {body, bytes};
+    dtkv_request_unguard (&operation, &write);
+    const dtkv_definition_t *definition = dtkv_definition (operation);
+    dtkv_request_t request;
+    return definition->adds_copies &&
+           dtkv_request_decode (&request, operation, write.data, write.bytes,
                                 &DTKV_LIMITS_WIDEST) == 0 &&
-           dtkv_topic_fill_has_copies (&fill);
+           definition->adds_copies (&request);
 }

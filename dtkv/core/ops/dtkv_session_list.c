@@ -3,8 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -43,17 +42,17 @@ static void s_write_listed (const dtkv_view_t *view, const dtkv_session_t *sessi
 }
 
 // [ after ?, items-max ? ]
-int dtkv_decode_session_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 0);
-    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->session.opened_after = dtkv_decoder_optional (decoder, UINT64_MAX);
     request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
-    return dtkv_decoder_close (decoder);
 }
 
-int dtkv_session_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+static int dtkv_session_list (const dtkv_view_t *view, const dtkv_request_t *request,
+                              dt_buffer_t *reply)
 {
-    const dtkv_session_t *first = dtkv_sessions_behind (view->sessions, request->number);
+    const dtkv_session_t *first =
+        dtkv_sessions_behind (view->sessions, request->session.opened_after);
     const dtkv_session_t *session = first;
     uint32_t count = 0;
     uint64_t last = 0;
@@ -136,14 +135,12 @@ static void s_add (s_page_t *self, const dtkv_node_t *node, msgpack_slice_t afte
 }
 
 // [ session-id, after ?, items-max ? ]
-int dtkv_decode_session_nodes (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_nodes (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
+    request->session.id = msgpack_cursor_uint (&decoder->cursor);
     dtkv_decoder_after (decoder, request);
     request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
     request->bytes_max = decoder->limits->list_bytes_max;
-    return dtkv_decoder_close (decoder);
 }
 
 // Append [ path ... ] and next.
@@ -154,7 +151,8 @@ static void s_write_nodes (const dtkv_view_t *view, const dtkv_request_t *reques
                      .items_max = (uint32_t) request->items_max,
                      .bytes_max = request->bytes_max};
     page.paths = dt_zalloc (2 * (size_t) page.items_max, sizeof *page.paths);
-    const dtkv_temporary_t *owned = dtkv_temporaries_of (&view->tree->temporaries, request->number);
+    const dtkv_temporary_t *owned =
+        dtkv_temporaries_of (&view->tree->temporaries, request->session.id);
     for (; owned; owned = dtkv_temporaries_next (&view->tree->temporaries, owned)) {
         s_add (&page, owned->node, request->after);
         raft_pacer_charge (view->tree->pacer, dtkv_cost_of_item (page.path.bytes));
@@ -178,9 +176,10 @@ static void s_write_nodes (const dtkv_view_t *view, const dtkv_request_t *reques
     dt_buffer_deinit (&page.path);
 }
 
-int dtkv_session_nodes (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+static int dtkv_session_nodes (const dtkv_view_t *view, const dtkv_request_t *request,
+                               dt_buffer_t *reply)
 {
-    if (!dtkv_sessions_find (view->sessions, request->number, view->now_ms)) {
+    if (!dtkv_sessions_find (view->sessions, request->session.id, view->now_ms)) {
         msgpack_write_nil (reply);
         return DTKV_SESSION_UNKNOWN;
     }
@@ -189,19 +188,15 @@ int dtkv_session_nodes (const dtkv_view_t *view, const dtkv_request_t *request, 
     return DTKV_SUCCESS;
 }
 
-int dtkv_decode_session_get (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return dtkv_decode_session_nodes (request, decoder);
-}
-
 // Whose session it is may ask about it, and who operates the cluster about all.
-int dtkv_session_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+static int dtkv_session_get (const dtkv_view_t *view, const dtkv_request_t *request,
+                             dt_buffer_t *reply)
 {
     const dtkv_permit_t *permit = view->permit;
     bool all =
         !permit || dtkv_access_may (permit->access, permit->who, PROTOCOL_RIGHT_OPERATE, NULL, 0);
     const dtkv_session_t *session = dtkv_session_or_shared_for (
-        view->sessions, request->number, view->now_ms, all ? NULL : permit->who);
+        view->sessions, request->session.id, view->now_ms, all ? NULL : permit->who);
     if (!session) {
         msgpack_write_nil (reply);
         return DTKV_SESSION_UNKNOWN;
@@ -212,3 +207,7 @@ int dtkv_session_get (const dtkv_view_t *view, const dtkv_request_t *request, dt
                    reply);
     return DTKV_SUCCESS;
 }
+
+DTKV_READ (session_list, 0, s_decode_list);
+DTKV_READ (session_nodes, 1, s_decode_nodes);
+DTKV_READ (session_get, 1, s_decode_nodes);

@@ -7,8 +7,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
@@ -151,14 +150,11 @@ static uint64_t s_read_token (dtkv_decoder_t *decoder)
     return token;
 }
 
-int dtkv_decode_subtree_move (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_move (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 4);
-    dtkv_decoder_path (decoder, &request->path);
-    request->target = s_read_group (decoder);
-    request->holder = s_read_group (decoder);
-    request->number = s_read_token (decoder);
-    return dtkv_decoder_close (decoder);
+    request->subtree.target = s_read_group (decoder);
+    request->subtree.holder = s_read_group (decoder);
+    request->subtree.token = s_read_token (decoder);
 }
 
 // Replace the record of a departure that has ended.
@@ -177,16 +173,17 @@ static dtkv_departure_t *s_begin (dtkv_migration_t *migration, uint64_t token, u
 int dtkv_subtree_move (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_migration_t *migration = &self->tree->migration;
-    if (migration->departure.token == request->number) {
+    if (migration->departure.token == request->subtree.token) {
         return dtkv_reply_nil (self, DTKV_SUCCESS);
     }
-    const dtkv_subtree_groups_t groups = {migration->group_id, request->target, request->holder};
+    const dtkv_subtree_groups_t groups = {migration->group_id, request->subtree.target,
+                                          request->subtree.holder};
     const int code = s_may_leave (self->tree, &request->path, &groups, self->why);
     if (code == 0) {
         dtkv_departure_t *departure =
-            s_begin (migration, request->number, PROTOCOL_SUBTREE_COPYING);
-        departure->target = request->target;
-        departure->holder = request->holder;
+            s_begin (migration, request->subtree.token, PROTOCOL_SUBTREE_COPYING);
+        departure->target = request->subtree.target;
+        departure->holder = request->subtree.holder;
         dt_buffer_append (&departure->path, request->path.data, request->path.bytes);
         dt_assert (departure->path.bytes > 0);
         dt_assert (departure->target != 0 && departure->target != migration->group_id);
@@ -194,11 +191,9 @@ int dtkv_subtree_move (dtkv_context_t *self, const dtkv_request_t *request)
     return dtkv_reply_nil (self, code);
 }
 
-int dtkv_decode_subtree_cancel (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_cancel (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    request->number = s_read_token (decoder);
-    return dtkv_decoder_close (decoder);
+    request->subtree.token = s_read_token (decoder);
 }
 
 int dtkv_subtree_cancel (dtkv_context_t *self, const dtkv_request_t *request)
@@ -206,12 +201,13 @@ int dtkv_subtree_cancel (dtkv_context_t *self, const dtkv_request_t *request)
     dtkv_migration_t *migration = &self->tree->migration;
     dtkv_departure_t *departure = &migration->departure;
     int code = DTKV_SUCCESS;
-    if (departure->token != request->number && protocol_subtree_is_running (departure->phase)) {
+    if (departure->token != request->subtree.token &&
+        protocol_subtree_is_running (departure->phase)) {
         code = dtkv_migration_refuse (self->why, DTKV_CHANGE_BUSY,
                                       "the group is running a different move");
-    } else if (departure->token != request->number) {
+    } else if (departure->token != request->subtree.token) {
         // The request that begins this move may still be on its way.
-        s_begin (migration, request->number, PROTOCOL_SUBTREE_CANCELLED);
+        s_begin (migration, request->subtree.token, PROTOCOL_SUBTREE_CANCELLED);
     } else if (dtkv_departure_is_copying (departure)) {
         dtkv_departure_end (departure, PROTOCOL_SUBTREE_CANCELLED, (msgpack_slice_t){0});
     } else if (departure->switch_index != 0 && !dt_planted (DT_PLANTED_SUBTREE_CANCELLED_LATE)) {
@@ -222,10 +218,9 @@ int dtkv_subtree_cancel (dtkv_context_t *self, const dtkv_request_t *request)
     return dtkv_reply_nil (self, code);
 }
 
-int dtkv_decode_subtree_status (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_status (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     msgpack_cursor_t *cursor = &decoder->cursor;
-    dtkv_decoder_open (decoder, 0);
     request->item_count = dtkv_decoder_more (decoder) ? msgpack_cursor_array (cursor) : 0;
     request->items = *cursor;
     if (request->item_count > PROTOCOL_SUBTREE_SESSIONS_MAX) {
@@ -238,7 +233,6 @@ int dtkv_decode_subtree_status (dtkv_request_t *request, dtkv_decoder_t *decoder
         msgpack_cursor_uint (cursor);
         msgpack_cursor_uint (cursor);
     }
-    return dtkv_decoder_close (decoder);
 }
 
 // A session counts as ended only once the group has removed it. Its deadline alone does not decide
@@ -315,19 +309,16 @@ int dtkv_subtree_status (const dtkv_view_t *view, const dtkv_request_t *request,
     return DTKV_SUCCESS;
 }
 
-// The path goes into `to`, because the request must not be redirected by the target's mount point.
-int dtkv_decode_subtree_check (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_check (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     msgpack_slice_t path;
-    dtkv_decoder_open (decoder, 4);
     if (dtkv_decoder_bytes (decoder, DTKV_INVALID_KEY, &path)) {
-        dtkv_decoder_refuse (
-            decoder, dtkv_path_parse (&request->to, path.data, path.bytes, decoder->limits));
+        dtkv_decoder_refuse (decoder, dtkv_path_parse (&request->subtree.checked, path.data,
+                                                       path.bytes, decoder->limits));
     }
-    request->number = s_read_group (decoder);
-    request->target = s_read_group (decoder);
-    request->holder = s_read_group (decoder);
-    return dtkv_decoder_close (decoder);
+    request->subtree.source = s_read_group (decoder);
+    request->subtree.target = s_read_group (decoder);
+    request->subtree.holder = s_read_group (decoder);
 }
 
 // A guest session has an id of the client-chosen kind, but need not stand for such a session.
@@ -385,9 +376,9 @@ static void s_find_free (const dtkv_tree_t *tree, const dtkv_path_t *path,
 int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_tree_t *tree = view->tree;
-    const dtkv_path_t *path = &request->to;
-    const dtkv_subtree_groups_t groups = {(uint32_t) request->number, request->target,
-                                          request->holder};
+    const dtkv_path_t *path = &request->subtree.checked;
+    const dtkv_subtree_groups_t groups = {request->subtree.source, request->subtree.target,
+                                          request->subtree.holder};
     const bool is_source = tree->migration.group_id == groups.source;
     const dtkv_mount_t *mount = dtkv_mounts_above (&tree->mounts, path->data, path->bytes);
     if (is_source && mount) {
@@ -420,3 +411,8 @@ int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, 
     protocol_subtree_check_write (&check, reply);
     return DTKV_SUCCESS;
 }
+
+DTKV_WRITE (subtree_move, 4, s_decode_move);
+DTKV_WRITE (subtree_cancel, 1, s_decode_cancel);
+DTKV_READ (subtree_status, 0, s_decode_status);
+DTKV_READ (subtree_check, 4, s_decode_check);

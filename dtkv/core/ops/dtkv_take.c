@@ -5,7 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_consumer.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/topic/dtkv_queues.h"
 
 static dtkv_queue_context_t s_context (const dtkv_context_t *self, const dtkv_found_queue_t *found)
@@ -24,18 +24,15 @@ static uint64_t s_decode_lease (dtkv_decoder_t *decoder)
     return lease_ms;
 }
 
-int dtkv_decode_take (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_take (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->items_max = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TAKE_MAX);
-    if (request->items_max == 0) {
+    request->queue.count = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TAKE_MAX);
+    if (request->queue.count == 0) {
         msgpack_cursor_fail (&decoder->cursor);
     }
-    request->wait_ms = dtkv_decoder_optional (decoder, UINT64_MAX);
-    request->lease_ms = s_decode_lease (decoder);
-    request->queue_id = dtkv_decoder_optional (decoder, UINT64_MAX);
-    return dtkv_decoder_close (decoder);
+    request->queue.wait_ms = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->queue.lease_ms = s_decode_lease (decoder);
+    request->queue.id = dtkv_decoder_optional (decoder, UINT64_MAX);
 }
 
 static int s_let_wait (dtkv_context_t *self, dtkv_queue_t *queue, const dtkv_take_t *take)
@@ -58,7 +55,7 @@ int dtkv_take (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_found_queue_t found;
     int code = dtkv_consumer_find_queue (self->tree, request, self->why, &found);
-    if (code == DTKV_NOT_FOUND && found.topic && request->queue_id == 0) {
+    if (code == DTKV_NOT_FOUND && found.topic && request->queue.id == 0) {
         code = dtkv_consumer_add_queue (self, &request->path, &found);
     }
     if (code) {
@@ -66,11 +63,11 @@ int dtkv_take (dtkv_context_t *self, const dtkv_request_t *request)
     }
     dtkv_queue_t *queue = dtkv_consumer_open_queue (self, &found);
     const dtkv_queue_context_t context = s_context (self, &found);
-    const uint64_t lease_ms =
-        request->lease_ms ? request->lease_ms : queue->settings[PROTOCOL_QUEUE_LEASE_MS];
-    const uint64_t wait_ms = request->wait_ms < lease_ms ? request->wait_ms : lease_ms;
+    const uint64_t lease_ms = request->queue.lease_ms ? request->queue.lease_ms
+                                                      : queue->settings[PROTOCOL_QUEUE_LEASE_MS];
+    const uint64_t wait_ms = request->queue.wait_ms < lease_ms ? request->queue.wait_ms : lease_ms;
     const dtkv_take_t take = {self->change.index, self->session, self->now_ms + wait_ms,
-                              (uint32_t) request->items_max, (uint32_t) lease_ms};
+                              (uint32_t) request->queue.count, (uint32_t) lease_ms};
     const uint32_t count = dtkv_queue_hand_out (queue, &take, &context);
     code = count == 0 && wait_ms > 0 ? s_let_wait (self, queue, &take) : 0;
     if (code) {
@@ -101,18 +98,15 @@ static dtkv_job_t *s_first_held (const dtkv_context_t *self, const dtkv_queue_t 
     return job && s_is_current (self, job) ? job : NULL;
 }
 
-static void s_decode_token (dtkv_request_t *request, dtkv_decoder_t *decoder, uint32_t required)
+static void s_decode_token (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, required);
-    dtkv_decoder_path (decoder, &request->path);
-    request->token = msgpack_cursor_uint (&decoder->cursor);
+    request->queue.token = msgpack_cursor_uint (&decoder->cursor);
 }
 
-int dtkv_decode_take_extend (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_extend (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    s_decode_token (request, decoder, 2);
-    request->lease_ms = s_decode_lease (decoder);
-    return dtkv_decoder_close (decoder);
+    s_decode_token (request, decoder);
+    request->queue.lease_ms = s_decode_lease (decoder);
 }
 
 int dtkv_take_extend (dtkv_context_t *self, const dtkv_request_t *request)
@@ -124,10 +118,11 @@ int dtkv_take_extend (dtkv_context_t *self, const dtkv_request_t *request)
     }
     dtkv_queue_t *queue = dtkv_consumer_open_queue (self, &found);
     uint64_t count = 0;
-    for (dtkv_job_t *job = s_first_held (self, queue, request->token); job;
-         job = dtkv_queue_next_held (queue, job, request->token), count++) {
+    for (dtkv_job_t *job = s_first_held (self, queue, request->queue.token); job;
+         job = dtkv_queue_next_held (queue, job, request->queue.token), count++) {
         dtkv_jobs_edit (&queue->jobs, job);
-        job->due_ms = self->now_ms + (request->lease_ms ? request->lease_ms : job->lease_ms);
+        job->due_ms =
+            self->now_ms + (request->queue.lease_ms ? request->queue.lease_ms : job->lease_ms);
         dtkv_jobs_keep (&queue->jobs, job);
         dtkv_queue_note_due (queue, job->due_ms);
     }
@@ -136,12 +131,6 @@ int dtkv_take_extend (dtkv_context_t *self, const dtkv_request_t *request)
     }
     msgpack_write_uint (self->body, count);
     return DTKV_SUCCESS;
-}
-
-int dtkv_decode_take_end (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    s_decode_token (request, decoder, 2);
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_take_end (dtkv_context_t *self, const dtkv_request_t *request)
@@ -154,43 +143,42 @@ int dtkv_take_end (dtkv_context_t *self, const dtkv_request_t *request)
     dtkv_queue_t *queue = dtkv_consumer_open_queue (self, &found);
     const dtkv_queue_context_t context = s_context (self, &found);
     uint64_t count = 0;
-    for (dtkv_job_t *job = s_first_held (self, queue, request->token); job;
-         job = dtkv_queue_next_held (queue, job, request->token), count++) {
+    for (dtkv_job_t *job = s_first_held (self, queue, request->queue.token); job;
+         job = dtkv_queue_next_held (queue, job, request->queue.token), count++) {
         const dtkv_settlement_t release = {
             .offset = job->offset, .count = 1, .action = PROTOCOL_SETTLE_RELEASE};
         dtkv_queue_settle (queue, &release, &context);
     }
-    dtkv_queue_end_takes (queue, &(dtkv_take_t){.token = request->token}, context.outbox);
+    dtkv_queue_end_takes (queue, &(dtkv_take_t){.token = request->queue.token}, context.outbox);
     msgpack_write_uint (self->body, count);
     return DTKV_SUCCESS;
 }
 
-// In the request, wait_ms is the delay, and the value is the reason.
-int dtkv_decode_settle (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_settle (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     msgpack_cursor_t *cursor = &decoder->cursor;
-    s_decode_token (request, decoder, 4);
-    const uint64_t action = request->mode =
-        msgpack_cursor_uint_max (cursor, PROTOCOL_SETTLE_RELEASE);
-    request->number = msgpack_cursor_uint_max (cursor, INT64_MAX);
-    request->items_max =
+    s_decode_token (request, decoder);
+    const uint64_t action = request->queue.action =
+        (uint32_t) msgpack_cursor_uint_max (cursor, PROTOCOL_SETTLE_RELEASE);
+    request->queue.offset = msgpack_cursor_uint_max (cursor, INT64_MAX);
+    request->queue.count =
         dtkv_decoder_more (decoder) ? msgpack_cursor_uint_max (cursor, PROTOCOL_TAKE_MAX) : 1;
-    if (request->items_max == 0) {
+    if (request->queue.count == 0) {
         msgpack_cursor_fail (cursor);
     }
-    request->wait_ms = UINT64_MAX;
+    request->queue.delay_ms = UINT64_MAX;
     if (dtkv_decoder_more (decoder)) {
         const bool retries = action == PROTOCOL_SETTLE_FAIL || action == PROTOCOL_SETTLE_RELEASE;
-        request->wait_ms = msgpack_cursor_uint_max (cursor, retries ? PROTOCOL_QUEUE_MS_MAX : 0);
+        request->queue.delay_ms =
+            msgpack_cursor_uint_max (cursor, retries ? PROTOCOL_QUEUE_MS_MAX : 0);
     }
     if (dtkv_decoder_more (decoder)) {
         const bool fails = action == PROTOCOL_SETTLE_FAIL || action == PROTOCOL_SETTLE_REJECT;
-        request->value = msgpack_cursor_bytes (cursor);
-        if (request->value.bytes > (fails ? PROTOCOL_REASON_BYTES_MAX : 0)) {
+        request->value = request->queue.reason = msgpack_cursor_bytes (cursor);
+        if (request->queue.reason.bytes > (fails ? PROTOCOL_REASON_BYTES_MAX : 0)) {
             msgpack_cursor_fail (cursor);
         }
     }
-    return dtkv_decoder_close (decoder);
 }
 
 // Why a token cannot settle an offset, or NULL. `job` is the first one from that offset on.
@@ -219,13 +207,14 @@ int dtkv_settle (dtkv_context_t *self, const dtkv_request_t *request)
     if (code) {
         return dtkv_reply_nil (self, code);
     }
-    const dtkv_settlement_t settlement = {request->number, request->items_max, request->wait_ms,
-                                          request->value, (protocol_settle_t) request->mode};
+    const dtkv_settlement_t settlement = {request->queue.offset, request->queue.count,
+                                          request->queue.delay_ms, request->queue.reason,
+                                          (protocol_settle_t) request->queue.action};
     dtkv_job_t *job = dtkv_jobs_from (&found.queue->jobs, settlement.offset);
     uint64_t dead = 0;
     for (uint64_t offset = settlement.offset; offset < settlement.offset + settlement.count;
          offset++) {
-        const char *objection = s_objection (self, job, offset, request->token);
+        const char *objection = s_objection (self, job, offset, request->queue.token);
         if (objection) {
             return dtkv_reply_nil (
                 self,
@@ -242,3 +231,14 @@ int dtkv_settle (dtkv_context_t *self, const dtkv_request_t *request)
     msgpack_write_uint (self->body, dead);
     return DTKV_SUCCESS;
 }
+
+static uint64_t s_estimate_settle (const dtkv_context_t *context, const dtkv_request_t *request)
+{
+    (void) context;
+    return request->queue.count * DTKV_ESTIMATE_LISTED_NS;
+}
+
+DTKV_WRITE (take, 2, s_decode_take, .traits = DTKV_OPEN_ENDED | DTKV_READS_PARENT);
+DTKV_WRITE (take_extend, 2, s_decode_extend, .traits = DTKV_OPEN_ENDED);
+DTKV_WRITE (take_end, 2, s_decode_token, .traits = DTKV_OPEN_ENDED);
+DTKV_WRITE (settle, 4, s_decode_settle, .traits = DTKV_OPEN_ENDED, .estimate = s_estimate_settle);

@@ -11,26 +11,22 @@
 #include "dtkv/core/topic/dtkv_message.h"
 #include "dtkv/core/topic/dtkv_timer.h"
 
-// In the request, wait_ms is the delay, and the number is the time at which it starts.
-int dtkv_decode_timer_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     msgpack_cursor_t *cursor = &decoder->cursor;
-    dtkv_decoder_open (decoder, 4);
-    dtkv_decoder_path (decoder, &request->path);
     if (!msgpack_cursor_take_nil (cursor)) {
-        request->name = msgpack_cursor_bytes (cursor);
+        request->publish.name = msgpack_cursor_bytes (cursor);
     }
-    request->value_nil = msgpack_cursor_take_nil (cursor);
-    if (!request->value_nil && !dtkv_publish_decode_messages (request, decoder)) {
-        return DTKV_BATCH_TOO_LARGE;
+    const bool has_messages = !msgpack_cursor_take_nil (cursor);
+    if (has_messages && !dtkv_publish_decode_messages (request, decoder)) {
+        return;
     }
-    if (request->value_nil ? !request->name.data : request->items_max == 0) {
+    if (has_messages ? request->publish.count == 0 : !request->publish.name.data) {
         msgpack_cursor_fail (cursor);
     }
-    request->wait_ms = msgpack_cursor_uint (cursor);
-    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
-    request->mode = dtkv_decoder_optional (decoder, PROTOCOL_TOPIC_CREATE_OR_KEEP);
-    return dtkv_decoder_close (decoder);
+    request->publish.delay_ms = msgpack_cursor_uint (cursor);
+    request->publish.time_ms = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->publish.mode = dtkv_decoder_optional (decoder, PROTOCOL_TOPIC_CREATE_OR_KEEP);
 }
 
 static int s_refuse_missing (dt_buffer_t *why)
@@ -44,17 +40,18 @@ static int s_lifetime (dtkv_context_t *self, const dtkv_request_t *request,
 {
     const uint64_t wall_ms = self->change.wall_ms;
     uint64_t due_ms;
-    if (__builtin_add_overflow (request->number ? request->number : wall_ms, request->wait_ms,
-                                &due_ms) ||
+    if (__builtin_add_overflow (request->publish.time_ms ? request->publish.time_ms : wall_ms,
+                                request->publish.delay_ms, &due_ms) ||
         due_ms > wall_ms + DTKV_TTL_MS_MAX) {
         return dtkv_topic_refuse (self->why, DTKV_INVALID_TTL,
                                   "a timer must be due within 100 years");
     }
     lifetime->ttl_ms = due_ms > wall_ms ? due_ms - wall_ms : 1;
     const bool is_wall =
-        request->number != 0 && self->has_wall_timers && due_ms < DTKV_DEADLINE_WALL;
+        request->publish.time_ms != 0 && self->has_wall_timers && due_ms < DTKV_DEADLINE_WALL;
     lifetime->deadline_ms = is_wall ? DTKV_DEADLINE_WALL + due_ms : self->now_ms + lifetime->ttl_ms;
-    self->fallbacks |= request->number != 0 && !self->has_wall_timers ? DTKV_FALLBACK_DELAY : 0;
+    self->fallbacks |=
+        request->publish.time_ms != 0 && !self->has_wall_timers ? DTKV_FALLBACK_DELAY : 0;
     return 0;
 }
 
@@ -62,8 +59,8 @@ static void s_pack (const dtkv_request_t *request, dt_buffer_t *value)
 {
     dt_buffer_t scratch = {0};
     msgpack_cursor_t cursor = request->items;
-    msgpack_write_array (value, (uint32_t) request->items_max);
-    for (uint64_t i = 0; i < request->items_max; i++) {
+    msgpack_write_array (value, (uint32_t) request->publish.count);
+    for (uint64_t i = 0; i < request->publish.count; i++) {
         const dtkv_message_t message = dtkv_message_read (&cursor);
         const msgpack_slice_t stored = dtkv_message_stored (&message, &scratch);
         dt_buffer_append (value, stored.data, stored.bytes);
@@ -97,20 +94,21 @@ static int s_store (dtkv_context_t *self, dtkv_member_t *timer, const dtkv_reque
 static int s_set (dtkv_context_t *self, dtkv_member_t *timer, const dtkv_request_t *request)
 {
     const bool exists = timer->node != NULL;
-    if (!exists && (request->value_nil || request->mode == PROTOCOL_TOPIC_CHANGE)) {
+    if (!exists &&
+        (request->publish.count == 0 || request->publish.mode == PROTOCOL_TOPIC_CHANGE)) {
         return s_refuse_missing (self->why);
     }
-    if (exists && request->mode == PROTOCOL_TOPIC_CREATE) {
+    if (exists && request->publish.mode == PROTOCOL_TOPIC_CREATE) {
         return dtkv_topic_refuse (self->why, DTKV_IS_TOPIC, "the timer already exists");
     }
-    if (exists && request->mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
+    if (exists && request->publish.mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
         return DTKV_SUCCESS_OVERWRITE;
     }
     dtkv_lifetime_t lifetime = {0};
-    int code = request->name.data ? dtkv_member_judge_name (timer, self->why) : 0;
+    int code = request->publish.name.data ? dtkv_member_judge_name (timer, self->why) : 0;
     code = code ? code : s_lifetime (self, request, &lifetime);
     code = code ? code : dtkv_publish_judge (self, timer->topic, request);
-    if (code == 0 && request->value_nil) {
+    if (code == 0 && request->publish.count == 0) {
         dtkv_tree_renew (self->tree, &self->change, timer->node, &timer->path, &lifetime);
     } else if (code == 0) {
         code = s_store (self, timer, request, &lifetime);
@@ -126,26 +124,21 @@ int dtkv_timer_set (dtkv_context_t *self, const dtkv_request_t *request)
     dtkv_member_t timer = {0};
     int code;
     do { // A timer that was restored from another group may have the name that is made up here.
-        if (!request->name.data) {
+        if (!request->publish.name.data) {
             const int bytes = snprintf (name, sizeof name, "@%" PRIu64 "-%06" PRIu32,
                                         self->change.index, self->unnamed_timers++);
-            named.name = (msgpack_slice_t){(const uint8_t *) name, (size_t) bytes};
+            named.publish.name = (msgpack_slice_t){(const uint8_t *) name, (size_t) bytes};
         }
         dtkv_member_deinit (&timer);
         code = dtkv_member_find (&timer, self->tree, &named, PROTOCOL_TOPIC_TIMERS, self->why);
-    } while (!request->name.data && timer.node);
+    } while (!request->publish.name.data && timer.node);
     code = code ? code : s_set (self, &timer, request);
     dtkv_member_deinit (&timer);
     if (code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE) {
         return dtkv_reply_nil (self, code);
     }
-    msgpack_write_bin (self->body, named.name.data, (uint32_t) named.name.bytes);
+    msgpack_write_bin (self->body, named.publish.name.data, (uint32_t) named.publish.name.bytes);
     return code;
-}
-
-int dtkv_decode_timer_cancel (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return dtkv_member_decode (request, decoder);
 }
 
 int dtkv_timer_cancel (dtkv_context_t *self, const dtkv_request_t *request)
@@ -179,11 +172,6 @@ static void s_describe (const dtkv_view_t *view, const dtkv_node_t *node, dt_buf
     }
 }
 
-int dtkv_decode_timer_get (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return dtkv_member_decode (request, decoder);
-}
-
 int dtkv_timer_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     dtkv_member_t timer;
@@ -201,12 +189,28 @@ int dtkv_timer_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_b
     return DTKV_SUCCESS;
 }
 
-int dtkv_decode_timer_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    return dtkv_member_decode_list (request, decoder);
-}
-
 int dtkv_timer_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     return dtkv_member_list (view, request, PROTOCOL_TOPIC_TIMERS, s_describe, reply);
 }
+
+static void s_weigh (dtkv_work_t *work, msgpack_cursor_t arguments)
+{
+    msgpack_cursor_skip (&arguments, DTKV_INNER_DEPTH);
+    if (!msgpack_cursor_take_nil (&arguments)) {
+        work->items += msgpack_cursor_array (&arguments) / DTKV_WEIGHT_MESSAGES_PER_ITEM;
+    }
+}
+
+// The reply has no part for each message. A later operation may read the timer's key.
+static void s_size_reply (const dtkv_request_t *request, dtkv_reply_size_t *size)
+{
+    *size = (dtkv_reply_size_t){request->publish.name.bytes, request->publish.bytes, false};
+}
+
+DTKV_WRITE (timer_set, 4, s_decode_set, .traits = DTKV_PUBLISHES, .members = PROTOCOL_TOPIC_TIMERS,
+            .too_long = DTKV_MESSAGE_TOO_LONG, .weigh = s_weigh, .estimate = dtkv_publish_estimate,
+            .size_reply = s_size_reply);
+DTKV_WRITE (timer_cancel, 2, dtkv_member_decode, .members = PROTOCOL_TOPIC_TIMERS);
+DTKV_READ (timer_get, 2, dtkv_member_decode);
+DTKV_READ (timer_list, 1, dtkv_member_decode_list);

@@ -2,7 +2,7 @@
 
 #include "dtkv/core/ops/dtkv_topic_admin.h"
 
-#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 
 const char *dtkv_topic_read_settings (msgpack_cursor_t *cursor,
                                       uint64_t settings[static PROTOCOL_TOPIC_SETTINGS])
@@ -29,16 +29,13 @@ const char *dtkv_topic_read_settings (msgpack_cursor_t *cursor,
 }
 
 // The ranges are checked when the request is applied, where the refusal can name the setting.
-int dtkv_decode_topic_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
-    dtkv_decoder_open (decoder, 3);
-    dtkv_decoder_path (decoder, &request->path);
-    request->mode = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TOPIC_CREATE_OR_KEEP);
-    request->items = decoder->cursor;
+    request->topic.mode = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TOPIC_CREATE_OR_KEEP);
+    request->topic.settings = decoder->cursor;
     (void) dtkv_topic_read_settings (&decoder->cursor, settings);
     request->flags = dtkv_decoder_flags (decoder);
-    return dtkv_decoder_close (decoder);
 }
 
 // A mount leaves an empty directory in its target, which is where a partition belongs.
@@ -137,17 +134,17 @@ int dtkv_topic_set (dtkv_context_t *self, const dtkv_request_t *request)
     if (topic) {
         memcpy (settings, topic->settings, sizeof settings);
     }
-    msgpack_cursor_t cursor = request->items;
+    msgpack_cursor_t cursor = request->topic.settings;
     const char *wrong = dtkv_topic_read_settings (&cursor, settings);
     if (wrong) {
         return dtkv_reply_nil (self, dtkv_topic_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
                                                         "%s, or 0 for no limit", wrong));
     }
-    if (topic && request->mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
+    if (topic && request->topic.mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
         return dtkv_reply_nil (self, DTKV_SUCCESS_OVERWRITE);
     }
-    const bool creates = request->mode == PROTOCOL_TOPIC_CREATE ||
-                         (request->mode != PROTOCOL_TOPIC_CHANGE && !topic);
+    const bool creates = request->topic.mode == PROTOCOL_TOPIC_CREATE ||
+                         (request->topic.mode != PROTOCOL_TOPIC_CHANGE && !topic);
     int code = creates ? dtkv_topic_create (self, request) : 0;
     code = code ? code : dtkv_topic_lookup (self->tree, path, 0, self->why, &topic);
     if (code) {
@@ -163,43 +160,39 @@ int dtkv_topic_set (dtkv_context_t *self, const dtkv_request_t *request)
     return dtkv_reply_nil (self, creates ? DTKV_SUCCESS : DTKV_SUCCESS_OVERWRITE);
 }
 
-int dtkv_decode_topic_trim (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_trim (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
-    request->topic_id = dtkv_decoder_optional (decoder, UINT64_MAX);
-    return dtkv_decoder_close (decoder);
+    request->topic.offset = msgpack_cursor_uint (&decoder->cursor);
+    request->topic.id = dtkv_decoder_optional (decoder, UINT64_MAX);
 }
 
 int dtkv_topic_trim (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_topics_t *topics = self->tree->topics;
     const dtkv_topic_t *topic;
-    int code = dtkv_topic_lookup (self->tree, &request->path, request->topic_id, self->why, &topic);
-    code = code ? code : dtkv_topic_judge_offset (topic, request->number, self->why);
+    int code = dtkv_topic_lookup (self->tree, &request->path, request->topic.id, self->why, &topic);
+    code = code ? code : dtkv_topic_judge_offset (topic, request->topic.offset, self->why);
     if (code) {
         return dtkv_reply_nil (self, code);
     }
-    msgpack_write_uint (self->body,
-                        request->number > topic->first ? request->number - topic->first : 0);
-    dtkv_topic_delete_before (dtkv_topics_open (topics, topic), request->number, topics->outbox);
+    msgpack_write_uint (self->body, request->topic.offset > topic->first
+                                        ? request->topic.offset - topic->first
+                                        : 0);
+    dtkv_topic_delete_before (dtkv_topics_open (topics, topic), request->topic.offset,
+                              topics->outbox);
     return DTKV_SUCCESS;
 }
 
-int dtkv_decode_topic_remove (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_remove (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    dtkv_decoder_path (decoder, &request->path);
-    request->topic_id = dtkv_decoder_optional (decoder, UINT64_MAX);
-    return dtkv_decoder_close (decoder);
+    request->topic.id = dtkv_decoder_optional (decoder, UINT64_MAX);
 }
 
 int dtkv_topic_remove (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const dtkv_path_t *path = &request->path;
     const dtkv_topic_t *topic;
-    const int code = dtkv_topic_lookup (self->tree, path, request->topic_id, self->why, &topic);
+    const int code = dtkv_topic_lookup (self->tree, path, request->topic.id, self->why, &topic);
     const bool is_unfinished = code == DTKV_NOT_TOPIC && topic;
     if (code && !is_unfinished) {
         return dtkv_reply_nil (self, code);
@@ -208,3 +201,15 @@ int dtkv_topic_remove (dtkv_context_t *self, const dtkv_request_t *request)
     s_remove (self, topic, path);
     return dtkv_reply_nil (self, DTKV_SUCCESS);
 }
+
+static const char *s_name_setting (uint32_t position)
+{
+    static const char *const names[PROTOCOL_TOPIC_SETTINGS] = {
+        "keep-ms", "max-bytes", "max-messages", "until-consumed", "refuse-when-full"};
+    return position < PROTOCOL_TOPIC_SETTINGS ? names[position] : NULL;
+}
+
+DTKV_WRITE (topic_set, 3, s_decode_set, .traits = DTKV_MAKES_PARENTS,
+            .name_setting = s_name_setting);
+DTKV_WRITE (topic_trim, 2, s_decode_trim);
+DTKV_WRITE (topic_remove, 1, s_decode_remove, .traits = DTKV_OPEN_ENDED | DTKV_UPROOTS);

@@ -15,12 +15,9 @@ int dtkv_topic_create (dtkv_context_t *self, const dtkv_request_t *request);
 // Put an empty topic in the place of one that is not open.
 void dtkv_topic_replace (dtkv_context_t *self, const dtkv_topic_t *topic, const dtkv_path_t *path);
 
-// Open the unfinished topic that has the request's path and restore id. Returns 0 or DTKV_NOT_FOUND
+// Open the unfinished topic that has this path and restore id. Returns 0 or DTKV_NOT_FOUND
 // (dtkv_topic_restore.c).
-int dtkv_topic_open_unfinished (dtkv_context_t *self, const dtkv_request_t *request,
+int dtkv_topic_open_unfinished (dtkv_context_t *self, const dtkv_path_t *path, uint64_t restore_id,
                                 dtkv_topic_t **topic);
-
-// Whether a decoded topic_fill has a job with its own copy of a message.
-bool dtkv_topic_fill_has_copies (const dtkv_request_t *request);
 
 #endif // DTKV_TOPIC_ADMIN_H

@@ -8,6 +8,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_consumer.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 #include "dtkv/core/ops/dtkv_topic_admin.h"
 #include "dtkv/core/ops/dtkv_topic_member.h"
@@ -31,13 +32,11 @@ typedef struct {
     uint32_t count;          // Of the items.
 } s_page_t;
 
-int dtkv_decode_topic_fill (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     msgpack_cursor_t *cursor = &decoder->cursor;
-    dtkv_decoder_open (decoder, 5);
-    dtkv_decoder_path (decoder, &request->path);
-    request->topic_id = msgpack_cursor_uint (cursor);
-    request->mode = msgpack_cursor_uint_max (cursor, PROTOCOL_FILL_TIMERS);
+    request->fill.restore_id = msgpack_cursor_uint (cursor);
+    request->fill.kind = msgpack_cursor_uint_max (cursor, PROTOCOL_FILL_TIMERS);
     request->items = *cursor;
     msgpack_cursor_skip (cursor, DTKV_INNER_DEPTH);
     msgpack_cursor_t items = *cursor;
@@ -45,7 +44,8 @@ int dtkv_decode_topic_fill (dtkv_request_t *request, dtkv_decoder_t *decoder)
         msgpack_cursor_fail (cursor);
     }
     msgpack_cursor_skip (cursor, DTKV_INNER_DEPTH);
-    return dtkv_decoder_close (decoder);
+    // With ADMIN in its row, its messages would be in the audit file.
+    request->rights = PROTOCOL_RIGHT_ADMIN;
 }
 
 static int s_refuse (const s_page_t *self, const char *what)
@@ -202,11 +202,12 @@ static int s_read_job (const s_page_t *self, msgpack_cursor_t *cursor, s_job_t *
     return code;
 }
 
-bool dtkv_topic_fill_has_copies (const dtkv_request_t *request)
+static bool s_has_copies (const dtkv_request_t *request)
 {
     msgpack_cursor_t items = request->items;
     msgpack_cursor_skip (&items, DTKV_INNER_DEPTH);
-    const uint32_t count = request->mode == PROTOCOL_FILL_QUEUE ? msgpack_cursor_array (&items) : 0;
+    const uint32_t count =
+        request->fill.kind == PROTOCOL_FILL_QUEUE ? msgpack_cursor_array (&items) : 0;
     for (uint32_t i = 0; i < count && items.rc == 0; i++) {
         s_open_array (&items, JOB_ELEMENTS);
         for (int j = 0; j < JOB_ELEMENTS - 1; j++) {
@@ -541,15 +542,20 @@ int dtkv_topic_fill (dtkv_context_t *self, const dtkv_request_t *request)
     s_page_t page = {self, &request->path, .fields = request->items, .items = request->items};
     msgpack_cursor_skip (&page.items, DTKV_INNER_DEPTH);
     page.count = msgpack_cursor_array (&page.items);
-    if (request->mode == PROTOCOL_FILL_NOTHING) {
+    if (request->fill.kind == PROTOCOL_FILL_NOTHING) {
         return page.count > 0 ? dtkv_reply_nil (self, s_refuse (&page, "an item"))
                               : s_tell_quotas (self, &request->path);
     }
-    int code = dtkv_topic_open_unfinished (self, request, &page.topic);
-    code = code ? code : s_fill (&page, (protocol_fill_t) request->mode);
+    int code =
+        dtkv_topic_open_unfinished (self, &request->path, request->fill.restore_id, &page.topic);
+    code = code ? code : s_fill (&page, (protocol_fill_t) request->fill.kind);
     if (code) {
         return dtkv_reply_nil (self, code);
     }
     msgpack_write_uint (self->body, page.topic->end);
     return DTKV_SUCCESS;
 }
+
+DTKV_WRITE (topic_fill, 5, s_decode,
+            .traits = DTKV_OPEN_ENDED | DTKV_PUBLISHES | DTKV_BYPASSES_TREE,
+            .adds_copies = s_has_copies);

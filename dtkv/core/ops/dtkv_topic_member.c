@@ -17,7 +17,7 @@ int dtkv_member_find (dtkv_member_t *self, const dtkv_tree_t *tree, const dtkv_r
 {
     *self = (dtkv_member_t){0};
     const int code = dtkv_topic_lookup (tree, &request->path, 0, why, &self->topic);
-    return code ? code : dtkv_member_locate (self, tree, request->name, directory, why);
+    return code ? code : dtkv_member_locate (self, tree, request->publish.name, directory, why);
 }
 
 int dtkv_member_locate (dtkv_member_t *self, const dtkv_tree_t *tree, msgpack_slice_t name,
@@ -92,21 +92,15 @@ int dtkv_member_store (dtkv_member_t *self, dtkv_context_t *context, const dt_bu
     return code;
 }
 
-int dtkv_member_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
+void dtkv_member_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->name = msgpack_cursor_bytes (&decoder->cursor);
-    return dtkv_decoder_close (decoder);
+    request->publish.name = msgpack_cursor_bytes (&decoder->cursor);
 }
 
-int dtkv_member_decode_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
+void dtkv_member_decode_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    dtkv_decoder_path (decoder, &request->path);
     request->items_max = dtkv_decoder_page (decoder, LISTED_MAX);
     dtkv_decoder_after (decoder, request);
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_member_list (const dtkv_view_t *view, const dtkv_request_t *request, const char *directory,

@@ -1,7 +1,6 @@
 // topic_get, topic_list and topic_read. The last one only plans a read (raft_topic_outbox.h).
 
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 
 enum { LISTED_BYTES_MAX = 128 * 1024 }; // A page of topics ends once it is longer.
 
@@ -78,13 +77,6 @@ static void s_describe (const dtkv_topic_t *topic, const dtkv_tree_t *tree, dt_b
     }
 }
 
-int dtkv_decode_topic_get (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    dtkv_decoder_open (decoder, 1);
-    dtkv_decoder_path (decoder, &request->path);
-    return dtkv_decoder_close (decoder);
-}
-
 int dtkv_topic_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_topic_t *topic;
@@ -95,15 +87,6 @@ int dtkv_topic_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_b
         s_describe (topic, view->tree, reply);
     }
     return code;
-}
-
-int dtkv_decode_topic_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    dtkv_decoder_open (decoder, 1);
-    dtkv_decoder_path (decoder, &request->path);
-    request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
-    dtkv_decoder_after (decoder, request);
-    return dtkv_decoder_close (decoder);
 }
 
 static size_t s_first_listed (const dtkv_topics_t *topics, const dtkv_request_t *request)
@@ -150,54 +133,53 @@ int dtkv_topic_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
     return DTKV_SUCCESS;
 }
 
-int dtkv_decode_topic_read (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_read (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 3);
-    dtkv_decoder_path (decoder, &request->path);
-    request->mode = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_START_TIME);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
+    request->reading.start = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_START_TIME);
+    request->reading.start_at = msgpack_cursor_uint (&decoder->cursor);
     request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
     request->bytes_max = dtkv_decoder_page (decoder, decoder->limits->list_bytes_max);
-    request->wait_ms = dtkv_decoder_optional (decoder, PROTOCOL_TOPIC_WAIT_MS_MAX);
-    request->topic_id = dtkv_decoder_optional (decoder, UINT64_MAX);
-    return dtkv_decoder_close (decoder);
+    request->reading.wait_ms = dtkv_decoder_optional (decoder, PROTOCOL_TOPIC_WAIT_MS_MAX);
+    request->reading.topic_id = dtkv_decoder_optional (decoder, UINT64_MAX);
 }
 
 // The lowest offset at which the read may start.
 static uint64_t s_start (const dtkv_topic_t *topic, const dtkv_request_t *request)
 {
     const uint64_t count = topic->end - topic->first;
-    const uint64_t distance = request->number < count ? request->number : count;
-    switch (request->mode) {
+    const uint64_t distance = request->reading.start_at < count ? request->reading.start_at : count;
+    switch (request->reading.start) {
     case PROTOCOL_START_OFFSET:
-        return request->number;
+        return request->reading.start_at;
     case PROTOCOL_START_FIRST:
         return topic->first + distance;
     case PROTOCOL_START_END:
         return topic->end - distance;
     default:
-        return request->number > topic->time_ms ? topic->end : topic->first;
+        return request->reading.start_at > topic->time_ms ? topic->end : topic->first;
     }
 }
 
 int dtkv_topic_read (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_topic_t *topic;
-    int code = dtkv_topic_lookup (view->tree, &request->path, request->topic_id, view->why, &topic);
+    int code = dtkv_topic_lookup (view->tree, &request->path, request->reading.topic_id, view->why,
+                                  &topic);
     if (code) {
         msgpack_write_nil (reply);
         return code;
     }
     raft_topic_plan_t plan = {
         .page = {topic->id, topic->first, topic->end, s_start (topic, request)},
-        .time_ms = request->mode == PROTOCOL_START_TIME ? request->number : 0,
+        .time_ms = request->reading.start == PROTOCOL_START_TIME ? request->reading.start_at : 0,
         .items_max = request->items_max,
         .bytes_max = request->bytes_max,
     };
     code = dtkv_topic_judge_start (topic, plan.page.offset, view->why);
     const dtkv_topic_file_t *file = dtkv_topic_find_file (topic, plan.page.offset, plan.time_ms);
     // A read that waits is run again. Only an offset still means the same message then.
-    plan.wait_ms = !file && request->mode == PROTOCOL_START_OFFSET ? request->wait_ms : 0;
+    plan.wait_ms =
+        !file && request->reading.start == PROTOCOL_START_OFFSET ? request->reading.wait_ms : 0;
     if (code || (!file && plan.wait_ms == 0)) {
         protocol_topic_page_write (&plan.page, 0, reply);
         return code;
@@ -209,3 +191,15 @@ int dtkv_topic_read (const dtkv_view_t *view, const dtkv_request_t *request, dt_
     }
     return RAFT_READ_PLANNED;
 }
+
+static uint64_t s_estimate_get (const dtkv_context_t *context, const dtkv_request_t *request)
+{
+    const dtkv_directory_t *topic =
+        dtkv_find_directory (context->tree, request->path.data, request->path.bytes);
+    return topic ? topic->children.nodes * DTKV_ESTIMATE_LISTED_NS : 0;
+}
+
+DTKV_READ (topic_get, 1, NULL, .traits = DTKV_OPEN_ENDED | DTKV_READS_TOPIC,
+           .estimate = s_estimate_get);
+DTKV_READ (topic_list, 1, dtkv_decode_page);
+DTKV_READ (topic_read, 3, s_decode_read);

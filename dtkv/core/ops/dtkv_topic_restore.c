@@ -4,21 +4,17 @@
 // restore's id is the index of its first step, after which the topic's files are named too.
 
 #include "base/dt_assert.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_topic_admin.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_fill.h"
 
-// In the request, the number is the first offset, and wait_ms the time of the newest message.
-int dtkv_decode_topic_begin (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_begin (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 4);
-    dtkv_decoder_path (decoder, &request->path);
-    request->topic_id = msgpack_cursor_uint (&decoder->cursor);
-    request->number = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_FILL_NUMBER_MAX);
-    request->wait_ms = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_FILL_NUMBER_MAX);
+    request->topic.id = msgpack_cursor_uint (&decoder->cursor);
+    request->topic.offset = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_FILL_NUMBER_MAX);
+    request->topic.time_ms = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_FILL_NUMBER_MAX);
     request->flags = PROTOCOL_FLAG_PARENTS;
-    return dtkv_decoder_close (decoder);
 }
 
 static int s_judge_begin (const dtkv_context_t *self, const dtkv_request_t *request,
@@ -33,7 +29,7 @@ static int s_judge_begin (const dtkv_context_t *self, const dtkv_request_t *requ
                                   "the path is being moved to another group; try again when the "
                                   "move has ended");
     }
-    if (old && !dtkv_topic_is_unfinished (old) && old->id != request->topic_id) {
+    if (old && !dtkv_topic_is_unfinished (old) && old->id != request->topic.id) {
         return dtkv_topic_refuse (self->why, DTKV_CAS_MISMATCH,
                                   "the path has a topic, and not the one that was to be replaced");
     }
@@ -60,17 +56,17 @@ int dtkv_topic_begin (dtkv_context_t *self, const dtkv_request_t *request)
         dtkv_topics_open (topics, dtkv_topics_find (topics, path->data, path->bytes));
     dt_assert (topic->file_index == self->change.index);
     topic->id = 0;
-    topic->first = topic->end = request->number;
-    topic->time_ms = request->wait_ms;
+    topic->first = topic->end = request->topic.offset;
+    topic->time_ms = request->topic.time_ms;
     return DTKV_SUCCESS;
 }
 
-int dtkv_topic_open_unfinished (dtkv_context_t *self, const dtkv_request_t *request,
+int dtkv_topic_open_unfinished (dtkv_context_t *self, const dtkv_path_t *path, uint64_t restore_id,
                                 dtkv_topic_t **topic)
 {
     dtkv_topics_t *topics = self->tree->topics;
-    const dtkv_topic_t *found = dtkv_topics_find (topics, request->path.data, request->path.bytes);
-    if (!found || !dtkv_topic_is_unfinished (found) || found->file_index != request->topic_id) {
+    const dtkv_topic_t *found = dtkv_topics_find (topics, path->data, path->bytes);
+    if (!found || !dtkv_topic_is_unfinished (found) || found->file_index != restore_id) {
         (void) dtkv_topic_refuse (self->why, DTKV_NOT_FOUND,
                                   "this restore has ended, its topic was removed, or another "
                                   "restore of the topic has begun");
@@ -80,35 +76,27 @@ int dtkv_topic_open_unfinished (dtkv_context_t *self, const dtkv_request_t *requ
     return 0;
 }
 
-// The source is where topic_source has it.
-int dtkv_decode_topic_finish (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_finish (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
-    dtkv_decoder_open (decoder, 4);
-    dtkv_decoder_path (decoder, &request->path);
-    request->value_nil = msgpack_cursor_take_nil (&decoder->cursor);
-    if (!request->value_nil) {
-        dtkv_decoder_path (decoder, &request->to);
-    }
-    request->topic_id = msgpack_cursor_uint (&decoder->cursor);
-    request->items = decoder->cursor;
+    request->topic.restore_id = msgpack_cursor_uint (&decoder->cursor);
+    request->topic.settings = decoder->cursor;
     if (dtkv_topic_read_settings (&decoder->cursor, settings)) {
         msgpack_cursor_fail (&decoder->cursor);
     }
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_topic_finish (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_topic_t *topic;
-    int code = dtkv_topic_open_unfinished (self, request, &topic);
+    int code = dtkv_topic_open_unfinished (self, &request->path, request->topic.restore_id, &topic);
     if (code) {
         return dtkv_reply_nil (self, code);
     }
-    msgpack_cursor_t settings = request->items;
+    msgpack_cursor_t settings = request->topic.settings;
     (void) dtkv_topic_read_settings (&settings, topic->settings);
     topic->id = self->change.index;
-    if (request->value_nil) {
+    if (!request->topic.has_source) {
         msgpack_write_uint (self->body, topic->end);
         return DTKV_SUCCESS;
     }
@@ -122,3 +110,6 @@ int dtkv_topic_finish (dtkv_context_t *self, const dtkv_request_t *request)
     dtkv_feeds_reload (self->tree, &request->path, self->change.index);
     return DTKV_SUCCESS;
 }
+
+DTKV_WRITE (topic_begin, 4, s_decode_begin, .traits = DTKV_OPEN_ENDED);
+DTKV_WRITE (topic_finish, 4, s_decode_finish);

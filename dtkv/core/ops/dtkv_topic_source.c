@@ -4,19 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_escape.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
-
-int dtkv_decode_topic_source (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->value_nil = msgpack_cursor_take_nil (&decoder->cursor);
-    if (!request->value_nil) {
-        dtkv_decoder_path (decoder, &request->to);
-    }
-    return dtkv_decoder_close (decoder);
-}
+#include "dtkv/core/ops/dtkv_definition.h"
 
 // What the limits of the other feeds leave of a disk quota.
 static uint64_t s_unclaimed (const dtkv_topics_t *topics, const dtkv_quota_t *quota,
@@ -103,7 +91,7 @@ static bool s_is_crowded (const dtkv_feeds_t *feeds, const dtkv_request_t *reque
                                 request->path.bytes) != 0) {
             ++*others;
             near[count] = feed;
-            count += dtkv_feed_overlaps (feed, &request->to);
+            count += dtkv_feed_overlaps (feed, &request->topic.source);
         }
     }
     for (size_t i = 0; i < count; i++) {
@@ -123,7 +111,7 @@ static int s_judge (const dtkv_context_t *self, const dtkv_topic_t *topic,
                     const dtkv_request_t *request)
 {
     const dtkv_tree_t *tree = self->tree;
-    const dtkv_path_t *source = &request->to;
+    const dtkv_path_t *source = &request->topic.source;
     size_t others = 0;
     if (source->bytes == 0 || *source->data == '@' || s_is_in_topic (tree, *source)) {
         return dtkv_topic_refuse (
@@ -163,9 +151,9 @@ static void s_store (dtkv_context_t *self, dtkv_directory_t *topic, const dtkv_p
     if (node) {
         dtkv_tree_remove (self->tree, &self->change, node, path);
     }
-    if (!request->value_nil) {
+    if (request->topic.has_source) {
         node = dtkv_node_new_value (dtkv_path_name (path), dtkv_path_name_bytes (path),
-                                    request->to.data, request->to.bytes);
+                                    request->topic.source.data, request->topic.source.bytes);
         node->flags |= DTKV_NODE_TOPIC;
         dtkv_tree_create (self->tree, &self->change, topic, path, node);
     }
@@ -176,7 +164,7 @@ int dtkv_topic_source (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const dtkv_topic_t *topic;
     int code = dtkv_topic_lookup (self->tree, &request->path, 0, self->why, &topic);
-    code = code || request->value_nil ? code : s_judge (self, topic, request);
+    code = code || !request->topic.has_source ? code : s_judge (self, topic, request);
     dt_buffer_t text = {0};
     dtkv_path_t path;
     dt_buffer_append (&text, request->path.data, request->path.bytes);
@@ -189,3 +177,5 @@ int dtkv_topic_source (dtkv_context_t *self, const dtkv_request_t *request)
     dt_buffer_deinit (&text);
     return code ? dtkv_reply_nil (self, code) : DTKV_SUCCESS;
 }
+
+DTKV_WRITE (topic_source, 2, NULL);

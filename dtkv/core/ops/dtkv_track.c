@@ -1,16 +1,12 @@
 // track: the group begins or stops keeping the index of the last change at or below a path.
 
-#include "dtkv/core/ops/dtkv_decoder.h"
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
 #include "transport/protocol/msgpack_writer.h"
 
-int dtkv_decode_track (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    dtkv_decoder_path (decoder, &request->path);
-    request->number = dtkv_decoder_optional (decoder, 1);
-    return dtkv_decoder_close (decoder);
+    request->stops_tracking = dtkv_decoder_optional (decoder, 1);
 }
 
 static int s_refuse (dtkv_context_t *self, int code, const char *text, int limit)
@@ -21,13 +17,12 @@ static int s_refuse (dtkv_context_t *self, int code, const char *text, int limit
 int dtkv_track (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const msgpack_slice_t path = {request->path.data, request->path.bytes};
-    const bool stops = request->number == 1;
     if (path.bytes == 0 || path.bytes > DTKV_TRACK_PATH_BYTES_MAX) {
         return s_refuse (self, DTKV_CLIENT_REQ_ERROR,
                          "the length of a tracked path in bytes must be from 1 to",
                          DTKV_TRACK_PATH_BYTES_MAX);
     }
-    if (stops) {
+    if (request->stops_tracking) {
         dtkv_tracks_remove (&self->tree->tracks, path);
         return dtkv_reply_nil (self, DTKV_SUCCESS);
     }
@@ -47,3 +42,5 @@ int dtkv_track (dtkv_context_t *self, const dtkv_request_t *request)
     msgpack_write_uint (self->body, protocol_changed_id (path.data, path.bytes));
     return DTKV_SUCCESS;
 }
+
+DTKV_WRITE (track, 1, s_decode);

@@ -13,9 +13,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/ops/dtkv_estimate.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/topic/dtkv_queues.h"
-#include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -57,6 +56,17 @@ static void s_begin_conditions (dtkv_transact_t *self, msgpack_cursor_t cursor)
     level->conditions = msgpack_cursor_array (&level->cursor);
 }
 
+static uint64_t s_estimate_condition (const dtkv_tree_t *tree, const dtkv_compare_t *condition)
+{
+    const msgpack_slice_t path = condition->path;
+    const uint64_t keys = condition->kind == DTKV_IF_ALL_COMPARE
+                              ? dtkv_count_range (dtkv_find_directory (tree, path.data, path.bytes),
+                                                  &condition->range)
+                              : 0;
+    return DTKV_ESTIMATE_ITEM_NS +
+           keys * (DTKV_ESTIMATE_COMPARED_NS + condition->value.bytes / DTKV_ESTIMATE_BYTES_PER_NS);
+}
+
 // A condition that is suspended stays the next one.
 static int s_judge_condition (dtkv_transact_t *self, dtkv_transact_level_t *level,
                               const dtkv_context_t *context)
@@ -67,7 +77,7 @@ static int s_judge_condition (dtkv_transact_t *self, dtkv_transact_level_t *leve
     self->reads_topics |= condition.kind == DTKV_IF_TOPIC_END;
     int code = 0;
     if (context->limits->transaction_ms_max > 0 && level->holds && self->looks.left == 0) {
-        code = s_afford (self, context, dtkv_estimate_condition (tree, &condition));
+        code = s_afford (self, context, s_estimate_condition (tree, &condition));
     }
     if (code == 0 && level->holds) {
         code = dtkv_compare_judge (&condition, tree, &self->looks, &level->holds);
@@ -112,17 +122,8 @@ static int s_judge_step (dtkv_transact_t *self, const dtkv_context_t *context)
 // Does this code of an operation fail the transaction?
 static bool s_failed (uint16_t operation, int code)
 {
-    switch (code) {
-    case DTKV_SUCCESS:
-    case DTKV_SUCCESS_OVERWRITE:
-        return false;
-    case DTKV_NOT_FOUND:
-        return operation != PROTOCOL_GET;
-    case DTKV_DIR_EXISTS:
-        return operation != PROTOCOL_MKDIR && operation != PROTOCOL_MKDIR_TEMP;
-    default:
-        return true;
-    }
+    return code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE &&
+           code != dtkv_definition (operation)->harmless_code;
 }
 
 // Begin the branch that applies, and its reply: [ succeeded, [ [ code, body ] ... ] ].
@@ -155,22 +156,24 @@ static int s_run_operation (dtkv_transact_t *self, dtkv_context_t *context,
 {
     dtkv_request_t request;
     const uint16_t number = item->operation;
+    const dtkv_definition_t *definition = dtkv_definition (number);
     context->is_reply_full = false;
-    self->reads_topics |= number == PROTOCOL_TOPIC_GET;
+    self->reads_topics |= (definition->traits & DTKV_READS_TOPIC) != 0;
     int code =
         dtkv_request_decode (&request, number, item->body.data, item->body.bytes, context->limits);
     if (!code && context->limits->transaction_ms_max > 0) {
-        code =
-            s_afford (self, context,
-                      dtkv_estimate_operation (context->tree, context->limits, number, &request));
+        const uint64_t more_ns = definition->estimate
+                                     ? definition->estimate (context, &request)
+                                     : (uint64_t) request.item_count * DTKV_ESTIMATE_ITEM_NS;
+        code = s_afford (self, context, DTKV_ESTIMATE_ITEM_NS + more_ns);
     }
     if (code) {
         return dtkv_reply_nil (context, code);
     }
-    code = dtkv_operation_writes (number, NULL, 0)
-               ? dtkv_run_write (context, number, &request)
-               : dtkv_run_read (&(dtkv_view_t){.tree = context->tree, .limits = context->limits},
-                                number, &request, context->body);
+    code = definition->write
+               ? definition->write (context, &request)
+               : definition->read (&(dtkv_view_t){.tree = context->tree, .limits = context->limits},
+                                   &request, context->body);
     return context->body->bytes > context->body_bytes_max ? DTKV_BATCH_TOO_LARGE : code;
 }
 
@@ -231,7 +234,7 @@ void dtkv_transact_init (dtkv_transact_t *self, const dtkv_request_t *request,
 {
     *self = (dtkv_transact_t){
         .items = request->items,
-        .nests = request->nests,
+        .nests = request->transaction.nests,
         .looks = {.allowed = limits->range_items_max},
     };
     s_begin_conditions (self, self->items);
@@ -275,12 +278,12 @@ int dtkv_transaction (dtkv_context_t *self, const dtkv_request_t *request)
     dtkv_transact_t transact;
     dtkv_transact_init (&transact, request, self->limits);
     dtkv_undo_t undo = {0};
-    if (request->writes) {
+    if (request->transaction.writes) {
         self->tree->undo = &undo;
     }
     const int code = dtkv_transact_continue (&transact, self);
     dt_assert (code != RAFT_READ_SUSPENDED);
-    if (request->writes) {
+    if (request->transaction.writes) {
         self->tree->undo = NULL;
     }
     if (code == DTKV_SUCCESS) {

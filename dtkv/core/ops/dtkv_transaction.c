@@ -2,7 +2,7 @@
 
 #include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_compare.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_level.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -67,7 +67,7 @@ typedef struct {
     unsigned nested; // how deep this one stands
 } s_scan_t;
 
-static int s_decode (const s_scan_t *self, dtkv_decoder_t *decoder, dtkv_request_t *request);
+static void s_decode (const s_scan_t *self, dtkv_decoder_t *decoder, dtkv_request_t *request);
 
 // Read a nested one exactly as it is read by itself: who judges it does that. False: it is no
 // transaction, or stands too deep; so this nests no deeper than that bound.
@@ -78,14 +78,20 @@ static bool s_scan_nested (const s_scan_t *self, const dtkv_transaction_item_t *
     dtkv_request_t request;
     msgpack_cursor_init (&decoder.cursor, item->body.data, item->body.bytes);
     self->found->nests = true;
-    return inner.nested <= DTKV_TRANSACTION_NESTED_MAX &&
-           s_decode (&inner, &decoder, &request) != DTKV_CLIENT_REQ_ERROR;
+    if (inner.nested > DTKV_TRANSACTION_NESTED_MAX) {
+        return false;
+    }
+    dtkv_decoder_open (&decoder, dtkv_definition (PROTOCOL_TRANSACTION)->required);
+    s_decode (&inner, &decoder, &request);
+    const int code = dtkv_decoder_close (&decoder);
+    self->found->unknown |= decoder.unknown;
+    return code != DTKV_CLIENT_REQ_ERROR;
 }
 
 static bool s_scan_operation (const s_scan_t *self, const dtkv_transaction_item_t *item)
 {
     s_found_t *found = self->found;
-    dtkv_request_t request = {0};
+    dtkv_request_t request;
     found->unknown |= item->unknown;
     if (item->operation == PROTOCOL_TRANSACTION) {
         return s_scan_nested (self, item);
@@ -133,34 +139,28 @@ static void s_scan_lists (const s_scan_t *self, msgpack_cursor_t *cursor, bool h
 }
 
 // [ [ condition ... ], [ [ operation, body ] ... ], [ [ operation, body ] ... ] ?, flags ? ]
-static int s_decode (const s_scan_t *self, dtkv_decoder_t *decoder, dtkv_request_t *request)
+static void s_decode (const s_scan_t *self, dtkv_decoder_t *decoder, dtkv_request_t *request)
 {
-    dtkv_decoder_open (decoder, 2);
     request->items = decoder->cursor;
     bool has_else = decoder->left > 0;
     decoder->left -= has_else;
     s_scan_lists (self, &decoder->cursor, has_else);
     request->items.end = decoder->cursor.place;
     request->flags = dtkv_decoder_flags (decoder);
-    int code = dtkv_decoder_close (decoder);
-    self->found->unknown |= decoder->unknown;
-    return code;
 }
 
-int dtkv_decode_transaction (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_transaction (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     s_found_t found = {0};
     const s_scan_t scan = {decoder->limits, &found, 0};
-    int code = s_decode (&scan, decoder, request);
-    request->writes = found.writes;
-    request->nests = found.nests;
+    s_decode (&scan, decoder, request);
+    request->transaction.writes = found.writes;
+    request->transaction.nests = found.nests;
     decoder->unknown = found.unknown;
-    if (code == 0) {
-        code = found.code                                       ? found.code
-               : found.items > decoder->limits->batch_items_max ? DTKV_BATCH_TOO_LARGE
-                                                                : 0;
+    dtkv_decoder_refuse (decoder, found.code);
+    if (found.items > decoder->limits->batch_items_max) {
+        dtkv_decoder_refuse (decoder, DTKV_BATCH_TOO_LARGE);
     }
-    return code;
 }
 
 // --- what it takes -------------------------------------------------------------------------------
@@ -248,7 +248,7 @@ uint32_t dtkv_transaction_level (const void *body, size_t bytes)
 static uint32_t s_publishes (const dtkv_transaction_item_t *item, unsigned nested)
 {
     if (item->operation != PROTOCOL_TRANSACTION || nested == DTKV_TRANSACTION_NESTED_MAX) {
-        return item->operation == PROTOCOL_PUBLISH || item->operation == PROTOCOL_TIMER_SET;
+        return dtkv_operation_has (item->operation, DTKV_PUBLISHES);
     }
     return s_highest (item->body.data, item->body.bytes, s_publishes, 1, nested + 1);
 }
@@ -264,7 +264,10 @@ void dtkv_transaction_visit (msgpack_cursor_t cursor, dtkv_condition_fn *conditi
                              dtkv_operation_fn *operation, void *context)
 {
     for (uint32_t count = msgpack_cursor_array (&cursor); count; count--) {
-        condition (context, dtkv_compare_read (&cursor).path);
+        const msgpack_slice_t path = dtkv_compare_read (&cursor).path;
+        if (condition) {
+            condition (context, path);
+        }
     }
     while (msgpack_cursor_left (&cursor) && !msgpack_cursor_take_nil (&cursor)) {
         for (uint32_t count = msgpack_cursor_array (&cursor); count; count--) {
@@ -294,3 +297,5 @@ void dtkv_transaction_visit_branch (msgpack_cursor_t cursor, bool hold,
         operation (context, item.operation, item.body);
     }
 }
+
+DTKV_WRITE (transaction, 2, s_decode_transaction);

@@ -26,7 +26,7 @@ bool dtkv_transaction_publishes (const void *body, size_t bytes);
 uint32_t dtkv_transaction_level (const void *body, size_t bytes);
 
 // Tell of every condition's path and every operation of both branches, of a body that was decoded.
-// A nested transaction is one operation, with its own body.
+// A nested transaction is one operation, with its own body. `condition` may be NULL.
 typedef void (dtkv_condition_fn) (void *context, msgpack_slice_t path);
 typedef void (dtkv_operation_fn) (void *context, uint16_t operation, msgpack_slice_t body);
 void dtkv_transaction_visit (msgpack_cursor_t cursor, dtkv_condition_fn *condition,

@@ -1,8 +1,7 @@
 // put_temp, mkdir_temp, update_ttl: nodes that end by themselves, and who may change them.
 
-#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_level.h"
-#include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -64,8 +63,8 @@ static int s_lifetime (const dtkv_context_t *self, const dtkv_request_t *request
     }
     *lifetime = (dtkv_lifetime_t){
         .owner = owned ? self->session : owner,
-        .ttl_ms = request->number,
-        .deadline_ms = s_deadline (self, request->number),
+        .ttl_ms = request->key.ttl_ms,
+        .deadline_ms = s_deadline (self, request->key.ttl_ms),
         .attached = before.attached && !owned,
     };
     return 0;
@@ -112,27 +111,21 @@ static dtkv_node_t *s_existing (const dtkv_context_t *self, const dtkv_request_t
 // The flags of something temporary: without a time to live it needs an owner.
 static void s_read_flags (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    request->flags = (uint32_t) dtkv_decoder_optional (decoder, DTKV_FLAGS_OF_TEMP);
-    if (request->flags & ~(uint32_t) DTKV_FLAGS_OF_TEMP) {
-        msgpack_cursor_fail (&decoder->cursor);
-    }
+    request->flags = dtkv_decoder_flags (decoder);
     // No old log contains this bit, because older versions refuse it when a request arrives.
     if (request->flags & PROTOCOL_FLAG_TAKE_OVER) {
         request->flags |= PROTOCOL_FLAG_OWNED;
     }
-    if (request->number == 0 && !(request->flags & PROTOCOL_FLAG_OWNED)) {
+    if (request->key.ttl_ms == 0 && !(request->flags & PROTOCOL_FLAG_OWNED)) {
         dtkv_decoder_refuse (decoder, DTKV_INVALID_TTL);
     }
 }
 
-int dtkv_decode_put_temp (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_put_temp (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 3);
-    dtkv_decoder_path (decoder, &request->path);
     dtkv_decoder_value (decoder, &request->value);
-    request->number = dtkv_decoder_ttl (decoder);
+    request->key.ttl_ms = dtkv_decoder_ttl (decoder);
     s_read_flags (request, decoder);
-    return dtkv_decoder_close (decoder);
 }
 
 // Whether put_temp is asked to leave the lifetime of a temporary key alone.
@@ -225,13 +218,10 @@ static int s_mkdir_existing (dtkv_context_t *self, const dtkv_request_t *request
     return DTKV_SUCCESS_OVERWRITE;
 }
 
-int dtkv_decode_mkdir_temp (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_mkdir_temp (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->number = dtkv_decoder_ttl (decoder);
+    request->key.ttl_ms = dtkv_decoder_ttl (decoder);
     s_read_flags (request, decoder);
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_mkdir_temp (dtkv_context_t *self, const dtkv_request_t *request)
@@ -255,12 +245,9 @@ int dtkv_mkdir_temp (dtkv_context_t *self, const dtkv_request_t *request)
     return code;
 }
 
-int dtkv_decode_update_ttl (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_update_ttl (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->number = dtkv_decoder_ttl (decoder);
-    return dtkv_decoder_close (decoder);
+    request->key.ttl_ms = dtkv_decoder_ttl (decoder);
 }
 
 int dtkv_update_ttl (dtkv_context_t *self, const dtkv_request_t *request)
@@ -277,13 +264,18 @@ int dtkv_update_ttl (dtkv_context_t *self, const dtkv_request_t *request)
         return dtkv_reply_nil (self, DTKV_NOT_OWNER);
     }
     dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
-    if (request->number == 0 && !lifetime.owner) {
+    if (request->key.ttl_ms == 0 && !lifetime.owner) {
         return dtkv_reply_nil (self, DTKV_INVALID_TTL);
     }
-    lifetime.ttl_ms = request->number;
-    lifetime.deadline_ms = s_deadline (self, request->number);
+    lifetime.ttl_ms = request->key.ttl_ms;
+    lifetime.deadline_ms = s_deadline (self, request->key.ttl_ms);
     dtkv_tree_renew (self->tree, &self->change, node, path, &lifetime);
     msgpack_write_array (self->body, 1);
     msgpack_write_uint (self->body, lifetime.ttl_ms);
     return DTKV_SUCCESS;
 }
+
+DTKV_WRITE (put_temp, 3, s_decode_put_temp, .traits = DTKV_MAKES_PARENTS | DTKV_RETURNS_KEY);
+DTKV_WRITE (mkdir_temp, 2, s_decode_mkdir_temp, .traits = DTKV_MAKES_PARENTS | DTKV_UPROOTS,
+            .harmless_code = DTKV_DIR_EXISTS);
+DTKV_WRITE (update_ttl, 2, s_decode_update_ttl);

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "dtkv/core/topic/dtkv_topics.h"
@@ -26,18 +26,15 @@ typedef struct {
     bool reports_lost;   // See MODE_LOST.
 } s_diff_t;
 
-int dtkv_decode_versions_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 2);
-    dtkv_decoder_path (decoder, &request->path);
-    request->number = msgpack_cursor_uint (&decoder->cursor);
-    request->mode = dtkv_decoder_optional (decoder, MODE_LOST + MODE_MERGE);
-    if (request->mode % MODE_LOST > (request->number > 0 ? MODE_MERGE : 0)) {
+    request->versions.index = msgpack_cursor_uint (&decoder->cursor);
+    request->versions.mode = dtkv_decoder_optional (decoder, MODE_LOST + MODE_MERGE);
+    if (request->versions.mode % MODE_LOST > (request->versions.index > 0 ? MODE_MERGE : 0)) {
         msgpack_cursor_fail (&decoder->cursor);
     }
     request->bytes_max = decoder->limits->list_bytes_max;
     dtkv_decoder_after (decoder, request);
-    return dtkv_decoder_close (decoder);
 }
 
 static int s_refuse_lost (const s_diff_t *self, msgpack_slice_t path, dtkv_state_t state)
@@ -159,29 +156,29 @@ static int s_write_page (const s_diff_t *self, const dtkv_request_t *request, dt
 
 static int s_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
-    const uint64_t mode = request->mode % MODE_LOST;
-    dt_assert (mode == 0 || request->number > 0);
+    const uint64_t mode = request->versions.mode % MODE_LOST;
+    dt_assert (mode == 0 || request->versions.index > 0);
     s_diff_t self = {.view = view,
-                     .index = request->number - (mode > 0),
+                     .index = request->versions.index - (mode > 0),
                      .is_undo = mode > 0,
                      .merges_types = mode == MODE_MERGE,
-                     .reports_lost = request->mode >= MODE_LOST};
+                     .reports_lost = request->versions.mode >= MODE_LOST};
     const int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
     if (code) {
         return code;
     }
-    if (request->number > view->applied_index) {
+    if (request->versions.index > view->applied_index) {
         return dtkv_topic_refuse (view->why, DTKV_CLIENT_REQ_ERROR,
-                                  "index %" PRIu64 " is in the future", request->number);
+                                  "index %" PRIu64 " is in the future", request->versions.index);
     }
     if (self.index < self.scope.oldest_index) {
         return s_refuse_lost (&self, (msgpack_slice_t){request->path.data, request->path.bytes},
                               (dtkv_state_t){.until_index = self.scope.oldest_index});
     }
     dt_buffer_t key = {0};
-    const dtkv_row_t *write =
-        dtkv_rows_get (&view->tree->versions->rows,
-                       dtkv_write_key (&key, &self.scope, request->number, (msgpack_slice_t){0}));
+    const dtkv_row_t *write = dtkv_rows_get (
+        &view->tree->versions->rows,
+        dtkv_write_key (&key, &self.scope, request->versions.index, (msgpack_slice_t){0}));
     dt_buffer_deinit (&key);
     self.is_write_whole = write && dtkv_row_word (write, DTKV_WRITE_EXTENT) == DTKV_EXTENT_ALL;
     return s_write_page (&self, request, reply);
@@ -197,3 +194,5 @@ int dtkv_versions_diff (const dtkv_view_t *view, const dtkv_request_t *request, 
     }
     return code;
 }
+
+DTKV_READ (versions_diff, 2, s_decode);

@@ -1,6 +1,6 @@
 // versions_log: the kept changes at and below a path, newest write first.
 
-#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -15,12 +15,6 @@ typedef struct {
     dt_buffer_t key;   // Scratch space.
     dt_buffer_t path;  // Likewise.
 } s_log_t;
-
-int dtkv_decode_versions_log (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    request->bytes_max = decoder->limits->list_bytes_max;
-    return dtkv_decode_versions_forget (request, decoder);
-}
 
 static void s_write_state (dt_buffer_t *out, dtkv_state_t state)
 {
@@ -114,7 +108,7 @@ int dtkv_versions_log (const dtkv_view_t *view, const dtkv_request_t *request, d
 {
     s_log_t self = {.tree = view->tree,
                     .top = {request->path.data, request->path.bytes},
-                    .index = request->number ? request->number : UINT64_MAX};
+                    .index = request->versions.index ? request->versions.index : UINT64_MAX};
     const int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
     if (code) {
         msgpack_write_nil (reply);
@@ -122,7 +116,7 @@ int dtkv_versions_log (const dtkv_view_t *view, const dtkv_request_t *request, d
     }
     dt_buffer_append (&self.after, request->after.data, request->after.bytes);
     msgpack_write_array (reply, 3);
-    dtkv_page_open (&self.page, reply, DTKV_VERSIONS_STEP, request->bytes_max);
+    dtkv_page_open (&self.page, reply, DTKV_VERSIONS_STEP, view->limits->list_bytes_max);
     uint32_t steps = 0;
     while (steps < DTKV_VERSIONS_STEP && s_step (&self)) {
         steps++;
@@ -136,3 +130,5 @@ int dtkv_versions_log (const dtkv_view_t *view, const dtkv_request_t *request, d
     dt_buffer_deinit (&self.path);
     return DTKV_SUCCESS;
 }
+
+DTKV_READ (versions_log, 1, dtkv_versions_decode_cursor);

@@ -7,7 +7,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_escape.h"
-#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -62,16 +62,13 @@ int dtkv_versions_judge_leaving (const dtkv_tree_t *tree, const dtkv_path_t *pat
                : 0;
 }
 
-int dtkv_decode_versions_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
+static void s_decode_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 3);
-    dtkv_decoder_path (decoder, &request->path);
-    request->items_max = msgpack_cursor_uint_max (&decoder->cursor, DTKV_VERSIONS_COUNT_MAX);
-    request->number = msgpack_cursor_uint_max (&decoder->cursor, DTKV_TTL_MS_MAX);
-    if (request->number > 0 && request->number < KEEP_MS_MIN) {
+    request->versions.count = msgpack_cursor_uint_max (&decoder->cursor, DTKV_VERSIONS_COUNT_MAX);
+    request->versions.keep_ms = msgpack_cursor_uint_max (&decoder->cursor, DTKV_TTL_MS_MAX);
+    if (request->versions.keep_ms > 0 && request->versions.keep_ms < KEEP_MS_MIN) {
         msgpack_cursor_fail (&decoder->cursor);
     }
-    return dtkv_decoder_close (decoder);
 }
 
 static bool s_is_moving (const dtkv_departure_t *departure, const dtkv_path_t *path)
@@ -115,7 +112,7 @@ static int s_judge_new (const dtkv_context_t *self, const dtkv_path_t *path)
 static int s_open (const dtkv_context_t *self, const dtkv_request_t *request, dtkv_scope_t *scope)
 {
     const dtkv_path_t *path = &request->path;
-    const bool turns_on = request->items_max > 0 || request->number > 0;
+    const bool turns_on = request->versions.count > 0 || request->versions.keep_ms > 0;
     if (dtkv_scope_first (self->tree->versions, path->data, path->bytes, scope)) {
         const char *fault =
             turns_on && !dtkv_scope_is_on (scope)
@@ -148,23 +145,16 @@ int dtkv_versions_set (dtkv_context_t *self, const dtkv_request_t *request)
     }
     dtkv_versions_t *versions = dtkv_versions_of (self->tree);
     dt_assert (scope.path_bytes == request->path.bytes);
-    dt_assert (request->items_max <= DTKV_VERSIONS_COUNT_MAX);
-    scope.keep_ms = request->number;
-    if (scope.count != request->items_max) {
-        scope.count = request->items_max;
+    dt_assert (request->versions.count <= DTKV_VERSIONS_COUNT_MAX);
+    scope.keep_ms = request->versions.keep_ms;
+    if (scope.count != request->versions.count) {
+        scope.count = request->versions.count;
         dtkv_versions_recount (versions, &scope);
     }
     dtkv_scope_store (versions, &scope);
     dtkv_versions_schedule_all (versions);
     dtkv_versions_trim (versions, self->now_ms);
     return dtkv_reply_nil (self, DTKV_SUCCESS);
-}
-
-int dtkv_decode_versions_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    dtkv_decoder_open (decoder, 1);
-    dtkv_decoder_path (decoder, &request->path);
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_versions_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
@@ -192,14 +182,10 @@ int dtkv_versions_list (const dtkv_view_t *view, const dtkv_request_t *request, 
     return DTKV_SUCCESS;
 }
 
-// The body [ path, index ?, after ? ].
-int dtkv_decode_versions_forget (dtkv_request_t *request, dtkv_decoder_t *decoder)
+void dtkv_versions_decode_cursor (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    dtkv_decoder_open (decoder, 1);
-    dtkv_decoder_path (decoder, &request->path);
-    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->versions.index = dtkv_decoder_optional (decoder, UINT64_MAX);
     dtkv_decoder_after (decoder, request);
-    return dtkv_decoder_close (decoder);
 }
 
 int dtkv_versions_forget (dtkv_context_t *self, const dtkv_request_t *request)
@@ -211,9 +197,10 @@ int dtkv_versions_forget (dtkv_context_t *self, const dtkv_request_t *request)
     }
     dtkv_versions_t *versions = self->tree->versions;
     const msgpack_slice_t top = {request->path.data, request->path.bytes};
-    const dtkv_row_t *row = dtkv_versions_seek (
-        versions, top.bytes, request->after.bytes ? request->after : top, request->number, false);
-    if (!row && request->number == 0 && !dtkv_tree_find (self->tree, top.data, top.bytes)) {
+    const dtkv_row_t *row =
+        dtkv_versions_seek (versions, top.bytes, request->after.bytes ? request->after : top,
+                            request->versions.index, false);
+    if (!row && request->versions.index == 0 && !dtkv_tree_find (self->tree, top.data, top.bytes)) {
         return dtkv_reply_nil (
             self, dtkv_topic_refuse (
                       self->why, DTKV_NOT_FOUND,
@@ -243,3 +230,14 @@ int dtkv_versions_forget (dtkv_context_t *self, const dtkv_request_t *request)
     dt_buffer_deinit (&buffer);
     return DTKV_SUCCESS;
 }
+
+static void s_size_reply_of_forget (const dtkv_request_t *request, dtkv_reply_size_t *size)
+{
+    (void) request;
+    size->is_unbounded = true; // Its cursor may be any path.
+}
+
+DTKV_WRITE (versions_set, 3, s_decode_set, .traits = DTKV_OPEN_ENDED);
+DTKV_READ (versions_list, 1, NULL);
+DTKV_WRITE (versions_forget, 1, dtkv_versions_decode_cursor, .traits = DTKV_OPEN_ENDED,
+            .size_reply = s_size_reply_of_forget);

@@ -3,8 +3,10 @@
 #ifndef DTKV_VERSIONS_OPS_H
 #define DTKV_VERSIONS_OPS_H
 
-#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_versions.h"
+
+dtkv_decode_fn dtkv_versions_decode_cursor; // [ path, index ?, after ? ]
 
 // Set `why`, which may be NULL, to a path and a text that follows it. Returns the code.
 int dtkv_versions_refuse (dt_buffer_t *why, int code, msgpack_slice_t path, const char *format, ...)

@@ -1,7 +1,6 @@
 #include "dtkv/core/ops/dtkv_visit.h"
 
 #include "base/dt_assert.h"
-#include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -12,29 +11,10 @@ typedef struct {
     uint32_t item; // of a batch: being visited
 } s_visit_t;
 
-// A write needs the permission to read if its reply shows data. Flags can change what is needed.
-static uint32_t s_rights (uint16_t operation, uint32_t flags)
+// A write needs the permission to read if its reply shows data.
+static uint32_t s_rights (const protocol_row_t *row, uint32_t flags)
 {
-    const protocol_row_t *row = protocol_row (operation);
     uint32_t rights = row->right;
-    switch (operation) {
-    case PROTOCOL_LIST:
-    case PROTOCOL_RANGE_LIST:
-        return flags & (PROTOCOL_FLAG_KEYS_ONLY | PROTOCOL_FLAG_COUNT_ONLY) ? PROTOCOL_RIGHT_LIST
-                                                                            : rights;
-    case PROTOCOL_PATCH:
-        return flags & DTKV_PATCH_CONDITIONAL ? rights | PROTOCOL_RIGHT_READ : rights;
-    case PROTOCOL_TOPIC_FILL: // With ADMIN in its row, its messages would be in the audit file.
-        return PROTOCOL_RIGHT_ADMIN;
-    case PROTOCOL_UNLOCK:
-        return flags & PROTOCOL_FLAG_FORCE ? PROTOCOL_RIGHT_ADMIN : rights;
-    case PROTOCOL_COMPARE_AND_SET:
-    case PROTOCOL_INCREMENT:
-    case PROTOCOL_MOVE: // or a client could move a key to where it may read it
-        return rights | PROTOCOL_RIGHT_READ;
-    default:
-        break;
-    }
     if (row->kind == PROTOCOL_KIND_WRITE) {
         rights |= flags & PROTOCOL_FLAG_PREVIOUS ? PROTOCOL_RIGHT_READ : 0;
         // The number in the name counts what came and went in the directory.
@@ -43,9 +23,10 @@ static uint32_t s_rights (uint16_t operation, uint32_t flags)
     return rights;
 }
 
-static void s_visit_path (const s_visit_t *self, uint16_t operation, uint32_t flags,
+static void s_visit_path (const s_visit_t *self, uint16_t operation, const dtkv_request_t *request,
                           const dtkv_path_t *path, const msgpack_slice_t *value)
 {
+    const uint32_t flags = request->flags;
     const protocol_row_t *row = protocol_row (operation);
     bool made_up = (flags & PROTOCOL_FLAG_SEQUENTIAL) && row->entry == PROTOCOL_ENTRY_SEQUENTIAL;
     const dtkv_place_t place = {
@@ -55,9 +36,10 @@ static void s_visit_path (const s_visit_t *self, uint16_t operation, uint32_t fl
         .path = *path,
         // A mount point itself can be asked to go, and a name yet to be made up is beside the path.
         .home_bytes = protocol_names_entry (operation, flags) ? path->parent_bytes : path->bytes,
-        .rights = s_rights (operation, flags),
+        .rights = request->rights ? request->rights : s_rights (row, flags),
         .right_bytes = made_up ? path->parent_bytes : path->bytes,
-        .creates = row->kind == PROTOCOL_KIND_WRITE && row->paths != PROTOCOL_PATHS_TWO,
+        .creates = row->kind == PROTOCOL_KIND_WRITE && row->paths != PROTOCOL_PATHS_TWO &&
+                   row->paths != PROTOCOL_PATHS_SOURCE,
         .value = value,
     };
     self->place (self->context, &place);
@@ -98,8 +80,7 @@ static void s_visit_items (s_visit_t *self, uint16_t operation, dtkv_request_t r
         dtkv_path_t path;
         msgpack_slice_t value;
         if (!dtkv_request_item (&request, &path, &value, self->limits)) {
-            s_visit_path (self, operation, request.flags, &path,
-                          request.with_values ? &value : NULL);
+            s_visit_path (self, operation, &request, &path, request.has_values ? &value : NULL);
         }
     }
     self->item = 0;
@@ -122,37 +103,33 @@ static void s_visit_condition (void *context, msgpack_slice_t path)
 
 static void s_visit_operation (void *context, uint16_t operation, msgpack_slice_t body);
 
-// There is no default case, so the compiler asks for every kind of paths. The assertions catch a
-// decoder that reads more paths than its row declares, which would escape the access rules.
+// There is no default case, so the compiler asks for every kind of paths.
 static void s_visit_request (s_visit_t *self, uint16_t operation, const dtkv_request_t *request)
 {
-    const msgpack_slice_t *value = request->value.data ? &request->value : NULL;
+    const dtkv_path_t *source = &request->topic.source;
     switch ((protocol_paths_t) protocol_row (operation)->paths) {
-    case PROTOCOL_PATHS_NONE:
-        dt_assert (request->paths == 0);
-        s_visit_path (self, operation, request->flags, &request->path, value); // the root
-        break;
+    case PROTOCOL_PATHS_NONE: // Its path is the root.
     case PROTOCOL_PATHS_ONE:
-        dt_assert (request->paths <= 1);
-        s_visit_path (self, operation, request->flags, &request->path, value);
+        s_visit_path (self, operation, request, &request->path,
+                      request->value.data ? &request->value : NULL);
         break;
     case PROTOCOL_PATHS_TWO:
-        dt_assert (request->paths <= 2);
-        s_visit_path (self, operation, request->flags, &request->path, NULL);
-        if (operation == PROTOCOL_MOVE) {
-            s_visit_target (self, operation, request);
-        } else if (!request->value_nil && request->to.bytes > 0) { // Any group refuses the root.
-            s_visit_asked (self, operation, (msgpack_slice_t){request->to.data, request->to.bytes},
+        s_visit_path (self, operation, request, &request->path, NULL);
+        s_visit_target (self, operation, request);
+        break;
+    case PROTOCOL_PATHS_SOURCE:
+        s_visit_path (self, operation, request, &request->path, NULL);
+        if (source->bytes > 0) { // Any group refuses the root.
+            s_visit_asked (self, operation, (msgpack_slice_t){source->data, source->bytes},
                            PROTOCOL_RIGHT_READ | PROTOCOL_RIGHT_WATCH);
         }
         break;
     case PROTOCOL_PATHS_ITEMS:
-        dt_assert (request->paths == 0);
         s_visit_items (self, operation, *request);
         break;
     case PROTOCOL_PATHS_GUARDS:
         s_visit_guards (self, *request);
-        s_visit_operation (self, request->operation, request->body);
+        s_visit_operation (self, request->guarded.operation, request->guarded.body);
         break;
     case PROTOCOL_PATHS_NESTED:
         dtkv_transaction_visit (request->items, s_visit_condition, s_visit_operation, self);

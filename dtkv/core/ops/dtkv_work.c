@@ -3,38 +3,20 @@
 #include <string.h>
 
 #include "dtkv/core/ops/dtkv_compare.h"
-#include "dtkv/core/ops/dtkv_request.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
-#include "transport/protocol/protocol.h"
-#include "transport/protocol/protocol_operation.h"
-
-enum {
-    INNER_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 2,
-    MESSAGES_PER_ITEM = 16,
-    FREE_PARENTS = 3, // The first directories of a path nearly always exist, and are not counted.
-};
 
 static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body);
 
-// The cursor is at the element before the flags.
-static bool s_has_flag (msgpack_cursor_t *cursor, uint32_t elements, uint32_t flag)
-{
-    if (elements < 2) {
-        return false;
-    }
-    msgpack_cursor_skip (cursor, INNER_DEPTH);
-    return !msgpack_cursor_take_nil (cursor) && (msgpack_cursor_uint (cursor) & flag);
-}
-
-// Whether the range after the path at the cursor has room for only one name, as for a single key of etcd.
-static bool s_is_one_name (msgpack_cursor_t *cursor)
+void dtkv_work_of_range (dtkv_work_t *work, msgpack_cursor_t arguments)
 {
     dtkv_range_t range;
-    (void) msgpack_cursor_bytes (cursor);
-    dtkv_range_read (&range, cursor);
+    dtkv_range_read (&range, &arguments);
     const size_t bytes = range.from.bytes;
-    return !range.to_end && bytes > 0 && range.to.bytes == bytes + 1 && range.to.data[bytes] == 0 &&
-           memcmp (range.from.data, range.to.data, bytes) == 0;
+    const bool is_one_name = !range.to_end && bytes > 0 && range.to.bytes == bytes + 1 &&
+                             range.to.data[bytes] == 0 &&
+                             memcmp (range.from.data, range.to.data, bytes) == 0;
+    work->is_open_ended |= !is_one_name;
 }
 
 // How many directories count for the path at the cursor, if the write creates missing parents.
@@ -46,7 +28,7 @@ static uint32_t s_parents (msgpack_cursor_t cursor)
          at && (at = memchr (at, '.', path.bytes - (size_t) (at - path.data))); at++) {
         dots++;
     }
-    return dots > FREE_PARENTS ? dots - FREE_PARENTS : 0;
+    return dots > DTKV_WEIGHT_FREE_PARENTS ? dots - DTKV_WEIGHT_FREE_PARENTS : 0;
 }
 
 // For a write whose body begins with its path.
@@ -62,19 +44,20 @@ static void s_add_parents (dtkv_work_t *self, uint16_t operation, msgpack_slice_
     }
 }
 
-static void s_add_batch_put (dtkv_work_t *self, msgpack_cursor_t *cursor, uint32_t elements)
+static void s_add_batch (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body,
+                         msgpack_cursor_t items)
 {
-    msgpack_cursor_t items = *cursor;
     const uint32_t count = msgpack_cursor_array (&items);
     self->items += count;
-    if (!s_has_flag (cursor, elements, PROTOCOL_FLAG_PARENTS)) {
+    if (!dtkv_operation_has (operation, DTKV_MAKES_PARENTS) ||
+        !(dtkv_request_peek_flags (operation, body) & PROTOCOL_FLAG_PARENTS)) {
         return;
     }
     for (uint32_t i = 0; i < count && items.rc == 0; i++) {
         msgpack_cursor_t item = items;
         (void) msgpack_cursor_array (&item);
         self->items += s_parents (item);
-        msgpack_cursor_skip (&items, INNER_DEPTH);
+        msgpack_cursor_skip (&items, DTKV_INNER_DEPTH);
     }
 }
 
@@ -100,90 +83,29 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, body.data, body.bytes);
     const uint32_t elements = msgpack_cursor_array (&cursor);
-    msgpack_cursor_t items = cursor;
-    switch (operation) {
-    case PROTOCOL_RANGE_LIST:
-    case PROTOCOL_RANGE_REMOVE:
-        self->is_open_ended |= !s_is_one_name (&cursor);
-        break;
-    case PROTOCOL_LIST:
-    case PROTOCOL_MOVE:
-    case PROTOCOL_TOPIC_GET:
-    case PROTOCOL_TOPIC_REMOVE:
-    case PROTOCOL_TOPIC_BEGIN:
-    case PROTOCOL_TOPIC_FILL:
-    case PROTOCOL_QUEUE_SET:
-    case PROTOCOL_QUEUE_REMOVE:
-    case PROTOCOL_DEAD_SETTLE:
-    case PROTOCOL_VERSIONS_SET:
-    case PROTOCOL_VERSIONS_FORGET:
-    case PROTOCOL_TAKE:
-    case PROTOCOL_TAKE_EXTEND:
-    case PROTOCOL_TAKE_END:
-    case PROTOCOL_SETTLE:
-    case PROTOCOL_SESSION_CLOSE:
-        self->is_open_ended = true;
-        break;
-    case PROTOCOL_REMOVE:
-        self->is_open_ended |= s_has_flag (&cursor, elements, PROTOCOL_FLAG_RECURSIVE);
-        break;
-    case PROTOCOL_BATCH_REMOVE:
-        self->is_open_ended |= s_has_flag (&cursor, elements, PROTOCOL_FLAG_RECURSIVE);
-        self->items += msgpack_cursor_array (&items);
-        break;
-    case PROTOCOL_PUT:
-    case PROTOCOL_PUT_TEMP:
-    case PROTOCOL_PUT_ATTACHED:
-    case PROTOCOL_PUT_IMPORTED:
-    case PROTOCOL_MKDIR:
-    case PROTOCOL_MKDIR_TEMP:
-    case PROTOCOL_COMPARE_AND_SET:
-    case PROTOCOL_INCREMENT:
-    case PROTOCOL_LOCK:
-    case PROTOCOL_TOPIC_SET:
-        s_add_parents (self, operation, body, s_parents (cursor));
-        break;
-    case PROTOCOL_PATCH:
-        for (int i = 0; i < 3; i++) {
-            msgpack_cursor_skip (&items, INNER_DEPTH);
-        }
-        self->items += msgpack_cursor_array (&items);
-        self->is_open_ended = true;
-        break;
-    case PROTOCOL_BATCH_PUT:
-        s_add_batch_put (self, &cursor, elements);
-        break;
-    case PROTOCOL_TIMER_SET:
-        (void) msgpack_cursor_bytes (&items);
-        msgpack_cursor_skip (&items, INNER_DEPTH);
-        self->items += msgpack_cursor_take_nil (&items)
-                           ? 0
-                           : msgpack_cursor_array (&items) / MESSAGES_PER_ITEM;
-        break;
-    case PROTOCOL_PUBLISH:
-        (void) msgpack_cursor_bytes (&items);
-        self->items += 1 + msgpack_cursor_array (&items) / MESSAGES_PER_ITEM;
-        break;
-    case PROTOCOL_BATCH_GET:
-        self->items += msgpack_cursor_array (&items);
-        break;
-    case PROTOCOL_TRANSACTION:
+    const dtkv_definition_t *definition = dtkv_definition (operation);
+    const uint32_t traits = definition->traits;
+    self->is_open_ended |= (traits & DTKV_OPEN_ENDED) ||
+                           ((traits & DTKV_RECURSES) &&
+                            (dtkv_request_peek_flags (operation, body) & PROTOCOL_FLAG_RECURSIVE));
+    if (operation == PROTOCOL_TRANSACTION) {
         s_add_transaction (self, &cursor, elements);
-        break;
-    case PROTOCOL_GUARDED: {
-        msgpack_cursor_skip (&cursor, INNER_DEPTH);
-        const uint16_t inner = (uint16_t) msgpack_cursor_uint (&cursor);
-        s_add (self, inner, msgpack_cursor_object (&cursor, INNER_DEPTH));
-        break;
-    }
-    default:
-        break;
+    } else if (definition->weigh) {
+        (void) msgpack_cursor_bytes (&cursor);
+        definition->weigh (self, cursor);
+    } else if (definition != &dtkv_undefined &&
+               protocol_rows[operation].paths == PROTOCOL_PATHS_ITEMS) {
+        s_add_batch (self, operation, body, cursor);
+    } else if (traits & DTKV_MAKES_PARENTS) {
+        s_add_parents (self, operation, body, s_parents (cursor));
     }
 }
 
 dtkv_work_t dtkv_work_of (uint16_t operation, const uint8_t *body, size_t bytes)
 {
     dtkv_work_t work = {0};
-    s_add (&work, operation, (msgpack_slice_t){body, bytes});
+    msgpack_slice_t write = {body, bytes};
+    dtkv_request_unguard (&operation, &write);
+    s_add (&work, operation, write);
     return work;
 }

@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "transport/protocol/msgpack_cursor.h"
+
 typedef struct {
     // Conditions, operations, items of batches, and the directories that a deep path may create. 0 for
     // most writes of a single key.
@@ -16,5 +18,8 @@ typedef struct {
 
 // The body must have passed dtkv_operation_admit. Both branches of a transaction count.
 dtkv_work_t dtkv_work_of (uint16_t operation, const uint8_t *body, size_t bytes);
+
+// A range is open-ended unless it has room for only one name, as for a single key of etcd.
+void dtkv_work_of_range (dtkv_work_t *work, msgpack_cursor_t arguments);
 
 #endif // DTKV_WORK_H

@@ -22,7 +22,7 @@ typedef struct dtkv_limits {
     uint64_t range_items_max;       // values of ranges that one request removes, or compares
     uint64_t session_bytes_max;     // bytes of the replies kept for one session
     uint64_t session_all_bytes_max; // bytes of the replies kept for all sessions
-    uint64_t transaction_ms_max;    // A transaction's work (dtkv_estimate.h); 0: no limit.
+    uint64_t transaction_ms_max;    // A transaction's work (dtkv_cost.h); 0: no limit.
 } dtkv_limits_t;
 
 enum {

@@ -18,6 +18,7 @@
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
+#include "transport/protocol/protocol_share.h"
 
 enum {
     SLOTS_MIN = 16,
@@ -343,9 +344,9 @@ uint64_t dtkv_sessions_kept_by_owner (const dtkv_sessions_t *self, const dtkv_se
 bool dtkv_sessions_has_share (const dtkv_sessions_t *self, const dtkv_session_t *session,
                               bool by_principal, uint64_t ignored)
 {
-    const uint64_t all_bytes_max = self->limits->session_all_bytes_max;
     const uint64_t held = by_principal ? dtkv_sessions_kept_by_owner (self, session) - ignored : 0;
-    return self->bytes - ignored + held < all_bytes_max - all_bytes_max / 4;
+    return protocol_share_fits_kept (self->limits->session_all_bytes_max, self->bytes - ignored,
+                                     held);
 }
 
 // Life.
