@@ -7,6 +7,7 @@
 #include "dtkv/config/config_keys.h"
 #include "dtkv/config/config_private.h"
 #include "transport/protocol/protocol_name.h"
+#include "transport/protocol/protocol_types.h"
 
 struct config_builder {
     config_value_t *stored; // the collected keys
@@ -41,7 +42,7 @@ static int s_add (config_builder_t *self, const config_key_t *key)
         const char *dot = memchr (segment, '.', key->path_bytes - at);
         size_t bytes = dot ? (size_t) (dot - segment) : key->path_bytes - at;
         bool is_map = dot || key->is_directory;
-        if (depth > CONFIG_DEPTH_MAX && (is_map || !config_is_types_segment (segment, bytes))) {
+        if (depth > CONFIG_DEPTH_MAX && (is_map || !protocol_types_is_segment (segment, bytes))) {
             return CONFIG_REFUSE (&self->error, NULL, "%.*s: nested more than %d levels deep",
                                   shown, key->path, CONFIG_DEPTH_MAX);
         }
@@ -71,44 +72,25 @@ void config_builder_add (config_builder_t *self, const config_key_t *key)
     }
 }
 
-// Apply one member of a `%types` object to its directory. False if it is malformed.
-static bool s_apply_member (config_value_t *stored, const config_value_t *member, bool *is_list)
+typedef struct {
+    const config_value_t *stored;
+    bool is_list;
+} s_directory_t;
+
+static void s_apply_type (void *user, protocol_type_t type, const void *name, size_t bytes)
 {
-    if (config_is_one_of (config_name (member), "list")) {
-        *is_list |= member->text[0] == 't';
-        return member->type == CONFIG_BOOLEAN;
+    s_directory_t *directory = user;
+    config_value_t *key = config_value_find (directory->stored, name, bytes);
+    directory->is_list |= type == PROTOCOL_TYPE_LIST;
+    if (key && protocol_type_accepts (type, key->text, key->bytes)) {
+        key->type = (config_type_t) type;
     }
-    config_type_t type = CONFIG_NUMBER;
-    while (type < CONFIG_MAP && !config_is_one_of (config_name (member), config_type_name (type))) {
-        type++;
-    }
-    if (type == CONFIG_MAP) {
-        return true; // the values of an unknown type stay text
-    }
-    bool is_valid = member->type == CONFIG_LIST;
-    for (size_t i = 0; is_valid && i < member->count; i++) {
-        const config_value_t *name = member->children[i];
-        config_value_t *key = config_value_find (stored, name->text, name->bytes);
-        if (key && config_type_accepts (type, key->text, key->bytes)) {
-            key->type = type;
-        }
-        is_valid = name->type == CONFIG_TEXT;
-    }
-    return is_valid;
 }
 
 static int s_apply_types (config_builder_t *self, const config_value_t *key,
-                          const config_value_t *value, bool *is_list)
+                          const config_value_t *value, s_directory_t *directory)
 {
-    config_value_t *types = NULL;
-    bool is_valid =
-        config_read (CONFIG_FORMAT_JSON, NULL, key->text, key->bytes, &types, &self->error) == 0 &&
-        types->type == CONFIG_MAP;
-    for (size_t i = 0; is_valid && i < types->count; i++) {
-        is_valid = s_apply_member (key->parent, types->children[i], is_list);
-    }
-    config_value_destroy (&types);
-    if (is_valid) {
+    if (protocol_types_read (key->text, key->bytes, s_apply_type, directory)) {
         return 0;
     }
     dt_buffer_clear (&self->scratch);
@@ -167,19 +149,19 @@ static int s_fill (config_builder_t *self, config_value_t *value, const config_v
 {
     const config_value_t **keys = dt_zalloc (stored->count + 1, sizeof *keys);
     size_t count = 0;
-    bool is_list = false;
+    s_directory_t directory = {.stored = stored};
     bool has_names = false;
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < stored->count; i++) {
         const config_value_t *key = stored->children[i];
-        if (config_is_types_segment (key->name, key->name_bytes)) {
-            rc = s_apply_types (self, key, value, &is_list);
+        if (protocol_types_is_segment (key->name, key->name_bytes)) {
+            rc = s_apply_types (self, key, value, &directory);
         } else {
             keys[count++] = key;
             has_names |= !s_is_index (key);
         }
     }
-    if (is_list && !has_names) {
+    if (directory.is_list && !has_names) {
         value->type = CONFIG_LIST;
     }
     qsort (keys, count, sizeof *keys,

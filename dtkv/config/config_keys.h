@@ -26,9 +26,6 @@ typedef int config_key_fn (void *context, const config_key_t *key, const config_
 int config_flatten (const config_value_t *document, const config_value_t *existing,
                     config_key_fn *visit, void *context);
 
-// True for `%types`, `%types2` and so on.
-bool config_is_types_segment (const char *segment, size_t bytes);
-
 typedef struct config_builder config_builder_t;
 
 config_builder_t *config_builder_new (void);

@@ -117,7 +117,8 @@ static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_re
     }
     if (there) { // its time has come, but not its turn
         const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
-        dtkv_end_session (&self->tree, &self->sessions, there, &change, self->cluster_time_ms);
+        dtkv_end_session (&self->tree, &self->sessions, there, &change, self->cluster_time_ms,
+                          dtkv_store_types (self));
     }
     // Shared sessions came with the same feature level as the shares of replies.
     if (request->session.is_shared && self->access.in_force && self->agreed.reply_shares) {
@@ -178,7 +179,8 @@ static int s_close (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t 
         return DTKV_SUCCESS;
     }
     const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
-    dtkv_end_session (&self->tree, &self->sessions, session, &change, self->cluster_time_ms);
+    dtkv_end_session (&self->tree, &self->sessions, session, &change, self->cluster_time_ms,
+                      dtkv_store_types (self));
     return DTKV_SUCCESS;
 }
 

@@ -63,6 +63,7 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     dtkv_tree_init (&self->tree, options->hash_seed);
     dtkv_topics_init (&self->topics, options->outbox);
     self->tree.topics = &self->topics;
+    self->types = (dtkv_types_t){.tree = &self->tree, .limits = &self->limits};
     dtkv_sessions_init (&self->sessions, &self->limits);
     dtkv_history_init (&self->history, options->history_bytes_max, options->history_share);
     self->history_saved_above = options->history_saved_above;
@@ -286,6 +287,7 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         .removes_any_number = self->agreed.large_removals,
         .has_wall_timers = self->agreed.wall_timers,
         .has_corrections = self->agreed.has_corrections,
+        .types = dtkv_store_types (self),
         .session = entry->session_id,
         .now_ms = self->cluster_time_ms,
         .sessions = &self->sessions,
@@ -297,6 +299,8 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     }
     if (code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE) {
         self->fallbacks |= context.fallbacks;
+    } else if (self->types.work > 0) {
+        dtkv_types_discard (&self->types);
     }
     return code;
 }
@@ -558,7 +562,8 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     // Nothing expires during a freeze, because that could change the subtree after its last page.
     if (entry->type == DT_ENTRY_CLOCK && !dtkv_migrate_is_frozen (self)) {
         const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
-        dtkv_expire (&self->tree, &self->sessions, &change, self->cluster_time_ms);
+        dtkv_expire (&self->tree, &self->sessions, &change, self->cluster_time_ms,
+                     dtkv_store_types (self));
         dtkv_queues_expire (&self->topics, (dtkv_topic_now_t){entry->wall_ms, self->cluster_time_ms});
         dtkv_topics_open_expired (&self->topics, self->cluster_time_ms);
     }
@@ -573,6 +578,10 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         dtkv_store_write_once (self, entry, body, outcome);
     } else {
         outcome->code = dtkv_store_write (self, entry, body);
+    }
+    if (__builtin_expect (self->types.work > 0, 0)) {
+        dtkv_types_settle (&self->types,
+                           &(dtkv_change_t){entry->index, entry->wall_ms, entry->principal});
     }
     if (__builtin_expect (self->topics.open.bytes > 0, 0)) {
         const dtkv_topic_now_t now = {entry->wall_ms, self->cluster_time_ms};

@@ -6,6 +6,7 @@
 
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/dtkv_store.h"
+#include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_history_dates.h"
@@ -29,6 +30,7 @@ struct dtkv_store {
     dtkv_sessions_t sessions;
     dtkv_topics_t topics;
     dtkv_history_t history;
+    dtkv_types_t types;
     dtkv_access_t access;        // derived from the tree
     const dtkv_access_t *newer;  // borrowed: judges reads instead; NULL: that does
     const dtkv_principal_t *who; // asked for the entry being applied; NULL: it is not judged
@@ -68,6 +70,12 @@ struct dtkv_store {
     dtkv_migrator_fn *on_migration; // As the options say.
     void *migration_argument;
 };
+
+// What keeps the types of keys right; NULL if the group's level is too low for that.
+static inline dtkv_types_t *dtkv_store_types (dtkv_store_t *self)
+{
+    return self->agreed.has_corrections ? &self->types : NULL;
+}
 
 // Record changes from this entry on and for a while, because watches are about to continue here.
 void dtkv_store_wake_history (dtkv_store_t *self);

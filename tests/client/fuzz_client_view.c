@@ -1,20 +1,33 @@
 // Each line is a write to a mirror's tree: PATH=VALUE, PATH/ for a directory, or PATH to remove it.
-// A view must not change when later writes come, and values must get the types that dtctl gives them.
+// A view must not change when later writes come, and types must be the same after they are written.
 
 #include "base/dt_assert.h"
-#include "dtkv/client/mirror/client_types.h"
 #include "dtkv/client/mirror/client_view.h"
-#include "dtkv/config/config_keys.h"
+#include "transport/protocol/protocol_types.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 
-static void s_compare_rules (dt_bytes_t text)
+static void s_read_part (void *user, size_t part, const void *json, size_t bytes)
 {
-    dt_assert (client_types_accepts (DT_VALUE_NUMBER, text) ==
-               config_type_accepts (CONFIG_NUMBER, text.data, text.bytes));
-    dt_assert (client_types_accepts (DT_VALUE_DATETIME, text) ==
-               config_type_accepts (CONFIG_DATETIME, text.data, text.bytes));
-    dt_assert (client_types_is_segment (text) == config_is_types_segment (text.data, text.bytes));
+    protocol_types_t *types = user;
+    dt_assert (bytes == 0 || part == types->parts.bytes);
+    const bool is_valid = bytes == 0 || protocol_types_add_part (types, json, bytes);
+    dt_assert (is_valid);
+}
+
+static void s_rewrite_types (dt_bytes_t text)
+{
+    protocol_types_t read = {0}, again = {0};
+    if (protocol_types_add_part (&read, text.data, text.bytes)) {
+        protocol_types_write (&read, 64, true, s_read_part, &again);
+        for (size_t i = 0; i < read.count; i++) {
+            const protocol_types_item_t *item = &read.items[i];
+            dt_assert (item->type ==
+                       protocol_types_get (&again, protocol_types_name (&read, i), item->bytes));
+        }
+    }
+    protocol_types_deinit (&read);
+    protocol_types_deinit (&again);
 }
 
 static void s_write (client_tree_t *tree, const uint8_t *line, size_t bytes)
@@ -23,7 +36,7 @@ static void s_write (client_tree_t *tree, const uint8_t *line, size_t bytes)
     if (equals) {
         size_t path_bytes = (size_t) (equals - line);
         dt_node_t key = {.value = dt_bytes (equals + 1, bytes - path_bytes - 1)};
-        s_compare_rules (key.value);
+        s_rewrite_types (key.value);
         client_tree_set (tree, dt_bytes (line, path_bytes), &key);
     } else if (bytes > 0 && line[bytes - 1] == '/') {
         client_tree_set (tree, dt_bytes (line, bytes - 1),

@@ -31,6 +31,36 @@ def holds(node: Node | Cluster, document: Any) -> None:
     check_equal(json.dumps(found, sort_keys=True), json.dumps(document, sort_keys=True))
 
 
+def test_a_type_moves_and_goes_with_its_key(workspace: Workspace) -> None:
+    node = workspace.node()
+    run(node, "versions s --count 9")
+    apply(node, {"port": 5432, "on": True, "gone": 1, "db": {"pool": 2}})
+    run(node, "mv s.port s.db.port")
+    run(node, "txn -", 0, b"then\nmv s.on s.off\nrm s.gone\nput s.gone 1\n")
+    moved = {"off": True, "gone": "1", "db": {"pool": 2, "port": 5432}}
+    holds(node, moved)
+    check_equal(diff(node, moved).out, b"")
+    index = field(node, "mv s.db.pool s.pool", "index")[0]
+    check_equal(run(node, "log s -n 1").lines[1:], ["- s.db.pool\t2", "+ s.pool\t2"])
+    check("s.%types" in field(node, "log s -n 1", "path"), "the records have all keys")
+    check_equal(run(node, f"revert s {index} --undo").lines[:-1], ["- s.pool", "+ s.db.pool"])
+    holds(node, moved)
+    apply(node, {"0": "a"}, to="s.l")
+    apply(node, ["a"], "--prune", to="s.l")
+    check_equal(run(node, "log s -n 1").lines[1:], ["~ s.l.%types"])
+
+
+def test_a_restore_in_several_transactions_removes_typed_keys(workspace: Workspace) -> None:
+    node = workspace.node()
+    before = {"a": {"t": "x"}, "b": {"n": 1}}
+    apply(node, before)
+    backup = os.path.join(workspace.path, "backup.snapshot")
+    run(node, f"snapshot save {backup}")
+    apply(node, dict.fromkeys(before, {f"k{number}": number for number in range(3000)}))
+    run(node, f"snapshot restore {backup} s -y")
+    holds(node, before)
+
+
 def test_a_change_is_reviewed_applied_and_audited(workspace: Workspace) -> None:
     audit = os.path.join(workspace.path, "audit")
     node = workspace.node(audit_file=audit)

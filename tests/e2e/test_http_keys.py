@@ -123,7 +123,10 @@ def test_a_key_takes_its_type_along(workspace: Workspace) -> None:
         '{"gone": "2", "new": {"p": 1}, "old": {}, "on": true, "p": 1, "twin": {"p": 1}}',
     )
     check_equal(paths(api, "shop/old"), [])
+    types = {"keys": {"on": "boolean", "p": "number"}, "list": False, "parts": 1}
+    check_equal(api(200, "GET keys/shop/?types"), {"types": types})
     node.ctl("put", "shop.%types", "[")
+    check_equal(api(200, "GET keys/shop/?types&stale")["types"]["malformed"], "shop/%25types")
     check("%types" in api(409, "POST keys/shop/p", {"do": "move", "to": "q"})["detail"], "cause")
 
 

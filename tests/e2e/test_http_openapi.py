@@ -64,6 +64,7 @@ def tour_keys(call: Client, _node: lib.Node) -> None:
         check(call(name, 200, **place, names=True, limit=1)["items"], name)
         check(call(name, 200, **place, match="url")["items"], name)
         check(call(name, 200, **place, count=True)["count"], name)
+        check_equal(call(name, 200, **place, types=True)["types"]["parts"], 0)
     call("deleteKey", 204, path="app.db", recursive=True, **IF_EXISTS, **IF_CHANGED)
     check_equal(len(call("getHistory", 200, path="app.db.url", limit=9)["items"]), 3)
 

@@ -341,6 +341,17 @@ def test_a_large_subtree_is_removed_in_steps_until_the_level_is_raised(
     check_equal(_ask_leader(cluster, dongting.REMOVE, [b"big", dongting.RECURSIVE]).code, 0)
 
 
+def test_a_moved_key_keeps_its_type_beside_a_released_node(workspace: Workspace) -> None:
+    cluster = Cluster(workspace)
+    cluster.nodes[3].build = release.BUILD
+    cluster.start()
+    cluster.ctl("batch", "-p", "-", stdin=b'put s.port 5432\nput s.%types {"number":["port"]}\n')
+    cluster.ctl("mv", "-p", "s.port", "s.db.port")
+    exported = cluster.ctl("export", "s", "--format", "json").out
+    check_equal(json.loads(exported), {"db": {"port": 5432}})
+    cluster.settle()
+
+
 def test_the_level_is_not_raised_while_a_member_is_down(workspace: Workspace) -> None:
     cluster = Cluster(workspace)
     cluster.nodes[3].build = release.BUILD

@@ -78,7 +78,7 @@ dt_library (dt_sim_access SOURCES sim_access.c sim_access_judge.c sim_restore.c 
 dt_library (dt_sim_all
     SOURCES sim_all.c sim_all_addresses.c sim_all_backup.c sim_all_calls.c sim_all_deadlines.c sim_all_dump.c sim_all_members.c
             sim_all_revive.c
-            sim_all_imports.c sim_all_topics.c
+            sim_all_imports.c sim_all_topics.c sim_all_types.c
             sim_coverage.c sim_generator.c sim_generator_rules.c sim_generator_words.c sim_generator_write.c
             sim_ledger.c sim_origins.c sim_store.c ${PROJECT_SOURCE_DIR}/dtkv/dtd/dtd_backup_source.c
     LINK dt_sim_access dt_sim_plans dt_service)
@@ -142,7 +142,7 @@ set (store_bugs snapshot-without-sessions retry-happens-again lock-granted-twice
                 ack-before-sync skip-directory-sync no-crc-chain retry-sync)
 sim_preset (all SAMPLE 16 MANY 50 LONG 2000 OPTIONS --once --cover PLANTED version-rename-misread
     time-forgotten revived-takes-old old-address-wins restored-follows-empty
-    topic-restore-loses-jobs imported-version-lost)
+    topic-restore-loses-jobs imported-version-lost type-outlives-key type-stays-behind)
 sim_preset (store SAMPLE 100 MANY 600 LONG 50000 OPTIONS --cover PLANTED version-rename-misread)
 sim_preset (node SAMPLE 30 MANY 90 LONG 1000
     PLANTED ${store_bugs} rot-cut-off durable-past-hole former-life-counts mute-sectors-left access-not-nested

@@ -159,6 +159,7 @@ static void s_see_entry (void *group, const dtkv_store_t *store, const dt_entry_
 {
     sim_all_deadlines_see_entry (group, store, entry, is_applied);
     sim_all_imports_see_entry (group, store, entry, is_applied);
+    sim_all_types_see_entry (group, store, entry, is_applied);
 }
 
 // Take over a world whose nodes have not started yet.
@@ -177,6 +178,7 @@ static void s_direct (sim_all_t *self, sim_cluster_t *cluster)
         sim_all_group_t *group = &self->groups[i];
         self->totals->snapshots += group->ledger.snapshots;
         sim_ledger_deinit (&group->ledger);
+        dt_buffer_deinit (&group->typed);
         *group = (sim_all_group_t){.all = self,
                                    .ledger = {.group_id = i + 1,
                                               .limits = cluster->options.store.limits,
@@ -539,6 +541,7 @@ static void s_deinit (sim_all_t *self)
     for (size_t i = 0; i < SIM_CLUSTER_GROUPS_MAX; i++) {
         self->totals->snapshots += self->groups[i].ledger.snapshots;
         sim_ledger_deinit (&self->groups[i].ledger);
+        dt_buffer_deinit (&self->groups[i].typed);
     }
     for (size_t i = 0; i < SIM_ALL_USERS; i++) {
         dt_buffer_deinit (&self->users[i].request.body);

@@ -10,6 +10,7 @@
 //     sim_all_revive.c     loses a majority of the nodes, revives the groups, and brings it back
 //     sim_all_topics.c     restores topics of the backup into the running cluster
 //     sim_all_imports.c    checks the versions of imported keys
+//     sim_all_types.c      checks that types move and go with their keys
 
 #ifndef SIM_ALL_INTERNAL_H
 #define SIM_ALL_INTERNAL_H
@@ -79,6 +80,7 @@ typedef struct {
     sim_nodes_t left_out;  // The nodes whose replicas a revival has left out.
     uint64_t old_version;  // Of the key that the present entry imports; 0 if there was none.
     uint64_t old_content;  // A hash of that key's value and session.
+    dt_buffer_t typed;     // What sim_all_types.c has seen before the present entry.
 } sim_all_group_t;
 
 struct sim_all {
@@ -192,6 +194,11 @@ void sim_all_restore_topics (sim_all_t *self, backup_reader_t *reader, const bac
 // A sim_ledger_entry_fn, whose argument is a sim_all_group_t.
 void sim_all_imports_see_entry (void *argument, const dtkv_store_t *store, const dt_entry_t *entry,
                                 bool is_applied);
+
+// sim_all_types.c
+// A sim_ledger_entry_fn, whose argument is a sim_all_group_t.
+void sim_all_types_see_entry (void *argument, const dtkv_store_t *store, const dt_entry_t *entry,
+                              bool is_applied);
 
 // sim_all_dump.c
 // Whether a topic has the messages that it had in the last dump. `first` and `end` are as they were then.

@@ -169,6 +169,7 @@ const sim_rule_t sim_rules[] = {
 
     // Further uses of the same operations.
     RULE (PUT,          KEYS,      1, "[ key value +PARENTS+SEQUENTIAL ]")
+    RULE (PUT,          KEYS,      8, "[ types-key types +PARENTS ]")
     RULE (REMOVE,       KEYS,      1, "?directory [ $ +RECURSIVE ] => -")
     RULE (MOVE,         KEYS,      2, "?directory [ $ new-directory|'archive.2026 +PARENTS ] => -")
     RULE (RANGE_LIST,   HISTORY,   1, "?key [ $parent nil nil ~REVERSE~META 1..100 1..100000 $index ]")

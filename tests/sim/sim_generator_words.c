@@ -127,6 +127,7 @@ static const char *s_path (sim_generator_t *self, sim_word_t word)
     // clang-format off
     return sim_word_is (word, "key")           ? s_below (self, s_directory (self), PICK (self, s_keys))
          : sim_word_is (word, "new-key")       ? s_below (self, s_directory (self), s_new_name (self))
+         : sim_word_is (word, "types-key")     ? s_below (self, s_directory (self), "%types")
          : sim_word_is (word, "directory")     ? s_directory (self)
          : sim_word_is (word, "new-directory") ? s_below (self, s_directory (self), PICK (self, s_subdirectories))
          : sim_word_is (word, "topic")         ? s_below (self, s_directory (self), PICK (self, s_topics))
@@ -282,6 +283,12 @@ bool sim_generator_write_word (sim_generator_t *self, sim_word_t word)
         msgpack_write_uint (body, number);
     } else if (sim_word_is (word, "value")) {
         s_write_value (self);
+    } else if (sim_word_is (word, "types")) {
+        static const char *const types[] = {
+            "{\"number\":[\"connection_timeout_ms\",\"port\",\"x\"],\"null\":[\"password\",\"url\"]"
+            "}",
+            "{\"list\":true,\"boolean\":[\"host\",\"hostname\",\"port\"],\"later\":{}}"};
+        msgpack_write_text (body, PICK (self, types));
     } else if (sim_word_is (word, "bytes")) {
         s_write_filled (self, "restored ", sim_generator_below (self, 3000));
     } else if (sim_word_is (word, "timer-value")) {

@@ -12,6 +12,7 @@
 #include "dtkv/client/dt_client_queue.h"
 #include "dtkv/client/dt_client_versions.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "transport/protocol/protocol_types.h"
 
 enum {
     S_ROUNDS_MAX = 20,       // Clients keep using the copy while it is emptied.
@@ -459,7 +460,9 @@ static int s_remove_all (s_work_t *self, s_kind_t kind)
         for (int taken = 0; taken < S_BATCH_ITEMS && left > 0;) {
             const s_item_t *item = s_at (self, --left);
             if (item->kind == kind) {
-                if (self->repair->since) {
+                // The node changes a `%types` key when its siblings are removed.
+                if (self->repair->since &&
+                    !protocol_types_is_path (s_path (self, item).data, s_path (self, item).bytes)) {
                     dt_txn_if_modify_index (txn, s_path (self, item), item->modify_index);
                 }
                 dt_txn_remove (txn, s_path (self, item), flags);

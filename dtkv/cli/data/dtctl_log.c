@@ -15,6 +15,8 @@ typedef struct {
     bool has_values;
     uint64_t writes_left; // How many more writes may be shown.
     uint64_t index;       // Of the last write that was shown; 0 before the first.
+    dt_buffer_t hidden;   // The path of a `%types` key in that write, while it has shown nothing.
+    bool has_lines;       // It has shown a change.
 } s_log_t;
 
 static void s_print_write (const s_log_t *self, const dt_version_t *version)
@@ -43,38 +45,44 @@ static void s_print_write (const s_log_t *self, const dt_version_t *version)
     dt_buffer_deinit (&text);
 }
 
-static void s_print_state (const s_log_t *self, const char *field, dt_state_t state)
+static void s_print_state (const s_log_t *self, dt_state_t state)
 {
     if (self->has_values && state.kind == DT_STATE_KEY) {
         dtctl_output_simple (self->out, "\t");
         dtctl_output_simple_bytes (self->out, state.value.data, state.value.bytes);
-        dtctl_output_bytes (self->out, field, state.value.data, state.value.bytes);
-        return;
-    }
-    if (self->has_values && state.kind != DT_STATE_ABSENT) {
+    } else if (self->has_values && state.kind != DT_STATE_ABSENT) {
         dtctl_output_simple (self->out, "\t(%s)", s_kinds[state.kind]);
     }
-    dtctl_output_null (self->out, field);
 }
 
-// False if enough writes have been shown.
-static bool s_print (void *user, const dt_version_t *version, const char *before, const char *after)
+static void s_print_line (const s_log_t *self, const dt_version_t *version,
+                          document_retype_t retype)
 {
-    s_log_t *self = user;
-    dtctl_output_t *out = self->out;
-    if (version->index != self->index) {
-        if (self->writes_left == 0) {
-            return false;
-        }
-        s_print_write (self, version);
-        self->index = version->index;
-        self->writes_left--;
-    }
-    dtctl_output_simple (out, "%s ",
+    dtctl_output_simple (self->out, "%s ",
                          version->before.kind == DT_STATE_ABSENT  ? "+"
                          : version->after.kind == DT_STATE_ABSENT ? "-"
                                                                   : "~");
-    dtctl_output_simple_bytes (out, version->path.data, version->path.bytes);
+    dtctl_output_simple_bytes (self->out, version->path.data, version->path.bytes);
+    s_print_state (self, version->before);
+    s_print_state (self, version->after);
+    if (retype.before) {
+        dtctl_output_simple (self->out, "\t(%s -> %s)", retype.before, retype.after);
+    }
+    dtctl_output_simple (self->out, "\n");
+}
+
+static void s_record_state (const s_log_t *self, const char *field, dt_state_t state)
+{
+    if (self->has_values && state.kind == DT_STATE_KEY) {
+        dtctl_output_bytes (self->out, field, state.value.data, state.value.bytes);
+    } else {
+        dtctl_output_null (self->out, field);
+    }
+}
+
+static void s_record (const s_log_t *self, const dt_version_t *version, document_retype_t retype)
+{
+    dtctl_output_t *out = self->out;
     dtctl_output_begin (out);
     dtctl_output_number (out, "index", version->index);
     dtctl_output_time (out, "time", version->time_ms);
@@ -84,19 +92,51 @@ static bool s_print (void *user, const dt_version_t *version, const char *before
     dtctl_output_bool (out, "complete", version->is_complete);
     dtctl_output_bytes (out, "path", version->path.data, version->path.bytes);
     dtctl_output_text (out, "before_kind", s_kinds[version->before.kind]);
-    s_print_state (self, "before", version->before);
+    s_record_state (self, "before", version->before);
     dtctl_output_text (out, "after_kind", s_kinds[version->after.kind]);
-    s_print_state (self, "after", version->after);
-    if (before) {
-        dtctl_output_simple (out, "\t(%s -> %s)", before, after);
-        dtctl_output_text (out, "before_type", before);
-        dtctl_output_text (out, "after_type", after);
+    s_record_state (self, "after", version->after);
+    if (retype.before) {
+        dtctl_output_text (out, "before_type", retype.before);
+        dtctl_output_text (out, "after_type", retype.after);
     } else {
         dtctl_output_null (out, "before_type");
         dtctl_output_null (out, "after_type");
     }
     dtctl_output_end (out);
-    dtctl_output_simple (out, "\n");
+}
+
+// A write that changed no key, such as one that made a map a list, shows its `%types` key after all.
+static void s_end_write (s_log_t *self)
+{
+    if (!self->has_lines && self->hidden.bytes > 0) {
+        dtctl_output_simple (self->out, "~ ");
+        dtctl_output_simple_bytes (self->out, self->hidden.data, self->hidden.bytes);
+        dtctl_output_simple (self->out, "\n");
+    }
+    dt_buffer_deinit (&self->hidden);
+    self->has_lines = false;
+}
+
+// False if enough writes have been shown.
+static bool s_print (void *user, const dt_version_t *version, document_retype_t retype)
+{
+    s_log_t *self = user;
+    if (version->index != self->index) {
+        s_end_write (self);
+        if (self->writes_left == 0) {
+            return false;
+        }
+        s_print_write (self, version);
+        self->index = version->index;
+        self->writes_left--;
+    }
+    if (!retype.is_shown_on_keys) {
+        s_print_line (self, version, retype);
+        self->has_lines = true;
+    } else if (self->hidden.bytes == 0) {
+        dt_buffer_append (&self->hidden, version->path.data, version->path.bytes);
+    }
+    s_record (self, version, retype);
     return true;
 }
 
@@ -120,6 +160,7 @@ static int dtctl_log (dtctl_t *self)
         rc = document_typed_log_page (&pages);
         more = pages.log.has_more && !dtctl_output_is_unread (self->out);
     }
+    s_end_write (&log);
     if (rc == 0 && log.index == 0 && log.writes_left > 0) {
         dtctl_complain ("log: no changes are kept at this path%s",
                         self->args.arguments_count > 1 ? " up to this index" : "");

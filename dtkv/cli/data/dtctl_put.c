@@ -8,12 +8,14 @@
 #include "base/dt_level.h"
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/dtctl_survey.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
+#include "dtkv/service/tree/document_move.h"
 
 // Begin to print what a write did; more fields may follow.
 static void s_report (dtctl_t *self, dt_bytes_t path, const char *what, const dt_result_t *result)
@@ -386,9 +388,10 @@ static int dtctl_move (dtctl_t *self)
     if (rc != 0) {
         return rc;
     }
-    dt_call_options_t options = dtctl_write_options (self, s_parents (self));
-    dt_result_t *result;
-    int code = dt_client_move (self->client, from, to, &options, &result);
+    dtctl_caller_t caller = dtctl_caller (self);
+    document_move_t move = {.caller = &caller.base, .from = from, .to = to, .flags = s_parents (self)};
+    int code = document_move (&move);
+    dt_result_t *result = move.result;
     if (code == DT_IS_TEMP_NODE) {
         dtctl_complain ("mv %s: it is or contains a temporary key or directory, which cannot be "
                         "moved; dtctl ls -lR shows them, and put --convert makes a key permanent",

@@ -7,6 +7,21 @@
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/service/tree/document_revert.h"
 
+static void s_show_line (dtctl_output_t *out, const char *mark, dt_bytes_t path, bool directory)
+{
+    dtctl_output_simple (out, "%s ", mark);
+    dtctl_output_simple_bytes (out, path.data, path.bytes);
+    dtctl_output_simple (out, "%s", directory ? "." : "");
+}
+
+static void s_begin_record (dtctl_output_t *out, const char *action, dt_bytes_t path, bool directory)
+{
+    dtctl_output_begin (out);
+    dtctl_output_text (out, "action", action);
+    dtctl_output_bytes (out, "path", path.data, path.bytes);
+    dtctl_output_bool (out, "directory", directory);
+}
+
 void dtctl_show_change (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
                         bool directory)
 {
@@ -16,17 +31,12 @@ void dtctl_show_change (dtctl_t *self, const char *mark, const char *action, dt_
 void dtctl_show_change_in (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
                            bool directory, uint32_t group)
 {
-    dtctl_output_simple (self->out, "%s ", mark);
-    dtctl_output_simple_bytes (self->out, path.data, path.bytes);
-    dtctl_output_simple (self->out, "%s", directory ? "." : "");
+    s_show_line (self->out, mark, path, directory);
     if (group) {
         dtctl_output_simple (self->out, "\t(group %" PRIu32 ")", group);
     }
     dtctl_output_simple (self->out, "\n");
-    dtctl_output_begin (self->out);
-    dtctl_output_text (self->out, "action", action);
-    dtctl_output_bytes (self->out, "path", path.data, path.bytes);
-    dtctl_output_bool (self->out, "directory", directory);
+    s_begin_record (self->out, action, path, directory);
     if (group) {
         dtctl_output_number (self->out, "group", group);
     }
@@ -37,7 +47,18 @@ static void s_show (void *user, const document_step_t *step)
 {
     const char *mark = !step->has_after ? "-" : step->has_before ? "~" : "+";
     const char *action = !step->has_after ? "remove" : step->has_before ? "set" : "create";
-    dtctl_show_change (user, mark, action, step->path, step->is_directory);
+    dtctl_output_t *out = ((dtctl_t *) user)->out;
+    if (!step->retype.is_shown_on_keys) {
+        s_show_line (out, mark, step->path, step->is_directory);
+        if (step->retype.before) {
+            dtctl_output_simple (out, "\t(%s -> %s)", step->retype.before, step->retype.after);
+        }
+        dtctl_output_simple (out, "\n");
+    }
+    if (!step->is_type_only) {
+        s_begin_record (out, action, step->path, step->is_directory);
+        dtctl_output_end (out);
+    }
 }
 
 static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t path)

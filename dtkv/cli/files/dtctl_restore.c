@@ -7,6 +7,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_progress.h"
+#include "transport/protocol/protocol_types.h"
 
 // The changes to one subtree, which lies in one group of the cluster.
 struct dtctl_restore_part {
@@ -304,13 +305,16 @@ static int s_send (dtctl_restore_t *self)
 static void s_add (dtctl_restore_t *self, const dtctl_restore_step_t *step, dt_bytes_t path)
 {
     const uint32_t parents = step->path_bytes == 0 ? DT_PARENTS : 0; // of the subtree itself
-    if (step->index) {
+    // The node changes or removes a `%types` key when an earlier transaction removes its siblings.
+    const bool is_types =
+        self->done > 0 && step->index && protocol_types_is_path (path.data, path.bytes);
+    if (step->index && !is_types) {
         dt_txn_if_modify_index (self->txn, path, step->index);
-    } else if (!step->replaces) {
+    } else if (!step->replaces && !is_types) {
         dt_txn_if_absent (self->txn, path);
     }
     if (step->kind == DTCTL_RESTORE_REMOVE) {
-        dt_txn_remove (self->txn, path, 0);
+        dt_txn_remove (self->txn, path, is_types ? DT_ABSENT_OK : 0);
     } else if (step->directory) {
         dt_txn_mkdir (self->txn, path, parents);
     } else {

@@ -14,10 +14,10 @@
 #include "dtkv/client/connection/client_fork.h"
 #include "dtkv/client/coordination/client_objects.h"
 #include "dtkv/client/dt_client_watch.h"
-#include "dtkv/client/mirror/client_types.h"
 #include "dtkv/client/mirror/client_view.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_submit.h"
+#include "transport/protocol/protocol_types.h"
 
 enum { S_BYTES_MAX = 1 << 30 };
 
@@ -69,7 +69,8 @@ static dt_bytes_t s_watched_path (const dt_mirror_t *self)
 static bool s_is_kept (const dt_mirror_t *self, dt_bytes_t path)
 {
     if (self->watches_parent) {
-        return client_tree_compare (path, self->segment) == 0 || client_types_is_segment (path);
+        return client_tree_compare (path, self->segment) == 0 ||
+               protocol_types_is_segment (path.data, path.bytes);
     }
     return self->options.path.bytes > 0 || path.bytes == 0 || *(const char *) path.data != '@';
 }
@@ -207,7 +208,8 @@ static bool s_needs_other_watch (dt_mirror_t *self, const dt_mirror_status_t *st
     }
     bool is_key = root && (root->type == DT_VALUE_TEXT || root->type == DT_VALUE_BYTES);
     self->untyped &= is_key;
-    return is_key && !self->untyped && !client_types_is_segment (self->segment);
+    return is_key && !self->untyped &&
+           !protocol_types_is_segment (self->segment.data, self->segment.bytes);
 }
 
 static dt_mirror_status_t s_replace_watch (dt_mirror_t *self)

@@ -5,9 +5,9 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "dtkv/client/mirror/client_types.h"
 #include "dtkv/client/mirror/client_view.h"
 #include "transport/protocol/protocol_name.h"
+#include "transport/protocol/protocol_types.h"
 
 uint64_t dt_view_index (const dt_view_t *self)
 {
@@ -81,7 +81,7 @@ bool dt_value_integer (const dt_value_t *self, int64_t *result)
     char *end;
     errno = 0;
     long long number = strtoll (text.data, &end, 10);
-    if (errno || *end || !client_types_accepts (DT_VALUE_NUMBER, text)) {
+    if (errno || *end || !protocol_type_accepts (PROTOCOL_TYPE_NUMBER, text.data, text.bytes)) {
         return false;
     }
     *result = number;
@@ -100,7 +100,7 @@ bool dt_value_double (const dt_value_t *self, double *result)
     double number = strtod_l (text.data, NULL, plain);
     bool overflows = errno == ERANGE && isinf (number);
     freelocale (plain);
-    if (overflows || !client_types_accepts (DT_VALUE_NUMBER, text)) {
+    if (overflows || !protocol_type_accepts (PROTOCOL_TYPE_NUMBER, text.data, text.bytes)) {
         return false;
     }
     *result = number;
@@ -110,7 +110,7 @@ bool dt_value_double (const dt_value_t *self, double *result)
 bool dt_value_boolean (const dt_value_t *self, bool *result)
 {
     dt_bytes_t text = dt_value_bytes (self);
-    if (!client_types_accepts (DT_VALUE_BOOLEAN, text)) {
+    if (!protocol_type_accepts (PROTOCOL_TYPE_BOOLEAN, text.data, text.bytes)) {
         return false;
     }
     *result = text.bytes == strlen ("true");

@@ -5,7 +5,7 @@
 
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
-#include "dtkv/client/mirror/client_types.h"
+#include "transport/protocol/protocol_types.h"
 
 enum { S_SHOWN_BYTES_MAX = 360 }; // Of a path in a message, so that the cause still fits.
 
@@ -17,16 +17,19 @@ static void s_blame (client_entry_t *self, client_flaw_t flaw, const client_entr
     }
 }
 
-static void s_assign_type (void *user, dt_value_type_t type, dt_bytes_t segment)
+static void s_assign_type (void *user, protocol_type_t type, const void *name, size_t bytes)
 {
+    static const dt_value_type_t types[] = {DT_VALUE_TEXT, DT_VALUE_NUMBER, DT_VALUE_BOOLEAN,
+                                            DT_VALUE_NULL, DT_VALUE_DATETIME};
     client_entry_t *self = user;
-    if (type == DT_VALUE_LIST) {
-        self->type = type;
+    if (type == PROTOCOL_TYPE_LIST) {
+        self->type = DT_VALUE_LIST;
         return;
     }
-    dt_value_t *child = client_entry_child (self, segment);
-    if (child && child->type == DT_VALUE_TEXT && client_types_accepts (type, child->entry->value)) {
-        child->type = type;
+    dt_value_t *child = client_entry_child (self, dt_bytes (name, bytes));
+    if (child && child->type == DT_VALUE_TEXT &&
+        protocol_type_accepts (type, child->entry->value.data, child->entry->value.bytes)) {
+        child->type = types[type];
     }
 }
 
@@ -93,7 +96,9 @@ static void s_seal (client_entry_t *self)
         if (entry->flaw || entry->type == DT_VALUE_ABSENT) {
             s_blame (self, entry->flaw ? CLIENT_FLAW_BELOW : CLIENT_FLAW_MOUNT, entry);
         }
-        child->type = client_types_is_segment (entry->segment) ? DT_VALUE_ABSENT : entry->type;
+        child->type = protocol_types_is_segment (entry->segment.data, entry->segment.bytes)
+                          ? DT_VALUE_ABSENT
+                          : entry->type;
         if (child->type != DT_VALUE_ABSENT) {
             self->items[self->item_count++] = child;
         }
@@ -101,7 +106,8 @@ static void s_seal (client_entry_t *self)
     for (size_t i = 0; i < self->count; i++) {
         const dt_value_t *child = &self->children[i];
         if (child->type == DT_VALUE_ABSENT &&
-            !client_types_read (child->entry->value, s_assign_type, self)) {
+            !protocol_types_read (child->entry->value.data, child->entry->value.bytes,
+                                  s_assign_type, self)) {
             s_blame (self, CLIENT_FLAW_TYPES, child->entry);
         }
     }

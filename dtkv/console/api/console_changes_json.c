@@ -38,6 +38,14 @@ json_t *console_changes_add (console_changes_t *self, dt_bytes_t path, dt_state_
     return item;
 }
 
+void console_changes_set_types (json_t *item, const char *before, const char *after)
+{
+    if (item && (before || after)) {
+        json_object_set_new (item, "before_type", before ? json_string (before) : json_null ());
+        json_object_set_new (item, "after_type", after ? json_string (after) : json_null ());
+    }
+}
+
 void console_changes_move (console_changes_t *self, json_t *object)
 {
     json_object_set_new (object, "changes", self->items ? self->items : json_array ());

@@ -21,6 +21,9 @@ typedef struct {
 json_t *console_changes_add (console_changes_t *self, dt_bytes_t path, dt_state_t before,
                              dt_state_t after);
 
+// Give an item, which may be NULL, the names of its types, unless both are NULL.
+void console_changes_set_types (json_t *item, const char *before, const char *after);
+
 // Move the list into an object's fields `changes` and `more`, and make the struct empty.
 void console_changes_move (console_changes_t *self, json_t *object);
 

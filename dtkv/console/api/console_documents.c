@@ -8,6 +8,7 @@
 #include "dtkv/console/api/console_file.h"
 #include "dtkv/console/api/console_stale.h"
 #include "dtkv/service/tree/document_apply.h"
+#include "dtkv/service/tree/document_types.h"
 
 // The parameters of a PUT, and its work.
 typedef struct {
@@ -100,6 +101,43 @@ void console_documents_get (console_call_t *call)
     console_stale_run (call, s_get);
 }
 
+static json_t *s_types_json (const document_types_t *types)
+{
+    const protocol_types_t *table = &types->table;
+    const dt_bytes_t malformed = dt_bytes (types->malformed.data, types->malformed.bytes);
+    json_t *keys = json_object ();
+    for (size_t i = 0; i < table->count; i++) {
+        if (table->items[i].type != PROTOCOL_TYPE_LIST) {
+            json_object_setn_new (keys, (const char *) protocol_types_name (table, i),
+                                  table->items[i].bytes,
+                                  json_string (protocol_type_name (table->items[i].type)));
+        }
+    }
+    return json_pack ("{s:o, s:b, s:o, s:o*}", "keys", keys, "list",
+                      protocol_types_get (table, PROTOCOL_TYPES_SELF, 1) == PROTOCOL_TYPE_LIST,
+                      "parts", console_json_number (table->parts.bytes), "malformed",
+                      malformed.bytes > 0 ? console_json_path (malformed, false) : NULL);
+}
+
+void console_documents_get_types (console_call_t *call)
+{
+    static const char *const parameters[] = {"types", "stale", "max_age_ms", NULL};
+    console_caller_t caller = {0};
+    dt_buffer_t prefix = {0};
+    dt_buffer_append (&prefix, call->path.data, call->path.bytes);
+    dt_buffer_append (&prefix, ".", call->path.bytes > 0);
+    document_types_t types = {.prefix = dt_bytes (prefix.data, prefix.bytes)};
+    if (console_call_allows (call, parameters) && console_caller_init (&caller, call)) {
+        dt_result_t *result = NULL;
+        const int code = document_types_read (&types, &caller.base, &result);
+        console_finish_json (call, code, &result, 200,
+                             code ? NULL : json_pack ("{s:o}", "types", s_types_json (&types)));
+    }
+    document_types_deinit (&types);
+    dt_buffer_deinit (&prefix);
+    console_caller_deinit (&caller);
+}
+
 static bool s_take_parameters (s_put_t *self, console_call_t *call)
 {
     static const char *const parameters[] = {"format",  "prune",  "allow_empty", "dry_run",
@@ -185,19 +223,16 @@ static dt_state_t s_state (const document_entry_t *entry)
     return entry ? console_state (true, entry->is_directory, entry->value) : (dt_state_t){0};
 }
 
-static json_t *s_type (const document_entry_t *entry)
+static const char *s_type (const document_entry_t *entry)
 {
-    return entry ? json_string (config_type_name (entry->type)) : json_null ();
+    return entry ? config_type_name (entry->type) : NULL;
 }
 
 static void s_add_change (void *user, dt_bytes_t path, const document_change_t *change)
 {
-    json_t *item =
-        console_changes_add (user, path, s_state (change->before), s_state (change->after));
-    if (item) {
-        json_object_set_new (item, "before_type", s_type (change->before));
-        json_object_set_new (item, "after_type", s_type (change->after));
-    }
+    console_changes_set_types (
+        console_changes_add (user, path, s_state (change->before), s_state (change->after)),
+        s_type (change->before), s_type (change->after));
 }
 
 static void s_apply (s_put_t *self, console_call_t *call)

@@ -16,4 +16,7 @@ void console_check (console_call_t *call);
 void console_log_get (console_call_t *call);
 void console_log_post (console_call_t *call);
 
+// Answer with the types in the call's directory.
+void console_documents_get_types (console_call_t *call);
+
 #endif // CONSOLE_DOCUMENTS_H

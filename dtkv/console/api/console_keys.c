@@ -8,6 +8,7 @@
 #include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/console/api/console_condition.h"
+#include "dtkv/console/api/console_documents.h"
 #include "dtkv/console/api/console_move.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_rewrite.h"
@@ -90,8 +91,12 @@ static void s_get (console_call_t *self)
 {
     static const char *const parameters[] = {"at", "meta", "stale", "max_age_ms", NULL};
     uint64_t at = 0;
-    bool meta;
-    if (!console_call_flag (self, "meta", &meta)) {
+    bool meta, types;
+    if (!console_call_flag (self, "meta", &meta) || !console_call_flag (self, "types", &types)) {
+        return;
+    }
+    if (self->directory && types) {
+        console_documents_get_types (self);
         return;
     }
     if (self->directory && !meta) {

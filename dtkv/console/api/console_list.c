@@ -250,10 +250,10 @@ static void s_show_count (console_call_t *self, bool recursive)
 
 void console_list (console_call_t *self)
 {
-    // A request with meta=false comes here too.
+    // A request with meta=false or types=false comes here too.
     static const char *const parameters[] = {"limit", "after",      "names", "values",
                                              "match", "recursive",  "count", "meta",
-                                             "stale", "max_age_ms", NULL};
+                                             "stale", "max_age_ms", "types", NULL};
     s_query_t query = {.limit = ITEMS_PRESET};
     bool count;
     if (console_call_allows (self, parameters) && console_call_flag (self, "names", &query.names) &&

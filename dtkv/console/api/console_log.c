@@ -41,8 +41,7 @@ static void s_begin_write (s_page_t *self, const dt_version_t *version)
     json_array_append_new (self->items, self->write);
 }
 
-static bool s_take (void *user, const dt_version_t *version, const char *before_type,
-                    const char *after_type)
+static bool s_take (void *user, const dt_version_t *version, document_retype_t retype)
 {
     s_page_t *self = user;
     if (version->index >= self->before) {
@@ -59,10 +58,7 @@ static bool s_take (void *user, const dt_version_t *version, const char *before_
     }
     json_t *item =
         console_changes_add (&self->changes, version->path, version->before, version->after);
-    if (item && before_type) {
-        json_object_set_new (item, "before_type", json_string (before_type));
-        json_object_set_new (item, "after_type", json_string (after_type));
-    }
+    console_changes_set_types (item, retype.before, retype.after);
     return item != NULL;
 }
 

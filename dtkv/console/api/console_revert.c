@@ -8,9 +8,13 @@
 
 static void s_add_change (void *user, const document_step_t *step)
 {
-    (void) console_changes_add (user, step->path,
-                                console_state (step->has_before, step->is_directory, step->before),
-                                console_state (step->has_after, step->is_directory, step->after));
+    if (!step->is_type_only) {
+        console_changes_set_types (
+            console_changes_add (user, step->path,
+                                 console_state (step->has_before, step->is_directory, step->before),
+                                 console_state (step->has_after, step->is_directory, step->after)),
+            step->retype.before, step->retype.after);
+    }
 }
 
 static void s_carry_out (console_caller_t *caller, document_revert_t *revert, bool is_dry_run)

@@ -24,6 +24,16 @@ void console_expect (dt_txn_t *txn, dt_bytes_t path, uint64_t index)
     }
 }
 
+bool console_check_condition (console_call_t *call, const dt_node_t *node)
+{
+    if (console_condition_judge (&call->condition, node->meta.modify_index, false) !=
+        CONSOLE_HOLDS) {
+        console_fail (call, DT_CAS_MISMATCH, NULL);
+        return false;
+    }
+    return true;
+}
+
 bool console_check_target (console_call_t *call, const dt_node_t *node)
 {
     if (node->meta.modify_index == 0) {
@@ -67,10 +77,8 @@ static s_outcome_t s_try (console_call_t *call, console_plan_fn *plan, const voi
     const int code = console_find (call, console_call_path (call), &found);
     if (code != DT_SUCCESS) {
         console_fail (call, code, found.result);
-    } else if (console_condition_judge (&call->condition, found.node.meta.modify_index, false) !=
-               CONSOLE_HOLDS) {
-        console_fail (call, DT_CAS_MISMATCH, NULL);
-    } else if (plan (call, &found.node, wanted, txn)) {
+    } else if (console_check_condition (call, &found.node) &&
+               plan (call, &found.node, wanted, txn)) {
         outcome = s_commit (call, txn, first);
     }
     dt_txn_destroy (&txn);

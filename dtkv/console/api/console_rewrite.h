@@ -18,6 +18,9 @@ int console_find (console_call_t *call, dt_bytes_t path, console_found_t *found)
 // Add the condition that a path has this modify index, or does not exist if the index is 0.
 void console_expect (dt_txn_t *txn, dt_bytes_t path, uint64_t index);
 
+// If-Match and If-None-Match hold for `node`. Returns false after answering the request.
+bool console_check_condition (console_call_t *call, const dt_node_t *node);
+
 // The call's path exists as `node`, and is a directory if it ended with a slash. Returns false after
 // answering the request.
 bool console_check_target (console_call_t *call, const dt_node_t *node);

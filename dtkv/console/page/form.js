@@ -80,8 +80,8 @@ export function compare(before, after) {
 const OPEN_MAX = 20; // changes whose differences are drawn at once
 
 /**
- * Name the directories whose types change, unless a key there shows its new type. The plan of a revert has no types,
- * so a change of types alone would otherwise look like no change.
+ * Name the directories whose types change, unless a key there shows its new type. The plan of a revert has only keys
+ * whose values change, so a change of types alone would otherwise look like no change.
  * @param {any[]} hidden the changes of `%types` keys @param {any[]} visible the other changes
  */
 function typesNote(hidden, visible) {

@@ -129,6 +129,7 @@ paths:
         - {$ref: '#/components/parameters/recursive'}
         - {$ref: '#/components/parameters/match'}
         - {$ref: '#/components/parameters/count'}
+        - {$ref: '#/components/parameters/types'}
         - {$ref: '#/components/parameters/stale'}
         - {$ref: '#/components/parameters/max_age_ms'}
       responses:
@@ -159,6 +160,7 @@ paths:
         - {$ref: '#/components/parameters/recursive'}
         - {$ref: '#/components/parameters/match'}
         - {$ref: '#/components/parameters/count'}
+        - {$ref: '#/components/parameters/types'}
         - {$ref: '#/components/parameters/stale'}
         - {$ref: '#/components/parameters/max_age_ms'}
       responses:
@@ -1021,6 +1023,7 @@ components:
       in: query
       description: Return only `count`. It cannot be combined with `match`.
       schema: {type: boolean}
+    types: {name: types, in: query, description: Return only `types`., schema: {type: boolean}}
     near: {name: near, in: query, description: Leave out the quotas whose state is `ok`., schema: {type: boolean}}
     watchAfter: {name: after, in: query, description: Resume after the event with this id., schema: {type: string}}
     LastEventId:
@@ -1184,7 +1187,7 @@ components:
         previous: {$ref: '#/components/schemas/Item'}
     Listing:
       type: object
-      description: One page of a directory, or only `count` if you asked for it.
+      description: One page of a directory, or only `count` or `types` if you asked for it.
       properties:
         path: {type: string}
         index: {type: integer, format: int64}
@@ -1192,6 +1195,14 @@ components:
         items: {type: array, items: {$ref: '#/components/schemas/Item'}}
         mounts: {type: array, items: {type: string}, description: The mount points at which a search stopped.}
         count: {type: integer, format: int64}
+        types:
+          type: object
+          required: [keys, list, parts]
+          properties:
+            keys: {type: object, additionalProperties: {type: string}, description: The type of each key that is not text.}
+            list: {type: boolean}
+            parts: {type: integer, format: int64, description: The number of `%types` keys.}
+            malformed: {type: string, description: The path of a `%types` key that cannot be read.}
     WatchEvent:
       type: object
       description: The data of a watch's event, other than `away` and `ended`.

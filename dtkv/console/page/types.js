@@ -1,4 +1,4 @@
-// The types of keys, as each directory's `%types` keys record them (docs/FORMATS.md).
+// The types of keys, as the node reports them for each directory.
 
 import { parent } from './format.js';
 import { forgetOnSignIn, read } from './stale.js';
@@ -21,7 +21,7 @@ function isDate(text) {
 
 /** @typedef {{ name: string, fits: (text: string) => boolean, example: string }} Type */
 
-/** By their names in `%types`. The rules are those of config_type_accepts. @type {Record<string, Type>} */
+/** By their names in the API. The rules are those of protocol_type_accepts. @type {Record<string, Type>} */
 const TYPES = {
   number: { name: 'number', fits: (text) => NUMBER.test(text), example: '20 or -1.5' },
   boolean: {
@@ -45,32 +45,11 @@ forgetOnSignIn(known);
 /** Whether this is the path of a `%types` key. @param {string} path */
 export const isTypesKey = (path) => /(^|\/)%25types([2-9]|[1-9]\d+)?$/.test(path);
 
-/** Add the text of one `%types` key. Throws if it is malformed. @param {Types} types @param {string} text */
-function addPart(types, text) {
-  const part = JSON.parse(text);
-  if (Object.getPrototypeOf(part) !== Object.prototype) throw new TypeError('not an object');
-  types.isList ||= part.list === true;
-  for (const [member, type] of Object.entries(TYPES)) {
-    (part[member] ?? []).forEach((/** @type {string} */ name) => types.keys.set(name, type));
-  }
-}
-
 /** @param {string} directory @returns {Promise<Types>} */
 async function readTypes(directory) {
-  /** @type {Types} */
-  const types = { keys: new Map(), isList: false, parts: 0 };
-  for (; ; types.parts++) {
-    const path = `${directory}%25types${types.parts > 0 ? types.parts + 1 : ''}`;
-    const node = await read(`keys/${path}?meta`).catch((error) => {
-      if (error.status !== 404 && error.status !== 403) throw error;
-    });
-    if (!node) return types;
-    try {
-      addPart(types, node.value.text);
-    } catch {
-      types.malformed ??= path;
-    }
-  }
+  const { keys, list, parts, malformed } = (await read(`keys/${directory}?types`)).types;
+  const typed = new Map(Object.entries(keys).map(([name, type]) => [name, TYPES[type]]));
+  return { keys: typed, isList: list, parts, malformed };
 }
 
 /** Read a directory's types again. If that fails, the last known ones stay. @param {string} directory */

@@ -24,7 +24,7 @@ static void s_tell_audit (dtkv_audit_t *audit, const dtkv_node_t *node)
 
 // Remove a node. Returns how many nodes that were.
 static uint64_t s_remove (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, dtkv_node_t *node,
-                          const dtkv_change_t *change, uint64_t now_ms)
+                          const dtkv_change_t *change, uint64_t now_ms, dtkv_types_t *types)
 {
     if (dtkv_hidden_has (&tree->hidden, node)) {
         uint64_t budget = UINT64_MAX; // It is a copy that this group has given away.
@@ -48,6 +48,7 @@ static uint64_t s_remove (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, dt
     path.parent_bytes -= path.parent_bytes > 0; // the dot
     uint64_t nodes =
         1 + (dtkv_node_is_directory (node) ? dtkv_node_directory (node)->descendants : 0);
+    dtkv_types_remove (types, node, &path);
     dtkv_tree_remove (tree, change, node, &path);
     dt_buffer_deinit (&bytes);
     return nodes;
@@ -67,7 +68,7 @@ static uint32_t s_omit_nested (dtkv_node_t **nodes, uint32_t count, uint64_t ses
 }
 
 uint64_t dtkv_end_session (dtkv_tree_t *tree, dtkv_sessions_t *sessions, dtkv_session_t *session,
-                           const dtkv_change_t *change, uint64_t now_ms)
+                           const dtkv_change_t *change, uint64_t now_ms, dtkv_types_t *types)
 {
     uint64_t removed =
         dtkv_queues_end_session (tree->topics, session->id, (dtkv_topic_now_t){change->wall_ms, now_ms});
@@ -77,7 +78,7 @@ uint64_t dtkv_end_session (dtkv_tree_t *tree, dtkv_sessions_t *sessions, dtkv_se
     count = s_omit_nested (nodes, count, session->id);
     count -= count > 1 && dt_planted (DT_PLANTED_SESSION_NODES_LEFT);
     for (uint32_t i = 0; i < count; i++) {
-        removed += s_remove (tree, sessions, nodes[i], change, now_ms);
+        removed += s_remove (tree, sessions, nodes[i], change, now_ms, types);
         raft_pacer_charge (tree->pacer, DTKV_COST_ITEM_NS);
     }
     free (nodes);
@@ -136,18 +137,19 @@ static void s_fire_timers (dtkv_tree_t *tree, const dtkv_change_t *change, uint6
             s_postpone (tree, node, change, now_ms);
         } else {
             work += dtkv_timer_fire (tree, node, (dtkv_topic_now_t){change->wall_ms, now_ms});
-            (void) s_remove (tree, NULL, node, change, now_ms);
+            (void) s_remove (tree, NULL, node, change, now_ms, NULL);
         }
     }
 }
 
 void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_change_t *change,
-                  uint64_t now_ms)
+                  uint64_t now_ms, dtkv_types_t *types)
 {
     uint64_t work = 0;
     uint64_t until_ms = now_ms + (dt_planted (DT_PLANTED_TTL_EARLY) ? 1000 : 0);
     s_fire_timers (tree, change, now_ms);
-    while (work < EXPIRE_MAX && dtkv_expire_due_ms (tree, sessions) <= until_ms) {
+    while (work < EXPIRE_MAX && !dtkv_types_is_exhausted (types) &&
+           dtkv_expire_due_ms (tree, sessions) <= until_ms) {
         dtkv_node_t *node =
             dtkv_temporaries_first_due (&tree->temporaries, DTKV_EXPIRY_KEYS, until_ms, tree->pacer);
         dtkv_session_t *session = dtkv_sessions_first (sessions);
@@ -155,12 +157,12 @@ void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_chang
             return; // Only timers and removed nodes were due.
         }
         if (!node || (session && !s_node_first (node, session))) {
-            work += 1 + dtkv_end_session (tree, sessions, session, change, now_ms);
+            work += 1 + dtkv_end_session (tree, sessions, session, change, now_ms, types);
         } else if (dtkv_hidden_has (&tree->hidden, node)) {
             s_postpone (tree, node, change, now_ms);
             work++;
         } else {
-            work += s_remove (tree, sessions, node, change, now_ms);
+            work += s_remove (tree, sessions, node, change, now_ms, types);
         }
     }
 }

@@ -5,6 +5,7 @@
 
 #include <stdint.h>
 
+#include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_tree.h"
@@ -13,7 +14,7 @@
 // made them, until none is left or a fixed amount of work is done. A session goes with all that it
 // owns, a directory with all that is below it.
 void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_change_t *change,
-                  uint64_t now_ms);
+                  uint64_t now_ms, dtkv_types_t *types);
 
 // The cluster time at which expire may have something to do; UINT64_MAX: never. Timers for a time of
 // day are left out.
@@ -22,6 +23,6 @@ uint64_t dtkv_expire_due_ms (const dtkv_tree_t *tree, const dtkv_sessions_t *ses
 // End a session, take back its jobs, and remove what it owns, in order of creation. Returns the work,
 // counted in nodes.
 uint64_t dtkv_end_session (dtkv_tree_t *tree, dtkv_sessions_t *sessions, dtkv_session_t *session,
-                           const dtkv_change_t *change, uint64_t now_ms);
+                           const dtkv_change_t *change, uint64_t now_ms, dtkv_types_t *types);
 
 #endif // DTKV_EXPIRE_H

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
@@ -94,16 +95,18 @@ int dtkv_move (dtkv_context_t *self, const dtkv_request_t *request)
     }
     int code = s_check (self, from, node, &request->to);
     if (!code) {
-        const dtkv_load_t load = {
+        dtkv_load_t load = {
             .nodes = dtkv_node_subtree_nodes (node),
             .bytes = dtkv_node_subtree_bytes (node) - node->name_bytes,
             .from = from,
         };
-        code = dtkv_make_parent (self, &request->to, request->flags, &load, &parent);
+        code = dtkv_types_admit_move (self->types, node, &request->to, &load);
+        code = code ? code : dtkv_make_parent (self, &request->to, request->flags, &load, &parent);
     }
     if (!code) {
         self->removals_left -= dtkv_node_subtree_nodes (node);
         dtkv_versions_note_move (self->tree->versions, from, &request->to);
+        dtkv_types_move (self->types, node, from, parent, &request->to);
         dtkv_tree_move (self->tree, &self->change, node, from, parent, &request->to);
     }
     return dtkv_reply_nil (self, code);

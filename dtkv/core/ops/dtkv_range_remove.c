@@ -2,6 +2,7 @@
 
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -95,7 +96,8 @@ int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
     uint64_t cost = 0;
     int code = s_survey (self, request, children, &span, &cost);
     dtkv_bound_reply (self);
-    if (!code && !s_reply (self, children, span, request->flags)) {
+    if (!code && (dtkv_types_is_exhausted (self->types) ||
+                  !s_reply (self, children, span, request->flags))) {
         code = DTKV_BATCH_TOO_LARGE;
     }
     if (code) {
@@ -106,6 +108,8 @@ int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
         dtkv_audit_note_range (self->tree->audit, path, children, span,
                                self->limits->range_items_max);
     }
+    dtkv_types_remove_range (span.values > 0 ? self->types : NULL, directory, path,
+                             &request->scan.range);
     dtkv_tree_remove_span (self->tree, &self->change, directory, path, &span);
     return DTKV_SUCCESS;
 }

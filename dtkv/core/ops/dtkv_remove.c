@@ -1,6 +1,7 @@
 // remove, of one node or a whole subtree.
 
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_types.h"
 #include "transport/protocol/protocol.h"
 
 int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags)
@@ -24,9 +25,13 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
     if (!dtkv_may_change (self, node)) {
         return dtkv_reply_nil (self, DTKV_NOT_OWNER);
     }
+    if (dtkv_types_is_exhausted (self->types)) {
+        return dtkv_reply_nil (self, DTKV_BATCH_TOO_LARGE);
+    }
     uint64_t nodes = 0;
     if (dtkv_node_is_directory (node) && dtkv_node_directory (node)->descendants) {
-        if (!(flags & PROTOCOL_FLAG_RECURSIVE)) {
+        if (!(flags & PROTOCOL_FLAG_RECURSIVE) &&
+            !dtkv_types_are_all (self->types, dtkv_node_directory (node), path)) {
             return dtkv_reply_nil (self, DTKV_HAS_CHILDREN);
         }
         const dtkv_directory_t *directory = dtkv_node_directory (node);
@@ -45,6 +50,7 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
         return dtkv_reply_nil (self, DTKV_BATCH_TOO_LARGE);
     }
     self->removals_left -= nodes;
+    dtkv_types_remove (self->types, node, path);
     dtkv_tree_remove (self->tree, &self->change, node, path);
     return DTKV_SUCCESS;
 }

@@ -7,6 +7,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "transport/protocol/protocol_types.h"
 
 enum {
     ROW_MEMORY = 112,       // What the heap gives for a row, beside its key and value.
@@ -251,13 +252,7 @@ const dtkv_row_t *dtkv_versions_seek (const dtkv_versions_t *self, size_t top_by
 
 bool dtkv_versions_is_types (msgpack_slice_t path)
 {
-    const size_t bytes = strlen (".%types");
-    size_t end = path.bytes;
-    while (end > 0 && path.data[end - 1] >= '0' && path.data[end - 1] <= '9') {
-        end--;
-    }
-    return end >= bytes && memcmp (path.data + end - bytes, ".%types", bytes) == 0 &&
-           (end == path.bytes || path.data[end] > (end + 1 == path.bytes ? '1' : '0'));
+    return protocol_types_is_path (path.data, path.bytes) && memchr (path.data, '.', path.bytes);
 }
 
 dtkv_state_t dtkv_state_of_node (const dtkv_node_t *node)

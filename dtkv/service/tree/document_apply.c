@@ -6,6 +6,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
+#include "dtkv/service/tree/document_types.h"
 #include "transport/protocol/protocol_patch.h"
 
 enum { ITEM_BYTES = 6 }; // The encoding of a short item, beside its path and value.
@@ -88,8 +89,8 @@ void document_apply_each (document_apply_t *self,
     for (int pass = 0; pass < 2 && !has_shown; pass++) {
         for (size_t i = 0; i < self->changes.count; i++) {
             const document_change_t *change = &self->changes.changes[i];
-            if (pass > 0 || !document_change_is_of_types (change)) {
-                const dt_bytes_t name = document_change_entry (change)->path;
+            const dt_bytes_t name = document_change_entry (change)->path;
+            if (pass > 0 || !document_is_types (name)) {
                 each (user, document_whole_path (&self->whole, self->path, name), change);
                 has_shown = true;
             }

@@ -241,12 +241,3 @@ void document_changes_deinit (document_changes_t *self)
     free (self->changes);
     free (self->items);
 }
-
-bool document_change_is_of_types (const document_change_t *self)
-{
-    const dt_bytes_t path = document_change_entry (self)->path;
-    const char *text = path.data;
-    const char *dot = memrchr (text, '.', path.bytes);
-    const char *name = dot ? dot + 1 : text;
-    return config_is_types_segment (name, path.bytes - (size_t) (name - text));
-}

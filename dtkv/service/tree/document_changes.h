@@ -30,9 +30,6 @@ int document_changes_init (document_changes_t *self, document_entries_t *stored,
                            config_error_t *error);
 void document_changes_deinit (document_changes_t *self);
 
-// Whether the change is to a `%types` key.
-bool document_change_is_of_types (const document_change_t *self);
-
 static inline const document_entry_t *document_change_entry (const document_change_t *self)
 {
     return self->after ? self->after : self->before;

@@ -104,7 +104,9 @@ static int s_note (void *user, const dt_diff_item_t *item)
         .value_at = self->text.bytes + item->path.bytes,
         .value_bytes = item->has_before ? item->before.value.bytes : 0,
         .present_bytes =
-            item->has_after && self->options.keeps_values ? item->after.value.bytes : 0,
+            item->has_after && (self->options.keeps_values || document_is_types (item->path))
+                ? item->after.value.bytes
+                : 0,
         .was = item->has_before,
         .was_directory = item->has_before && item->before.flags & DT_NODE_DIRECTORY,
         .is = item->has_after,
@@ -127,7 +129,7 @@ static int s_note (void *user, const dt_diff_item_t *item)
     while (
         !dtkv_path_is_below (item->path.data, item->path.bytes, self->top.data, self->top.bytes) ||
         (becomes_key && self->top.bytes > 0 && self->top.bytes == item->path.bytes)) {
-        const size_t prefix_bytes = document_revert_prefix (self->top).bytes;
+        const size_t prefix_bytes = document_prefix (self->top).bytes;
         self->top.bytes = prefix_bytes - (prefix_bytes > 0);
     }
     self->steps++;
@@ -240,30 +242,65 @@ static void s_build (document_revert_t *self)
     }
 }
 
+static dt_bytes_t s_earlier (const document_revert_t *self, const s_change_t *change)
+{
+    return dt_bytes (self->text.data + change->value_at, change->value_bytes);
+}
+
+static dt_state_t s_state (bool exists, bool is_directory, dt_bytes_t value)
+{
+    return (dt_state_t){!exists        ? DT_STATE_ABSENT
+                        : is_directory ? DT_STATE_DIRECTORY
+                                       : DT_STATE_KEY,
+                        value};
+}
+
+// Returns whether people need not see the `%types` keys: all can be read, and something else changes.
+static bool s_find_retypes (const document_revert_t *self, document_retypes_t *retypes)
+{
+    bool is_readable = !document_is_types (self->options.path), has_others = false;
+    for (const s_change_t *at = self->changes; is_readable && at < self->changes + self->count;
+         at++) {
+        const bool is_types = document_is_types (s_path (self, at));
+        has_others |= !is_types;
+        is_readable = !is_types || document_retypes_add (
+                                       retypes, s_path (self, at),
+                                       s_state (at->is, at->is_directory, s_present (self, at)),
+                                       s_state (at->was, at->was_directory, s_earlier (self, at)));
+    }
+    dt_bytes_t path;
+    return is_readable && (has_others || document_retypes_next (retypes, &path));
+}
+
 void document_revert_each (const document_revert_t *self,
                            void (*each) (void *user, const document_step_t *step), void *user)
 {
-    for (size_t i = self->count; i-- > 0;) {
-        const s_change_t *change = &self->changes[i];
-        if (s_removes (change)) {
-            each (user, &(document_step_t){.path = s_path (self, change),
-                                           .is_directory = change->is_directory,
-                                           .has_before = true,
-                                           .before = s_present (self, change)});
+    document_retypes_t retypes = {0};
+    const bool hides_types = self->count > 0 && s_find_retypes (self, &retypes);
+    for (size_t i = 0; i < 2 * self->count; i++) {
+        const bool removes = i < self->count; // The removals come first, and the deepest of them.
+        const s_change_t *change = &self->changes[removes ? self->count - 1 - i : i - self->count];
+        if (removes ? !s_removes (change) : !change->was) {
+            continue;
         }
+        document_step_t step = {.path = s_path (self, change),
+                                .is_directory =
+                                    removes ? change->is_directory : change->was_directory,
+                                .has_before = removes || (change->is && !s_removes (change)),
+                                .has_after = !removes,
+                                .before = s_present (self, change),
+                                .after = s_earlier (self, change)};
+        const document_retype_t retype = document_retypes_take (&retypes, step.path);
+        step.retype = step.has_before && step.has_after ? retype : step.retype;
+        step.retype.is_shown_on_keys = hides_types && document_is_types (step.path);
+        each (user, &step);
     }
-    for (size_t i = 0; i < self->count; i++) {
-        const s_change_t *change = &self->changes[i];
-        if (change->was) {
-            each (user, &(document_step_t){.path = s_path (self, change),
-                                           .is_directory = change->was_directory,
-                                           .has_before = change->is && !s_removes (change),
-                                           .has_after = true,
-                                           .before = s_present (self, change),
-                                           .after = dt_bytes (self->text.data + change->value_at,
-                                                              change->value_bytes)});
-        }
+    document_step_t step = {.has_before = true, .has_after = true, .is_type_only = true};
+    while (document_retypes_next (&retypes, &step.path)) {
+        step.retype = document_retypes_take (&retypes, step.path);
+        each (user, &step);
     }
+    document_retypes_deinit (&retypes);
 }
 
 static int s_send_transaction (const document_revert_t *self, uint64_t *index)
@@ -381,7 +418,7 @@ static int s_collect (document_revert_t *self)
     const dt_bytes_t path = self->options.path;
     dt_versions_diff_t diff = {.index = self->options.index,
                                .is_undo = self->options.is_undo,
-                               .merges_types = !document_revert_is_types (path)};
+                               .merges_types = !document_is_types (path)};
     s_restart (self, true);
     int rc =
         document_diff_each_kept (self->caller, path, diff, self->options.skips_lost, s_admit, self);
@@ -464,7 +501,7 @@ static json_t *s_count_removals (const document_revert_t *self)
         const s_change_t *change = &self->changes[i];
         const dt_bytes_t path = s_path (self, change);
         json_t *count = NULL;
-        for (dt_bytes_t at = path; !count && (at = document_revert_prefix (at)).bytes > 0;) {
+        for (dt_bytes_t at = path; !count && (at = document_prefix (at)).bytes > 0;) {
             count = json_object_getn (counts, at.data, --at.bytes);
         }
         if (count && s_removes (change)) {

@@ -4,7 +4,7 @@
 #define DOCUMENT_REVERT_H
 
 #include "dtkv/client/dt_client_patch.h"
-#include "dtkv/service/service_caller.h"
+#include "dtkv/service/tree/document_types.h"
 
 typedef struct document_revert document_revert_t;
 
@@ -25,6 +25,8 @@ typedef struct {
     bool is_directory;
     bool has_before, has_after; // Whether it exists now, and after the revert.
     dt_bytes_t before, after;   // The values of a key. `before` needs `keeps_values`.
+    document_retype_t retype;
+    bool is_type_only; // Not an operation: it says what that on a `%types` key means for this key.
 } document_step_t;
 
 document_revert_t *document_revert_new (service_caller_t *caller,

@@ -1,6 +1,6 @@
 #include "dtkv/service/tree/document_revert_lists.h"
 
-#include "dtkv/client/mirror/client_types.h"
+#include "dtkv/service/tree/document_types.h"
 
 // The children of a list after the revert.
 typedef struct {
@@ -49,7 +49,7 @@ static int s_tally (service_caller_t *caller, const document_revert_directory_t 
     while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
         const json_t *written = json_object_getn (children, item.name.data, item.name.bytes);
         tally->replaced += json_is_true (written);
-        if (!written && !client_types_is_segment (item.name) &&
+        if (!written && !document_is_types (item.name) &&
             !(item.node.flags & (DT_NODE_LOCK | DT_NODE_TEMPORARY))) {
             s_count (tally, item.name);
         }
@@ -75,7 +75,7 @@ static int s_refuse (service_caller_t *caller, const document_revert_directory_t
     if (first) {
         dt_buffer_append (&path, json_object_iter_key (first), json_object_iter_key_len (first));
     } else {
-        dt_buffer_printf (&path, "%%types");
+        protocol_types_append_segment (&path, 0);
     }
     dt_buffer_printf (&text,
                       "cannot go back alone, because %s; revert the whole directory to an index, "

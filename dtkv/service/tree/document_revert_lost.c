@@ -16,7 +16,7 @@ static json_t *s_get (const json_t *map, dt_bytes_t path)
 // The directory above a directory. Both have a final dot.
 static dt_bytes_t s_above (dt_bytes_t prefix)
 {
-    return document_revert_prefix (dt_bytes (prefix.data, prefix.bytes - 1));
+    return document_prefix (dt_bytes (prefix.data, prefix.bytes - 1));
 }
 
 void document_revert_lost_deinit (document_revert_lost_t *self)
@@ -44,10 +44,10 @@ static int s_add (void *user, const dt_diff_item_t *item)
             room->text);
     }
     const bool is_directory = item->has_after && item->after.flags & DT_NODE_DIRECTORY;
-    dt_bytes_t prefix = document_revert_prefix (item->path);
+    dt_bytes_t prefix = document_prefix (item->path);
     document_revert_map_set (&self->paths, item->path, json_boolean (!is_directory));
     document_skipped_add (&self->names, item->path);
-    if (document_revert_is_types (item->path)) {
+    if (document_is_types (item->path)) {
         document_revert_map_set (&self->untyped, prefix, json_true ());
     }
     if (!item->has_after && prefix.bytes > 0 && !s_get (self->parents, prefix)) {
@@ -73,8 +73,7 @@ bool document_revert_lost_covers (const document_revert_lost_t *self, dt_bytes_t
         return false;
     }
     bool covers = s_get (self->paths, path) != NULL;
-    for (dt_bytes_t at = document_revert_prefix (path); !covers && at.bytes > 0;
-         at = s_above (at)) {
+    for (dt_bytes_t at = document_prefix (path); !covers && at.bytes > 0; at = s_above (at)) {
         covers = json_is_true (s_get (self->paths, dt_bytes (at.data, at.bytes - 1)));
     }
     return covers;
@@ -96,8 +95,8 @@ bool document_revert_lost_skips (document_revert_lost_t *self, const dt_diff_ite
         return false;
     }
     if (document_revert_lost_covers (self, item->path) ||
-        (document_revert_is_types (item->path) &&
-         document_revert_lost_is_untyped (self, document_revert_prefix (item->path)))) {
+        (document_is_types (item->path) &&
+         document_revert_lost_is_untyped (self, document_prefix (item->path)))) {
         return true;
     }
     dt_buffer_t prefix = {0};

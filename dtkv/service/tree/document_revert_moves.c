@@ -28,7 +28,7 @@ static int s_refuse (service_caller_t *caller, const dt_version_t *version, cons
 
 static bool s_is_outermost (const s_moves_t *self, dt_bytes_t source)
 {
-    const dt_bytes_t prefix = document_revert_prefix (source);
+    const dt_bytes_t prefix = document_prefix (source);
     return prefix.bytes == 0 || !json_object_getn (*self->sources, prefix.data, prefix.bytes - 1);
 }
 
@@ -56,9 +56,9 @@ static int s_check_source (const s_moves_t *self, const dt_version_t *version)
 // The `%types` of a directory that stays are merged, so they are not among the filter's changes.
 static bool s_goes_back (const document_revert_types_t *filter, dt_bytes_t path)
 {
-    const dt_bytes_t prefix = document_revert_prefix (path);
+    const dt_bytes_t prefix = document_prefix (path);
     return json_object_getn (filter->changes, path.data, path.bytes) ||
-           (document_revert_is_types (path) &&
+           (document_is_types (path) &&
             json_is_true (json_object_getn (filter->directories, prefix.data, prefix.bytes)));
 }
 

@@ -3,7 +3,7 @@
 #include "base/dt_escape.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/service/tree/document_log.h"
-#include "dtkv/service/tree/document_revert_types.h"
+#include "dtkv/service/tree/document_types.h"
 
 enum { NAMES_MAX = 10 };
 
@@ -89,7 +89,7 @@ static bool s_find_outside (service_caller_t *caller, dt_bytes_t path, uint64_t 
                    result->group == options.group && dt_result_diff (result, &items, &range.after);
         dt_result_free (&previous);
         for (dt_diff_item_t item; is_known && dt_diff_item_next (&items, &item);) {
-            if (!s_overlap (item.path, path) && !document_revert_is_types (item.path) &&
+            if (!s_overlap (item.path, path) && !document_is_types (item.path) &&
                 !json_object_getn (undone, item.path.data, item.path.bytes)) {
                 document_skipped_add (outside, item.path);
             }

@@ -1,31 +1,29 @@
 #include "dtkv/service/tree/document_revert_types.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
-
 #include "base/dt_assert.h"
-#include "dtkv/client/dt_client_versions.h"
-#include "dtkv/client/mirror/client_types.h"
-#include "dtkv/config/config_keys.h"
 #include "dtkv/service/tree/document_revert_lists.h"
 
 #define NOW  UINT64_MAX
-#define LIST "." // Stands for the directory among its segments, which have no dots.
+#define LIST dt_text (PROTOCOL_TYPES_SELF)
 
-// The types of one directory. The maps lead from segments to a dt_value_type_t.
+// The types of one directory.
 typedef struct {
     document_revert_types_t *filter;
     dt_bytes_t prefix;
-    json_t *before, *after, *now; // `after` is the state that the write to undo left.
-    json_t *parts;                // The modify index of each present `%types` key.
-    json_t *part_values;          // The value of each of those keys.
-    size_t written;               // The number of `%types` keys passed on.
-    dt_buffer_t path;             // Scratch space.
-    dt_result_t *result;          // Of the last request.
+    protocol_types_t before, after, now; // `after` is the state that the write to undo left.
+    json_t *parts;                       // The modify index of each present `%types` key.
+    json_t *part_values;                 // The value of each of those keys.
+    dt_buffer_t path;                    // Scratch space.
+    dt_result_t *result;                 // Of the last request.
     bool is_malformed;
     bool is_trimmed; // The versions no longer have the node that was last asked for.
     int rc;          // The first failure in passing a key on.
 } s_merge_t;
+
+static protocol_type_t s_type (const protocol_types_t *types, dt_bytes_t name)
+{
+    return protocol_types_get (types, name.data, name.bytes);
+}
 
 static json_int_t s_find (const json_t *map, dt_bytes_t name)
 {
@@ -43,25 +41,6 @@ void document_revert_map_set (json_t **map, dt_bytes_t name, json_t *value)
 static dt_bytes_t s_name (void *at)
 {
     return dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at));
-}
-
-dt_bytes_t document_revert_prefix (dt_bytes_t path)
-{
-    while (path.bytes > 0 && ((const char *) path.data)[path.bytes - 1] != '.') {
-        path.bytes--;
-    }
-    return path;
-}
-
-static dt_bytes_t s_segment (dt_bytes_t path)
-{
-    const size_t start = document_revert_prefix (path).bytes;
-    return start ? dt_bytes ((const char *) path.data + start, path.bytes - start) : path;
-}
-
-bool document_revert_is_types (dt_bytes_t path)
-{
-    return client_types_is_segment (s_segment (path));
 }
 
 static bool s_goes_back_whole (const document_revert_types_t *self, dt_bytes_t prefix)
@@ -87,21 +66,21 @@ static void s_set_in (json_t **maps, dt_bytes_t prefix, dt_bytes_t name, json_t 
 static void s_add_child (document_revert_types_t *self, dt_bytes_t path, bool will_exist,
                          bool is_named)
 {
-    const dt_bytes_t prefix = document_revert_prefix (path);
+    const dt_bytes_t prefix = document_prefix (path);
     const json_t *known = s_at (self->directories, prefix);
     if (!known || (is_named && json_is_null (known))) {
         document_revert_map_set (&self->directories, prefix,
                                  is_named ? json_false () : json_null ());
     }
-    s_set_in (&self->children, prefix, s_segment (path), json_boolean (will_exist));
+    s_set_in (&self->children, prefix, document_segment (path), json_boolean (will_exist));
 }
 
 int document_revert_types_note (void *user, const dt_diff_item_t *item)
 {
     document_revert_types_t *self = user;
-    const dt_bytes_t prefix = document_revert_prefix (item->path);
+    const dt_bytes_t prefix = document_prefix (item->path);
     const bool is_top = item->path.bytes == self->path.bytes;
-    if (!is_top && document_revert_is_types (item->path) &&
+    if (!is_top && document_is_types (item->path) &&
         document_revert_lost_is_in (self->lost, prefix)) {
         document_revert_map_set (&self->directories, prefix, json_true ());
         return 0;
@@ -109,7 +88,7 @@ int document_revert_types_note (void *user, const dt_diff_item_t *item)
     if (self->is_undo && !is_top) {
         const bool is_whole = s_goes_back_whole (self, prefix);
         const bool is_newer = item->has_after && item->after.meta.modify_index > self->index;
-        if (document_revert_is_types (item->path) && (!is_whole || is_newer)) {
+        if (document_is_types (item->path) && (!is_whole || is_newer)) {
             document_revert_map_set (&self->directories, prefix, json_true ());
             return 0;
         }
@@ -128,21 +107,17 @@ int document_revert_types_note (void *user, const dt_diff_item_t *item)
     return self->each (self->user, item);
 }
 
-// The path of a child. A number is appended to its segment unless it is negative.
-static dt_bytes_t s_child (s_merge_t *self, dt_bytes_t segment, int64_t number)
+static dt_bytes_t s_child (s_merge_t *self, dt_bytes_t segment)
 {
     dt_buffer_clear (&self->path);
     dt_buffer_append (&self->path, self->prefix.data, self->prefix.bytes);
     dt_buffer_append (&self->path, segment.data, segment.bytes);
-    if (number >= 0) {
-        dt_buffer_printf (&self->path, "%" PRId64, number);
-    }
     return dt_bytes (self->path.data, self->path.bytes);
 }
 
 static dt_bytes_t s_part (s_merge_t *self, size_t part)
 {
-    return s_child (self, dt_text ("%types"), part ? (int64_t) part + 1 : -1);
+    return document_types_path (&self->path, self->prefix, part);
 }
 
 // Read a node at an index, from the versions or else the history. Returns a code of the client.
@@ -174,13 +149,7 @@ static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *n
     return code == DT_PARENT_NOT_DIR ? DT_NOT_FOUND : code;
 }
 
-static void s_add_type (void *user, dt_value_type_t type, dt_bytes_t segment)
-{
-    document_revert_map_set (user, type == DT_VALUE_LIST ? dt_text (LIST) : segment,
-                             json_integer (type));
-}
-
-static int s_read (s_merge_t *self, uint64_t index, json_t **types)
+static int s_read (s_merge_t *self, uint64_t index, protocol_types_t *types)
 {
     for (size_t part = 0;; part++) {
         dt_node_t node;
@@ -189,7 +158,7 @@ static int s_read (s_merge_t *self, uint64_t index, json_t **types)
         if (code != DT_SUCCESS) {
             return code == DT_NOT_FOUND ? DT_SUCCESS : code;
         }
-        self->is_malformed |= !client_types_read (node.value, s_add_type, types);
+        self->is_malformed |= !protocol_types_add_part (types, node.value.data, node.value.bytes);
         if (index == NOW) {
             document_revert_map_set (&self->parts, path,
                                      json_integer ((json_int_t) node.meta.modify_index));
@@ -200,11 +169,12 @@ static int s_read (s_merge_t *self, uint64_t index, json_t **types)
     }
 }
 
-// Pass on the next `%types` key. An empty value removes it.
-static void s_pass (s_merge_t *self, dt_bytes_t value)
+// Pass on a `%types` key. An empty value removes it.
+static void s_pass (void *user, size_t part, const void *json, size_t bytes)
 {
-    dt_diff_item_t item = {.path = s_part (self, self->written++), .has_before = value.bytes > 0};
-    item.before.value = value;
+    s_merge_t *self = user;
+    dt_diff_item_t item = {.path = s_part (self, part), .has_before = bytes > 0};
+    item.before.value = dt_bytes (json, bytes);
     item.after.meta.modify_index = (uint64_t) s_find (self->parts, item.path);
     const json_t *now = json_object_getn (self->part_values, item.path.data, item.path.bytes);
     item.after.value = dt_bytes (json_string_value (now), json_string_length (now));
@@ -212,78 +182,15 @@ static void s_pass (s_merge_t *self, dt_bytes_t value)
     self->rc = self->rc ? self->rc : self->filter->each (self->filter->user, &item);
 }
 
-static int s_pass_part (void *context, const config_key_t *key, const config_value_t *value)
-{
-    s_merge_t *self = context;
-    if (!value) {
-        const bool says_list = self->written == 0 && s_find (self->now, dt_text (LIST));
-        dt_buffer_t text = {0};
-        dt_buffer_printf (&text, "{%s", says_list ? "\"list\":true," : "");
-        dt_buffer_append (&text, (const char *) key->value + 1, key->value_bytes - 1);
-        s_pass (self, dt_bytes (text.data, text.bytes));
-        dt_buffer_deinit (&text);
-    }
-    return 0;
-}
-
-// Add a key with a sample value for each name of a type, and return the names.
-static json_t *s_add_samples (const s_merge_t *self, config_builder_t *builder,
-                              dt_value_type_t type, const char *sample)
-{
-    json_t *names = json_array ();
-    for (void *at = json_object_iter (self->now); at; at = json_object_iter_next (self->now, at)) {
-        const dt_bytes_t name = s_name (at);
-        if (s_find (self->now, name) == type && name.bytes > 0 &&
-            document_revert_prefix (name).bytes == 0 && !client_types_is_segment (name)) {
-            json_array_append_new (names, json_stringn (name.data, name.bytes));
-            config_builder_add (
-                builder, &(config_key_t){name.data, name.bytes, false, sample, strlen (sample)});
-        }
-    }
-    return names;
-}
-
-// The types go through a document, so that they are spelled and split as apply does it.
-static int s_write (s_merge_t *self)
-{
-    config_builder_t *builder = config_builder_new ();
-    json_t *types =
-        json_pack ("{sosososo}", "number", s_add_samples (self, builder, DT_VALUE_NUMBER, "0"),
-                   "boolean", s_add_samples (self, builder, DT_VALUE_BOOLEAN, "true"), "null",
-                   s_add_samples (self, builder, DT_VALUE_NULL, "null"), "datetime",
-                   s_add_samples (self, builder, DT_VALUE_DATETIME, "00:00:00"));
-    char *text = json_dumps (types, JSON_COMPACT);
-    dt_assert (text);
-    config_builder_add (builder,
-                        &(config_key_t){"%types", strlen ("%types"), false, text, strlen (text)});
-    free (text);
-    json_decref (types);
-    config_value_t *document = NULL;
-    config_error_t error;
-    if (config_builder_finish (&builder, &document, &error) != 0) {
-        return service_refuse_at (self->filter->caller, SERVICE_BAD_TYPES, s_part (self, 0),
-                                  error.text);
-    }
-    (void) config_flatten (document, NULL, s_pass_part, self);
-    config_value_destroy (&document);
-    if (self->written == 0 && s_find (self->now, dt_text (LIST))) {
-        s_pass (self, dt_text ("{\"list\":true}"));
-    }
-    while (self->written < json_object_size (self->parts)) {
-        s_pass (self, dt_bytes (NULL, 0));
-    }
-    return self->rc;
-}
-
 // Give one name its earlier type, if it takes part in the revert.
-static int s_merge_name (s_merge_t *self, dt_bytes_t name, bool *has_changed)
+static int s_merge_name (s_merge_t *self, dt_bytes_t name)
 {
     const document_revert_types_t *filter = self->filter;
-    const bool is_key = document_revert_prefix (name).bytes == 0;
-    const dt_bytes_t path = is_key ? s_child (self, name, -1) : self->prefix;
-    const json_int_t before = s_find (self->before, name);
-    const json_int_t after = s_find (self->after, name);
-    const json_int_t now = s_find (self->now, name);
+    const bool is_key = document_prefix (name).bytes == 0;
+    const dt_bytes_t path = is_key ? s_child (self, name) : self->prefix;
+    const protocol_type_t before = s_type (&self->before, name);
+    const protocol_type_t after = s_type (&self->after, name);
+    const protocol_type_t now = s_type (&self->now, name);
     const json_int_t change = s_find (filter->changes, path);
     const bool stays = is_key ? document_revert_lost_covers (filter->lost, path)
                               : !before && document_revert_lost_is_in (filter->lost, path);
@@ -300,8 +207,7 @@ static int s_merge_name (s_merge_t *self, dt_bytes_t name, bool *has_changed)
         return service_refuse_at (filter->caller, SERVICE_IN_THE_WAY, path,
                                   "was changed again; undo the later changes first");
     }
-    document_revert_map_set (&self->now, name, json_integer (before));
-    *has_changed = true;
+    protocol_types_set (&self->now, name.data, name.bytes, before);
     return 0;
 }
 
@@ -319,51 +225,58 @@ static bool s_is_inside (const document_revert_types_t *filter, dt_bytes_t prefi
 
 static bool s_is_parent (const document_revert_types_t *filter, dt_bytes_t prefix)
 {
-    return prefix.bytes == document_revert_prefix (filter->path).bytes &&
+    return prefix.bytes == document_prefix (filter->path).bytes &&
            s_starts_with (filter->path, prefix);
 }
 
-static int s_merge_names (s_merge_t *self, bool *has_changed)
+static int s_merge_listed (s_merge_t *self, const protocol_types_t *types)
 {
     int rc = 0;
-    if (s_is_parent (self->filter, self->prefix)) {
-        rc = s_merge_name (self, s_segment (self->filter->path), has_changed);
-    } else if (s_is_inside (self->filter, self->prefix)) {
-        json_t *all = json_object ();
-        (void) json_object_update (all, self->before);
-        (void) json_object_update (all, self->now);
-        for (void *at = json_object_iter (all); at && !rc; at = json_object_iter_next (all, at)) {
-            rc = s_merge_name (self, s_name (at), has_changed);
-        }
-        json_decref (all);
+    for (size_t i = 0; rc == 0 && i < types->count; i++) {
+        rc = s_merge_name (self, dt_bytes (protocol_types_name (types, i), types->items[i].bytes));
     }
     return rc;
 }
 
-// Give a name its earlier type. If the earlier types could not be read, `moved` has what is known.
-static bool s_restore (s_merge_t *self, dt_bytes_t name, bool is_read)
+static int s_merge_names (s_merge_t *self)
 {
-    const json_t *moved = s_at (self->filter->moved, self->prefix);
-    const json_int_t type = s_find (is_read ? self->before : moved, name);
-    if ((!is_read && !type) || type == s_find (self->now, name)) {
-        return false;
+    if (s_is_parent (self->filter, self->prefix)) {
+        return s_merge_name (self, document_segment (self->filter->path));
     }
-    document_revert_map_set (&self->now, name, json_integer (type));
-    return true;
+    if (!s_is_inside (self->filter, self->prefix)) {
+        return 0;
+    }
+    const int rc = s_merge_listed (self, &self->before);
+    return rc ? rc : s_merge_listed (self, &self->now);
+}
+
+// The earlier type of a name. If the earlier types could not be read, `moved` has what is known.
+static protocol_type_t s_earlier (const s_merge_t *self, dt_bytes_t name, bool is_read)
+{
+    return is_read ? s_type (&self->before, name)
+                   : (protocol_type_t) s_find (s_at (self->filter->moved, self->prefix), name);
+}
+
+static void s_restore (s_merge_t *self, dt_bytes_t name, bool is_read)
+{
+    const protocol_type_t type = s_earlier (self, name, is_read);
+    if (is_read || type) {
+        protocol_types_set (&self->now, name.data, name.bytes, type);
+    }
 }
 
 // Restore the kind of a directory that is created on the way, and the types of keys that move back.
-static bool s_restore_rest (s_merge_t *self, bool is_read)
+static void s_restore_rest (s_merge_t *self, bool is_read)
 {
-    bool has_changed =
-        s_at (self->filter->missing, self->prefix) && s_restore (self, dt_text (LIST), is_read);
+    if (s_at (self->filter->missing, self->prefix)) {
+        s_restore (self, LIST, is_read);
+    }
     json_t *moved = s_at (self->filter->moved, self->prefix);
     for (void *at = json_object_iter (moved); at; at = json_object_iter_next (moved, at)) {
-        if (document_revert_prefix (s_name (at)).bytes == 0) {
-            has_changed |= s_restore (self, s_name (at), is_read);
+        if (document_prefix (s_name (at)).bytes == 0) {
+            s_restore (self, s_name (at), is_read);
         }
     }
-    return has_changed;
 }
 
 // Whether the directory existed at the target index.
@@ -384,28 +297,30 @@ static bool s_existed (s_merge_t *self)
 static int s_settle (s_merge_t *self, bool is_read)
 {
     const document_revert_types_t *filter = self->filter;
-    const json_t *before = is_read ? self->before : s_at (filter->moved, self->prefix);
     document_revert_directory_t directory = {.prefix = self->prefix,
                                              .children = s_at (filter->children, self->prefix),
-                                             .was_list = s_find (before, dt_text (LIST)) != 0,
-                                             .is_list = s_find (self->now, dt_text (LIST)) != 0};
-    bool has_changed = s_restore_rest (self, is_read);
-    int rc = is_read ? s_merge_names (self, &has_changed) : 0;
-    if (rc != 0 || (!has_changed && !directory.children)) {
+                                             .was_list = s_earlier (self, LIST, is_read) != 0,
+                                             .is_list = s_type (&self->now, LIST) != 0};
+    s_restore_rest (self, is_read);
+    int rc = is_read ? s_merge_names (self) : 0;
+    if (rc != 0 || (!self->now.has_changed && !directory.children)) {
         return rc;
     }
-    directory.will_be_list = s_find (self->now, dt_text (LIST)) != 0;
+    directory.will_be_list = s_type (&self->now, LIST) != 0;
     directory.is_known =
         directory.was_list || (is_read && directory.will_be_list && s_existed (self));
     rc = document_revert_lists_check (filter->caller, &directory);
-    return rc == 0 && has_changed ? s_write (self) : rc;
+    if (rc == 0 && self->now.has_changed) {
+        protocol_types_write (&self->now, SIZE_MAX, true, s_pass, self);
+    }
+    return rc ? rc : self->rc;
 }
 
 static void s_deinit (s_merge_t *self)
 {
-    json_decref (self->before);
-    json_decref (self->after);
-    json_decref (self->now);
+    protocol_types_deinit (&self->before);
+    protocol_types_deinit (&self->after);
+    protocol_types_deinit (&self->now);
     json_decref (self->parts);
     json_decref (self->part_values);
     dt_buffer_deinit (&self->path);
@@ -456,21 +371,23 @@ static int s_merge (document_revert_types_t *filter, dt_bytes_t prefix, const js
 // directories above them. The source may have no versions, so this is all that is sure to be known.
 static int s_note_moved (document_revert_types_t *filter, dt_bytes_t source, dt_bytes_t target)
 {
-    const dt_bytes_t name = s_segment (source);
+    const dt_bytes_t name = document_segment (source);
     int rc = 0;
     for (bool is_first = true; rc == 0 && source.bytes > 0 && target.bytes > 0; is_first = false) {
-        const dt_bytes_t prefix = document_revert_prefix (source);
-        s_merge_t self = {.filter = filter, .prefix = document_revert_prefix (target)};
+        const dt_bytes_t prefix = document_prefix (source);
+        s_merge_t self = {.filter = filter, .prefix = document_prefix (target)};
         int code = s_read (&self, filter->index - 1, &self.before);
         code = code ? code : s_read (&self, filter->index, &self.after);
-        const bool came_along = code == DT_SUCCESS && !self.is_malformed && !self.before;
-        const json_t *types = came_along ? self.after : NULL;
+        // What the write has added to the target's types came with the key.
+        const bool is_read = code == DT_SUCCESS && !self.is_malformed;
         if (is_first) {
+            const dt_bytes_t key = document_segment (target);
             s_set_in (&filter->moved, prefix, name,
-                      json_integer (s_find (types, s_segment (target))));
+                      json_integer (
+                          is_read && !s_type (&self.before, key) ? s_type (&self.after, key) : 0));
         }
-        s_set_in (&filter->moved, prefix, dt_text (LIST),
-                  json_integer (s_find (types, dt_text (LIST))));
+        s_set_in (&filter->moved, prefix, LIST,
+                  json_integer (is_read && !self.before.count ? s_type (&self.after, LIST) : 0));
         if (code && !s_is_out_of_reach (code)) {
             rc = filter->caller->fail (filter->caller, s_part (&self, 0), code, self.result);
         }
@@ -485,7 +402,7 @@ int document_revert_types_move_back (document_revert_types_t *self, const dt_dif
                                      dt_bytes_t target, bool is_outermost)
 {
     int rc = 0;
-    if (is_outermost && !document_revert_is_types (item->path)) {
+    if (is_outermost && !document_is_types (item->path)) {
         s_add_child (self, item->path, true, false);
         rc = s_note_moved (self, item->path, target);
     }
@@ -523,7 +440,7 @@ static int s_note_top (document_revert_types_t *filter)
     if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
         rc = filter->caller->fail (filter->caller, filter->path, code, self.result);
     } else if (code == DT_SUCCESS && node.flags == 0) {
-        document_revert_map_set (&filter->directories, document_revert_prefix (filter->path),
+        document_revert_map_set (&filter->directories, document_prefix (filter->path),
                                  json_false ());
     }
     s_deinit (&self);
@@ -532,7 +449,7 @@ static int s_note_top (document_revert_types_t *filter)
 
 int document_revert_types_finish (document_revert_types_t *self)
 {
-    if (self->path.bytes == 0 || document_revert_is_types (self->path)) {
+    if (self->path.bytes == 0 || document_is_types (self->path)) {
         return 0;
     }
     int rc = s_note_top (self);

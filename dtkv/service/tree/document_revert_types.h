@@ -9,6 +9,7 @@
 #include <jansson.h>
 
 #include "dtkv/service/tree/document_revert_lost.h"
+#include "dtkv/service/tree/document_types.h"
 
 // Set the first seven members, and leave the rest zero.
 typedef struct {
@@ -29,12 +30,6 @@ typedef struct {
     bool needs_no_type; // The path itself goes back to being a directory, or absent.
     bool has_lost_type; // The path is a key whose earlier type is no longer kept.
 } document_revert_types_t;
-
-// Whether the path names a `%types` key.
-bool document_revert_is_types (dt_bytes_t path);
-
-// The directory of a path with its final dot; empty for the root.
-dt_bytes_t document_revert_prefix (dt_bytes_t path);
 
 // Put a value, which is consumed, into a map with any bytes as names. *map may be NULL.
 void document_revert_map_set (json_t **map, dt_bytes_t name, json_t *value);

@@ -4,8 +4,6 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/client/mirror/client_types.h"
-#include "dtkv/service/tree/document_revert_types.h"
 
 // What one write did to the key's type in one `%types` key. Where it is not listed, it is text.
 typedef struct {
@@ -23,7 +21,7 @@ struct document_type_log {
 
 typedef struct {
     dt_bytes_t segment;
-    dt_value_type_t type;
+    protocol_type_t type;
 } s_search_t;
 
 static bool s_equals (dt_bytes_t one, dt_bytes_t other)
@@ -32,22 +30,23 @@ static bool s_equals (dt_bytes_t one, dt_bytes_t other)
            (one.bytes == 0 || memcmp (one.data, other.data, one.bytes) == 0);
 }
 
-static void s_match (void *user, dt_value_type_t type, dt_bytes_t segment)
+static void s_match (void *user, protocol_type_t type, const void *name, size_t bytes)
 {
     s_search_t *search = user;
-    if (s_equals (segment, search->segment)) {
+    if (type != PROTOCOL_TYPE_OTHER && s_equals (dt_bytes (name, bytes), search->segment)) {
         search->type = type;
     }
 }
 
-// The key's type in a state of `%types`, or DT_VALUE_ABSENT if that cannot be read.
-static dt_value_type_t s_type (const document_type_log_t *self, dt_state_t types)
+// The key's type in a state of `%types`, or PROTOCOL_TYPE_OTHER if that cannot be read.
+static protocol_type_t s_type (const document_type_log_t *self, dt_state_t types)
 {
-    s_search_t search = {self->segment, DT_VALUE_TEXT};
+    s_search_t search = {self->segment, PROTOCOL_TYPE_TEXT};
     const bool is_known =
         types.kind == DT_STATE_ABSENT ||
-        (types.kind == DT_STATE_KEY && client_types_read (types.value, s_match, &search));
-    return is_known ? search.type : DT_VALUE_ABSENT;
+        (types.kind == DT_STATE_KEY &&
+         protocol_types_read (types.value.data, types.value.bytes, s_match, &search));
+    return is_known ? search.type : PROTOCOL_TYPE_OTHER;
 }
 
 static void s_add (document_type_log_t *self, const dt_version_t *version)
@@ -55,8 +54,8 @@ static void s_add (document_type_log_t *self, const dt_version_t *version)
     s_entry_t entry = {
         .change = {*version, s_type (self, version->before), s_type (self, version->after)}};
     document_type_change_t *change = &entry.change;
-    if (change->before == change->after || change->before == DT_VALUE_ABSENT ||
-        change->after == DT_VALUE_ABSENT) {
+    if (change->before == change->after || change->before == PROTOCOL_TYPE_OTHER ||
+        change->after == PROTOCOL_TYPE_OTHER) {
         return;
     }
     dt_buffer_t texts = {0};
@@ -129,27 +128,22 @@ int document_type_log_open (service_caller_t *caller, dt_bytes_t path, uint64_t 
                             document_type_log_t **self_p)
 {
     document_type_log_t *self = *self_p = dt_zalloc (1, sizeof *self);
-    const dt_bytes_t prefix = document_revert_prefix (path);
+    const dt_bytes_t prefix = document_prefix (path);
     self->caller = caller;
     self->path = path;
-    if (prefix.bytes == 0 || document_revert_is_types (path)) {
+    if (prefix.bytes == 0 || document_is_types (path)) {
         return 0;
     }
-    self->segment = dt_bytes ((const char *) path.data + prefix.bytes, path.bytes - prefix.bytes);
+    self->segment = document_segment (path);
     dt_node_t node = {0};
     const int code = s_get (caller, path, self->results, &node);
     bool more = code == DT_SUCCESS ? node.flags == 0 : code == DT_NOT_FOUND;
     int rc = 0;
-    for (size_t number = 1; rc == 0 && more; number++) {
-        dt_buffer_t part = {0};
-        dt_buffer_append (&part, prefix.data, prefix.bytes);
-        dt_buffer_printf (&part, "%%types");
-        if (number > 1) {
-            dt_buffer_printf (&part, "%zu", number);
-        }
-        rc = s_read_part (self, dt_bytes (part.data, part.bytes), index, &more);
-        dt_buffer_deinit (&part);
+    dt_buffer_t buffer = {0};
+    for (size_t part = 0; rc == 0 && more; part++) {
+        rc = s_read_part (self, document_types_path (&buffer, prefix, part), index, &more);
     }
+    dt_buffer_deinit (&buffer);
     if (self->count > 0) {
         qsort (self->entries, self->count, sizeof *self->entries, s_newest_first);
     }
@@ -222,8 +216,8 @@ int document_type_log_next (document_type_log_t *self, uint64_t index,
         while (self->taken < self->count &&
                self->entries[self->taken].change.version.index == version->index) {
             const document_type_change_t *other = &self->entries[self->taken++].change;
-            change->before = other->before == DT_VALUE_TEXT ? change->before : other->before;
-            change->after = other->after == DT_VALUE_TEXT ? change->after : other->after;
+            change->before = other->before == PROTOCOL_TYPE_TEXT ? change->before : other->before;
+            change->after = other->after == PROTOCOL_TYPE_TEXT ? change->after : other->after;
         }
         if (change->before == change->after) {
             continue;

@@ -5,15 +5,13 @@
 #ifndef DOCUMENT_TYPE_LOG_H
 #define DOCUMENT_TYPE_LOG_H
 
-#include "dtkv/client/dt_client_mirror.h"
-#include "dtkv/client/dt_client_versions.h"
-#include "dtkv/service/service_caller.h"
+#include "dtkv/service/tree/document_types.h"
 
 typedef struct document_type_log document_type_log_t;
 
 typedef struct {
     dt_version_t version; // Both states are the same value.
-    dt_value_type_t before, after;
+    protocol_type_t before, after;
 } document_type_change_t;
 
 // Read the changes up to an index, or all if it is 0. There are none if the path is a directory, or if

@@ -3,57 +3,16 @@
 
 #include "dtkv/service/tree/document_typed_log.h"
 
-#include "dtkv/client/mirror/client_types.h"
-#include "dtkv/service/tree/document_revert_types.h"
+#include <inttypes.h>
+#include <stdio.h>
 
-typedef struct {
-    json_t **map;
-    dt_bytes_t prefix;
-    dt_buffer_t path; // Scratch space.
-} s_reading_t;
-
-static const char *s_name (dt_value_type_t type)
+// False if the version is not of a `%types` key below the path, or if that cannot be read.
+static bool s_collect (document_typed_log_t *self, const dt_version_t *version)
 {
-    return type == DT_VALUE_NUMBER     ? "number"
-           : type == DT_VALUE_BOOLEAN  ? "boolean"
-           : type == DT_VALUE_NULL     ? "null"
-           : type == DT_VALUE_DATETIME ? "datetime"
-                                       : "text";
-}
-
-static void s_add (void *user, dt_value_type_t type, dt_bytes_t segment)
-{
-    s_reading_t *reading = user;
-    if (reading->map && type != DT_VALUE_LIST && segment.bytes > 0 &&
-        document_revert_prefix (segment).bytes == 0) {
-        dt_buffer_t *path = &reading->path;
-        dt_buffer_clear (path);
-        dt_buffer_append (path, reading->prefix.data, reading->prefix.bytes);
-        dt_buffer_append (path, segment.data, segment.bytes);
-        document_revert_map_set (reading->map, dt_bytes (path->data, path->bytes),
-                                 json_integer (type));
+    if (version->path.bytes <= self->log.path.bytes || !document_is_types (version->path) ||
+        !document_retypes_add (&self->retypes, version->path, version->before, version->after)) {
+        return false;
     }
-}
-
-// Add the types in a state of `%types` to a map, if there is one. False if they cannot be read.
-static bool s_read (dt_bytes_t path, dt_state_t state, json_t **map)
-{
-    s_reading_t reading = {.map = map, .prefix = document_revert_prefix (path)};
-    const bool is_known =
-        state.kind == DT_STATE_ABSENT ||
-        (state.kind == DT_STATE_KEY && client_types_read (state.value, s_add, &reading));
-    dt_buffer_deinit (&reading.path);
-    return is_known;
-}
-
-static void s_collect (document_typed_log_t *self, const dt_version_t *version)
-{
-    if (!s_read (version->path, version->before, NULL) ||
-        !s_read (version->path, version->after, NULL)) {
-        return;
-    }
-    (void) s_read (version->path, version->before, &self->before);
-    (void) s_read (version->path, version->after, &self->after);
     dt_buffer_clear (&self->texts);
     dt_buffer_append (&self->texts, version->writer_name.data, version->writer_name.bytes);
     dt_buffer_append (&self->texts, version->message.data, version->message.bytes);
@@ -62,41 +21,20 @@ static void s_collect (document_typed_log_t *self, const dt_version_t *version)
     self->write.writer_name.data = self->texts.data;
     self->write.message.data = self->texts.data + version->writer_name.bytes;
     self->write.moved_from = dt_bytes (NULL, 0);
-}
-
-static dt_value_type_t s_type (const json_t *map, dt_bytes_t path)
-{
-    const json_t *type = json_object_getn (map, path.data, path.bytes);
-    return type ? (dt_value_type_t) json_integer_value (type) : DT_VALUE_TEXT;
-}
-
-static void s_forget (document_typed_log_t *self)
-{
-    json_decref (self->before);
-    json_decref (self->after);
-    self->before = self->after = NULL;
-}
-
-static bool s_show (document_typed_log_t *self, const dt_version_t *version)
-{
-    const dt_value_type_t before = s_type (self->before, version->path);
-    const dt_value_type_t after = s_type (self->after, version->path);
-    const bool is_retyped = before != after && version->before.kind == DT_STATE_KEY &&
-                            version->after.kind == DT_STATE_KEY;
-    return self->each (self->user, version, is_retyped ? s_name (before) : NULL,
-                       is_retyped ? s_name (after) : NULL);
+    return true;
 }
 
 // Show a key of the collected write, if it was a key before and after.
 static bool s_show_retyped (document_typed_log_t *self, dt_bytes_t path)
 {
+    const document_retype_t retype = document_retypes_take (&self->retypes, path);
     dt_version_t version = self->write;
     dt_result_t *results[2] = {0};
     version.path = path;
     self->rc = document_type_log_states (self->log.caller, &version, results);
-    const bool goes_on =
-        self->rc == 0 && (version.before.kind != DT_STATE_KEY ||
-                          version.after.kind != DT_STATE_KEY || s_show (self, &version));
+    const bool goes_on = self->rc == 0 && (version.before.kind != DT_STATE_KEY ||
+                                           version.after.kind != DT_STATE_KEY ||
+                                           self->each (self->user, &version, retype));
     dt_result_free (&results[0]);
     dt_result_free (&results[1]);
     return goes_on;
@@ -104,24 +42,20 @@ static bool s_show_retyped (document_typed_log_t *self, dt_bytes_t path)
 
 static bool s_finish_write (document_typed_log_t *self)
 {
-    if (!self->before && !self->after) {
-        return true;
-    }
-    json_t *all = json_object ();
-    (void) json_object_update (all, self->before);
-    (void) json_object_update (all, self->after);
     bool goes_on = true;
-    size_t left = DOCUMENT_RETYPED_MAX;
-    for (void *at = json_object_iter (all); at && goes_on && left > 0;
-         at = json_object_iter_next (all, at)) {
-        const dt_bytes_t path = dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at));
-        if (s_type (self->before, path) != s_type (self->after, path)) {
-            goes_on = s_show_retyped (self, path);
-            left--;
+    dt_bytes_t path;
+    for (size_t count = 0; goes_on && document_retypes_next (&self->retypes, &path); count++) {
+        if (count == DOCUMENT_RETYPED_MAX) {
+            char text[128];
+            (void) snprintf (text, sizeof text,
+                             "index %" PRIu64 " changed more types than are shown",
+                             self->write.index);
+            self->log.caller->note (self->log.caller, text);
+            break;
         }
+        goes_on = s_show_retyped (self, path);
     }
-    json_decref (all);
-    s_forget (self);
+    document_retypes_deinit (&self->retypes);
     return goes_on;
 }
 
@@ -131,24 +65,31 @@ static bool s_show_own (document_typed_log_t *self, uint64_t index)
     const document_type_change_t *change;
     do {
         self->rc = document_type_log_next (self->own, index, &change);
-    } while (change && self->each (self->user, &change->version, s_name (change->before),
-                                   s_name (change->after)));
+    } while (change &&
+             self->each (self->user, &change->version,
+                         (document_retype_t){.before = protocol_type_name (change->before),
+                                             .after = protocol_type_name (change->after)}));
     return self->rc == 0 && !change;
+}
+
+static bool s_show (document_typed_log_t *self, const dt_version_t *version)
+{
+    const document_retype_t retype = document_retypes_take (&self->retypes, version->path);
+    const bool stays_key =
+        version->before.kind == DT_STATE_KEY && version->after.kind == DT_STATE_KEY;
+    return self->each (self->user, version,
+                       s_collect (self, version) ? (document_retype_t){.is_shown_on_keys = true}
+                       : stays_key               ? retype
+                                                 : (document_retype_t){0});
 }
 
 static bool s_take (void *user, const dt_version_t *version)
 {
     document_typed_log_t *self = user;
-    const dt_bytes_t path = version->path;
     self->is_stopped = (version->index != self->write.index && !s_finish_write (self)) ||
                        !s_show_own (self, version->index) || !s_show (self, version);
     if (self->is_stopped) {
-        s_forget (self);
-    } else if (path.bytes > self->log.path.bytes && document_revert_is_types (path)) {
-        s_collect (self, version);
-    } else {
-        (void) json_object_deln (self->before, path.data, path.bytes);
-        (void) json_object_deln (self->after, path.data, path.bytes);
+        document_retypes_deinit (&self->retypes);
     }
     return !self->is_stopped;
 }
@@ -171,7 +112,7 @@ int document_typed_log_page (document_typed_log_t *self)
 
 void document_typed_log_deinit (document_typed_log_t *self)
 {
-    s_forget (self);
+    document_retypes_deinit (&self->retypes);
     document_type_log_destroy (&self->own);
     dt_buffer_deinit (&self->texts);
     dt_result_free (&self->log.result);

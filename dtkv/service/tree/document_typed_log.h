@@ -3,17 +3,15 @@
 #ifndef DOCUMENT_TYPED_LOG_H
 #define DOCUMENT_TYPED_LOG_H
 
-#include <jansson.h>
-
 #include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_type_log.h"
 
 // Of the keys whose type alone one write has changed, at most so many are shown.
 enum { DOCUMENT_RETYPED_MAX = 1000 };
 
-// The names of the types are NULL unless the key's type has changed. Returns false to stop.
-typedef bool (document_typed_fn) (void *user, const dt_version_t *version, const char *before_type,
-                                  const char *after_type);
+// Returns false to stop.
+typedef bool (document_typed_fn) (void *user, const dt_version_t *version,
+                                  document_retype_t retype);
 
 // Set `each`, `user`, and the members of `log` other than its own `each` and `user`.
 typedef struct {
@@ -21,11 +19,11 @@ typedef struct {
     document_typed_fn *each;
     void *user;
     document_type_log_t *own; // If the path is a key: the changes of its type, which is beside it.
-    json_t *before, *after;   // The dt_value_type_t of the keys that `write` lists in `%types`.
-    dt_version_t write;       // The last write that has changed a `%types` key.
-    dt_buffer_t texts;        // Its writer's name and its message.
-    bool is_stopped;          // This page was not read to its end.
-    int rc;                   // The first failure.
+    document_retypes_t retypes; // Those of `write`.
+    dt_version_t write;         // The last write that has changed a `%types` key.
+    dt_buffer_t texts;          // Its writer's name and its message.
+    bool is_stopped;            // This page was not read to its end.
+    int rc;                     // The first failure.
 } document_typed_log_t;
 
 // As document_log_page.

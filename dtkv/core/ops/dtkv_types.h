@@ -1,0 +1,47 @@
+// dtkv_types - keeps the `%types` keys right when keys are moved or removed (ADR 0073).
+//
+// An entry reads the types of a directory once, when it first moves or removes a key there, and changes
+// them in memory. They are written when the entry has succeeded, unless the entry has itself written or
+// removed one of that directory's `%types` keys.
+//
+// Below feature level 11 there is no such object, so all functions but the last two accept NULL.
+
+#ifndef DTKV_TYPES_H
+#define DTKV_TYPES_H
+
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_rows.h"
+
+// Set the first two fields. The others are zero between entries.
+typedef struct dtkv_types {
+    dtkv_tree_t *tree;
+    const dtkv_limits_t *limits;
+    dtkv_rows_t open; // The types that the entry has read, by the path of their first part.
+    uint64_t work;    // About how many bytes of them it has gone through.
+} dtkv_types_t;
+
+// Whether the entry has read so many types that it must not move or remove anything more.
+bool dtkv_types_is_exhausted (const dtkv_types_t *self);
+
+// Whether the directory at `path` has no other children than valid `%types` keys.
+bool dtkv_types_are_all (dtkv_types_t *self, const dtkv_directory_t *directory,
+                         const dtkv_path_t *path);
+
+// Call these before a node, or the values in a range of a directory, are removed.
+void dtkv_types_remove (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *path);
+void dtkv_types_remove_range (dtkv_types_t *self, const dtkv_directory_t *directory,
+                              const dtkv_path_t *path, const dtkv_range_t *range);
+
+// Add the type of the node at load->from to the load of its move. 0, or why the type cannot be stored.
+int dtkv_types_admit_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *to,
+                           dtkv_load_t *load);
+
+// Call this before dtkv_tree_move, with the same arguments.
+void dtkv_types_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *from,
+                      const dtkv_directory_t *parent, const dtkv_path_t *to);
+
+// One of these ends an entry whose `work` is not 0: write the changed types, or forget them.
+void dtkv_types_settle (dtkv_types_t *self, const dtkv_change_t *change);
+void dtkv_types_discard (dtkv_types_t *self);
+
+#endif // DTKV_TYPES_H

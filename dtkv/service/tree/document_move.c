@@ -1,0 +1,250 @@
+#include "dtkv/service/tree/document_move.h"
+
+#include <stdio.h>
+
+#include "base/dt_level.h"
+#include "dtkv/service/cluster/admin_node.h"
+#include "dtkv/service/service_retry.h"
+#include "dtkv/service/tree/document_stored.h"
+#include "dtkv/service/tree/document_types.h"
+
+enum {
+    TRIES_MAX = 16,
+    // One page of a listing is one state of the directory, and fits into one transaction.
+    COPY_ITEMS_MAX = 5000,
+    COPY_BYTES_MAX = 1024 * 1024,
+};
+
+// One attempt. Its functions return a code of the client.
+typedef struct {
+    document_move_t *move;
+    dt_txn_t *txn;
+    dt_buffer_t path;              // Scratch space.
+    const document_types_t *types; // Those that are being added to the transaction.
+    bool skips_types;              // The caller has turned out to lack the permission for them.
+    bool has_types;                // The transaction changes some.
+} s_attempt_t;
+
+// `name` is relative to the source, and empty for the source itself.
+static int s_copy_node (s_attempt_t *self, dt_bytes_t name, const dt_node_t *node)
+{
+    document_move_t *move = self->move;
+    if (node->flags & ~(uint32_t) DT_NODE_DIRECTORY) {
+        name = name.bytes ? name : dt_text ("the source");
+        (void) snprintf (
+            move->why, sizeof move->why,
+            "%.*s is temporary, a lock, a topic or a mount point, and cannot be copied",
+            (int) name.bytes, (const char *) name.data);
+        return node->flags & DT_NODE_MOUNT   ? DT_MOUNT_POINT
+               : node->flags & DT_NODE_TOPIC ? DT_IS_TOPIC
+               : node->flags & DT_NODE_LOCK  ? DT_IS_LOCK_NODE
+                                             : DT_IS_TEMP_NODE;
+    }
+    const dt_bytes_t path = document_whole_path (&self->path, move->to, name);
+    if (node->flags & DT_NODE_DIRECTORY) {
+        dt_txn_mkdir (self->txn, path, move->flags);
+    } else {
+        dt_txn_put (self->txn, path, node->value, move->flags);
+    }
+    return DT_SUCCESS;
+}
+
+static int s_copy_children (s_attempt_t *self)
+{
+    document_move_t *move = self->move;
+    const dt_page_t page = {.items_max = COPY_ITEMS_MAX, .bytes_max = COPY_BYTES_MAX};
+    const dt_call_options_t options = move->caller->options (move->caller, DT_RECURSIVE);
+    dt_iterator_t items;
+    dt_bytes_t next;
+    dt_result_free (&move->result);
+    int code = dt_client_list (move->caller->client, move->from, &page, &options, &move->result);
+    if (code != DT_SUCCESS || !dt_result_list (move->result, &items, &next, NULL)) {
+        return code ? code : DT_MALFORMED;
+    }
+    if (next.bytes > 0) {
+        (void) snprintf (move->why, sizeof move->why,
+                         "a copy is limited to %d keys and directories and %d bytes; use dtctl "
+                         "export and dtctl apply for more",
+                         COPY_ITEMS_MAX, COPY_BYTES_MAX);
+        return DT_TOO_BIG;
+    }
+    for (dt_list_item_t item; code == DT_SUCCESS && dt_list_item_next (&items, &item);) {
+        code = s_copy_node (self, item.name, &item.node);
+    }
+    return code;
+}
+
+// False if the level is not known. It does no harm to write the types at any level.
+static bool s_node_moves_types (service_caller_t *caller, uint32_t group)
+{
+    enum { STATUS_MS = 2000 };
+    admin_node_t state = {0};
+    dt_result_t *result = NULL;
+    const dt_call_options_t options = {.group = group, .timeout_ms = STATUS_MS};
+    if (dt_client_status (caller->client, &options, &result) == DT_SUCCESS) {
+        admin_node_read (&state, result);
+    }
+    dt_result_free (&result);
+    return state.level >= DT_LEVEL_CORRECTIONS;
+}
+
+static int s_read_types (document_move_t *move, document_types_t *types)
+{
+    const int code = document_types_read (types, move->caller, &move->result);
+    const dt_bytes_t path = dt_bytes (types->malformed.data, types->malformed.bytes);
+    if (code != DT_SUCCESS || path.bytes == 0) {
+        return code;
+    }
+    if (!move->check) {
+        service_note_at (move->caller, path, "is malformed or too large, and stays as it is");
+        return DT_SUCCESS;
+    }
+    (void) snprintf (move->why, sizeof move->why,
+                     "the key %.*s is malformed, or has too many parts; repair or delete it",
+                     (int) path.bytes, (const char *) path.data);
+    return DT_INVALID_VALUE;
+}
+
+static void s_set_type (document_types_t *types, dt_bytes_t path, protocol_type_t type)
+{
+    const dt_bytes_t name = document_segment (path);
+    if (!types->is_denied && protocol_types_is_editable (&types->table, name.bytes, SIZE_MAX)) {
+        protocol_types_set (&types->table, name.data, name.bytes, type);
+    }
+}
+
+static void s_write_part (void *user, size_t part, const void *json, size_t bytes)
+{
+    s_attempt_t *self = user;
+    const dt_bytes_t path = document_types_path (&self->path, self->types->prefix, part);
+    if (bytes > 0) {
+        dt_txn_put (self->txn, path, dt_bytes (json, bytes), 0);
+    } else {
+        dt_txn_remove (self->txn, path, 0);
+    }
+}
+
+// Add the changed parts, and the condition that no other write has changed any.
+static void s_write_types (s_attempt_t *self, const document_types_t *types)
+{
+    if (!types->table.has_changed) {
+        return;
+    }
+    const size_t count = types->table.parts.bytes;
+    for (size_t part = 0; part < count; part++) {
+        uint64_t index;
+        memcpy (&index, types->indexes.data + part * sizeof index, sizeof index);
+        dt_txn_if_modify_index (self->txn, document_types_path (&self->path, types->prefix, part),
+                                index);
+    }
+    dt_txn_if_absent (self->txn, document_types_path (&self->path, types->prefix, count));
+    self->types = types;
+    self->has_types = true;
+    protocol_types_write (&types->table, self->move->caller->limits.value_bytes_max, false,
+                          s_write_part, self);
+}
+
+static int s_plan_types (s_attempt_t *self, uint32_t group)
+{
+    document_move_t *move = self->move;
+    document_types_t source = {.prefix = document_prefix (move->from)};
+    document_types_t other = {.prefix = document_prefix (move->to)};
+    const bool is_same = source.prefix.bytes == other.prefix.bytes &&
+                         memcmp (move->from.data, move->to.data, source.prefix.bytes) == 0;
+    int code = s_read_types (move, &source);
+    code = code || is_same ? code : s_read_types (move, &other);
+    const dt_bytes_t name = document_segment (move->from);
+    const protocol_type_t type = source.malformed.bytes > 0
+                                     ? PROTOCOL_TYPE_TEXT
+                                     : protocol_types_get (&source.table, name.data, name.bytes);
+    if (!move->copies) {
+        s_set_type (&source, move->from, PROTOCOL_TYPE_TEXT);
+    }
+    s_set_type (is_same ? &source : &other, move->to,
+                type); // A removed key may have left its type.
+    if (code == DT_SUCCESS && (source.table.has_changed || other.table.has_changed) &&
+        (move->copies || !s_node_moves_types (move->caller, group))) {
+        s_write_types (self, &source);
+        s_write_types (self, &other);
+    }
+    document_types_deinit (&source);
+    document_types_deinit (&other);
+    return code;
+}
+
+// A copy has no condition on its source, which may be in another group.
+static int s_plan (s_attempt_t *self)
+{
+    document_move_t *move = self->move;
+    const dt_call_options_t options = move->caller->options (move->caller, DT_META);
+    dt_node_t node = {0};
+    int code = dt_client_get (move->caller->client, move->from, &options, &move->result);
+    code = code == DT_SUCCESS && !dt_result_node (move->result, &node) ? DT_MALFORMED : code;
+    if (move->check && (code == DT_SUCCESS || code == DT_NOT_FOUND) &&
+        !move->check (move->user, &node)) {
+        return DT_CAS_MISMATCH;
+    }
+    if (code != DT_SUCCESS) {
+        return code;
+    }
+    const uint32_t group = move->result->group;
+    if (move->copies) {
+        dt_txn_if_absent (self->txn, move->to);
+        code = s_copy_node (self, dt_bytes (NULL, 0), &node);
+    } else {
+        dt_txn_if_modify_index (self->txn, move->from, node.meta.modify_index);
+        dt_txn_move (self->txn, move->from, move->to, move->flags);
+    }
+    if (code == DT_SUCCESS && node.flags == 0 && !self->skips_types) {
+        return s_plan_types (self, group);
+    }
+    return code == DT_SUCCESS && move->copies ? s_copy_children (self) : code;
+}
+
+// *is_overtaken says that a condition was false.
+static int s_try (s_attempt_t *self, bool *is_overtaken)
+{
+    document_move_t *move = self->move;
+    service_caller_t *caller = move->caller;
+    int code = s_plan (self);
+    // Otherwise the node gives its own reason for refusing the move.
+    if (code != DT_SUCCESS && (move->check || service_may_pass (code))) {
+        return code;
+    }
+    dt_call_options_t options = caller->write_options (caller);
+    dt_result_free (&move->result);
+    if (!move->check && !self->has_types) {
+        options.flags |= move->flags;
+        return dt_client_move (caller->client, move->from, move->to, &options, &move->result);
+    }
+    dt_iterator_t results;
+    bool holds = true;
+    code = dt_client_transaction (caller->client, self->txn, &options, &move->result);
+    if (dt_code_is_success (code) && !dt_result_txn (move->result, &holds, &results)) {
+        return DT_MALFORMED;
+    }
+    *is_overtaken = !holds;
+    return code;
+}
+
+int document_move (document_move_t *self)
+{
+    bool skips_types = false;
+    for (int i = 0; i < TRIES_MAX; i++) {
+        s_attempt_t attempt = {.move = self, .txn = dt_txn_new (), .skips_types = skips_types};
+        bool is_overtaken = false;
+        const int code = s_try (&attempt, &is_overtaken);
+        dt_txn_destroy (&attempt.txn);
+        dt_buffer_deinit (&attempt.path);
+        if (skips_types && dt_code_is_success (code)) {
+            service_note_at (self->caller, self->to,
+                             "may have another type, because you may not write %types");
+        }
+        skips_types = code == DT_DENIED && attempt.has_types && !self->check;
+        if (!is_overtaken && !skips_types) {
+            return code;
+        }
+        dt_result_free (&self->result);
+    }
+    return DT_BUSY;
+}

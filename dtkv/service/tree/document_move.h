@@ -1,0 +1,28 @@
+// document_move - moves or copies a key or a directory with its types, in one write that never overwrites.
+//
+// From feature level 11 on, the node moves a key's type (ADR 0073). For a group below that level, and
+// for a copy, the write also changes the `%types` keys. One that the caller may not read is left alone.
+
+#ifndef DOCUMENT_MOVE_H
+#define DOCUMENT_MOVE_H
+
+#include "dtkv/service/service_caller.h"
+
+// Set the first members, and leave the rest zero.
+typedef struct {
+    service_caller_t *caller;
+    dt_bytes_t from, to;
+    uint32_t flags; // DT_PARENTS or 0.
+    bool copies;
+    // Called with the source before each attempt; false gives up. The write then fails if the source
+    // changes, and so does one whose types cannot be written. A copy must have it.
+    bool (*check) (void *user, const dt_node_t *source);
+    void *user;
+    dt_result_t *result; // Of the last request, or NULL. The caller frees it.
+    char why[256];       // Why this code has refused; empty if the node or `check` has.
+} document_move_t;
+
+// Returns a code of the client, and reports nothing, because a front end has its own words for these.
+int document_move (document_move_t *self);
+
+#endif // DOCUMENT_MOVE_H

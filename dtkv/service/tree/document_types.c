@@ -1,0 +1,129 @@
+#include "dtkv/service/tree/document_types.h"
+
+dt_bytes_t document_prefix (dt_bytes_t path)
+{
+    while (path.bytes > 0 && ((const char *) path.data)[path.bytes - 1] != '.') {
+        path.bytes--;
+    }
+    return path;
+}
+
+dt_bytes_t document_segment (dt_bytes_t path)
+{
+    const size_t start = document_prefix (path).bytes;
+    return start ? dt_bytes ((const char *) path.data + start, path.bytes - start) : path;
+}
+
+bool document_is_types (dt_bytes_t path)
+{
+    return protocol_types_is_path (path.data, path.bytes);
+}
+
+dt_bytes_t document_types_path (dt_buffer_t *buffer, dt_bytes_t prefix, size_t part)
+{
+    dt_buffer_clear (buffer);
+    dt_buffer_append (buffer, prefix.data, prefix.bytes);
+    protocol_types_append_segment (buffer, part);
+    return dt_bytes (buffer->data, buffer->bytes);
+}
+
+int document_types_read (document_types_t *self, service_caller_t *caller, dt_result_t **result_p)
+{
+    protocol_types_t *table = &self->table;
+    dt_buffer_t buffer = {0};
+    int code = DT_SUCCESS;
+    while (code == DT_SUCCESS && !protocol_types_is_too_large (table)) {
+        const dt_bytes_t path = document_types_path (&buffer, self->prefix, table->parts.bytes);
+        const dt_call_options_t options = caller->options (caller, DT_META);
+        dt_node_t node;
+        dt_result_free (result_p);
+        code = dt_client_get (caller->client, path, &options, result_p);
+        code = code == DT_SUCCESS && !dt_result_node (*result_p, &node) ? DT_MALFORMED : code;
+        if (code != DT_SUCCESS) {
+            break;
+        }
+        const bool is_valid = protocol_types_add_part (table, node.value.data, node.value.bytes);
+        if ((!is_valid || protocol_types_is_too_large (table)) && self->malformed.bytes == 0) {
+            dt_buffer_append (&self->malformed, path.data, path.bytes);
+        }
+        dt_buffer_append (&self->indexes, &node.meta.modify_index, sizeof (uint64_t));
+    }
+    dt_buffer_deinit (&buffer);
+    self->is_denied = code == DT_DENIED;
+    return self->is_denied || code == DT_NOT_FOUND || code == DT_KEY_TOO_LONG ? DT_SUCCESS : code;
+}
+
+void document_types_deinit (document_types_t *self)
+{
+    protocol_types_deinit (&self->table);
+    dt_buffer_deinit (&self->indexes);
+    dt_buffer_deinit (&self->malformed);
+}
+
+typedef struct {
+    protocol_types_t *table; // NULL to check the text only.
+    dt_bytes_t prefix;
+    dt_buffer_t path; // Scratch space.
+} s_reading_t;
+
+static void s_add (void *user, protocol_type_t type, const void *name, size_t bytes)
+{
+    s_reading_t *self = user;
+    if (self->table && type != PROTOCOL_TYPE_OTHER && bytes > 0 && !memchr (name, '.', bytes)) {
+        dt_buffer_clear (&self->path);
+        dt_buffer_append (&self->path, self->prefix.data, self->prefix.bytes);
+        dt_buffer_append (&self->path, name, bytes);
+        protocol_types_set (self->table, self->path.data, self->path.bytes, type);
+    }
+}
+
+static bool s_read (dt_bytes_t path, dt_state_t state, protocol_types_t *table)
+{
+    s_reading_t reading = {.table = table, .prefix = document_prefix (path)};
+    const bool is_known =
+        state.kind == DT_STATE_ABSENT ||
+        (state.kind == DT_STATE_KEY &&
+         protocol_types_read (state.value.data, state.value.bytes, s_add, &reading));
+    dt_buffer_deinit (&reading.path);
+    return is_known;
+}
+
+bool document_retypes_add (document_retypes_t *self, dt_bytes_t path, dt_state_t before,
+                           dt_state_t after)
+{
+    return s_read (path, before, NULL) && s_read (path, after, NULL) &&
+           s_read (path, before, &self->before) && s_read (path, after, &self->after);
+}
+
+document_retype_t document_retypes_take (document_retypes_t *self, dt_bytes_t path)
+{
+    const protocol_type_t before = protocol_types_get (&self->before, path.data, path.bytes);
+    const protocol_type_t after = protocol_types_get (&self->after, path.data, path.bytes);
+    protocol_types_set (&self->before, path.data, path.bytes, PROTOCOL_TYPE_TEXT);
+    protocol_types_set (&self->after, path.data, path.bytes, PROTOCOL_TYPE_TEXT);
+    return before == after ? (document_retype_t){0}
+                           : (document_retype_t){.before = protocol_type_name (before),
+                                                 .after = protocol_type_name (after)};
+}
+
+bool document_retypes_next (document_retypes_t *self, dt_bytes_t *path)
+{
+    for (; self->next < self->before.count + self->after.count; self->next++) {
+        const bool is_before = self->next < self->before.count;
+        const protocol_types_t *table = is_before ? &self->before : &self->after;
+        const size_t item = self->next - (is_before ? 0 : self->before.count);
+        *path = dt_bytes (protocol_types_name (table, item), table->items[item].bytes);
+        if (protocol_types_get (&self->before, path->data, path->bytes) !=
+            protocol_types_get (&self->after, path->data, path->bytes)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void document_retypes_deinit (document_retypes_t *self)
+{
+    protocol_types_deinit (&self->before);
+    protocol_types_deinit (&self->after);
+    self->next = 0;
+}

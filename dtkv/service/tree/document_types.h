@@ -1,0 +1,58 @@
+// document_types - the types of keys as a client sees them: in a directory, and across one write.
+
+#ifndef DOCUMENT_TYPES_H
+#define DOCUMENT_TYPES_H
+
+#include "dtkv/client/dt_client_versions.h"
+#include "dtkv/service/service_caller.h"
+#include "transport/protocol/protocol_types.h"
+
+// The directory of a path with its final dot, which is empty for the root; and the rest of the path.
+dt_bytes_t document_prefix (dt_bytes_t path);
+dt_bytes_t document_segment (dt_bytes_t path);
+
+// Whether the path names a `%types` key.
+bool document_is_types (dt_bytes_t path);
+
+// Replace the buffer's content by the path of a directory's `%types` key, and return that.
+dt_bytes_t document_types_path (dt_buffer_t *buffer, dt_bytes_t prefix, size_t part);
+
+// The present types of a directory. Set `prefix`, and leave the rest zero.
+typedef struct {
+    dt_bytes_t prefix;
+    protocol_types_t table;
+    dt_buffer_t indexes; // The modify index of each part, as uint64_t.
+    dt_buffer_t
+        malformed;  // The path of the first part that is malformed, or one too many; or empty.
+    bool is_denied; // The caller may not read a part.
+} document_types_t;
+
+// Returns a code of the client. *result_p is replaced, and explains a failure.
+int document_types_read (document_types_t *self, service_caller_t *caller, dt_result_t **result_p);
+void document_types_deinit (document_types_t *self);
+
+// What a change says about types, for those who show it.
+typedef struct {
+    const char *before, *after; // The names of a key's types; NULL unless they differ.
+    bool is_shown_on_keys;      // It is the change of a `%types` key, which people need not see.
+} document_retype_t;
+
+// The types that one write changes, by whole paths. A zeroed struct is empty.
+typedef struct {
+    protocol_types_t before, after;
+    size_t next; // For document_retypes_next.
+} document_retypes_t;
+
+// Add the change of a `%types` key. False, and nothing is added, if one of its states cannot be read.
+bool document_retypes_add (document_retypes_t *self, dt_bytes_t path, dt_state_t before,
+                           dt_state_t after);
+
+// Take out the change of one key.
+document_retype_t document_retypes_take (document_retypes_t *self, dt_bytes_t path);
+
+// Find the next key whose type differs and has not been taken. False if there is none.
+bool document_retypes_next (document_retypes_t *self, dt_bytes_t *path);
+
+void document_retypes_deinit (document_retypes_t *self);
+
+#endif // DOCUMENT_TYPES_H

@@ -1,0 +1,277 @@
+// The store keeps `%types` right when keys are moved or removed (ADR 0073).
+
+#include <check.h>
+#include <stdio.h>
+
+#include "base/dt_level.h"
+#include "base/dt_random.h"
+#include "tests/dtkv/kv_request.h"
+#include "tests/run_suite.h"
+#include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_types.h"
+
+#define EXPECT(operation, code, body)                                                              \
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_##operation, body), DTKV_##code)
+#define BOTH      "{\"number\":[\"x\",\"y\"]}"
+#define NUMBER(n) "{\"number\":[\"" n "\"]}"
+
+static kv_fixture_t s_kv;
+
+static const dtkv_node_t *s_find (const char *path)
+{
+    return dtkv_tree_find (dtkv_store_tree (s_kv.store), (const uint8_t *) path, strlen (path));
+}
+
+// The value of a key, or "-".
+static const char *s_value (const char *path)
+{
+    static char text[2048];
+    const dtkv_node_t *node = s_find (path);
+    snprintf (text, sizeof text, "%.*s", node ? (int) node->value_bytes : 1,
+              node ? (const char *) dtkv_node_value (node) : "-");
+    return text;
+}
+
+static void s_put (const char *path, const char *value)
+{
+    const int code = kv_put (&s_kv, path, value, PROTOCOL_FLAG_PARENTS);
+    ck_assert (code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE);
+}
+
+static void s_agree (uint32_t value_bytes_max)
+{
+    dtkv_store_agree (s_kv.store,
+                      &(dtkv_agreed_t){.quotas = true, .value_bytes_max = value_bytes_max});
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
+}
+
+static void s_setup (void)
+{
+    kv_fixture_init (&s_kv, &DTKV_LIMITS_DEFAULT);
+    s_agree (0);
+    s_put ("a.x", "1");
+    s_put ("a.y", "2");
+    s_put ("a.t", "3");
+    s_put ("a.%types", BOTH);
+}
+
+static void s_teardown (void)
+{
+    dtkv_store_check (s_kv.store);
+    kv_fixture_deinit (&s_kv);
+}
+
+// The types of `a` before, a request, its code, and the types of `a` and `b` afterwards.
+static const struct {
+    const char *before;
+    uint16_t operation;
+    int code;
+    const char *body, *a, *b;
+} s_cases[] = {
+    // clang-format off
+    {BOTH, PROTOCOL_MOVE, 0, "['a.x' 'a.z']", "{\"number\":[\"y\",\"z\"]}", "-"},
+    {BOTH, PROTOCOL_MOVE, 0, "['a.x' 'b.k' 1]", NUMBER ("y"), NUMBER ("k")},
+    {BOTH, PROTOCOL_MOVE, 0, "['a.t' 'b.k' 1]", BOTH, "-"},
+    {BOTH, PROTOCOL_MOVE, 0, "['a' 'b']", "-", BOTH},
+    {BOTH, PROTOCOL_MOVE, 0, "['a.x' 'b.\xff' 1]", NUMBER ("y"), "-"},
+    {BOTH, PROTOCOL_MOVE, 0, "['a.x' 'b.\"\t\xe2\x80\xa8' 1]", NUMBER ("y"), NUMBER ("\\\"\\t\\u2028")},
+    {BOTH, PROTOCOL_MOVE, DTKV_PARENT_DIR_NOT_EXISTS, "['a.x' 'b.k']", BOTH, "-"},
+    {NUMBER ("gone"), PROTOCOL_MOVE, 0, "['a.t' 'a.gone']", "-", "-"},
+    {"{\"number\":[\"x\",\"a-\"]}", PROTOCOL_MOVE, 0, "['a.x' 'a.a%2Eb']", "{\"number\":[\"a-\",\"a%2Eb\"]}", "-"},
+    {BOTH, PROTOCOL_REMOVE, 0, "['a.x']", NUMBER ("y"), "-"},
+    {BOTH, PROTOCOL_BATCH_REMOVE, 0, "[['a.x' 'a.none' 'a.y']]", "-", "-"},
+    {BOTH, PROTOCOL_BATCH_REMOVE, DTKV_NOT_FOUND, "[['a.x' 'a.none'] 32]", BOTH, "-"},
+    {BOTH, PROTOCOL_RANGE_REMOVE, 0, "['a' 'y' nil]", NUMBER ("x"), "-"},
+    {BOTH, PROTOCOL_RANGE_REMOVE, 0, "['a' nil 'y']", "-", "-"},
+    {BOTH, PROTOCOL_COMPARE_AND_SET, 0, "['a.x' 0 '1' nil]", NUMBER ("y"), "-"},
+    {BOTH, PROTOCOL_PATCH, 0, "['a' nil nil [[2 'x'] [0 'x' '5']]]", NUMBER ("y"), "-"},
+    // What the node does not know stays.
+    {"{ \"null\": [\"x\"], \"later\": [1], \"list\": true }", PROTOCOL_REMOVE, 0, "['a.x']", "{ \"later\": [1],\"list\":true}", "-"},
+    {"{\"number\":[\"x\"]", PROTOCOL_MOVE, 0, "['a.x' 'b.k' 1]", "{\"number\":[\"x\"]", "-"},
+    {"{\"number\":[\"x\",\"y\"],\"null\":[\"y\"]}", PROTOCOL_REMOVE, 0, "['a.x']", "{\"number\":[\"x\",\"y\"],\"null\":[\"y\"]}", "-"},
+    // Transactions.
+    {BOTH, PROTOCOL_TRANSACTION, DTKV_NOT_FOUND, "[[] [[87 ['a.x' 'b.k' 1]] [70 ['none']]]]", BOTH, "-"},
+    {BOTH, PROTOCOL_TRANSACTION, 0, "[[] [[87 ['a.x' 'b.k' 1]] [70 ['a' 4]]]]", "-", NUMBER ("k")},
+    {BOTH, PROTOCOL_TRANSACTION, 0, "[[] [[87 ['a.x' 'a.z']] [87 ['a' 'b']] [70 ['b.y']]]]", "-", NUMBER ("z")},
+    {BOTH, PROTOCOL_TRANSACTION, 0, "[[] [[70 ['a.x']] [70 ['a.y']] [70 ['a.t']] [70 ['a']]]]", "-", "-"},
+    // Released clients write the types themselves, after or before the move.
+    {BOTH, PROTOCOL_TRANSACTION, 0, "[[] [[87 ['a.x' 'b.k' 1]] [6 ['b.%types' '{ }']] [6 ['a.%types' '{}']]]]", "{}", "{ }"},
+    {BOTH, PROTOCOL_TRANSACTION, 0, "[[] [[6 ['a.%types' '" NUMBER ("z") "']] [87 ['a.x' 'a.z']]]]", NUMBER ("z"), "-"},
+    {NUMBER ("x"), PROTOCOL_TRANSACTION, 0, "[[] [[87 ['a.x' 'b.k' 1]] [70 ['a.%types']]]]", "-", NUMBER ("k")},
+    {BOTH, PROTOCOL_PATCH, 0, "['a' nil nil [[2 'x'] [0 'x' '5'] [0 '%types' '" BOTH "']]]", BOTH, "-"},
+    // clang-format on
+};
+
+START_TEST (types_follow_their_keys)
+{
+    s_put ("a.%types", s_cases[_i].before);
+    ck_assert_int_eq (kv_apply_text (&s_kv, s_cases[_i].operation, s_cases[_i].body),
+                      s_cases[_i].code);
+    s_put ("next", ""); // Nothing is left over for the next entry.
+    ck_assert_str_eq (s_value ("a.%types"), s_cases[_i].a);
+    ck_assert_str_eq (s_value ("b.%types"), s_cases[_i].b);
+}
+END_TEST
+
+START_TEST (a_lower_level_and_a_tracked_directory_leave_types_alone)
+{
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_CORRECTIONS - 1);
+    EXPECT (MOVE, SUCCESS, "['a.x' 'a.z']");
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_CORRECTIONS);
+    EXPECT (TRACK, SUCCESS, "['a' 0]");
+    EXPECT (REMOVE, SUCCESS, "['a.y']");
+    ck_assert_str_eq (s_value ("a.%types"), BOTH);
+}
+END_TEST
+
+START_TEST (a_key_that_ends_takes_its_type_along)
+{
+    EXPECT (PUT_TEMP, SUCCESS_OVERWRITE, "['a.x' '1' 100 512]");
+    ck_assert_int_eq (kv_session (&s_kv, PROTOCOL_SESSION_OPEN, 5000), DTKV_SUCCESS);
+    const uint64_t session = s_kv.context.session_id = s_kv.outcome.index;
+    EXPECT (PUT_TEMP, SUCCESS_OVERWRITE, "['a.y' '2' 0 640]");
+    s_kv.context.session_id = 0;
+    kv_clock (&s_kv, dtkv_store_cluster_time_ms (s_kv.store) + 200);
+    ck_assert_str_eq (s_value ("a.%types"), NUMBER ("y"));
+    ck_assert_int_eq (kv_session (&s_kv, PROTOCOL_SESSION_CLOSE, session), DTKV_SUCCESS);
+    ck_assert_str_eq (s_value ("a.%types"), "-");
+}
+END_TEST
+
+START_TEST (a_directory_with_only_valid_types_is_empty)
+{
+    s_put ("l.%types", "[");
+    EXPECT (REMOVE, HAS_CHILDREN, "['l']");
+    EXPECT (REMOVE, HAS_CHILDREN, "['a']");
+    s_put ("l.%types", "{\"list\":true}");
+    EXPECT (REMOVE, SUCCESS, "['l']");
+}
+END_TEST
+
+START_TEST (a_type_needs_space)
+{
+    // b.k and b.%types take 2 + 6 + 16 bytes.
+    s_put ("@quota.b", "keys 1\n");
+    EXPECT (MOVE, OVER_QUOTA, "['a.x' 'b.k' 1]");
+    s_put ("@quota.b", "bytes 23\n");
+    EXPECT (MOVE, OVER_QUOTA, "['a.x' 'b.k' 1]");
+    s_put ("@quota.b", "keys 2\nbytes 24\n");
+    EXPECT (MOVE, SUCCESS, "['a.x' 'b.k' 1]");
+    EXPECT (MOVE, SUCCESS, "['b.k' 'b.l']");
+    char body[9000];
+    snprintf (body, sizeof body, "['a.y' '%0*d.k' 1]", (int) DTKV_LIMITS_DEFAULT.key_bytes_max - 2,
+              0);
+    EXPECT (MOVE, KEY_TOO_LONG, body);
+    s_agree (1024);
+    snprintf (body, sizeof body, "['a.y' 'a.%01024d']", 0);
+    EXPECT (MOVE, VALUE_TOO_LONG, body);
+}
+END_TEST
+
+START_TEST (one_write_reads_a_bounded_amount_of_types)
+{
+    enum { DIRECTORIES = 35, BYTES = 1000000 };
+    dt_buffer_t text = {0}, paths = {0};
+    dt_buffer_printf (&text, "%-*s%c", BYTES, NUMBER ("k"), 0);
+    for (int i = 0; i < DIRECTORIES; i++) {
+        char path[32];
+        snprintf (path, sizeof path, "d%d.%%types", i);
+        s_put (path, (const char *) text.data);
+        snprintf (path, sizeof path, "d%d.k", i);
+        s_put (path, "1");
+        dt_buffer_printf (&paths, "%s%c", path, i + 1 < DIRECTORIES ? ' ' : 0);
+    }
+    ck_assert_int_eq (kv_batch_remove (&s_kv, (const char *) paths.data, 0), DTKV_SUCCESS);
+    ck_assert (!s_find ("d33.k") && !s_find ("d33.%types") && s_find ("d34.k"));
+    EXPECT (REMOVE, SUCCESS, "['d34.k']");
+    dt_buffer_deinit (&text);
+    dt_buffer_deinit (&paths);
+}
+END_TEST
+
+enum { NAMES = 60, ABSENT = -1 };
+
+static void s_check_directory (int directory, const int model[NAMES])
+{
+    protocol_types_t types = {0};
+    char path[128];
+    for (int part = 1; part < 9; part++) {
+        snprintf (path, sizeof path, "d%d.%%types%.0d", directory, part > 1 ? part : 0);
+        const dtkv_node_t *node = s_find (path);
+        ck_assert (!node || types.parts.bytes == (size_t) part - 1);
+        ck_assert (!node ||
+                   protocol_types_add_part (&types, dtkv_node_value (node), node->value_bytes));
+    }
+    int wrong = types.is_irregular || (types.count == 0 && types.parts.bytes > 0);
+    for (int name = 0; name < NAMES; name++) {
+        const size_t bytes = (size_t) snprintf (path, sizeof path, "%060d", name);
+        wrong += (int) protocol_types_get (&types, path, bytes) !=
+                 (model[name] == ABSENT ? 0 : model[name]);
+    }
+    ck_assert_int_eq (wrong, 0);
+    protocol_types_deinit (&types);
+}
+
+// Here a type is an attribute of its key. The values are small, so there are several parts.
+START_TEST (random_transactions_agree_with_a_model)
+{
+    int model[2][NAMES];
+    char text[1024];
+    dt_random_t random;
+    dt_random_init (&random, (uint64_t) _i);
+    s_agree (1024);
+    EXPECT (MKDIR, SUCCESS, "['d1']");
+    EXPECT (MKDIR, SUCCESS, "['d0']");
+    for (int name = 0; name < NAMES; name++) {
+        model[0][name] = name % 5;
+        model[1][name] = ABSENT;
+        snprintf (text, sizeof text, "{\"%s\":[\"k\"]}",
+                  protocol_type_name ((protocol_type_t) (name % 5)));
+        s_put ("new.%types", text);
+        s_put ("new.k", "1");
+        snprintf (text, sizeof text, "['new.k' 'd0.%060d']", name);
+        EXPECT (MOVE, SUCCESS, text);
+    }
+    ck_assert_ptr_nonnull (s_find ("d0.%types3"));
+    for (int step = 0; step < 400; step++) {
+        dt_buffer_t body = {0};
+        dt_buffer_printf (&body, "[[] [");
+        for (int i = 0; i < 5; i++) {
+            const int from = (int) dt_random_below (&random, 2),
+                      old = (int) dt_random_below (&random, NAMES);
+            const int to = (int) dt_random_below (&random, 2),
+                      name = (int) dt_random_below (&random, NAMES);
+            if (model[from][old] != ABSENT && model[to][name] == ABSENT) {
+                dt_buffer_printf (&body, "[87 ['d%d.%060d' 'd%d.%060d']]", from, old, to, name);
+                model[to][name] = model[from][old];
+                model[from][old] = ABSENT;
+            } else if (model[from][old] != ABSENT && step > 100) {
+                dt_buffer_printf (&body, "[70 ['d%d.%060d']] [6 ['d%d.%060d' '1']]", from, old,
+                                  from, old);
+                model[from][old] = PROTOCOL_TYPE_TEXT;
+            }
+        }
+        dt_buffer_printf (&body, "]]%c", 0);
+        EXPECT (TRANSACTION, SUCCESS, (const char *) body.data);
+        dt_buffer_deinit (&body);
+        s_check_directory (0, model[0]);
+        s_check_directory (1, model[1]);
+    }
+}
+END_TEST
+
+int main (void)
+{
+    TCase *tcase = tcase_create ("types");
+    tcase_add_checked_fixture (tcase, s_setup, s_teardown);
+    tcase_add_loop_test (tcase, types_follow_their_keys, 0, sizeof s_cases / sizeof *s_cases);
+    tcase_add_test (tcase, a_lower_level_and_a_tracked_directory_leave_types_alone);
+    tcase_add_test (tcase, a_key_that_ends_takes_its_type_along);
+    tcase_add_test (tcase, a_directory_with_only_valid_types_is_empty);
+    tcase_add_test (tcase, a_type_needs_space);
+    tcase_add_test (tcase, one_write_reads_a_bounded_amount_of_types);
+    tcase_add_loop_test (tcase, random_transactions_agree_with_a_model, 0, 3);
+    Suite *suite = suite_create ("dtkv_types");
+    suite_add_tcase (suite, tcase);
+    return run_suite (suite);
+}

@@ -1,0 +1,572 @@
+#include "transport/protocol/protocol_types.h"
+
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_escape.h"
+#include "base/dt_hash.h"
+#include "base/dt_memory.h"
+#include "base/dt_text.h"
+#include "transport/protocol/protocol_name.h"
+
+enum {
+    S_DEPTH_MAX = 128,
+    S_PARTS_MAX = 1024,
+    S_READ_BYTES_MAX = 8 << 20,
+    S_FRAME_BYTES = sizeof "],'datetime':[]}", // The most that a name needs around it.
+    S_ESCAPE_BYTES = sizeof "\\u0000" - 1,     // The most that one byte of a name becomes.
+};
+
+static const char *const s_names[] = {"text",     "number", "boolean", "null",
+                                      "datetime", "map",    "list"};
+
+const char *protocol_type_name (protocol_type_t type)
+{
+    return s_names[type];
+}
+
+// Each function that takes this consumes what it recognizes.
+typedef struct {
+    const uint8_t *place; // The next byte.
+    size_t left;          // The number of bytes from there on.
+} s_input_t;
+
+static uint8_t s_next (s_input_t *in)
+{
+    in->left--;
+    return *in->place++;
+}
+
+static bool s_one_of (s_input_t *in, const char *set)
+{
+    return in->left > 0 && *in->place && strchr (set, *in->place) && s_next (in);
+}
+
+static bool s_word (s_input_t *in, const char *word)
+{
+    size_t bytes = strlen (word);
+    if (in->left < bytes || memcmp (in->place, word, bytes) != 0) {
+        return false;
+    }
+    in->place += bytes;
+    in->left -= bytes;
+    return true;
+}
+
+static bool s_digits (s_input_t *in)
+{
+    size_t before = in->left;
+    while (s_one_of (in, "0123456789")) {
+    }
+    return in->left < before;
+}
+
+static bool s_finite (s_input_t *in)
+{
+    s_word (in, "-");
+    if (!(s_word (in, "0") || s_digits (in)) || (s_word (in, ".") && !s_digits (in))) {
+        return false;
+    }
+    if (!s_one_of (in, "eE")) {
+        return true;
+    }
+    s_one_of (in, "+-");
+    return s_digits (in);
+}
+
+static bool s_number (s_input_t *in)
+{
+    return s_word (in, "nan") || s_word (in, "inf") || s_word (in, "-inf") || s_finite (in);
+}
+
+// Two digits, or -1.
+static int s_pair (s_input_t *in, int max)
+{
+    int number = 0;
+    for (int i = 0; i < 2; i++) {
+        if (in->left == 0 || *in->place < '0' || *in->place > '9') {
+            return -1;
+        }
+        number = number * 10 + s_next (in) - '0';
+    }
+    return number <= max ? number : -1;
+}
+
+static bool s_date (s_input_t *in)
+{
+    static const int days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
+    int century = s_pair (in, 99);
+    int year = s_pair (in, 99);
+    int month = s_word (in, "-") ? s_pair (in, 12) : -1;
+    bool leap_day = month == 2 && (year ? year : century) % 4 == 0;
+    return century >= 0 && year >= 0 && month > 0 && s_word (in, "-") &&
+           s_pair (in, days[month - 1] + leap_day) > 0;
+}
+
+static bool s_hour_and_minute (s_input_t *in)
+{
+    return s_pair (in, 23) >= 0 && s_word (in, ":") && s_pair (in, 59) >= 0;
+}
+
+static bool s_time (s_input_t *in)
+{
+    return s_hour_and_minute (in) && s_word (in, ":") && s_pair (in, 60) >= 0 &&
+           (!s_word (in, ".") || s_digits (in));
+}
+
+static bool s_zone (s_input_t *in)
+{
+    return in->left == 0 || s_one_of (in, "Zz") || (s_one_of (in, "+-") && s_hour_and_minute (in));
+}
+
+static bool s_datetime (s_input_t *in)
+{
+    if (in->left > 2 && in->place[2] == ':') {
+        return s_time (in);
+    }
+    return s_date (in) && (in->left == 0 || (s_one_of (in, "Tt ") && s_time (in) && s_zone (in)));
+}
+
+bool protocol_type_accepts (protocol_type_t type, const void *value, size_t bytes)
+{
+    s_input_t in = {value, bytes};
+    bool begins = type == PROTOCOL_TYPE_NUMBER    ? s_number (&in)
+                  : type == PROTOCOL_TYPE_BOOLEAN ? s_word (&in, "true") || s_word (&in, "false")
+                  : type == PROTOCOL_TYPE_NULL    ? s_word (&in, "null")
+                                               : type == PROTOCOL_TYPE_DATETIME && s_datetime (&in);
+    return type == PROTOCOL_TYPE_TEXT || (begins && in.left == 0);
+}
+
+bool protocol_types_is_segment (const void *segment, size_t bytes)
+{
+    s_input_t in = {segment, bytes};
+    if (!s_word (&in, PROTOCOL_TYPES_SEGMENT) || s_one_of (&in, in.left == 1 ? "01" : "0")) {
+        return false;
+    }
+    s_digits (&in);
+    return in.left == 0;
+}
+
+bool protocol_types_is_path (const void *path, size_t bytes)
+{
+    const char *dot = bytes > 0 ? memrchr (path, '.', bytes) : NULL;
+    return dot ? protocol_types_is_segment (dot + 1,
+                                            bytes - (size_t) (dot + 1 - (const char *) path))
+               : protocol_types_is_segment (path, bytes);
+}
+
+void protocol_types_append_segment (dt_buffer_t *path, size_t part)
+{
+    dt_buffer_printf (path, "%s%.0zu", PROTOCOL_TYPES_SEGMENT, part ? part + 1 : 0);
+}
+
+static void s_blanks (s_input_t *in)
+{
+    while (in->left > 0 && *in->place <= ' ' && s_one_of (in, " \t\r\n")) {
+    }
+}
+
+static bool s_token (s_input_t *in, const char *word)
+{
+    s_blanks (in);
+    return s_word (in, word);
+}
+
+// One or more \uXXXX in a row, which are UTF-16. The first \u has been read.
+static bool s_unicode (s_input_t *in, dt_buffer_t *out)
+{
+    dt_text_t decoder = {.encoding = DT_TEXT_UTF16_BE};
+    do {
+        uint8_t unit[2] = {0};
+        for (int i = 0; i < 4; i++) {
+            if (!s_one_of (in, "0123456789abcdefABCDEF")) {
+                return false;
+            }
+            uint8_t digit = in->place[-1];
+            unit[i / 2] = (uint8_t) (unit[i / 2] * 16 + (digit & 15) + (digit > '9' ? 9 : 0));
+        }
+        if (dt_text_decode (&decoder, unit, sizeof unit, out) != 0) {
+            return false;
+        }
+    } while (s_word (in, "\\u"));
+    return dt_text_end (&decoder, out) == 0;
+}
+
+// An escape, or a run of other characters.
+static bool s_characters (s_input_t *in, dt_buffer_t *out)
+{
+    static const char escapes[] = "\"\\/bfnrt";
+    static const char meanings[] = "\"\\/\b\f\n\r\t";
+    if (s_word (in, "\\u")) {
+        return s_unicode (in, out);
+    }
+    if (!s_word (in, "\\")) {
+        const uint8_t *start = in->place;
+        while (in->left > 0 && *in->place >= ' ' && *in->place != '"' && *in->place != '\\') {
+            s_next (in);
+        }
+        dt_buffer_append (out, start, (size_t) (in->place - start));
+        return in->place > start;
+    }
+    if (!s_one_of (in, escapes)) {
+        return false;
+    }
+    dt_buffer_append (out, &meanings[strchr (escapes, in->place[-1]) - escapes], 1);
+    return true;
+}
+
+static bool s_string (s_input_t *in, dt_buffer_t *out)
+{
+    dt_buffer_clear (out);
+    bool valid = s_token (in, "\"");
+    while (valid && !s_word (in, "\"")) {
+        valid = s_characters (in, out);
+    }
+    return valid;
+}
+
+static protocol_type_t s_type_named (const dt_buffer_t *name)
+{
+    for (int type = PROTOCOL_TYPE_NUMBER; type <= PROTOCOL_TYPE_LIST; type++) {
+        s_input_t in = {name->data, name->bytes};
+        if (s_word (&in, s_names[type]) && in.left == 0) {
+            return (protocol_type_t) type;
+        }
+    }
+    return PROTOCOL_TYPE_OTHER;
+}
+
+// Any JSON value. `text` is scratch space.
+static bool s_skip (s_input_t *in, dt_buffer_t *text, int depth)
+{
+    bool is_object = s_token (in, "{");
+    if (!is_object && !s_word (in, "[")) {
+        return in->left > 0 && *in->place == '"' ? s_string (in, text)
+                                                 : s_word (in, "true") || s_word (in, "false") ||
+                                                       s_word (in, "null") || s_finite (in);
+    }
+    bool valid = depth < S_DEPTH_MAX;
+    for (bool first = true; valid && !s_token (in, is_object ? "}" : "]"); first = false) {
+        valid = (first || s_token (in, ",")) &&
+                (!is_object || (s_string (in, text) && s_token (in, ":"))) &&
+                s_skip (in, text, depth + 1);
+    }
+    return valid;
+}
+
+static bool s_member (s_input_t *in, dt_buffer_t *text, protocol_types_fn *each, void *user)
+{
+    const uint8_t *start = in->place;
+    if (!s_string (in, text) || !s_token (in, ":")) {
+        return false;
+    }
+    protocol_type_t type = s_type_named (text);
+    if (type == PROTOCOL_TYPE_LIST) {
+        if (!s_token (in, "true")) {
+            return s_token (in, "false");
+        }
+        each (user, type, PROTOCOL_TYPES_SELF, 1);
+        return true;
+    }
+    if (type == PROTOCOL_TYPE_OTHER) {
+        const bool valid = s_skip (in, text, 1);
+        each (user, type, start, (size_t) (in->place - start));
+        return valid;
+    }
+    if (!s_token (in, "[")) {
+        return false;
+    }
+    for (bool first = true; !s_token (in, "]"); first = false) {
+        if (!(first || s_token (in, ",")) || !s_string (in, text)) {
+            return false;
+        }
+        each (user, type, text->data, text->bytes);
+    }
+    return true;
+}
+
+bool protocol_types_read (const void *json, size_t bytes, protocol_types_fn *each, void *user)
+{
+    s_input_t in = {json, bytes};
+    dt_buffer_t text = {0};
+    bool valid = dt_utf8_is_valid (json, bytes) && s_token (&in, "{");
+    for (bool first = true; valid && !s_token (&in, "}"); first = false) {
+        valid = (first || s_token (&in, ",")) && s_member (&in, &text, each, user);
+    }
+    s_blanks (&in);
+    dt_buffer_deinit (&text);
+    return valid && in.left == 0;
+}
+
+void protocol_types_deinit (protocol_types_t *self)
+{
+    free (self->items);
+    free (self->slots);
+    dt_buffer_deinit (&self->names);
+    dt_buffer_deinit (&self->others);
+    dt_buffer_deinit (&self->parts);
+    *self = (protocol_types_t){0};
+}
+
+// The slot that has a name, or else a free one. Clients choose the names, but cannot know the seed.
+static uint32_t *s_slot (const protocol_types_t *self, const void *name, size_t bytes)
+{
+    for (uint64_t at = dt_hash64 (name, bytes, (uintptr_t) self->slots);; at++) {
+        uint32_t *slot = &self->slots[at & (self->slots_count - 1)];
+        if (*slot == 0 ||
+            (self->items[*slot - 1].bytes == bytes &&
+             (bytes == 0 || memcmp (protocol_types_name (self, *slot - 1), name, bytes) == 0))) {
+            return slot;
+        }
+    }
+}
+
+// The item of a name, which is text if it is new.
+static protocol_types_item_t *s_item (protocol_types_t *self, const void *name, size_t bytes)
+{
+    if (2 * self->count == self->slots_count) {
+        free (self->slots);
+        self->slots_count = self->count ? 4 * self->slots_count : 16;
+        self->slots = dt_zalloc (self->slots_count, sizeof *self->slots);
+        self->items = dt_realloc (self->items, self->slots_count / 2 * sizeof *self->items);
+        dt_buffer_reserve (&self->names, 0);
+        for (uint32_t i = 0; i < self->count; i++) {
+            *s_slot (self, protocol_types_name (self, i), self->items[i].bytes) = i + 1;
+        }
+    }
+    uint32_t *slot = s_slot (self, name, bytes);
+    if (*slot == 0) {
+        self->items[self->count] =
+            (protocol_types_item_t){.at = self->names.bytes, .bytes = (uint32_t) bytes};
+        *slot = (uint32_t) ++self->count;
+        dt_buffer_append (&self->names, name, bytes);
+        self->longest = bytes > self->longest ? bytes : self->longest;
+    }
+    return &self->items[*slot - 1];
+}
+
+static void s_add (void *user, protocol_type_t type, const void *name, size_t bytes)
+{
+    protocol_types_t *self = user;
+    if (type == PROTOCOL_TYPE_OTHER) {
+        dt_buffer_append (&self->others, ",", 1);
+        dt_buffer_append (&self->others, name, bytes);
+        return;
+    }
+    protocol_types_item_t *item = s_item (self, name, bytes);
+    self->is_irregular |= item->type != PROTOCOL_TYPE_TEXT;
+    item->type = type;
+    item->part = (uint32_t) self->parts.bytes;
+}
+
+bool protocol_types_add_part (protocol_types_t *self, const void *json, size_t bytes)
+{
+    const size_t count = self->count;
+    const bool is_valid = protocol_types_read (json, bytes, s_add, self);
+    const uint8_t is_empty = self->count == count; // It is filled or removed with the next change.
+    dt_buffer_append (&self->parts, &is_empty, 1);
+    self->read_bytes += bytes;
+    self->is_irregular |= !is_valid;
+    return is_valid;
+}
+
+bool protocol_types_is_too_large (const protocol_types_t *self)
+{
+    return self->read_bytes > S_READ_BYTES_MAX || self->parts.bytes > S_PARTS_MAX;
+}
+
+bool protocol_types_is_editable (const protocol_types_t *self, size_t name_bytes, size_t bytes_max)
+{
+    const size_t longest = name_bytes > self->longest ? name_bytes : self->longest;
+    return !self->is_irregular && !protocol_types_is_too_large (self) &&
+           (self->others.bytes == 0 || self->parts.bytes == 1) &&
+           self->others.bytes + longest * S_ESCAPE_BYTES + S_FRAME_BYTES <= bytes_max;
+}
+
+protocol_type_t protocol_types_get (const protocol_types_t *self, const void *name, size_t bytes)
+{
+    const uint32_t position = self->count ? *s_slot (self, name, bytes) : 0;
+    return position ? self->items[position - 1].type : PROTOCOL_TYPE_TEXT;
+}
+
+// A name that gets a type goes into the last part.
+void protocol_types_set (protocol_types_t *self, const void *name, size_t bytes,
+                         protocol_type_t type)
+{
+    if (type == protocol_types_get (self, name, bytes) ||
+        (type && (!dt_utf8_is_valid (name, bytes) || protocol_types_is_segment (name, bytes)))) {
+        return;
+    }
+    protocol_types_item_t *item = s_item (self, name, bytes);
+    if (self->parts.bytes > 0) {
+        item->part = item->type ? item->part : (uint32_t) self->parts.bytes - 1;
+        self->parts.data[item->part] = true;
+    }
+    item->type = type;
+    self->has_changed = true;
+}
+
+int32_t protocol_types_control (const uint8_t *text, size_t length)
+{
+    int32_t code = text[0] & (0xFF >> (length > 1 ? length : 0));
+    for (size_t i = 1; i < length; i++) {
+        code = code << 6 | (text[i] & 0x3F);
+    }
+    const bool is_control = code < 0x20 || (code >= 0x7F && code < 0xA0) || code == 0xFEFF ||
+                            code == 0xFFFE || code == 0xFFFF ||
+                            (length > 1 && dt_layout_control_length (text, length) > 0);
+    return is_control ? code : -1;
+}
+
+void protocol_types_quote (dt_buffer_t *out, const void *text, size_t bytes)
+{
+    static const char special[] = "\"\\\n\r\t";
+    const uint8_t *plain = text; // The bytes from here to `at` stand for themselves.
+    const uint8_t *at = text;
+    dt_buffer_append (out, "\"", 1);
+    for (size_t length; bytes > 0; at += length, bytes -= length) {
+        length = *at < 0x80 ? 1 : dt_utf8_length (at, bytes);
+        dt_assert (length > 0);
+        const int32_t code = *at == '"' || *at == '\\' ? *at : protocol_types_control (at, length);
+        if (code < 0) {
+            continue;
+        }
+        const char *found = memchr (special, *at, sizeof special - 1);
+        dt_buffer_append (out, plain, (size_t) (at - plain));
+        if (found) {
+            dt_buffer_printf (out, "\\%c", "\"\\nrt"[found - special]);
+        } else {
+            dt_buffer_printf (out, "\\u%04X", (unsigned) code);
+        }
+        plain = at + length;
+    }
+    dt_buffer_append (out, plain, (size_t) (at - plain));
+    dt_buffer_append (out, "\"", 1);
+}
+
+// An item with its name as users see it, by which the items of one type are sorted.
+typedef struct {
+    const protocol_types_item_t *item;
+    const uint8_t *name;
+    size_t bytes;
+} s_sorted_t;
+
+static int s_compare (const void *one, const void *other)
+{
+    const s_sorted_t *a = one, *b = other;
+    int order =
+        (int) (a->item->type % PROTOCOL_TYPE_LIST) - (int) (b->item->type % PROTOCOL_TYPE_LIST);
+    order = order ? order : memcmp (a->name, b->name, a->bytes < b->bytes ? a->bytes : b->bytes);
+    order = order ? order : (a->bytes > b->bytes) - (a->bytes < b->bytes);
+    return order ? order : (a->item > b->item) - (a->item < b->item);
+}
+
+typedef struct {
+    const protocol_types_t *table;
+    bool is_whole;
+    protocol_types_part_fn *each;
+    void *user;
+    size_t part;          // The one that is being filled.
+    dt_buffer_t text;     // Its members so far, each after a comma.
+    protocol_type_t open; // The type whose array is not closed yet, or text.
+} s_writer_t;
+
+// The first part from this one on that is written.
+static size_t s_written_from (const s_writer_t *self, size_t part)
+{
+    while (!self->is_whole && part < self->table->parts.bytes && !self->table->parts.data[part]) {
+        part++;
+    }
+    return part;
+}
+
+// Put the items to write in their order, and return how many they are. `names` holds some of their names.
+static size_t s_sort (const s_writer_t *self, s_sorted_t *sorted, dt_buffer_t *names)
+{
+    const protocol_types_t *table = self->table;
+    size_t count = 0;
+    bool is_sorted = true;
+    dt_buffer_reserve (names, table->names.bytes + 1); // So the buffer does not move.
+    for (size_t i = 0; i < table->count; i++) {
+        const protocol_types_item_t *item = &table->items[i];
+        if (!item->type ||
+            !(self->is_whole || !table->parts.bytes || table->parts.data[item->part])) {
+            continue;
+        }
+        s_sorted_t next = {item, protocol_types_name (table, i), item->bytes};
+        if (memchr (next.name, '%', next.bytes)) {
+            const size_t at = names->bytes;
+            protocol_name_unescape (names, next.name, next.bytes);
+            next = (s_sorted_t){item, names->data + at, names->bytes - at};
+        }
+        is_sorted = is_sorted && (count == 0 || s_compare (&sorted[count - 1], &next) < 0);
+        sorted[count++] = next;
+    }
+    if (!is_sorted) {
+        qsort (sorted, count, sizeof *sorted, s_compare);
+    }
+    return count;
+}
+
+static void s_finish_part (s_writer_t *self)
+{
+    dt_buffer_printf (&self->text, "%s}", self->open ? "]" : "");
+    self->text.data[0] = '{';
+    self->each (self->user, self->part, self->text.data, self->text.bytes);
+    dt_buffer_clear (&self->text);
+    self->open = PROTOCOL_TYPE_TEXT;
+    self->part = s_written_from (self, self->part + 1);
+}
+
+static void s_write_name (s_writer_t *self, protocol_type_t type, const dt_buffer_t *quoted)
+{
+    if (type == self->open) {
+        dt_buffer_append (&self->text, ",", 1);
+    } else {
+        dt_buffer_printf (&self->text, "%s,\"%s\":[", self->open ? "]" : "", s_names[type]);
+    }
+    self->open = type;
+    dt_buffer_append (&self->text, quoted->data, quoted->bytes);
+}
+
+void protocol_types_write (const protocol_types_t *table, size_t bytes_max, bool is_whole,
+                           protocol_types_part_fn *each, void *user)
+{
+    s_writer_t self = {.table = table, .is_whole = is_whole, .each = each, .user = user};
+    s_sorted_t *sorted = dt_malloc ((table->count + 1) * sizeof *sorted);
+    dt_buffer_t names = {0}, quoted = {0};
+    const size_t count = s_sort (&self, sorted, &names);
+    bytes_max = bytes_max < PROTOCOL_TYPES_PART_BYTES ? bytes_max : PROTOCOL_TYPES_PART_BYTES;
+    self.part = s_written_from (&self, 0);
+    if (table->parts.bytes == 1) {
+        dt_buffer_append (&self.text, table->others.data, table->others.bytes);
+    }
+    for (size_t i = 0; i < count; i++) {
+        const protocol_types_item_t *item = sorted[i].item;
+        dt_buffer_clear (&quoted);
+        protocol_types_quote (&quoted, table->names.data + item->at, item->bytes);
+        if (self.text.bytes > 0 && self.text.bytes + quoted.bytes + S_FRAME_BYTES > bytes_max) {
+            s_finish_part (&self);
+        }
+        if (item->type == PROTOCOL_TYPE_LIST) {
+            dt_buffer_printf (&self.text, ",\"list\":true");
+        } else {
+            s_write_name (&self, item->type, &quoted);
+        }
+    }
+    if (self.text.bytes > 0) {
+        s_finish_part (&self);
+    }
+    // Readers stop at the first part that is missing, so only the last ones can be removed.
+    size_t kept = is_whole ? 0 : table->parts.bytes;
+    while (kept > 0 && table->parts.data[kept - 1]) {
+        kept--;
+    }
+    for (; self.part < table->parts.bytes; self.part = s_written_from (&self, self.part + 1)) {
+        each (user, self.part, "{}", self.part < kept ? 2 : 0);
+    }
+    free (sorted);
+    dt_buffer_deinit (&names);
+    dt_buffer_deinit (&quoted);
+    dt_buffer_deinit (&self.text);
+}
