@@ -19,27 +19,17 @@ static bool s_counts (const dt_list_item_t *item, bool is_in_root, dt_buffer_t *
 
 static int s_count_below (service_caller_t *caller, dt_bytes_t path, uint64_t *count)
 {
-    dt_page_t page = {0};
+    const dt_call_options_t options = caller->options (caller, DT_RECURSIVE);
+    dt_list_t *list = dt_list_open (caller->client, path, 0, &options);
     dt_buffer_t skipped = {0};
-    dt_result_t *result = NULL;
-    int rc;
-    do {
-        const dt_call_options_t options = caller->options (caller, DT_RECURSIVE);
-        dt_result_t *previous = result;
-        const int code = dt_client_list (caller->client, path, &page, &options, &result);
-        dt_result_free (&previous);
-        if (code != DT_SUCCESS) {
-            rc = caller->fail (caller, path, code, result);
-            break;
-        }
-        dt_iterator_t items;
-        const bool is_readable = dt_result_list (result, &items, &page.after, NULL);
-        for (dt_list_item_t item; is_readable && dt_list_item_next (&items, &item);) {
-            *count += s_counts (&item, path.bytes == 0, &skipped);
-        }
-        rc = is_readable && !items.malformed ? 0 : service_refuse_reply (caller);
-    } while (rc == 0 && page.after.bytes > 0);
-    dt_result_free (&result);
+    dt_list_item_t item;
+    int code;
+    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
+        *count += s_counts (&item, path.bytes == 0, &skipped);
+    }
+    const int rc =
+        dt_list_done (list) ? 0 : caller->fail (caller, path, code, dt_list_result (list));
+    dt_list_close (&list);
     dt_buffer_deinit (&skipped);
     return rc;
 }

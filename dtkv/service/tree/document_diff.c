@@ -14,55 +14,44 @@ static int s_take_items (service_caller_t *caller, dt_iterator_t *items, documen
     return rc == 0 && items->malformed ? service_refuse_reply (caller) : rc;
 }
 
-// Fetch one page. Another one follows if range->after is not empty then; `after` holds it.
+// Fetch the page that replaces *result_p. Another one follows if range->after is not empty then.
 static int s_page (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
-                   dt_diff_range_t *range, dt_buffer_t *after, document_diff_fn *each, void *user)
+                   dt_diff_range_t *range, dt_result_t **result_p, dt_iterator_t *items)
 {
-    dt_call_options_t options = caller->options (caller, flags);
-    dt_result_t *result = NULL;
-    dt_iterator_t iterator;
-    dt_bytes_t next;
-    int code = dt_client_diff (caller->client, path, range, &options, &result);
+    const dt_call_options_t options = caller->options (caller, flags);
+    dt_result_t *previous = *result_p;
+    const int code = dt_client_diff (caller->client, path, range, &options, result_p);
+    dt_result_free (&previous);
     if (code == DT_CLIENT_REQ_ERROR && range->to_index) {
-        dt_result_free (&result);
         return service_refuse (caller, SERVICE_BAD_RANGE, "index %" PRIu64 " is in the future",
                                range->to_index);
     }
     if (!dt_code_is_success (code)) {
-        return service_fail_free (caller, path, code, &result);
+        return caller->fail (caller, path, code, *result_p);
     }
-    if (range->from_index > result->index) {
-        const int rc =
-            service_refuse (caller, SERVICE_INVALID,
-                            "index %" PRIu64 " is in the future; the group is at index %" PRIu64,
-                            range->from_index, result->index);
-        dt_result_free (&result);
-        return rc;
+    const uint64_t index = (*result_p)->index;
+    if (range->from_index > index) {
+        return service_refuse (caller, SERVICE_INVALID,
+                               "index %" PRIu64 " is in the future; the group is at index %" PRIu64,
+                               range->from_index, index);
     }
-    if (!dt_result_diff (result, &iterator, &next)) {
-        dt_result_free (&result);
-        return service_refuse_reply (caller);
-    }
-    const int rc = s_take_items (caller, &iterator, each, user);
     // All pages end at the index that the first one saw.
-    range->to_index = range->to_index ? range->to_index : result->index;
-    dt_buffer_clear (after);
-    dt_buffer_append (after, next.data, next.bytes);
-    range->after = dt_bytes (after->data, after->bytes);
-    dt_result_free (&result);
-    return rc;
+    range->to_index = range->to_index ? range->to_index : index;
+    return dt_result_diff (*result_p, items, &range->after) ? 0 : service_refuse_reply (caller);
 }
 
 int document_diff_each (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
                         dt_diff_range_t *range, document_diff_fn *each, void *user)
 {
-    dt_buffer_t after = {0};
+    dt_result_t *result = NULL;
+    dt_iterator_t items;
     int rc;
     range->items_max = S_PAGE_ITEMS;
     do {
-        rc = s_page (caller, path, flags, range, &after, each, user);
+        rc = s_page (caller, path, flags, range, &result, &items);
+        rc = rc ? rc : s_take_items (caller, &items, each, user);
     } while (rc == 0 && range->after.bytes > 0);
-    dt_buffer_deinit (&after);
+    dt_result_free (&result);
     return rc;
 }
 

@@ -10,7 +10,8 @@ int document_log_page (document_log_t *self)
     dt_result_free (&previous);
     self->is_kept = self->has_more = code == DT_SUCCESS;
     if (code != DT_SUCCESS) {
-        return code == DT_NOT_FOUND && self->may_keep_none
+        const bool is_hidden = code == DT_NOT_FOUND || code == DT_DENIED || code == DT_INVALID_KEY;
+        return (code == DT_NOT_FOUND && self->may_keep_none) || (is_hidden && self->may_be_hidden)
                    ? 0
                    : caller->fail (caller, self->path, code, self->result);
     }

@@ -13,6 +13,7 @@ typedef struct {
     bool (*each) (void *user, const dt_version_t *version); // Returns false to stop.
     void *user;
     bool may_keep_none;          // It is no failure if the path keeps no versions.
+    bool may_be_hidden;          // Nor is it one if the caller may not read them.
     dt_versions_cursor_t cursor; // Where the next page begins. It may be set between pages.
     bool is_kept;                // The path keeps versions.
     bool has_more;               // Another page follows, and `each` has not stopped the reading.

@@ -21,7 +21,7 @@ typedef struct {
     dt_txn_t *txn;
     dt_buffer_t path;              // Scratch space.
     const document_types_t *types; // Those that are being added to the transaction.
-    bool skips_types;              // The caller has turned out to lack the permission for them.
+    bool skips_types;              // An earlier attempt with them was refused.
     bool has_types;                // The transaction changes some.
 } s_attempt_t;
 
@@ -188,8 +188,10 @@ static int s_plan (s_attempt_t *self)
         return code;
     }
     const uint32_t group = move->result->group;
-    if (move->copies) {
+    if (move->check) {
         dt_txn_if_absent (self->txn, move->to);
+    }
+    if (move->copies) {
         code = s_copy_node (self, dt_bytes (NULL, 0), &node);
     } else {
         dt_txn_if_modify_index (self->txn, move->from, node.meta.modify_index);
@@ -238,9 +240,12 @@ int document_move (document_move_t *self)
         dt_buffer_deinit (&attempt.path);
         if (skips_types && dt_code_is_success (code)) {
             service_note_at (self->caller, self->to,
-                             "may have another type, because you may not write %types");
+                             "may have another type, because %types could not be written");
         }
-        skips_types = code == DT_DENIED && attempt.has_types && !self->check;
+        // The types may be the only obstacle, for example by their permissions.
+        skips_types = attempt.has_types && !self->check && !dt_code_is_success (code) &&
+                      !service_may_pass (code) && self->result &&
+                      self->result->outcome == DT_OUTCOME_NOT_DONE;
         if (!is_overtaken && !skips_types) {
             return code;
         }

@@ -14,8 +14,8 @@ typedef struct {
     dt_bytes_t from, to;
     uint32_t flags; // DT_PARENTS or 0.
     bool copies;
-    // Called with the source before each attempt; false gives up. The write then fails if the source
-    // changes, and so does one whose types cannot be written. A copy must have it.
+    // Called with the source before each attempt; false gives up. It must refuse a destination that
+    // exists, and a copy must have it. Without it, a move whose types cannot be written goes without them.
     bool (*check) (void *user, const dt_node_t *source);
     void *user;
     dt_result_t *result; // Of the last request, or NULL. The caller frees it.

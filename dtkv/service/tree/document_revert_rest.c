@@ -2,6 +2,7 @@
 
 #include "base/dt_escape.h"
 #include "dtkv/client/dt_client_past.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_types.h"
 
@@ -63,13 +64,10 @@ int document_revert_check_path (service_caller_t *caller, dt_bytes_t path, bool 
     return rc;
 }
 
-// Whether one path is at or below the other.
 static bool s_overlap (dt_bytes_t one, dt_bytes_t other)
 {
-    const size_t bytes = one.bytes < other.bytes ? one.bytes : other.bytes;
-    const char *longer = one.bytes < other.bytes ? other.data : one.data;
-    return bytes == 0 || (memcmp (one.data, other.data, bytes) == 0 &&
-                          (one.bytes == other.bytes || longer[bytes] == '.'));
+    return dtkv_path_is_below (one.data, one.bytes, other.data, other.bytes) ||
+           dtkv_path_is_below (other.data, other.bytes, one.data, one.bytes);
 }
 
 // False if the history of the path's group cannot be read.

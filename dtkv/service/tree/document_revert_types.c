@@ -1,6 +1,7 @@
 #include "dtkv/service/tree/document_revert_types.h"
 
 #include "base/dt_assert.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_revert_lists.h"
 
 #define NOW  UINT64_MAX
@@ -211,22 +212,10 @@ static int s_merge_name (s_merge_t *self, dt_bytes_t name)
     return 0;
 }
 
-static bool s_starts_with (dt_bytes_t text, dt_bytes_t start)
-{
-    return start.bytes <= text.bytes &&
-           (start.bytes == 0 || memcmp (text.data, start.data, start.bytes) == 0);
-}
-
-static bool s_is_inside (const document_revert_types_t *filter, dt_bytes_t prefix)
-{
-    return prefix.bytes > filter->path.bytes && s_starts_with (prefix, filter->path) &&
-           ((const char *) prefix.data)[filter->path.bytes] == '.';
-}
-
 static bool s_is_parent (const document_revert_types_t *filter, dt_bytes_t prefix)
 {
-    return prefix.bytes == document_prefix (filter->path).bytes &&
-           s_starts_with (filter->path, prefix);
+    const dt_bytes_t parent = document_prefix (filter->path);
+    return dtkv_bytes_compare (parent.data, parent.bytes, prefix.data, prefix.bytes) == 0;
 }
 
 static int s_merge_listed (s_merge_t *self, const protocol_types_t *types)
@@ -243,7 +232,8 @@ static int s_merge_names (s_merge_t *self)
     if (s_is_parent (self->filter, self->prefix)) {
         return s_merge_name (self, document_segment (self->filter->path));
     }
-    if (!s_is_inside (self->filter, self->prefix)) {
+    const dt_bytes_t path = self->filter->path;
+    if (!dtkv_path_is_below (self->prefix.data, self->prefix.bytes, path.data, path.bytes)) {
         return 0;
     }
     const int rc = s_merge_listed (self, &self->before);

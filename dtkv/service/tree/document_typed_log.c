@@ -1,42 +1,185 @@
 // `%types` comes before most of its siblings in a write. So its names are collected, each key of the
 // write takes its own, and those that remain at the end are keys whose value has stayed the same.
+//
+// The log of a single key lacks the `%types` beside it. Their logs are read first, and merged in.
 
 #include "dtkv/service/tree/document_typed_log.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
-// False if the version is not of a `%types` key below the path, or if that cannot be read.
-static bool s_collect (document_typed_log_t *self, const dt_version_t *version)
+#include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_path.h"
+
+// What one write did to the path's own type in one `%types` key.
+struct document_own_type {
+    dt_version_t write;
+    dt_buffer_t texts; // Its writer's name and its message.
+    protocol_type_t before, after;
+};
+
+// A copy of a version's write, whose texts replace the buffer's content.
+static dt_version_t s_keep_write (const dt_version_t *version, dt_buffer_t *texts)
 {
-    if (version->path.bytes <= self->log.path.bytes || !document_is_types (version->path) ||
-        !document_retypes_add (&self->retypes, version->path, version->before, version->after)) {
-        return false;
+    dt_buffer_clear (texts);
+    dt_buffer_append (texts, version->writer_name.data, version->writer_name.bytes);
+    dt_buffer_append (texts, version->message.data, version->message.bytes);
+    dt_buffer_append (texts, "", 1);
+    dt_version_t write = *version;
+    write.writer_name.data = texts->data;
+    write.message.data = texts->data + version->writer_name.bytes;
+    write.moved_from = dt_bytes (NULL, 0);
+    return write;
+}
+
+// Get the present node. *result_p is replaced.
+static int s_get (service_caller_t *caller, dt_bytes_t path, dt_result_t **result_p,
+                  dt_node_t *node)
+{
+    const dt_call_options_t options = caller->options (caller, 0);
+    dt_result_free (result_p);
+    const int code = dt_client_get (caller->client, path, &options, result_p);
+    return code == DT_SUCCESS && !dt_result_node (*result_p, node) ? DT_NOT_FOUND : code;
+}
+
+// The state of a key at an index. It is unknown unless it was a key and is kept.
+static int s_state_at (service_caller_t *caller, dt_bytes_t path, uint64_t index,
+                       dt_result_t **result_p, dt_state_t *state)
+{
+    const dt_call_options_t options = caller->options (caller, 0);
+    dt_iterator_t items;
+    dt_diff_item_t item = {0};
+    *state = (dt_state_t){.kind = DT_STATE_UNKNOWN};
+    int code = dt_client_versions_diff (caller->client, path, (dt_versions_diff_t){.index = index},
+                                        &options, result_p);
+    if (code == DT_SUCCESS && !dt_result_diff (*result_p, &items, NULL)) {
+        return service_refuse_reply (caller);
     }
-    dt_buffer_clear (&self->texts);
-    dt_buffer_append (&self->texts, version->writer_name.data, version->writer_name.bytes);
-    dt_buffer_append (&self->texts, version->message.data, version->message.bytes);
-    dt_buffer_append (&self->texts, "", 1);
-    self->write = *version;
-    self->write.writer_name.data = self->texts.data;
-    self->write.message.data = self->texts.data + version->writer_name.bytes;
-    self->write.moved_from = dt_bytes (NULL, 0);
+    if (code == DT_SUCCESS && !dt_diff_item_next (&items, &item)) {
+        code = s_get (caller, path, result_p, &item.before);
+        item.has_before = true;
+        item.path = path;
+    }
+    if (code == DT_SUCCESS && item.has_before && item.before.flags == 0 &&
+        item.path.bytes == path.bytes) {
+        *state = (dt_state_t){DT_STATE_KEY, item.before.value};
+    }
+    return code == DT_SUCCESS || code == DT_COMPACTED || code == DT_NOT_FOUND ||
+                   code == DT_PARENT_NOT_DIR
+               ? 0
+               : caller->fail (caller, path, code, *result_p);
+}
+
+// Show a key in a write, if it was a key before and after. If it is the log's own path and has a new value,
+// the log has that write already. Returns false to stop.
+static bool s_show_retyped (document_typed_log_t *self, dt_version_t write, dt_bytes_t path,
+                            document_retype_t retype)
+{
+    service_caller_t *caller = self->log.caller;
+    dt_result_t *results[2] = {0};
+    const dt_state_t *before = &write.before, *after = &write.after;
+    write.path = path;
+    self->rc = s_state_at (caller, path, write.index - 1, &results[0], &write.before);
+    self->rc =
+        self->rc ? self->rc : s_state_at (caller, path, write.index, &results[1], &write.after);
+    const bool stays = self->rc == 0 && before->kind == DT_STATE_KEY &&
+                       after->kind == DT_STATE_KEY &&
+                       (path.bytes > self->log.path.bytes ||
+                        dtkv_bytes_compare (before->value.data, before->value.bytes,
+                                            after->value.data, after->value.bytes) == 0);
+    const bool goes_on = stays ? self->each (self->user, &write, retype) : self->rc == 0;
+    dt_result_free (&results[0]);
+    dt_result_free (&results[1]);
+    return goes_on;
+}
+
+typedef struct {
+    document_typed_log_t *log;
+    bool is_used; // The `%types` key that is being read exists, or has versions.
+} s_reading_t;
+
+static bool s_add_own (void *user, const dt_version_t *version)
+{
+    s_reading_t *reading = user;
+    document_typed_log_t *self = reading->log;
+    const dt_bytes_t path = self->log.path;
+    document_retypes_t retypes = {0};
+    (void) document_retypes_add (&retypes, version->path, version->before, version->after);
+    document_own_type_t own = {.before =
+                                   protocol_types_get (&retypes.before, path.data, path.bytes),
+                               .after = protocol_types_get (&retypes.after, path.data, path.bytes)};
+    document_retypes_deinit (&retypes);
+    if (own.before != own.after) {
+        own.write = s_keep_write (version, &own.texts);
+        self->own = dt_realloc (self->own, (self->own_count + 1) * sizeof own);
+        self->own[self->own_count++] = own;
+    }
+    reading->is_used |= version->before.kind != DT_STATE_UNKNOWN;
     return true;
 }
 
-// Show a key of the collected write, if it was a key before and after.
-static bool s_show_retyped (document_typed_log_t *self, dt_bytes_t path)
+static int s_newest_first (const void *one, const void *other)
 {
-    const document_retype_t retype = document_retypes_take (&self->retypes, path);
-    dt_version_t version = self->write;
-    dt_result_t *results[2] = {0};
-    version.path = path;
-    self->rc = document_type_log_states (self->log.caller, &version, results);
-    const bool goes_on = self->rc == 0 && (version.before.kind != DT_STATE_KEY ||
-                                           version.after.kind != DT_STATE_KEY ||
-                                           self->each (self->user, &version, retype));
-    dt_result_free (&results[0]);
-    dt_result_free (&results[1]);
+    const uint64_t a = ((const document_own_type_t *) one)->write.index;
+    const uint64_t b = ((const document_own_type_t *) other)->write.index;
+    return (a < b) - (a > b);
+}
+
+// There are no changes if the path is a directory, or if its `%types` keep no versions or may not be read.
+static int s_read_own (document_typed_log_t *self)
+{
+    service_caller_t *caller = self->log.caller;
+    const dt_bytes_t prefix = document_prefix (self->log.path);
+    if (prefix.bytes == 0 || document_is_types (self->log.path)) {
+        return 0;
+    }
+    dt_result_t *result = NULL;
+    dt_node_t node = {0};
+    dt_buffer_t path = {0};
+    const int code = s_get (caller, self->log.path, &result, &node);
+    s_reading_t reading = {self, code == DT_SUCCESS ? node.flags == 0 : code == DT_NOT_FOUND};
+    int rc = 0;
+    for (size_t part = 0; rc == 0 && reading.is_used; part++) {
+        document_log_t log = {caller,
+                              document_types_path (&path, prefix, part),
+                              s_add_own,
+                              &reading,
+                              .may_be_hidden = true,
+                              .cursor.index = self->log.cursor.index};
+        reading.is_used = s_get (caller, log.path, &result, &node) == DT_SUCCESS;
+        do {
+            rc = document_log_page (&log);
+        } while (rc == 0 && log.has_more);
+        reading.is_used &= log.is_kept;
+        dt_result_free (&log.result);
+    }
+    if (self->own_count > 0) {
+        qsort (self->own, self->own_count, sizeof *self->own, s_newest_first);
+    }
+    dt_result_free (&result);
+    dt_buffer_deinit (&path);
+    return rc;
+}
+
+// Show the changes of the path's own type after an index.
+static bool s_show_own (document_typed_log_t *self, uint64_t index)
+{
+    bool goes_on = true;
+    while (goes_on && self->own_next < self->own_count &&
+           self->own[self->own_next].write.index > index) {
+        const dt_version_t write = self->own[self->own_next].write;
+        protocol_type_t before = PROTOCOL_TYPE_TEXT, after = PROTOCOL_TYPE_TEXT;
+        // The key may have gone from one `%types` key to another.
+        while (self->own_next < self->own_count &&
+               self->own[self->own_next].write.index == write.index) {
+            const document_own_type_t *own = &self->own[self->own_next++];
+            before = own->before ? own->before : before;
+            after = own->after ? own->after : after;
+        }
+        goes_on = before == after ||
+                  s_show_retyped (self, write, self->log.path, document_retype (before, after));
+    }
     return goes_on;
 }
 
@@ -53,34 +196,25 @@ static bool s_finish_write (document_typed_log_t *self)
             self->log.caller->note (self->log.caller, text);
             break;
         }
-        goes_on = s_show_retyped (self, path);
+        goes_on =
+            s_show_retyped (self, self->write, path, document_retypes_take (&self->retypes, path));
     }
     document_retypes_deinit (&self->retypes);
     return goes_on;
 }
 
-// Show the changes of the path's own type after an index.
-static bool s_show_own (document_typed_log_t *self, uint64_t index)
-{
-    const document_type_change_t *change;
-    do {
-        self->rc = document_type_log_next (self->own, index, &change);
-    } while (change &&
-             self->each (self->user, &change->version,
-                         (document_retype_t){.before = protocol_type_name (change->before),
-                                             .after = protocol_type_name (change->after)}));
-    return self->rc == 0 && !change;
-}
-
 static bool s_show (document_typed_log_t *self, const dt_version_t *version)
 {
-    const document_retype_t retype = document_retypes_take (&self->retypes, version->path);
-    const bool stays_key =
-        version->before.kind == DT_STATE_KEY && version->after.kind == DT_STATE_KEY;
-    return self->each (self->user, version,
-                       s_collect (self, version) ? (document_retype_t){.is_shown_on_keys = true}
-                       : stays_key               ? retype
-                                                 : (document_retype_t){0});
+    document_retype_t retype = document_retypes_take (&self->retypes, version->path);
+    if (version->before.kind != DT_STATE_KEY || version->after.kind != DT_STATE_KEY) {
+        retype = (document_retype_t){0};
+    }
+    if (version->path.bytes > self->log.path.bytes && document_is_types (version->path) &&
+        document_retypes_add (&self->retypes, version->path, version->before, version->after)) {
+        self->write = s_keep_write (version, &self->texts);
+        retype.is_shown_on_keys = true;
+    }
+    return self->each (self->user, version, retype);
 }
 
 static bool s_take (void *user, const dt_version_t *version)
@@ -97,12 +231,10 @@ static bool s_take (void *user, const dt_version_t *version)
 int document_typed_log_page (document_typed_log_t *self)
 {
     document_log_t *log = &self->log;
+    int rc = log->each ? 0 : s_read_own (self);
     log->each = s_take;
     log->user = self;
     self->is_stopped = false;
-    int rc = self->own
-                 ? 0
-                 : document_type_log_open (log->caller, log->path, log->cursor.index, &self->own);
     rc = rc ? rc : document_log_page (log);
     if (rc == 0 && !log->has_more && !self->is_stopped && s_finish_write (self)) {
         (void) s_show_own (self, 0);
@@ -112,8 +244,11 @@ int document_typed_log_page (document_typed_log_t *self)
 
 void document_typed_log_deinit (document_typed_log_t *self)
 {
+    for (size_t i = 0; i < self->own_count; i++) {
+        dt_buffer_deinit (&self->own[i].texts);
+    }
+    free (self->own);
     document_retypes_deinit (&self->retypes);
-    document_type_log_destroy (&self->own);
     dt_buffer_deinit (&self->texts);
     dt_result_free (&self->log.result);
 }

@@ -4,7 +4,7 @@
 #define DOCUMENT_TYPED_LOG_H
 
 #include "dtkv/service/tree/document_log.h"
-#include "dtkv/service/tree/document_type_log.h"
+#include "dtkv/service/tree/document_types.h"
 
 // Of the keys whose type alone one write has changed, at most so many are shown.
 enum { DOCUMENT_RETYPED_MAX = 1000 };
@@ -13,12 +13,15 @@ enum { DOCUMENT_RETYPED_MAX = 1000 };
 typedef bool (document_typed_fn) (void *user, const dt_version_t *version,
                                   document_retype_t retype);
 
+typedef struct document_own_type document_own_type_t;
+
 // Set `each`, `user`, and the members of `log` other than its own `each` and `user`.
 typedef struct {
     document_log_t log;
     document_typed_fn *each;
     void *user;
-    document_type_log_t *own; // If the path is a key: the changes of its type, which is beside it.
+    document_own_type_t *own; // Owned. If the path is a key: the changes of its type, newest first.
+    size_t own_count, own_next;
     document_retypes_t retypes; // Those of `write`.
     dt_version_t write;         // The last write that has changed a `%types` key.
     dt_buffer_t texts;          // Its writer's name and its message.

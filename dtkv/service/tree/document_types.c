@@ -95,15 +95,20 @@ bool document_retypes_add (document_retypes_t *self, dt_bytes_t path, dt_state_t
            s_read (path, before, &self->before) && s_read (path, after, &self->after);
 }
 
+document_retype_t document_retype (protocol_type_t before, protocol_type_t after)
+{
+    return before == after ? (document_retype_t){0}
+                           : (document_retype_t){.before = protocol_type_name (before),
+                                                 .after = protocol_type_name (after)};
+}
+
 document_retype_t document_retypes_take (document_retypes_t *self, dt_bytes_t path)
 {
     const protocol_type_t before = protocol_types_get (&self->before, path.data, path.bytes);
     const protocol_type_t after = protocol_types_get (&self->after, path.data, path.bytes);
     protocol_types_set (&self->before, path.data, path.bytes, PROTOCOL_TYPE_TEXT);
     protocol_types_set (&self->after, path.data, path.bytes, PROTOCOL_TYPE_TEXT);
-    return before == after ? (document_retype_t){0}
-                           : (document_retype_t){.before = protocol_type_name (before),
-                                                 .after = protocol_type_name (after)};
+    return document_retype (before, after);
 }
 
 bool document_retypes_next (document_retypes_t *self, dt_bytes_t *path)

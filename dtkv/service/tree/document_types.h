@@ -37,6 +37,8 @@ typedef struct {
     bool is_shown_on_keys;      // It is the change of a `%types` key, which people need not see.
 } document_retype_t;
 
+document_retype_t document_retype (protocol_type_t before, protocol_type_t after);
+
 // The types that one write changes, by whole paths. A zeroed struct is empty.
 typedef struct {
     protocol_types_t before, after;
