@@ -345,7 +345,8 @@ def test_a_moved_key_keeps_its_type_beside_a_released_node(workspace: Workspace)
     cluster = Cluster(workspace)
     cluster.nodes[3].build = release.BUILD
     cluster.start()
-    cluster.ctl("batch", "-p", "-", stdin=b'put s.port 5432\nput s.%types {"number":["port"]}\n')
+    cluster.ctl("put", "-p", "s.port", "5432")
+    cluster.ctl("put", "s.%types", '{"number":["port"]}')
     cluster.ctl("mv", "-p", "s.port", "s.db.port")
     exported = cluster.ctl("export", "s", "--format", "json").out
     check_equal(json.loads(exported), {"db": {"port": 5432}})

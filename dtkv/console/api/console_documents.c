@@ -130,6 +130,7 @@ void console_documents_get_types (console_call_t *call)
     if (console_call_allows (call, parameters) && console_caller_init (&caller, call)) {
         dt_result_t *result = NULL;
         const int code = document_types_read (&types, &caller.base, &result);
+        console_answer_index (call, result ? result->index : 0);
         console_finish_json (call, code, &result, 200,
                              code ? NULL : json_pack ("{s:o}", "types", s_types_json (&types)));
     }
