@@ -76,6 +76,7 @@ CASES = {
     "remove a subtree": Case(KEYS, "rm -r -y $.d", "DELETE keys/$/d/?recursive"),
     "move a key": Case(KEYS, "mv $.a $.b", "POST keys/$/a", {"do": "move", "to": "$/b"}),
     "move a directory": Case(TYPED, "mv $.s $.n", "POST keys/$/s", {"do": "move", "to": "$/n"}),
+    "move a number": Case(TYPED, "mv $.s.port $.s.p", "POST keys/$/s/port", {"do": "move", "to": "$/s/p"}),
     "move onto a key": Case(KEYS, "mv $.a $.d.x", "POST keys/$/a", {"do": "move", "to": "$/d/x"}, CONFLICT),
     "apply": Case(TYPED, "apply - --format json --to $.s --prune", "PUT documents/$/s?prune", DOCUMENT, stdin=DOCUMENT),
     "revert": Case(VERSIONS, "revert $.s <n>", "POST log/$/s", {"do": "revert", "index": "<n>"}),
