@@ -1,7 +1,6 @@
 // http_tls - the certificate of an HTTPS server, which follows its files when they are renewed.
 //
-// The files are read again for a new connection, at most once a second. A pair that cannot be read,
-// does not match, or is not valid now is logged, and never replaces the pair in use.
+// transport/tcp/tcp_renewal.h has the rules. GnuTLS parses the files.
 // All functions but http_tls_new and http_tls_destroy may be called from any thread.
 
 #ifndef HTTP_TLS_H
@@ -27,7 +26,7 @@ int http_tls_new (http_tls_t **self_p, const http_tls_files_t *files, const dt_e
 // All pairs must have been released. Accepts NULL.
 void http_tls_destroy (http_tls_t **self_p);
 
-// The current pair, which stays valid until it is released.
+// Check the files, and return the current pair, which stays valid until it is released.
 http_tls_pair_t *http_tls_acquire (http_tls_t *self);
 void http_tls_release (http_tls_pair_t *pair);
 

@@ -2,17 +2,29 @@
 
 #include <limits.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "transport/tcp/tcp_certificates.h"
+#include "transport/tcp/tcp_renewal.h"
 
 enum { RECORD_BYTES = 16 * 1024 }; // that TLS encrypts at once, at most
 
+typedef struct {
+    STACK_OF (X509) * chain; // The server's certificate, then its intermediates.
+    EVP_PKEY *key;
+} s_pair_t;
+
 struct tcp_tls {
-    tcp_certificates_t *certificates;
+    tcp_renewal_t pair_files,
+        ca_file;               // Separate, so that a problem with one does not hold up the other.
+    s_pair_t pair;             // In use.
+    STACK_OF (X509) * anchors; // The client CAs in use. NULL: clients need no certificate.
+    SSL_CTX *context;          // Made from `pair` and `anchors`.
 };
 
 struct tcp_tls_link {
@@ -21,7 +33,100 @@ struct tcp_tls_link {
     const char *why; // see tcp_tls_why
 };
 
-// --- certificates --------------------------------------------------------------------------------
+// --- files ---------------------------------------------------------------------------------------
+
+static bool s_refuse (tcp_renewal_t *renewal, const tcp_renewal_file_t *file, const char *cause)
+{
+    return tcp_renewal_refuse (renewal, "cannot load %s for TLS: %s", file->path, cause);
+}
+
+// Returns NULL after refusing the file.
+static BIO *s_open (tcp_renewal_t *renewal, const tcp_renewal_file_t *file)
+{
+    if (file->problem) {
+        s_refuse (renewal, file, file->problem);
+        return NULL;
+    }
+    BIO *in = BIO_new_mem_buf (file->text.data, (int) file->text.bytes);
+    dt_assert (in);
+    return in;
+}
+
+// Without this callback, OpenSSL would ask for the passphrase on the terminal.
+static int s_no_passphrase (char *to, int bytes, int writes, void *user)
+{
+    (void) to;
+    (void) bytes;
+    (void) writes;
+    (void) user;
+    return -1;
+}
+
+// All certificates of a file, or NULL. A file that is still being written is refused as a whole.
+static STACK_OF (X509) * s_parse_certificates (tcp_renewal_t *renewal)
+{
+    BIO *in = s_open (renewal, &renewal->certificates);
+    if (!in) {
+        return NULL;
+    }
+    STACK_OF (X509) *all = sk_X509_new_null ();
+    dt_assert (all);
+    ERR_clear_error ();
+    for (X509 *one; (one = PEM_read_bio_X509_AUX (in, NULL, s_no_passphrase, NULL));) {
+        const int count = sk_X509_push (all, one);
+        dt_assert (count > 0);
+    }
+    const bool is_whole = ERR_GET_REASON (ERR_peek_last_error ()) == PEM_R_NO_START_LINE;
+    BIO_free (in);
+    if (is_whole && sk_X509_num (all) > 0) {
+        return all;
+    }
+    s_refuse (renewal, &renewal->certificates,
+              is_whole ? "the file has no certificate in PEM format"
+                       : "a certificate in the file is damaged or incomplete");
+    sk_X509_pop_free (all, X509_free);
+    return NULL;
+}
+
+// An SSL_CTX has a slot for each kind of key, and would accept an RSA key beside an ECDSA
+// certificate. So the two are compared here. The caller frees the pair even after a failure.
+static bool s_parse_pair (tcp_renewal_t *renewal, s_pair_t *pair)
+{
+    pair->chain = s_parse_certificates (renewal);
+    BIO *in = pair->chain ? s_open (renewal, &renewal->key) : NULL;
+    if (!in) {
+        return false;
+    }
+    pair->key = PEM_read_bio_PrivateKey (in, NULL, s_no_passphrase, NULL);
+    BIO_free (in);
+    if (!pair->key) {
+        return s_refuse (renewal, &renewal->key,
+                         "the file has no private key in PEM format, or the key has a passphrase");
+    }
+    return X509_check_private_key (sk_X509_value (pair->chain, 0), pair->key) == 1 ||
+           tcp_renewal_refuse_key (renewal);
+}
+
+static void s_pair_deinit (s_pair_t *pair)
+{
+    sk_X509_pop_free (pair->chain, X509_free);
+    EVP_PKEY_free (pair->key);
+}
+
+static int64_t s_moment_ms (const ASN1_TIME *moment)
+{
+    struct tm parts;
+    return ASN1_TIME_to_tm (moment, &parts) == 1 ? 1000 * (int64_t) timegm (&parts) : 0;
+}
+
+static tcp_renewal_dates_t s_dates (const s_pair_t *pair)
+{
+    const X509 *leaf = sk_X509_value (pair->chain, 0);
+    return (tcp_renewal_dates_t){.begins_ms = s_moment_ms (X509_get0_notBefore (leaf)),
+                                 .expires_ms = s_moment_ms (X509_get0_notAfter (leaf))};
+}
+
+// --- contexts ------------------------------------------------------------------------------------
 
 // gRPC wants to be asked for by name: its clients refuse a server that does not choose h2.
 static int s_choose_protocol (SSL *ssl, const unsigned char **chosen, unsigned char *bytes,
@@ -36,36 +141,118 @@ static int s_choose_protocol (SSL *ssl, const unsigned char **chosen, unsigned c
     return rc == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
 
-static void s_configure (SSL_CTX *context)
+static bool s_require_clients (SSL_CTX *context, STACK_OF (X509) * anchors)
 {
+    X509_STORE *store = SSL_CTX_get_cert_store (context);
+    // As in Go, every certificate in the file is a trust anchor, even if it is not a root.
+    bool good = X509_STORE_set_flags (store, X509_V_FLAG_PARTIAL_CHAIN) == 1;
+    for (int i = 0; good && i < sk_X509_num (anchors); i++) {
+        X509 *anchor = sk_X509_value (anchors, i);
+        good = X509_STORE_add_cert (store, anchor) == 1 &&
+               SSL_CTX_add_client_CA (context, anchor) == 1;
+    }
+    SSL_CTX_set_verify (context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+    // A resumed session skips verification, so it would outlive the client's certificate.
+    SSL_CTX_set_session_cache_mode (context, SSL_SESS_CACHE_OFF);
+    SSL_CTX_set_options (context, SSL_OP_NO_TICKET);
+    return good && SSL_CTX_set_num_tickets (context, 0) == 1;
+}
+
+// Replace the context. False: OpenSSL refuses what `renewal` has read, for example for a weak key.
+static bool s_use (tcp_tls_t *self, tcp_renewal_t *renewal, const s_pair_t *pair,
+                   STACK_OF (X509) * anchors)
+{
+    SSL_CTX *context = SSL_CTX_new (TLS_server_method ());
+    dt_assert (context);
     SSL_CTX_set_min_proto_version (context, TLS1_2_VERSION);
     SSL_CTX_set_options (context, SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE);
     SSL_CTX_set_mode (context, SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_alpn_select_cb (context, s_choose_protocol, NULL);
+    ERR_clear_error ();
+    bool presents = SSL_CTX_use_certificate (context, sk_X509_value (pair->chain, 0)) == 1 &&
+                    SSL_CTX_use_PrivateKey (context, pair->key) == 1;
+    for (int i = 1; presents && i < sk_X509_num (pair->chain); i++) {
+        presents = SSL_CTX_add1_chain_cert (context, sk_X509_value (pair->chain, i)) == 1;
+    }
+    if (!presents || (anchors && !s_require_clients (context, anchors))) {
+        const char *reason = ERR_reason_error_string (ERR_peek_last_error ());
+        SSL_CTX_free (context);
+        return s_refuse (renewal, &renewal->certificates,
+                         reason ? reason : "OpenSSL does not accept it");
+    }
+    SSL_CTX_free (self->context); // Existing connections hold their own references.
+    self->context = context;
+    return true;
+}
+
+static bool s_load_pair (void *server, tcp_renewal_t *renewal)
+{
+    tcp_tls_t *self = server;
+    s_pair_t pair = {0};
+    if (!s_parse_pair (renewal, &pair) || !tcp_renewal_admits (renewal, s_dates (&pair)) ||
+        !s_use (self, renewal, &pair, self->anchors)) {
+        s_pair_deinit (&pair);
+        return false;
+    }
+    s_pair_deinit (&self->pair);
+    self->pair = pair;
+    return true;
+}
+
+static bool s_load_anchors (void *server, tcp_renewal_t *renewal)
+{
+    tcp_tls_t *self = server;
+    STACK_OF (X509) *anchors = s_parse_certificates (renewal);
+    if (!anchors || !s_use (self, renewal, &self->pair, anchors)) {
+        sk_X509_pop_free (anchors, X509_free);
+        return false;
+    }
+    sk_X509_pop_free (self->anchors, X509_free);
+    self->anchors = anchors;
+    return true;
 }
 
 int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, const dt_env_t *env)
 {
-    tcp_certificates_t *certificates = NULL;
-    const int rc = tcp_certificates_new (&certificates, files, s_configure, env);
-    if (rc == 0) {
-        *self_p = dt_zalloc (1, sizeof **self_p);
-        (*self_p)->certificates = certificates;
+    tcp_tls_t *self = dt_zalloc (1, sizeof *self);
+    tcp_renewal_options_t options = {
+        .env = env, .part = "tls", .takes_pipes = true, .load = s_load_pair, .server = self};
+    tcp_renewal_t *last = &self->pair_files;
+    bool good = tcp_renewal_start (last, &options, files->cert, files->key);
+    if (good && files->client_ca) {
+        last = &self->ca_file;
+        options.load = s_load_anchors;
+        good = tcp_renewal_start (last, &options, files->client_ca, NULL);
     }
-    return rc;
+    if (!good) {
+        ERR_clear_error ();
+        dt_log_error (env, options.part, "%s", last->why);
+        tcp_tls_destroy (&self);
+        return DT_ERR_USAGE;
+    }
+    tcp_tls_renew (self); // This reports an expired certificate.
+    *self_p = self;
+    return 0;
 }
 
 void tcp_tls_renew (tcp_tls_t *self)
 {
-    tcp_certificates_renew (self->certificates);
+    tcp_renewal_check (&self->pair_files);
+    tcp_renewal_check (&self->ca_file);
+    ERR_clear_error ();
 }
 
 void tcp_tls_destroy (tcp_tls_t **self_p)
 {
-    if (*self_p) {
-        tcp_certificates_destroy (&(*self_p)->certificates);
-        free (*self_p);
-        *self_p = NULL;
+    tcp_tls_t *self = *self_p;
+    *self_p = NULL;
+    if (self) {
+        SSL_CTX_free (self->context);
+        sk_X509_pop_free (self->anchors, X509_free);
+        s_pair_deinit (&self->pair);
+        tcp_renewal_deinit (&self->pair_files);
+        tcp_renewal_deinit (&self->ca_file);
+        free (self);
     }
 }
 
@@ -74,7 +261,7 @@ void tcp_tls_destroy (tcp_tls_t **self_p)
 tcp_tls_link_t *tcp_tls_link_new (tcp_tls_t *tls)
 {
     tcp_tls_link_t *self = dt_zalloc (1, sizeof *self);
-    self->ssl = SSL_new (tcp_certificates_context (tls->certificates));
+    self->ssl = SSL_new (tls->context);
     self->in = BIO_new (BIO_s_mem ());
     self->out = BIO_new (BIO_s_mem ());
     dt_assert (self->ssl && self->in && self->out);

@@ -23,8 +23,7 @@ typedef struct {
 // DT_ERR_USAGE: a file is unusable or the key does not match; the log names the file and the cause.
 int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, const dt_env_t *env);
 
-// Read the files again, for the connections that are made from now on. Files that are unusable, do not
-// match or are not valid now are logged once, and never replace those in use.
+// Read the files again, for the connections that are made from now on. tcp_renewal.h has the rules.
 void tcp_tls_renew (tcp_tls_t *self);
 
 // Connections that there are go on. Accepts NULL.
