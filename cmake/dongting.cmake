@@ -11,7 +11,7 @@ if (PROJECT_IS_TOP_LEVEL)
     set (needed REQUIRED)
 endif ()
 foreach (package CZMQ:libczmq URING:liburing JANSSON:jansson MICROHTTPD:libmicrohttpd EDIT:libedit ZLIB:zlib
-                 YAML:yaml-0.1 PCRE2:libpcre2-8 YAJL:yajl GNUTLS:gnutls)
+                 YAML:yaml-0.1 PCRE2:libpcre2-8 NLOHMANN:nlohmann_json GNUTLS:gnutls)
     if (NOT DT_CLIENT_ONLY)
         string (REPLACE ":" ";" package ${package})
         list (GET package 0 name)
@@ -35,7 +35,7 @@ find_package (Threads REQUIRED)
 # also run under ThreadSanitizer.
 set_target_properties (Threads::Threads PROPERTIES INTERFACE_DT_THREADS ON COMPATIBLE_INTERFACE_BOOL DT_THREADS)
 
-# Only dtctl's templates need C++. A project that fetches this one can do without, and has no dtctl then.
+# Only dtkv/config needs C++. A project that fetches this one can do without, and has only the libraries then.
 if (NOT DT_CLIENT_ONLY)
     find_path (MUSTACHE_INCLUDE_DIR kainjow/mustache.hpp ${needed})
     if (NOT PROJECT_IS_TOP_LEVEL)
@@ -47,7 +47,7 @@ if (NOT DT_CLIENT_ONLY)
         set (CMAKE_CXX_STANDARD 17)
         include_directories (SYSTEM $<$<COMPILE_LANGUAGE:CXX>:${MUSTACHE_INCLUDE_DIR}>)
     else ()
-        message (STATUS "dongting: no C++ compiler or no kainjow/mustache.hpp, so dtctl cannot be built")
+        message (STATUS "dongting: no C++ compiler or no kainjow/mustache.hpp, so the programs cannot be built")
     endif ()
 endif ()
 

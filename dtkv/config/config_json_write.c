@@ -1,0 +1,43 @@
+// Writes JSON [RFC 8259].
+
+#include "dtkv/config/config_private.h"
+
+static int s_write (const config_value_t *value, int indent, dt_buffer_t *out,
+                    config_error_t *error)
+{
+    if (value->type == CONFIG_NUMBER && !config_is_finite (value)) {
+        return CONFIG_REFUSE (error, value, "the json format cannot hold the number %s",
+                              value->text);
+    }
+    if (value->type == CONFIG_TEXT) {
+        config_quote (out, config_text (value));
+        return 0;
+    }
+    if (!config_value_is_container (value)) {
+        config_print (out, value->text);
+        return 0;
+    }
+    bool is_map = value->type == CONFIG_MAP;
+    int rc = 0;
+    config_print (out, is_map ? "{" : "[");
+    for (size_t i = 0; rc == 0 && i < value->count; i++) {
+        dt_buffer_printf (out, "%s\n%*s", i ? "," : "", indent + 2, "");
+        if (is_map) {
+            config_quote (out, config_name (value->children[i]));
+            config_print (out, ": ");
+        }
+        rc = s_write (value->children[i], indent + 2, out, error);
+    }
+    if (value->count > 0) {
+        dt_buffer_printf (out, "\n%*s", indent, "");
+    }
+    config_print (out, is_map ? "}" : "]");
+    return rc;
+}
+
+int config_json_write (const config_value_t *document, dt_buffer_t *out, config_error_t *error)
+{
+    int rc = s_write (document, 0, out, error);
+    config_print (out, "\n");
+    return rc;
+}
