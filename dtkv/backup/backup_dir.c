@@ -230,13 +230,20 @@ static int s_spot_managed (void *context, const char *file, const backup_name_t 
            strcmp (file, s_ready) == 0 || strcmp (file, s_moving) == 0;
 }
 
+int backup_dir_each (const char *path, backup_dir_fn *fn, void *context)
+{
+    int result = 0;
+    int fd = open (path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0) {
+        (void) s_each (fd, fn, context, &result);
+    }
+    s_close (&fd);
+    return result;
+}
+
 bool backup_dir_is_managed (const char *path)
 {
-    int found = 0;
-    int fd = open (path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool is_managed = fd >= 0 && s_each (fd, s_spot_managed, NULL, &found) == 0 && found;
-    s_close (&fd);
-    return is_managed;
+    return backup_dir_each (path, s_spot_managed, NULL) != 0;
 }
 
 int backup_dir_open (backup_dir_t *self, const char *path, const dt_env_t *env)

@@ -61,6 +61,11 @@ backup_name_t backup_message_name (uint32_t group, topic_file_id_t file, bool is
 const backup_stored_t *backup_name_listed (const backup_name_t *name,
                                            const backup_manifest_t *manifest);
 
+// Call `fn` for each name in a directory, without locking it. Returns its first result other than 0, or
+// 0, also if the directory cannot be read. This logs nothing.
+typedef int (backup_dir_fn) (void *context, const char *file, const backup_name_t *name);
+int backup_dir_each (const char *path, backup_dir_fn *fn, void *context);
+
 // Whether a path is a directory with any file that only `backup save` writes. This logs nothing.
 bool backup_dir_is_managed (const char *path);
 
@@ -75,7 +80,6 @@ int backup_dir_open_draft (backup_dir_t *self, const char *path, const dt_env_t 
 void backup_dir_close (backup_dir_t *self);
 
 // Call `fn` for each file of the backup that counts, and for each unrelated file. An error ends it.
-typedef int (backup_dir_fn) (void *context, const char *file, const backup_name_t *name);
 int backup_dir_list (const backup_dir_t *self, backup_dir_fn *fn, void *context);
 
 // Open a file of the backup that counts. Returns a descriptor, or -1 with errno; it logs nothing.

@@ -1,6 +1,7 @@
 #include "dtkv/backup/backup_file.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -24,6 +25,7 @@ struct backup_file {
     backup_why_t *why;
     uint64_t bytes; // Written or read so far.
     bool is_encrypted;
+    bool is_hashed;   // While reading: the checksum will be compared.
     backup_key_t key; // Of this file.
     crypto_secretstream_xchacha20poly1305_state stream;
     size_t waiting; // So many bytes of `block` are not encrypted yet.
@@ -147,7 +149,9 @@ static int s_get (backup_file_t *self, size_t wanted, size_t *got)
             return s_fail (self);
         }
     }
-    (void) crypto_generichash_update (&self->hash, self->message, *got);
+    if (self->is_hashed) {
+        (void) crypto_generichash_update (&self->hash, self->message, *got);
+    }
     return 0;
 }
 
@@ -199,6 +203,7 @@ int backup_file_read (backup_file_t *self, const backup_stored_t *expected, back
                            "; it was truncated, changed or replaced",
                            (uint64_t) status.st_size, expected->bytes);
     }
+    self->is_hashed = expected != NULL;
     int rc = self->is_encrypted ? s_read_encrypted (self, take, context)
                                 : s_read_plain (self, take, context);
     uint8_t checksum[BACKUP_CHECKSUM_BYTES];
@@ -207,5 +212,57 @@ int backup_file_read (backup_file_t *self, const backup_stored_t *expected, back
         rc = backup_why (self->why, DT_ERR_CORRUPT,
                          "its checksum differs from the manifest; it was changed or replaced");
     }
+    return rc;
+}
+
+// --- the two ends of a snapshot ------------------------------------------------------------------
+
+// 0 if the trailer does not fit the header and the size.
+static uint64_t s_snapshot_bytes (int fd, const snapshot_header_t *header)
+{
+    uint8_t tail[SNAPSHOT_TAIL_BYTES];
+    struct stat status;
+    if (fstat (fd, &status) != 0 ||
+        status.st_size < header->header_bytes + SNAPSHOT_TRAILER_BYTES ||
+        pread (fd, tail, sizeof tail, status.st_size - SNAPSHOT_TAIL_BYTES) != sizeof tail) {
+        return 0;
+    }
+    const size_t suffix = snapshot_suffix_size (tail, (uint64_t) status.st_size);
+    const uint64_t bytes = (uint64_t) status.st_size - suffix;
+    const uint8_t *data = tail + sizeof tail - suffix - SNAPSHOT_TRAILER_BYTES;
+    snapshot_trailer_t trailer;
+    const char *why = NULL;
+    return snapshot_trailer_decode (data, header, bytes, &trailer, &why) == DT_ERR_CORRUPT ? 0
+                                                                                           : bytes;
+}
+
+int backup_file_peek (int fd, backup_group_t *group)
+{
+    uint8_t *data = dt_zalloc (1, SNAPSHOT_HEADER_BYTES_MAX);
+    const ssize_t bytes = pread (fd, data, SNAPSHOT_HEADER_BYTES_MAX, 0);
+    snapshot_header_t header = {0};
+    uint32_t header_bytes = 0;
+    const char *why = NULL;
+    int rc = bytes < 0 ? DT_ERR_IO : snapshot_header_peek (data, &header_bytes, &why);
+    if (rc == 0) {
+        rc = header_bytes > bytes ? DT_ERR_CORRUPT
+                                  : snapshot_header_decode (data, header_bytes, &header, &why);
+    }
+    if (rc == 0) {
+        backup_group_read_header (group, &header);
+        group->bytes = s_snapshot_bytes (fd, &header);
+    }
+    free (data);
+    return rc;
+}
+
+int backup_file_peek_at (const char *path, backup_group_t *group)
+{
+    const int fd = open (path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) {
+        return backup_file_error (errno);
+    }
+    const int rc = backup_file_peek (fd, group);
+    (void) close (fd); // It was only read.
     return rc;
 }

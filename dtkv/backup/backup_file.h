@@ -33,6 +33,14 @@ int backup_file_finish (backup_file_t *self, backup_stored_t *stored);
 int backup_file_read (backup_file_t *self, const backup_stored_t *expected, backup_bytes_fn *take,
                       void *context);
 
+// Fill in what the header of an unencrypted snapshot says; the caller deinits *group. Its `bytes` leave
+// out a suffix from etcdctl, and stay 0 if the end of the file is damaged. DT_ERR_CORRUPT: the file is
+// not a snapshot. DT_ERR_IO, DT_ERR_NEWER_FORMAT: it may be one.
+int backup_file_peek (int fd, backup_group_t *group);
+
+// The same for a path, which may also give DT_ERR_NOT_FOUND.
+int backup_file_peek_at (const char *path, backup_group_t *group);
+
 // The DT_ERR_* code for an errno value.
 int backup_file_error (int error);
 

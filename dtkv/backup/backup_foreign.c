@@ -1,13 +1,26 @@
 #include "dtkv/backup/backup_foreign.h"
 
 #include <fcntl.h>
-#include <stdbool.h>
 #include <string.h>
 #include <unistd.h>
 
-// etcd's database has this number after the header of its first page.
-static const unsigned char s_etcd_magic[] = {0xed, 0xda, 0x0c, 0xed};
-enum { ETCD_MAGIC_OFFSET = 16 };
+static const char s_etcd[] =
+    "this is a snapshot of etcd, not of Dongting; to import it, start a cluster "
+    "and the gateway dtetcd, and run: dtctl import-etcd FILE --to GATEWAY";
+static const char s_compressed[] = "it is compressed; decompress it first, or give - as the file "
+                                   "and pipe the decompressed data in";
+
+static const struct {
+    size_t offset;
+    const char *magic;
+    const char *advice;
+} s_formats[] = {
+    {16, "\xed\xda\x0c\xed", s_etcd},      // After the header of the database's first page.
+    {0, "\x1f\x8b", s_compressed},         // gzip
+    {0, "\x28\xb5\x2f\xfd", s_compressed}, // zstd
+    {0, "\3757zXZ", s_compressed},         // xz
+    {0, "BZh", s_compressed},              // bzip2
+};
 
 const char *backup_foreign_advice (const char *path)
 {
@@ -15,12 +28,14 @@ const char *backup_foreign_advice (const char *path)
     if (fd < 0) {
         return NULL;
     }
-    unsigned char found[sizeof s_etcd_magic];
-    const bool is_of_etcd = pread (fd, found, sizeof found, ETCD_MAGIC_OFFSET) == sizeof found &&
-                            memcmp (found, s_etcd_magic, sizeof found) == 0;
+    char head[32] = "";
+    const ssize_t bytes = pread (fd, head, sizeof head, 0);
     close (fd);
-    return is_of_etcd
-               ? "this is a snapshot of etcd, not of Dongting; to import it, start a cluster "
-                 "and the gateway dtetcd, and run: dtctl import-etcd FILE --to GATEWAY"
-               : NULL;
+    for (size_t i = 0; bytes > 0 && i < sizeof s_formats / sizeof *s_formats; i++) {
+        const char *magic = s_formats[i].magic;
+        if (memcmp (head + s_formats[i].offset, magic, strlen (magic)) == 0) {
+            return s_formats[i].advice;
+        }
+    }
+    return NULL;
 }

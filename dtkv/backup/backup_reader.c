@@ -1,28 +1,34 @@
 #include "dtkv/backup/backup_reader.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_dir.h"
+#include "dtkv/backup/backup_foreign.h"
+#include "dtkv/backup/backup_spool.h"
 #include "dtkv/backup/backup_topic.h"
 #include "dtkv/backup/backup_trees.h"
 #include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/core/dtkv_snapshot.h"
+#include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "storage/topic/topic_check.h"
 #include "transport/security/key_file_posix.h"
 
 struct backup_reader {
     backup_reader_options_t options;
-    backup_dir_t dir;
+    backup_dir_t dir;     // Not open for a snapshot file.
+    backup_spool_t spool; // Holds a snapshot file that has come from standard input.
     backup_manifest_t manifest;
     bool has_manifest;    // Otherwise `manifest` was made up, and has no checksums.
     backup_key_t key;     // Valid if the backup is encrypted and not locked.
@@ -44,9 +50,23 @@ static backup_name_t s_name (const backup_reader_t *self, uint32_t group)
     return backup_name (group, self->manifest.recipients_count > 0);
 }
 
+static const char *s_file_path (const backup_reader_t *self)
+{
+    return backup_spool_path (&self->spool, self->options.file);
+}
+
+// `name` is that of a file in the directory. A snapshot file goes by its own name.
 static int s_fail (const backup_reader_t *self, int rc, const char *name, const char *why)
 {
-    dt_log_error (self->options.env, BACKUP_LOG_PART, "%s/%s: %s", self->dir.path, name, why);
+    const dt_env_t *env = self->options.env;
+    if (!self->options.file) {
+        dt_log_error (env, BACKUP_LOG_PART, "%s/%s: %s", self->dir.path, name, why);
+        return rc;
+    }
+    const char *advice = rc == DT_ERR_CORRUPT ? backup_foreign_advice (s_file_path (self)) : NULL;
+    dt_log_error (env, BACKUP_LOG_PART, "%s: %s%s%s",
+                  self->spool.fd < 0 ? self->options.file : "standard input",
+                  advice ? advice : dt_error_text (rc), advice ? "" : ": ", advice ? "" : why);
     return rc;
 }
 
@@ -63,6 +83,10 @@ static int s_pass_on (void *context, const void *data, size_t bytes)
 
 static int s_open_file (const backup_reader_t *self, const char *name, int *fd)
 {
+    if (self->options.file) {
+        *fd = open (s_file_path (self), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        return *fd >= 0 ? 0 : s_fail (self, backup_file_error (errno), name, strerror (errno));
+    }
     *fd = backup_dir_open_file (&self->dir, name);
     return *fd >= 0          ? 0
            : errno == ENOENT ? s_fail (self, DT_ERR_CORRUPT, name, "the file is missing")
@@ -81,25 +105,62 @@ static int s_read_file (const backup_reader_t *self, int fd, const backup_name_t
     return rc && *why.text ? s_fail (self, rc, name->text, why.text) : rc;
 }
 
-// `listed` is NULL while a manifest is being made up.
-static int s_scan (const backup_reader_t *self, uint32_t id, const backup_group_t *listed,
-                   const backup_consumer_t *consumer, backup_group_t *found)
+typedef struct {
+    backup_scan_t *scan;
+    uint64_t left; // What follows so many more bytes is a suffix from etcdctl.
+} s_scanning_t;
+
+static int s_feed_scan (void *context, const void *data, size_t bytes)
 {
-    const backup_name_t name = s_name (self, id);
+    s_scanning_t *self = context;
+    bytes = bytes < self->left ? bytes : (size_t) self->left;
+    self->left -= bytes;
+    return backup_scan_feed (self->scan, data, bytes);
+}
+
+// Find the size of a snapshot that no manifest lists.
+static int s_measure (const backup_reader_t *self, int fd, const char *name, uint64_t *bytes)
+{
+    backup_group_t group = {0};
     struct stat status = {0};
+    const int rc = backup_file_peek (fd, &group);
+    (void) fstat (fd,
+                  &status); // The reading reports a failure of this, and the other ones of that.
+    *bytes = rc == 0 ? group.bytes : (uint64_t) status.st_size;
+    backup_group_deinit (&group);
+    return rc == DT_ERR_CORRUPT || *bytes == 0
+               ? s_fail (self, DT_ERR_CORRUPT, name,
+                         "it is not a snapshot, or its beginning or end is damaged or missing")
+               : 0;
+}
+
+// `group` needs only its id while a manifest is being made up. With `unfinished`, the state is checked
+// too, and its topics that cannot be restored are logged and added to that number.
+static int s_scan (const backup_reader_t *self, const backup_group_t *group,
+                   const backup_consumer_t *consumer, size_t *unfinished, backup_group_t *found)
+{
+    const backup_name_t name = s_name (self, group->id);
+    uint64_t bytes = group->bytes;
     int fd = -1;
     int rc = s_open_file (self, name.text, &fd);
+    if (rc == 0 && !self->has_manifest && (rc = s_measure (self, fd, name.text, &bytes)) != 0) {
+        (void) close (fd); // It was only read.
+    }
     if (rc != 0) {
         return rc;
     }
-    (void) fstat (fd, &status); // The reading reports a failure of this.
-    backup_scan_t *scan =
-        backup_scan_new (listed ? listed->bytes : (uint64_t) status.st_size, consumer);
-    rc = s_read_file (self, fd, &name, listed ? &listed->stored : NULL,
-                      (s_pass_t){self, backup_scan_feed, scan});
+    backup_scan_t *scan = backup_scan_new (bytes, consumer);
+    s_scanning_t scanning = {scan, self->has_manifest ? UINT64_MAX : bytes};
+    if (unfinished) {
+        backup_scan_check_state (scan);
+    }
+    rc = s_read_file (self, fd, &name, &group->stored, (s_pass_t){self, s_feed_scan, &scanning});
     rc = rc ? rc : backup_scan_finish (scan, found);
     if (backup_scan_why (scan)) {
         (void) s_fail (self, rc, name.text, backup_scan_why (scan));
+    } else if (rc == 0 && unfinished) {
+        *unfinished += backup_topic_warn_unfinished (
+            dtkv_snapshot_check_topics (backup_scan_check (scan)), found->id, self->options.env);
     }
     backup_scan_destroy (&scan);
     return rc;
@@ -107,6 +168,7 @@ static int s_scan (const backup_reader_t *self, uint32_t id, const backup_group_
 
 // --- opening -------------------------------------------------------------------------------------
 
+// The name of a snapshot file has the group 0, and fits any group.
 static int s_adopt_file (void *context, const char *file, const backup_name_t *name)
 {
     backup_reader_t *self = context;
@@ -115,8 +177,8 @@ static int s_adopt_file (void *context, const char *file, const backup_name_t *n
     }
     backup_manifest_t *manifest = &self->manifest;
     backup_group_t group = {0};
-    int rc = s_scan (self, name->group, NULL, NULL, &group);
-    if (rc == 0 && (group.id != name->group ||
+    int rc = s_scan (self, &(backup_group_t){.id = name->group}, NULL, NULL, &group);
+    if (rc == 0 && ((name->group && group.id != name->group) ||
                     (manifest->groups_count > 0 && group.cluster_id != manifest->cluster_id))) {
         backup_why_t why;
         (void) backup_why (&why, 0,
@@ -226,12 +288,26 @@ static int s_read_manifest (backup_reader_t *self)
     return rc ? s_fail (self, rc, BACKUP_MANIFEST_NAME, why.text) : 0;
 }
 
+static int s_open_snapshot (backup_reader_t *self)
+{
+    const backup_reader_options_t *options = &self->options;
+    const int rc =
+        strcmp (options->file, "-") == 0
+            ? backup_spool_open (&self->spool, "-", "/tmp", options->env, options->is_interrupted)
+            : 0;
+    return rc ? rc
+              : s_adopt_file (self, options->file, &(backup_name_t){.kind = BACKUP_NAME_GROUP});
+}
+
 int backup_reader_open (const backup_reader_options_t *options, backup_reader_t **self_p)
 {
     backup_reader_t *self = dt_zalloc (1, sizeof *self);
     self->options = *options;
-    int rc = backup_dir_open (&self->dir, options->directory, options->env);
-    rc = rc ? rc : s_read_manifest (self);
+    self->dir = (backup_dir_t){.path = options->file, .fd = -1, .inner_fd = -1};
+    self->spool.fd = -1;
+    int rc = options->file ? s_open_snapshot (self)
+                           : backup_dir_open (&self->dir, options->directory, options->env);
+    rc = rc || options->file ? rc : s_read_manifest (self);
     if (rc == 0 && options->key_file && backup_reader_is_locked (self)) {
         rc = s_unlock (self);
     } else if (rc == 0 && options->key_file) {
@@ -253,6 +329,7 @@ void backup_reader_close (backup_reader_t **self_p)
         return;
     }
     backup_dir_close (&self->dir);
+    backup_spool_close (&self->spool);
     backup_manifest_deinit (&self->manifest);
     backup_directories_deinit (&self->disputed);
     curve_wipe (&self->key, sizeof self->key);
@@ -268,6 +345,11 @@ const backup_manifest_t *backup_reader_manifest (const backup_reader_t *self)
 bool backup_reader_has_manifest (const backup_reader_t *self)
 {
     return self->has_manifest;
+}
+
+bool backup_reader_is_file (const backup_reader_t *self)
+{
+    return self->options.file != NULL;
 }
 
 bool backup_reader_is_locked (const backup_reader_t *self)
@@ -377,18 +459,24 @@ static bool s_is_as_listed (const backup_group_t *found, const backup_group_t *l
     return is_same;
 }
 
-int backup_reader_read (backup_reader_t *self, const backup_group_t *group,
-                        const backup_consumer_t *consumer)
+static int s_read_group (backup_reader_t *self, const backup_group_t *group,
+                         const backup_consumer_t *consumer, size_t *unfinished)
 {
     backup_group_t found = {0};
     int rc = backup_reader_require_key (self);
-    rc = rc ? rc : s_scan (self, group->id, group, consumer, &found);
+    rc = rc ? rc : s_scan (self, group, consumer, unfinished, &found);
     if (rc == 0 && !s_is_as_listed (&found, group)) {
         rc = s_fail (self, DT_ERR_CORRUPT, s_name (self, group->id).text,
                      "it is not the snapshot that the manifest describes");
     }
     backup_group_deinit (&found);
     return rc;
+}
+
+int backup_reader_read (backup_reader_t *self, const backup_group_t *group,
+                        const backup_consumer_t *consumer)
+{
+    return s_read_group (self, group, consumer, NULL);
 }
 
 // The restore remembers its first error, and the file's checksum gives the better explanation.
@@ -409,7 +497,8 @@ int backup_reader_load (backup_reader_t *self, const backup_group_t *group, dtkv
     if (rc == 0 && (dtkv_restore_finish (restore, &store) != 0 ||
                     dtkv_store_digest (store) != group->digest)) {
         rc = s_fail (self, DT_ERR_CORRUPT, s_name (self, group->id).text,
-                     "its data does not load into a state with the recorded digest");
+                     store ? "its checksums are correct, but its state does not match its digest"
+                           : "its checksums are correct, but its content cannot be loaded");
         dtkv_store_destroy (&store);
     }
     dtkv_restore_destroy (&restore);
@@ -421,16 +510,8 @@ int backup_reader_load (backup_reader_t *self, const backup_group_t *group, dtkv
 
 int backup_reader_verify (backup_reader_t *self, const backup_group_t *group)
 {
-    dtkv_store_t *store = NULL;
-    int rc = backup_reader_is_locked (self) ? backup_reader_check_file (self, group)
-             : group->is_tree               ? backup_reader_load (self, group, &store)
-                                            : backup_reader_read (self, group, NULL);
-    if (store) {
-        self->unfinished += backup_topic_warn_unfinished (dtkv_store_tree (store)->topics,
-                                                          group->id, self->options.env);
-    }
-    dtkv_store_destroy (&store);
-    return rc;
+    return backup_reader_is_locked (self) ? backup_reader_check_file (self, group)
+                                          : s_read_group (self, group, NULL, &self->unfinished);
 }
 
 // --- defects -------------------------------------------------------------------------------------
@@ -438,7 +519,7 @@ int backup_reader_verify (backup_reader_t *self, const backup_group_t *group)
 static int s_scan_listed (void *self, const backup_group_t *group,
                           const backup_consumer_t *consumer, backup_group_t *found)
 {
-    return s_scan (self, group->id, group, consumer, found);
+    return s_scan (self, group, consumer, NULL, found);
 }
 
 size_t backup_reader_find_disputes (backup_reader_t *self)
@@ -557,6 +638,14 @@ static int s_verify_message_file (backup_reader_t *self, const backup_group_t *g
 
 static int s_refuse_messages (const backup_reader_t *self, const backup_group_t *group)
 {
+    if (self->options.file) {
+        dt_log_error (
+            self->options.env, BACKUP_LOG_PART,
+            "%s is intact, but does not contain the messages of its topics. Use dtctl backup "
+            "save and backup verify, or give --keys-only",
+            self->options.file);
+        return DT_ERR_UNSUPPORTED;
+    }
     return s_fail (
         self, DT_ERR_UNSUPPORTED, s_name (self, group->id).text,
         "the group has topics, and only a backup from dtctl backup save has their messages");

@@ -1,7 +1,7 @@
-// backup_reader - reads and verifies the backup in a directory. It needs no node, and writes nothing.
+// backup_reader - reads and verifies a backup. It needs no node, and changes nothing.
 //
-// It also reads a directory from `dtctl snapshot save --all`, which has no manifest. The reader then
-// makes one up from the files that it finds.
+// It also reads backups without a manifest: a directory from `dtctl snapshot save --all`, and a snapshot
+// file, which is a backup of one group. The reader then makes up a manifest from the files.
 //
 // The calls return 0 or a DT_ERR_* code, and log each failure with the file's name. DT_ERR_CORRUPT:
 // a file is missing, damaged, or does not belong to the backup.
@@ -17,7 +17,8 @@
 typedef struct backup_reader backup_reader_t;
 
 typedef struct {
-    const char *directory;         // Borrowed for the life of the reader.
+    const char *directory; // Borrowed for the life of the reader.
+    const char *file; // Instead of that: a snapshot file, or - for standard input. Borrowed too.
     const char *key_file;          // Has the secret key of a recipient. May be NULL.
     const dt_env_t *env;           // Borrowed for the life of the reader.
     bool (*is_interrupted) (void); // Asked while files are read. May be NULL.
@@ -33,8 +34,11 @@ void backup_reader_close (backup_reader_t **self_p);
 // Valid for the life of the reader.
 const backup_manifest_t *backup_reader_manifest (const backup_reader_t *self);
 
-// False for a directory from `snapshot save --all`.
+// False if the manifest was made up.
 bool backup_reader_has_manifest (const backup_reader_t *self);
+
+// Whether the backup is a snapshot file. It then has one group, and no layout to check.
+bool backup_reader_is_file (const backup_reader_t *self);
 
 // Whether the backup is encrypted and no key was given. Only sizes and checksums can be checked then.
 bool backup_reader_is_locked (const backup_reader_t *self);
@@ -58,8 +62,8 @@ int backup_reader_read (backup_reader_t *self, const backup_group_t *group,
 // The caller destroys *store_p.
 int backup_reader_load (backup_reader_t *self, const backup_group_t *group, dtkv_store_t **store_p);
 
-// Check a group's snapshot as thoroughly as possible: load a tree, read that of another state machine,
-// or only check the file if the backup is locked.
+// Check that a node could load a group's snapshot, without building the state. Of a locked backup, only
+// the file is checked.
 int backup_reader_verify (backup_reader_t *self, const backup_group_t *group);
 
 // Log a warning for each subtree about which the saved groups disagree, and return their number. Of a

@@ -1,6 +1,9 @@
 #include "dtkv/backup/backup_replace.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
 
 #include "base/dt_error.h"
 
@@ -139,5 +142,82 @@ int backup_replace_prepare (const backup_dir_t *dir, const backup_manifest_t *fr
         rc = backup_dir_keep_old (dir, reason.text);
     }
     backup_manifest_deinit (&old.manifest);
+    return rc;
+}
+
+// --- a snapshot file -----------------------------------------------------------------------------
+
+// Give the old file a second name. Where there are no hard links, it is renamed instead.
+static int s_keep_file (const backup_replaced_t *file, const char *reason)
+{
+    dt_buffer_t kept = {0};
+    int error = EEXIST;
+    for (unsigned number = 1; error == EEXIST; number++) {
+        dt_buffer_clear (&kept);
+        dt_buffer_printf (&kept, "%s.kept-%u%c", file->path, number, 0);
+        error = link (file->path, (const char *) kept.data) == 0 ? 0 : errno;
+    }
+    if (error != 0) {
+        error = rename (file->path, (const char *) kept.data) == 0 ? 0 : errno;
+    }
+    if (error != 0) {
+        dt_log_error (file->env, BACKUP_LOG_PART,
+                      "%s is not replaced. The old backup must be kept, because %s, but it "
+                      "cannot be renamed to %s: %s. Save to another file, or remove the old one",
+                      file->name, reason, (const char *) kept.data, strerror (error));
+    } else {
+        dt_log_warn (file->env, BACKUP_LOG_PART,
+                     "the previous %s is kept as %s, because %s; remove that file if you "
+                     "do not need it",
+                     file->name, (const char *) kept.data, reason);
+    }
+    dt_buffer_deinit (&kept);
+    return error ? DT_ERR_IO : 0;
+}
+
+// Whether another command has written the file since this backup began.
+static bool s_is_overtaken (const backup_replaced_t *file)
+{
+    struct stat now;
+    return !file->before || (stat (file->path, &now) == 0 && now.st_ino != file->before->st_ino);
+}
+
+static int s_compare_files (const backup_replaced_t *file, const backup_group_t *old,
+                            const backup_group_t *fresh)
+{
+    backup_why_t reason;
+    const backup_verdict_t verdict = backup_group_compare (old, fresh, &reason);
+    if (verdict == BACKUP_FOREIGN) {
+        dt_log_warn (file->env, BACKUP_LOG_PART,
+                     "replacing %s, which was a backup of group %" PRIu32 " of cluster %" PRIu64,
+                     file->name, old->id, old->cluster_id);
+        return 0;
+    }
+    if (verdict != BACKUP_REFUSE || file->is_stale || s_is_overtaken (file)) {
+        return verdict == BACKUP_REPLACE ? 0 : s_keep_file (file, reason.text);
+    }
+    dt_log_error (file->env, BACKUP_LOG_PART,
+                  "%s is not replaced: it holds group %" PRIu32 " of cluster %" PRIu64
+                  " at index %" PRIu64 ", but the group is now only at index %" PRIu64,
+                  file->name, old->id, old->cluster_id, old->index, fresh->index);
+    dt_log_error (file->env, BACKUP_LOG_PART,
+                  "the cluster has lost writes, for example because a majority of "
+                  "its nodes restarted with empty disks, so you may need the old backup. To save "
+                  "the current data, choose another file or remove the old one");
+    return DT_ERR_EXISTS;
+}
+
+int backup_replace_prepare_file (const backup_replaced_t *file)
+{
+    backup_group_t old = {0}, fresh = {0};
+    const int found = backup_file_peek_at (file->path, &old);
+    int rc = 0;
+    if (found == 0 && backup_file_peek_at (file->draft, &fresh) == 0) {
+        rc = s_compare_files (file, &old, &fresh);
+    } else if (found != DT_ERR_CORRUPT && found != DT_ERR_NOT_FOUND) {
+        rc = s_keep_file (file, "dtctl cannot compare it with the new backup");
+    }
+    backup_group_deinit (&fresh);
+    backup_group_deinit (&old);
     return rc;
 }

@@ -268,7 +268,8 @@ static int s_on_chunk (backup_scan_t *self, s_parser_t *parser)
     size_t rest = bytes;
     int rc = snapshot_chunk_verify (parser->part.data, self->header.salt, self->chunks++,
                                     (uint32_t) bytes, &self->why);
-    rc = rc ? rc : s_run (self, &self->tree, body, &rest);
+    rc = rc ? s_corrupt (self, "its content does not match its checksums")
+            : s_run (self, &self->tree, body, &rest);
     if (rc == 0 && self->check) {
         snapshot_check_feed (self->check, body, bytes);
     }

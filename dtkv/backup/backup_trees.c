@@ -7,6 +7,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/core/tree/dtkv_walk.h"
 
 enum {
     DIRECTORIES_MAX = 100000, // That are kept of one group.
@@ -54,6 +55,30 @@ bool backup_trees_add_directory (backup_trees_t *self, const backup_directory_t 
     }
     backup_directories_add (directories, directory);
     return true;
+}
+
+void backup_trees_add_tree (backup_trees_t *self, uint32_t id, const dtkv_tree_t *tree)
+{
+    backup_outline_t *outline = backup_trees_add (self, id, &tree->mounts);
+    outline->is_known = tree->migration.departure.phase != PROTOCOL_SUBTREE_SWITCHED;
+    outline->has_sent = tree->migration.departure.token != 0;
+    outline->switch_index = tree->migration.switch_index;
+    dtkv_walk_t walk;
+    dtkv_walk_init (&walk, tree->root, NULL, 0);
+    bool wants_more = true;
+    for (const dtkv_node_t *node; wants_more && (node = dtkv_walk_next (&walk));) {
+        if (dtkv_node_is_directory (node)) {
+            const backup_directory_t directory = {
+                .path = walk.path,
+                .create_index = node->create_index,
+                .create_ms = node->create_ms,
+                .has_content =
+                    dtkv_node_directory (node)->child_version > 0 || node->flags & DTKV_NODE_TOPIC,
+            };
+            wants_more = backup_trees_add_directory (self, &directory);
+        }
+    }
+    dtkv_walk_deinit (&walk);
 }
 
 // --- the files of a backup -----------------------------------------------------------------------

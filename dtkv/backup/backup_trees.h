@@ -9,6 +9,7 @@
 #include "dtkv/backup/backup_dispute.h"
 #include "dtkv/backup/backup_manifest.h"
 #include "dtkv/backup/backup_scan.h"
+#include "dtkv/core/tree/dtkv_tree.h"
 
 // All zero is empty. The caller sets all.first_group.
 typedef struct {
@@ -24,6 +25,9 @@ backup_outline_t *backup_trees_add (backup_trees_t *self, uint32_t id, const dtk
 
 // Add the next directory of the group that was added last. False if no more are kept.
 bool backup_trees_add_directory (backup_trees_t *self, const backup_directory_t *directory);
+
+// Add a group whose tree is in memory.
+void backup_trees_add_tree (backup_trees_t *self, uint32_t id, const dtkv_tree_t *tree);
 
 // Whether a group has been revived or restored. Otherwise no subtree can be in dispute.
 bool backup_trees_may_disagree (const backup_manifest_t *manifest);

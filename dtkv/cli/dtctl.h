@@ -269,12 +269,6 @@ int dtctl_watch_list (dtctl_t *self);
 // apply, diff --file and export --format.
 dtctl_run_fn dtctl_diff_file, dtctl_export_document;
 
-// snapshot status: whether the snapshot in a file is whole. No node is asked.
-int dtctl_snapshot_status (dtctl_t *self, const char *file);
-
-// snapshot restore: a subtree of it into the cluster.
-int dtctl_snapshot_restore (dtctl_t *self, const char *file, const char *path);
-
 // Show what becomes of a node: "+", "create".
 void dtctl_show_change (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
                         bool directory);

@@ -7,6 +7,16 @@ static dtctl_t *s_dtctl (service_caller_t *base)
     return ((dtctl_caller_t *) base)->dtctl;
 }
 
+// Returns the words with which the message begins.
+static const char *s_begin_message (service_caller_t *base)
+{
+    const dtctl_caller_t *self = (dtctl_caller_t *) base;
+    if (self->progress) {
+        dtctl_progress_clear (self->progress);
+    }
+    return self->action ? self->action : self->dtctl->command->name;
+}
+
 static dt_call_options_t s_options (service_caller_t *base, uint32_t flags)
 {
     return dtctl_call_options (s_dtctl (base), flags);
@@ -19,7 +29,7 @@ static dt_call_options_t s_write_options (service_caller_t *base)
 
 static int s_fail (service_caller_t *base, dt_bytes_t path, int code, const dt_result_t *result)
 {
-    return dtctl_fail (s_dtctl (base)->command->name, path, code, result);
+    return dtctl_fail (s_begin_message (base), path, code, result);
 }
 
 static int s_refuse (service_caller_t *base, service_fault_t fault, const char *why)
@@ -28,9 +38,10 @@ static int s_refuse (service_caller_t *base, service_fault_t fault, const char *
         [SERVICE_INVALID] = DTCTL_EXIT_USAGE,        [SERVICE_IN_THE_WAY] = DTCTL_EXIT_PRECONDITION,
         [SERVICE_CHANGED] = DTCTL_EXIT_PRECONDITION, [SERVICE_TOO_BIG] = DTCTL_EXIT_LIMIT,
         [SERVICE_UNSTEADY] = DTCTL_EXIT_UNAVAILABLE, [SERVICE_BAD_TYPES] = DTCTL_EXIT_ERROR,
+        [SERVICE_NOT_FOUND] = DTCTL_EXIT_NOT_FOUND,
     };
     const dtctl_caller_t *self = (dtctl_caller_t *) base;
-    const char *action = self->dtctl->command->name;
+    const char *action = s_begin_message (base);
     switch (fault) {
     case SERVICE_BAD_RANGE:
         return dtctl_usage (self->dtctl, "%s", why);
@@ -47,7 +58,7 @@ static int s_refuse (service_caller_t *base, service_fault_t fault, const char *
 
 static void s_note (service_caller_t *base, const char *text)
 {
-    dtctl_complain ("%s: %s", s_dtctl (base)->command->name, text);
+    dtctl_complain ("%s: %s", s_begin_message (base), text);
 }
 
 static dt_client_t *s_open (service_caller_t *base, const char *endpoint)

@@ -4,12 +4,15 @@
 #define DTCTL_CALLER_H
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_progress.h"
 #include "dtkv/service/service_caller.h"
 
 typedef struct {
     service_caller_t base;
     dtctl_t *dtctl;
-    const char *subject; // Follows the command's name in refusals, unless it is NULL.
+    const char *subject;        // Follows the command's name in refusals, unless it is NULL.
+    const char *action;         // Replaces the command's name in messages, unless it is NULL.
+    dtctl_progress_t *progress; // Its line is cleared before each message. May be NULL.
 } dtctl_caller_t;
 
 // Make the caller, after dtctl_connect. It owns nothing.

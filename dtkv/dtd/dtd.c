@@ -27,7 +27,7 @@
 #include "dtkv/node/node.h"
 #include "dtkv/node/node_keys.h"
 #include "dtkv/node/node_memory.h"
-#include "dtkv/node/node_restore.h"
+#include "dtkv/node/restore/node_restore.h"
 #include "dtkv/node/node_seed.h"
 #include "transport/protocol/protocol.h"
 

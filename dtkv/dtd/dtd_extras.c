@@ -32,7 +32,7 @@ static bool s_tend_log (dtd_extras_t *self, bool is_retry)
 static bool s_tend_backup (dtd_extras_t *self, bool is_retry)
 {
     (void) is_retry;
-    return !self->backup || !dtd_backup_is_broken (self->backup);
+    return !self->backup || !dtd_backup_state (self->backup).is_broken;
 }
 
 static bool s_tend_metrics (dtd_extras_t *self, bool is_retry)

@@ -45,7 +45,7 @@ static void s_add_catalog (metrics_text_t *text, const cluster_summary_t *summar
                    summary->has_failed_plan ? summary->plan_ended_ms : 0);
 }
 
-static void s_add_schedule (metrics_text_t *text, const dtd_backup_state_t *state)
+static void s_add_schedule (metrics_text_t *text, const backup_schedule_state_t *state)
 {
     s_add_seconds (text, "scheduled_backup_timestamp_seconds", state->newest_ms);
     s_add_seconds (text, "scheduled_backup_duration_seconds", state->duration_ms);
@@ -62,7 +62,7 @@ static void s_add_backups (metrics_text_t *text, const metrics_cluster_t *self,
 {
     uint64_t newest_ms = summary->backup.taken_ms;
     if (self->backup) {
-        const dtd_backup_state_t state = dtd_backup_state (self->backup);
+        const backup_schedule_state_t state = dtd_backup_state (self->backup);
         newest_ms = state.newest_ms > newest_ms ? state.newest_ms : newest_ms;
         s_add_schedule (text, &state);
     }

@@ -3,14 +3,15 @@ include (GNUInstallDirs)
 file (RELATIVE_PATH DT_PC_PREFIX /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
 include (CMakePackageConfigHelpers)
 
+file (GLOB restore_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} restore/*.c)
+
 # Compiled once, for both libraries.
 add_library (dt_node_objects OBJECT
-    node_backup_groups.c node_backup_manifest.c node_backup_messages.c node_backup_rules.c
-    node_backup_members.c node_placement.c node_restore_share.c
+    ${restore_sources}
     node_cgroup.c
-    node_seed.c node_shares.c node_survivors.c node_backup_outline.c
+    node_seed.c node_shares.c
     node_acts.c node_acts_limit.c
-    dt_server.c node.c node_address.c node_audit.c node_audit_file.c node_audit_progress.c node_backup.c node_config.c node_console.c node_file.c node_groups.c node_hosts.c node_keys.c node_listen.c node_machine.c node_members.c node_memory.c node_options.c node_own_key.c node_plan.c node_ports.c node_restore.c node_rules.c node_spool.c node_threads.c node_value.c node_wrong_directory.c)
+    dt_server.c node.c node_address.c node_audit.c node_audit_file.c node_audit_progress.c node_config.c node_console.c node_file.c node_groups.c node_hosts.c node_keys.c node_listen.c node_machine.c node_members.c node_memory.c node_options.c node_own_key.c node_plan.c node_ports.c node_rules.c node_threads.c node_value.c node_wrong_directory.c)
 target_compile_options (dt_node_objects PRIVATE -fvisibility=hidden)
 target_link_libraries (dt_node_objects PRIVATE dt_reconciler dt_dtkv dt_backup dt_storage_fiber dt_storage_posix dt_transport_zmtp dt_transport_zmq dt_security dt_base_posix PkgConfig::JANSSON PkgConfig::ZLIB)
 

@@ -13,7 +13,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/node/node.h"
 #include "dtkv/node/node_machine.h"
-#include "dtkv/node/node_restore.h"
+#include "dtkv/node/restore/node_restore.h"
 #include "dtkv/node/node_seed.h"
 #include "transport/protocol/protocol_operation.h"
 

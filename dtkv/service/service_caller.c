@@ -27,6 +27,18 @@ int service_refuse (service_caller_t *self, service_fault_t fault, const char *f
     return rc;
 }
 
+void service_note (service_caller_t *self, const char *format, ...)
+{
+    char *text;
+    va_list arguments;
+    va_start (arguments, format);
+    const int bytes = vasprintf (&text, format, arguments);
+    va_end (arguments);
+    dt_assert (bytes >= 0);
+    self->note (self, text);
+    free (text);
+}
+
 int service_refuse_reply (service_caller_t *self)
 {
     return self->refuse (self, SERVICE_BAD_REPLY, "the node's answer could not be read");

@@ -20,6 +20,7 @@ typedef struct {
 typedef enum {
     SERVICE_INVALID,          // The path, the index or the document cannot be used for this.
     SERVICE_BAD_RANGE,        // The end of a range of indexes is in the future.
+    SERVICE_NOT_FOUND,        // What is asked for does not exist.
     SERVICE_IN_THE_WAY,       // Something in the subtree prevents the change.
     SERVICE_CHANGED,          // Another write came between the reading and the writing.
     SERVICE_TOO_BIG,          // A limit is exceeded.
@@ -56,6 +57,10 @@ int service_fail_free (service_caller_t *self, dt_bytes_t path, int code, dt_res
 // Call `refuse` with a formatted text.
 int service_refuse (service_caller_t *self, service_fault_t fault, const char *format, ...)
     __attribute__ ((format (printf, 3, 4)));
+
+// Call `note` with a formatted text.
+void service_note (service_caller_t *self, const char *format, ...)
+    __attribute__ ((format (printf, 2, 3)));
 
 // Call `refuse` for a malformed reply to a read.
 int service_refuse_reply (service_caller_t *self);

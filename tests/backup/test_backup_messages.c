@@ -11,7 +11,7 @@
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_reader.h"
 #include "dtkv/backup/backup_save.h"
-#include "dtkv/node/node_restore.h"
+#include "dtkv/node/restore/node_restore.h"
 #include "storage/node/data_dir.h"
 #include "storage/topic/topic_check.h"
 #include "storage/topic/topic_file.h"

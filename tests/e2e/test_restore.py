@@ -98,6 +98,20 @@ def test_it_may_go_elsewhere_and_spare_what_is_new(workspace: lib.Workspace) -> 
     node.ctl("snapshot", "restore", backup, "app", code=9)
 
 
+def test_types_come_back_although_removals_change_them(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    before = b'{"db": {"port": 1}, "plain": {"a": "x"}, "swap": {"list": [1]}}'
+    after = b'{"db": {"!": 2, "port": 1, "z": 3}, "plain": {"a": "x", "n": 4}, "swap": {"n": 5}}'
+    node.ctl("apply", workspace.file("before.json", before), "--to", "app")
+    keys, backup = listed(node, "app"), saved(node)
+    for items in (1000, 2):  # In one transaction, and with one change in each.
+        node.ctl("group", "set", "1", "batch-items-max=1000")
+        node.ctl("apply", workspace.file("after.json", after), "--to", "app", "--prune")
+        node.ctl("group", "set", "1", f"batch-items-max={items}")
+        node.ctl("snapshot", "restore", backup, "app", "--yes")
+        check_equal(listed(node, "app"), keys, f"with {items} items in a transaction")
+
+
 def test_what_lives_for_a_while_is_left_out_and_left_alone(workspace: lib.Workspace) -> None:
     node = workspace.node(groups="1,2")
     node.ctl("put", "-p", "app.a", "1")

@@ -16,7 +16,7 @@
 #include "dtkv/machine/rules_edition.h"
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_machine.h"
-#include "dtkv/node/node_restore.h"
+#include "dtkv/node/restore/node_restore.h"
 #include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/data_dir_restore.h"

@@ -10,7 +10,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_save.h"
 #include "dtkv/dtd/dtd_backup_source.h"
-#include "dtkv/node/node_restore.h"
+#include "dtkv/node/restore/node_restore.h"
 #include "tests/sim/sim_all_internal.h"
 
 #define MS SIM_CLUSTER_MS

@@ -8,7 +8,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/node/node_restore.h"
+#include "dtkv/node/restore/node_restore.h"
 #include "storage/node/data_dir.h"
 
 enum { BACKUP_BYTES_MAX = 1024 * 1024, SEGMENT_BYTES = 64 * 1024, SESSIONS_MAX = 1000 };

@@ -53,8 +53,18 @@ int dtctl_backup_exit_of (int rc)
     case DT_ERR_INTERRUPTED:
         return DTCTL_EXIT_SIGNAL;
     default:
-        return DTCTL_EXIT_ERROR;
+        return rc > 0 ? rc : DTCTL_EXIT_ERROR;
     }
+}
+
+static void s_begin_record (dtctl_output_t *out, const backup_group_t *group)
+{
+    dtctl_output_begin (out);
+    dtctl_output_id (out, "cluster_id", group->cluster_id);
+    dtctl_output_number (out, "group", group->id);
+    dtctl_output_number (out, "index", group->index);
+    dtctl_output_number (out, "bytes", group->bytes);
+    dtctl_output_time (out, "created", group->created_ms);
 }
 
 static void s_show_group (dtctl_t *self, const backup_group_t *group, const char *result)
@@ -70,12 +80,7 @@ static void s_show_group (dtctl_t *self, const backup_group_t *group, const char
         dtctl_output_simple (out, ", and %" PRIu64 " bytes of messages", message_bytes);
     }
     dtctl_output_simple (out, "\n");
-    dtctl_output_begin (out);
-    dtctl_output_id (out, "cluster_id", group->cluster_id);
-    dtctl_output_number (out, "group", group->id);
-    dtctl_output_number (out, "index", group->index);
-    dtctl_output_number (out, "bytes", group->bytes);
-    dtctl_output_time (out, "created", group->created_ms);
+    s_begin_record (out, group);
     dtctl_output_text (out, "result", result);
     dtctl_output_number (out, "message_bytes", message_bytes);
     dtctl_output_end (out);
@@ -223,11 +228,12 @@ static int s_save_to (dtctl_t *self, const char *directory)
 
 // --- verify --------------------------------------------------------------------------------------
 
-int dtctl_backup_open (dtctl_t *self, const char *directory, const dt_env_t *env,
+int dtctl_backup_open (dtctl_t *self, const char *name, bool is_file, const dt_env_t *env,
                        backup_reader_t **reader_p)
 {
     const backup_reader_options_t options = {
-        .directory = directory,
+        .directory = is_file ? NULL : name,
+        .file = is_file ? name : NULL,
         .key_file = dtctl_args_value (&self->args, "decrypt-with"),
         .env = env,
         .is_interrupted = dtctl_interrupted,
@@ -235,17 +241,37 @@ int dtctl_backup_open (dtctl_t *self, const char *directory, const dt_env_t *env
     return dtctl_backup_exit_of (backup_reader_open (&options, reader_p));
 }
 
+static int s_verify_group (dtctl_t *self, backup_reader_t *reader, const backup_group_t *group)
+{
+    const bool is_keys_only =
+        dtctl_args_has (&self->args, "keys-only") && !backup_reader_has_manifest (reader);
+    const int rc = backup_reader_verify (reader, group);
+    return rc || is_keys_only ? rc : backup_reader_verify_messages (reader, group);
+}
+
+static int s_verify_file (dtctl_t *self, backup_reader_t *reader)
+{
+    const backup_group_t *group = backup_reader_manifest (reader)->groups;
+    const int rc = s_verify_group (self, reader, group);
+    if (rc == 0) {
+        dtctl_output_simple (self->out,
+                             "whole: group %" PRIu32 " of cluster %" PRIu64 ", index %" PRIu64
+                             ", %" PRIu64 " bytes\n",
+                             group->id, group->cluster_id, group->index, group->bytes);
+        s_begin_record (self->out, group);
+        dtctl_output_end (self->out);
+    }
+    return dtctl_backup_exit_of (rc);
+}
+
 // Check every group, also after a failure. Returns the first failure.
 static int s_verify_groups (dtctl_t *self, backup_reader_t *reader)
 {
     const backup_manifest_t *manifest = backup_reader_manifest (reader);
     int first_rc = 0;
-    const bool is_keys_only =
-        dtctl_args_has (&self->args, "keys-only") && !backup_reader_has_manifest (reader);
     for (size_t i = 0; i < manifest->groups_count; i++) {
         const backup_group_t *group = &manifest->groups[i];
-        int rc = backup_reader_verify (reader, group);
-        rc = rc || is_keys_only ? rc : backup_reader_verify_messages (reader, group);
+        const int rc = s_verify_group (self, reader, group);
         if (rc == DT_ERR_INTERRUPTED) {
             return rc;
         }
@@ -256,19 +282,12 @@ static int s_verify_groups (dtctl_t *self, backup_reader_t *reader)
     return first_rc;
 }
 
-int dtctl_backup_verify (dtctl_t *self, const char *action, const char *directory)
+static int s_verify_directory (dtctl_t *self, const char *action, const char *directory,
+                               backup_reader_t *reader)
 {
-    backup_reader_t *reader = NULL;
-    dt_env_t env;
-    dtctl_catch_signals ();
-    dtctl_backup_env (&env, action);
-    int rc = dtctl_backup_open (self, directory, &env, &reader);
-    if (rc != 0) {
-        return rc;
-    }
     int layout = backup_reader_check_layout (reader);
     int groups = s_verify_groups (self, reader);
-    rc = dtctl_backup_exit_of (groups ? groups : layout);
+    int rc = dtctl_backup_exit_of (groups ? groups : layout);
     if (rc == 0) {
         (void) backup_reader_find_disputes (reader);
         rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : 0;
@@ -292,6 +311,20 @@ int dtctl_backup_verify (dtctl_t *self, const char *action, const char *director
         dtctl_complain ("%s: the backup is intact, but %s. An earlier backup may be better", action,
                         why.text);
         rc = DTCTL_EXIT_UNAVAILABLE;
+    }
+    return rc;
+}
+
+int dtctl_backup_verify (dtctl_t *self, const char *action, const char *name, bool is_file)
+{
+    backup_reader_t *reader = NULL;
+    dt_env_t env;
+    dtctl_catch_signals ();
+    dtctl_backup_env (&env, action);
+    int rc = dtctl_backup_open (self, name, is_file, &env, &reader);
+    if (rc == 0) {
+        rc = is_file ? s_verify_file (self, reader)
+                     : s_verify_directory (self, action, name, reader);
     }
     backup_reader_close (&reader);
     return rc;
@@ -333,8 +366,8 @@ static int dtctl_backup (dtctl_t *self)
         return rc;
     }
     return saves      ? s_save_to (self, directory)
-           : restores ? dtctl_backup_restore (self, "backup restore", directory, path)
-                      : dtctl_backup_verify (self, "backup verify", directory);
+           : restores ? dtctl_backup_restore (self, "backup restore", directory, false, path)
+                      : dtctl_backup_verify (self, "backup verify", directory, false);
 }
 
 // clang-format off

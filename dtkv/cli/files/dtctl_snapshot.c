@@ -1,6 +1,5 @@
 // dtctl_snapshot - the command snapshot: have a node take one, and bring it here as a backup.
 
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -9,19 +8,13 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
-#include "dtkv/backup/backup_dir.h"
-#include "dtkv/backup/backup_fetch.h"
-#include "dtkv/backup/backup_moves.h"
-#include "dtkv/backup/backup_queue.h"
-#include "dtkv/backup/backup_trees.h"
+#include "dtkv/backup/backup_loose.h"
+#include "dtkv/backup/backup_replace.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/files/dtctl_backup.h"
-#include "dtkv/cli/files/dtctl_snapshot_replace.h"
 #include "dtkv/cli/files/dtctl_snapshot_take.h"
 #include "dtkv/cli/files/dtctl_source.h"
 #include "dtkv/cli/text/dtctl_target.h"
-
-enum { ROUNDS_MAX = 8 }; // In which --all saves groups again because subtrees have moved.
 
 static const char s_save[] = "snapshot save";
 
@@ -120,8 +113,13 @@ static int s_save_as (dtctl_source_t *source, backup_fetch_t *fetch, const char 
                  ? dtctl_usage (self, "a snapshot is binary data and is not written to a terminal: "
                                       "save it in a file, or send it through a pipe")
                  : s_fill (source, fetch, &backup, name);
-    if (rc == 0) {
-        rc = dtctl_snapshot_protect_old (&backup.target, name, self->read_mode == DT_READ_STALE);
+    if (rc == 0 && backup.target.draft) { // A pipe or a device replaces nothing.
+        dt_env_t env;
+        dtctl_backup_env (&env, s_save);
+        const dtctl_target_t *target = &backup.target;
+        rc = dtctl_backup_exit_of (backup_replace_prepare_file (&(backup_replaced_t){
+            target->path, name, target->draft, target->replaces ? &target->before : NULL,
+            self->read_mode == DT_READ_STALE, &env}));
     }
     if (rc != 0) {
         dtctl_target_abandon (&backup.target);
@@ -148,16 +146,6 @@ static int s_save_one (dtctl_source_t *source, const char *name)
 
 // --- all groups ----------------------------------------------------------------------------------
 
-// One run of --all.
-typedef struct {
-    dtctl_source_t *source;
-    const char *folder;
-    backup_queue_t known;    // All groups. It grows by those that the saved mount points lead to.
-    size_t tried;            // So many of them have had their first turn.
-    backup_manifest_t saved; // Those whose last turn succeeded.
-    int rc;                  // The exit code of the first failure.
-} s_all_t;
-
 // Make the directory of many snapshots, so that it survives a power cut. *made: it was not there.
 static int s_make_folder (const char *folder, bool *made)
 {
@@ -179,112 +167,9 @@ static int s_make_folder (const char *folder, bool *made)
     return 0;
 }
 
-// dtd --restore takes every file of the folder, so say which are not from this backup.
-static void s_name_older_files (const char *folder, const backup_queue_t *known)
-{
-    DIR *directory = opendir (folder);
-    const struct dirent *entry;
-    while (directory && (entry = readdir (directory))) {
-        uint32_t group = 0;
-        int end = 0;
-        if (sscanf (entry->d_name, "group-%10" SCNu32 ".snapshot%n", &group, &end) == 1 &&
-            end > 0 && entry->d_name[end] == 0 && !backup_queue_has (known, group)) {
-            dtctl_complain (
-                "note: %s/%s is from an earlier backup; dtd --restore will restore that file too",
-                folder, entry->d_name);
-        }
-    }
-    if (directory) {
-        (void) closedir (directory);
-    }
-}
-
-static void s_note_failure (s_all_t *self, int rc)
-{
-    self->rc = self->rc && rc != DTCTL_EXIT_SIGNAL ? self->rc : rc;
-}
-
-// Save a group into its file in the folder. A failure does not keep the others from being saved.
-static void s_save_group (s_all_t *self, uint32_t id)
-{
-    backup_group_t found = {0};
-    backup_fetch_t fetch = {.catalog = &self->source->view.catalog, .group = id, .found = &found};
-    dt_buffer_t name = {0};
-    dt_buffer_printf (&name, "%s/%s%c", self->folder, backup_name (id, false).text, 0);
-    const char *file = (const char *) name.data;
-    bool is_output = false;
-    int rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL
-                                  : s_save_as (self->source, &fetch, file, &is_output);
-    for (uint32_t i = 0; i < found.mounts.count; i++) {
-        if (!backup_queue_has (&self->known, found.mounts.items[i].group)) {
-            backup_queue_push (&self->known, found.mounts.items[i].group);
-        }
-    }
-    if (rc == 0) {
-        backup_manifest_put (&self->saved, &found);
-    } else {
-        backup_manifest_drop (&self->saved, id);
-        s_note_failure (self, rc);
-    }
-    if (rc != 0 && !dtctl_interrupted () && access (file, F_OK) == 0) {
-        dtctl_complain (
-            "note: %s is from an earlier backup; dtd --restore will restore that file too", file);
-    }
-    backup_group_deinit (&found);
-    dt_buffer_deinit (&name);
-}
-
-static void s_save_new_groups (s_all_t *self)
-{
-    while (self->tried < self->known.count) {
-        s_save_group (self, self->known.ids[self->tried++]);
-    }
-}
-
-// Save groups again until no move has switched since their snapshots.
-static void s_follow_moves (s_all_t *self)
-{
-    backup_moves_t moves = {.source = &self->source->source, .catalog = &self->source->view.catalog};
-    backup_queue_t due = {0};
-    int rc = backup_moves_check (&moves, &self->saved, &due);
-    for (int round = 1; rc == 0 && due.count > 0 && round < ROUNDS_MAX; round++) {
-        for (uint32_t id = 0; backup_queue_pop (&due, &id);) {
-            s_save_group (self, id);
-        }
-        s_save_new_groups (self);
-        rc = backup_moves_check (&moves, &self->saved, &due);
-    }
-    if (rc != 0 || due.count > 0) {
-        dtctl_complain ("%s: the files may lack a subtree or hold it twice: %s", s_save,
-                        moves.why.text);
-        s_note_failure (self, rc ? dtctl_backup_exit_of (rc) : DTCTL_EXIT_UNAVAILABLE);
-    }
-    backup_queue_deinit (&due);
-}
-
-// Unfinished topics were named while their groups were saved.
-static void s_check_defects (s_all_t *self)
-{
-    backup_defects_t defects = backup_manifest_defects (&self->saved);
-    backup_reader_t *reader = NULL;
-    backup_why_t why;
-    dt_env_t env;
-    dtctl_backup_env (&env, s_save);
-    if (backup_trees_may_disagree (&self->saved)) {
-        s_note_failure (self, dtctl_backup_open (self->source->ctl, self->folder, &env, &reader));
-        defects.disputes = reader ? backup_reader_find_disputes (reader) : 0;
-    }
-    backup_reader_close (&reader);
-    if (backup_defects_explain (defects, &why)) {
-        dtctl_complain ("%s: the backup is saved, but %s", s_save, why.text);
-        s_note_failure (self, DTCTL_EXIT_UNAVAILABLE);
-    }
-}
-
 // Show each group once, however often it was saved.
-static void s_report (const s_all_t *self)
+static void s_report (dtctl_t *ctl, const backup_loose_t *self, int rc)
 {
-    dtctl_t *ctl = self->source->ctl;
     dt_buffer_t failed = {0};
     for (size_t i = 0; i < self->known.count; i++) {
         const uint32_t id = self->known.ids[i];
@@ -296,8 +181,7 @@ static void s_report (const s_all_t *self)
             dt_buffer_printf (&failed, "%s%" PRIu32, failed.bytes ? ", " : "", id);
         }
     }
-    s_name_older_files (self->folder, &self->known);
-    if (failed.bytes > 0 && self->rc == DTCTL_EXIT_UNAVAILABLE && ctl->read_mode != DT_READ_STALE) {
+    if (failed.bytes > 0 && rc == DTCTL_EXIT_UNAVAILABLE && ctl->read_mode != DT_READ_STALE) {
         dtctl_complain ("%s: wait longer with --timeout, or save the old data of a group that has "
                         "no quorum with --consistency stale",
                         s_save);
@@ -309,26 +193,28 @@ static void s_report (const s_all_t *self)
     dt_buffer_deinit (&failed);
 }
 
-// Returns the first failure's code.
+static int s_save_group (void *source, backup_fetch_t *fetch, const char *file)
+{
+    bool is_output = false;
+    return s_save_as (source, fetch, file, &is_output);
+}
+
 static int s_save_groups (dtctl_source_t *source, const char *folder)
 {
-    const cluster_catalog_t *catalog = &source->view.catalog;
-    s_all_t self = {.source = source, .folder = folder};
-    for (size_t i = 0; i < catalog->groups_count; i++) {
-        backup_queue_push (&self.known, catalog->groups[i].id);
-    }
-    s_save_new_groups (&self);
-    // Stale snapshots are for groups without a quorum, which cannot say what is current.
-    if (source->ctl->read_mode != DT_READ_STALE && !dtctl_interrupted ()) {
-        s_follow_moves (&self);
-    }
-    if (self.rc == 0) {
-        s_check_defects (&self);
-    }
-    s_report (&self);
-    backup_manifest_deinit (&self.saved);
-    backup_queue_deinit (&self.known);
-    return self.rc;
+    dt_env_t env;
+    dtctl_backup_env (&env, s_save);
+    backup_loose_t loose = {.directory = folder,
+                            .source = &source->source,
+                            .catalog = &source->view.catalog,
+                            .env = &env,
+                            .is_stale = source->ctl->read_mode == DT_READ_STALE,
+                            .is_interrupted = dtctl_interrupted,
+                            .save = s_save_group,
+                            .context = source};
+    const int rc = dtctl_backup_exit_of (backup_loose_save (&loose));
+    s_report (source->ctl, &loose, rc);
+    backup_loose_deinit (&loose);
+    return rc;
 }
 
 // Save every group of the cluster, each as it is when its turn comes.
@@ -400,14 +286,10 @@ static int dtctl_snapshot (dtctl_t *self)
         return dtctl_usage (self, "--keys-only applies only to save, status and restore");
     }
     if (strcmp (verb, "status") == 0 && name && !all) {
-        dtctl_catch_signals ();
-        return reads_directory ? dtctl_backup_verify (self, "snapshot status", name)
-                               : dtctl_snapshot_status (self, name);
+        return dtctl_backup_verify (self, "snapshot status", name, !reads_directory);
     }
     if (strcmp (verb, "restore") == 0 && self->args.arguments_count == 3 && !all) {
-        const char *path = self->args.arguments[2];
-        return reads_directory ? dtctl_backup_restore (self, "snapshot restore", name, path)
-                               : dtctl_snapshot_restore (self, name, path);
+        return dtctl_backup_restore (self, "snapshot restore", name, !reads_directory, self->args.arguments[2]);
     }
     if (save != (name != NULL) || self->args.arguments_count > 2 ||
         (!save && (all || strcmp (verb, "take") != 0))) {

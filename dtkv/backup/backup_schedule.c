@@ -1,0 +1,317 @@
+#include "dtkv/backup/backup_schedule.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+#include "dtkv/backup/backup_dir.h"
+#include "dtkv/backup/backup_save.h"
+#include "dtkv/backup/backup_store.h"
+
+enum {
+    RETRY_FIRST_MS = 5000, // The pause after a failure doubles from here,
+    RETRY_MAX_MS = 600000, // up to here or to backup-every.
+    REST_MS = 500,         // Between two backups, even if one takes longer than backup-every.
+    SETTLE_MS = 30000,     // For a node that has just started to find its cluster.
+    SETTLE_LOOK_MS = 100,
+    NAP_MAX_MS = 60000, // The time for which the machine was suspended is noticed this late.
+    STOP_MS = 2000,
+    DIRECTORY_LOOK_MS = 1000, // While backup-dir cannot be used. Otherwise it is NAP_MAX_MS.
+};
+
+struct backup_schedule {
+    backup_schedule_options_t options;
+    const dt_env_t *env;  // That of the options.
+    backup_store_t store; // Only the thread uses it.
+    pthread_t thread;
+
+    atomic_bool lacks_directory;
+    atomic_bool has_failed; // The last attempt.
+
+    pthread_mutex_t lock;          // Guards the rest. It is never held during I/O.
+    pthread_cond_t changed;        // Signalled for `is_stopping` and `has_ended`.
+    bool has_ended;                // The thread has nothing left to do.
+    int64_t due_ms;                // When the next backup is or was due, on the clock of s_now_ms.
+    backup_schedule_state_t state; // Without `overdue_ms` and `is_broken`.
+};
+
+// --- time ----------------------------------------------------------------------------------------
+
+static int64_t s_now_ms (const backup_schedule_t *self)
+{
+    return (self->env->now_ns (self->env) + dt_env_suspended_ns (self->env)) / 1000000;
+}
+
+// Wait for a signal, but not beyond the deadline. The lock is held.
+static void s_nap (backup_schedule_t *self, int64_t deadline_ms)
+{
+    int64_t left_ms = deadline_ms - s_now_ms (self);
+    left_ms = left_ms < 0 ? 0 : left_ms < NAP_MAX_MS ? left_ms : NAP_MAX_MS;
+    struct timespec until;
+    clock_gettime (CLOCK_MONOTONIC, &until);
+    const int64_t ns = until.tv_nsec + left_ms * 1000000;
+    until = (struct timespec){until.tv_sec + ns / 1000000000, ns % 1000000000};
+    (void) pthread_cond_timedwait (&self->changed, &self->lock, &until);
+}
+
+// Returns false if the node is stopping.
+static bool s_sleep_until (backup_schedule_t *self, int64_t deadline_ms)
+{
+    pthread_mutex_lock (&self->lock);
+    while (!*self->options.is_stopping && s_now_ms (self) < deadline_ms) {
+        s_nap (self, deadline_ms);
+    }
+    pthread_mutex_unlock (&self->lock);
+    return !*self->options.is_stopping;
+}
+
+bool backup_schedule_pause (backup_schedule_t *self, uint32_t duration_ms)
+{
+    return s_sleep_until (self, s_now_ms (self) + duration_ms);
+}
+
+// How long after the start the first backup is due. If the newest backup is from the distant future,
+// one of the two clock readings was wrong, and its age is not known.
+static int64_t s_first_wait_ms (const backup_schedule_t *self)
+{
+    const int64_t every_ms = (int64_t) self->options.every_ms;
+    const int64_t age_ms = self->env->wall_ms (self->env) - (int64_t) self->store.newest_ms;
+    if (self->store.newest_ms == 0 || age_ms >= every_ms || age_ms <= -every_ms) {
+        return 0;
+    }
+    return every_ms - llabs (age_ms);
+}
+
+// --- the directory -------------------------------------------------------------------------------
+
+// A failure is logged if it is new, or if a backup needs the directory now.
+static int s_check_directory (backup_schedule_t *self, bool is_needed)
+{
+    backup_why_t why;
+    const int rc = backup_store_check_path (self->store.path, self->options.data_dir, &why);
+    if (rc != 0 && (is_needed || !self->lacks_directory)) {
+        dt_log_error (self->env, BACKUP_LOG_PART, "%s", why.text);
+    }
+    self->lacks_directory = rc != 0;
+    return rc;
+}
+
+static int s_open_store (backup_schedule_t *self)
+{
+    const int rc = s_check_directory (self, true);
+    return rc ? rc : backup_store_open (&self->store);
+}
+
+// Sleep, and keep an eye on the directory. A backup that `is_overdue` waits no longer once the directory
+// has come back. Returns false if the node is stopping.
+static bool s_rest_until (backup_schedule_t *self, int64_t deadline_ms, bool is_overdue)
+{
+    for (;;) {
+        const bool lacked = self->lacks_directory;
+        const int64_t look_ms = s_now_ms (self) + (lacked ? DIRECTORY_LOOK_MS : NAP_MAX_MS);
+        if (look_ms >= deadline_ms) {
+            return s_sleep_until (self, deadline_ms);
+        }
+        if (!s_sleep_until (self, look_ms)) {
+            return false;
+        }
+        if (s_check_directory (self, false) == 0 && lacked && is_overdue) {
+            return true;
+        }
+    }
+}
+
+// --- one backup ----------------------------------------------------------------------------------
+
+static int s_save (backup_schedule_t *self)
+{
+    const backup_schedule_options_t *options = &self->options;
+    backup_manifest_t manifest = {0};
+    char name[BACKUP_STORE_NAME_BYTES];
+    char path[BACKUP_STORE_PATH_BYTES];
+    const char *earlier = backup_store_newest (&self->store, path);
+    int rc = backup_save (&(backup_save_options_t){.directory = self->store.unfinished,
+                                                   .earlier = earlier,
+                                                   .source = options->begin (options->context),
+                                                   .env = self->env,
+                                                   .recipients = options->recipients,
+                                                   .recipients_count = options->recipients_count},
+                          &manifest);
+    rc = rc ? rc : backup_store_add (&self->store, &manifest, name);
+    backup_why_t why;
+    const bool has_defects = backup_defects_explain (backup_manifest_defects (&manifest), &why);
+    options->end (options->context, rc == 0 && !has_defects);
+    if (rc == 0 && has_defects) {
+        dt_log_warn (self->env, BACKUP_LOG_PART,
+                     "the backup %s/%s is saved, but %s. It does not reset the alert for old "
+                     "backups",
+                     self->store.path, name, why.text);
+    } else if (rc == 0) {
+        dt_log_info (self->env, BACKUP_LOG_PART, "the backup %s/%s is complete, with %zu group%s",
+                     self->store.path, name, manifest.groups_count,
+                     manifest.groups_count == 1 ? "" : "s");
+    }
+    backup_manifest_deinit (&manifest);
+    return rc;
+}
+
+// --- the schedule --------------------------------------------------------------------------------
+
+static void s_publish (backup_schedule_t *self, backup_schedule_state_t *state, int64_t due_ms)
+{
+    state->newest_ms = self->store.newest_ms;
+    state->count = self->store.count;
+    state->count_kept = self->store.count_kept;
+    pthread_mutex_lock (&self->lock);
+    self->state = *state;
+    self->due_ms = due_ms;
+    pthread_mutex_unlock (&self->lock);
+}
+
+// Try until a backup is complete. Returns when that one began, or -1 if the node is stopping.
+static int64_t s_persist (backup_schedule_t *self, backup_schedule_state_t *state)
+{
+    const uint64_t every_ms = self->options.every_ms;
+    const uint64_t longest_ms = every_ms < RETRY_MAX_MS ? every_ms : RETRY_MAX_MS;
+    for (uint64_t pause_ms = RETRY_FIRST_MS;; pause_ms *= 2) {
+        const int64_t began_ms = s_now_ms (self);
+        int rc = s_open_store (self);
+        rc = rc ? rc : s_save (self);
+        if (rc == 0) {
+            self->has_failed = false;
+            return began_ms;
+        }
+        if (*self->options.is_stopping) {
+            dt_log_info (self->env, BACKUP_LOG_PART,
+                         "the backup is given up: the node is stopping");
+            return -1;
+        }
+        pause_ms = pause_ms < longest_ms ? pause_ms : longest_ms;
+        state->failures++;
+        state->is_failing = true;
+        s_publish (self, state, self->due_ms);
+        dt_log_error (
+            self->env, BACKUP_LOG_PART,
+            "the scheduled backup has failed for the reason above; the next attempt is in "
+            "%" PRIu64 " s",
+            pause_ms / 1000);
+        self->has_failed = true;
+        if (!s_rest_until (self, s_now_ms (self) + (int64_t) pause_ms, true)) {
+            return -1;
+        }
+    }
+}
+
+static void s_follow_schedule (backup_schedule_t *self)
+{
+    backup_schedule_state_t state = {0};
+    // If the directory cannot be read, a backup is due at once, and its failure is reported.
+    (void) s_open_store (self);
+    const int64_t wait_ms = s_first_wait_ms (self), settled_ms = s_now_ms (self) + SETTLE_MS;
+    s_publish (self, &state, s_now_ms (self) + wait_ms);
+    dt_log_info (self->env, BACKUP_LOG_PART, "the next backup to %s is due in %" PRId64 " s",
+                 self->store.path, wait_ms / 1000);
+    if (wait_ms < SETTLE_MS && !self->options.has_settled (self->options.context)) {
+        dt_log_info (self->env, BACKUP_LOG_PART,
+                     "the backup waits up to %d s for this node to be ready and, in a cluster, to "
+                     "find the catalog",
+                     SETTLE_MS / 1000);
+    }
+    while (!*self->options.is_stopping && s_now_ms (self) < settled_ms &&
+           !self->options.has_settled (self->options.context)) {
+        (void) backup_schedule_pause (self, SETTLE_LOOK_MS);
+    }
+    while (s_rest_until (self, self->due_ms, false)) {
+        const int64_t began_ms = s_persist (self, &state);
+        if (began_ms < 0) {
+            return;
+        }
+        state.completed++;
+        state.duration_ms = (uint64_t) (s_now_ms (self) - began_ms);
+        state.is_failing = backup_store_prune (&self->store, self->options.keep) != 0;
+        state.failures += state.is_failing;
+        const int64_t due_ms = began_ms + (int64_t) self->options.every_ms;
+        const int64_t rested_ms = s_now_ms (self) + REST_MS;
+        s_publish (self, &state, due_ms > rested_ms ? due_ms : rested_ms);
+    }
+}
+
+static void *s_run (void *argument)
+{
+    backup_schedule_t *self = argument;
+    (void) pthread_setname_np (pthread_self (), "backup");
+    s_follow_schedule (self);
+    pthread_mutex_lock (&self->lock);
+    self->has_ended = true;
+    pthread_cond_broadcast (&self->changed);
+    pthread_mutex_unlock (&self->lock);
+    return NULL;
+}
+
+static void s_free (backup_schedule_t *self)
+{
+    backup_store_deinit (&self->store);
+    pthread_cond_destroy (&self->changed);
+    pthread_mutex_destroy (&self->lock);
+    free (self);
+}
+
+int backup_schedule_start (backup_schedule_t **self_p, const backup_schedule_options_t *options)
+{
+    backup_schedule_t *self = *self_p = dt_zalloc (1, sizeof *self);
+    self->options = *options;
+    self->env = options->env;
+    self->due_ms = s_now_ms (self);
+    backup_store_init (&self->store, options->directory, options->node_id, options->directory_id,
+                       self->env);
+    pthread_condattr_t attributes;
+    pthread_condattr_init (&attributes);
+    pthread_condattr_setclock (&attributes, CLOCK_MONOTONIC);
+    pthread_cond_init (&self->changed, &attributes);
+    pthread_condattr_destroy (&attributes);
+    pthread_mutex_init (&self->lock, NULL);
+    int error = pthread_create (&self->thread, NULL, s_run, self);
+    if (error != 0) {
+        dt_log_error (self->env, BACKUP_LOG_PART, "cannot start a thread: %s", strerror (error));
+        s_free (self);
+        *self_p = NULL;
+        return DT_ERR_BUSY;
+    }
+    return 0;
+}
+
+backup_schedule_state_t backup_schedule_state (backup_schedule_t *self)
+{
+    pthread_mutex_lock (&self->lock);
+    backup_schedule_state_t state = self->state;
+    const int64_t overdue_ms = s_now_ms (self) - self->due_ms;
+    pthread_mutex_unlock (&self->lock);
+    state.overdue_ms = overdue_ms > 0 ? (uint64_t) overdue_ms : 0;
+    state.is_broken = self->lacks_directory || self->has_failed;
+    return state;
+}
+
+int backup_schedule_stop (backup_schedule_t *self)
+{
+    const int64_t deadline_ms = s_now_ms (self) + STOP_MS;
+    pthread_mutex_lock (&self->lock);
+    *self->options.is_stopping = true;
+    pthread_cond_broadcast (&self->changed);
+    while (!self->has_ended && s_now_ms (self) < deadline_ms) {
+        s_nap (self, deadline_ms);
+    }
+    const bool has_ended = self->has_ended;
+    pthread_mutex_unlock (&self->lock);
+    if (!has_ended) {
+        dt_log_warn (self->env, BACKUP_LOG_PART,
+                     "not waiting for the file system of %s; the next start cleans up there",
+                     self->store.path);
+        return DT_ERR_TIMEOUT;
+    }
+    pthread_join (self->thread, NULL);
+    s_free (self);
+    return 0;
+}

@@ -1,0 +1,38 @@
+// node_survivors - the directories that a restore without a manifest reads.
+//
+// That is the given directory itself, unless it is a folder with the data directories of several nodes
+// of one cluster. Each group then comes from the node that has the best replica of it.
+
+#ifndef NODE_SURVIVORS_H
+#define NODE_SURVIVORS_H
+
+#include "dtkv/node/restore/node_backup_rules.h"
+
+typedef struct {
+    char *path;                  // Owned.
+    node_backup_groups_t groups; // Those that it has.
+} node_survivor_t;
+
+// All zero is empty.
+typedef struct {
+    const node_config_t *config; // Borrowed.
+    const dt_env_t *env;         // Borrowed.
+    node_survivor_t *items;      // Owned, ordered by path.
+    size_t count;
+} node_survivors_t;
+
+// Set the first two fields before. Fills the empty set `groups`, also with those that the settings
+// name. Errors are logged. DT_ERR_INVALID: the nodes are of different clusters.
+int node_survivors_find (node_survivors_t *self, const char *path, node_backup_groups_t *groups);
+
+// The newest access rules that any of them has, as node_backup_rules_load returns them.
+rules_edition_t *node_survivors_rules (const node_survivors_t *self);
+
+// Set *path to the directory that a group is to be restored from. Errors as for node_backup_load.
+// A damaged replica may be the most recent one, so only a salvage passes over it.
+int node_survivors_choose (const node_survivors_t *self, const node_backup_group_t *group,
+                           bool salvage, const char **path);
+
+void node_survivors_deinit (node_survivors_t *self);
+
+#endif // NODE_SURVIVORS_H

@@ -1,0 +1,59 @@
+// restore_internal - what the files of a restore share. The results are those of restore.h.
+
+#ifndef RESTORE_INTERNAL_H
+#define RESTORE_INTERNAL_H
+
+#include "dtkv/service/backup/restore.h"
+#include "dtkv/service/backup/restore_quotas.h"
+
+// A subtree that is in one group of the backup, and goes into one group of the cluster.
+typedef struct {
+    dt_buffer_t from, to;        // Its paths in the backup and in the cluster.
+    const backup_group_t *saved; // The group that held it when the backup was taken.
+    uint32_t group;              // The group that holds it now.
+    bool is_mounted;             // The cluster has a mount point at `to`.
+    bool was_mounted;            // Only the backup has one there.
+    bool is_separate;            // It is in the own tree of a group that is not mounted.
+
+    // These are borrowed while the piece is planned.
+    const dtkv_store_t *store;   // Loaded from `saved`.
+    const dtkv_node_t *top;      // NULL if the backup does not have the subtree.
+    const dtkv_mounts_t *mounts; // The cluster's, relative to `to`. They belong to other pieces.
+} restore_piece_t;
+
+static inline dt_bytes_t restore_bytes (const dt_buffer_t *buffer)
+{
+    return dt_bytes (buffer->data, buffer->bytes);
+}
+
+// Append a path and a name below it. Either may be empty.
+void restore_join (dt_buffer_t *out, dt_bytes_t path, dt_bytes_t name);
+
+// The options for a read in a group, and for a write.
+dt_call_options_t restore_read_options (const restore_t *self, uint32_t group, uint32_t flags);
+dt_call_options_t restore_write_options (const restore_t *self, uint32_t group);
+
+// DT_ERR_INTERRUPTED or 0.
+int restore_interruption (const restore_t *self);
+
+// Refuse, with "nothing was done: PATH PROBLEM".
+int restore_refuse (const restore_t *self, service_fault_t fault, dt_bytes_t path,
+                    const char *problem);
+
+// Plan the keys of a piece, whose content is `top`; or its topics.
+int restore_keys_add (restore_t *self, const restore_piece_t *piece, const dtkv_node_t *top);
+int restore_topics_add (restore_t *self, const restore_piece_t *piece);
+
+// Count the planned changes of keys towards the quotas.
+void restore_keys_count (restore_t *self, restore_quotas_t *quotas);
+
+// Let a change feed come back as an ordinary topic, and tell the user why.
+void restore_topics_drop_source (restore_t *self, restore_topic_t *item, const char *reason);
+
+// As backup_topic_t.read, for a file of this group.
+int restore_topics_read_file (backup_reader_t *reader, const backup_group_t *saved,
+                              const topic_extent_t *extent, backup_bytes_fn *take, void *taker);
+
+void restore_topic_deinit (restore_topic_t *item);
+
+#endif // RESTORE_INTERNAL_H

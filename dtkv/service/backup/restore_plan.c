@@ -1,0 +1,283 @@
+#include "dtkv/service/backup/restore_plan.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/config/config_keys.h"
+#include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_path.h"
+#include "transport/protocol/protocol_quota.h"
+
+static void s_note (dt_buffer_t *place, const uint8_t *path, size_t bytes, bool *has)
+{
+    dt_buffer_clear (place);
+    dt_buffer_append (place, path, bytes);
+    *has = true;
+}
+
+static bool s_is_in (const dt_buffer_t *place, bool has, const uint8_t *path, size_t bytes)
+{
+    return has && dtkv_path_is_below (path, bytes, place->data, place->bytes);
+}
+
+// The store's own settings: who restored old rules with the data could lock himself out.
+static bool s_is_own (const restore_plan_t *self, const uint8_t *path, size_t bytes)
+{
+    static const char *const tops[] = {DTKV_ACCESS_PATH, PROTOCOL_QUOTA_PATH};
+    bool own = false;
+    for (size_t i = 0; self->whole && !own && i < sizeof tops / sizeof *tops; i++) {
+        own = dtkv_path_is_below (path, bytes, (const uint8_t *) tops[i], strlen (tops[i]));
+    }
+    return own;
+}
+
+// Where the last name of a path begins.
+static size_t s_name_at (const uint8_t *path, size_t bytes)
+{
+    const uint8_t *dot = bytes ? memrchr (path, '.', bytes) : NULL;
+    return dot ? (size_t) (dot - path) + 1 : 0;
+}
+
+static bool s_is_types (dt_bytes_t path, const dt_node_t *node)
+{
+    const size_t at = s_name_at (path.data, path.bytes);
+    return path.bytes > 0 && !(node->flags & DT_NODE_DIRECTORY) &&
+           config_is_types_segment ((const char *) path.data + at, path.bytes - at);
+}
+
+// --- the backup ----------------------------------------------------------------------------------
+
+static bool s_is_left_out (restore_plan_t *self)
+{
+    const dt_buffer_t *path = &self->wanted_path;
+    if (s_is_in (&self->out, self->has_out, path->data, path->bytes)) {
+        return true;
+    }
+    const uint32_t flags = self->wanted->flags;
+    self->locks += (flags & DTKV_NODE_LOCK) != 0;
+    self->temporary += (flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY)) == DTKV_NODE_TEMPORARY;
+    self->mounts += (flags & DTKV_NODE_MOUNT) != 0;
+    // The key `partitions` is not counted in addition to the partitions.
+    self->topics +=
+        (flags & DTKV_NODE_TOPIC) && ((flags & DTKV_NODE_DIRECTORY) || self->wanted == self->top);
+    if ((flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY | DTKV_NODE_TOPIC)) == 0 &&
+        !s_is_own (self, path->data, path->bytes)) {
+        return false;
+    }
+    s_note (&self->out, path->data, path->bytes, &self->has_out);
+    return true;
+}
+
+// Go on to the next node that is to be there, or that was a mount point.
+static void s_next (restore_plan_t *self)
+{
+    do {
+        self->wanted = dtkv_node_is_directory (self->top) ? dtkv_walk_next (&self->walk) : NULL;
+        dt_buffer_clear (&self->wanted_path);
+        dt_buffer_append (&self->wanted_path, self->walk.path.data, self->walk.path.bytes);
+    } while (self->wanted && s_is_left_out (self));
+}
+
+// --- steps ---------------------------------------------------------------------------------------
+
+static restore_step_t *s_add (restore_plan_t *self, restore_kind_t kind, const uint8_t *path,
+                              size_t bytes)
+{
+    if (self->count == self->capacity) {
+        self->capacity = self->capacity ? 2 * self->capacity : 64;
+        self->steps = dt_realloc (self->steps, self->capacity * sizeof *self->steps);
+    }
+    restore_step_t *step = &self->steps[self->count++];
+    *step = (restore_step_t){.kind = kind, .path_at = self->paths.bytes, .path_bytes = bytes};
+    dt_buffer_append (&self->paths, path, bytes);
+    return step;
+}
+
+// Have the node of the backup read last come to be, or be changed.
+static restore_step_t *s_bring (restore_plan_t *self, restore_kind_t kind)
+{
+    const dtkv_node_t *node = self->wanted;
+    restore_step_t *step = s_add (self, kind, self->wanted_path.data, self->wanted_path.bytes);
+    step->directory = dtkv_node_is_directory (node);
+    if (!step->directory) {
+        step->value = dt_bytes (dtkv_node_value (node), node->value_bytes);
+    }
+    return step;
+}
+
+// The node of the backup read last has no counterpart in the cluster.
+static void s_bring_missing (restore_plan_t *self)
+{
+    if (!dtkv_node_is_mount (self->wanted)) {
+        (void) s_bring (self, RESTORE_CREATE);
+    }
+    s_next (self);
+}
+
+static void s_remove (restore_plan_t *self, dt_bytes_t path, const dt_node_t *node)
+{
+    restore_step_t *step = s_add (self, RESTORE_REMOVE, path.data, path.bytes);
+    step->index = node->meta.modify_index;
+    step->old_bytes = node->value.bytes;
+    step->is_types = s_is_types (path, node);
+    step->directory = node->flags & DT_NODE_DIRECTORY;
+    if (step->directory) {
+        if (self->above_count == self->above_capacity) {
+            self->above_capacity = self->above_capacity ? 2 * self->above_capacity : 16;
+            self->above = dt_realloc (self->above, self->above_capacity * sizeof *self->above);
+        }
+        self->above[self->above_count++] = self->count - 1;
+    }
+}
+
+// Forget directories that what is read now does not stand in.
+static void s_leave (restore_plan_t *self, dt_bytes_t path)
+{
+    while (self->above_count > 0) {
+        const restore_step_t *step = &self->steps[self->above[self->above_count - 1]];
+        if (dtkv_path_is_below (path.data, path.bytes, self->paths.data + step->path_at,
+                                step->path_bytes)) {
+            return;
+        }
+        self->above_count--;
+    }
+}
+
+// Something stays, and so do the directories it is in.
+static void s_stay (restore_plan_t *self, dt_bytes_t path)
+{
+    s_note (&self->stays, path.data, path.bytes, &self->has_stays);
+    while (self->above_count > 0) {
+        size_t at = self->above[--self->above_count];
+        self->steps[at].kind = RESTORE_NOTHING;
+        if (at + 1 < self->count && self->steps[at + 1].replaces) {
+            self->steps[at + 1].kind = RESTORE_NOTHING;
+            self->blocked++;
+        }
+    }
+}
+
+// --- the present ---------------------------------------------------------------------------------
+
+// Both are there.
+static void s_compare (restore_plan_t *self, dt_bytes_t path, const dt_node_t *node)
+{
+    const bool was = dtkv_node_is_directory (self->wanted);
+    const bool is = node->flags & DT_NODE_DIRECTORY;
+    if (was != is) {
+        s_remove (self, path, node);
+        s_bring (self, RESTORE_CREATE)->replaces = true;
+        return;
+    }
+    const bool is_same =
+        is || dtkv_bytes_compare (node->value.data, node->value.bytes,
+                                  dtkv_node_value (self->wanted), self->wanted->value_bytes) == 0;
+    self->same += is_same;
+    if (!is_same || s_is_types (path, node)) {
+        restore_step_t *step = s_bring (self, is_same ? RESTORE_NOTHING : RESTORE_SET);
+        step->index = node->meta.modify_index;
+        step->old_bytes = node->value.bytes;
+        step->is_types = s_is_types (path, node);
+    }
+}
+
+void restore_plan_take (restore_plan_t *self, dt_bytes_t path, const dt_node_t *node)
+{
+    if (s_is_in (&self->stays, self->has_stays, path.data, path.bytes)) {
+        return;
+    }
+    int order = -1;
+    while (self->wanted &&
+           (order = dtkv_path_compare (self->wanted_path.data, self->wanted_path.bytes, path.data,
+                                       path.bytes)) < 0) {
+        s_bring_missing (self);
+    }
+    const bool both = self->wanted && order == 0;
+    const bool is_directory = node->flags & DT_NODE_DIRECTORY;
+    bool lasts =
+        (node->flags & (DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_MOUNT | DT_NODE_TOPIC)) == 0 &&
+        !s_is_own (self, path.data, path.bytes);
+    if (self->keeps) { // a directory would go with what is new in it
+        lasts = lasts && both && (!is_directory || dtkv_node_is_directory (self->wanted));
+    }
+    s_leave (self, path);
+    if (both && dtkv_node_is_mount (self->wanted)) {
+        s_stay (self, path); // it lived in another group then, so the backup says nothing about it
+    } else if (!lasts) {
+        s_stay (self, path);
+        self->blocked += both;
+        self->blocked_by_mounts += both && (node->flags & DT_NODE_MOUNT);
+        if (both) {
+            s_note (&self->out, path.data, path.bytes, &self->has_out);
+        }
+    } else if (both) {
+        s_compare (self, path, node);
+    } else {
+        s_remove (self, path, node);
+    }
+    if (both) {
+        s_next (self);
+    }
+}
+
+// Whether a removal in the directory of a `%types` key can spoil it: a node drops the type of what it
+// removes. A key that is as it was is at risk only where something takes the place of what is removed,
+// or if another `%types` key of the directory differs, because the node then deals the types out again.
+// `direction` is 1 for the steps after the key, and -1 for those before it.
+static bool s_is_disturbed (const restore_plan_t *self, size_t at, int direction)
+{
+    const restore_step_t *types = &self->steps[at];
+    const uint8_t *directory = self->paths.data + types->path_at;
+    const size_t name_at = s_name_at (directory, types->path_bytes);
+    for (at += (size_t) direction; at < self->count; at += (size_t) direction) {
+        const restore_step_t *step = &self->steps[at];
+        const uint8_t *path = self->paths.data + step->path_at;
+        if (step->path_bytes <= name_at || memcmp (path, directory, name_at) != 0) {
+            break;
+        }
+        const bool removes = types->kind == RESTORE_SET ? step->kind == RESTORE_REMOVE
+                                                        : step->kind != RESTORE_NOTHING &&
+                                                              (step->replaces || step->is_types);
+        if (removes && s_name_at (path, step->path_bytes) == name_at) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void restore_plan_end (restore_plan_t *self)
+{
+    while (self->wanted) {
+        s_bring_missing (self);
+    }
+    for (size_t i = 0; i < self->count; i++) {
+        restore_step_t *step = &self->steps[i];
+        step->is_rewritten = step->is_types && step->kind != RESTORE_REMOVE &&
+                             (s_is_disturbed (self, i, 1) || s_is_disturbed (self, i, -1));
+    }
+}
+
+// --- the whole -----------------------------------------------------------------------------------
+
+void restore_plan_init (restore_plan_t *self, const dtkv_node_t *top, bool whole, bool keeps)
+{
+    *self = (restore_plan_t){.top = top, .whole = whole, .keeps = keeps, .wanted = top};
+    if (dtkv_node_is_directory (top)) {
+        dtkv_walk_init (&self->walk, dtkv_node_directory (top), NULL, 0);
+    }
+    if (s_is_left_out (self)) {
+        self->wanted = NULL; // and so is all below it
+    }
+}
+
+void restore_plan_deinit (restore_plan_t *self)
+{
+    dtkv_walk_deinit (&self->walk);
+    dt_buffer_deinit (&self->wanted_path);
+    dt_buffer_deinit (&self->out);
+    dt_buffer_deinit (&self->stays);
+    dt_buffer_deinit (&self->paths);
+    free (self->steps);
+    free (self->above);
+}

@@ -1,0 +1,70 @@
+// restore_plan - what it takes to make a subtree what it was in a backup. Pure.
+//
+//     restore_plan_init (&plan, top, whole, false);
+//     ... restore_plan_take (&plan, path, &node) for each node that is there, in path order
+//     restore_plan_end (&plan);
+//
+// What lives only for a while is not brought back: who held a lock does not hold it any more. Nor is
+// it taken away, with the directories it stands in; mount points are left as they are, too, and
+// so is everything at a path that was a mount point when the backup was taken.
+// Topics and their consumers are neither brought back nor taken away (restore_topics.c does that).
+
+#ifndef RESTORE_PLAN_H
+#define RESTORE_PLAN_H
+
+#include "dtkv/client/dt_client.h"
+#include "dtkv/core/tree/dtkv_walk.h"
+
+typedef enum {
+    RESTORE_NOTHING, // what was planned cannot be
+    RESTORE_REMOVE,
+    RESTORE_SET,
+    RESTORE_CREATE,
+} restore_kind_t;
+
+typedef struct {
+    restore_kind_t kind;
+    bool directory; // that comes or goes
+    bool replaces;  // comes in the place of what the step before removes
+    bool is_types; // It is about a `%types` key that is there. The kind NOTHING: that is as it was.
+    bool is_rewritten; // Such a key may be changed by a removal next to it, so it is written later.
+    size_t path_at;    // in paths
+    size_t path_bytes;
+    uint64_t index;   // at which what is there was changed last; 0: nothing is
+    dt_bytes_t value; // in the backup
+    size_t old_bytes; // Of the value that is there.
+} restore_step_t;
+
+typedef struct {
+    const dtkv_node_t *top; // borrowed: of the backup
+    bool whole;             // it is the whole tree: rules and quotas are left alone
+    bool keeps;             // what is not in the backup stays
+    dtkv_walk_t walk;
+    const dtkv_node_t *wanted; // of the backup, read last; NULL: there is no more
+    dt_buffer_t wanted_path;
+    dt_buffer_t out;        // path in the backup that is left out with all below it,
+    bool has_out;           //
+    dt_buffer_t stays;      // and one of what is there that is left alone with all below it
+    bool has_stays;         //
+    dt_buffer_t paths;      // of the steps, relative to the subtree
+    restore_step_t *steps;  // owned, in path order: removals are to be carried out first, the
+    size_t count, capacity; // last one first
+    size_t *above;          // owned: directories to remove that what is read now stands in
+    size_t above_count, above_capacity;
+    uint64_t temporary, locks, mounts; // left out of the backup
+    uint64_t topics;                   // likewise
+    uint64_t blocked;                  // of the backup, whose places are taken by such things
+    uint64_t blocked_by_mounts;        // those of them whose places are taken by mount points
+    uint64_t same;                     // as they were
+} restore_plan_t;
+
+void restore_plan_init (restore_plan_t *self, const dtkv_node_t *top, bool whole, bool keeps);
+void restore_plan_deinit (restore_plan_t *self);
+
+// A node that is there: its path relative to the subtree, whose own is empty.
+void restore_plan_take (restore_plan_t *self, dt_bytes_t path, const dt_node_t *node);
+
+// There are no more.
+void restore_plan_end (restore_plan_t *self);
+
+#endif // RESTORE_PLAN_H

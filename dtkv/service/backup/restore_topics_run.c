@@ -1,0 +1,330 @@
+// Carries out the plan for the topics of a restore.
+
+#include <string.h>
+
+#include "base/dt_error.h"
+#include "dtkv/backup/backup_topic.h"
+#include "dtkv/client/calls/client_sync.h"
+#include "dtkv/client/calls/client_topic.h"
+#include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/dt_client_partition.h"
+#include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/cluster/admin_cluster.h"
+#include "transport/protocol/protocol_fill.h"
+
+enum { CATALOG_WAIT_MS = 1000 };
+
+typedef struct {
+    restore_t *plan;
+    service_caller_t *caller;
+    restore_topic_t *item; // The one that is being worked on.
+    dt_buffer_t body;      // Of the next request, without the path.
+    dt_result_t *result;   // Of the last one.
+    dtkv_store_t *store;   // Loaded from `loaded`, or NULL.
+    const backup_group_t *loaded;
+    int page_rc;              // What the caller made of a page that has failed.
+    uint64_t bytes;           // Of the pages so far.
+    restore_quotas_t *quotas; // Only while the groups are asked.
+} s_run_t;
+
+static void s_deinit (s_run_t *self)
+{
+    dt_buffer_deinit (&self->body);
+    dt_result_free (&self->result);
+    dtkv_store_destroy (&self->store);
+}
+
+static dt_bytes_t s_path (const s_run_t *self)
+{
+    return dt_bytes (self->item->to.data, self->item->to.bytes);
+}
+
+static int s_wait (s_run_t *self, dt_operation_t operation, uint32_t elements, uint32_t group)
+{
+    const dt_call_options_t options = restore_write_options (self->plan, group);
+    WAIT_FOR (self->caller->client, &self->result, client_topic_send, operation, s_path (self),
+              dt_bytes (self->body.data, self->body.bytes), elements, &options);
+}
+
+// Send the body, which has so many elements. Returns the reply's code.
+static int s_call (s_run_t *self, dt_operation_t operation, uint32_t elements, uint32_t group)
+{
+    dt_result_free (&self->result);
+    const int code = s_wait (self, operation, elements, group);
+    dt_buffer_clear (&self->body);
+    return code;
+}
+
+static int s_judge (s_run_t *self, int code)
+{
+    if (dt_code_is_success (code)) {
+        return 0;
+    }
+    static const char words[] = "the quota of ";
+    const dt_bytes_t said = self->result ? self->result->message : dt_text ("");
+    if (code != DT_OVER_QUOTA || said.bytes < sizeof words ||
+        memcmp (said.data, words, sizeof words - 1) != 0) {
+        return self->caller->fail (self->caller, s_path (self), code, self->result);
+    }
+    // The usual advice is to trim the topic, which an unfinished one refuses.
+    return service_refuse (self->caller, SERVICE_TOO_BIG,
+                           "%.*s: over a quota (%.*s); raise the quota with dtctl quota set",
+                           (int) self->item->to.bytes, (const char *) self->item->to.data,
+                           (int) said.bytes, (const char *) said.data);
+}
+
+static int s_for_each (s_run_t *self, int (*step) (s_run_t *))
+{
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < self->plan->count; i++) {
+        self->item = &self->plan->items[i];
+        rc = restore_interruption (self->plan);
+        rc = rc ? rc : step (self);
+    }
+    return rc;
+}
+
+// --- before anything is changed ------------------------------------------------------------------
+
+static int s_check_group (s_run_t *self)
+{
+    const restore_topic_t *item = self->item;
+    msgpack_write_uint (&self->body, 0);
+    msgpack_write_uint (&self->body, PROTOCOL_FILL_NOTHING);
+    msgpack_write_array (&self->body, 0);
+    msgpack_write_array (&self->body, 0);
+    const restore_load_t load = {s_path (self), item->holder ? item->holder : item->group,
+                                 item->partitions == 0, item->below};
+    const int code = s_call (self, DT_OPERATION_TOPIC_FILL, 4, load.group);
+    const int rc = s_judge (self, code);
+    if (rc == 0 && !restore_quotas_add (self->quotas, &load, self->result->body)) {
+        return service_refuse_reply (self->caller);
+    }
+    if (code != DT_UNKNOWN_OPERATION) {
+        return rc;
+    }
+    return service_refuse (
+        self->caller, SERVICE_IN_THE_WAY,
+        "topics can be restored only into a group whose nodes all support feature "
+        "level 11 (see dtctl level); upgrade them, or give --keys-only");
+}
+
+int restore_check_topics (restore_t *self)
+{
+    restore_quotas_t quotas = {0};
+    s_run_t run = {.plan = self, .caller = self->caller, .quotas = &quotas};
+    dt_buffer_t lines = {0};
+    int rc = s_for_each (&run, s_check_group);
+    if (rc == 0 && self->done == 0) {
+        restore_keys_count (self, &quotas);
+    }
+    if (rc == 0) {
+        restore_quotas_judge (&quotas, &lines);
+    }
+    for (size_t at = 0; at < lines.bytes; at += strlen ((const char *) lines.data + at) + 1) {
+        rc = self->caller->refuse (self->caller, SERVICE_TOO_BIG, (const char *) lines.data + at);
+    }
+    if (rc != 0) {
+        self->caller->note (self->caller, self->done
+                                              ? "the keys were restored, but no topic was changed"
+                                              : "nothing was done");
+    }
+    dt_buffer_deinit (&lines);
+    restore_quotas_deinit (&quotas);
+    s_deinit (&run);
+    return rc;
+}
+
+int restore_verify_topics (restore_t *self)
+{
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < self->count; i++) {
+        const restore_topic_t *item = &self->items[i];
+        rc = item->partitions
+                 ? 0
+                 : backup_reader_verify_topic (self->reader, item->saved, item->file_index);
+    }
+    if (rc != 0) {
+        self->caller->note (self->caller, "nothing was done");
+    }
+    return rc;
+}
+
+// --- beginning -----------------------------------------------------------------------------------
+
+static int s_begin (s_run_t *self)
+{
+    restore_topic_t *item = self->item;
+    msgpack_write_uint (&self->body, item->old_id);
+    msgpack_write_uint (&self->body, item->first);
+    msgpack_write_uint (&self->body, item->first == item->end ? item->time_ms : 0);
+    const int rc = s_judge (self, s_call (self, DT_OPERATION_TOPIC_BEGIN, 3, item->group));
+    if (rc != 0) {
+        return rc;
+    }
+    msgpack_cursor_t reply;
+    msgpack_cursor_init (&reply, self->result->body.data, self->result->body.bytes);
+    (void) msgpack_cursor_array (&reply);
+    item->id = msgpack_cursor_uint (&reply);
+    const uint64_t old_end = msgpack_cursor_uint (&reply);
+    if (old_end > item->old_end) {
+        self->plan->warn (item, old_end - item->old_end);
+        item->old_end = old_end;
+    }
+    return reply.rc == 0 ? 0
+                         : service_refuse (self->caller, SERVICE_BAD_CONFIRMATION,
+                                           "the node's answer could not be read");
+}
+
+static int s_mount (s_run_t *self)
+{
+    dt_call_options_t options = restore_write_options (self->plan, self->item->holder);
+    options.flags = DT_PARENTS;
+    dt_result_free (&self->result);
+    const int rc = s_judge (self, dt_client_mount (self->caller->client, s_path (self),
+                                                   self->item->group, &options, &self->result));
+    // Asking for a fresh catalog makes it learn of the mount point.
+    admin_cluster_call_t call = {.client = self->caller->client, .timeout_ms = CATALOG_WAIT_MS};
+    cluster_catalog_t catalog = {0};
+    (void) admin_cluster_get (&call, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_PLANS, &catalog);
+    cluster_catalog_deinit (&catalog);
+    return rc;
+}
+
+static int s_begin_new (s_run_t *self)
+{
+    if (self->item->partitions || self->item->old_id) {
+        return 0;
+    }
+    const int rc = self->item->holder ? s_mount (self) : 0;
+    return rc ? rc : s_begin (self);
+}
+
+static int s_begin_existing (s_run_t *self)
+{
+    return self->item->old_id ? s_begin (self) : 0;
+}
+
+static int s_count_partitions (s_run_t *self)
+{
+    if (self->item->partitions == 0) {
+        return 0;
+    }
+    const dt_call_options_t options = restore_write_options (self->plan, self->item->group);
+    dt_result_free (&self->result);
+    return s_judge (self,
+                    dt_client_partitions_set (self->caller->client, s_path (self),
+                                              self->item->partitions, &options, &self->result));
+}
+
+// --- filling -------------------------------------------------------------------------------------
+
+static int s_read_file (void *context, const topic_extent_t *extent, backup_bytes_fn *take,
+                        void *taker)
+{
+    const s_run_t *self = context;
+    return restore_topics_read_file (self->plan->reader, self->loaded, extent, take, taker);
+}
+
+static int s_send_page (void *context, msgpack_slice_t page)
+{
+    s_run_t *self = context;
+    msgpack_write_uint (&self->body, self->item->id);
+    dt_buffer_append (&self->body, page.data, page.bytes);
+    self->page_rc = s_judge (self, s_call (self, DT_OPERATION_TOPIC_FILL, 4, self->item->group));
+    self->bytes += page.bytes;
+    self->plan->progress (self->caller, 0, self->bytes);
+    return self->page_rc ? DT_ERR_INTERRUPTED : restore_interruption (self->plan);
+}
+
+// Fill the item if it is a topic of the group that is to be loaded.
+static int s_fill (s_run_t *self)
+{
+    const restore_topic_t *item = self->item;
+    if (item->partitions || item->saved != self->loaded) {
+        return 0;
+    }
+    int rc = self->store ? 0 : backup_reader_load (self->plan->reader, item->saved, &self->store);
+    if (rc == 0) {
+        const dtkv_topic_t *topic = dtkv_topics_find (dtkv_store_tree (self->store)->topics,
+                                                      item->from.data, item->from.bytes);
+        rc = backup_topic_send (
+            &(backup_topic_t){self->store, topic, s_read_file, s_send_page, self});
+    }
+    return self->page_rc ? self->page_rc : rc;
+}
+
+static int s_fill_all (s_run_t *self)
+{
+    const backup_manifest_t *manifest = backup_reader_manifest (self->plan->reader);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < manifest->groups_count; i++) {
+        self->loaded = &manifest->groups[i];
+        rc = s_for_each (self, s_fill);
+        dtkv_store_destroy (&self->store);
+    }
+    return rc;
+}
+
+// --- finishing -----------------------------------------------------------------------------------
+
+static int s_send_finish (s_run_t *self)
+{
+    const restore_topic_t *item = self->item;
+    if (item->source.bytes > 0) {
+        msgpack_write_bin (&self->body, item->source.data, (uint32_t) item->source.bytes);
+    } else {
+        msgpack_write_nil (&self->body);
+    }
+    msgpack_write_uint (&self->body, item->id);
+    msgpack_write_array (&self->body, PROTOCOL_TOPIC_SETTINGS);
+    for (size_t i = 0; i < PROTOCOL_TOPIC_SETTINGS; i++) {
+        msgpack_write_uint (&self->body, item->settings[i]);
+    }
+    return s_judge (self, s_call (self, DT_OPERATION_TOPIC_FINISH, 3, item->group));
+}
+
+// Whether the reply to topic_finish may be about the source.
+static bool s_is_refusal (const dt_result_t *result)
+{
+    switch (result && result->outcome != DT_OUTCOME_UNCERTAIN ? result->code : DT_SUCCESS) {
+    case DT_CLIENT_REQ_ERROR:
+    case DT_DENIED:
+    case DT_INVALID_KEY:
+    case DT_IS_TOPIC:
+    case DT_KEY_TOO_LONG:
+    case DT_MOUNT_POINT:
+    case DT_MOVED:
+    case DT_OVER_QUOTA:
+    case DT_SPANS_GROUPS:
+    case DT_VALUE_TOO_LONG:
+        return true;
+    default:
+        return false;
+    }
+}
+
+// The messages of a feed are not held back by a source that it can no longer have.
+static int s_finish (s_run_t *self)
+{
+    const restore_topic_t *item = self->item;
+    const int rc = item->partitions ? 0 : s_send_finish (self);
+    if (item->source.bytes == 0 || !s_is_refusal (self->result)) {
+        return rc;
+    }
+    restore_topics_drop_source (self->plan, self->item, "it was refused");
+    return s_send_finish (self);
+}
+
+// New topics come first, so that a path that is not free is found before a topic has been replaced.
+int restore_write_topics (restore_t *self)
+{
+    s_run_t run = {.plan = self, .caller = self->caller};
+    int rc = s_for_each (&run, s_begin_new);
+    rc = rc ? rc : s_for_each (&run, s_count_partitions);
+    rc = rc ? rc : s_for_each (&run, s_begin_existing);
+    rc = rc ? rc : s_fill_all (&run);
+    rc = rc ? rc : s_for_each (&run, s_finish);
+    s_deinit (&run);
+    return rc;
+}
