@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 
 import lib
@@ -100,13 +101,20 @@ def test_it_may_go_elsewhere_and_spare_what_is_new(workspace: lib.Workspace) -> 
 
 def test_types_come_back_although_removals_change_them(workspace: lib.Workspace) -> None:
     node = workspace.node()
-    before = b'{"db": {"port": 1}, "plain": {"a": "x"}, "swap": {"list": [1]}}'
-    after = b'{"db": {"!": 2, "port": 1, "z": 3}, "plain": {"a": "x", "n": 4}, "swap": {"n": 5}}'
-    node.ctl("apply", workspace.file("before.json", before), "--to", "app")
+    # Enough removals for several small transactions, before and after `%types` in each directory.
+    many = {f"{start}{number}": number for start in "!z" for number in range(40)}
+    documents = {
+        "before": {"db": {"port": 1}, "plain": {"a": "x"}},
+        "after": {"db": {"port": 1, **many}, "plain": {"a": "x", **many}},
+    }
+    before, after = (
+        workspace.file(f"{name}.json", json.dumps(value).encode())
+        for name, value in documents.items()
+    )
+    node.ctl("apply", before, "--to", "app")
     keys, backup = listed(node, "app"), saved(node)
-    for items in (1000, 2):  # In one transaction, and with one change in each.
-        node.ctl("group", "set", "1", "batch-items-max=1000")
-        node.ctl("apply", workspace.file("after.json", after), "--to", "app", "--prune")
+    for items in (1000, 100):
+        node.ctl("apply", after, "--to", "app")
         node.ctl("group", "set", "1", f"batch-items-max={items}")
         node.ctl("snapshot", "restore", backup, "app", "--yes")
         check_equal(listed(node, "app"), keys, f"with {items} items in a transaction")
@@ -233,6 +241,8 @@ def test_mount_points_that_changed_since_the_backup_cost_no_key(workspace: lib.W
     for file, path in ((first, "moved"), (other, "back"), (other, "wider")):
         said = node.ctl("snapshot", "restore", file, path, "--yes", code=4).err
         check("--keep-new" in said, said)
+        node.ctl("snapshot", "restore", file, path, "--yes", "--group", "1", code=4)
+    node.ctl("snapshot", "restore", os.path.dirname(first), "moved", "-y", "--group", "1", code=4)
     node.ctl("snapshot", "restore", first, "moved", "--keep-new")
     check_equal(
         [node.ctl("get", key).text for key in ("back.new", "moved.new", "wider.new", "moved.old")],

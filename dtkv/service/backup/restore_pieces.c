@@ -39,31 +39,28 @@ typedef struct {
 // Where a path is now, whether or not a key is there.
 typedef struct {
     uint32_t group;
-    uint32_t holder;    // The group with the innermost mount point at or above the path; or 0.
-    size_t mount_bytes; // Of that mount point's path.
+    bool is_mount_point; // The path is known to be one.
 } s_owner_t;
 
 // Follow the mount points from the tree's root. The client library would start at the default group
-// of the node that it is connected to, which need not be the group that holds the root. A snapshot file
-// is not restored through the mount points of a group that the user has named.
+// of the node that it is connected to, which need not be the group that holds the root. It follows them itself
+// only from the group that it was opened for.
 static int s_find_owner (const s_job_t *self, dt_bytes_t path, bool may_be_denied, s_owner_t *owner)
 {
-    const int depth_max = self->is_file && self->restore->is_root_named ? 1 : MOUNT_DEPTH_MAX;
     dt_result_t *result = NULL;
     dt_bytes_t mount;
     uint32_t next = self->root;
     int code = DT_MOVED;
     *owner = (s_owner_t){0};
-    for (int depth = 0; code == DT_MOVED && next != 0 && depth < depth_max; depth++) {
+    for (int depth = 0; code == DT_MOVED && next != 0 && depth < MOUNT_DEPTH_MAX; depth++) {
         const dt_call_options_t options = restore_read_options (self->restore, next, 0);
-        owner->group = next;
         dt_result_free (&result);
         code = dt_client_get (self->caller->client, path, &options, &result);
+        owner->group = result && result->group ? result->group : next;
         if (code == DT_MOVED && !dt_result_moved (result, &mount, &next)) {
             next = 0;
-        } else if (code == DT_MOVED) {
-            owner->holder = owner->group;
-            owner->mount_bytes = mount.bytes;
+        } else if (code == DT_MOVED && mount.bytes == path.bytes) {
+            owner->is_mount_point = true;
         }
     }
     if (!dt_code_is_success (code) && code != DT_NOT_FOUND &&
@@ -77,7 +74,7 @@ static int s_find_owner (const s_job_t *self, dt_bytes_t path, bool may_be_denie
 // The next mount points below a path.
 typedef struct {
     bool may_be_denied; // There then seem to be none.
-    dt_bytes_t name;    // If one has this relative path, `name_ms` gets the time of its creation.
+    dt_bytes_t name; // If one is at or above this relative path, `name_ms` says when it was made.
     uint64_t name_ms;
     backup_group_t found; // Only its `mounts` are used. Their paths are relative.
 } s_mounts_t;
@@ -95,8 +92,7 @@ static int s_list_mounts (const s_job_t *self, uint32_t holder, dt_bytes_t path,
         if (dt_node_group (&item.node, &group) && group != 0) {
             (void) backup_group_add_mount (&out->found, item.name.data, item.name.bytes, group);
         }
-        if (dtkv_bytes_compare (item.name.data, item.name.bytes, out->name.data, out->name.bytes) ==
-            0) {
+        if (dtkv_path_is_below (out->name.data, out->name.bytes, item.name.data, item.name.bytes)) {
             out->name_ms = item.node.meta.create_time_ms;
         }
     }
@@ -246,20 +242,36 @@ static int s_check_below (const s_job_t *self, dt_bytes_t from, uint32_t owner)
     return rc;
 }
 
+// When the innermost mount point at or above a path was made. *mounted_ms stays as it is if there is
+// none, or the principal may not list it.
+static int s_find_mount_time (const s_job_t *self, dt_bytes_t path, uint64_t *mounted_ms)
+{
+    int rc = 0;
+    uint32_t group = self->root;
+    for (size_t known = 0; rc == 0 && group != 0 && known < path.bytes;) {
+        const size_t rest = known ? known + 1 : 0;
+        s_mounts_t next = {.may_be_denied = true,
+                           .name = dt_bytes ((const char *) path.data + rest, path.bytes - rest)};
+        rc = s_list_mounts (self, group, dt_bytes (path.data, known), &next);
+        const dtkv_mount_t *mount =
+            dtkv_mounts_above (&next.found.mounts, next.name.data, next.name.bytes);
+        group = mount ? mount->group : 0;
+        if (mount) {
+            known = rest + mount->path_bytes;
+            *mounted_ms = next.name_ms;
+        }
+        backup_group_deinit (&next.found);
+    }
+    return rc;
+}
+
 // Refuse removals unless the path lives in the file's group, and did so when the file was saved.
 static int s_check_removals (const s_job_t *self, dt_bytes_t from, s_owner_t owner)
 {
     const bool is_own = owner.group == self->saved_root;
-    s_mounts_t above = {.may_be_denied = true};
-    int rc = 0;
-    if (is_own && owner.holder) {
-        const char *path = from.data, *dot = memrchr (path, '.', owner.mount_bytes);
-        const size_t name_at = dot ? (size_t) (dot - path) + 1 : 0;
-        above.name = dt_bytes (path + name_at, owner.mount_bytes - name_at);
-        rc = s_list_mounts (self, owner.holder, dt_bytes (path, name_at - (dot != NULL)), &above);
-        backup_group_deinit (&above.found);
-    }
-    if (rc != 0 || (is_own && above.name_ms <= self->loaded->created_ms)) {
+    uint64_t mounted_ms = 0;
+    const int rc = is_own ? s_find_mount_time (self, from, &mounted_ms) : 0;
+    if (rc != 0 || (is_own && mounted_ms <= self->loaded->created_ms)) {
         return rc;
     }
     const dt_bytes_t shown = from.bytes ? from : dt_text (".");
@@ -374,8 +386,7 @@ static int s_locate (s_job_t *self, restore_piece_t *piece)
     if (rc == 0) {
         const dtkv_tree_t *tree = dtkv_store_tree (self->store);
         piece->group = owner.group;
-        piece->was_mounted =
-            piece->was_mounted && !(owner.holder && owner.mount_bytes == piece->to.bytes);
+        piece->was_mounted = piece->was_mounted && !owner.is_mount_point;
         piece->store = self->store;
         piece->top = piece->from.bytes ? dtkv_tree_find (tree, piece->from.data, piece->from.bytes)
                                        : &tree->root->node;
