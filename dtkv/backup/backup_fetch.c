@@ -84,12 +84,15 @@ static void s_note_unfinished (const s_attempts_t *self, const backup_scan_t *sc
     (void) backup_topic_warn_unfinished (topics, found->id, self->fetch->env);
 }
 
-// Whether the file is intact, and is the snapshot that was asked for.
-static int s_judge (s_attempts_t *self, backup_scan_t *scan)
+// Whether the file is intact, and is the snapshot that was asked for. A caller that asks nothing
+// about the file may copy one of a newer format.
+static int s_judge (s_attempts_t *self, backup_scan_t *scan, backup_group_t *found)
 {
     const backup_fetch_t *fetch = self->fetch;
-    backup_group_t *found = fetch->found;
     int rc = backup_scan_finish (scan, found);
+    if (rc == DT_ERR_NEWER_FORMAT && !fetch->found) {
+        return 0;
+    }
     if (rc != 0) {
         return backup_why (&self->why, rc, "its snapshot cannot be used: %s",
                            backup_scan_why (scan));
@@ -106,20 +109,6 @@ static int s_judge (s_attempts_t *self, backup_scan_t *scan)
         s_note_unfinished (self, scan, found);
     }
     return rc;
-}
-
-// A caller that asks nothing about the file may copy one of a newer format, but not a bad one.
-static int s_judge_leniently (s_attempts_t *self, backup_scan_t *scan)
-{
-    backup_group_t found = {0};
-    const int rc = backup_scan_finish (scan, &found);
-    if (rc == 0) {
-        s_note_unfinished (self, scan, &found);
-    }
-    backup_group_deinit (&found);
-    return rc == DT_ERR_CORRUPT ? backup_why (&self->why, rc, "its snapshot cannot be used: %s",
-                                              backup_scan_why (scan))
-                                : 0;
 }
 
 static int s_copy_messages (s_attempts_t *self)
@@ -151,12 +140,10 @@ static int s_copy (s_attempts_t *self)
             rc = self->sink_rc = DT_ERR_UNSUPPORTED;
         }
     }
-    if (rc == 0 && fetch->found) {
-        rc = s_judge (self, scan);
-        rc = rc || !fetch->messages ? rc : s_copy_messages (self);
-    } else if (rc == 0) {
-        rc = s_judge_leniently (self, scan);
-    }
+    backup_group_t unwanted = {0};
+    rc = rc ? rc : s_judge (self, scan, fetch->found ? fetch->found : &unwanted);
+    rc = rc || !fetch->messages ? rc : s_copy_messages (self);
+    backup_group_deinit (&unwanted);
     dt_buffer_deinit (&piece);
     backup_scan_destroy (&scan);
     return rc;

@@ -105,6 +105,14 @@ static int s_read_file (const backup_reader_t *self, int fd, const backup_name_t
     return rc && *why.text ? s_fail (self, rc, name->text, why.text) : rc;
 }
 
+static int s_read_named (const backup_reader_t *self, const backup_name_t *name,
+                         const backup_stored_t *stored, backup_bytes_fn *take, void *context)
+{
+    int fd = -1;
+    const int rc = s_open_file (self, name->text, &fd);
+    return rc ? rc : s_read_file (self, fd, name, stored, (s_pass_t){self, take, context});
+}
+
 typedef struct {
     backup_scan_t *scan;
     uint64_t left; // What follows so many more bytes is a suffix from etcdctl.
@@ -392,13 +400,10 @@ static int s_check_catalog (backup_reader_t *self)
     const bool is_locked = backup_reader_is_locked (self);
     cluster_catalog_t catalog = {0};
     dt_buffer_t content = {0};
-    int fd = -1;
     int rc = self->manifest.catalog.bytes > BACKUP_MANIFEST_BYTES_MAX
                  ? s_fail (self, DT_ERR_CORRUPT, name.text, "it is too large")
-                 : s_open_file (self, name.text, &fd);
-    rc = rc ? rc
-            : s_read_file (self, fd, &name, &self->manifest.catalog,
-                           (s_pass_t){self, is_locked ? NULL : s_gather, &content});
+                 : s_read_named (self, &name, &self->manifest.catalog, is_locked ? NULL : s_gather,
+                                 &content);
     // A catalog of a newer format is no obstacle, because a restored cluster makes its own.
     if (rc == 0 && !is_locked &&
         cluster_wire_read (&catalog, content.data, content.bytes) == DT_ERR_MALFORMED) {
@@ -438,9 +443,7 @@ int backup_reader_check_layout (backup_reader_t *self)
 int backup_reader_check_file (backup_reader_t *self, const backup_group_t *group)
 {
     const backup_name_t name = s_name (self, group->id);
-    int fd = -1;
-    int rc = s_open_file (self, name.text, &fd);
-    return rc ? rc : s_read_file (self, fd, &name, &group->stored, (s_pass_t){.reader = self});
+    return s_read_named (self, &name, &group->stored, NULL, NULL);
 }
 
 static bool s_is_as_listed (const backup_group_t *found, const backup_group_t *listed)
@@ -596,11 +599,7 @@ int backup_reader_read_blocks (backup_reader_t *self, const backup_group_t *grou
     dt_assert (!backup_reader_is_locked (self));
     const backup_name_t name = s_message_name (self, group, file);
     s_blocks_t blocks = {take, context, (uint64_t) file->extent.blocks * TOPIC_BLOCK_BYTES, false};
-    int fd = -1;
-    int rc = s_open_file (self, name.text, &fd);
-    rc =
-        rc ? rc
-           : s_read_file (self, fd, &name, &file->stored, (s_pass_t){self, s_pass_blocks, &blocks});
+    const int rc = s_read_named (self, &name, &file->stored, s_pass_blocks, &blocks);
     return rc == 0 && (blocks.is_misfit || blocks.left > 0)
                ? s_fail (self, DT_ERR_CORRUPT, name.text,
                          "it does not have the listed number of blocks")
@@ -626,9 +625,7 @@ static int s_verify_message_file (backup_reader_t *self, const backup_group_t *g
 {
     const backup_name_t name = s_message_name (self, group, file);
     if (backup_reader_is_locked (self)) {
-        int fd = -1;
-        const int rc = s_open_file (self, name.text, &fd);
-        return rc ? rc : s_read_file (self, fd, &name, &file->stored, (s_pass_t){.reader = self});
+        return s_read_named (self, &name, &file->stored, NULL, NULL);
     }
     backup_why_t why = {""};
     topic_check_t check = {.file = file->extent, .on_damage = s_note_damage, .context = &why};

@@ -35,7 +35,9 @@ void backup_trees_deinit (backup_trees_t *self)
     backup_outlines_deinit (&self->all);
 }
 
-backup_outline_t *backup_trees_add (backup_trees_t *self, uint32_t id, const dtkv_mounts_t *mounts)
+// Add a group. The caller fills in its outline, and then adds its directories.
+static backup_outline_t *s_add_group (backup_trees_t *self, uint32_t id,
+                                      const dtkv_mounts_t *mounts)
 {
     backup_outline_t *outline = backup_outlines_add (&self->all, id);
     for (uint32_t i = 0; i < mounts->count; i++) {
@@ -47,7 +49,8 @@ backup_outline_t *backup_trees_add (backup_trees_t *self, uint32_t id, const dtk
     return outline;
 }
 
-bool backup_trees_add_directory (backup_trees_t *self, const backup_directory_t *directory)
+// Add the next directory of the group that was added last. False if no more are kept.
+static bool s_add_directory (backup_trees_t *self, const backup_directory_t *directory)
 {
     dt_buffer_t *directories = &self->directories[self->all.count - 1];
     if (s_count (directories) == s_most (self)) {
@@ -59,7 +62,7 @@ bool backup_trees_add_directory (backup_trees_t *self, const backup_directory_t 
 
 void backup_trees_add_tree (backup_trees_t *self, uint32_t id, const dtkv_tree_t *tree)
 {
-    backup_outline_t *outline = backup_trees_add (self, id, &tree->mounts);
+    backup_outline_t *outline = s_add_group (self, id, &tree->mounts);
     outline->is_known = tree->migration.departure.phase != PROTOCOL_SUBTREE_SWITCHED;
     outline->has_sent = tree->migration.departure.token != 0;
     outline->switch_index = tree->migration.switch_index;
@@ -75,7 +78,7 @@ void backup_trees_add_tree (backup_trees_t *self, uint32_t id, const dtkv_tree_t
                 .has_content =
                     dtkv_node_directory (node)->child_version > 0 || node->flags & DTKV_NODE_TOPIC,
             };
-            wants_more = backup_trees_add_directory (self, &directory);
+            wants_more = s_add_directory (self, &directory);
         }
     }
     dtkv_walk_deinit (&walk);
@@ -102,7 +105,7 @@ static void s_on_directory (void *self, const dt_buffer_t *path, const dtkv_node
         .create_ms = record->create_ms,
         .has_content = record->child_version > 0 || record->flags & DTKV_NODE_TOPIC,
     };
-    (void) backup_trees_add_directory (self, &directory); // The search notices what is missing.
+    (void) s_add_directory (self, &directory); // The search notices what is missing.
 }
 
 int backup_trees_load (backup_trees_t *self, const backup_manifest_t *manifest,
@@ -117,7 +120,7 @@ int backup_trees_load (backup_trees_t *self, const backup_manifest_t *manifest,
             continue;
         }
         self->directories_max = 1 + SHARED_MAX / manifest->groups_count;
-        backup_outline_t *outline = backup_trees_add (self, group->id, &group->mounts);
+        backup_outline_t *outline = s_add_group (self, group->id, &group->mounts);
         backup_group_t found = {0};
         const int rc = scan (context, group, &consumer, &found);
         outline->is_known = rc == 0 && !found.is_switching;

@@ -20,12 +20,6 @@ typedef struct {
 
 void backup_trees_deinit (backup_trees_t *self);
 
-// Add a group. The caller fills in its outline, and then adds its directories.
-backup_outline_t *backup_trees_add (backup_trees_t *self, uint32_t id, const dtkv_mounts_t *mounts);
-
-// Add the next directory of the group that was added last. False if no more are kept.
-bool backup_trees_add_directory (backup_trees_t *self, const backup_directory_t *directory);
-
 // Add a group whose tree is in memory.
 void backup_trees_add_tree (backup_trees_t *self, uint32_t id, const dtkv_tree_t *tree);
 
