@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/config/config_keys.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/protocol_quota.h"
+#include "transport/protocol/protocol_types.h"
 
 static void s_note (dt_buffer_t *place, const uint8_t *path, size_t bytes, bool *has)
 {
@@ -43,7 +43,7 @@ static bool s_is_types (dt_bytes_t path, const dt_node_t *node)
 {
     const size_t at = s_name_at (path.data, path.bytes);
     return path.bytes > 0 && !(node->flags & DT_NODE_DIRECTORY) &&
-           config_is_types_segment ((const char *) path.data + at, path.bytes - at);
+           protocol_types_is_segment ((const char *) path.data + at, path.bytes - at);
 }
 
 // --- the backup ----------------------------------------------------------------------------------
