@@ -1,7 +1,7 @@
 // backup_source - where a backup gets its data from.
 //
-// dtctl implements these callbacks with the client library, and a node can implement them with node
-// calls. All of them may block, and all are called on the thread that takes the backup.
+// dtkv/service/backup/save_source.h implements these callbacks for a running cluster. All of them
+// may block, and all are called on the thread that takes the backup.
 //
 // A callback returns 0 or a DT_ERR_* code, and explains a failure in *why. DT_ERR_DENIED and
 // DT_ERR_INTERRUPTED are final. After any other error, another member of the group is tried.

@@ -1,5 +1,6 @@
 #include "dtkv/cli/dtctl_caller.h"
 
+#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/service/tree/document_entries.h"
 
 static dtctl_t *s_dtctl (service_caller_t *base)
@@ -70,8 +71,8 @@ static dt_client_t *s_open (service_caller_t *base, const char *endpoint)
     options.name = "dtctl";
     options.connect_timeout_ms = CONNECT_MS;
     dt_client_t *client = NULL;
-    char error[DTCTL_ERROR_BYTES];
-    const int code = dtctl_open (&s_dtctl (base)->secret, &client, &options, error, sizeof error);
+    char why[ADMIN_WHY_BYTES];
+    const int code = dtctl_reach (s_dtctl (base), &client, &options, why);
     return code == DT_SUCCESS ? client : NULL;
 }
 

@@ -2,31 +2,9 @@
 
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/service_retry.h"
 
 enum { S_RETRY_MS = 200 };
-
-// dtctl_open records what it learns in the secret, so each thread works on a copy.
-static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options)
-{
-    const dtctl_t *self = context;
-    dtctl_secret_t secret;
-    char error[DTCTL_ERROR_BYTES];
-    dtctl_secret_copy (&secret, &self->secret);
-    int code = dtctl_open (&secret, client_p, options, error, sizeof error);
-    dtctl_note_connections (code, error);
-    dtctl_secret_deinit (&secret);
-    return code;
-}
-
-admin_cluster_source_t dtctl_view_source (dtctl_t *self, uint32_t flags)
-{
-    return (admin_cluster_source_t){.client = self->client,
-                                    .endpoints = self->endpoints,
-                                    .open = s_open,
-                                    .context = self,
-                                    .flags = flags,
-                                    .timeout_ms = self->timeout_ms};
-}
 
 void dtctl_survey_tell_unasked (void)
 {
@@ -80,10 +58,9 @@ static s_found_t s_find (dtctl_t *self, uint32_t group, dt_bytes_t top, dt_buffe
 // catalog soon drops its mount points.
 uint32_t dtctl_survey_find_mount (dtctl_t *self, uint32_t group, dt_bytes_t top, dt_buffer_t *path)
 {
-    const uint64_t deadline_ms = dtctl_now_ms () + self->timeout_ms;
+    const service_retry_t retry = service_retry (self->timeout_ms, S_RETRY_MS, NULL);
     s_found_t found = s_find (self, group, top, path);
-    while (found.holder != 0 && found.code == DT_UNKNOWN_GROUP && dtctl_now_ms () < deadline_ms) {
-        dtctl_nap (S_RETRY_MS);
+    while (found.holder != 0 && found.code == DT_UNKNOWN_GROUP && service_retry_wait (&retry)) {
         found = s_find (self, group, top, path);
     }
     if (!found.is_certain) {

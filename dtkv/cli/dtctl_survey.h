@@ -3,12 +3,7 @@
 #ifndef DTCTL_SURVEY_H
 #define DTCTL_SURVEY_H
 
-#include "dtkv/cli/dtctl.h"
-#include "dtkv/service/cluster/admin_cluster.h"
-
-// The source of a view, with the command's client, endpoints, key and timeout. `flags` are those of
-// admin_cluster_source_t.
-admin_cluster_source_t dtctl_view_source (dtctl_t *self, uint32_t flags);
+#include "dtkv/cli/dtctl_reach.h"
 
 // The flags for a view with all mount points. The groups are asked too, because the catalog lacks those
 // of older nodes and the newest ones. For a group that does not answer, the view has the catalog's.

@@ -1,14 +1,11 @@
-// dtd_backup_source - gives dtkv/backup its data through node calls.
-//
-// A source serves one backup, on one thread. It needs no client key, and reaches every node that
-// trusts this one.
+// dtd_backup_source - lets a node take backups with save_source.h, by node calls.
 
 #ifndef DTD_BACKUP_SOURCE_H
 #define DTD_BACKUP_SOURCE_H
 
 #include "base/dt_env.h"
 #include "dtkv/backup/backup_queue.h"
-#include "dtkv/backup/backup_source.h"
+#include "dtkv/service/backup/save_source.h"
 #include "raft/hosting/raft_calls_thread.h"
 
 // What a source needs from its owner.
@@ -30,10 +27,8 @@ typedef struct {
     raft_call_reply_t reply; // To the last request.
     backup_queue_t reached;  // The ids of the nodes that have answered.
     backup_queue_t silent;   // Those of the nodes that have not. They are not waited for again.
-    bool has_catalog;        // The last survey found a catalog.
-    backup_replica_t waiting_for; // The replica that is busy with a snapshot; else all zero.
-    uint64_t wanted_index; // Any snapshot of it that reaches this log position will do; or 0.
-    int64_t give_up_ns;    // When the wait for it ends.
+    admin_cluster_t view;
+    save_source_t save;
 } dtd_backup_source_t;
 
 // The source must not be moved afterwards.

@@ -1,118 +1,43 @@
 #include "dtkv/cli/cluster/dtctl_absent.h"
 
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "base/dt_memory.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cluster/cluster_health.h"
-#include "dtkv/service/cluster/admin_hosts.h"
-#include "transport/protocol/protocol_admin.h"
 
-// What one node lists. Only the ids of the catalogs' groups are used.
-typedef struct {
-    bool has_answered;
-    cluster_catalog_t hosted;
-    cluster_catalog_t removed;
-} s_list_t;
-
-static void s_read (s_list_t *self, const dt_result_t *result)
+// Nodes before 0.3.0 cannot list removed groups, so they are not judged.
+dtctl_absent_t dtctl_absent_judge (const admin_probe_t *probe, uint32_t group)
 {
-    static const char removed[] = "was removed";
-    dt_iterator_t groups;
-    if (!dt_result_hosted (result, &groups)) {
-        return;
-    }
-    for (dt_hosted_t item; dt_hosted_next (&groups, &item);) {
-        const bool is_removed = item.state.bytes == strlen (removed) &&
-                                memcmp (item.state.data, removed, item.state.bytes) == 0;
-        (void) cluster_catalog_put_group (is_removed ? &self->removed : &self->hosted, item.group);
-    }
-    self->has_answered = !groups.malformed;
-}
-
-// Nodes before 0.3.0 cannot list removed groups, so they are not asked.
-static s_list_t s_ask (dtctl_t *ctl, const dt_group_node_t *node)
-{
-    s_list_t list = {0};
-    dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
-    work->ctl = ctl;
-    dt_client_t *client = NULL;
-    dt_limits_t limits;
-    if (node->service[0] && dtctl_nodes_open (work, node, DTCTL_NODES_ASK_MS, &client) &&
-        dt_client_limits (client, &limits) == DT_SUCCESS &&
-        limits.cluster_id == ctl->limits.cluster_id &&
-        !admin_hosts_is_old (limits.server_version)) {
-        dt_buffer_t body = {0};
-        dt_result_t *result = NULL;
-        protocol_number_write (&body, PROTOCOL_GROUP_LIST_REMOVED);
-        if (dt_client_admin (client, DT_ADMIN_GROUP_LIST, dt_bytes (body.data, body.bytes),
-                             &(dt_call_options_t){0}, &result) == DT_SUCCESS &&
-            result->node_id == node->id) {
-            s_read (&list, result);
-        }
-        dt_result_free (&result);
-        dt_buffer_deinit (&body);
-    }
-    dt_client_close (&client);
-    free (work);
-    return list;
-}
-
-static void s_deinit (s_list_t *self)
-{
-    cluster_catalog_deinit (&self->hosted);
-    cluster_catalog_deinit (&self->removed);
-}
-
-static dtctl_absent_t s_judge (const s_list_t *list, uint32_t group)
-{
-    if (!list->has_answered || group == 0 || cluster_catalog_group (&list->hosted, group)) {
+    if (!probe->has_answered || group == 0 || admin_hosts_is_old (probe->node.version)) {
         return DTCTL_ABSENT_NO;
     }
-    return cluster_catalog_group (&list->removed, group) ? DTCTL_ABSENT_REMOVED
-                                                         : DTCTL_ABSENT_NEVER;
+    const admin_replica_t *replica = admin_probe_replica (probe, group);
+    return !replica                                 ? DTCTL_ABSENT_NEVER
+           : replica->state == ADMIN_HOSTED_REMOVED ? DTCTL_ABSENT_REMOVED
+                                                    : DTCTL_ABSENT_NO;
 }
 
 dtctl_absent_t dtctl_absent_ask (dtctl_t *ctl, const dt_group_node_t *node, uint32_t group)
 {
-    s_list_t list = s_ask (ctl, node);
-    if (list.has_answered && group == 0) {
-        group = dtctl_group_id (ctl);
-    }
-    const dtctl_absent_t absence = s_judge (&list, group);
-    s_deinit (&list);
+    const admin_cluster_source_t source = dtctl_view_source (ctl, ADMIN_CLUSTER_BRIEF);
+    admin_probes_t probes = {0};
+    admin_probes_add (&probes, node->id, dt_text (node->service));
+    admin_probes_ask (&probes, &source);
+    const admin_probe_t *probe = admin_probes_find (&probes, node->id);
+    const dtctl_absent_t absence = dtctl_absent_judge (
+        probe, probe->has_answered && group == 0 ? dtctl_group_id (ctl) : group);
+    admin_probes_deinit (&probes);
     return absence;
 }
 
-static dt_group_node_t s_place (const cluster_node_t *node)
-{
-    dt_group_node_t place = {.id = node->id};
-    snprintf (place.service, sizeof place.service, "%s", node->service);
-    return place;
-}
-
-static bool s_may_lack_replica (const cluster_catalog_t *catalog, uint32_t node_id)
-{
-    for (size_t i = 0; i < catalog->groups_count; i++) {
-        const cluster_group_t *group = &catalog->groups[i];
-        if (group->voters.count == 0 ||
-            (cluster_group_has (group, node_id) && !cluster_ids_has (&group->healthy, node_id))) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void s_tell_node (const cluster_catalog_t *catalog, uint32_t node_id, const s_list_t *list)
+static void s_tell_node (const cluster_catalog_t *catalog, uint32_t node_id,
+                         const admin_probe_t *probe)
 {
     dtctl_ids_t never = {0}, removed = {0};
     for (size_t i = 0; i < catalog->groups_count; i++) {
         const cluster_group_t *group = &catalog->groups[i];
-        const dtctl_absent_t absence = s_judge (list, group->id);
+        const dtctl_absent_t absence = dtctl_absent_judge (probe, group->id);
         if (absence != DTCTL_ABSENT_NO && cluster_group_has (group, node_id)) {
             dtctl_ids_add (absence == DTCTL_ABSENT_NEVER ? &never : &removed, group->id);
         }
@@ -137,22 +62,21 @@ static void s_tell_node (const cluster_catalog_t *catalog, uint32_t node_id, con
 }
 
 // Whether the voters that have had the group are too few for a quorum, even if all are started.
-static bool s_lacks_majority (const cluster_catalog_t *catalog, const cluster_group_t *group,
-                              const s_list_t *lists)
+static bool s_lacks_majority (const cluster_group_t *group, const admin_probes_t *probes)
 {
     uint32_t lacking = 0;
-    for (size_t i = 0; i < catalog->nodes_count; i++) {
-        lacking += cluster_ids_has (&group->voters, catalog->nodes[i].id) &&
-                   s_judge (&lists[i], group->id) == DTCTL_ABSENT_NEVER;
+    for (uint32_t i = 0; i < group->voters.count; i++) {
+        const admin_probe_t *probe = admin_probes_find (probes, group->voters.ids[i]);
+        lacking += dtctl_absent_judge (probe, group->id) == DTCTL_ABSENT_NEVER;
     }
     return lacking > 0 && 2 * lacking >= group->voters.count;
 }
 
-static bool s_tell_quorums (const cluster_catalog_t *catalog, const s_list_t *lists)
+static bool s_tell_quorums (const cluster_catalog_t *catalog, const admin_probes_t *probes)
 {
     dtctl_ids_t groups = {0};
     for (size_t i = 0; i < catalog->groups_count; i++) {
-        if (s_lacks_majority (catalog, &catalog->groups[i], lists)) {
+        if (s_lacks_majority (&catalog->groups[i], probes)) {
             dtctl_ids_add (&groups, catalog->groups[i].id);
         }
     }
@@ -168,62 +92,24 @@ static bool s_tell_quorums (const cluster_catalog_t *catalog, const s_list_t *li
     return groups.count >= cluster_health (catalog).groups_unavailable;
 }
 
-// Returns false if the node does not answer.
-static bool s_ask_voters (dtctl_t *ctl, const cluster_node_t *node, cluster_group_t *group)
+bool dtctl_absent_tell (const admin_cluster_t *view)
 {
-    dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
-    work->ctl = ctl;
-    work->group = group->id;
-    work->nodes[work->count++] = s_place (node);
-    dtctl_nodes_learn (work, &(dt_node_ids_t){0});
-    for (uint32_t i = 0; i < work->voters.count; i++) {
-        (void) cluster_ids_add (&group->voters, work->voters.ids[i]);
-    }
-    free (work);
-    return group->voters.count > 0;
-}
-
-// A survey does not ask a replica that is still waiting for its first leader.
-static void s_complete (dtctl_t *ctl, cluster_catalog_t *catalog, const s_list_t *lists)
-{
-    for (size_t i = 0; i < catalog->nodes_count; i++) {
-        bool answers = true;
-        for (size_t j = 0; answers && j < catalog->groups_count; j++) {
-            cluster_group_t *group = &catalog->groups[j];
-            if (group->voters.count == 0 && cluster_catalog_group (&lists[i].hosted, group->id)) {
-                answers = s_ask_voters (ctl, &catalog->nodes[i], group);
-            }
-        }
-    }
-}
-
-static bool s_tell_members (dtctl_t *ctl, const cluster_catalog_t *surveyed, const s_list_t *lists)
-{
+    const admin_probes_t *probes = &view->probes;
     cluster_catalog_t catalog = {0};
-    cluster_catalog_copy (&catalog, surveyed);
-    s_complete (ctl, &catalog, lists);
-    for (size_t i = 0; i < catalog.nodes_count; i++) {
-        s_tell_node (&catalog, catalog.nodes[i].id, &lists[i]);
-    }
-    const bool covers_all = s_tell_quorums (&catalog, lists);
-    cluster_catalog_deinit (&catalog);
-    return covers_all;
-}
-
-bool dtctl_absent_tell (dtctl_t *ctl, const cluster_catalog_t *catalog)
-{
-    s_list_t *lists = dt_zalloc (catalog->nodes_count + 1, sizeof *lists);
-    for (size_t i = 0; i < catalog->nodes_count; i++) {
-        const cluster_node_t *node = &catalog->nodes[i];
-        if (node->is_up && s_may_lack_replica (catalog, node->id)) {
-            const dt_group_node_t place = s_place (node);
-            lists[i] = s_ask (ctl, &place);
+    cluster_catalog_copy (&catalog, &view->catalog);
+    // A view has no members from a replica that is still waiting for its first leader.
+    for (size_t i = 0; i < catalog.groups_count; i++) {
+        cluster_group_t *group = &catalog.groups[i];
+        for (size_t j = 0; group->voters.count == 0 && j < probes->count; j++) {
+            const admin_replica_t *replica = admin_probe_replica (&probes->items[j], group->id);
+            group->voters = replica ? replica->starting_voters : group->voters;
         }
     }
-    const bool covers_all = s_tell_members (ctl, catalog, lists);
-    for (size_t i = 0; i < catalog->nodes_count; i++) {
-        s_deinit (&lists[i]);
+    for (size_t i = 0; i < catalog.nodes_count; i++) {
+        const uint32_t id = catalog.nodes[i].id;
+        s_tell_node (&catalog, id, admin_probes_find (probes, id));
     }
-    free (lists);
+    const bool covers_all = s_tell_quorums (&catalog, probes);
+    cluster_catalog_deinit (&catalog);
     return covers_all;
 }

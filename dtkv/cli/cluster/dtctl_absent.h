@@ -15,11 +15,14 @@ typedef enum {
     DTCTL_ABSENT_REMOVED, // `group rm` took the replica, or a restore put the group elsewhere.
 } dtctl_absent_t;
 
+// What a probe shows about one group.
+dtctl_absent_t dtctl_absent_judge (const admin_probe_t *probe, uint32_t group);
+
 // Ask a node about one group. The group 0 stands for the command's group.
 dtctl_absent_t dtctl_absent_ask (dtctl_t *ctl, const dt_group_node_t *node, uint32_t group);
 
-// Ask the unhealthy members in a surveyed catalog, and tell the operator the cause and the remedy
-// for those without a replica. Returns whether that covers every unavailable group.
-bool dtctl_absent_tell (dtctl_t *ctl, const cluster_catalog_t *catalog);
+// Tell the operator the cause and the remedy for the members without a replica, from a survey with
+// ADMIN_CLUSTER_STATES. Returns whether that covers every unavailable group.
+bool dtctl_absent_tell (const admin_cluster_t *view);
 
 #endif // DTCTL_ABSENT_H

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/service/cluster/admin_group.h"
 #include "dtkv/service/cluster/admin_level.h"
@@ -13,69 +12,30 @@
 #include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_dispute.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
-#include "dtkv/cli/cluster/dtctl_level.h"
 #include "dtkv/cli/cluster/dtctl_moved.h"
-#include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_others.h"
-#include "dtkv/cli/cluster/dtctl_plain.h"
-
-enum { ASK_MS_MAX = 2000 }; // a dead node must not hold up the others
 
 // What decides whether a node can go back to an older version.
 typedef struct {
-    char version[sizeof ((dt_limits_t *) NULL)->server_version]; // empty: not known
+    const char *version; // empty: not known
     admin_needs_t needs;
+    char why[32]; // holds that of a member which does not answer
 } s_program_t;
 
-// Take what the node says of itself, if it is the one that is expected there: another would be shown
-// in its place. A client that lost its node turns to others, who speak for themselves.
-static void s_ask_status (dtctl_t *self, dt_client_t *client, uint32_t id, admin_node_t *state)
+// Take what was found at a member's address.
+static void s_take_probe (const admin_probe_t *probe, uint32_t id, uint32_t group,
+                          admin_node_t *state, s_program_t *program)
 {
-    dt_limits_t limits;
-    if (dt_client_limits (client, &limits) == DT_SUCCESS && limits.node_id != id) {
-        snprintf (state->why, sizeof state->why, "node %" PRIu32 " is there", limits.node_id);
-        return;
+    *program = (s_program_t){.version = ""};
+    if (state->answers) {
+        program->version = probe->node.version;
+        program->needs = admin_level_of_node (probe);
+    } else if (probe->node.id != 0 && probe->node.id != id) {
+        snprintf (program->why, sizeof program->why, "node %" PRIu32 " is there", probe->node.id);
+        state->why = program->why;
+    } else if (dtctl_absent_judge (probe, group) != DTCTL_ABSENT_NO) {
+        state->why = "has no replica";
     }
-    dt_call_options_t call = dtctl_call_options (self, 0);
-    call.timeout_ms = self->timeout_ms < ASK_MS_MAX ? self->timeout_ms : ASK_MS_MAX;
-    dt_result_t *result = NULL;
-    if (dt_code_is_success (dt_client_status (client, &call, &result)) && result->node_id == id) {
-        admin_node_read (state, result);
-    }
-    dt_result_free (&result);
-}
-
-// Ask the node that is said to be at an endpoint. It is added to `down` if nobody is there. `program`
-// may be NULL.
-static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint,
-                                s_program_t *program, cluster_ids_t *down)
-{
-    admin_node_t state = {.role = "?", .disk = "?"};
-    dt_client_t *client;
-    dt_client_options_t options;
-    dt_client_options_init (&options);
-    uint32_t wait_ms = self->timeout_ms < ASK_MS_MAX ? self->timeout_ms : ASK_MS_MAX;
-    options.endpoints = endpoint;
-    options.name = DTCTL_NODES_CLIENT_NAME;
-    options.group = self->group;
-    options.timeout_ms = wait_ms;
-    options.connect_timeout_ms = wait_ms;
-    char error[DTCTL_ERROR_BYTES];
-    int code = dtctl_open (&self->secret, &client, &options, error, sizeof error);
-    if (code != DT_SUCCESS) {
-        dtctl_note_connections (code, error);
-        snprintf (state.why, sizeof state.why, "%s", dtctl_is_telling (code, error) ? error : "");
-        cluster_ids_add (down, id);
-        return state;
-    }
-    s_ask_status (self, client, id, &state);
-    dt_limits_t limits;
-    if (program && state.answers && dt_client_limits (client, &limits) == DT_SUCCESS) {
-        snprintf (program->version, sizeof program->version, "%s", limits.server_version);
-        program->needs = dtctl_level_of_node (self, client, id);
-    }
-    dt_client_close (&client);
-    return state;
 }
 
 // Ends the member's line, and adds fields to its record.
@@ -184,41 +144,31 @@ static void s_add_insecure (s_insecure_t *self, uint32_t id, const admin_node_t 
     }
 }
 
-// Ask the nodes of the cluster that are up and are not members of the group.
-static void s_add_insecure_others (s_insecure_t *self, dtctl_t *ctl, const dt_group_t *config,
-                                   const cluster_catalog_t *catalog)
+// The status of a node of the view that is admitted and is not a member of the group; else NULL.
+static const admin_node_t *s_other (const admin_cluster_t *view, size_t at, const dt_group_t *config)
 {
-    dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
-    work->ctl = ctl;
-    for (size_t i = 0; i < catalog->nodes_count; i++) {
-        const cluster_node_t *node = &catalog->nodes[i];
-        bool is_member = false;
-        for (uint32_t j = 0; j < config->members_count; j++) {
-            is_member |= config->members[j].id == node->id;
-        }
-        dt_group_node_t place = {.id = node->id};
-        snprintf (place.service, sizeof place.service, "%s", node->service);
-        dt_client_t *client;
-        if (!is_member && node->is_up && *place.service &&
-            dtctl_nodes_is_admitted (catalog, node) &&
-            dtctl_nodes_open (work, &place, ASK_MS_MAX, &client)) {
-            const admin_node_t state = dtctl_plain_ask (ctl, client, node->id);
-            s_add_insecure (self, node->id, &state);
-            dt_client_close (&client);
-        }
+    const cluster_node_t *node = &view->catalog.nodes[at];
+    bool is_other = admin_cluster_is_admitted (&view->catalog, node);
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        is_other &= config->members[i].id != node->id;
     }
-    free (work);
+    return is_other ? &admin_probes_find (&view->probes, node->id)->status : NULL;
 }
 
 // It works, so it is no failure: scripts go on.
-static void s_warn_of_insecure (dtctl_t *self, const dt_group_t *config, const admin_node_t *states,
-                                const cluster_catalog_t *catalog)
+static void s_warn_of_insecure (const dt_group_t *config, const admin_node_t *states,
+                                const admin_cluster_t *view)
 {
     s_insecure_t lists = {0};
     for (uint32_t i = 0; i < config->members_count; i++) {
         s_add_insecure (&lists, config->members[i].id, &states[i]);
     }
-    s_add_insecure_others (&lists, self, config, catalog);
+    for (size_t i = 0; i < view->catalog.nodes_count; i++) {
+        const admin_node_t *other = s_other (view, i, config);
+        if (other) {
+            s_add_insecure (&lists, view->catalog.nodes[i].id, other);
+        }
+    }
     if (lists.keyless.bytes > 0) {
         dtctl_complain (
             "anyone who can connect to the following nodes may read and change "
@@ -321,34 +271,16 @@ static bool s_complain_of_settings_at (uint32_t id, const admin_node_t *state)
     return state->setting_alarms[0];
 }
 
-// A node has a status only for its own groups.
-static admin_node_t s_ask_elsewhere (const dtctl_t *self, const cluster_catalog_t *catalog,
-                                     const cluster_node_t *node)
-{
-    for (size_t i = 0; node->is_up && *node->service && i < catalog->groups_count; i++) {
-        if (cluster_group_has (&catalog->groups[i], node->id)) {
-            dtctl_t ctl = *self;
-            ctl.group = catalog->groups[i].id;
-            return s_ask_node (&ctl, node->id, node->service, NULL, &(cluster_ids_t){0});
-        }
-    }
-    return (admin_node_t){0};
-}
-
-static bool s_complain_of_settings (const dtctl_t *self, const dt_group_t *config,
-                                    const admin_node_t *states, const cluster_catalog_t *catalog)
+static bool s_complain_of_settings (const dt_group_t *config, const admin_node_t *states,
+                                    const admin_cluster_t *view)
 {
     bool any = false;
-    cluster_ids_t members = {0};
     for (uint32_t i = 0; i < config->members_count; i++) {
         any |= s_complain_of_settings_at (config->members[i].id, &states[i]);
-        (void) cluster_ids_add (&members, config->members[i].id);
     }
-    for (size_t i = 0; i < catalog->nodes_count; i++) {
-        if (!cluster_ids_has (&members, catalog->nodes[i].id)) {
-            const admin_node_t state = s_ask_elsewhere (self, catalog, &catalog->nodes[i]);
-            any |= s_complain_of_settings_at (catalog->nodes[i].id, &state);
-        }
+    for (size_t i = 0; i < view->catalog.nodes_count; i++) {
+        const admin_node_t *other = s_other (view, i, config);
+        any |= other && s_complain_of_settings_at (view->catalog.nodes[i].id, other);
     }
     return any;
 }
@@ -357,7 +289,7 @@ static bool s_complain_of_settings (const dtctl_t *self, const dt_group_t *confi
 static void s_note_level (const dt_group_t *config, const s_program_t *programs,
                           const cluster_catalog_t *catalog)
 {
-    const char *version = programs[0].version;
+    const char *version = config->members_count ? programs[0].version : "";
     bool can_rise = false;
     bool is_uniform = true;
     for (uint32_t i = 0; i < config->members_count; i++) {
@@ -386,27 +318,17 @@ static int dtctl_cluster (dtctl_t *self)
     }
     admin_node_t states[DT_GROUP_NODES_MAX];
     s_program_t programs[DT_GROUP_NODES_MAX] = {0};
-    uint64_t reach = 0;
-    cluster_ids_t down = {0};
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        const char *endpoint = config->members[i].service;
-        bool alone = config->members_count == 1 && !*endpoint; // then it never said where it is
-        states[i] = s_ask_node (self, config->members[i].id, alone ? self->endpoints : endpoint,
-                                &programs[i], &down);
-        if (!states[i].answers && !cluster_ids_has (&down, config->members[i].id) &&
-            dtctl_absent_ask (self, &config->members[i], self->group) != DTCTL_ABSENT_NO) {
-            snprintf (states[i].why, sizeof states[i].why, "has no replica");
-        }
-        reach = states[i].applied_index > reach ? states[i].applied_index : reach;
-    }
-    dtctl_others_t others = {0};
-    if (self->group == 0) {
-        dtctl_others_init (&others, self, &down);
-    }
-    admin_nodes_compare (states, config->members_count);
+    uint32_t group = dtctl_group_id (self);
+    dtctl_others_t others;
+    dtctl_others_init (&others, self, config, group);
+    group = group ? group : others.view.catalog.first_group;
+    const admin_probes_t *probes = &others.view.probes;
+    const uint64_t reach = admin_probes_compare (probes, config, group, states);
     dt_node_ids_t well = {0};
     bool full = false;
     for (uint32_t i = 0; i < config->members_count; i++) {
+        s_take_probe (admin_probes_at (probes, &config->members[i]), config->members[i].id, group,
+                      &states[i], &programs[i]);
         full = full || (states[i].answers && states[i].disk_full);
         s_show (self, config, &config->members[i], &states[i], &programs[i], reach, &others);
         if (strcmp (admin_node_health (&states[i]), "ok") == 0) {
@@ -415,7 +337,7 @@ static int dtctl_cluster (dtctl_t *self)
     }
     dtctl_output_flush (self->out);
     others.is_explained = dtctl_moved_tell (self, &others.view.catalog).count > 0;
-    s_warn_of_insecure (self, config, states, &others.view.catalog);
+    s_warn_of_insecure (config, states, &others.view);
     s_note_level (config, programs, &others.view.catalog);
     if (s_complain_of_stale_rules (config, states)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
@@ -433,7 +355,7 @@ static int dtctl_cluster (dtctl_t *self)
         others.is_explained = true;
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
-    if (s_complain_of_settings (self, config, states, &others.view.catalog)) {
+    if (s_complain_of_settings (config, states, &others.view)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (well.count < config->members_count) {

@@ -15,13 +15,14 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_target.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_slow.h"
 
 enum {
     GROUPS_MAX = 50, // of a node that are told in full
     SLOW_MAX = 50,
-    REPORT_TRIES = 20, // a node's process takes about a second to put its report together
+    REPORT_WAIT_MS = 4000, // a node's process takes about a second to put its report together
     REPORT_NAP_MS = 200,
 };
 
@@ -238,12 +239,10 @@ static bool s_take_report (s_bundle_t *self, const dt_group_node_t *node, const 
 
 static void s_add_report (s_bundle_t *self, const dt_group_node_t *node, dt_client_t *client)
 {
-    bool done = false;
-    for (int i = 0; i < REPORT_TRIES && !done; i++) {
+    const service_retry_t retry = service_retry (REPORT_WAIT_MS, REPORT_NAP_MS, NULL);
+    bool done;
+    do {
         dt_result_t *result = NULL;
-        if (i > 0) {
-            (void) nanosleep (&(struct timespec){.tv_nsec = REPORT_NAP_MS * 1000000}, NULL);
-        }
         int code = s_ask_report (client, &result);
         if (!dt_code_is_success (code)) {
             s_section (self, node, "settings, metrics, log");
@@ -252,7 +251,7 @@ static void s_add_report (s_bundle_t *self, const dt_group_node_t *node, dt_clie
             done = s_take_report (self, node, result);
         }
         dt_result_free (&result);
-    }
+    } while (!done && service_retry_wait (&retry));
     if (!done) {
         s_section (self, node, "settings, metrics, log");
         dt_buffer_printf (&self->text, "not available: the application that runs this node does "

@@ -3,18 +3,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_msgpack.h"
 #include "dtkv/cli/text/dtctl_text.h"
-
-static void s_wait_ms (uint64_t wait_ms)
-{
-    struct timespec wait = {(time_t) (wait_ms / 1000), (long) (wait_ms % 1000) * 1000000};
-    nanosleep (&wait, NULL);
-}
+#include "dtkv/service/service_retry.h"
 
 static int dtctl_ping (dtctl_t *self)
 {
@@ -29,7 +23,7 @@ static int dtctl_ping (dtctl_t *self)
     dtctl_catch_signals ();
     for (uint64_t i = 0; i < count && rc == 0; i++) {
         if (i > 0) {
-            s_wait_ms (1000);
+            service_sleep (1000);
         }
         if (dtctl_interrupted ()) {
             return DTCTL_EXIT_SIGNAL;

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -63,37 +62,12 @@ static void s_show (dtctl_t *self, const cluster_catalog_t *catalog, const clust
     dtctl_output_end (out);
 }
 
-// A group whose nodes are all too old to report may be known only by its mount point.
-static bool s_lacks_mounted_group (const cluster_catalog_t *catalog)
-{
-    for (size_t i = 0; i < catalog->mounts_count; i++) {
-        const uint32_t group = catalog->mounts[i].group;
-        if (group != 0 && !cluster_catalog_group (catalog, group) &&
-            !cluster_catalog_is_abandoned (catalog, group)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-// The reconciler cannot reach a member that none of its groups has met, even if that node is running.
-static bool s_has_unmet_member (const cluster_catalog_t *catalog)
-{
-    for (size_t i = 0; i < catalog->nodes_count; i++) {
-        if (admin_cluster_is_silent (&catalog->nodes[i]) && catalog->nodes[i].directory_id == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 int dtctl_node_list (dtctl_t *self)
 {
     admin_cluster_t view = {0};
     int rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH, &view);
-    if (rc == 0 && !view.is_surveyed &&
-        (s_lacks_mounted_group (&view.catalog) || s_has_unmet_member (&view.catalog) ||
-         dtctl_peers_ask_versions (self, &view.catalog))) {
+    const admin_cluster_source_t source = dtctl_view_source (self, 0);
+    if (rc == 0 && !view.is_surveyed && admin_hosts_may_be_missing (&source, &view.catalog)) {
         rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_SURVEY, &view);
     }
     if (rc != 0) {

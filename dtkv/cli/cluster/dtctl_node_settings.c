@@ -9,7 +9,6 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
-#include "dtkv/cli/cluster/dtctl_plain.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cluster/cluster_health.h"
@@ -151,7 +150,11 @@ static bool s_forbids_plain_peers (const s_work_t *self)
 // Only a restart could let the plain peers of a node in again. Returns 0, or an exit code.
 static int s_refuse_plain_peers (const s_work_t *self, dt_client_t *client, uint32_t node)
 {
-    if (dtctl_plain_ask (self->ctl, client, node).plain_peers == 0) {
+    const admin_cluster_source_t source = dtctl_view_source (self->ctl, 0);
+    admin_link_t link = {.source = &source, .node_id = node, .client = client};
+    const uint64_t plain_peers = admin_link_status (&link, self->ctl->group).plain_peers;
+    admin_link_close (&link);
+    if (plain_peers == 0) {
         return 0;
     }
     dtctl_complain ("nothing was changed: node %" PRIu32 " still has unencrypted connections from "
@@ -221,7 +224,7 @@ static int s_ask_each (const s_work_t *self)
     const bool is_cluster = self->ctl->group == 0;
     int rc = dtctl_nodes_begin_alone (nodes, self->ctl);
     if (rc == 0 && is_cluster) {
-        dtctl_nodes_know_admitted (nodes, true, &view);
+        dtctl_nodes_know_admitted (nodes, &view);
     }
     if (rc == 0 && s_forbids_plain_peers (self)) {
         rc = s_refuse_any_plain_peers (self, nodes);

@@ -75,19 +75,20 @@ static uint32_t s_least (uint32_t a, uint32_t b)
 bool dtctl_nodes_open (const dtctl_nodes_t *work, const dt_group_node_t *node, uint32_t wait_ms,
                        dt_client_t **client)
 {
-    dt_client_options_t options;
-    dt_client_options_init (&options);
-    options.endpoints = node->service;
-    options.name = DTCTL_NODES_CLIENT_NAME;
-    options.group = work->group;
-    options.timeout_ms = wait_ms;
-    uint32_t most_ms = s_least (work->ctl->timeout_ms, DTCTL_NODES_ASK_MS);
-    options.connect_timeout_ms = s_least (wait_ms, most_ms);
-    char *error = work->ctl->unknown;
-    int code = dtctl_open (&work->ctl->secret, client, &options, error, DTCTL_ERROR_BYTES);
-    if (!dtctl_is_telling (code, error)) {
-        *error = 0;
+    const admin_cluster_source_t source = dtctl_view_source (work->ctl, 0);
+    const admin_address_t address = {.endpoint = node->service,
+                                     .name = DTCTL_NODES_CLIENT_NAME,
+                                     .connect_ms = s_least (wait_ms, admin_link_brief_ms (&source)),
+                                     .group = work->group,
+                                     .timeout_ms = wait_ms,
+                                     .is_any_cluster = true};
+    admin_link_t link;
+    int code = admin_link_open (&link, &source, address);
+    snprintf (work->ctl->unknown, DTCTL_ERROR_BYTES, "%.*s", DTCTL_ERROR_BYTES - 1, link.why);
+    if (code != DT_SUCCESS) {
+        admin_link_close (&link);
     }
+    *client = link.client;
     return code == DT_SUCCESS;
 }
 
@@ -257,19 +258,12 @@ void dtctl_nodes_know_cluster (dtctl_nodes_t *work)
     admin_cluster_deinit (&view);
 }
 
-bool dtctl_nodes_is_admitted (const cluster_catalog_t *catalog, const cluster_node_t *node)
-{
-    return cluster_health_share (catalog, node->id).replicas > 0 ||
-           (node->state != CLUSTER_NODE_NEW && node->state != CLUSTER_NODE_REMOVED);
-}
-
-void dtctl_nodes_know_admitted (dtctl_nodes_t *work, bool with_idle, admin_cluster_t *view)
+void dtctl_nodes_know_admitted (dtctl_nodes_t *work, admin_cluster_t *view)
 {
     s_get_view (work, view);
     for (size_t i = 0; i < view->catalog.nodes_count; i++) {
         const cluster_node_t *node = &view->catalog.nodes[i];
-        if (with_idle ? dtctl_nodes_is_admitted (&view->catalog, node)
-                      : cluster_health_share (&view->catalog, node->id).replicas > 0) {
+        if (admin_cluster_is_admitted (&view->catalog, node)) {
             const dt_group_node_t place = s_addresses_of (node);
             s_know (work, &place);
         }
@@ -284,7 +278,7 @@ int dtctl_nodes_tell_left_out (dtctl_nodes_t *nodes, const admin_cluster_t *view
         if (dtctl_nodes_find (nodes, node->id)) {
             continue;
         }
-        if (dtctl_nodes_is_admitted (&view->catalog, node)) {
+        if (admin_cluster_is_admitted (&view->catalog, node)) {
             dtctl_complain ("node %" PRIu32 " was left out, because its address is not known: give "
                             "it with --node",
                             node->id);
@@ -354,7 +348,7 @@ int dtctl_nodes_begin_all (dtctl_nodes_t *work, dtctl_t *self)
     const int rc = dtctl_nodes_begin_alone (work, self);
     if (rc == 0 && self->group == 0) {
         admin_cluster_t view = {0};
-        dtctl_nodes_know_admitted (work, true, &view);
+        dtctl_nodes_know_admitted (work, &view);
         (void) dtctl_nodes_tell_left_out (work, &view);
         admin_cluster_deinit (&view);
     }

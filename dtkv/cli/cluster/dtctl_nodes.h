@@ -95,15 +95,12 @@ void dtctl_nodes_look_up (dtctl_nodes_t *work, const dt_node_ids_t *ids);
 // Know the other nodes of the cluster that have to do with work->group, or with any group if it is 0.
 void dtctl_nodes_know_cluster (dtctl_nodes_t *work);
 
-// Know every node that has replicas. With `with_idle`, also know the admitted nodes that have none.
+// Know every node that has replicas or was admitted.
 // The caller frees `view`, which stays empty if no node answers.
-void dtctl_nodes_know_admitted (dtctl_nodes_t *work, bool with_idle, admin_cluster_t *view);
+void dtctl_nodes_know_admitted (dtctl_nodes_t *work, admin_cluster_t *view);
 
 // Name the nodes of a view that are not known, and so are not asked. Returns the exit code.
 int dtctl_nodes_tell_left_out (dtctl_nodes_t *nodes, const admin_cluster_t *view);
-
-// Whether a node of a view has replicas, or was admitted and has not been removed.
-bool dtctl_nodes_is_admitted (const cluster_catalog_t *catalog, const cluster_node_t *node);
 
 // Know the node at each endpoint, as it names itself.
 void dtctl_nodes_know_endpoints (dtctl_nodes_t *work);

@@ -10,14 +10,21 @@
 
 enum { S_LINES_MAX = 5 }; // If more groups have the same trouble, one line lists them.
 
-void dtctl_others_init (dtctl_others_t *self, dtctl_t *ctl, const cluster_ids_t *down)
+void dtctl_others_init (dtctl_others_t *self, dtctl_t *ctl, const dt_group_t *config,
+                        uint32_t group)
 {
     // The reconciler's reports may be a moment old, and this command promises to ask each node.
-    admin_cluster_source_t source = dtctl_view_source (ctl, ADMIN_CLUSTER_SURVEY);
-    source.down = *down;
-    *self = (dtctl_others_t){.is_wanted = true, .ctl = ctl};
-    self->code = dtctl_view_take (ctl, &source, &self->view);
+    admin_cluster_source_t source = dtctl_view_source (
+        ctl, ADMIN_CLUSTER_SURVEY | ADMIN_CLUSTER_STATES | ADMIN_CLUSTER_REDIRECT);
+    source.nodes = config->members;
+    source.nodes_count = config->members_count;
+    source.group = group;
+    *self = (dtctl_others_t){.is_wanted = ctl->group == 0, .ctl = ctl};
+    self->code = self->is_wanted ? admin_cluster_view (&self->view, &source) : DT_SUCCESS;
     self->health = cluster_health (&self->view.catalog);
+    if (self->view.probes.count == 0) {
+        admin_probes_ask (&self->view.probes, &source);
+    }
 }
 
 void dtctl_others_deinit (dtctl_others_t *self)
@@ -116,8 +123,7 @@ static uint32_t s_tell_nodes (const cluster_catalog_t *catalog)
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
         const bool has_replicas = cluster_health_share (catalog, node->id).replicas > 0;
-        const bool belongs = has_replicas || (node->state != CLUSTER_NODE_NEW &&
-                                              node->state != CLUSTER_NODE_REMOVED);
+        const bool belongs = admin_cluster_is_admitted (catalog, node);
         count += belongs;
         if (belongs && !node->is_up) {
             dtctl_ids_add (has_replicas ? &down : &idle, node->id);
@@ -259,7 +265,7 @@ int dtctl_others_tell (const dtctl_others_t *self)
     }
     const bool has_rivals = s_tell_rivals (catalog);
     s_tell_superseded (catalog);
-    const bool is_explained = self->is_explained || dtctl_absent_tell (self->ctl, catalog);
+    const bool is_explained = self->is_explained || dtctl_absent_tell (&self->view);
     if (health->groups_unavailable > 0 && !is_explained) {
         s_tell_remedy (self);
     }

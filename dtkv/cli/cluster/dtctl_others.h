@@ -9,9 +9,9 @@
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/cluster/cluster_health.h"
 
-// The judgement of all groups, for `dtctl cluster`. All zero means that none was asked for.
+// The judgement of all groups, for `dtctl cluster`.
 typedef struct {
-    bool is_wanted;
+    bool is_wanted; // If not, the view has only its probes.
     dtctl_t *ctl;
     bool is_explained; // The caller has named a cause, and other remedies would mislead.
     int code;          // Of the survey. The rest is valid if it has succeeded.
@@ -19,8 +19,9 @@ typedef struct {
     cluster_health_t health;
 } dtctl_others_t;
 
-// Survey the cluster, without waiting again for the nodes in `down`.
-void dtctl_others_init (dtctl_others_t *self, dtctl_t *ctl, const cluster_ids_t *down);
+// Ask the members of a group. Without --group, also survey the cluster.
+void dtctl_others_init (dtctl_others_t *self, dtctl_t *ctl, const dt_group_t *config,
+                        uint32_t group);
 void dtctl_others_deinit (dtctl_others_t *self);
 
 // Add the fields about the whole cluster to a JSON record.

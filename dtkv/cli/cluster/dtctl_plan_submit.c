@@ -188,7 +188,8 @@ static void s_warn_of_old_nodes (s_work_t *self)
 {
     cluster_catalog_t *catalog = &self->reconciler.catalog;
     dtctl_ids_t old = {0};
-    if (dtctl_peers_ask_versions (self->ctl, catalog)) {
+    const admin_cluster_source_t source = dtctl_view_source (self->ctl, 0);
+    if (admin_hosts_check (&source, catalog).group != 0) {
         dtctl_complain ("warning: the plan leaves out the groups that only nodes older than 0.3.0 "
                         "host. dtctl node ls lists those nodes");
     }

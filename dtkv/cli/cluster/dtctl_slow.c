@@ -8,48 +8,12 @@
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_stages.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/service/cluster/admin_slow.h"
 #include "transport/protocol/protocol_operation.h"
-#include "transport/protocol/protocol_slow.h"
 
-typedef struct {
-    uint32_t node;
-    protocol_slow_t slow;
-} s_item_t;
-
-typedef struct {
-    s_item_t *items; // owned
-    size_t count;
-} s_items_t;
-
-static int s_call (dt_client_t *client, const dt_call_options_t *options, dt_result_t **result_p)
-{
-    return dt_client_admin (client, DT_ADMIN_SLOW, dt_bytes (NULL, 0), options, result_p);
-}
-
-// Those of one group only, if it is named (group 0: of all).
-static bool s_take (s_items_t *self, uint32_t node, uint32_t group, const dt_result_t *result)
-{
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
-    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && cursor.rc == 0; left--) {
-        self->items = dt_realloc (self->items, (self->count + 1) * sizeof *self->items);
-        s_item_t *item = &self->items[self->count];
-        item->node = node;
-        protocol_slow_read (&cursor, &item->slow);
-        self->count += cursor.rc == 0 && (group == 0 || item->slow.group == group);
-    }
-    return cursor.rc == 0;
-}
-
-static int s_compare (const void *a, const void *b)
-{
-    uint64_t one_us = ((const s_item_t *) a)->slow.stages.answered_us;
-    uint64_t two_us = ((const s_item_t *) b)->slow.stages.answered_us;
-    return (one_us < two_us) - (one_us > two_us);
-}
-
-static void s_show_simple (dtctl_t *self, const s_item_t *item, const char *operation)
+static void s_show_simple (dtctl_t *self, const admin_slow_item_t *item, const char *operation)
 {
     const protocol_slow_t *slow = &item->slow;
     dt_buffer_t text = {0};
@@ -71,7 +35,7 @@ static void s_show_simple (dtctl_t *self, const s_item_t *item, const char *oper
     dt_buffer_deinit (&text);
 }
 
-static void s_show (dtctl_t *self, const s_item_t *item)
+static void s_show (dtctl_t *self, const admin_slow_item_t *item)
 {
     const protocol_slow_t *slow = &item->slow;
     const char *name = protocol_operation_name (slow->operation);
@@ -100,19 +64,18 @@ static void s_show (dtctl_t *self, const s_item_t *item)
 }
 
 // Ask each node. 0, or the exit code if none could be asked.
-static int s_gather (dtctl_nodes_t *work, s_items_t *items)
+static int s_gather (dtctl_nodes_t *work, admin_slow_t *items)
 {
-    const dtctl_question_t question = {.call = s_call, .wait_ms = DTCTL_NODES_ASK_MS};
+    admin_cluster_source_t source = dtctl_view_source (work->ctl, 0);
+    source.group = work->ctl->group;
     int rc = DTCTL_EXIT_UNAVAILABLE;
     for (uint32_t i = 0; i < work->count; i++) {
         const dt_group_node_t *node = &work->nodes[i];
-        dt_result_t *result = NULL;
-        int code = dtctl_nodes_ask (work, node, &question, &result);
+        const int code = admin_slow_ask (items, &source, node);
         if (code == DT_DENIED) {
-            dt_result_free (&result);
             return dtctl_fail_right ("slow", dt_bytes (NULL, 0), code, "operate");
         }
-        if (dt_code_is_success (code) && s_take (items, node->id, work->ctl->group, result)) {
+        if (code == DT_SUCCESS) {
             rc = 0;
         } else {
             dtctl_complain (
@@ -121,7 +84,6 @@ static int s_gather (dtctl_nodes_t *work, s_items_t *items)
                     ? "the node runs an older version, which does not record slow requests"
                     : dt_code_text (code));
         }
-        dt_result_free (&result);
     }
     return rc;
 }
@@ -131,12 +93,9 @@ static int dtctl_slow (dtctl_t *self)
     uint64_t count = 20;
     int rc = dtctl_take_number (self, "count", UINT32_MAX, &count);
     dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
-    s_items_t items = {0};
+    admin_slow_t items = {0};
     rc = rc == 0 ? dtctl_nodes_begin_all (work, self) : rc;
     rc = rc == 0 ? s_gather (work, &items) : rc;
-    if (items.count > 0) {
-        qsort (items.items, items.count, sizeof *items.items, s_compare);
-    }
     for (size_t i = 0; i < items.count && i < count && rc == 0; i++) {
         s_show (self, &items.items[i]);
     }

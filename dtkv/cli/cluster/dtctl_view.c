@@ -6,42 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/text/dtctl_text.h"
-
-int dtctl_view_take (const dtctl_t *self, const admin_cluster_source_t *source,
-                     admin_cluster_t *view)
-{
-    int code = admin_cluster_view (view, source);
-    if (code != DT_SUCCESS || view->catalog.generation != 0) {
-        return code;
-    }
-    // Without a catalog, a removed node looks like a new one, and nodes without replicas are missed.
-    const uint32_t id = self->limits.node_id;
-    const cluster_node_t *asked = cluster_catalog_node (&view->catalog, id);
-    const bool is_old =
-        view->code == DT_UNKNOWN_OPERATION && !(source->flags & ADMIN_CLUSTER_SURVEY);
-    if (!is_old && !(asked && asked->state == CLUSTER_NODE_NEW)) {
-        return code;
-    }
-    admin_cluster_source_t member = *source;
-    member.client = dtctl_peers_find_catalog (self, &view->catalog, false);
-    member.endpoints = NULL;
-    admin_cluster_t other = {0};
-    if (member.client && admin_cluster_view (&other, &member) == DT_SUCCESS &&
-        other.catalog.reconciler != 0) {
-        asked = cluster_catalog_node (&other.catalog, id);
-        other.removed_node = asked && asked->state == CLUSTER_NODE_REMOVED ? id : 0;
-        if (asked) {
-            admin_cluster_deinit (view);
-            *view = other;
-            other = (admin_cluster_t){0};
-        }
-    }
-    admin_cluster_deinit (&other);
-    dt_client_close (&member.client);
-    return code;
-}
 
 int dtctl_view_get (dtctl_t *self, uint32_t flags, admin_cluster_t *view)
 {
@@ -49,8 +14,8 @@ int dtctl_view_get (dtctl_t *self, uint32_t flags, admin_cluster_t *view)
     if (rc != 0) {
         return rc;
     }
-    const admin_cluster_source_t source = dtctl_view_source (self, flags);
-    int code = dtctl_view_take (self, &source, view);
+    const admin_cluster_source_t source = dtctl_view_source (self, flags | ADMIN_CLUSTER_REDIRECT);
+    int code = admin_cluster_view (view, &source);
     return code == DT_SUCCESS ? 0
                               : dtctl_fail (self->command->name, dt_bytes (NULL, 0), code, NULL);
 }

@@ -5,12 +5,8 @@
 
 #include "dtkv/cli/dtctl_survey.h"
 
-// As admin_cluster_view. If the command's node has no catalog because it is too old or is not a
-// member, the view comes from a member that has one.
-int dtctl_view_take (const dtctl_t *self, const admin_cluster_source_t *source,
-                     admin_cluster_t *view);
-
-// Connect if necessary, and get the view. Returns 0, or an exit code after complaining.
+// Connect if necessary, and get the view with ADMIN_CLUSTER_REDIRECT. Returns 0, or an exit code
+// after complaining.
 int dtctl_view_get (dtctl_t *self, uint32_t flags, admin_cluster_t *view);
 
 // Say which nodes did not answer and which groups are not known, if the view is not complete. Also

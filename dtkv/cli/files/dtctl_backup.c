@@ -152,33 +152,13 @@ static void s_note_older_cluster (const cluster_catalog_t *catalog)
     }
 }
 
-// A single node and a node older than 0.3.0 have no catalog in which to record a backup.
-static void s_record_backup (dtctl_source_t *source)
-{
-    if (source->view.catalog.generation == 0 && source->view.catalog.nodes_count <= 1) {
-        return; // The node would log the refusal as a warning.
-    }
-    admin_cluster_call_t call = {.client = source->member ? source->member : source->ctl->client,
-                                 .timeout_ms = source->ctl->timeout_ms};
-    int code = admin_cluster_note_backup (&call);
-    if (code == DT_NO_QUORUM && !source->member && dtctl_source_member (source)) {
-        call.client = source->member;
-        code = admin_cluster_note_backup (&call);
-    }
-    if (code != DT_SUCCESS && code != DT_UNKNOWN_OPERATION && source->view.catalog.generation > 0) {
-        dtctl_complain ("note: the backup is complete, but the cluster could not record it, so the "
-                        "alert for old backups is not reset: %s",
-                        *call.why ? call.why : dt_code_text (code));
-    }
-}
-
 // A backup with defects does not reset the alert for old backups.
 static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *manifest)
 {
     backup_why_t why;
     const bool has_defects = backup_defects_explain (backup_manifest_defects (manifest), &why);
     s_show_whole (source->ctl, manifest, !has_defects);
-    dtctl_source_note_gaps (source);
+    save_source_note_gaps (&source->save);
     s_note_older_cluster (&source->view.catalog);
     if (has_defects) {
         dtctl_complain ("%s: the backup is saved, but %s. Keep your earlier backups, repair the "
@@ -186,7 +166,11 @@ static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *mani
                         s_save, why.text);
         return DTCTL_EXIT_UNAVAILABLE;
     }
-    s_record_backup (source);
+    if (save_source_record (&source->save, &why) != 0) {
+        dtctl_complain ("note: the backup is complete, but the cluster could not record it, so the "
+                        "alert for old backups is not reset: %s",
+                        why.text);
+    }
     return 0;
 }
 

@@ -12,7 +12,6 @@
 #include "dtkv/backup/backup_replace.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/files/dtctl_backup.h"
-#include "dtkv/cli/files/dtctl_snapshot_take.h"
 #include "dtkv/cli/files/dtctl_source.h"
 #include "dtkv/cli/text/dtctl_target.h"
 
@@ -234,10 +233,10 @@ static int s_save_all (dtctl_source_t *source, const char *folder)
     rc = rc ? rc : s_make_folder (folder, &made);
     if (rc == 0) {
         rc = s_save_groups (source, folder);
-        dtctl_source_note_gaps (source);
+        save_source_note_gaps (&source->save);
     }
     backup_why_t why;
-    if (dtctl_source_lacks_groups (source, &why)) {
+    if (save_source_lacks_groups (&source->save, &why)) {
         dtctl_complain ("%s: the backup is not complete: %s", s_save, why.text);
         rc = rc ? rc : DTCTL_EXIT_UNAVAILABLE;
     }

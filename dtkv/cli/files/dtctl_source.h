@@ -1,12 +1,11 @@
-// dtctl_source - gives dtkv/backup its data through the client library.
+// dtctl_source - lets a command take backups with save_source.h, and prints what that reports.
 
 #ifndef DTCTL_SOURCE_H
 #define DTCTL_SOURCE_H
 
-#include "dtkv/backup/backup_source.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_progress.h"
-#include "dtkv/service/cluster/admin_cluster.h"
+#include "dtkv/service/backup/save_source.h"
 
 typedef struct {
     backup_source_t source;
@@ -15,10 +14,8 @@ typedef struct {
     admin_cluster_t view; // From the last survey. Before the first, failures are printed at once.
     int exit_code;        // For a failed request: the first since the caller last set this to 0.
     dtctl_progress_t progress;
-    uint64_t bytes;      // Read so far.
-    dt_buffer_t members; // The clients that were opened to single nodes.
-    dt_client_t *member; // Owned. The result of dtctl_source_member.
-    bool has_sought;     // dtctl_source_member has searched, which it does only once.
+    uint64_t bytes; // Read so far.
+    save_source_t save;
 } dtctl_source_t;
 
 // `ctl` is connected. The source must not be moved afterwards.
@@ -28,14 +25,8 @@ void dtctl_source_deinit (dtctl_source_t *self);
 // Fill `view`. Returns 0, or an exit code after complaining.
 int dtctl_source_survey (dtctl_source_t *self);
 
-// A client of another node of the last survey that reaches the reconciler, for when the command's
-// own node does not. The source owns it. NULL if there is no such node.
-dt_client_t *dtctl_source_member (dtctl_source_t *self);
-
-// Whether the last survey has certainly missed groups, whose ids are not known. *why then says so.
-bool dtctl_source_lacks_groups (const dtctl_source_t *self, backup_why_t *why);
-
-// Print a note if a node that did not answer the last survey could hide a group.
-void dtctl_source_note_gaps (const dtctl_source_t *self);
+// Take a snapshot of whatever state the node has. While it is writing another, wait for --timeout
+// if that is given, and for ten minutes otherwise. Returns 0, or an exit code after complaining.
+int dtctl_snapshot_take (dtctl_t *self, backup_taken_t *taken);
 
 #endif // DTCTL_SOURCE_H

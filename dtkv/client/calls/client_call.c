@@ -83,6 +83,9 @@ int dt_client_admin_async (dt_client_t *self, dt_admin_t operation, dt_bytes_t b
                  operation == DT_ADMIN_CLUSTER_GET || operation == DT_ADMIN_SUBTREE_STATUS ||
                  operation == DT_ADMIN_SUBTREE_CHECK || operation == DT_ADMIN_USAGE ||
                  operation == (dt_admin_t) DT_OPERATION_STATUS ||
+                 operation == (dt_admin_t) DT_OPERATION_GET ||
+                 operation == (dt_admin_t) DT_OPERATION_SESSION_GET ||
+                 operation == (dt_admin_t) DT_OPERATION_SESSION_KEEPALIVE ||
                  operation == (dt_admin_t) DT_OPERATION_TOPIC_FILE_READ;
     const bool writes = operation != (dt_admin_t) DT_OPERATION_SNAPSHOT_TAKE;
     uint8_t flags = reads ? SLOT_SAFE : writes ? SLOT_WRITE : 0;

@@ -12,7 +12,17 @@
 #include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_group.h"
 
-enum { NAME_MS = 1000 };
+enum { NAME_MS = 1000, GROUPS_MAX = 16 };
+
+// Some groups, and what their members say about them.
+typedef struct {
+    uint32_t count;
+    uint32_t ids[GROUPS_MAX];
+    dt_group_t configs[GROUPS_MAX];
+    uint32_t nodes_count;
+    dt_group_node_t nodes[DT_GROUP_NODES_MAX];
+    admin_probes_t probes;
+} s_view_t;
 
 static json_t *s_number (uint64_t number)
 {
@@ -29,26 +39,24 @@ static const char *s_state (const dt_group_t *config, const dt_group_node_t *mem
                                         : member->state;
 }
 
-static json_t *s_show_member (const console_group_t *group, uint32_t place)
+static json_t *s_show_member (const dt_group_t *config, const dt_group_node_t *member,
+                              const admin_node_t *node, uint64_t reach)
 {
-    const dt_group_node_t *member = &group->config.members[place];
-    const admin_node_t *node = &group->nodes[place];
     json_t *self = json_object ();
     bool leads = node->answers && strcmp (node->role, "leader") == 0; // it knows before the others
     json_object_set_new (self, "id", s_number (member->id));
-    json_object_set_new (
-        self, "role",
-        json_string (leads ? "leader" : admin_group_role (&group->config, member->id)));
+    json_object_set_new (self, "role",
+                         json_string (leads ? "leader" : admin_group_role (config, member->id)));
     json_object_set_new (self, "answers", json_boolean (node->answers));
     json_object_set_new (self, "health", console_json_text (dt_text (admin_node_condition (node))));
-    json_object_set_new (self, "state", json_string (s_state (&group->config, member)));
+    json_object_set_new (self, "state", json_string (s_state (config, member)));
     json_object_set_new (self, "succeeds",
                          member->succeeds ? s_number (member->succeeds) : json_null ());
     if (node->answers) {
         json_object_set_new (self, "term", s_number (node->term));
         json_object_set_new (self, "commit_index", s_number (node->commit_index));
         json_object_set_new (self, "applied_index", s_number (node->applied_index));
-        json_object_set_new (self, "lag", s_number (group->reach - node->applied_index));
+        json_object_set_new (self, "lag", s_number (reach - node->applied_index));
         json_object_set_new (self, "compared_index", s_number (node->compared.index));
         json_object_set_new (self, "digest", console_json_digits (node->compared.digest));
         json_object_set_new (self, "disk", console_json_text (dt_text (node->disk)));
@@ -56,19 +64,21 @@ static json_t *s_show_member (const console_group_t *group, uint32_t place)
     return self;
 }
 
-static json_t *s_show_group (const console_group_t *group)
+static json_t *s_show_group (uint32_t id, const dt_group_t *config, const admin_probes_t *probes)
 {
-    const dt_group_t *config = &group->config;
+    admin_node_t states[DT_GROUP_NODES_MAX];
+    const uint64_t reach = admin_probes_compare (probes, config, id, states);
     json_t *members = json_array ();
     dt_node_ids_t well = {0};
     for (uint32_t i = 0; i < config->members_count; i++) {
-        json_array_append_new (members, s_show_member (group, i));
-        if (strcmp (admin_node_health (&group->nodes[i]), "ok") == 0) {
+        json_array_append_new (members,
+                               s_show_member (config, &config->members[i], &states[i], reach));
+        if (strcmp (admin_node_health (&states[i]), "ok") == 0) {
             well.ids[well.count++] = config->members[i].id;
         }
     }
     json_t *self = json_object ();
-    json_object_set_new (self, "group", s_number (group->id));
+    json_object_set_new (self, "group", s_number (id));
     json_object_set_new (self, "leader", config->leader ? s_number (config->leader) : json_null ());
     json_object_set_new (self, "term", s_number (config->term));
     json_object_set_new (self, "tolerates", s_number (admin_change_tolerates (&config->voters)));
@@ -78,12 +88,13 @@ static json_t *s_show_group (const console_group_t *group)
     return self;
 }
 
-static json_t *s_show_node (const console_node_t *node)
+static json_t *s_show_node (const dt_group_node_t *node, const admin_probes_t *probes)
 {
-    return json_pack (
-        "{s:I, s:s, s:s, s:b, s:o, s:b}", "id", (json_int_t) node->place.id, "service",
-        node->place.service, "peer", node->place.peer, "answers", node->answers, "version",
-        *node->version ? json_string (node->version) : json_null (), "insecure", node->insecure);
+    const admin_node_t status = admin_probes_status (probes, node, 0);
+    const char *version = status.answers ? admin_probes_at (probes, node)->node.version : "";
+    return json_pack ("{s:I, s:s, s:s, s:b, s:o, s:b}", "id", (json_int_t) node->id, "service",
+                      node->service, "peer", node->peer, "answers", status.answers, "version",
+                      *version ? json_string (version) : json_null (), "insecure", status.insecure);
 }
 
 // The caller's name, or null if it has none.
@@ -100,62 +111,75 @@ static json_t *s_show_principal (dt_client_t *client)
     return name;
 }
 
-static json_t *s_show_view (const console_call_t *call, dt_client_t *own,
-                            const console_view_t *view, uint32_t groups_there)
+static json_t *s_show_view (const console_call_t *call, const dt_limits_t *own,
+                            const s_view_t *view, uint32_t groups_there)
 {
-    dt_limits_t limits = {0};
-    (void) dt_client_limits (own, &limits);
     json_t *nodes = json_array ();
     json_t *groups = json_array ();
     for (uint32_t i = 0; i < view->nodes_count; i++) {
-        json_array_append_new (nodes, s_show_node (&view->nodes[i]));
+        json_array_append_new (nodes, s_show_node (&view->nodes[i], &view->probes));
     }
-    for (uint32_t i = 0; i < view->groups_count; i++) {
-        json_array_append_new (groups, s_show_group (&view->groups[i]));
+    for (uint32_t i = 0; i < view->count; i++) {
+        json_array_append_new (groups,
+                               s_show_group (view->ids[i], &view->configs[i], &view->probes));
     }
-    return json_pack ("{s:I, s:s, s:o, s:o, s:o, s:o, s:I}", "node", (json_int_t) limits.node_id,
-                      "version", limits.server_version, "cluster_id",
-                      console_json_digits (limits.cluster_id), "principal",
+    return json_pack ("{s:I, s:s, s:o, s:o, s:o, s:o, s:I}", "node", (json_int_t) own->node_id,
+                      "version", own->server_version, "cluster_id",
+                      console_json_digits (own->cluster_id), "principal",
                       s_show_principal (call->client), "nodes", nodes, "groups", groups,
                       "groups_there", (json_int_t) groups_there);
 }
 
-// Which groups: the one that is asked for, or the node's first ones.
-static uint32_t s_choose_groups (dt_client_t *own, uint64_t wanted,
-                                 uint32_t groups[CONSOLE_GROUPS_MAX], uint32_t *there)
+static void s_add_nodes (s_view_t *self, const dt_group_t *config)
 {
-    *there = (uint32_t) dt_client_groups (own, groups, CONSOLE_GROUPS_MAX);
-    if (wanted > 0) {
-        groups[0] = (uint32_t) wanted;
-        return 1;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        uint32_t at = 0;
+        while (at < self->nodes_count && self->nodes[at].id != config->members[i].id) {
+            at++;
+        }
+        if (at == self->nodes_count && at < DT_GROUP_NODES_MAX) {
+            self->nodes[self->nodes_count++] = config->members[i];
+        }
     }
-    return *there < CONSOLE_GROUPS_MAX ? *there : CONSOLE_GROUPS_MAX;
 }
 
+// Show the group that is wanted, or else the first groups of the console's own node.
 static void s_look (console_call_t *call, uint64_t wanted)
 {
-    uint32_t groups[CONSOLE_GROUPS_MAX];
-    uint32_t there;
     const console_asker_t asker = console_call_asker (call);
+    admin_cluster_source_t source = console_view_shared_source (&asker);
     // The caller's client describes whichever node a referral has led it to last.
-    char error[CONSOLE_ERROR_BYTES];
-    dt_client_t *own = NULL;
-    if (console_clients_take (call->clients, asker.authorization,
-                              console_clients_endpoint (call->clients), &own,
-                              error) != DT_SUCCESS) {
-        own = console_clients_share (call->clients, call->client);
+    admin_link_t own;
+    if (admin_link_open (&own, &source, (admin_address_t){.endpoint = source.endpoints}) != 0) {
+        admin_link_close (&own);
+        (void) admin_link_home (&own, &source);
     }
-    uint32_t count = s_choose_groups (own, wanted, groups, &there);
-    console_view_t *view = dt_zalloc (1, sizeof *view);
+    s_view_t *view = dt_zalloc (1, sizeof *view);
+    const uint32_t there = (uint32_t) dt_client_groups (own.client, view->ids, GROUPS_MAX);
+    view->count = wanted > 0 ? 1 : there < GROUPS_MAX ? there : GROUPS_MAX;
+    view->ids[0] = wanted > 0 ? (uint32_t) wanted : view->ids[0];
     dt_result_t *result = NULL;
-    int code = console_view_ask (view, &asker, groups, count, &result);
-    if (dt_code_is_success (code)) {
-        console_answer_json (call, 200, s_show_view (call, own, view, there));
+    int code = DT_SUCCESS;
+    bool asks_leader = true;
+    for (uint32_t i = 0; i < view->count && code == DT_SUCCESS; i++) {
+        code = console_view_next_config (&asker, view->ids[i], &view->configs[i], &asks_leader,
+                                         &result);
+        s_add_nodes (view, &view->configs[i]);
+    }
+    if (code == DT_SUCCESS) {
+        source.flags = ADMIN_CLUSTER_STATES;
+        source.nodes = view->nodes;
+        source.nodes_count = view->nodes_count;
+        source.only_groups = view->ids;
+        source.only_groups_count = view->count;
+        admin_probes_ask (&view->probes, &source);
+        console_answer_json (call, 200, s_show_view (call, &own.limits, view, there));
     } else {
         console_fail (call, code, result);
     }
     dt_result_free (&result);
-    console_clients_give_back (call->clients, own);
+    admin_link_close (&own);
+    admin_probes_deinit (&view->probes);
     free (view);
 }
 

@@ -3,34 +3,28 @@
 // A node's counters come with its report, which it makes on request within about a second.
 
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/console/api/console_figures_json.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/cluster/admin_cluster.h"
+#include "dtkv/service/service_retry.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 enum { ASK_MS = 1000, PAUSE_MS = 200, WAIT_MS = 4000, GROUPS_MAX = 100 };
 
-static bool s_is (dt_bytes_t name, const char *text)
-{
-    return name.bytes == strlen (text) && memcmp (name.data, text, name.bytes) == 0;
-}
-
 // Sets *figures if the node's report is ready. Returns a code.
 static int s_ask_node (console_call_t *call, const cluster_node_t *node, json_t **figures)
 {
-    char error[CONSOLE_ERROR_BYTES];
-    dt_client_t *client;
-    if (console_clients_take (call->clients, http_request_header (call->request, "Authorization"),
-                              *node->service ? node->service : NULL, &client,
-                              error) != DT_SUCCESS) {
-        return DT_TIMEOUT;
-    }
-    dt_result_t *result = NULL;
-    int code = dt_client_admin (client, DT_ADMIN_REPORT, dt_bytes (NULL, 0),
-                                &(dt_call_options_t){.timeout_ms = ASK_MS}, &result);
+    const console_asker_t asker = console_call_asker (call);
+    const admin_cluster_source_t source = console_view_shared_source (&asker);
+    const admin_address_t address = {.endpoint = *node->service ? node->service : source.endpoints};
+    admin_link_t link;
+    const dt_result_t *result = &link.result;
+    int code = admin_link_open (&link, &source, address) == DT_SUCCESS
+                   ? admin_link_ask (&link, DT_ADMIN_REPORT, dt_bytes (NULL, 0),
+                                     (dt_call_options_t){.timeout_ms = ASK_MS})
+                   : DT_TIMEOUT;
     if (code == DT_SUCCESS && result->node_id != node->id) {
         code = DT_TIMEOUT; // The client has lost its node, and turned to another.
     }
@@ -41,15 +35,14 @@ static int s_ask_node (console_call_t *call, const cluster_node_t *node, json_t 
         for (; left > 0 && !*figures && msgpack_cursor_array (&cursor) == 2; left--) {
             const msgpack_slice_t name = msgpack_cursor_bytes (&cursor);
             const msgpack_slice_t text = msgpack_cursor_bytes (&cursor);
-            if (s_is (dt_bytes (name.data, name.bytes), "metrics")) {
+            if (admin_says (dt_bytes (name.data, name.bytes), "metrics")) {
                 *figures = console_figures_json (dt_bytes (text.data, text.bytes),
                                                  call->env->wall_ms (call->env));
                 json_object_set_new (*figures, "id", json_integer (node->id));
             }
         }
     }
-    dt_result_free (&result);
-    console_clients_give_back (call->clients, client);
+    admin_link_close (&link);
     return code;
 }
 
@@ -71,7 +64,7 @@ static bool s_ask_nodes (console_call_t *call, const cluster_catalog_t *catalog,
                 waits = waits || (answers[i].code == DT_SUCCESS && !answers[i].figures);
             }
         }
-        (void) nanosleep (&(struct timespec){.tv_nsec = waits ? PAUSE_MS * 1000000L : 0}, NULL);
+        service_sleep (waits ? PAUSE_MS : 0);
     }
     bool is_allowed = true;
     for (size_t i = 0; i < catalog->nodes_count; i++) {
@@ -95,7 +88,7 @@ static bool s_add_keys (dt_client_t *client, uint32_t group, uint64_t *keys)
     if (dt_client_status (client, &options, &result) == DT_SUCCESS &&
         dt_result_status (result, &items)) {
         for (dt_status_item_t item; !is_added && dt_status_item_next (&items, &item);) {
-            is_added = s_is (item.name, "nodes");
+            is_added = admin_says (item.name, "nodes");
             *keys += is_added ? item.number : 0;
         }
     }

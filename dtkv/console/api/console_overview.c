@@ -3,22 +3,10 @@
 #include "dtkv/console/api/console_overview_json.h"
 #include "dtkv/console/api/console_routes.h"
 
-enum { ANSWER_MS = 3000 };
-
-static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options)
-{
-    const console_asker_t *asker = context;
-    return console_clients_open (asker->clients, asker->authorization, options, client_p);
-}
-
 bool console_overview_view (console_call_t *call, admin_cluster_t *view)
 {
-    console_asker_t asker = console_call_asker (call);
-    const admin_cluster_source_t source = {.client = call->client,
-                                           .endpoints = console_clients_endpoint (call->clients),
-                                           .open = s_open,
-                                           .context = &asker,
-                                           .timeout_ms = ANSWER_MS};
+    const console_asker_t asker = console_call_asker (call);
+    const admin_cluster_source_t source = console_view_source (&asker);
     const int code = admin_cluster_view (view, &source);
     if (code != DT_SUCCESS) {
         console_fail (call, code, NULL);

@@ -4,70 +4,16 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/console/api/console_routes.h"
+#include "dtkv/service/cluster/admin_slow.h"
 #include "transport/protocol/protocol_latency.h"
 #include "transport/protocol/protocol_operation.h"
-#include "transport/protocol/protocol_slow.h"
 
 enum {
     ITEMS_MAX = 1000,
     ITEMS_PRESET = 20,
-    ASK_MS = 1000,
 };
 
-typedef struct {
-    uint32_t node;
-    protocol_slow_t slow;
-} s_item_t;
-
-typedef struct {
-    s_item_t *items; // owned
-    size_t count;
-} s_items_t;
-
-static void s_take (s_items_t *self, uint32_t node, const dt_result_t *result)
-{
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
-    uint32_t left = msgpack_cursor_array (&cursor);
-    self->items = dt_realloc (self->items, (self->count + left + 1) * sizeof *self->items);
-    for (; left > 0 && cursor.rc == 0; left--) {
-        s_item_t *item = &self->items[self->count];
-        item->node = node;
-        protocol_slow_read (&cursor, &item->slow);
-        self->count += cursor.rc == 0;
-    }
-}
-
-// Ask one node. Returns its code, DT_TIMEOUT if it does not answer.
-static int s_ask (console_call_t *call, const dt_group_node_t *node, s_items_t *items)
-{
-    const dt_call_options_t options = {.timeout_ms = ASK_MS};
-    char error[CONSOLE_ERROR_BYTES];
-    dt_client_t *client;
-    dt_result_t *result = NULL;
-    if (console_clients_take (call->clients, http_request_header (call->request, "Authorization"),
-                              *node->service ? node->service : NULL, &client,
-                              error) != DT_SUCCESS) {
-        return DT_TIMEOUT;
-    }
-    int code = dt_client_admin (client, DT_ADMIN_SLOW, dt_bytes (NULL, 0), &options, &result);
-    // A client that lost its node turns to others, who are asked anyway.
-    if (dt_code_is_success (code) && result->node_id == node->id) {
-        s_take (items, node->id, result);
-    }
-    dt_result_free (&result);
-    console_clients_give_back (call->clients, client);
-    return code;
-}
-
-static int s_compare (const void *a, const void *b)
-{
-    uint64_t one_us = ((const s_item_t *) a)->slow.stages.answered_us;
-    uint64_t two_us = ((const s_item_t *) b)->slow.stages.answered_us;
-    return (one_us < two_us) - (one_us > two_us);
-}
-
-static json_t *s_show (const s_item_t *item)
+static json_t *s_show (const admin_slow_item_t *item)
 {
     const protocol_slow_t *slow = &item->slow;
     const protocol_stages_t *stages = &slow->stages;
@@ -104,12 +50,13 @@ void console_slow (console_call_t *call)
     }
     dt_group_t *config = dt_zalloc (1, sizeof *config);
     const console_asker_t asker = console_call_asker (call);
-    s_items_t found = {0};
+    const admin_cluster_source_t source = console_view_shared_source (&asker);
+    admin_slow_t found = {0};
     dt_result_t *result = NULL;
     int code = console_view_config (&asker, 0, config, &result);
     bool denied = false;
     for (uint32_t i = 0; dt_code_is_success (code) && i < config->members_count; i++) {
-        denied = s_ask (call, &config->members[i], &found) == DT_DENIED || denied;
+        denied = admin_slow_ask (&found, &source, &config->members[i]) == DT_DENIED || denied;
     }
     if (denied) {
         console_refuse (call, 403, DT_DENIED, "needs operate");
@@ -117,9 +64,6 @@ void console_slow (console_call_t *call)
         console_fail (call, code, result);
     } else {
         json_t *items = json_array ();
-        if (found.count > 0) {
-            qsort (found.items, found.count, sizeof *found.items, s_compare);
-        }
         for (size_t i = 0; i < found.count && i < limit; i++) {
             json_array_append_new (items, s_show (&found.items[i]));
         }

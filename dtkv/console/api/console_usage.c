@@ -3,14 +3,6 @@
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/cluster/admin_usage.h"
 
-enum { ANSWER_MS = 3000 };
-
-static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options)
-{
-    const console_asker_t *asker = context;
-    return console_clients_open (asker->clients, asker->authorization, options, client_p);
-}
-
 static json_t *s_number (uint64_t number, uint64_t none)
 {
     return number == none ? json_null () : json_integer ((json_int_t) number);
@@ -54,12 +46,8 @@ void console_usage (console_call_t *call)
     if (!console_call_allows (call, parameters)) {
         return;
     }
-    console_asker_t asker = console_call_asker (call);
-    const admin_cluster_source_t source = {.client = call->client,
-                                           .endpoints = console_clients_endpoint (call->clients),
-                                           .open = s_open,
-                                           .context = &asker,
-                                           .timeout_ms = ANSWER_MS};
+    const console_asker_t asker = console_call_asker (call);
+    const admin_cluster_source_t source = console_view_source (&asker);
     admin_usage_t usage = {0};
     const int code = admin_usage_collect (&usage, &source);
     if (code == DT_SUCCESS) {

@@ -1,35 +1,10 @@
-// console_view - a cluster as its nodes tell it, each for itself.
+// console_view - lets dtkv/service reach the nodes of the cluster for a request to the console.
 
 #ifndef CONSOLE_VIEW_H
 #define CONSOLE_VIEW_H
 
-#include "dtkv/client/dt_client_group.h"
 #include "dtkv/console/api/console_clients.h"
-#include "dtkv/service/cluster/admin_node.h"
-
-enum { CONSOLE_GROUPS_MAX = 16 }; // in one view
-
-typedef struct {
-    uint32_t id;
-    dt_group_t config;                      // the leader's, if it answers
-    admin_node_t nodes[DT_GROUP_NODES_MAX]; // in the order of config.members
-    uint64_t reach;                         // the highest index that one of them has applied
-} console_group_t;
-
-// A node, whatever groups it has.
-typedef struct {
-    dt_group_node_t place; // only id, peer and service are set
-    bool answers;
-    bool insecure;
-    char version[64];
-} console_node_t;
-
-typedef struct {
-    uint32_t groups_count;
-    console_group_t groups[CONSOLE_GROUPS_MAX];
-    uint32_t nodes_count;
-    console_node_t nodes[DT_GROUP_NODES_MAX];
-} console_view_t;
+#include "dtkv/service/cluster/admin_cluster.h"
 
 // Who asks, and by which client.
 typedef struct {
@@ -38,13 +13,21 @@ typedef struct {
     dt_client_t *client;
 } console_asker_t;
 
-// Ask all nodes of these groups at once; a dead one takes a second. Returns a code; *result, the
-// caller's, says more about one that is no success. The view is zeroed before.
-int console_view_ask (console_view_t *self, const console_asker_t *asker, const uint32_t *groups,
-                      uint32_t count, dt_result_t **result);
+// The source for a view of the whole cluster. It opens connections of its own, because a survey may
+// need more than the console keeps. It borrows the asker.
+admin_cluster_source_t console_view_source (const console_asker_t *asker);
 
-// The configuration of a group as its leader knows it, or whoever answers. A code, as above.
+// The source for a few nodes, with the connections that the console keeps. A dead node takes a
+// second.
+admin_cluster_source_t console_view_shared_source (const console_asker_t *asker);
+
+// The configuration of a group as its leader knows it, or else as any node does. Returns a code.
+// *result is the caller's, and says more about a failure.
 int console_view_config (const console_asker_t *asker, uint32_t group, dt_group_t *config,
                          dt_result_t **result);
+
+// The same. The leader is asked only while *asks_leader is true, which ends if it does not answer.
+int console_view_next_config (const console_asker_t *asker, uint32_t group, dt_group_t *config,
+                              bool *asks_leader, dt_result_t **result);
 
 #endif // CONSOLE_VIEW_H

@@ -55,25 +55,38 @@ static void s_open_array (msgpack_cursor_t *cursor, uint32_t elements_min)
     }
 }
 
+enum { S_GET_FLAGS = ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_LOCAL | ADMIN_CLUSTER_PLANS };
+
+static int s_read_catalog (const dt_result_t *result, cluster_catalog_t *catalog)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    const msgpack_slice_t bytes = msgpack_cursor_bytes (&cursor);
+    cluster_catalog_t read = {0};
+    if (cursor.rc != 0 || cluster_wire_read (&read, bytes.data, bytes.bytes) != 0) {
+        return DT_MALFORMED;
+    }
+    cluster_catalog_deinit (catalog);
+    *catalog = read;
+    return DT_SUCCESS;
+}
+
 int admin_cluster_get (admin_cluster_call_t *call, uint32_t flags, cluster_catalog_t *catalog)
 {
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 1);
-    msgpack_write_uint (&body,
-                        flags & (ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_LOCAL | ADMIN_CLUSTER_PLANS));
+    msgpack_write_uint (&body, flags & S_GET_FLAGS);
     s_reply_t reply;
-    int code = s_ask (call, DT_ADMIN_CLUSTER_GET, &body, &reply);
-    if (code == DT_SUCCESS) {
-        cluster_catalog_t read = {0};
-        msgpack_slice_t bytes = msgpack_cursor_bytes (&reply.cursor);
-        if (reply.cursor.rc == 0 && cluster_wire_read (&read, bytes.data, bytes.bytes) == 0) {
-            cluster_catalog_deinit (catalog);
-            *catalog = read;
-        } else {
-            code = DT_MALFORMED;
-        }
-    }
-    return s_end (&reply, code);
+    const int code = s_ask (call, DT_ADMIN_CLUSTER_GET, &body, &reply);
+    return s_end (&reply, code == DT_SUCCESS ? s_read_catalog (reply.result, catalog) : code);
+}
+
+int admin_cluster_get_at (admin_link_t *link, uint32_t flags, cluster_catalog_t *catalog)
+{
+    const dt_call_options_t options = {.timeout_ms = link->source->timeout_ms};
+    const int code =
+        admin_link_ask_number (link, DT_ADMIN_CLUSTER_GET, flags & S_GET_FLAGS, options);
+    return code == DT_SUCCESS ? s_read_catalog (&link->result, catalog) : code;
 }
 
 static void s_read_proposal (msgpack_cursor_t *cursor, admin_cluster_proposal_t *proposal)
@@ -176,12 +189,4 @@ int admin_cluster_rebuild (admin_cluster_call_t *call, uint32_t *generation, clu
         *voters = ids;
     }
     return code;
-}
-
-int admin_cluster_note_backup (admin_cluster_call_t *call)
-{
-    dt_assert (!call->is_dry_run);
-    dt_buffer_t body = {0};
-    s_reply_t reply;
-    return s_end (&reply, s_ask (call, DT_ADMIN_BACKUP_NOTE, &body, &reply));
 }

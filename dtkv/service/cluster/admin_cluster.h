@@ -6,13 +6,7 @@
 #ifndef ADMIN_CLUSTER_H
 #define ADMIN_CLUSTER_H
 
-#include "dtkv/client/dt_client.h"
-#include "dtkv/cluster/cluster_catalog.h"
-
-// Open a client with the caller's credentials, as dt_client_open does. A survey calls this from
-// several threads at once.
-typedef int (admin_cluster_open_fn) (void *context, dt_client_t **client_p,
-                                     const dt_client_options_t *options);
+#include "dtkv/service/cluster/admin_cluster_probe.h"
 
 enum {
     ADMIN_CLUSTER_FRESH = 1,  // The reconciler collects new reports before it answers.
@@ -22,19 +16,14 @@ enum {
     // admin_cluster_view: a survey also reads the mount points from the groups. Without this flag
     // it does so only if there is no catalog.
     ADMIN_CLUSTER_MOUNTS = 16,
+    // A survey asks for the status of replicas that do not run too, and whether a node without
+    // groups accepts plain connections.
+    ADMIN_CLUSTER_STATES = 32,
+    ADMIN_CLUSTER_BRIEF = 64, // admin_probes_ask: only the nodes' versions and lists of groups.
+    // admin_cluster_view: if the nearest node has no catalog because it is too old or is not a
+    // member, the view comes from a member that has one.
+    ADMIN_CLUSTER_REDIRECT = 128,
 };
-
-// How to reach a cluster. Everything is borrowed until the call returns.
-typedef struct {
-    dt_client_t *client;         // Connected to any node.
-    const char *endpoints;       // Where a survey starts, separated by commas. May be NULL.
-    admin_cluster_open_fn *open; // NULL: dt_client_open.
-    void *context;               // For `open`.
-    uint32_t flags;              // ADMIN_CLUSTER_FRESH, _SURVEY and _MOUNTS.
-    uint32_t timeout_ms;         // Of one request; 0: 5 seconds.
-    uint32_t group;              // If not 0, a survey also follows the referrals to this group.
-    cluster_ids_t down;          // The caller has just waited for these nodes in vain.
-} admin_cluster_source_t;
 
 // All zero is empty.
 //
@@ -54,6 +43,7 @@ typedef struct {
     // group, mount point or copy of the catalog names has answered. A group on older nodes that share no
     // group with the others is found only by a survey (admin_hosts.h).
     bool is_complete;
+    admin_probes_t probes; // What each node has said to a survey.
 } admin_cluster_t;
 
 // Replace the contents of `self` by the present state of the cluster. This is the reconciler's view
@@ -62,7 +52,25 @@ typedef struct {
 // waits at most 2 seconds for a connection, and starts no new request after three times
 // `timeout_ms`. Fails only if no node lists its groups, with DT_DENIED or DT_TIMEOUT, and `self` is
 // then empty.
+//
+// Node calls reach only the nodes that trust the caller, and read no mount points. So they make a
+// survey only if there is no reconciler.
 int admin_cluster_view (admin_cluster_t *self, const admin_cluster_source_t *source);
+
+// What admin_cluster_find_member asks of a node.
+typedef enum {
+    ADMIN_HAS_CATALOG,        // It has a copy of a catalog.
+    ADMIN_HAS_ANY_RECONCILER, // It reaches a reconciler.
+    ADMIN_HAS_RECONCILER,     // It reaches that of the same cluster. Only three nodes are tried.
+} admin_member_need_t;
+
+// Link to an active node of `known`, other than the nearest, whose catalog is of no earlier
+// generation. If there is none, the result is false and the link is closed.
+bool admin_cluster_find_member (admin_link_t *link, const admin_cluster_source_t *source,
+                                const cluster_catalog_t *known, admin_member_need_t need);
+
+// Whether a node of a view has replicas, or was admitted and has not been removed.
+bool admin_cluster_is_admitted (const cluster_catalog_t *catalog, const cluster_node_t *node);
 
 // Whether a node of a view may have replicas and did not answer.
 bool admin_cluster_is_silent (const cluster_node_t *node);
@@ -84,6 +92,7 @@ typedef struct {
 
 // cluster_get, with ADMIN_CLUSTER_FRESH, _LOCAL and _PLANS. Replaces the contents of `catalog`.
 int admin_cluster_get (admin_cluster_call_t *call, uint32_t flags, cluster_catalog_t *catalog);
+int admin_cluster_get_at (admin_link_t *link, uint32_t flags, cluster_catalog_t *catalog);
 
 // The answer to plan_submit.
 typedef struct {
@@ -111,8 +120,5 @@ int admin_cluster_set (admin_cluster_call_t *call, const admin_cluster_setting_t
 
 // catalog_rebuild.
 int admin_cluster_rebuild (admin_cluster_call_t *call, uint32_t *generation, cluster_ids_t *voters);
-
-// backup_note. It has no dry run.
-int admin_cluster_note_backup (admin_cluster_call_t *call);
 
 #endif // ADMIN_CLUSTER_H

@@ -4,68 +4,54 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_mount.h"
-#include "dtkv/service/cluster/admin_node.h"
+#include "dtkv/service/cluster/admin_cluster.h"
+#include "dtkv/service/service_retry.h"
 #include "raft/core/raft_types.h"
+#include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/protocol_revival.h"
 
-enum {
-    S_CONNECT_MS = 2000, // A dead node must not hold up the survey.
-    S_WINDOW = 256,      // Requests in flight to one node, which has other clients too.
-};
+enum { S_ROUND_MAX = 128 }; // Each probe takes two threads and a few descriptors.
 
-// The requests that are in flight. Only their callbacks touch the probe until all have ended.
+// The work at one address. While requests are in flight, only their callbacks touch the probe.
 typedef struct {
     admin_probe_t *probe;
+    const admin_probing_t *probing;
+    admin_link_t link;
+    pthread_t thread;
+    bool has_thread;
     pthread_mutex_t lock;
     pthread_cond_t changed;
     size_t pending; // Guarded by the lock.
-} s_batch_t;
+} s_task_t;
 
 // The context of the callbacks for one replica.
 typedef struct {
-    s_batch_t *batch;
+    s_task_t *task;
     admin_replica_t *replica;
 } s_request_t;
 
-int64_t admin_probe_now_ms (void)
-{
-    struct timespec now;
-    clock_gettime (CLOCK_MONOTONIC, &now);
-    return (int64_t) now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
-static bool s_says (dt_bytes_t text, const char *expected)
-{
-    return text.bytes == strlen (expected) && memcmp (text.data, expected, text.bytes) == 0;
-}
-
-static uint32_t s_connect_ms (const admin_probe_t *self)
-{
-    return self->source->timeout_ms < S_CONNECT_MS ? self->source->timeout_ms : S_CONNECT_MS;
-}
+static const admin_probe_t s_none;
 
 // Wait until at most `pending_max` requests are in flight, and then count `added` more.
-static void s_wait (s_batch_t *batch, size_t pending_max, size_t added)
+static void s_wait (s_task_t *task, size_t pending_max, size_t added)
 {
-    pthread_mutex_lock (&batch->lock);
-    while (batch->pending > pending_max) {
-        pthread_cond_wait (&batch->changed, &batch->lock);
+    pthread_mutex_lock (&task->lock);
+    while (task->pending > pending_max) {
+        pthread_cond_wait (&task->changed, &task->lock);
     }
-    batch->pending += added;
-    pthread_mutex_unlock (&batch->lock);
+    task->pending += added;
+    pthread_mutex_unlock (&task->lock);
 }
 
-static void s_finish (s_batch_t *batch)
+static void s_finish (s_task_t *task)
 {
-    pthread_mutex_lock (&batch->lock);
-    batch->pending--;
-    pthread_cond_signal (&batch->changed);
-    pthread_mutex_unlock (&batch->lock);
+    pthread_mutex_lock (&task->lock);
+    task->pending--;
+    pthread_cond_signal (&task->changed);
+    pthread_mutex_unlock (&task->lock);
 }
 
 static void s_add_ids (cluster_ids_t *set, const dt_node_ids_t *ids)
@@ -100,118 +86,145 @@ static void s_take_config (admin_probe_t *self, admin_replica_t *replica, const 
     }
 }
 
+static bool s_runs (const admin_replica_t *replica)
+{
+    return replica->state == ADMIN_HOSTED_LEADS || replica->state == ADMIN_HOSTED_FOLLOWS;
+}
+
 static void s_on_config (void *user, const dt_result_t *result)
 {
     s_request_t *request = user;
     dt_group_t config;
     if (result->code == DT_SUCCESS && dt_result_group (result, &config)) {
-        s_take_config (request->batch->probe, request->replica, &config);
-    }
-    s_finish (request->batch);
-}
-
-static void s_take_status (admin_probe_t *self, admin_replica_t *replica, const dt_result_t *result)
-{
-    admin_node_t state = {0};
-    admin_node_read (&state, result);
-    replica->is_healthy = strcmp (admin_node_health (&state), "ok") == 0;
-    replica->leads = strcmp (state.role, "leader") == 0;
-    replica->compared = state.compared;
-    self->node.is_disk_full |= state.disk_full;
-    dt_iterator_t items;
-    dt_status_item_t item;
-    for (bool has = dt_result_status (result, &items);
-         has && dt_status_item_next (&items, &item);) {
-        if (s_says (item.name, "bytes")) {
-            replica->group.bytes = item.number;
-        } else if (s_says (item.name, "memory_bytes")) {
-            self->node.memory_bytes += item.number;
-        } else if (s_says (item.name, "nodes")) { // Only a tree counts its keys.
-            replica->group.is_tree = true;
+        if (s_runs (request->replica)) {
+            s_take_config (request->task->probe, request->replica, &config);
+        } else {
+            s_add_ids (&request->replica->starting_voters, &config.voters);
         }
     }
+    s_finish (request->task);
 }
 
 static void s_on_status (void *user, const dt_result_t *result)
 {
     s_request_t *request = user;
+    admin_probe_t *probe = request->task->probe;
     admin_replica_t *replica = request->replica;
+    const admin_node_t *status = &replica->status;
     // A client that has lost its node turns to others, and they speak only for themselves.
     if (result->code == DT_SUCCESS && result->node_id == replica->node_id) {
-        s_take_status (request->batch->probe, replica, result);
-    } else if (result->code == DT_DENIED) {
+        admin_node_read (&replica->status, result);
+        probe->status = probe->status.answers ? probe->status : *status;
+    }
+    if (s_runs (replica) && status->answers) {
+        replica->is_healthy = strcmp (admin_node_health (status), "ok") == 0;
+        replica->state =
+            strcmp (status->role, "leader") == 0 ? ADMIN_HOSTED_LEADS : ADMIN_HOSTED_FOLLOWS;
+        replica->group.bytes = status->bytes;
+        replica->group.is_tree = status->is_tree;
+        probe->node.is_disk_full |= status->disk_full;
+        probe->node.memory_bytes += status->memory_bytes;
+    } else if (s_runs (replica) && result->code == DT_DENIED) {
         replica->is_healthy = true; // That it runs is all that this principal may know.
     }
-    s_finish (request->batch);
+    s_finish (request->task);
 }
 
-// Ask for the configuration and the status of each replica that runs, many at a time.
-static void s_ask_replicas (admin_probe_t *self, dt_client_t *client, uint32_t timeout_ms)
+static bool s_is_wanted (const admin_probing_t *probing, uint32_t group)
 {
-    s_batch_t batch = {self, PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, 0};
+    const admin_cluster_source_t *source = probing->source;
+    bool is_wanted = !source->only_groups;
+    for (uint32_t i = 0; !is_wanted && i < source->only_groups_count; i++) {
+        is_wanted = source->only_groups[i] == group;
+    }
+    return is_wanted && (group == source->group || service_now_ms () < probing->deadline_ms);
+}
+
+static void s_post (s_request_t *request, uint32_t operation, uint32_t timeout_ms,
+                    dt_callback_t *callback)
+{
+    s_task_t *task = request->task;
+    const dt_call_options_t options = {.group = request->replica->group.id,
+                                       .timeout_ms = timeout_ms};
+    s_wait (task, ADMIN_LINK_WINDOW, 1);
+    if (admin_link_post (&task->link, operation, options, callback, request) != 0) {
+        s_finish (task);
+    }
+}
+
+// Ask for the status and the configuration of the replicas that run, or of the others.
+static void s_ask_replicas (s_task_t *task, bool running, uint32_t timeout_ms)
+{
+    admin_probe_t *self = task->probe;
+    pthread_mutex_init (&task->lock, NULL);
+    pthread_cond_init (&task->changed, NULL);
     s_request_t *requests = dt_zalloc (self->replicas_count + 1, sizeof *requests);
-    for (size_t i = 0; i < self->replicas_count && admin_probe_now_ms () < self->deadline_ms; i++) {
+    // Node calls are made one by one, so they stop at the first that is not answered.
+    for (size_t i = 0; i < self->replicas_count && task->link.result.code != DT_TIMEOUT; i++) {
         admin_replica_t *replica = &self->replicas[i];
-        if (!replica->runs) {
+        if (s_runs (replica) != running || replica->state == ADMIN_HOSTED_REMOVED ||
+            !s_is_wanted (task->probing, replica->group.id)) {
             continue;
         }
-        const dt_call_options_t options = {.group = replica->group.id, .timeout_ms = timeout_ms};
-        requests[i] = (s_request_t){&batch, replica};
-        s_wait (&batch, S_WINDOW, 2);
-        if (replica->node_id == 0 ||
-            dt_client_status_async (client, &options, s_on_status, &requests[i]) != 0) {
-            s_finish (&batch);
+        requests[i] = (s_request_t){task, replica};
+        const bool has_config = running || replica->state == ADMIN_HOSTED_STARTS;
+        if (replica->node_id != 0) {
+            s_post (&requests[i], DT_OPERATION_STATUS, timeout_ms, s_on_status);
         }
-        if (dt_client_admin_async (client, DT_ADMIN_CONFIG_GET, dt_bytes (NULL, 0), &options,
-                                   s_on_config, &requests[i]) != 0) {
-            s_finish (&batch);
+        if (has_config && !task->probing->source->only_groups) {
+            s_post (&requests[i], DT_ADMIN_CONFIG_GET, timeout_ms, s_on_config);
         }
     }
-    s_wait (&batch, 0, 0);
+    s_wait (task, 0, 0);
     free (requests);
-    pthread_cond_destroy (&batch.changed);
-    pthread_mutex_destroy (&batch.lock);
+    pthread_cond_destroy (&task->changed);
+    pthread_mutex_destroy (&task->lock);
 }
 
-static bool s_list_replicas (admin_probe_t *self, dt_client_t *client)
+static int s_compare_groups (const void *one, const void *other)
 {
-    const dt_call_options_t options = {.timeout_ms = s_connect_ms (self)};
-    dt_result_t *result = NULL;
+    const admin_replica_t *a = one, *b = other;
+    return (a->group.id > b->group.id) - (a->group.id < b->group.id);
+}
+
+static bool s_list_replicas (admin_probe_t *self, admin_link_t *link)
+{
+    const dt_result_t *result = &link->result;
     dt_iterator_t groups;
-    bool listed = admin_hosts_ask (&self->older, client, &options, &result) == DT_SUCCESS &&
-                  result->node_id == self->node.id && dt_result_hosted (result, &groups);
-    if (listed) {
-        self->replicas = dt_zalloc ((size_t) groups.left + 1, sizeof *self->replicas);
+    if (admin_hosts_ask (&self->older, link) != DT_SUCCESS || !dt_result_hosted (result, &groups) ||
+        (result->node_id != self->node.id && result->node_id != self->expected_id)) {
+        return false;
     }
-    for (dt_hosted_t hosted; listed && dt_hosted_next (&groups, &hosted);) {
-        const bool is_superseded = s_says (hosted.failure, PROTOCOL_GROUP_SUPERSEDED);
-        if ((is_superseded || !s_says (hosted.state, "is left over")) &&
-            !s_says (hosted.state, "closed") && !s_says (hosted.state, PROTOCOL_GROUP_ELSEWHERE)) {
-            bool leads = s_says (hosted.state, "leads");
+    self->node.id = result->node_id; // A shared client may have greeted another node last.
+    self->replicas = dt_zalloc ((size_t) groups.left + 1, sizeof *self->replicas);
+    for (dt_hosted_t hosted; dt_hosted_next (&groups, &hosted);) {
+        const admin_hosted_t state = admin_node_hosted (hosted.state);
+        if (state != ADMIN_HOSTED_ELSEWHERE) {
             self->replicas[self->replicas_count++] = (admin_replica_t){
                 .group.id = hosted.group,
                 .node_id = self->node.id,
-                .runs = leads || s_says (hosted.state, "follows"),
-                .leads = leads,
-                .is_superseded = is_superseded,
+                .state = state,
+                .is_superseded = admin_says (hosted.failure, PROTOCOL_GROUP_SUPERSEDED),
             };
         }
     }
-    dt_result_free (&result);
-    return listed && !groups.malformed;
+    qsort (self->replicas, self->replicas_count, sizeof *self->replicas, s_compare_groups);
+    return !groups.malformed;
 }
 
 // Read the mount points in one group. Returns a code.
-static int s_list_mounts (admin_probe_t *self, dt_client_t *client, uint32_t group)
+static int s_list_mounts (const s_task_t *task, uint32_t group)
 {
+    admin_probe_t *self = task->probe;
+    dt_client_t *client = task->link.client;
     const dt_call_options_t options = {.group = group,
-                                       .timeout_ms = s_connect_ms (self),
+                                       .timeout_ms = admin_link_brief_ms (task->link.source),
                                        .flags = DT_RECURSIVE | DT_MOUNTS_ONLY,
                                        .read_mode = DT_READ_STALE};
     dt_list_t *list = dt_list_open (client, dt_bytes (NULL, 0), 0, &options);
     dt_list_item_t item;
     int code = DT_TIMEOUT;
-    while (admin_probe_now_ms () < self->deadline_ms &&
+    while (service_now_ms () < task->probing->deadline_ms &&
            (code = dt_list_next (list, &item)) == DT_SUCCESS) {
         uint32_t mounted = 0;
         if (dt_node_group (&item.node, &mounted) && mounted != 0 && mounted != group) {
@@ -228,63 +241,237 @@ static int s_list_mounts (admin_probe_t *self, dt_client_t *client, uint32_t gro
 }
 
 // The mount points of a group are read at its leader, or at every replica while it has none.
-static void s_find_mounts (admin_probe_t *self, dt_client_t *client)
+static void s_find_mounts (const s_task_t *task)
 {
+    admin_probe_t *self = task->probe;
     // The first failure ends the search: a denial would repeat for every group, and be audited.
-    for (size_t i = 0; i < self->replicas_count && !self->lacks_mounts; i++) {
+    for (size_t i = 0; i < self->replicas_count && self->mounts_code == DT_SUCCESS; i++) {
         const admin_replica_t *replica = &self->replicas[i];
-        if (replica->group.is_tree && (replica->leads || replica->group.leader == 0)) {
-            self->lacks_mounts = s_list_mounts (self, client, replica->group.id) != DT_SUCCESS;
+        if (replica->group.is_tree &&
+            (replica->state == ADMIN_HOSTED_LEADS || replica->group.leader == 0)) {
+            self->mounts_group = replica->group.id;
+            self->mounts_code = s_list_mounts (task, replica->group.id);
         }
     }
 }
 
-int admin_probe_open (const admin_probe_t *self, dt_client_t **client_p)
+// A node without groups has no status, so only its settings show that it accepts plain connections.
+static bool s_allows_plain (admin_link_t *link)
 {
-    dt_client_options_t options;
-    dt_client_options_init (&options);
-    options.endpoints = self->endpoint;
-    options.name = "survey"; // A name of its own gives it connections of its own.
-    options.connect_timeout_ms = s_connect_ms (self);
-    options.in_flight_max = 2 * S_WINDOW;
-    const admin_cluster_source_t *source = self->source;
-    return source->open ? source->open (source->context, client_p, &options)
-                        : dt_client_open (client_p, &options, NULL, 0);
+    const dt_call_options_t options = {.timeout_ms = admin_link_brief_ms (link->source)};
+    if (admin_link_ask (link, DT_ADMIN_NODE_SETTINGS, dt_bytes (NULL, 0), options) != DT_SUCCESS) {
+        return false;
+    }
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, link->result.body.data, link->result.body.bytes);
+    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && cursor.rc == 0; left--) {
+        (void) msgpack_cursor_array (&cursor);
+        const msgpack_slice_t name = msgpack_cursor_bytes (&cursor);
+        const msgpack_slice_t value = msgpack_cursor_bytes (&cursor);
+        (void) msgpack_cursor_bytes (&cursor);
+        (void) msgpack_cursor_bool (&cursor);
+        if (cursor.rc == 0 && admin_says (dt_bytes (name.data, name.bytes), "allow-plain")) {
+            return !admin_says (dt_bytes (value.data, value.bytes), "none");
+        }
+    }
+    return false;
 }
 
-void admin_probe_run (admin_probe_t *self)
+static void s_ask_node (s_task_t *task)
 {
-    dt_client_t *client = NULL;
-    dt_limits_t limits;
-    if (admin_probe_open (self, &client) == DT_SUCCESS &&
-        dt_client_limits (client, &limits) == DT_SUCCESS && limits.cluster_id == self->cluster_id) {
-        self->node.id = limits.node_id;
-        snprintf (self->node.version, sizeof self->node.version, "%s", limits.server_version);
-        self->has_answered = s_list_replicas (self, client);
+    admin_probe_t *self = task->probe;
+    const admin_cluster_source_t *source = task->probing->source;
+    s_ask_replicas (task, true, source->timeout_ms);
+    if (task->probing->wants_mounts) {
+        s_find_mounts (task);
     }
+    if (!(source->flags & ADMIN_CLUSTER_STATES)) {
+        return;
+    }
+    // These come last, because their refusals may turn the client to another node.
+    s_ask_replicas (task, false, admin_link_brief_ms (source));
+    bool hosts = false;
+    for (size_t i = 0; i < self->replicas_count; i++) {
+        hosts |= self->replicas[i].state != ADMIN_HOSTED_REMOVED;
+    }
+    if (!hosts && !source->only_groups) {
+        self->status.insecure = self->status.started_plain = s_allows_plain (&task->link);
+    }
+}
+
+static void *s_run (void *argument)
+{
+    s_task_t *task = argument;
+    admin_probe_t *self = task->probe;
+    admin_link_t *link = &task->link;
+    const admin_cluster_source_t *source = task->probing->source;
+    const int code = admin_link_open (
+        link, source, (admin_address_t){.node_id = self->expected_id, .endpoint = self->endpoint});
+    memcpy (self->why, link->why, sizeof self->why);
+    self->node.id = link->limits.node_id;
+    self->has_answered = code == DT_SUCCESS && s_list_replicas (self, link);
     if (self->has_answered) {
-        s_ask_replicas (self, client, self->source->timeout_ms);
+        snprintf (self->node.version, sizeof self->node.version, "%s", link->limits.server_version);
+    } else {
+        self->replicas_count = 0;
     }
-    if (self->has_answered && self->wants_mounts) {
-        s_find_mounts (self, client);
+    if (self->has_answered && !(source->flags & ADMIN_CLUSTER_BRIEF)) {
+        s_ask_node (task);
     }
-    dt_client_close (&client);
+    admin_link_close (link);
+    return NULL;
 }
 
-void admin_probe_refer (admin_probe_t *self, const uint32_t *groups, size_t count)
+// --- all addresses -------------------------------------------------------------------------------
+
+static admin_probe_t *s_append (admin_probes_t *self, uint32_t node_id, dt_bytes_t endpoint)
 {
-    self->replicas = dt_zalloc (count + 1, sizeof *self->replicas);
-    self->replicas_count = count;
+    if ((self->count & (self->count - 1)) == 0) {
+        self->items = dt_realloc (self->items, (2 * self->count + 1) * sizeof *self->items);
+    }
+    admin_probe_t *probe = &self->items[self->count++];
+    *probe = (admin_probe_t){.expected_id = node_id, .endpoint = dt_zalloc (endpoint.bytes + 1, 1)};
+    memcpy (probe->endpoint, endpoint.data, endpoint.bytes);
+    return probe;
+}
+
+void admin_probes_add (admin_probes_t *self, uint32_t node_id, dt_bytes_t endpoint)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        // A successor may have the address of the node that it has replaced.
+        if (admin_says (endpoint, self->items[i].endpoint) &&
+            (node_id == 0 || self->items[i].expected_id == node_id)) {
+            return;
+        }
+    }
+    (void) s_append (self, node_id, endpoint);
+}
+
+admin_probing_t admin_probes_begin (admin_probes_t *self, const admin_cluster_source_t *source)
+{
+    for (uint32_t i = 0; i < source->nodes_count; i++) {
+        const dt_group_node_t *node = &source->nodes[i];
+        // A node that runs alone has never said where it is.
+        const bool is_alone = !node->service[0] && source->endpoints;
+        admin_probes_add (self, node->id, dt_text (is_alone ? source->endpoints : node->service));
+    }
+    // Node calls wait for one dead node after the other, so they get all the time that they need.
+    const uint64_t deadline_ms = service_now_ms () + 3 * (uint64_t) source->timeout_ms;
+    return (admin_probing_t){.source = source,
+                             .deadline_ms = source->send ? UINT64_MAX : deadline_ms};
+}
+
+void admin_probes_run (admin_probes_t *self, const admin_probing_t *probing)
+{
+    s_task_t *tasks = dt_zalloc (S_ROUND_MAX, sizeof *tasks);
+    size_t count = 0;
+    while (self->asked < self->count && count < S_ROUND_MAX) {
+        admin_probe_t *probe = &self->items[self->asked++];
+        if (!probe->is_skipped) {
+            s_task_t *task = &tasks[count++];
+            *task = (s_task_t){.probe = probe, .probing = probing};
+            task->has_thread =
+                !probing->source->send && pthread_create (&task->thread, NULL, s_run, task) == 0;
+        }
+    }
     for (size_t i = 0; i < count; i++) {
-        self->replicas[i] = (admin_replica_t){.group.id = groups[i], .runs = true};
+        if (tasks[i].has_thread) {
+            pthread_join (tasks[i].thread, NULL);
+        } else if (service_now_ms () < probing->deadline_ms) {
+            (void) s_run (&tasks[i]);
+        }
     }
-    s_ask_replicas (self, self->source->client, s_connect_ms (self));
+    free (tasks);
 }
 
-void admin_probe_deinit (admin_probe_t *self)
+void admin_probes_ask (admin_probes_t *self, const admin_cluster_source_t *source)
 {
-    free (self->replicas);
-    cluster_catalog_deinit (&self->named);
-    admin_hosts_deinit (&self->older);
-    *self = (admin_probe_t){0};
+    const admin_probing_t probing = admin_probes_begin (self, source);
+    while (self->asked < self->count) {
+        admin_probes_run (self, &probing);
+    }
+}
+
+admin_probe_t *admin_probes_refer (admin_probes_t *self, const admin_probing_t *probing,
+                                   const uint32_t *groups, size_t count)
+{
+    s_task_t task = {.probe = s_append (self, 0, dt_text ("")), .probing = probing};
+    admin_probe_t *probe = task.probe;
+    probe->is_skipped = true;
+    probe->replicas = dt_zalloc (count + 1, sizeof *probe->replicas);
+    probe->replicas_count = count;
+    for (size_t i = 0; i < count; i++) {
+        probe->replicas[i] =
+            (admin_replica_t){.group.id = groups[i], .state = ADMIN_HOSTED_FOLLOWS};
+    }
+    (void) admin_link_home (&task.link, probing->source);
+    s_ask_replicas (&task, true, admin_link_brief_ms (probing->source));
+    admin_link_close (&task.link);
+    return probe;
+}
+
+void admin_probes_deinit (admin_probes_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        free (self->items[i].endpoint);
+        free (self->items[i].replicas);
+        cluster_catalog_deinit (&self->items[i].named);
+        admin_hosts_deinit (&self->items[i].older);
+    }
+    free (self->items);
+    *self = (admin_probes_t){0};
+}
+
+// --- what the nodes have said --------------------------------------------------------------------
+
+const admin_probe_t *admin_probes_find (const admin_probes_t *self, uint32_t node_id)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        if (self->items[i].has_answered && self->items[i].node.id == node_id) {
+            return &self->items[i];
+        }
+    }
+    return &s_none;
+}
+
+const admin_probe_t *admin_probes_at (const admin_probes_t *self, const dt_group_node_t *member)
+{
+    for (size_t i = 0; member->service[0] && i < self->count; i++) {
+        const admin_probe_t *probe = &self->items[i];
+        if (probe->expected_id == member->id && strcmp (probe->endpoint, member->service) == 0) {
+            return probe;
+        }
+    }
+    return admin_probes_find (self, member->id);
+}
+
+const admin_replica_t *admin_probe_replica (const admin_probe_t *self, uint32_t group)
+{
+    const admin_replica_t key = {.group.id = group};
+    return self->has_answered
+               ? bsearch (&key, self->replicas, self->replicas_count, sizeof key, s_compare_groups)
+               : NULL;
+}
+
+admin_node_t admin_probes_status (const admin_probes_t *self, const dt_group_node_t *member,
+                                  uint32_t group)
+{
+    const admin_probe_t *probe = admin_probes_at (self, member);
+    const admin_replica_t *replica = admin_probe_replica (probe, group);
+    if (probe->node.id != member->id || !(replica || (group == 0 && probe->status.answers))) {
+        return (admin_node_t){.why = probe->why};
+    }
+    return replica ? replica->status : probe->status;
+}
+
+uint64_t admin_probes_compare (const admin_probes_t *self, const dt_group_t *config, uint32_t group,
+                               admin_node_t states[DT_GROUP_NODES_MAX])
+{
+    uint64_t reach = 0;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        states[i] = admin_probes_status (self, &config->members[i], group);
+        reach = states[i].applied_index > reach ? states[i].applied_index : reach;
+    }
+    admin_nodes_compare (states, config->members_count);
+    return reach;
 }

@@ -1,54 +1,90 @@
-// admin_cluster_probe - asks one node about all its replicas. Private to admin_cluster_view.c.
+// admin_cluster_probe - asks nodes about their replicas, each at its own address and all at once.
 
 #ifndef ADMIN_CLUSTER_PROBE_H
 #define ADMIN_CLUSTER_PROBE_H
 
-#include "dtkv/service/cluster/admin_cluster.h"
 #include "dtkv/service/cluster/admin_hosts.h"
-#include "dtkv/service/cluster/admin_states.h"
 
 // What one node says about one group.
 typedef struct {
-    cluster_group_t group;  // It has no voters if the configuration could not be read.
-    uint32_t node_id;       // 0 for the answer to a referral, which describes no replica.
-    uint64_t term;          // In which `group.leader` leads.
-    bool runs;              // The replica has started and has not failed.
-    bool leads;             // The node itself says so.
-    bool is_superseded;     // It says that the group was revived without it.
-    bool is_stranger;       // The catalog does not trust the node yet.
-    bool is_healthy;        // As `dtctl cluster` judges a member.
-    admin_state_t compared; // To find replicas that have diverged.
+    cluster_group_t group; // It has no voters if the configuration could not be read.
+    uint32_t node_id;      // 0 for the answer to a referral, which describes no replica.
+    uint64_t term;         // In which `group.leader` leads.
+    admin_hosted_t state;
+    bool is_superseded;            // It says that the group was revived without it.
+    bool is_stranger;              // The catalog does not trust the node yet.
+    bool is_healthy;               // As `dtctl cluster` judges a member.
+    admin_node_t status;           // If it does not run, only with ADMIN_CLUSTER_STATES.
+    cluster_ids_t starting_voters; // With that flag, while it waits for its first leader.
 } admin_replica_t;
 
-// Set the first block, and leave the rest zero.
+// What was found at one address.
 typedef struct {
-    const admin_cluster_source_t *source;
-    char endpoint[CLUSTER_ENDPOINT_BYTES];
-    uint64_t cluster_id; // A node of another cluster counts as no answer.
-    int64_t deadline_ms; // No request starts after this time of admin_probe_now_ms.
-    bool wants_mounts;
+    uint32_t expected_id; // 0 if any node may be there.
+    char *endpoint;       // Owned.
+    bool is_skipped;      // It is not to be asked.
 
+    char why[ADMIN_WHY_BYTES]; // Why there was no connection. It is usually empty.
+    cluster_node_t node;       // The id, version and observed fields of the node that is there.
     bool has_answered;         // The node has listed its groups, and the rest is set.
-    bool lacks_mounts;         // Some of its mount points could not be read.
-    cluster_node_t node;       // Its id, version and observed fields.
-    admin_replica_t *replicas; // Owned.
+    admin_replica_t *replicas; // Owned, and ordered by group. Removed ones are included.
     size_t replicas_count;
+    admin_node_t status;     // Of any of its groups, for the fields that are about the whole node.
+    int mounts_code;         // Not 0 if some of its mount points could not be read,
+    uint32_t mounts_group;   // which are those in this group.
     cluster_catalog_t named; // The nodes that its configurations name, and its mount points.
     admin_hosts_t older;     // The groups that it has heard of on older nodes.
 } admin_probe_t;
 
-// Open a client of the endpoint with the source's credentials. Returns a code.
-int admin_probe_open (const admin_probe_t *self, dt_client_t **client_p);
+// All zero is empty.
+typedef struct {
+    admin_probe_t *items; // Owned, in the order of their addition.
+    size_t count;
+    size_t asked; // So many have had their turn.
+} admin_probes_t;
 
-// Connect to the endpoint and ask. Probes may run in different threads at the same time.
-void admin_probe_run (admin_probe_t *self);
+// What the probes of one survey have in common.
+typedef struct {
+    const admin_cluster_source_t *source;
+    uint64_t deadline_ms; // By service_now_ms. Later, only the source's `group` is asked about.
+    bool wants_mounts;
+} admin_probing_t;
 
-// Instead, ask the source's client for the configurations of these groups, wherever they are.
-void admin_probe_refer (admin_probe_t *self, const uint32_t *groups, size_t count);
+// Begin a survey, and add the source's `nodes` to its probes.
+admin_probing_t admin_probes_begin (admin_probes_t *self, const admin_cluster_source_t *source);
 
-void admin_probe_deinit (admin_probe_t *self);
+// Add an address, unless it is there already.
+void admin_probes_add (admin_probes_t *self, uint32_t node_id, dt_bytes_t endpoint);
 
-// Monotonic time.
-int64_t admin_probe_now_ms (void);
+// Ask the next addresses concurrently, as many as one round allows.
+void admin_probes_run (admin_probes_t *self, const admin_probing_t *probing);
+
+// Ask the addresses that were added, the source's `nodes`, and nothing else.
+void admin_probes_ask (admin_probes_t *self, const admin_cluster_source_t *source);
+
+// Ask the nearest node for the configurations of these groups, wherever they are. This adds a probe
+// without an address, which is returned.
+admin_probe_t *admin_probes_refer (admin_probes_t *self, const admin_probing_t *probing,
+                                   const uint32_t *groups, size_t count);
+
+void admin_probes_deinit (admin_probes_t *self);
+
+// The probe that a node has answered, or that of a member's address. They are never NULL: for a
+// probe that does not exist, the result is all zero.
+const admin_probe_t *admin_probes_find (const admin_probes_t *self, uint32_t node_id);
+const admin_probe_t *admin_probes_at (const admin_probes_t *self, const dt_group_node_t *member);
+
+// NULL if the node has never had the group, or has not answered.
+const admin_replica_t *admin_probe_replica (const admin_probe_t *self, uint32_t group);
+
+// The status of a group at a member's address, if that very member has answered there. The group 0
+// stands for any. Its `why` points into the probe.
+admin_node_t admin_probes_status (const admin_probes_t *self, const dt_group_node_t *member,
+                                  uint32_t group);
+
+// Set states[i] to the status of member i of a group, compared with the others. Returns the highest
+// index that any of them has applied.
+uint64_t admin_probes_compare (const admin_probes_t *self, const dt_group_t *config, uint32_t group,
+                               admin_node_t states[DT_GROUP_NODES_MAX]);
 
 #endif // ADMIN_CLUSTER_PROBE_H

@@ -6,58 +6,36 @@
 
 #include "dtkv/service/cluster/admin_cluster.h"
 
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_buffer.h"
 #include "base/dt_memory.h"
-#include "dtkv/service/cluster/admin_cluster_probe.h"
+#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/service/service_retry.h"
 
 enum {
     S_TIMEOUT_MS = 5000,
-    S_ROUND_MAX = 128, // Each probe takes two threads and a few descriptors.
+    S_MEMBER_CONNECT_MS = 1000,
+    S_MEMBERS_TRIED_MAX = 3, // Each takes a second to answer if the catalog has no quorum.
 };
 
-// An address at which a node may answer.
 typedef struct {
-    char endpoint[CLUSTER_ENDPOINT_BYTES];
-    uint32_t node_id; // Of the node that is expected there; 0 if that is not known.
-} s_address_t;
-
-typedef struct {
-    admin_cluster_t *view;  // Its catalog grows with the answers.
-    admin_probe_t model;    // What all probes have in common.
-    dt_buffer_t addresses;  // Distinct s_address_t, in the order in which they were found.
-    size_t addresses_asked; // So many of them have had their turn.
-    dt_buffer_t replicas;   // Every admin_replica_t that was reported.
+    admin_cluster_t *view; // Its catalog and its probes grow with the answers.
+    admin_probing_t probing;
+    dt_buffer_t replicas;   // A pointer to every admin_replica_t that counts.
     cluster_catalog_t seen; // Its groups are those that were reported or asked for by referral.
     admin_hosts_t older;    // The groups that the nodes have heard of on older nodes.
 } s_survey_t;
 
-static size_t s_addresses_count (const s_survey_t *self)
+// Node calls need no address, and ask each node once.
+static void s_add_address (s_survey_t *self, uint32_t node_id, const char *endpoint)
 {
-    return self->addresses.bytes / sizeof (s_address_t);
-}
-
-static void s_add_address (s_survey_t *self, uint32_t node_id, const char *endpoint, size_t bytes)
-{
-    s_address_t address = {.node_id = node_id};
-    if (bytes == 0 || bytes >= sizeof address.endpoint) {
-        return;
+    const bool by_id = self->probing.source->send;
+    if (by_id || *endpoint) {
+        admin_probes_add (&self->view->probes, node_id, dt_text (by_id ? "" : endpoint));
     }
-    memcpy (address.endpoint, endpoint, bytes);
-    const s_address_t *known = (const s_address_t *) self->addresses.data;
-    for (size_t i = 0; i < s_addresses_count (self); i++) {
-        // A successor may have the address of the node that it has replaced.
-        if (strcmp (known[i].endpoint, address.endpoint) == 0 &&
-            (node_id == 0 || known[i].node_id == node_id)) {
-            return;
-        }
-    }
-    dt_buffer_append (&self->addresses, &address, sizeof address);
 }
 
 static void s_take_nodes (s_survey_t *self, const cluster_catalog_t *named)
@@ -72,7 +50,7 @@ static void s_take_nodes (s_survey_t *self, const cluster_catalog_t *named)
         if (node && !node->service[0]) {
             memcpy (node->service, member->service, sizeof node->service);
         }
-        s_add_address (self, member->id, member->service, strlen (member->service));
+        s_add_address (self, member->id, member->service);
     }
 }
 
@@ -80,17 +58,22 @@ static void s_take_groups (s_survey_t *self, const admin_probe_t *probe)
 {
     cluster_catalog_t *catalog = &self->view->catalog;
     for (size_t i = 0; i < probe->replicas_count; i++) {
-        admin_replica_t replica = probe->replicas[i];
-        const cluster_node_t *node = cluster_catalog_node (catalog, replica.node_id);
-        replica.is_stranger = node && node->state == CLUSTER_NODE_NEW;
-        cluster_catalog_put_group (&self->seen, replica.group.id);
-        const cluster_group_t *group = cluster_catalog_group (catalog, replica.group.id);
-        if ((group && cluster_ids_has (&group->rivals, replica.node_id)) ||
-            cluster_catalog_is_abandoned (catalog, replica.group.id)) {
+        admin_replica_t *replica = &probe->replicas[i];
+        const uint32_t id = replica->group.id;
+        if (replica->state == ADMIN_HOSTED_CLOSED || replica->state == ADMIN_HOSTED_REMOVED ||
+            (replica->state == ADMIN_HOSTED_LEFT_OVER && !replica->is_superseded)) {
             continue;
         }
-        if (replica.group.id != 0 && (replica.node_id != 0 || replica.group.voters.count > 0)) {
-            dt_buffer_append (&self->replicas, &replica, sizeof replica);
+        const cluster_node_t *node = cluster_catalog_node (catalog, replica->node_id);
+        replica->is_stranger = node && node->state == CLUSTER_NODE_NEW;
+        cluster_catalog_put_group (&self->seen, id);
+        const cluster_group_t *group = cluster_catalog_group (catalog, id);
+        if ((group && cluster_ids_has (&group->rivals, replica->node_id)) ||
+            cluster_catalog_is_abandoned (catalog, id)) {
+            continue;
+        }
+        if (id != 0 && (replica->node_id != 0 || replica->group.voters.count > 0)) {
+            dt_buffer_append (&self->replicas, (const void *) &replica, sizeof (admin_replica_t *));
         }
     }
     for (size_t i = 0; i < probe->named.mounts_count; i++) {
@@ -103,8 +86,10 @@ static void s_take_groups (s_survey_t *self, const admin_probe_t *probe)
     }
 }
 
-static void s_take_answer (s_survey_t *self, const admin_probe_t *probe)
+// This adds probes, and so moves them.
+static void s_take_answer (s_survey_t *self, size_t at)
 {
+    const admin_probe_t copy = self->view->probes.items[at], *probe = &copy;
     cluster_catalog_t *catalog = &self->view->catalog;
     cluster_node_t *node = cluster_catalog_put_node (catalog, probe->node.id);
     if (!node || node->is_up) { // It has answered at another address.
@@ -113,68 +98,49 @@ static void s_take_answer (s_survey_t *self, const admin_probe_t *probe)
     node->is_up = true;
     node->is_disk_full = probe->node.is_disk_full;
     node->memory_bytes = probe->node.memory_bytes;
-    memcpy (node->version, probe->node.version, sizeof node->version);
+    if (probe->node.version[0]) {
+        memcpy (node->version, probe->node.version, sizeof node->version);
+    }
     s_take_nodes (self, &probe->named);
     node = cluster_catalog_node (catalog, probe->node.id);
-    if (!node->service[0]) { // A node that runs alone has never said where it is.
-        memcpy (node->service, probe->endpoint, sizeof node->service);
+    // A node that runs alone has never said where it is.
+    if (!node->service[0] && strlen (probe->endpoint) < sizeof node->service) {
+        snprintf (node->service, sizeof node->service, "%s", probe->endpoint);
     }
     s_take_groups (self, probe);
-    self->view->knows_mounts &= !probe->lacks_mounts;
-    for (size_t i = 0; i < probe->older.count; i++) {
-        admin_hosts_add (&self->older, &probe->older.items[i]);
-    }
-}
-
-static void *s_run_probe (void *probe)
-{
-    admin_probe_run (probe);
-    return NULL;
-}
-
-static bool s_is_worth_asking (const s_survey_t *self, const s_address_t *address)
-{
-    const cluster_node_t *node = cluster_catalog_node (&self->view->catalog, address->node_id);
-    return !(node && node->is_up) && !cluster_ids_has (&self->model.source->down, address->node_id);
+    self->view->knows_mounts &= probe->mounts_code == DT_SUCCESS;
+    admin_hosts_merge (&self->older, &probe->older);
 }
 
 static void s_run_round (s_survey_t *self)
 {
-    admin_probe_t *probes = dt_zalloc (S_ROUND_MAX, sizeof *probes);
-    pthread_t threads[S_ROUND_MAX];
-    bool has_thread[S_ROUND_MAX];
-    size_t count = 0;
-    while (self->addresses_asked < s_addresses_count (self) && count < S_ROUND_MAX) {
-        const s_address_t *address = (s_address_t *) self->addresses.data + self->addresses_asked++;
-        if (s_is_worth_asking (self, address)) {
-            probes[count] = self->model;
-            memcpy (probes[count].endpoint, address->endpoint, sizeof address->endpoint);
-            has_thread[count] =
-                pthread_create (&threads[count], NULL, s_run_probe, &probes[count]) == 0;
-            count++;
+    admin_probes_t *probes = &self->view->probes;
+    const size_t first = probes->asked;
+    for (size_t i = first; i < probes->count; i++) {
+        admin_probe_t *probe = &probes->items[i];
+        const cluster_node_t *node =
+            cluster_catalog_node (&self->view->catalog, probe->expected_id);
+        probe->is_skipped |= node && node->is_up;
+    }
+    admin_probes_run (probes, &self->probing);
+    for (size_t i = first; i < probes->asked; i++) {
+        if (probes->items[i].has_answered) {
+            s_take_answer (self, i);
         }
     }
-    for (size_t i = 0; i < count; i++) {
-        if (has_thread[i]) {
-            pthread_join (threads[i], NULL);
-        } else if (admin_probe_now_ms () < self->model.deadline_ms) {
-            admin_probe_run (&probes[i]);
-        }
-        if (probes[i].has_answered) {
-            s_take_answer (self, &probes[i]);
-        }
-        admin_probe_deinit (&probes[i]);
-    }
-    free (probes);
 }
 
 static void s_refer (s_survey_t *self, const uint32_t *groups, size_t count)
 {
-    admin_probe_t probe = self->model;
-    admin_probe_refer (&probe, groups, count);
+    const admin_probe_t probe =
+        *admin_probes_refer (&self->view->probes, &self->probing, groups, count);
     s_take_nodes (self, &probe.named);
     s_take_groups (self, &probe);
-    admin_probe_deinit (&probe);
+}
+
+static bool s_has_unasked (const s_survey_t *self)
+{
+    return self->view->probes.asked < self->view->probes.count;
 }
 
 // Add the addresses of the older nodes with groups that nobody has reported. False if none is new.
@@ -184,10 +150,15 @@ static bool s_follow_older_nodes (s_survey_t *self)
         const admin_host_t *host = &self->older.items[i];
         if (admin_host_is_unlisted (host, &self->view->catalog) &&
             !cluster_catalog_group (&self->seen, host->group)) {
-            s_add_address (self, host->node, host->service, strlen (host->service));
+            s_add_address (self, host->node, host->service);
         }
     }
-    return self->addresses_asked < s_addresses_count (self);
+    return s_has_unasked (self);
+}
+
+static bool s_leads (const admin_replica_t *replica)
+{
+    return replica->state == ADMIN_HOSTED_LEADS;
 }
 
 // Look for the groups that must exist but that no node has reported. False if there are none.
@@ -198,7 +169,7 @@ static bool s_follow_referrals (s_survey_t *self)
     size_t count = 0;
     for (size_t i = 0; i <= catalog->mounts_count; i++) {
         uint32_t id =
-            i < catalog->mounts_count ? catalog->mounts[i].group : self->model.source->group;
+            i < catalog->mounts_count ? catalog->mounts[i].group : self->probing.source->group;
         if (id != 0 && !cluster_catalog_group (&self->seen, id) &&
             cluster_catalog_put_group (&self->seen, id)) {
             groups[count++] = id;
@@ -216,14 +187,12 @@ static bool s_follow_referrals (s_survey_t *self)
 // with the same id.
 static int s_compare_replicas (const void *one, const void *other)
 {
-    const admin_replica_t *a = one, *b = other;
+    const admin_replica_t *a = *(admin_replica_t *const *) one;
+    const admin_replica_t *b = *(admin_replica_t *const *) other;
     const uint64_t keys[][2] = {
-        {a->group.id, b->group.id},
-        {b->group.voters.count > 0, a->group.voters.count > 0},
-        {a->is_stranger, b->is_stranger},
-        {b->term, a->term},
-        {b->leads, a->leads},
-        {b->group.config_index, a->group.config_index},
+        {a->group.id, b->group.id},       {b->group.voters.count > 0, a->group.voters.count > 0},
+        {a->is_stranger, b->is_stranger}, {b->term, a->term},
+        {s_leads (b), s_leads (a)},       {b->group.config_index, a->group.config_index},
     };
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
         if (keys[i][0] != keys[i][1]) {
@@ -238,7 +207,7 @@ static int s_compare_replicas (const void *one, const void *other)
 static bool s_leads_apart (const cluster_group_t *group, const admin_replica_t *replica)
 {
     const cluster_group_t *other = &replica->group;
-    if (group->revival == 0 || !replica->leads || other->voters.count == 0 ||
+    if (group->revival == 0 || !s_leads (replica) || other->voters.count == 0 ||
         cluster_group_has (group, replica->node_id)) {
         return false;
     }
@@ -254,19 +223,19 @@ static bool s_leads_apart (const cluster_group_t *group, const admin_replica_t *
 }
 
 // Fold the reports about one group, which are in the order above.
-static void s_fold_group (cluster_group_t *group, const admin_replica_t *replicas, size_t count)
+static void s_fold_group (cluster_group_t *group, admin_replica_t *const *replicas, size_t count)
 {
     // A node that was removed from the group may have raised its term in vain since. It does not
     // outvote a replica that knows a later configuration and has a leader.
-    const admin_replica_t *best = replicas;
-    for (size_t i = 1; i < count && best->group.leader == 0 && !replicas[i].is_stranger; i++) {
-        const cluster_group_t *other = &replicas[i].group;
+    const admin_replica_t *best = replicas[0];
+    for (size_t i = 1; i < count && best->group.leader == 0 && !replicas[i]->is_stranger; i++) {
+        const cluster_group_t *other = &replicas[i]->group;
         if (other->revival < best->group.revival) {
             continue;
         }
         if (other->config_index > best->group.config_index ||
-            (other->config_index == best->group.config_index && replicas[i].leads)) {
-            best = &replicas[i];
+            (other->config_index == best->group.config_index && s_leads (replicas[i]))) {
+            best = replicas[i];
         }
     }
     if (best->group.voters.count > 0) {
@@ -278,7 +247,7 @@ static void s_fold_group (cluster_group_t *group, const admin_replica_t *replica
         group->rivals = before.rivals;
     }
     for (size_t i = 0; i < count; i++) {
-        const admin_replica_t *replica = &replicas[i];
+        const admin_replica_t *replica = replicas[i];
         // An older version, or a replica that is cut off, does not know it yet.
         const bool is_unaware = replica->node_id != 0 && replica->group.voters.count > 0 &&
                                 replica->group.revival < group->revival;
@@ -293,10 +262,10 @@ static void s_fold_group (cluster_group_t *group, const admin_replica_t *replica
     const admin_replica_t *members[2 * CLUSTER_MEMBERS_MAX];
     size_t known = 0;
     for (size_t i = 0; i < count && known < sizeof states / sizeof *states; i++) {
-        group->is_tree |= replicas[i].group.is_tree;
-        if (cluster_group_has (group, replicas[i].node_id)) {
-            states[known] = replicas[i].compared;
-            members[known++] = &replicas[i];
+        group->is_tree |= replicas[i]->group.is_tree;
+        if (cluster_group_has (group, replicas[i]->node_id)) {
+            states[known] = replicas[i]->status.compared;
+            members[known++] = replicas[i];
         }
     }
     for (size_t i = 0; i < known; i++) {
@@ -307,30 +276,31 @@ static void s_fold_group (cluster_group_t *group, const admin_replica_t *replica
 }
 
 // Whether a group that only the catalog lists has been removed since: most voters do not have it.
-static bool s_is_gone (const cluster_catalog_t *catalog, const cluster_group_t *group)
+static bool s_is_gone (const admin_probes_t *probes, const cluster_group_t *group)
 {
-    uint32_t up = 0;
+    uint32_t lacking = 0;
     for (uint32_t i = 0; i < group->voters.count; i++) {
-        const cluster_node_t *node = cluster_catalog_node (catalog, group->voters.ids[i]);
-        up += node && node->is_up;
+        const admin_probe_t *probe = admin_probes_find (probes, group->voters.ids[i]);
+        const admin_replica_t *replica = admin_probe_replica (probe, group->id);
+        lacking += probe->has_answered && !(replica && replica->state == ADMIN_HOSTED_CLOSED);
     }
-    return 2 * up > group->voters.count;
+    return 2 * lacking > group->voters.count;
 }
 
 static void s_fold_groups (s_survey_t *self)
 {
     cluster_catalog_t *catalog = &self->view->catalog;
-    admin_replica_t *replicas = (admin_replica_t *) self->replicas.data;
-    const size_t count = self->replicas.bytes / sizeof *replicas;
+    admin_replica_t **replicas = (admin_replica_t **) self->replicas.data;
+    const size_t count = self->replicas.bytes / sizeof (admin_replica_t *);
     cluster_catalog_t reported = {0};
     if (count > 0) {
-        qsort (replicas, count, sizeof *replicas, s_compare_replicas);
+        qsort ((void *) replicas, count, sizeof (admin_replica_t *), s_compare_replicas);
     }
     for (size_t first = 0, end = 0; first < count; first = end) {
-        while (end < count && replicas[end].group.id == replicas[first].group.id) {
+        while (end < count && replicas[end]->group.id == replicas[first]->group.id) {
             end++;
         }
-        cluster_group_t *group = cluster_catalog_put_group (catalog, replicas[first].group.id);
+        cluster_group_t *group = cluster_catalog_put_group (catalog, replicas[first]->group.id);
         if (group) {
             s_fold_group (group, replicas + first, end - first);
             cluster_catalog_put_group (&reported, group->id);
@@ -338,44 +308,19 @@ static void s_fold_groups (s_survey_t *self)
     }
     for (size_t i = catalog->groups_count; i-- > 0;) {
         const cluster_group_t *group = &catalog->groups[i];
-        if (!cluster_catalog_group (&reported, group->id) && s_is_gone (catalog, group)) {
+        if (!cluster_catalog_group (&reported, group->id) &&
+            s_is_gone (&self->view->probes, group)) {
             cluster_catalog_drop_group (catalog, group->id);
         }
     }
     // The catalog's mount points may be older than its groups, but those just read are not.
-    for (size_t i = 0; self->model.wants_mounts && i < catalog->mounts_count; i++) {
+    for (size_t i = 0; self->probing.wants_mounts && i < catalog->mounts_count; i++) {
         cluster_catalog_put_group (catalog, catalog->mounts[i].group);
     }
     if (catalog->first_group == 0 && catalog->groups_count > 0) {
         catalog->first_group = catalog->groups[0].id;
     }
     cluster_catalog_deinit (&reported);
-}
-
-// An older node that does not answer is taken to host what it last said. Its groups' configurations
-// are not known, so it counts as a voter.
-static void s_fold_older_nodes (s_survey_t *self)
-{
-    cluster_catalog_t *catalog = &self->view->catalog;
-    size_t kept = 0;
-    for (size_t i = 0; i < self->older.count; i++) {
-        const admin_host_t *host = &self->older.items[i];
-        const cluster_node_t *node = cluster_catalog_node (catalog, host->node);
-        if (admin_host_is_unlisted (host, catalog) && !(node && node->is_up)) {
-            self->older.items[kept++] = *host;
-        }
-    }
-    for (size_t i = 0; i < kept; i++) {
-        const admin_host_t *host = &self->older.items[i];
-        cluster_node_t *node = cluster_catalog_put_node (catalog, host->node);
-        cluster_group_t *group = cluster_catalog_put_group (catalog, host->group);
-        if (node && !node->service[0]) {
-            memcpy (node->service, host->service, sizeof node->service);
-        }
-        if (node && group) {
-            (void) cluster_ids_add (&group->voters, node->id);
-        }
-    }
 }
 
 static bool s_is_member (const cluster_catalog_t *catalog, uint32_t node_id)
@@ -412,7 +357,7 @@ static void s_begin (s_survey_t *self)
         cluster_node_t *node = &catalog->nodes[i];
         node->is_up = false;
         if (node->state != CLUSTER_NODE_REMOVED) {
-            s_add_address (self, node->id, node->service, strlen (node->service));
+            s_add_address (self, node->id, node->service);
         }
     }
     for (size_t i = 0; i < catalog->groups_count; i++) {
@@ -420,12 +365,16 @@ static void s_begin (s_survey_t *self)
         catalog->groups[i].healthy = (cluster_ids_t){0};
         catalog->groups[i].superseded = (cluster_ids_t){0};
     }
-    if (catalog->nodes_count == 0) {
+    if (self->probing.source->send) {
+        s_add_address (self, self->probing.source->node_id, "");
+    } else if (catalog->nodes_count == 0) {
         s_refer (self, &(uint32_t){0}, 1); // The members of the client's own group.
     }
-    for (const char *text = self->model.source->endpoints; text && *text;) {
+    for (const char *text = self->probing.source->endpoints; text && *text;) {
         size_t bytes = strcspn (text, ", ");
-        s_add_address (self, 0, text, bytes);
+        if (bytes > 0) {
+            admin_probes_add (&self->view->probes, 0, dt_bytes (text, bytes));
+        }
         text += bytes + (text[bytes] != 0);
     }
 }
@@ -447,15 +396,11 @@ static void s_restore_mounts (cluster_catalog_t *catalog, const cluster_catalog_
 static bool s_survey (admin_cluster_t *view, const admin_cluster_source_t *source)
 {
     cluster_catalog_t *catalog = &view->catalog;
-    s_survey_t self = {
-        .view = view,
-        .model = {.source = source,
-                  .cluster_id = catalog->cluster_id,
-                  .deadline_ms = admin_probe_now_ms () + 3 * (int64_t) source->timeout_ms,
-                  .wants_mounts = catalog->generation == 0 || source->flags & ADMIN_CLUSTER_MOUNTS},
-    };
+    s_survey_t self = {.view = view, .probing = admin_probes_begin (&view->probes, source)};
+    self.probing.wants_mounts =
+        !source->send && (catalog->generation == 0 || source->flags & ADMIN_CLUSTER_MOUNTS);
     cluster_catalog_t before = {0};
-    if (self.model.wants_mounts) {
+    if (self.probing.wants_mounts) {
         before =
             (cluster_catalog_t){.mounts = catalog->mounts, .mounts_count = catalog->mounts_count};
         catalog->mounts = NULL;
@@ -463,15 +408,15 @@ static bool s_survey (admin_cluster_t *view, const admin_cluster_source_t *sourc
     }
     s_begin (&self);
     bool has_more = true;
-    while (has_more && admin_probe_now_ms () < self.model.deadline_ms) {
+    while (has_more && (view->probes.asked == 0 || service_now_ms () < self.probing.deadline_ms)) {
         s_run_round (&self);
-        has_more = self.addresses_asked < s_addresses_count (&self) ||
-                   s_follow_older_nodes (&self) || s_follow_referrals (&self);
+        has_more =
+            s_has_unasked (&self) || s_follow_older_nodes (&self) || s_follow_referrals (&self);
     }
     s_fold_groups (&self);
-    s_fold_older_nodes (&self);
+    admin_hosts_fold (&self.older, catalog);
     s_fold_nodes (catalog);
-    for (size_t i = 0; self.model.wants_mounts && i < catalog->groups_count; i++) {
+    for (size_t i = 0; self.probing.wants_mounts && i < catalog->groups_count; i++) {
         const cluster_node_t *leader = cluster_catalog_node (catalog, catalog->groups[i].leader);
         view->knows_mounts &= leader && leader->is_up;
     }
@@ -481,9 +426,14 @@ static bool s_survey (admin_cluster_t *view, const admin_cluster_source_t *sourc
     cluster_catalog_deinit (&before);
     cluster_catalog_deinit (&self.seen);
     admin_hosts_deinit (&self.older);
-    dt_buffer_deinit (&self.addresses);
     dt_buffer_deinit (&self.replicas);
     return !has_more;
+}
+
+bool admin_cluster_is_admitted (const cluster_catalog_t *catalog, const cluster_node_t *node)
+{
+    return cluster_health_share (catalog, node->id).replicas > 0 ||
+           (node->state != CLUSTER_NODE_NEW && node->state != CLUSTER_NODE_REMOVED);
 }
 
 bool admin_cluster_is_silent (const cluster_node_t *node)
@@ -519,51 +469,92 @@ static bool s_count_gaps (admin_cluster_t *self)
     return any;
 }
 
-// The copy of a removed node is never updated again, so one of the members that it lists is asked.
-static void s_ask_member (admin_cluster_t *self, const admin_cluster_source_t *source)
+static bool s_meets (admin_link_t *link, const cluster_catalog_t *known, admin_member_need_t need)
 {
-    const int64_t deadline_ms = admin_probe_now_ms () + source->timeout_ms;
+    static const uint32_t flags[] = {[ADMIN_HAS_CATALOG] = ADMIN_CLUSTER_LOCAL,
+                                     [ADMIN_HAS_ANY_RECONCILER] = ADMIN_CLUSTER_FRESH,
+                                     [ADMIN_HAS_RECONCILER] = ADMIN_CLUSTER_PLANS};
     cluster_catalog_t found = {0};
-    for (size_t i = 0; i < self->catalog.nodes_count && found.reconciler == 0 &&
-                       admin_probe_now_ms () < deadline_ms;
-         i++) {
-        const cluster_node_t *node = &self->catalog.nodes[i];
-        admin_probe_t probe = {.source = source};
-        memcpy (probe.endpoint, node->service, sizeof probe.endpoint);
-        admin_cluster_call_t call = {.timeout_ms = source->timeout_ms};
-        if (node->state == CLUSTER_NODE_ACTIVE && admin_probe_open (&probe, &call.client) == 0) {
-            (void) admin_cluster_get (&call, source->flags & ADMIN_CLUSTER_FRESH, &found);
-        }
-        dt_client_close (&call.client);
-    }
-    if (found.reconciler != 0 && found.created_ms == self->catalog.created_ms) {
-        cluster_catalog_copy (&self->catalog, &found);
+    bool meets = admin_cluster_get_at (link, flags[need], &found) == DT_SUCCESS &&
+                 found.generation != 0 && found.generation >= known->generation &&
+                 (need == ADMIN_HAS_CATALOG || found.reconciler != 0);
+    // A node that has lost its disk may belong to a new cluster with the same cluster id.
+    if (need == ADMIN_HAS_RECONCILER && known->generation != 0) {
+        meets = meets && found.created_ms == known->created_ms;
     }
     cluster_catalog_deinit (&found);
+    return meets;
 }
 
-int admin_cluster_view (admin_cluster_t *self, const admin_cluster_source_t *given)
+bool admin_cluster_find_member (admin_link_t *link, const admin_cluster_source_t *source,
+                                const cluster_catalog_t *known, admin_member_need_t need)
 {
-    dt_assert (given->client);
-    admin_cluster_source_t source = *given;
-    source.timeout_ms = source.timeout_ms ? source.timeout_ms : S_TIMEOUT_MS;
-    admin_cluster_deinit (self);
-    admin_cluster_call_t call = {.client = source.client, .timeout_ms = source.timeout_ms};
-    self->code = admin_cluster_get (&call, source.flags & ADMIN_CLUSTER_FRESH, &self->catalog);
-    dt_limits_t limits = {0};
-    int code = dt_client_limits (source.client, &limits);
-    const cluster_node_t *asked = cluster_catalog_node (&self->catalog, limits.node_id);
-    if (asked && asked->state == CLUSTER_NODE_REMOVED && self->catalog.reconciler == 0) {
-        self->removed_node = asked->id;
-        s_ask_member (self, &source);
+    (void) admin_link_home (link, source);
+    const uint32_t nearest = link->limits.node_id;
+    admin_link_close (link);
+    bool knows_who_is_up = false;
+    for (size_t i = 0; i < known->nodes_count; i++) {
+        knows_who_is_up |= known->nodes[i].is_up;
     }
+    size_t tries = source->send ? 0 : need == ADMIN_HAS_RECONCILER ? S_MEMBERS_TRIED_MAX : SIZE_MAX;
+    // The first pass tries the catalog's voters, because one of them is the reconciler.
+    for (size_t i = 0; i < 2 * known->nodes_count && tries > 0; i++) {
+        const bool is_first_pass = i < known->nodes_count;
+        const cluster_node_t *node = &known->nodes[is_first_pass ? i : i - known->nodes_count];
+        if (cluster_ids_has (&known->group.voters, node->id) != is_first_pass ||
+            node->id == nearest || node->state != CLUSTER_NODE_ACTIVE ||
+            node->is_up != knows_who_is_up || admin_hosts_is_old (node->version)) {
+            continue;
+        }
+        tries--;
+        const admin_address_t address = {.node_id = node->id,
+                                         .endpoint = node->service,
+                                         .name = "member",
+                                         .connect_ms = S_MEMBER_CONNECT_MS};
+        if (admin_link_open (link, source, address) == DT_SUCCESS && s_meets (link, known, need)) {
+            return true;
+        }
+        admin_link_close (link);
+    }
+    return false;
+}
+
+// Get the catalog. *nearest becomes what the nearest node says of itself. Returns a code.
+static int s_get_catalog (admin_cluster_t *self, const admin_cluster_source_t *source,
+                          dt_limits_t *nearest)
+{
+    const uint32_t flags = source->flags & ADMIN_CLUSTER_FRESH;
+    admin_link_t link;
+    (void) admin_link_home (&link, source);
+    self->code = admin_cluster_get_at (&link, flags, &self->catalog);
+    admin_link_close (&link);
+    const int code = admin_link_home (&link, source); // The client may have turned to another node.
+    *nearest = link.limits;
+    const cluster_node_t *asked = cluster_catalog_node (&self->catalog, nearest->node_id);
+    if (asked && asked->state == CLUSTER_NODE_REMOVED && self->catalog.reconciler == 0) {
+        // The copy of a removed node is never updated again, so one of the members is asked.
+        self->removed_node = asked->id;
+        if (admin_cluster_find_member (&link, source, &self->catalog, ADMIN_HAS_RECONCILER)) {
+            (void) admin_cluster_get_at (&link, flags, &self->catalog);
+        }
+    }
+    admin_link_close (&link);
+    return code;
+}
+
+static int s_view (admin_cluster_t *self, const admin_cluster_source_t *source,
+                   dt_limits_t *nearest)
+{
+    admin_cluster_deinit (self);
+    const int code = s_get_catalog (self, source, nearest);
     const bool lists_all = s_lists_all_groups (&self->catalog);
-    self->is_surveyed = !lists_all || source.flags & ADMIN_CLUSTER_SURVEY;
+    self->is_surveyed = source->send ? self->catalog.reconciler == 0 && self->removed_node == 0
+                                     : !lists_all || source->flags & ADMIN_CLUSTER_SURVEY;
     self->knows_mounts = true;
     bool has_ended = true;
     if (code == DT_SUCCESS && self->is_surveyed) {
-        self->catalog.cluster_id = limits.cluster_id;
-        has_ended = s_survey (self, &source);
+        self->catalog.cluster_id = nearest->cluster_id;
+        has_ended = s_survey (self, source);
     }
     if (!s_count_gaps (self) && self->is_surveyed) {
         // A principal without any permission may not even list a node's groups.
@@ -576,8 +567,50 @@ int admin_cluster_view (admin_cluster_t *self, const admin_cluster_source_t *giv
     return DT_SUCCESS;
 }
 
+// Without a catalog, a removed node looks like a new one, and nodes without replicas are missed.
+static void s_redirect (admin_cluster_t *self, admin_cluster_source_t source, uint32_t nearest)
+{
+    const cluster_node_t *asked = cluster_catalog_node (&self->catalog, nearest);
+    const bool is_old =
+        self->code == DT_UNKNOWN_OPERATION && !(source.flags & ADMIN_CLUSTER_SURVEY);
+    admin_link_t member;
+    if ((!is_old && !(asked && asked->state == CLUSTER_NODE_NEW)) ||
+        !admin_cluster_find_member (&member, &source, &self->catalog, ADMIN_HAS_CATALOG)) {
+        return;
+    }
+    admin_cluster_source_t there = source;
+    there.client = member.client;
+    there.endpoints = NULL;
+    admin_cluster_t other = {0};
+    (void) s_view (&other, &there, &(dt_limits_t){0}); // After a failure it is empty.
+    asked = cluster_catalog_node (&other.catalog, nearest);
+    if (asked && other.catalog.reconciler != 0) {
+        other.removed_node = asked->state == CLUSTER_NODE_REMOVED ? nearest : 0;
+        admin_cluster_deinit (self);
+        *self = other;
+    } else {
+        admin_cluster_deinit (&other);
+    }
+    admin_link_close (&member);
+}
+
+int admin_cluster_view (admin_cluster_t *self, const admin_cluster_source_t *given)
+{
+    dt_assert (!given->client != !given->send);
+    admin_cluster_source_t source = *given;
+    source.timeout_ms = source.timeout_ms ? source.timeout_ms : S_TIMEOUT_MS;
+    dt_limits_t nearest;
+    const int code = s_view (self, &source, &nearest);
+    if (code == DT_SUCCESS && self->catalog.generation == 0 &&
+        source.flags & ADMIN_CLUSTER_REDIRECT) {
+        s_redirect (self, source, nearest.node_id);
+    }
+    return code;
+}
+
 void admin_cluster_deinit (admin_cluster_t *self)
 {
     cluster_catalog_deinit (&self->catalog);
+    admin_probes_deinit (&self->probes);
     *self = (admin_cluster_t){0};
 }

@@ -1,4 +1,4 @@
-// admin_hosts - the groups on nodes older than 0.3.0, as a newer node has heard of them.
+// admin_hosts - what a view of the cluster has to do about nodes older than 0.3.0.
 //
 // An older node does not report to the catalog. If it shares no group with the others, all that
 // leads to it is the list of its groups, which it sends to the nodes in its setting `members`. They
@@ -7,9 +7,8 @@
 #ifndef ADMIN_HOSTS_H
 #define ADMIN_HOSTS_H
 
-#include "base/dt_buffer.h"
-#include "dtkv/client/dt_client.h"
 #include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/service/cluster/admin_link.h"
 
 typedef struct {
     uint32_t group;
@@ -28,18 +27,26 @@ bool admin_hosts_is_old (const char *version);
 
 void admin_hosts_deinit (admin_hosts_t *self);
 
-// Append a copy of the item, unless the list has that group on that node already.
-void admin_hosts_add (admin_hosts_t *self, const admin_host_t *host);
-
-// Add the groups on older nodes from the body of a reply to group_list.
-void admin_hosts_read (admin_hosts_t *self, const void *body, size_t bytes);
-
-// As dt_client_group_list, and add the groups on older nodes to `self`. The result lists them too,
-// with the state PROTOCOL_GROUP_ELSEWHERE. The caller frees it, also after a failure.
-int admin_hosts_ask (admin_hosts_t *self, dt_client_t *client, const dt_call_options_t *options,
-                     dt_result_t **result_p);
+// Send group_list, and add the groups on older nodes to `self`. The link's result lists them too,
+// and also the groups that were removed from the node, unless the node itself is older.
+int admin_hosts_ask (admin_hosts_t *self, admin_link_t *link);
 
 // Whether the catalog lacks the group, although it was not given up and its node was not removed.
 bool admin_host_is_unlisted (const admin_host_t *self, const cluster_catalog_t *catalog);
+
+// Append a copy of each item of `other` that the list does not have yet.
+void admin_hosts_merge (admin_hosts_t *self, const admin_hosts_t *other);
+
+// Move the unlisted groups of those older nodes that do not answer into a surveyed catalog.
+void admin_hosts_fold (admin_hosts_t *self, cluster_catalog_t *catalog);
+
+// Set the version of each admitted node that is up to the version that it runs now, because a node
+// that was downgraded does not report. Returns an unlisted group that any of these nodes has heard
+// of; its `group` is 0 if there is none.
+admin_host_t admin_hosts_check (const admin_cluster_source_t *source, cluster_catalog_t *catalog);
+
+// Whether a reconciler's catalog may lack older nodes or their groups, so that a survey is needed.
+// This may call admin_hosts_check.
+bool admin_hosts_may_be_missing (const admin_cluster_source_t *source, cluster_catalog_t *catalog);
 
 #endif // ADMIN_HOSTS_H

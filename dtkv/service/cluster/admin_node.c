@@ -6,6 +6,30 @@
 #include "base/dt_level.h"
 #include "dtkv/client/dt_client_group.h"
 #include "raft/core/raft_origin.h"
+#include "transport/protocol/protocol_admin.h"
+
+bool admin_says (dt_bytes_t text, const char *expected)
+{
+    return text.bytes == strlen (expected) && memcmp (text.data, expected, text.bytes) == 0;
+}
+
+admin_hosted_t admin_node_hosted (dt_bytes_t state)
+{
+    static const char *const names[] = {
+        [ADMIN_HOSTED_STARTS] = "starts",
+        [ADMIN_HOSTED_LEADS] = "leads",
+        [ADMIN_HOSTED_FOLLOWS] = "follows",
+        [ADMIN_HOSTED_LEFT_OVER] = "is left over",
+        [ADMIN_HOSTED_CLOSED] = "closed",
+        [ADMIN_HOSTED_REMOVED] = "was removed",
+        [ADMIN_HOSTED_ELSEWHERE] = PROTOCOL_GROUP_ELSEWHERE,
+    };
+    admin_hosted_t found = ADMIN_HOSTED_ELSEWHERE;
+    while (found != ADMIN_HOSTED_OTHER && !admin_says (state, names[found])) {
+        found--;
+    }
+    return found;
+}
 
 static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
 {
@@ -17,6 +41,10 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"commit_index", &self->commit_index},
         {"applied_index", &self->applied_index},
         {"digest", &self->digest},
+        {"bytes", &self->bytes},
+        {"memory_bytes", &self->memory_bytes},
+        {"snapshot_index", &self->snapshot_index},
+        {"snapshot_bytes", &self->snapshot_bytes},
         {"leader", &self->leader},
         {"node", &self->id},
         {"origin_conflict", &self->origin_conflict},
@@ -54,6 +82,8 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
     char name[32];
     snprintf (name, sizeof name, "%.*s", (int) item->name.bytes, (const char *) item->name.data);
     self->started_plain |= strcmp (name, "plain_peers") == 0;
+    self->has_index_offset |= strcmp (name, "index_offset") == 0;
+    self->is_tree |= strcmp (name, "nodes") == 0; // Only a tree counts its keys.
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         if (item->kind == DT_STATUS_UNSIGNED && strcmp (name, numbers[i].name) == 0) {
             *numbers[i].place = item->number;
@@ -135,7 +165,7 @@ void admin_nodes_compare (admin_node_t *nodes, uint32_t count)
 const char *admin_node_health (const admin_node_t *self)
 {
     if (!self->answers) {
-        return self->why[0] ? self->why : "does not answer";
+        return self->why && self->why[0] ? self->why : "does not answer";
     }
     if (self->superseded) {
         return "superseded";

@@ -6,18 +6,39 @@
 #include "dtkv/client/dt_client.h"
 #include "dtkv/service/cluster/admin_states.h"
 
-enum { ADMIN_WHY_BYTES = 512 };
+// The state of a replica, which group_list gives as a text.
+typedef enum {
+    ADMIN_HOSTED_OTHER, // Such as "has failed".
+    ADMIN_HOSTED_STARTS,
+    ADMIN_HOSTED_LEADS,
+    ADMIN_HOSTED_FOLLOWS,
+    ADMIN_HOSTED_LEFT_OVER, // The group continues without this node, or was removed.
+    ADMIN_HOSTED_CLOSED,    // It is being added, removed or restarted.
+    ADMIN_HOSTED_REMOVED,
+    ADMIN_HOSTED_ELSEWHERE, // It is on an older node (admin_hosts.h).
+} admin_hosted_t;
+
+admin_hosted_t admin_node_hosted (dt_bytes_t state);
+
+// Whether a text in a reply is exactly this one.
+bool admin_says (dt_bytes_t text, const char *expected);
 
 // A zeroed one has not answered.
 typedef struct {
     bool answers;
-    char why[ADMIN_WHY_BYTES]; // it does not; empty: nobody knows
+    const char *why; // Borrowed. Why it does not; NULL or empty if that is not known.
     char role[16];
     char disk[64];
     uint64_t term;
     uint64_t commit_index;
     uint64_t applied_index;
     uint64_t digest;
+    uint64_t bytes; // Of the group's state.
+    uint64_t memory_bytes;
+    uint64_t snapshot_index;
+    uint64_t snapshot_bytes;
+    bool is_tree;
+    bool has_index_offset; // Its indexes are not positions in its log.
     uint64_t leader;
     uint64_t level;       // the feature level of the group at this node
     uint64_t level_known; // The level that all members support; 0 unless the node leads.

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_health.h"
 #include "dtkv/core/tree/dtkv_limits.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/cluster/admin_page.h"
@@ -98,19 +97,12 @@ static int s_visit_node (admin_usage_t *self, admin_usage_t *kept,
             return code;
         }
     }
-    if (!*node->service) {
-        return DT_TIMEOUT;
-    }
-    dt_client_options_t options;
-    dt_client_options_init (&options);
-    options.endpoints = node->service;
-    options.name = "usage"; // A name of its own gives it connections of its own.
-    options.connect_timeout_ms = ASK_MS;
-    dt_client_t *client = NULL;
-    int code = source->open ? source->open (source->context, &client, &options)
-                            : dt_client_open (&client, &options, NULL, 0);
-    code = code == DT_SUCCESS ? s_ask_node (self, kept, client, node->id) : DT_TIMEOUT;
-    dt_client_close (&client);
+    admin_link_t link;
+    const admin_address_t address = {
+        .node_id = node->id, .endpoint = node->service, .name = "usage", .connect_ms = ASK_MS};
+    int code = admin_link_open (&link, source, address);
+    code = code == DT_SUCCESS ? s_ask_node (self, kept, link.client, node->id) : DT_TIMEOUT;
+    admin_link_close (&link);
     return code;
 }
 
@@ -184,12 +176,6 @@ static int s_compare_rows (const void *one, const void *other)
     return order ? order : (a->group > b->group) - (a->group < b->group);
 }
 
-static bool s_serves (const cluster_catalog_t *catalog, const cluster_node_t *node)
-{
-    return cluster_health_share (catalog, node->id).replicas > 0 ||
-           (node->state != CLUSTER_NODE_NEW && node->state != CLUSTER_NODE_REMOVED);
-}
-
 static int s_ask_all (admin_usage_t *self, const admin_cluster_source_t *source,
                       const cluster_catalog_t *catalog)
 {
@@ -197,7 +183,8 @@ static int s_ask_all (admin_usage_t *self, const admin_cluster_source_t *source,
     int code = DT_SUCCESS;
     for (size_t i = 0; i < catalog->nodes_count && code != DT_DENIED; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
-        code = s_serves (catalog, node) ? s_visit_node (self, &kept, source, node) : DT_SUCCESS;
+        code = admin_cluster_is_admitted (catalog, node) ? s_visit_node (self, &kept, source, node)
+                                                         : DT_SUCCESS;
         if (code != DT_SUCCESS) {
             s_add_gap (self, (admin_usage_gap_t){.node = node->id, .code = code});
         }
