@@ -212,6 +212,23 @@ static void s_check_directory (int directory, const int model[NAMES])
     protocol_types_deinit (&types);
 }
 
+// The restores of older releases write `%types` in a later step, on the condition that it is unchanged.
+START_TEST (a_step_of_a_large_restore_leaves_types_alone)
+{
+    const int conditions = 31 + _i;
+    dt_buffer_t body = {0};
+    dt_buffer_printf (&body, "[[");
+    for (int i = 0; i < conditions; i++) {
+        dt_buffer_printf (&body, "[%d 'a.new%d']", DTKV_IF_ABSENT, i);
+    }
+    dt_buffer_printf (&body, "] [[70 ['a.x']]]]%c", 0);
+    EXPECT (TRANSACTION, SUCCESS, (const char *) body.data);
+    dt_buffer_deinit (&body);
+    ck_assert_ptr_null (s_find ("a.x"));
+    ck_assert_str_eq (s_value ("a.%types"), conditions == 32 ? BOTH : NUMBER ("y"));
+}
+END_TEST
+
 // Here a type is an attribute of its key. The values are small, so there are several parts.
 START_TEST (random_transactions_agree_with_a_model)
 {
@@ -269,6 +286,7 @@ int main (void)
     tcase_add_test (tcase, a_key_that_ends_takes_its_type_along);
     tcase_add_test (tcase, a_directory_with_only_valid_types_is_empty);
     tcase_add_test (tcase, a_type_needs_space);
+    tcase_add_loop_test (tcase, a_step_of_a_large_restore_leaves_types_alone, 0, 2);
     tcase_add_test (tcase, one_write_reads_a_bounded_amount_of_types);
     tcase_add_loop_test (tcase, random_transactions_agree_with_a_model, 0, 3);
     Suite *suite = suite_create ("dtkv_types");

@@ -273,8 +273,29 @@ int dtkv_transact_continue (dtkv_transact_t *self, dtkv_context_t *context)
     return DTKV_SUCCESS;
 }
 
+// Whether a transaction has the form of one step of a large restore. A restore writes `%types` itself, in
+// a later step, and those of older releases stop if that key has changed meanwhile (ADR 0073).
+static bool s_is_restore_step (msgpack_cursor_t cursor)
+{
+    enum { CONDITIONS_MIN = 32 };
+    uint32_t count = msgpack_cursor_array (&cursor);
+    bool fits = count >= CONDITIONS_MIN;
+    for (; fits && count > 0; count--) {
+        const dtkv_if_t kind = dtkv_compare_read (&cursor).kind;
+        fits = kind == DTKV_IF_MODIFY_INDEX || kind == DTKV_IF_ABSENT;
+    }
+    for (count = fits ? msgpack_cursor_array (&cursor) : 0; fits && count > 0; count--) {
+        const uint16_t operation = dtkv_transaction_item (&cursor).operation;
+        fits = operation == PROTOCOL_REMOVE || operation == PROTOCOL_PUT ||
+               operation == PROTOCOL_MKDIR;
+    }
+    return fits;
+}
+
 int dtkv_transaction (dtkv_context_t *self, const dtkv_request_t *request)
 {
+    struct dtkv_types *const types = self->types;
+    self->types = types && s_is_restore_step (request->items) ? NULL : types;
     dtkv_transact_t transact;
     dtkv_transact_init (&transact, request, self->limits);
     dtkv_undo_t undo = {0};
@@ -294,5 +315,6 @@ int dtkv_transaction (dtkv_context_t *self, const dtkv_request_t *request)
         dtkv_queues_unstage (self->tree->topics);
     }
     dtkv_transact_deinit (&transact);
+    self->types = types;
     return code;
 }
