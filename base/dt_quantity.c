@@ -3,6 +3,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/dt_buffer.h"
 #include "base/dt_error.h"
 
 typedef struct {
@@ -139,4 +140,20 @@ int dt_quantity_size (const char *text, uint64_t *bytes)
     }
     *bytes = value;
     return 0;
+}
+
+void dt_quantity_write_size (dt_buffer_t *out, uint64_t bytes)
+{
+    static const char *const units[] = {"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+    if (bytes < 1024) {
+        dt_buffer_printf (out, "%u B", (unsigned) bytes);
+        return;
+    }
+    double size = (double) bytes / 1024;
+    size_t unit = 0;
+    while (size >= 1024 && unit < 5) {
+        size /= 1024;
+        unit++;
+    }
+    dt_buffer_printf (out, "%.1f %s", size, units[unit]);
 }

@@ -1,6 +1,6 @@
 // dt_quantity - durations and sizes as people write them.
 //
-// All return 0 and set the output, or DT_ERR_INVALID and leave it alone.
+// The readers return 0 and set the output, or DT_ERR_INVALID and leave it alone.
 
 #ifndef DT_QUANTITY_H
 #define DT_QUANTITY_H
@@ -17,6 +17,10 @@ bool dt_quantity_duration_is_rounded (const char *text);
 // 17, 17B, 64KiB, 1.5MiB, 2GiB (powers of 1024), 10kB, 10MB, 1GB (powers of 1000). 512M, 1g and 4Gi
 // are powers of 1024, too, as systemd, containers and dd have them.
 int dt_quantity_size (const char *text, uint64_t *bytes);
+
+// Append a size as people read it: 17 B, 1.5 MiB.
+struct dt_buffer;
+void dt_quantity_write_size (struct dt_buffer *out, uint64_t bytes);
 
 // Read digits, at most max, and move *text behind them.
 int dt_quantity_digits (const char **text, uint64_t max, uint64_t *number);

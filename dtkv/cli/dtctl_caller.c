@@ -1,6 +1,9 @@
 #include "dtkv/cli/dtctl_caller.h"
 
+#include <stdio.h>
+
 #include "dtkv/cli/dtctl_reach.h"
+#include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/tree/document_entries.h"
 
 static dtctl_t *s_dtctl (service_caller_t *base)
@@ -15,7 +18,7 @@ static const char *s_begin_message (service_caller_t *base)
     if (self->progress) {
         dtctl_progress_clear (self->progress);
     }
-    return self->action ? self->action : self->dtctl->command->name;
+    return base->action ? base->action : self->dtctl->command->name;
 }
 
 static dt_call_options_t s_options (service_caller_t *base, uint32_t flags)
@@ -62,18 +65,25 @@ static void s_note (service_caller_t *base, const char *text)
     dtctl_complain ("%s: %s", s_begin_message (base), text);
 }
 
+static int s_complain (service_caller_t *base, int code, const char *text)
+{
+    (void) base;
+    dtctl_complain ("%s", text);
+    return dtctl_exit_of (code, DT_OUTCOME_NOT_DONE);
+}
+
+static void s_remark (service_caller_t *base, const char *text)
+{
+    (void) base;
+    dt_buffer_t line = {0};
+    dtctl_text_controls (&line, text, strlen (text));
+    fprintf (stderr, "%.*s\n", (int) line.bytes, (const char *) line.data);
+    dt_buffer_deinit (&line);
+}
+
 static dt_client_t *s_open (service_caller_t *base, const char *endpoint)
 {
-    enum { CONNECT_MS = 2000 };
-    dt_client_options_t options;
-    dt_client_options_init (&options);
-    options.endpoints = endpoint;
-    options.name = "dtctl";
-    options.connect_timeout_ms = CONNECT_MS;
-    dt_client_t *client = NULL;
-    char why[ADMIN_WHY_BYTES];
-    const int code = dtctl_reach (s_dtctl (base), &client, &options, why);
-    return code == DT_SUCCESS ? client : NULL;
+    return dtctl_peers_open (s_dtctl (base), endpoint);
 }
 
 static void s_close (service_caller_t *base, dt_client_t *client)
@@ -94,6 +104,10 @@ dtctl_caller_t dtctl_caller (dtctl_t *dtctl)
                                      .refuse = s_refuse,
                                      .note = s_note,
                                      .open = s_open,
-                                     .close = s_close},
+                                     .close = s_close,
+                                     .group = dtctl->group,
+                                     .timeout_ms = dtctl->timeout_ms,
+                                     .complain = s_complain,
+                                     .remark = s_remark},
                             .dtctl = dtctl};
 }

@@ -11,11 +11,13 @@ typedef struct {
     service_caller_t base;
     dtctl_t *dtctl;
     const char *subject;        // Follows the command's name in refusals, unless it is NULL.
-    const char *action;         // Replaces the command's name in messages, unless it is NULL.
     dtctl_progress_t *progress; // Its line is cleared before each message. May be NULL.
 } dtctl_caller_t;
 
 // Make the caller, after dtctl_connect. It owns nothing.
 dtctl_caller_t dtctl_caller (dtctl_t *dtctl);
+
+// The same as a pointer, which is valid until the end of the enclosing block.
+#define DTCTL_CALLER(dtctl) (&(dtctl_caller_t[]) { dtctl_caller (dtctl) } -> base)
 
 #endif // DTCTL_CALLER_H

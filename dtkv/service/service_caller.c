@@ -14,14 +14,46 @@ int service_fail_free (service_caller_t *self, dt_bytes_t path, int code, dt_res
     return rc;
 }
 
+int service_fail_as (service_caller_t *self, const char *action, dt_bytes_t path, int code,
+                     const dt_result_t *result)
+{
+    self->action = action;
+    const int rc = self->fail (self, path, code, result);
+    self->action = NULL;
+    return rc;
+}
+
+// Set `text` to the text of a function's `format` and the arguments after it. The function frees it.
+#define FORMAT(text)                                                                               \
+    do {                                                                                           \
+        va_list arguments;                                                                         \
+        va_start (arguments, format);                                                              \
+        const int bytes = vasprintf (&(text), format, arguments);                                  \
+        va_end (arguments);                                                                        \
+        dt_assert (bytes >= 0);                                                                    \
+    } while (0)
+
+int service_complain (service_caller_t *self, int code, const char *format, ...)
+{
+    char *text;
+    FORMAT (text);
+    const int rc = self->complain (self, code, text);
+    free (text);
+    return rc;
+}
+
+void service_remark (service_caller_t *self, const char *format, ...)
+{
+    char *text;
+    FORMAT (text);
+    self->remark (self, text);
+    free (text);
+}
+
 int service_refuse (service_caller_t *self, service_fault_t fault, const char *format, ...)
 {
     char *why;
-    va_list arguments;
-    va_start (arguments, format);
-    const int bytes = vasprintf (&why, format, arguments);
-    va_end (arguments);
-    dt_assert (bytes >= 0);
+    FORMAT (why);
     const int rc = self->refuse (self, fault, why);
     free (why);
     return rc;

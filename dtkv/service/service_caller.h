@@ -49,10 +49,31 @@ struct service_caller {
     // Connect to one node with the same permissions, for `close` to end. NULL if that fails.
     dt_client_t *(*open) (service_caller_t *self, const char *endpoint);
     void (*close) (service_caller_t *self, dt_client_t *client);
+
+    // The rest is needed only to operate the cluster: moves, plans, repairs and revivals. For those,
+    // `open` and `close` must also work on several threads at once, and `close` must accept NULL.
+    uint32_t group;      // The group that the user has named, or 0.
+    uint32_t timeout_ms; // Of one request.
+    const char *action;  // If not NULL, the name of what fails, instead of that of the whole work.
+    // Show a sentence as it is. Returns what `fail` returns for that code, and 0 for DT_SUCCESS.
+    int (*complain) (service_caller_t *self, int code, const char *text);
+    // The same for a sentence that is neither a failure nor a warning.
+    void (*remark) (service_caller_t *self, const char *text);
 };
 
 // Call `fail`, and free the result.
 int service_fail_free (service_caller_t *self, dt_bytes_t path, int code, dt_result_t **result_p);
+
+// Call `fail` with an action.
+int service_fail_as (service_caller_t *self, const char *action, dt_bytes_t path, int code,
+                     const dt_result_t *result);
+
+// Call `complain` or `remark` with a formatted text.
+int service_complain (service_caller_t *self, int code, const char *format, ...)
+    __attribute__ ((format (printf, 3, 4)));
+#define service_warn(self, ...) (void) service_complain (self, DT_SUCCESS, __VA_ARGS__)
+void service_remark (service_caller_t *self, const char *format, ...)
+    __attribute__ ((format (printf, 2, 3)));
 
 // Call `refuse` with a formatted text.
 int service_refuse (service_caller_t *self, service_fault_t fault, const char *format, ...)

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dtkv/client/calls/client_mount.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock_object.h"
 #include "dtkv/client/dt_client_mount.h"
@@ -402,6 +404,41 @@ START_TEST (a_subtree_is_listed_through_its_mount_points)
 }
 END_TEST
 
+// "name=group" for each mount point, nested ones too, and "name!group" for each subtree left out.
+static const char *s_walk (const char *path, uint32_t how)
+{
+    static char text[200];
+    size_t bytes = 0;
+    text[0] = 0;
+    client_walk_t walk = client_walk (client, dt_text (path), (dt_call_options_t){0}, how);
+    while (client_walk_next (&walk) || walk.code) {
+        bytes += (size_t) snprintf (text + bytes, sizeof text - bytes, "%.*s%c%u ",
+                                    (int) walk.name.bytes, walk.name.bytes ? (const char *) walk.name.data : "",
+                                    walk.code ? '!' : '=', walk.group);
+        if (!walk.code && walk.group != 0) {
+            client_walk_enter (&walk, walk.group);
+        }
+    }
+    ck_assert_int_eq (client_walk_end (&walk), DT_SUCCESS);
+    return text;
+}
+
+START_TEST (a_walk_enters_nested_mount_points_and_goes_on_after_one_that_fails)
+{
+    const dt_call_options_t in_6 = {.group = 6, .flags = DT_PARENTS};
+    ck_assert_int_eq (dt_client_mount (other, dt_text ("m.n"), 6, NULL, NULL), DT_SUCCESS);
+    ck_assert_int_eq (dt_client_mount (other, dt_text ("b"), 6, NULL, NULL), DT_SUCCESS);
+    ck_assert_str_eq (s_walk ("", 0), "b=6 m=5 m.n=6 ");
+    ck_assert_str_eq (s_walk ("m", 0), "n=6 ");
+    ck_assert_int_eq (client_mount_make (other, dt_text ("b"), 0, &in_6, NULL), DT_SUCCESS);
+    ck_assert_int_eq (client_mount_make (other, dt_text ("m.n.x"), 0, &in_6, NULL), DT_SUCCESS);
+    ck_assert_str_eq (s_walk ("", 0), "b=6 m=5 b!6 m.n=6 ");
+    ck_assert_str_eq (s_walk ("m", CLIENT_WALK_DEPARTED), "n=6 n.x=0 ");
+    ck_assert_str_eq (s_walk ("none", 0), "");
+    ck_assert_str_eq (s_walk ("none", CLIENT_WALK_DIRECTORY), "!0 ");
+}
+END_TEST
+
 // Write the keys of the subtree p to a group.
 static void s_fill (uint32_t group)
 {
@@ -652,6 +689,7 @@ int main (void)
     tcase_add_test (tcase, mount_points_below_each_other_are_followed);
     tcase_add_test (tcase, a_request_that_spans_mount_points_below_each_other_is_refused_at_once);
     tcase_add_test (tcase, a_subtree_is_listed_through_its_mount_points);
+    tcase_add_test (tcase, a_walk_enters_nested_mount_points_and_goes_on_after_one_that_fails);
     tcase_add_loop_test (
         tcase, a_listing_has_each_key_once_if_a_subtree_changes_groups_between_its_pages, 0, 4);
     tcase_add_test (tcase, nodes_of_several_groups_are_read_together_in_their_order);

@@ -4,13 +4,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/cli/cluster/dtctl_moved.h"
 #include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cluster/cluster_health.h"
+#include "dtkv/service/cluster/admin_moved.h"
 
 enum { S_SETTINGS = 3, S_MOVES_DEFAULT = 2 };
 
@@ -92,14 +92,15 @@ static void s_print (dtctl_t *self, const cluster_catalog_t *catalog)
 
 static int s_show (dtctl_t *self)
 {
-    dtctl_reconciler_t reconciler;
-    int rc = dtctl_reconciler_init (&reconciler, self);
-    int code = rc == 0 ? dtctl_reconciler_read (&reconciler, ADMIN_CLUSTER_FRESH) : DT_SUCCESS;
+    dtctl_caller_t caller;
+    admin_reconciler_t reconciler;
+    int rc = dtctl_plan_connect (self, &caller, &reconciler);
+    int code = rc == 0 ? admin_reconciler_read (&reconciler, ADMIN_CLUSTER_FRESH) : DT_SUCCESS;
     if (reconciler.catalog.generation != 0) {
         s_print (self, &reconciler.catalog);
     }
-    rc = code == DT_SUCCESS ? rc : dtctl_reconciler_fail (&reconciler, code);
-    dtctl_reconciler_deinit (&reconciler);
+    rc = rc ? rc : admin_reconciler_fail (&reconciler, code);
+    admin_reconciler_deinit (&reconciler);
     return rc;
 }
 
@@ -188,15 +189,16 @@ static void s_check_zone (const cluster_catalog_t *catalog)
 static int s_set (dtctl_t *self)
 {
     s_changes_t changes = {0};
-    dtctl_reconciler_t reconciler = {0};
+    dtctl_caller_t caller;
+    admin_reconciler_t reconciler = {0};
     const bool is_dry_run = dtctl_args_has (&self->args, "dry-run");
     int rc = s_take_changes (self, &changes);
-    rc = rc ? rc : dtctl_reconciler_init (&reconciler, self);
-    int code = rc == 0 ? dtctl_reconciler_read (&reconciler, 0) : DT_SUCCESS;
+    rc = rc ? rc : dtctl_plan_connect (self, &caller, &reconciler);
+    int code = rc == 0 ? admin_reconciler_read (&reconciler, 0) : DT_SUCCESS;
     if (rc == 0 && code == DT_SUCCESS && !is_dry_run) {
-        code = dtctl_reconciler_ask (&reconciler, s_send_changes, &changes);
+        code = admin_reconciler_ask (&reconciler, s_send_changes, &changes);
     }
-    rc = code == DT_SUCCESS ? rc : dtctl_reconciler_fail (&reconciler, code);
+    rc = rc ? rc : admin_reconciler_fail (&reconciler, code);
     for (size_t i = 0; rc == 0 && i < changes.count; i++) {
         rc = s_apply (self, &changes.items[i], &reconciler.catalog.settings);
     }
@@ -209,17 +211,17 @@ static int s_set (dtctl_t *self)
     if (rc == 0 && is_dry_run) {
         dtctl_view_remark ("dry run: nothing was changed");
     }
-    dtctl_reconciler_deinit (&reconciler);
+    admin_reconciler_deinit (&reconciler);
     return rc;
 }
 
 // A node that is cut off from its peers cannot tell that the catalog is well, but dtctl may reach them.
-static int s_refuse_if_cut_off (dtctl_reconciler_t *self)
+static int s_refuse_if_cut_off (dtctl_t *ctl, admin_reconciler_t *self)
 {
     if (admin_cluster_get (&self->call, ADMIN_CLUSTER_LOCAL, &self->catalog) != DT_SUCCESS) {
         return 0;
     }
-    dt_client_t *other = dtctl_peers_find_catalog (self->ctl, &self->catalog, true);
+    dt_client_t *other = dtctl_peers_find_catalog (ctl, &self->catalog, true);
     if (!other) {
         return 0;
     }
@@ -228,44 +230,23 @@ static int s_refuse_if_cut_off (dtctl_reconciler_t *self)
         "catalog rebuild: the catalog does not need to be rebuilt: it has a quorum and a "
         "reconciler. If node %" PRIu32 " reports otherwise, check its connections to "
         "the other nodes",
-        self->ctl->limits.node_id);
+        ctl->limits.node_id);
     return DTCTL_EXIT_PRECONDITION;
 }
 
-// Those of the old catalog's voters in `running` that the new catalog would lack.
-static dtctl_ids_t s_left_out (const cluster_catalog_t *old, const cluster_ids_t *running,
-                               const cluster_ids_t *voters)
+// `voters` are those of a dry run. Clients cannot ask the catalog's own group, so the other groups show
+// whether the nodes that would be left out are running.
+static int s_refuse_if_running (dtctl_t *ctl, const cluster_ids_t *voters)
 {
-    dtctl_ids_t left_out = {0};
-    for (uint32_t i = 0; i < running->count; i++) {
-        const uint32_t id = running->ids[i];
-        if (cluster_ids_has (&old->group.voters, id) && !cluster_ids_has (voters, id)) {
-            dtctl_ids_add (&left_out, id);
-        }
-    }
-    return left_out;
-}
-
-// The node takes a voter for lost if it cannot reach it, for example at an old address. `voters` are
-// those of a dry run.
-static int s_refuse_if_running (dtctl_reconciler_t *self, const cluster_ids_t *voters)
-{
+    service_caller_t *caller = DTCTL_CALLER (ctl);
     admin_cluster_t view = {0};
-    int rc = dtctl_view_get (self->ctl, ADMIN_CLUSTER_SURVEY, &view);
-    const cluster_catalog_t *old = &view.catalog;
-    dtctl_ids_t missed = {0};
-    if (rc == 0) {
-        const cluster_ids_t moved = dtctl_moved_tell (self->ctl, old);
-        missed = s_left_out (old, &moved, voters);
+    int rc = dtctl_view_get (ctl, ADMIN_CLUSTER_SURVEY, &view);
+    cluster_ids_t left_out = view.catalog.group.voters;
+    for (uint32_t i = 0; i < voters->count; i++) {
+        cluster_ids_remove (&left_out, voters->ids[i]);
     }
-    // Clients cannot ask the catalog's own group, so the other groups show changed peer addresses.
-    for (size_t i = 0; rc == 0 && missed.count == 0 && i < old->groups_count; i++) {
-        const cluster_group_t *group = &old->groups[i];
-        if (group->leader == 0) {
-            const cluster_ids_t majority = dtctl_moved_find_majority (self->ctl, old, group);
-            missed = s_left_out (old, &majority, voters);
-        }
-    }
+    const cluster_ids_t moved = admin_moved_tell (caller, &view.catalog);
+    service_ids_t missed = admin_moved_find_missed (caller, &view.catalog, &moved, NULL, &left_out);
     if (missed.count > 0) {
         dtctl_complain ("catalog rebuild: the catalog was not rebuilt: it would lose %s, which "
                         "answered dtctl. Check the network, and `members` or `seed` if addresses "
@@ -279,7 +260,7 @@ static int s_refuse_if_running (dtctl_reconciler_t *self, const cluster_ids_t *v
 
 // It is sent once and only to the node that the user has named, because each request that takes
 // effect starts another generation.
-static int s_ask_rebuild (dtctl_reconciler_t *self, bool is_dry_run, uint32_t *generation,
+static int s_ask_rebuild (admin_reconciler_t *self, bool is_dry_run, uint32_t *generation,
                           cluster_ids_t *voters)
 {
     self->call.is_dry_run = is_dry_run;
@@ -289,18 +270,19 @@ static int s_ask_rebuild (dtctl_reconciler_t *self, bool is_dry_run, uint32_t *g
                         self->call.why[0] ? self->call.why : dt_code_text (code));
         return DTCTL_EXIT_UNAVAILABLE;
     }
-    return code == DT_SUCCESS ? 0 : dtctl_reconciler_fail (self, code);
+    return admin_reconciler_fail (self, code);
 }
 
 static int s_rebuild (dtctl_t *self)
 {
-    dtctl_reconciler_t reconciler;
+    dtctl_caller_t caller;
+    admin_reconciler_t reconciler;
     uint32_t generation = 0;
     cluster_ids_t voters = {0};
-    int rc = dtctl_reconciler_init (&reconciler, self);
-    rc = rc ? rc : s_refuse_if_cut_off (&reconciler);
+    int rc = dtctl_plan_connect (self, &caller, &reconciler);
+    rc = rc ? rc : s_refuse_if_cut_off (self, &reconciler);
     rc = rc ? rc : s_ask_rebuild (&reconciler, true, &generation, &voters);
-    rc = rc ? rc : s_refuse_if_running (&reconciler, &voters);
+    rc = rc ? rc : s_refuse_if_running (self, &voters);
     if (rc == 0 && !dtctl_args_has (&self->args, "dry-run")) {
         rc = s_ask_rebuild (&reconciler, false, &generation, &voters);
     }
@@ -314,7 +296,7 @@ static int s_rebuild (dtctl_t *self)
                                : "the catalog was rebuilt. Check dtctl catalog show and dtctl plan "
                                  "ls, and remove or replace the lost nodes with dtctl node");
     }
-    dtctl_reconciler_deinit (&reconciler);
+    admin_reconciler_deinit (&reconciler);
     return rc;
 }
 

@@ -5,14 +5,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dtkv/cli/cluster/dtctl_view.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/service/cluster/admin_dispute.h"
 #include "dtkv/service/cluster/admin_group.h"
 #include "dtkv/service/cluster/admin_level.h"
+#include "dtkv/service/cluster/admin_moved.h"
 #include "dtkv/service/cluster/admin_node.h"
 #include "dtkv/cli/cluster/dtctl_absent.h"
-#include "dtkv/cli/cluster/dtctl_dispute.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
-#include "dtkv/cli/cluster/dtctl_moved.h"
 #include "dtkv/cli/cluster/dtctl_others.h"
 
 // What decides whether a node can go back to an older version.
@@ -336,7 +338,7 @@ static int dtctl_cluster (dtctl_t *self)
         }
     }
     dtctl_output_flush (self->out);
-    others.is_explained = dtctl_moved_tell (self, &others.view.catalog).count > 0;
+    others.is_explained = admin_moved_tell (DTCTL_CALLER (self), &others.view.catalog).count > 0;
     s_warn_of_insecure (config, states, &others.view);
     s_note_level (config, programs, &others.view.catalog);
     if (s_complain_of_stale_rules (config, states)) {
@@ -362,7 +364,7 @@ static int dtctl_cluster (dtctl_t *self)
         s_complain (config, &well, full);
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
-    if (dtctl_dispute_tell (self, &others.view)) {
+    if (admin_dispute_tell (DTCTL_CALLER (self), &others.view)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (dtctl_others_tell (&others) != 0) {

@@ -35,10 +35,6 @@ int dtctl_group_bring (dtctl_t *self, const dt_group_t *config, admin_change_t *
 // The id of the command's group, also if --group was not given. 0: it is not known.
 uint32_t dtctl_group_id (dtctl_t *self);
 
-// Does a subtree of the tree live in a group? Then *path is one. False also if that is not known:
-// the tree does not answer, or is none.
-bool dtctl_mount_leads_to (dtctl_t *self, uint32_t group, dt_buffer_t *path);
-
 // Read the settings among the command's arguments, "sleep-after=0s", from that one on; wanted has
 // room for DT_GROUP_SETTINGS_MAX. 0, or an exit code after complaining.
 int dtctl_group_settings (dtctl_t *self, size_t from, dt_group_setting_t *wanted, uint32_t *count);

@@ -13,7 +13,10 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_lineage.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
-#include "dtkv/cli/cluster/dtctl_subtree.h"
+#include "dtkv/cli/cluster/dtctl_view.h"
+#include "dtkv/cli/dtctl_caller.h"
+#include "dtkv/service/cluster/admin_mounts.h"
+#include "dtkv/service/cluster/admin_subtree.h"
 
 enum { POLL_MS = 100 };
 
@@ -175,7 +178,7 @@ static int s_check_mounts (const dtctl_nodes_t *work)
 {
     dt_buffer_t path = {0};
     int rc = 0;
-    if (dtctl_mount_leads_to (work->ctl, work->group, &path)) {
+    if (admin_mounts_lead_to (DTCTL_CALLER (work->ctl), work->group, &path)) {
         dtctl_complain ("group %" PRIu32
                         " was not removed from any node: the mounted subtree %.*s lives in it. "
                         "Unmount the subtree first; see dtctl unmount --help",
@@ -207,7 +210,7 @@ int dtctl_group_remove (dtctl_nodes_t *work, const dt_group_t *config)
     int rc = s_take_places (work, &places);
     if (rc == 0 && places.count == 0) {
         rc = s_check_mounts (work);
-        rc = rc ? rc : dtctl_subtree_check_removal (work->ctl, work->group);
+        rc = rc ? rc : admin_subtree_check_removal (DTCTL_CALLER (work->ctl), work->group);
     }
     bool dry_run = dtctl_args_has (&work->ctl->args, "dry-run");
     if (rc == 0 && dtctl_args_has (&work->ctl->args, "snapshot") && !dry_run) {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/cli/cluster/dtctl_reconciler.h"
+#include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/service/cluster/admin_change.h"
 
@@ -194,16 +194,17 @@ int dtctl_lineage_abandon (dtctl_nodes_t *work)
 {
     dtctl_t *self = work->ctl;
     const bool is_dry_run = dtctl_args_has (&self->args, "dry-run");
-    dtctl_reconciler_t reconciler = {0};
+    dtctl_caller_t caller;
+    admin_reconciler_t reconciler = {0};
     int rc = dtctl_verb_refuse_both (self, "force", "on");
     rc = rc ? rc : dtctl_verb_refuse_both (self, "force", "snapshot");
-    rc = rc ? rc : dtctl_reconciler_init (&reconciler, self);
-    int code = rc == 0 ? dtctl_reconciler_read (&reconciler, ADMIN_CLUSTER_FRESH) : DT_SUCCESS;
+    rc = rc ? rc : dtctl_plan_connect (self, &caller, &reconciler);
+    int code = rc == 0 ? admin_reconciler_read (&reconciler, ADMIN_CLUSTER_FRESH) : DT_SUCCESS;
     rc = rc == 0 && code == DT_SUCCESS ? s_permit (work, &reconciler.catalog) : rc;
     if (rc == 0 && code == DT_SUCCESS && !is_dry_run) {
-        code = dtctl_reconciler_ask (&reconciler, s_send_abandon, &work->group);
+        code = admin_reconciler_ask (&reconciler, s_send_abandon, &work->group);
     }
-    rc = code == DT_SUCCESS ? rc : dtctl_reconciler_fail (&reconciler, code);
+    rc = rc ? rc : admin_reconciler_fail (&reconciler, code);
     const cluster_group_t *group = cluster_catalog_group (&reconciler.catalog, work->group);
     for (size_t i = 0; rc == 0 && group && i < reconciler.catalog.nodes_count; i++) {
         const uint32_t id = reconciler.catalog.nodes[i].id;
@@ -213,6 +214,6 @@ int dtctl_lineage_abandon (dtctl_nodes_t *work)
                 "the node stops its replica once it hears of this, and keeps the files");
         }
     }
-    dtctl_reconciler_deinit (&reconciler);
+    admin_reconciler_deinit (&reconciler);
     return rc;
 }

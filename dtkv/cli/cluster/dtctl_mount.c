@@ -3,19 +3,15 @@
 #include "dtkv/cli/cluster/dtctl_mount.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/dt_memory.h"
-#include "dtkv/cli/cluster/dtctl_dispute.h"
-#include "dtkv/cli/cluster/dtctl_group.h"
-#include "dtkv/cli/cluster/dtctl_subtree.h"
-#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/cluster/dtctl_view.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_mount.h"
-
-enum { S_SWITCH_POLL_MS = 50, S_WALKS_MAX = 3, S_CATALOG_WAIT_MS = 1000 };
+#include "dtkv/service/cluster/admin_dispute.h"
+#include "dtkv/service/cluster/admin_mounts.h"
 
 static int s_take (dtctl_t *self, dt_bytes_t *path)
 {
@@ -45,14 +41,22 @@ static void s_warn (const dtctl_t *self, const dt_result_t *result)
     }
 }
 
-// Commands rely on the catalog's mount points when the group that holds one is down. Without this
-// request, the catalog would learn of the new one within seconds.
 void dtctl_mount_update_catalog (dtctl_t *self)
 {
-    admin_cluster_call_t call = {.client = self->client, .timeout_ms = S_CATALOG_WAIT_MS};
-    cluster_catalog_t catalog = {0};
-    (void) admin_cluster_get (&call, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_PLANS, &catalog);
-    cluster_catalog_deinit (&catalog);
+    admin_mounts_update_catalog (self->client);
+}
+
+// Report the subtrees in dispute, or with a group only the one at this path. False if there is none.
+static bool s_tell_disputes (dtctl_t *self, dt_bytes_t path, uint32_t group)
+{
+    const admin_cluster_source_t source = dtctl_view_source (self, 0);
+    service_caller_t *caller = DTCTL_CALLER (self);
+    admin_cluster_t view = {0};
+    const bool has_any = admin_cluster_view (&view, &source) == DT_SUCCESS &&
+                         (group ? admin_dispute_tell_path (caller, &view, path, group)
+                                : admin_dispute_tell (caller, &view));
+    admin_cluster_deinit (&view);
+    return has_any;
 }
 
 // A move would be refused for the same reason.
@@ -77,7 +81,12 @@ static int s_repair (dtctl_t *self, dt_bytes_t path, uint32_t group)
         dtctl_args_has (&self->args, "replace")) {
         return dtctl_usage (self, "--repair cannot be combined with --group, --parents or --replace");
     }
-    const int rc = dtctl_dispute_repair (self, path, group);
+    admin_cluster_t view = {0};
+    int rc = dtctl_view_get (self, 0, &view);
+    rc = rc ? rc
+            : admin_dispute_repair (DTCTL_CALLER (self), &view, path, group,
+                                    dtctl_args_has (&self->args, "force"));
+    admin_cluster_deinit (&view);
     if (rc == 0) {
         dtctl_mount_update_catalog (self);
         s_show (self, path, "lives in group", group);
@@ -117,7 +126,7 @@ static int dtctl_mount (dtctl_t *self)
                         self->args.arguments[0], there);
         rc = DTCTL_EXIT_PRECONDITION;
     } else if ((code == DT_HAS_CHILDREN || code == DT_IS_TOPIC || code == DT_IS_LOCK_NODE) &&
-               dtctl_dispute_tell_path (self, path, (uint32_t) group)) {
+               s_tell_disputes (self, path, (uint32_t) group)) {
         dtctl_complain ("mount %s: nothing was changed; use --repair as described above",
                         self->args.arguments[0]);
         rc = DTCTL_EXIT_PRECONDITION;
@@ -200,23 +209,7 @@ static int dtctl_unmount (dtctl_t *self)
     return DTCTL_EXIT_OK;
 }
 
-void dtctl_places_add (dtctl_places_t *self, dt_bytes_t top, dt_bytes_t name, uint32_t group)
-{
-    self->places = dt_realloc (self->places, (self->count + 1) * sizeof self->places[0]);
-    dtctl_place_t *place = &self->places[self->count++];
-    *place = (dtctl_place_t){.group = group};
-    if (top.bytes) {
-        dt_buffer_append (&place->path, top.data, top.bytes);
-    }
-    if (top.bytes && name.bytes) {
-        dt_buffer_append (&place->path, ".", 1);
-    }
-    if (name.bytes) {
-        dt_buffer_append (&place->path, name.data, name.bytes);
-    }
-}
-
-static void s_print_place (const dtctl_t *self, const dtctl_place_t *place)
+static void s_print_place (const dtctl_t *self, const admin_mount_t *place)
 {
     dtctl_output_simple_bytes (self->out, place->path.data, place->path.bytes);
     dtctl_output_simple (self->out, "\t%" PRIu32 "\n", place->group);
@@ -226,155 +219,20 @@ static void s_print_place (const dtctl_t *self, const dtctl_place_t *place)
     dtctl_output_end (self->out);
 }
 
-void dtctl_places_deinit (dtctl_places_t *self)
-{
-    for (size_t i = 0; i < self->count; i++) {
-        dt_buffer_deinit (&self->places[i].path);
-    }
-    free (self->places);
-}
-
-// The group to ask next, after the group of a place has answered MOVED; 0 if there is none.
-static uint32_t s_next_group (dtctl_t *ctl, const dtctl_place_t *place, const dt_result_t *result)
-{
-    dt_bytes_t mount;
-    uint32_t group;
-    if (!result || !dt_result_moved (result, &mount, &group) || mount.bytes != place->path.bytes) {
-        return 0;
-    }
-    return group ? group : dtctl_subtree_next_group (ctl, place->group, mount, result->index);
-}
-
-// With `may_follow`, a subtree that is moving causes no complaint, and *next is the group to ask.
-static int s_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtctl_explore_t mode,
-                      const char *action, bool may_follow, uint32_t *next)
-{
-    dt_call_options_t options = dtctl_call_options (ctl, DT_RECURSIVE | DT_MOUNTS_ONLY);
-    options.group = self->places[number].group;
-    if (mode == DTCTL_EXPLORE_QUIET) {
-        options.read_mode = DT_READ_STALE; // perhaps nobody leads
-    }
-    const dt_bytes_t top = {self->places[number].path.data, self->places[number].path.bytes};
-    dt_list_t *list = dt_list_open (ctl->client, top, 0, &options);
-    dt_list_item_t item;
-    int code;
-    int rc = 0;
-    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        uint32_t group = 0;
-        if (dt_node_group (&item.node, &group)) {
-            dtctl_places_add (self, top, item.name, group);
-        }
-    }
-    const bool is_no_directory = top.bytes && (code == DT_NOT_FOUND || code == DT_PARENT_NOT_DIR);
-    if (mode == DTCTL_EXPLORE_QUIET) {
-        rc = dt_list_done (list) ? 0 : DTCTL_EXIT_ERROR;
-    } else if (number && code == DT_MOVED) {
-        *next = may_follow ? s_next_group (ctl, &self->places[number], dt_list_result (list)) : 0;
-        if (*next == 0) {
-            dtctl_complain ("%.*s: group %" PRIu32
-                            " does not have this subtree. If a mount or unmount was interrupted, "
-                            "run that command again. If the subtree is being moved, try again "
-                            "later. After a revival or a restore, dtctl cluster names the repair",
-                            (int) top.bytes, (const char *) top.data, options.group);
-        }
-    } else if (!dt_list_done (list) && !is_no_directory) {
-        rc = dtctl_fail (action, top, code, dt_list_result (list));
-    }
-    dt_list_close (&list);
-    return rc;
-}
-
-// While a move switches over, its source forwards to the target, which may not serve the subtree yet.
-int dtctl_places_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtctl_explore_t mode,
-                          const char *action)
-{
-    const uint64_t deadline_ms = dtctl_now_ms () + ctl->timeout_ms;
-    for (;;) {
-        uint32_t next = 0;
-        int rc = s_explore (ctl, self, number, mode, action, dtctl_now_ms () < deadline_ms, &next);
-        if (next == 0) {
-            return rc;
-        }
-        self->places[number].group = next;
-        self->has_followed = true;
-        dtctl_nap (S_SWITCH_POLL_MS);
-    }
-}
-
-// Replace the places by those of the whole tree.
-static int s_walk (dtctl_t *self, dtctl_places_t *places)
-{
-    dtctl_places_deinit (places);
-    *places = (dtctl_places_t){0};
-    dtctl_places_add (places, dt_bytes (NULL, 0), dt_bytes (NULL, 0), 0);
-    int rc = 0;
-    // What is mounted below a mount point is known to the group behind it. Paths grow, so it ends.
-    for (size_t i = 0; rc == 0 && i < places->count; i++) {
-        if (i == 0 || places->places[i].group) {
-            rc = dtctl_places_explore (self, places, i, DTCTL_EXPLORE_TELL, "mounts");
-        }
-    }
-    return rc;
-}
-
-// False if the principal lacks the permission to ask.
-static bool s_tell_moves (dtctl_t *self, const dtctl_places_t *places)
-{
-    bool may_ask = dtctl_subtree_tell_move (self, self->group);
-    for (size_t i = 1; may_ask && i < places->count; i++) {
-        const uint32_t group = places->places[i].group;
-        size_t first = 0;
-        while (places->places[first].group != group) {
-            first++;
-        }
-        may_ask = first < i || group == self->group || dtctl_subtree_tell_move (self, group);
-    }
-    return may_ask;
-}
-
-static int s_tell_disputes (dtctl_t *self)
-{
-    const admin_cluster_source_t source = dtctl_view_source (self, 0);
-    admin_cluster_t view = {0};
-    const bool has_any =
-        admin_cluster_view (&view, &source) == DT_SUCCESS && dtctl_dispute_tell (self, &view);
-    admin_cluster_deinit (&view);
-    return has_any ? DTCTL_EXIT_UNAVAILABLE : 0;
-}
-
 static int dtctl_mounts (dtctl_t *self)
 {
-    dtctl_places_t places = {0};
+    admin_mounts_t mounts = {0};
     int rc = dtctl_connect (self);
-    // A subtree that has returned to its parent's group during the walk has no mount point any more.
-    for (int i = 0; rc == 0 && i < S_WALKS_MAX && (i == 0 || places.has_followed); i++) {
-        rc = s_walk (self, &places);
+    rc = rc ? rc : admin_mounts_list (&mounts, DTCTL_CALLER (self));
+    for (size_t i = 0; i < mounts.count; i++) {
+        s_print_place (self, &mounts.items[i]);
     }
-    for (size_t i = 1; i < places.count; i++) {
-        s_print_place (self, &places.places[i]);
+    if (rc == 0 && admin_mounts_tell_moves (&mounts, DTCTL_CALLER (self)) && self->group == 0 &&
+        s_tell_disputes (self, dt_bytes (NULL, 0), 0)) {
+        rc = DTCTL_EXIT_UNAVAILABLE;
     }
-    if (rc == 0 && s_tell_moves (self, &places) && self->group == 0) {
-        rc = s_tell_disputes (self);
-    }
-    dtctl_places_deinit (&places);
+    admin_mounts_deinit (&mounts);
     return rc;
-}
-
-bool dtctl_mount_leads_to (dtctl_t *self, uint32_t group, dt_buffer_t *path)
-{
-    dtctl_places_t places = {0};
-    bool found = false;
-    dtctl_places_add (&places, dt_bytes (NULL, 0), dt_bytes (NULL, 0), 0);
-    for (size_t i = 0; !found && i < places.count; i++) {
-        found = i > 0 && places.places[i].group == group;
-        if (found) {
-            dt_buffer_append (path, places.places[i].path.data, places.places[i].path.bytes);
-        } else if (i == 0 || places.places[i].group) {
-            (void) dtctl_places_explore (self, &places, i, DTCTL_EXPLORE_QUIET, "mounts");
-        }
-    }
-    dtctl_places_deinit (&places);
-    return found;
 }
 
 // clang-format off

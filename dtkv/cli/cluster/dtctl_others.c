@@ -5,8 +5,10 @@
 
 #include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
-#include "dtkv/cli/cluster/dtctl_moved.h"
+#include "dtkv/cli/cluster/dtctl_view.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cluster/cluster_lineage.h"
+#include "dtkv/service/cluster/admin_moved.h"
 
 enum { S_LINES_MAX = 5 }; // If more groups have the same trouble, one line lists them.
 
@@ -238,7 +240,8 @@ static void s_tell_remedy (const dtctl_others_t *self)
         at++;
     }
     if (at < catalog->groups_count &&
-        dtctl_moved_find_majority (self->ctl, catalog, &catalog->groups[at]).count > 0) {
+        admin_moved_find_majority (DTCTL_CALLER (self->ctl), catalog, &catalog->groups[at]).count >
+            0) {
         dtctl_view_remark ("note: most voters of group %" PRIu32 " are running, so it is not lost. "
                            "If they elect no leader, check the network between them. If their "
                            "addresses have changed, correct the setting `members` or `seed`",

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "base/dt_quantity.h"
-#include "dtkv/cli/cluster/dtctl_subtree.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -21,6 +20,20 @@ static const dtctl_flag_t s_plan_flags[] = {
     {"dry-run", 'n', NULL, "cancel: only show the plan that would be cancelled", false},
     {0},
 };
+
+int dtctl_plan_connect (dtctl_t *self, dtctl_caller_t *caller, admin_reconciler_t *reconciler)
+{
+    const int rc = dtctl_connect (self);
+    *caller = dtctl_caller (self);
+    *reconciler =
+        (admin_reconciler_t){.caller = &caller->base,
+                             .endpoints = self->endpoints,
+                             .call = {.client = self->client, .timeout_ms = self->timeout_ms}};
+    const bool has_verb = self->args.arguments_count > 0;
+    snprintf (reconciler->action, sizeof reconciler->action, "%s%s%s", self->command->name,
+              has_verb ? " " : "", has_verb ? self->args.arguments[0] : "");
+    return rc;
+}
 
 int dtctl_plan_take_wait (dtctl_t *self, uint64_t *wait_ms)
 {
@@ -110,6 +123,14 @@ void dtctl_plan_output_steps (dtctl_output_t *out, const char *name, const clust
     dt_buffer_deinit (&json);
 }
 
+void dtctl_plan_output_subtree (dtctl_output_t *out, const cluster_subtree_t *subtree)
+{
+    dtctl_output_bytes (out, "key", subtree->path, subtree->path_bytes);
+    dtctl_output_number (out, "source", subtree->source);
+    dtctl_output_number (out, "target", subtree->target);
+    dtctl_output_number (out, "holder", subtree->holder);
+}
+
 void dtctl_plan_output (dtctl_output_t *out, const cluster_plan_t *plan)
 {
     const cluster_goal_t *goal = &plan->goal;
@@ -134,7 +155,7 @@ void dtctl_plan_output (dtctl_output_t *out, const cluster_plan_t *plan)
         dtctl_output_bool (out, "leaders_only", goal->flags & CLUSTER_PLAN_LEADERS_ONLY);
         dtctl_plan_output_steps (out, "in_progress", plan->steps, plan->steps_count);
         if (goal->kind == CLUSTER_PLAN_SUBTREE) {
-            dtctl_subtree_output (out, &goal->subtree);
+            dtctl_plan_output_subtree (out, &goal->subtree);
         }
     }
 }
@@ -153,7 +174,7 @@ void dtctl_plan_print_state (dtctl_t *self, const cluster_plan_t *plan)
                       plan->message);
 }
 
-static void s_record (dtctl_t *self, const cluster_plan_t *plan)
+void dtctl_plan_record (dtctl_t *self, const cluster_plan_t *plan)
 {
     dtctl_output_begin (self->out);
     dtctl_plan_output (self->out, plan);
@@ -197,7 +218,7 @@ static void s_print_details (dtctl_t *self, const cluster_plan_t *plan)
 // What one subcommand works with.
 typedef struct {
     dtctl_t *ctl;
-    dtctl_reconciler_t reconciler;
+    admin_reconciler_t reconciler;
     uint64_t id;         // From the command line; 0 if it names no plan.
     uint64_t wait_ms;    // From the command line.
     bool is_outdated;    // The plans come from a node's copy of the catalog.
@@ -217,7 +238,7 @@ static int s_choose (s_work_t *self)
         return 0;
     }
     if (self->is_outdated) {
-        return dtctl_reconciler_fail (&self->reconciler, DT_NO_QUORUM);
+        return admin_reconciler_fail (&self->reconciler, DT_NO_QUORUM);
     }
     if (self->id != 0) {
         dtctl_complain ("there is no plan %" PRIu64 "; dtctl plan ls lists the plans", self->id);
@@ -235,7 +256,7 @@ static int s_admit_outdated (const s_work_t *self)
     if (self->reconciler.catalog.generation != 0) {
         dtctl_complain ("this is one node's copy of the plans, which may be outdated");
     }
-    return dtctl_reconciler_fail (&self->reconciler, DT_NO_QUORUM);
+    return admin_reconciler_fail (&self->reconciler, DT_NO_QUORUM);
 }
 
 static int s_do_list (s_work_t *self)
@@ -243,7 +264,7 @@ static int s_do_list (s_work_t *self)
     const cluster_catalog_t *catalog = &self->reconciler.catalog;
     for (size_t i = 0; i < catalog->plans_count; i++) {
         s_print_row (self->ctl, &catalog->plans[i]);
-        s_record (self->ctl, &catalog->plans[i]);
+        dtctl_plan_record (self->ctl, &catalog->plans[i]);
     }
     return s_admit_outdated (self);
 }
@@ -255,7 +276,7 @@ static int s_do_show (s_work_t *self)
         return rc;
     }
     s_print_details (self->ctl, &self->plan);
-    s_record (self->ctl, &self->plan);
+    dtctl_plan_record (self->ctl, &self->plan);
     return s_admit_outdated (self);
 }
 
@@ -268,21 +289,15 @@ static int s_do_follow (s_work_t *self)
     dtctl_catch_signals ();
     rc = dtctl_plan_follow (&self->reconciler, &self->plan, CLUSTER_PLAN_DONE, self->wait_ms);
     dtctl_plan_print_state (self->ctl, &self->plan);
-    s_record (self->ctl, &self->plan);
+    dtctl_plan_record (self->ctl, &self->plan);
     return rc;
-}
-
-static int s_send_cancel (admin_cluster_call_t *call, void *context)
-{
-    s_work_t *self = context;
-    return admin_cluster_cancel (call, self->id, &self->plan);
 }
 
 static int s_do_cancel (s_work_t *self)
 {
     dtctl_t *ctl = self->ctl;
-    dtctl_reconciler_t *reconciler = &self->reconciler;
-    int rc = self->is_outdated ? dtctl_reconciler_fail (reconciler, DT_NO_QUORUM) : s_choose (self);
+    admin_reconciler_t *reconciler = &self->reconciler;
+    int rc = self->is_outdated ? admin_reconciler_fail (reconciler, DT_NO_QUORUM) : s_choose (self);
     if (rc != 0) {
         return rc;
     }
@@ -290,38 +305,39 @@ static int s_do_cancel (s_work_t *self)
     reconciler->call.is_dry_run = dtctl_args_has (&ctl->args, "dry-run");
     int code = cluster_plan_has_ended (&self->plan)
                    ? DT_SUCCESS
-                   : dtctl_reconciler_ask (reconciler, s_send_cancel, self);
+                   : admin_reconciler_cancel (reconciler, &self->plan);
     if (code != DT_SUCCESS) {
-        return dtctl_reconciler_fail (reconciler, code);
+        return admin_reconciler_fail (reconciler, code);
     }
     if (reconciler->call.is_dry_run && !cluster_plan_has_ended (&self->plan)) {
         s_print_details (ctl, &self->plan);
         dtctl_view_remark ("dry run: the steps in progress would be finished or undone, and no "
                            "further step would begin");
     } else {
-        rc = dtctl_plan_await (reconciler, &self->plan, CLUSTER_PLAN_CANCELLED, self->wait_ms);
+        rc = dtctl_plan_await (ctl, reconciler, &self->plan, CLUSTER_PLAN_CANCELLED, self->wait_ms);
     }
-    s_record (ctl, &self->plan);
+    dtctl_plan_record (ctl, &self->plan);
     return rc;
 }
 
 static int s_run (dtctl_t *ctl, int (*run) (s_work_t *self))
 {
     s_work_t self = {.ctl = ctl};
+    dtctl_caller_t caller;
     const char *id = ctl->args.arguments_count > 1 ? ctl->args.arguments[1] : NULL;
     if (id && (dtctl_parse_number (id, UINT64_MAX, &self.id) != 0 || self.id == 0)) {
         return dtctl_usage (ctl, "'%s': a plan id must be a number, 1 or higher", id);
     }
     int rc = dtctl_plan_take_wait (ctl, &self.wait_ms);
-    rc = rc ? rc : dtctl_reconciler_init (&self.reconciler, ctl);
+    rc = rc ? rc : dtctl_plan_connect (ctl, &caller, &self.reconciler);
     if (rc == 0) {
-        int code = dtctl_reconciler_read (&self.reconciler, 0);
+        int code = admin_reconciler_read (&self.reconciler, 0);
         self.is_outdated = code == DT_NO_QUORUM;
         rc = code == DT_SUCCESS || self.is_outdated
                  ? run (&self)
-                 : dtctl_reconciler_fail (&self.reconciler, code);
+                 : admin_reconciler_fail (&self.reconciler, code);
     }
-    dtctl_reconciler_deinit (&self.reconciler);
+    admin_reconciler_deinit (&self.reconciler);
     return rc;
 }
 

@@ -6,15 +6,13 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
-#include "dtkv/cli/cluster/dtctl_subtree.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cluster/cluster_planner.h"
+#include "dtkv/service/service_retry.h"
 
 enum {
     S_POLL_MS = 200,
-    S_ASK_MS = 2000,       // A node waits for about a second for the reconciler.
     S_SILENCE_MS = 3000,   // An election takes less time, and is not worth a remark.
     S_GIVE_UP_MS = 60000,  // Without an answer from a reconciler.
     S_LINE_MIN_MS = 1000,  // Between two lines, if the output is not a terminal.
@@ -87,40 +85,6 @@ static void s_show (s_progress_t *self, const cluster_plan_t *plan, bool is_cut_
     }
 }
 
-typedef enum {
-    S_NEWS_FRESH,  // The plan is up to date.
-    S_NEWS_SILENT, // No reconciler has answered.
-    S_NEWS_GONE,   // The reconciler does not have the plan.
-} s_news_t;
-
-static s_news_t s_poll (dtctl_reconciler_t *reconciler, cluster_plan_t *plan)
-{
-    if (plan->id == 0) {
-        int code = dtctl_subtree_poll (reconciler->ctl, plan);
-        return code == DT_SUCCESS     ? S_NEWS_FRESH
-               : code == DT_NOT_FOUND ? S_NEWS_GONE
-                                      : S_NEWS_SILENT;
-    }
-    cluster_catalog_t catalog = {0};
-    admin_cluster_call_t call = {.client = reconciler->call.client, .timeout_ms = S_ASK_MS};
-    s_news_t news = S_NEWS_SILENT;
-    if (admin_cluster_get (&call, ADMIN_CLUSTER_PLANS, &catalog) == DT_SUCCESS) {
-        const cluster_plan_t *found = cluster_catalog_plan (&catalog, plan->id);
-        // A rebuilt catalog may give the same id to another plan.
-        bool is_same =
-            found && found->token == plan->token && found->created_ms == plan->created_ms;
-        // A node's copy may be old, but the end of a plan is final.
-        if (is_same && (catalog.reconciler != 0 || cluster_plan_has_ended (found))) {
-            *plan = *found;
-            news = S_NEWS_FRESH;
-        } else if (catalog.reconciler != 0) {
-            news = S_NEWS_GONE;
-        }
-    }
-    cluster_catalog_deinit (&catalog);
-    return news;
-}
-
 static int s_leave (const cluster_plan_t *plan, const char *why, int exit_code)
 {
     if (plan->id == 0) {
@@ -156,34 +120,34 @@ static int s_judge (const cluster_plan_t *plan, cluster_plan_state_t wanted)
     return is_cancelled ? DTCTL_EXIT_PRECONDITION : DTCTL_EXIT_ERROR;
 }
 
-int dtctl_plan_follow (dtctl_reconciler_t *reconciler, cluster_plan_t *plan,
+int dtctl_plan_follow (admin_reconciler_t *reconciler, cluster_plan_t *plan,
                        cluster_plan_state_t wanted, uint64_t wait_ms)
 {
     s_progress_t progress = {.is_terminal = isatty (STDERR_FILENO) != 0};
-    const uint64_t start_ms = dtctl_now_ms ();
-    uint64_t heard_ms = start_ms;
-    s_news_t news = S_NEWS_FRESH;
-    while (!cluster_plan_has_ended (plan) && news != S_NEWS_GONE && !dtctl_interrupted () &&
-           dtctl_now_ms () - start_ms < wait_ms && dtctl_now_ms () - heard_ms < S_GIVE_UP_MS) {
+    const service_retry_t retry = service_retry (wait_ms, S_POLL_MS, dtctl_interrupted);
+    uint64_t heard_ms = dtctl_now_ms ();
+    int code = DT_SUCCESS;
+    while (!cluster_plan_has_ended (plan) && code != DT_NOT_FOUND &&
+           !service_retry_is_over (&retry) && dtctl_now_ms () - heard_ms < S_GIVE_UP_MS) {
         s_show (&progress, plan, dtctl_now_ms () - heard_ms >= S_SILENCE_MS);
-        if (news == S_NEWS_FRESH || plan->id == 0) {
-            dtctl_nap (S_POLL_MS);
+        if (code == DT_SUCCESS || plan->id == 0) {
+            (void) service_retry_wait (&retry);
         } else {
-            dtctl_reconciler_turn (reconciler);
+            admin_reconciler_turn (reconciler);
         }
-        news = s_poll (reconciler, plan);
-        heard_ms = news == S_NEWS_SILENT ? heard_ms : dtctl_now_ms ();
+        code = admin_reconciler_poll (reconciler, plan);
+        heard_ms = code == DT_SUCCESS ? dtctl_now_ms () : heard_ms;
     }
     s_clear (&progress);
     if (cluster_plan_has_ended (plan)) {
         return s_judge (plan, wanted);
     }
-    if (news == S_NEWS_GONE && plan->id == 0) {
+    if (code == DT_NOT_FOUND && plan->id == 0) {
         dtctl_complain ("the move has ended, and another one has begun since. Check the result "
                         "with dtctl mounts");
         return DTCTL_EXIT_UNKNOWN;
     }
-    if (news == S_NEWS_GONE) {
+    if (code == DT_NOT_FOUND) {
         dtctl_complain ("plan %" PRIu64
                         " is no longer in the catalog, which may have been rebuilt. "
                         "Check the result with dtctl node ls, and repeat the command if necessary",
@@ -194,23 +158,23 @@ int dtctl_plan_follow (dtctl_reconciler_t *reconciler, cluster_plan_t *plan,
         return s_leave (plan, "interrupted", DTCTL_EXIT_SIGNAL);
     }
     return s_leave (plan,
-                    dtctl_now_ms () - start_ms >= wait_ms ? "the time given by --wait has passed"
+                    service_retry_is_over (&retry) ? "the time given by --wait has passed"
                     : plan->id == 0 ? "the source group has not answered for a minute"
                                     : "the cluster's catalog has not answered for a minute",
                     DTCTL_EXIT_UNKNOWN);
 }
 
-int dtctl_plan_await (dtctl_reconciler_t *reconciler, cluster_plan_t *plan,
+int dtctl_plan_await (dtctl_t *ctl, admin_reconciler_t *reconciler, cluster_plan_t *plan,
                       cluster_plan_state_t wanted, uint64_t wait_ms)
 {
     int rc = 0;
-    if (cluster_plan_has_ended (plan) || !dtctl_args_has (&reconciler->ctl->args, "no-wait")) {
+    if (cluster_plan_has_ended (plan) || !dtctl_args_has (&ctl->args, "no-wait")) {
         rc = dtctl_plan_follow (reconciler, plan, wanted, wait_ms);
     } else if (wanted == CLUSTER_PLAN_DONE && plan->id != 0) {
         dtctl_view_remark ("follow the plan with dtctl plan follow %" PRIu64, plan->id);
     } else if (wanted == CLUSTER_PLAN_DONE) {
         dtctl_view_remark ("follow the move by running the same command without --no-wait");
     }
-    dtctl_plan_print_state (reconciler->ctl, plan);
+    dtctl_plan_print_state (ctl, plan);
     return rc;
 }

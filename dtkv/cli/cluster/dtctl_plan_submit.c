@@ -3,9 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
-#include "base/dt_env_posix.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
@@ -13,6 +11,7 @@
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cluster/cluster_health.h"
 #include "dtkv/cluster/cluster_planner.h"
+#include "dtkv/service/service_retry.h"
 
 enum { S_POLL_MS = 200 };
 
@@ -32,9 +31,8 @@ static const dtctl_flag_t s_balance_flags[] = {
 typedef struct {
     dtctl_t *ctl;
     cluster_goal_t goal;
-    uint64_t token; // The same in every attempt, so that they start one plan.
     uint64_t wait_ms;
-    dtctl_reconciler_t reconciler;
+    admin_reconciler_t reconciler;
     cluster_node_t admitted; // The node that the goal admits. Its id is 0 if there is none.
     admin_cluster_proposal_t proposal;
 } s_work_t;
@@ -42,16 +40,16 @@ typedef struct {
 // Read a fresh view. A node that has just started needs a moment to introduce itself.
 static int s_read (s_work_t *self)
 {
-    dtctl_reconciler_t *reconciler = &self->reconciler;
+    admin_reconciler_t *reconciler = &self->reconciler;
     const uint32_t id = reconciler->admitted;
-    const uint64_t deadline_ms = dtctl_now_ms () + self->ctl->timeout_ms;
+    const service_retry_t retry = service_retry (self->ctl->timeout_ms, S_POLL_MS, NULL);
     for (;;) {
-        int code = dtctl_reconciler_read (reconciler, ADMIN_CLUSTER_FRESH);
+        int code = admin_reconciler_read (reconciler, ADMIN_CLUSTER_FRESH);
         if (code != DT_SUCCESS) {
-            return dtctl_reconciler_fail (reconciler, code);
+            return admin_reconciler_fail (reconciler, code);
         }
         const cluster_node_t *node = cluster_catalog_node (&reconciler->catalog, id);
-        const bool is_late = dtctl_now_ms () >= deadline_ms;
+        const bool is_late = service_retry_is_over (&retry);
         // The reconciler has the better words for a node that is known but cannot be used.
         if (id == 0 || (node && (node->is_up || node->state == CLUSTER_NODE_REMOVED || is_late))) {
             self->admitted = node ? *node : (cluster_node_t){0};
@@ -64,7 +62,7 @@ static int s_read (s_work_t *self)
                             id);
             return DTCTL_EXIT_NOT_FOUND;
         }
-        dtctl_nap (S_POLL_MS);
+        (void) service_retry_wait (&retry);
     }
 }
 
@@ -157,25 +155,12 @@ static int s_carry_out (s_work_t *self)
 {
     dtctl_t *ctl = self->ctl;
     cluster_plan_t *plan = &self->proposal.plan;
-    int rc = dtctl_plan_await (&self->reconciler, plan, CLUSTER_PLAN_DONE, self->wait_ms);
+    int rc = dtctl_plan_await (ctl, &self->reconciler, plan, CLUSTER_PLAN_DONE, self->wait_ms);
     dtctl_output_begin (ctl->out);
     dtctl_plan_output (ctl->out, plan);
     s_output_admitted (self);
     dtctl_output_end (ctl->out);
     return rc;
-}
-
-static int s_send (admin_cluster_call_t *call, void *context)
-{
-    s_work_t *self = context;
-    return admin_cluster_submit (call, &self->goal, self->token, &self->proposal);
-}
-
-uint64_t dtctl_plan_new_token (void)
-{
-    dt_env_t env;
-    dt_env_posix_init (&env, STDERR_FILENO, DT_LOG_ERROR);
-    return env.entropy (&env) | 1;
 }
 
 static bool s_removes (const s_work_t *self, uint32_t node_id)
@@ -242,8 +227,7 @@ static void s_tell_of_larger_groups (const s_work_t *self)
 
 static int s_submit (s_work_t *self)
 {
-    dtctl_reconciler_t *reconciler = &self->reconciler;
-    self->token = dtctl_plan_new_token ();
+    admin_reconciler_t *reconciler = &self->reconciler;
     if (self->admitted.id != 0 && self->admitted.state != CLUSTER_NODE_REMOVED) {
         s_introduce (&self->admitted);
     }
@@ -265,9 +249,9 @@ static int s_submit (s_work_t *self)
     // From here on a plan may exist, and the user must hear about it even after Ctrl-C.
     dtctl_catch_signals ();
     reconciler->call.is_dry_run = dtctl_args_has (&self->ctl->args, "dry-run");
-    int code = dtctl_reconciler_ask (reconciler, s_send, self);
+    int code = admin_reconciler_submit (reconciler, &self->goal, &self->proposal);
     if (code != DT_SUCCESS) {
-        return dtctl_reconciler_fail (reconciler, code);
+        return admin_reconciler_fail (reconciler, code);
     }
     if (self->proposal.warning[0]) {
         dtctl_complain ("warning: %s", self->proposal.warning);
@@ -282,13 +266,14 @@ static int s_submit (s_work_t *self)
 static int s_run (dtctl_t *ctl, const cluster_goal_t *goal)
 {
     s_work_t self = {.ctl = ctl, .goal = *goal};
+    dtctl_caller_t caller;
     int rc = dtctl_plan_take_wait (ctl, &self.wait_ms);
-    rc = rc ? rc : dtctl_reconciler_init (&self.reconciler, ctl);
+    rc = rc ? rc : dtctl_plan_connect (ctl, &caller, &self.reconciler);
     self.reconciler.admitted = goal->kind == CLUSTER_PLAN_ADD ? goal->node : goal->successor;
     rc = rc ? rc : s_read (&self);
     rc = rc ? rc : s_submit (&self);
     free (self.proposal.steps);
-    dtctl_reconciler_deinit (&self.reconciler);
+    admin_reconciler_deinit (&self.reconciler);
     return rc;
 }
 

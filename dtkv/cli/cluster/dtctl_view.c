@@ -62,31 +62,6 @@ const char *dtctl_plural (uint64_t count)
     return count == 1 ? "" : "s";
 }
 
-void dtctl_ids_add (dtctl_ids_t *self, uint32_t id)
-{
-    if (self->count < sizeof self->ids / sizeof *self->ids) {
-        self->ids[self->count] = id;
-    }
-    self->count++;
-}
-
-const char *dtctl_ids_text (dtctl_ids_t *self, const char *noun)
-{
-    const uint32_t room = sizeof self->ids / sizeof *self->ids;
-    dt_buffer_t text = {0};
-    dt_buffer_printf (&text, "%s%s", noun, dtctl_plural (self->count));
-    for (uint32_t i = 0; i < self->count && i < room; i++) {
-        const char *before = i == 0 ? " " : i + 1 == self->count ? " and " : ", ";
-        dt_buffer_printf (&text, "%s%" PRIu32, before, self->ids[i]);
-    }
-    if (self->count > room) {
-        dt_buffer_printf (&text, " and %" PRIu32 " more", self->count - room);
-    }
-    snprintf (self->text, sizeof self->text, "%.*s", (int) text.bytes, (const char *) text.data);
-    dt_buffer_deinit (&text);
-    return self->text;
-}
-
 void dtctl_view_output_ids (dtctl_output_t *out, const char *name, const cluster_ids_t *ids)
 {
     dt_buffer_t list = {0};

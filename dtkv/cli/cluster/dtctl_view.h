@@ -4,6 +4,7 @@
 #define DTCTL_VIEW_H
 
 #include "dtkv/cli/dtctl_survey.h"
+#include "dtkv/service/service_ids.h"
 
 // Connect if necessary, and get the view with ADMIN_CLUSTER_REDIRECT. Returns 0, or an exit code
 // after complaining.
@@ -13,17 +14,9 @@ int dtctl_view_get (dtctl_t *self, uint32_t flags, admin_cluster_t *view);
 // say if the command was sent to a removed node.
 void dtctl_view_tell_gaps (const admin_cluster_t *view);
 
-// A list of ids for a sentence, such as "3, 5 and 8". All zero is empty.
-typedef struct {
-    uint32_t count;   // Of all that were added.
-    uint32_t ids[12]; // The first ones. The others are only counted.
-    char text[200];   // Holds the result of dtctl_ids_text.
-} dtctl_ids_t;
-
-void dtctl_ids_add (dtctl_ids_t *self, uint32_t id);
-
-// The list after its noun: "node 3", "nodes 3 and 5", "groups 1, 2, ... and 988 more".
-const char *dtctl_ids_text (dtctl_ids_t *self, const char *noun);
+#define dtctl_ids_t    service_ids_t
+#define dtctl_ids_add  service_ids_add
+#define dtctl_ids_text service_ids_text
 
 // "s" unless the count is 1.
 const char *dtctl_plural (uint64_t count);

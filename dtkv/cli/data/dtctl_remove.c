@@ -15,6 +15,8 @@
 #include "dtkv/cli/dtctl_range.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/calls/client_walk.h"
+#include "dtkv/core/tree/dtkv_path.h"
 
 enum { S_PAGE_ITEMS = 1000 };
 
@@ -234,19 +236,27 @@ static int s_permit (dtctl_t *self, dt_bytes_t path, uint64_t below)
     return DTCTL_EXIT_USAGE;
 }
 
-// Whether a list has an entry with one of these node flags, and with this name unless it is NULL.
-// A list that cannot be read has none.
-static bool s_lists (dtctl_t *self, dt_bytes_t path, uint32_t list_flags, uint32_t node_flags,
-                     const dt_bytes_t *name)
+// Whether the list of `top` has a mount point at or below a path. A list that cannot be read has none.
+static bool s_lists_mount (dtctl_t *self, dt_bytes_t top, dt_bytes_t path)
 {
-    const dt_call_options_t options = dtctl_call_options (self, list_flags);
+    client_walk_t walk =
+        client_walk (self->client, top, dtctl_call_options (self, 0), CLIENT_WALK_DEPARTED);
+    bool found = false;
+    while (!found && client_walk_next (&walk)) {
+        found = dtkv_path_is_below (walk.path.data, walk.path.bytes, path.data, path.bytes);
+    }
+    (void) client_walk_end (&walk);
+    return found;
+}
+
+static bool s_lists_lock (dtctl_t *self, dt_bytes_t path)
+{
+    const dt_call_options_t options = dtctl_call_options (self, DT_RECURSIVE);
     dt_list_t *list = dt_list_open (self->client, path, 0, &options);
     dt_list_item_t item;
     bool found = false;
     while (!found && dt_list_next (list, &item) == DT_SUCCESS) {
-        found = (item.node.flags & node_flags) &&
-                (!name || (item.name.bytes == name->bytes &&
-                           memcmp (item.name.data, name->data, name->bytes) == 0));
+        found = item.node.flags & DT_NODE_LOCK;
     }
     dt_list_close (&list);
     return found;
@@ -258,13 +268,10 @@ static int s_check_removable (dtctl_t *self, dt_bytes_t path)
     const char *start = path.data;
     const char *dot = memrchr (start, '.', path.bytes);
     const dt_bytes_t parent = dt_bytes (start, dot ? (size_t) (dot - start) : 0);
-    const dt_bytes_t name = dot ? dt_bytes (dot + 1, path.bytes - parent.bytes - 1) : path;
-    if (s_lists (self, parent, DT_MOUNTS_ONLY, DT_NODE_MOUNT, &name) ||
-        s_lists (self, path, DT_RECURSIVE | DT_MOUNTS_ONLY, DT_NODE_MOUNT, NULL)) {
+    if (s_lists_mount (self, parent, path) || s_lists_mount (self, path, path)) {
         return dtctl_fail ("rm", path, DT_MOUNT_POINT, NULL);
     }
-    return s_lists (self, path, DT_RECURSIVE, DT_NODE_LOCK, NULL) ? s_fail_lock (path)
-                                                                  : s_check_topics (self, path);
+    return s_lists_lock (self, path) ? s_fail_lock (path) : s_check_topics (self, path);
 }
 
 static int s_remove_recursive (dtctl_t *self, dt_bytes_t path)

@@ -16,6 +16,7 @@
 #include "dtkv/cli/dtctl_range.h"
 #include "dtkv/cli/run/dtctl_child.h"
 #include "dtkv/cli/text/dtctl_path.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
 
 enum {
@@ -319,17 +320,15 @@ static void s_note_mounts (s_run_t *self)
     }
     self->noted = true;
     dt_bytes_t path = self->options.path;
-    dt_call_options_t options = dtctl_call_options (self->ctl, DT_RECURSIVE | DT_MOUNTS_ONLY);
+    dt_call_options_t options = dtctl_call_options (self->ctl, 0);
     options.timeout_ms = S_MOUNTS_MS;
-    dt_list_t *list = dt_list_open (self->ctl->client, path, 0, &options);
-    dt_list_item_t item;
-    uint32_t group;
-    while (dt_list_next (list, &item) == DT_SUCCESS) {
-        if (dt_node_group (&item.node, &group) && group != 0 && s_is_selected (self, item.name)) {
-            s_note_mount (path, item.name, group);
+    client_walk_t walk = client_walk (self->ctl->client, path, options, 0);
+    while (client_walk_next (&walk)) {
+        if (s_is_selected (self, walk.name)) {
+            s_note_mount (path, walk.name, walk.group);
         }
     }
-    dt_list_close (&list);
+    (void) client_walk_end (&walk);
 }
 
 static int s_take_event (s_run_t *self, const dt_watch_event_t *event)

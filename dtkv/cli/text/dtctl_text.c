@@ -6,6 +6,7 @@
 #include "base/dt_calendar.h"
 #include "base/dt_error.h"
 #include "base/dt_escape.h"
+#include "base/dt_quantity.h"
 
 static const char s_hex[] = "0123456789abcdef";
 
@@ -71,18 +72,7 @@ void dtctl_text_time (dt_buffer_t *out, uint64_t time_ms)
 
 void dtctl_text_size (dt_buffer_t *out, uint64_t bytes)
 {
-    static const char *const units[] = {"KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-    if (bytes < 1024) {
-        dt_buffer_printf (out, "%u B", (unsigned) bytes);
-        return;
-    }
-    double size = (double) bytes / 1024;
-    size_t unit = 0;
-    while (size >= 1024 && unit < 5) {
-        size /= 1024;
-        unit++;
-    }
-    dt_buffer_printf (out, "%.1f %s", size, units[unit]);
+    dt_quantity_write_size (out, bytes);
 }
 
 void dtctl_text_duration (dt_buffer_t *out, uint64_t duration_ms)

@@ -13,6 +13,17 @@ int client_publish_encoded (dt_client_t *self, dt_bytes_t path, dt_bytes_t messa
 int client_topic_list_page (dt_client_t *self, dt_bytes_t path, dt_bytes_t after,
                             const dt_call_options_t *options, dt_result_t **result_p);
 
+// Told of a mounted subtree whose topics are missing from a listing, or some of them.
+typedef void (client_left_out_t) (void *user, dt_bytes_t path, uint32_t group, int code);
+
+// dt_client_topic_list, which is this call without `left_out`. With it, a group that is down does not
+// hide the others: each group is asked by its id, beginning with options->group, and a mounted group
+// has 3 seconds to answer. `visit` then ends only the listing of one subtree, and the path must be a
+// directory.
+int client_topic_walk (dt_client_t *self, dt_bytes_t path, dt_topic_visit_t *visit,
+                       client_left_out_t *left_out, void *user, const dt_call_options_t *options,
+                       dt_result_t **result_p);
+
 // Send a body that consists of the path and `count` encoded elements.
 int client_topic_send (dt_client_t *self, dt_operation_t operation, dt_bytes_t path,
                        dt_bytes_t elements, uint32_t count, const dt_call_options_t *options,

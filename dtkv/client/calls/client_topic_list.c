@@ -2,16 +2,25 @@
 
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_topic.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/request/client_internal.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/wire/client_topic_body.h"
 
+enum { MOUNTED_MS = 3000 };
+
+typedef struct {
+    uint32_t group;
+    int code;
+} s_outage_t;
+
 typedef struct {
     dt_client_t *client;
     dt_call_options_t options;
-    dt_topic_visit_t *visit; // NULL once it has asked to stop.
+    dt_topic_visit_t *visit;
     void *user;
-    dt_buffer_t mounts;  // The paths of the mount points to list next, as msgpack bins.
+    bool is_stopped;     // `visit` has asked for that.
+    dt_buffer_t outages; // An s_outage_t for each group that is down.
     dt_result_t *result; // The last reply.
 } s_listing_t;
 
@@ -31,7 +40,7 @@ static int s_visit_page (s_listing_t *self, dt_bytes_t *after)
             return DT_MALFORMED;
         }
         if (!self->visit (self->user, dt_bytes (path.data, path.bytes), &topic)) {
-            self->visit = NULL;
+            self->is_stopped = true;
             return DT_SUCCESS;
         }
     }
@@ -39,29 +48,6 @@ static int s_visit_page (s_listing_t *self, dt_bytes_t *after)
         *after = dt_bytes (path.data, path.bytes);
     }
     return cursor.rc ? DT_MALFORMED : DT_SUCCESS;
-}
-
-static int s_find_mounts (s_listing_t *self, dt_bytes_t path)
-{
-    dt_call_options_t options = self->options;
-    options.flags = DT_RECURSIVE | DT_MOUNTS_ONLY | DT_KEYS_ONLY;
-    dt_list_t *list = dt_list_open (self->client, path, 0, &options);
-    dt_buffer_t mount = {0};
-    dt_list_item_t item;
-    int code;
-    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        dt_buffer_clear (&mount);
-        dt_buffer_append (&mount, path.data, path.bytes);
-        dt_buffer_append (&mount, ".", path.bytes > 0);
-        dt_buffer_append (&mount, item.name.data, item.name.bytes);
-        msgpack_write_bin (&self->mounts, mount.data, (uint32_t) mount.bytes);
-    }
-    const dt_result_t *result = dt_list_result (list);
-    dt_result_free (&self->result);
-    self->result = result && result->code == code ? client_result_copy (result) : NULL;
-    dt_buffer_deinit (&mount);
-    dt_list_close (&list);
-    return code == DT_NOT_FOUND || code == DT_PARENT_NOT_DIR ? DT_SUCCESS : code;
 }
 
 static int s_list_group (s_listing_t *self, dt_bytes_t path)
@@ -75,30 +61,65 @@ static int s_list_group (s_listing_t *self, dt_bytes_t path)
         self->result = page;
         code = code ? code : s_visit_page (self, &after);
     } while (code == DT_SUCCESS && after.bytes > 0);
-    const bool follows =
-        self->options.group == 0 || self->options.group == self->client->options.group;
-    return code == DT_SUCCESS && self->visit && follows ? s_find_mounts (self, path) : code;
+    return code;
 }
 
-int dt_client_topic_list (dt_client_t *self, dt_bytes_t path, dt_topic_visit_t *visit, void *user,
-                          const dt_call_options_t *options, dt_result_t **result_p)
+// One group can have many partitions. If it is down, only the first of them waits for the timeout.
+static int s_list_mounted (s_listing_t *self, const client_walk_t *walk)
+{
+    const s_outage_t *outages = (const s_outage_t *) self->outages.data;
+    for (size_t i = 0; i < self->outages.bytes / sizeof *outages; i++) {
+        if (outages[i].group == walk->group) {
+            return outages[i].code;
+        }
+    }
+    self->options.group = walk->group;
+    self->options.min_index = 0; // It is an index of the first group.
+    const int code = walk->code ? walk->code : s_list_group (self, walk->path);
+    if (code == DT_UNKNOWN_GROUP || code == DT_TIMEOUT || code == DT_NOT_LEADER ||
+        code == DT_NOT_READY) {
+        dt_buffer_append (&self->outages, &(s_outage_t){walk->group, code}, sizeof *outages);
+    }
+    return code;
+}
+
+static int s_list_below (s_listing_t *self, dt_bytes_t path, client_left_out_t *left_out)
+{
+    dt_call_options_t options = self->options;
+    options.flags = left_out ? 0 : DT_KEYS_ONLY;
+    client_walk_t walk =
+        client_walk (self->client, path, options, left_out ? CLIENT_WALK_DIRECTORY : 0);
+    int code = DT_SUCCESS;
+    while (!code && (left_out || !self->is_stopped) && (client_walk_next (&walk) || walk.code)) {
+        dt_result_free (&self->result);
+        self->result = walk.result && !left_out ? client_result_copy (walk.result) : NULL;
+        if (left_out) {
+            walk.options.timeout_ms = self->options.timeout_ms = MOUNTED_MS;
+        }
+        code = s_list_mounted (self, &walk);
+        if (code == DT_SUCCESS) {
+            client_walk_enter (&walk, walk.group);
+        } else if (left_out && walk.name.bytes > 0) {
+            left_out (self->user, walk.path, walk.group, code);
+            code = DT_SUCCESS;
+        }
+    }
+    (void) client_walk_end (&walk);
+    return code;
+}
+
+int client_topic_walk (dt_client_t *self, dt_bytes_t path, dt_topic_visit_t *visit,
+                       client_left_out_t *left_out, void *user, const dt_call_options_t *options,
+                       dt_result_t **result_p)
 {
     s_listing_t listing = {.client = self, .visit = visit, .user = user};
     if (options) {
         listing.options = *options;
     }
     int code = visit ? s_list_group (&listing, path) : client_refuse (DT_INVALID, CLIENT_NO_BYTES);
-    listing.options.min_index = 0; // It is an index of the first group.
-    while (listing.mounts.bytes > 0) {
-        dt_buffer_t level = listing.mounts;
-        dt_buffer_init (&listing.mounts);
-        msgpack_cursor_t cursor;
-        msgpack_cursor_init (&cursor, level.data, level.bytes);
-        while (code == DT_SUCCESS && listing.visit && !msgpack_cursor_finished (&cursor)) {
-            const msgpack_slice_t mount = msgpack_cursor_bytes (&cursor);
-            code = s_list_group (&listing, dt_bytes (mount.data, mount.bytes));
-        }
-        dt_buffer_deinit (&level);
+    const uint32_t group = listing.options.group;
+    if (code == DT_SUCCESS && (left_out || group == 0 || group == self->options.group)) {
+        code = s_list_below (&listing, path, left_out);
     }
     if (code == DT_SUCCESS || !result_p) {
         dt_result_free (&listing.result);
@@ -106,5 +127,12 @@ int dt_client_topic_list (dt_client_t *self, dt_bytes_t path, dt_topic_visit_t *
     if (result_p) {
         *result_p = listing.result;
     }
+    dt_buffer_deinit (&listing.outages);
     return code;
+}
+
+int dt_client_topic_list (dt_client_t *self, dt_bytes_t path, dt_topic_visit_t *visit, void *user,
+                          const dt_call_options_t *options, dt_result_t **result_p)
+{
+    return client_topic_walk (self, path, visit, NULL, user, options, result_p);
 }

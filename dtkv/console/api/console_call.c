@@ -11,6 +11,7 @@
 #include "dtkv/console/api/console_guard.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_status.h"
+#include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/topic/topic_rules.h"
 
 bool console_call_has (const console_call_t *self, const char *name)
@@ -427,10 +428,7 @@ static uint32_t s_default_group (dt_client_t *client)
 
 uint32_t console_group_of (dt_client_t *client, dt_bytes_t path)
 {
-    dt_result_t *result = NULL;
-    (void) dt_client_get (client, path, NULL, &result);
-    uint32_t group = result ? result->group : 0;
-    dt_result_free (&result);
+    const uint32_t group = admin_mounts_group_of (client, path, NULL);
     return group ? group : s_default_group (client);
 }
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/console/api/console_routes.h"
 
@@ -165,30 +166,24 @@ static int s_take_page (console_call_t *self, s_query_t *query, s_page_t *page, 
 
 bool console_list_mounts (console_call_t *self, json_t **mounts_p)
 {
-    const dt_call_options_t options = console_call_reading (self, DT_RECURSIVE | DT_MOUNTS_ONLY);
-    dt_list_t *list = dt_list_open (self->client, console_call_path (self), 0, &options);
+    client_walk_t walk = client_walk (self->client, console_call_path (self),
+                                      console_call_reading (self, 0), CLIENT_WALK_DIRECTORY);
     json_t *mounts = json_array ();
-    dt_buffer_t path = {0};
-    dt_list_item_t item;
-    int code;
-    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        uint32_t group = 0;
-        if (dt_node_group (&item.node, &group) && group != 0) {
-            dt_buffer_clear (&path);
-            s_write_path (self, item.name, &path);
-            json_array_append_new (mounts,
-                                   console_json_path (dt_bytes (path.data, path.bytes), true));
-        }
+    while (client_walk_next (&walk)) {
+        json_array_append_new (mounts, console_json_path (walk.path, true));
     }
-    const bool is_done = dt_list_done (list);
-    if (!is_done) {
-        s_fail (self, code, dt_list_result (list));
+    if (walk.code != DT_SUCCESS) {
+        s_fail (self, walk.code, walk.result);
     }
-    *mounts_p = is_done && json_array_size (mounts) > 0 ? json_incref (mounts) : NULL;
+    *mounts_p = !walk.code && json_array_size (mounts) > 0 ? json_incref (mounts) : NULL;
     json_decref (mounts);
-    dt_buffer_deinit (&path);
-    dt_list_close (&list);
-    return is_done;
+    return client_walk_end (&walk) == DT_SUCCESS;
+}
+
+json_t *console_json_left_out (dt_bytes_t path, uint32_t group, int code)
+{
+    return json_pack ("{s:o, s:I, s:s}", "path", console_json_path (path, true), "group",
+                      (json_int_t) group, "error", dt_code_name (code));
 }
 
 static void s_answer (console_call_t *self, const s_query_t *query, const s_page_t *page)

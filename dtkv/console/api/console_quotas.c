@@ -28,22 +28,20 @@ static json_t *s_show_quota (const admin_quota_row_t *row)
 
 typedef struct {
     console_call_t *call;
-    bool has_failed;  // The request has been answered with an error.
     json_t *left_out; // The mounted subtrees that could not be asked.
 } s_listing_t;
 
-static void s_on_failure (void *context, const admin_quotas_failure_t *failure)
+// Returns 1 after answering the request.
+static int s_on_failure (void *context, const admin_quotas_failure_t *failure)
 {
     s_listing_t *listing = context;
     if (!failure->is_mounted) {
         console_fail (listing->call, failure->code, failure->result);
-        listing->has_failed = true;
-        return;
+        return 1;
     }
-    json_array_append_new (listing->left_out, json_pack ("{s:o, s:I, s:s}", "path",
-                                                         console_json_path (failure->path, true),
-                                                         "group", (json_int_t) failure->group,
-                                                         "error", dt_code_name (failure->code)));
+    json_array_append_new (listing->left_out,
+                           console_json_left_out (failure->path, failure->group, failure->code));
+    return 0;
 }
 
 static json_t *s_show_page (const admin_quotas_t *found, bool near_only, json_t *left_out)
@@ -83,8 +81,7 @@ void console_quotas (console_call_t *call)
         .context = &listing,
     };
     admin_quotas_t found = {0};
-    admin_quotas_collect (&found, &query);
-    if (!listing.has_failed) {
+    if (admin_quotas_collect (&found, &query) == 0) {
         console_answer_json (call, 200, s_show_page (&found, near_only, listing.left_out));
     }
     admin_quotas_deinit (&found);

@@ -37,6 +37,8 @@ void console_list (console_call_t *self);
 // The paths of the mount points below the call's directory, where a search does not look. The caller
 // owns the array, which is NULL if there are none. Returns false after answering with an error.
 bool console_list_mounts (console_call_t *self, json_t **mounts_p);
+// An entry of `left_out`: a mounted subtree whose group could not be asked.
+json_t *console_json_left_out (dt_bytes_t path, uint32_t group, int code);
 
 // /v1/cluster
 void console_cluster (console_call_t *self);

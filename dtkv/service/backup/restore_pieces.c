@@ -11,6 +11,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_queue.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/backup/restore_internal.h"
@@ -82,26 +83,16 @@ typedef struct {
 static int s_list_mounts (const s_job_t *self, uint32_t holder, dt_bytes_t path, s_mounts_t *out)
 {
     service_caller_t *caller = self->caller;
-    const dt_call_options_t options =
-        restore_read_options (self->restore, holder, DT_RECURSIVE | DT_MOUNTS_ONLY | DT_META);
-    dt_list_t *list = dt_list_open (caller->client, path, 0, &options);
-    dt_list_item_t item;
-    uint32_t group = 0;
-    int code;
-    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        if (dt_node_group (&item.node, &group) && group != 0) {
-            (void) backup_group_add_mount (&out->found, item.name.data, item.name.bytes, group);
-        }
-        if (dtkv_path_is_below (out->name.data, out->name.bytes, item.name.data, item.name.bytes)) {
-            out->name_ms = item.node.meta.create_time_ms;
+    client_walk_t walk = client_walk (caller->client, path, restore_read_options (self->restore, holder, DT_META), 0);
+    while (client_walk_next (&walk)) {
+        (void) backup_group_add_mount (&out->found, walk.name.data, walk.name.bytes, walk.group);
+        if (dtkv_path_is_below (out->name.data, out->name.bytes, walk.name.data, walk.name.bytes)) {
+            out->name_ms = walk.meta.create_time_ms;
         }
     }
-    const bool has_none = code == DT_NOT_FOUND || code == DT_VALUE_EXISTS ||
-                          code == DT_PARENT_NOT_DIR || (code == DT_DENIED && out->may_be_denied);
-    int rc = dt_list_done (list) || has_none
-                 ? 0
-                 : caller->fail (caller, path, code, dt_list_result (list));
-    dt_list_close (&list);
+    const bool has_failed = walk.code && !(walk.code == DT_DENIED && out->may_be_denied);
+    const int rc = has_failed ? caller->fail (caller, path, walk.code, walk.result) : 0;
+    (void) client_walk_end (&walk);
     return rc;
 }
 

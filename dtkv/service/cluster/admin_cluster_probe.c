@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 #include "dtkv/service/service_retry.h"
 #include "raft/core/raft_types.h"
@@ -215,29 +215,21 @@ static bool s_list_replicas (admin_probe_t *self, admin_link_t *link)
 // Read the mount points in one group. Returns a code.
 static int s_list_mounts (const s_task_t *task, uint32_t group)
 {
-    admin_probe_t *self = task->probe;
-    dt_client_t *client = task->link.client;
-    const dt_call_options_t options = {.group = group,
-                                       .timeout_ms = admin_link_brief_ms (task->link.source),
-                                       .flags = DT_RECURSIVE | DT_MOUNTS_ONLY,
-                                       .read_mode = DT_READ_STALE};
-    dt_list_t *list = dt_list_open (client, dt_bytes (NULL, 0), 0, &options);
-    dt_list_item_t item;
-    int code = DT_TIMEOUT;
-    while (service_now_ms () < task->probing->deadline_ms &&
-           (code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        uint32_t mounted = 0;
-        if (dt_node_group (&item.node, &mounted) && mounted != 0 && mounted != group) {
-            cluster_mount_t *mount =
-                cluster_catalog_put_mount (&self->named, group, item.name.data, item.name.bytes);
-            if (mount) {
-                mount->group = mounted;
-            }
+    const dt_call_options_t options = {
+        .group = group, .timeout_ms = admin_link_brief_ms (task->link.source), .read_mode = DT_READ_STALE};
+    client_walk_t walk = client_walk (task->link.client, dt_bytes (NULL, 0), options, 0);
+    bool has_time;
+    while ((has_time = service_now_ms () < task->probing->deadline_ms) && client_walk_next (&walk)) {
+        cluster_mount_t *mount =
+            walk.group == group
+                ? NULL
+                : cluster_catalog_put_mount (&task->probe->named, group, walk.path.data, walk.path.bytes);
+        if (mount) {
+            mount->group = walk.group;
         }
     }
-    code = dt_list_done (list) ? DT_SUCCESS : code == DT_SUCCESS ? DT_TIMEOUT : code;
-    dt_list_close (&list);
-    return code;
+    const int code = client_walk_end (&walk);
+    return has_time ? code : DT_TIMEOUT;
 }
 
 // The mount points of a group are read at its leader, or at every replica while it has none.

@@ -3,53 +3,54 @@
 
 #include "dtkv/service/cluster/admin_quotas.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/dt_level.h"
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/service_ids.h"
+#include "dtkv/service/service_retry.h"
 
 enum {
     PAGE_ITEMS = 1000,
     REFERRALS_MAX = 64, // For one request. An interrupted mount refers in a circle.
+    // How long to wait for the usage of mounted groups, which is exchanged four times a second.
+    MOUNTED_WAIT_MS = 600,
+    MOUNTED_POLL_MS = 50,
+    MOUNTED_ASK_MS = 2000,
 };
 
 // A subtree, and the group to ask about it.
 typedef struct {
-    dt_buffer_t path; // Owned.
+    dt_bytes_t path;
     uint32_t group;
 } s_place_t;
 
-// The walk ends, because each place has a longer path than the one in which it was found.
 typedef struct {
     const admin_quotas_query_t *query;
     admin_quotas_t *found;
-    s_place_t *places; // Owned. Those that are still to be visited.
-    size_t count;
+    int rc; // Of the first failure.
 } s_walk_t;
 
-static dt_bytes_t s_path (const s_place_t *place)
+static dt_call_options_t s_options (const admin_quotas_query_t *query, uint32_t group,
+                                    uint32_t flags)
 {
-    return dt_bytes (place->path.data, place->path.bytes);
-}
-
-static dt_call_options_t s_options (const s_walk_t *walk, uint32_t group, uint32_t flags)
-{
-    dt_call_options_t options = walk->query->options;
+    dt_call_options_t options = query->options;
     options.group = group ? group : options.group;
     options.flags = flags;
     return options;
 }
 
-static void s_fail (const s_walk_t *walk, const s_place_t *place, int code,
-                    const dt_result_t *result)
+static void s_fail (s_walk_t *walk, const s_place_t *place, int code, const dt_result_t *result)
 {
     const admin_quotas_query_t *query = walk->query;
-    const admin_quotas_failure_t failure = {s_path (place), place->group,
+    const admin_quotas_failure_t failure = {place->path, place->group,
                                             place->path.bytes > query->path.bytes, code, result};
-    if (query->on_failure) {
-        query->on_failure (query->context, &failure);
-    }
+    const int rc = query->on_failure ? query->on_failure (query->context, &failure) : 0;
+    walk->rc = walk->rc ? walk->rc : rc;
 }
 
 // Ask for one page, and set the place's group to the one that was asked last.
@@ -58,11 +59,11 @@ static int s_ask (const s_walk_t *walk, s_place_t *place, const dt_bytes_t *afte
 {
     const size_t rows_max = walk->query->rows_max;
     dt_buffer_t body = {0};
-    admin_page_ask_quotas (&body, s_path (place),
+    admin_page_ask_quotas (&body, place->path,
                            rows_max > 0 && rows_max < PAGE_ITEMS ? rows_max : PAGE_ITEMS, after);
     int code;
     for (int referrals = 0;; referrals++) {
-        const dt_call_options_t options = s_options (walk, place->group, 0);
+        const dt_call_options_t options = s_options (walk->query, place->group, 0);
         code = dt_client_admin (walk->query->client, DT_ADMIN_QUOTA_LIST,
                                 dt_bytes (body.data, body.bytes), &options, result_p);
         dt_bytes_t mount;
@@ -90,7 +91,7 @@ static void s_keep (admin_quotas_t *self, const admin_quota_t *quota, uint32_t g
 }
 
 // Collect the quotas that one group has in a place. Returns false if that has failed.
-static bool s_fetch (const s_walk_t *walk, s_place_t *place)
+static bool s_fetch (s_walk_t *walk, s_place_t *place)
 {
     admin_quotas_t *found = walk->found;
     const size_t before = found->count, rows_max = walk->query->rows_max;
@@ -117,40 +118,32 @@ static bool s_fetch (const s_walk_t *walk, s_place_t *place)
     return code == DT_SUCCESS;
 }
 
-static void s_add_place (s_walk_t *walk, const s_place_t *parent, dt_bytes_t name)
+// Without the id of a place's group, the client would follow the mount points by itself.
+static bool s_may_explore (s_walk_t *walk, const s_place_t *place)
 {
-    walk->places = dt_realloc (walk->places, (walk->count + 1) * sizeof *walk->places);
-    s_place_t *place = &walk->places[walk->count++];
-    *place = (s_place_t){.group = parent->group};
-    if (parent->path.bytes > 0) {
-        dt_buffer_append (&place->path, parent->path.data, parent->path.bytes);
-        dt_buffer_append (&place->path, ".", 1);
+    if (place->group == 0) {
+        s_fail (walk, place, DT_UNKNOWN_GROUP, NULL);
     }
-    dt_buffer_append (&place->path, name.data, name.bytes);
+    return place->group != 0;
 }
 
-// Add a place for each mount point that the group of a place has below it.
-static void s_explore (s_walk_t *walk, const s_place_t *place)
+// Collect the quotas of the groups that are mounted below a place.
+static void s_explore (s_walk_t *walk, const s_place_t *top)
 {
-    if (place->group == 0) { // The client would follow the mount points by itself.
-        s_fail (walk, place, DT_UNKNOWN_GROUP, NULL);
-        return;
+    client_walk_t mounts = client_walk (walk->query->client, top->path,
+                                        s_options (walk->query, top->group, DT_KEYS_ONLY), 0);
+    while (client_walk_next (&mounts) || mounts.code) {
+        s_place_t place = {mounts.path, mounts.options.group};
+        if (mounts.code != DT_SUCCESS) {
+            s_fail (walk, &place, mounts.code, mounts.result);
+        } else if (s_fetch (walk, &place)) {
+            admin_mounts_add (&walk->found->mounts, place.path, place.group);
+            if (s_may_explore (walk, &place)) {
+                client_walk_enter (&mounts, place.group);
+            }
+        }
     }
-    const dt_call_options_t options =
-        s_options (walk, place->group, DT_RECURSIVE | DT_MOUNTS_ONLY | DT_KEYS_ONLY);
-    dt_list_t *list = dt_list_open (walk->query->client, s_path (place), 0, &options);
-    dt_list_item_t item;
-    int code;
-    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        s_add_place (walk, place, item.name);
-    }
-    // A quota can be set on a path that does not exist.
-    const bool is_no_directory =
-        place->path.bytes > 0 && (code == DT_NOT_FOUND || code == DT_PARENT_NOT_DIR);
-    if (!dt_list_done (list) && !is_no_directory) {
-        s_fail (walk, place, code, dt_list_result (list));
-    }
-    dt_list_close (&list);
+    (void) client_walk_end (&mounts);
 }
 
 static int s_compare_paths (const admin_quota_row_t *one, const admin_quota_row_t *other)
@@ -190,38 +183,17 @@ static void s_arrange (admin_quotas_t *self, size_t rows_max)
     self->count = kept;
 }
 
-static void s_visit (s_walk_t *walk, s_place_t *place)
-{
-    admin_quotas_t *found = walk->found;
-    const bool has_answered = s_fetch (walk, place);
-    if (has_answered && !walk->query->skips_mounted) {
-        s_explore (walk, place);
-    }
-    if (has_answered && place->path.bytes > walk->query->path.bytes) {
-        found->mounts =
-            dt_realloc (found->mounts, (found->mounts_count + 1) * sizeof *found->mounts);
-        found->mounts[found->mounts_count++] = (admin_quota_mount_t){place->path, place->group};
-    } else {
-        dt_buffer_deinit (&place->path);
-    }
-}
-
-void admin_quotas_collect (admin_quotas_t *self, const admin_quotas_query_t *query)
+int admin_quotas_collect (admin_quotas_t *self, const admin_quotas_query_t *query)
 {
     admin_quotas_deinit (self);
     s_walk_t walk = {.query = query, .found = self};
-    s_place_t place = {.group = query->group};
-    if (query->path.bytes > 0) {
-        dt_buffer_append (&place.path, query->path.data, query->path.bytes);
+    s_place_t place = {query->path, query->group};
+    if (s_fetch (&walk, &place) && !query->skips_mounted && s_may_explore (&walk, &place)) {
+        s_explore (&walk, &place);
     }
-    s_visit (&walk, &place);
     self->group = place.group;
-    while (walk.count > 0) {
-        place = walk.places[--walk.count];
-        s_visit (&walk, &place);
-    }
-    free (walk.places);
     s_arrange (self, query->rows_max);
+    return walk.rc;
 }
 
 void admin_quotas_deinit (admin_quotas_t *self)
@@ -229,10 +201,206 @@ void admin_quotas_deinit (admin_quotas_t *self)
     for (size_t i = 0; i < self->count; i++) {
         free ((void *) self->rows[i].quota.path.data);
     }
-    for (size_t i = 0; i < self->mounts_count; i++) {
-        dt_buffer_deinit (&self->mounts[i].path);
-    }
-    free (self->mounts);
+    admin_mounts_deinit (&self->mounts);
     free (self->rows);
     *self = (admin_quotas_t){0};
+}
+
+// The quota on the path itself, or NULL.
+static const admin_quota_row_t *s_own_row (const admin_quotas_t *found, dt_bytes_t path)
+{
+    return found->count > 0 && found->rows[0].quota.path.bytes == path.bytes ? found->rows : NULL;
+}
+
+// A quota above the path limits the path too. One that the principal may not list is passed over.
+static void s_note_quotas_above (service_caller_t *caller, dt_bytes_t path)
+{
+    admin_quotas_t found = {0};
+    admin_quotas_query_t query = {.client = caller->client,
+                                  .options = caller->options (caller, 0),
+                                  .rows_max = 1,
+                                  .skips_mounted = true};
+    for (size_t bytes = 0; bytes < path.bytes; bytes++) {
+        if (bytes > 0 && ((const char *) path.data)[bytes] != '.') {
+            continue;
+        }
+        query.path = dt_bytes (path.data, bytes);
+        query.group = admin_mounts_group_of (query.client, query.path, &query.options);
+        (void) admin_quotas_collect (&found, &query);
+        const char *state =
+            s_own_row (&found, query.path) ? admin_quota_state (&found.rows->quota) : "ok";
+        if (strcmp (state, "ok") != 0) {
+            service_remark (caller,
+                            "note: the quota on %.*s, which is above this path, is %s; "
+                            "dtctl quota show prints its usage",
+                            bytes ? (int) bytes : 1, bytes ? (const char *) path.data : ".",
+                            strcmp (state, "full") == 0 ? "full" : "almost full");
+        }
+    }
+    admin_quotas_deinit (&found);
+}
+
+static bool s_is_below (const admin_mount_t *mount, dt_bytes_t path)
+{
+    return mount->path.bytes > path.bytes &&
+           dtkv_path_is_below (mount->path.data, mount->path.bytes, path.data, path.bytes);
+}
+
+static bool s_lacks_level (service_caller_t *caller, admin_quotas_level_fn *level_of,
+                           uint32_t group)
+{
+    const uint32_t level = level_of (caller, group);
+    if (level == 0) {
+        service_warn (caller,
+                      "note: group %" PRIu32 " did not report its feature level, so quotas may "
+                      "not cross its mount points; see dtctl level show",
+                      group);
+    }
+    return level > 0 && level < DT_LEVEL_REMOTE_USAGE;
+}
+
+// Name the mounted groups that a quota leaves out. A quota in a group that
+// lacks the level works as it did in 0.2.0, so that is not a failure.
+static int s_tell_uncounted (service_caller_t *caller, admin_quotas_level_fn *level_of,
+                             const admin_quotas_t *found, const admin_quota_row_t *row)
+{
+    const dt_bytes_t path = row->quota.path.bytes ? row->quota.path : dt_bytes (".", 1);
+    service_ids_t mounted = {0};
+    bool stops = false;
+    int rc = 0;
+    for (size_t i = 0; i < found->mounts.count; i++) {
+        const admin_mount_t *mount = &found->mounts.items[i];
+        if (mount->group == row->group || !s_is_below (mount, row->quota.path)) {
+            continue;
+        }
+        stops = mounted.count == 0 ? s_lacks_level (caller, level_of, row->group) : stops;
+        service_ids_add (&mounted, mount->group);
+        if (!stops && s_lacks_level (caller, level_of, mount->group)) {
+            rc = service_complain (
+                caller, DT_UNKNOWN_OPERATION,
+                "the quota on %.*s does not cover group %" PRIu32 ", which is mounted "
+                "at %.*s, or any group mounted below it, because that group is below "
+                "feature level %d. Upgrade its nodes, then run dtctl level raise",
+                (int) path.bytes, (const char *) path.data, mount->group, (int) mount->path.bytes,
+                (const char *) mount->path.data, DT_LEVEL_REMOTE_USAGE);
+        }
+    }
+    if (stops) {
+        service_warn (caller,
+                      "note: the quota on %.*s does not cover the mounted %s, because its own "
+                      "group, %" PRIu32 ", is below feature level %d. Upgrade all nodes, then "
+                      "run dtctl level raise",
+                      (int) path.bytes, (const char *) path.data,
+                      service_ids_text (&mounted, "group"), row->group, DT_LEVEL_REMOTE_USAGE);
+    }
+    return rc;
+}
+
+int admin_quotas_show (admin_quotas_t *self, service_caller_t *caller,
+                       const admin_quotas_query_t *query, admin_quotas_level_fn *level_of)
+{
+    int rc = admin_quotas_collect (self, query);
+    if (rc == 0) {
+        s_note_quotas_above (caller, query->path);
+    }
+    for (size_t i = 0; i < self->count; i++) {
+        const int uncounted = s_tell_uncounted (caller, level_of, self, &self->rows[i]);
+        rc = rc ? rc : uncounted;
+    }
+    return rc;
+}
+
+// Store the quota on a path in a group, or remove it if `limits` is NULL. Only that needs `name`.
+static int s_write (service_caller_t *caller, dt_bytes_t path, uint32_t group,
+                    const protocol_quota_t *limits, const char *name)
+{
+    dt_call_options_t options = caller->write_options (caller);
+    options.group = group ? group : options.group;
+    dt_buffer_t node = {0}, value = {0};
+    dt_buffer_printf (&node, PROTOCOL_QUOTA_PATH ".");
+    protocol_quota_name_write (path.data, path.bytes, &node);
+    const dt_bytes_t key = dt_bytes (node.data, node.bytes);
+    dt_result_t *result;
+    int code;
+    if (limits) {
+        options.flags = DT_PARENTS;
+        protocol_quota_write (limits, &value);
+        code = dt_client_put (caller->client, key, dt_bytes (value.data, value.bytes), &options,
+                              &result);
+    } else {
+        code = dt_client_remove (caller->client, key, &options, &result);
+    }
+    int rc = 0;
+    if (code == DT_NOT_FOUND && !limits) {
+        rc = service_complain (caller, code, "quota rm: no quota is set on %s", name);
+    } else if (!dt_code_is_success (code)) {
+        rc = service_fail_as (caller, limits ? "quota set" : "quota rm", path, code, result);
+    }
+    dt_result_free (&result);
+    dt_buffer_deinit (&node);
+    dt_buffer_deinit (&value);
+    return rc;
+}
+
+int admin_quotas_remove (service_caller_t *caller, dt_bytes_t path, const char *name)
+{
+    const dt_call_options_t options = caller->options (caller, 0);
+    return s_write (caller, path, admin_mounts_group_of (caller->client, path, &options), NULL,
+                    name);
+}
+
+static bool s_has_mount_below (const admin_quotas_query_t *query)
+{
+    dt_call_options_t options = s_options (query, query->group, 0);
+    options.read_mode = DT_READ_STALE;
+    client_walk_t walk = client_walk (query->client, query->path, options, CLIENT_WALK_DEPARTED);
+    const bool has_mount = client_walk_next (&walk);
+    (void) client_walk_end (&walk);
+    return has_mount;
+}
+
+// A group learns the usage of its mounted groups only once it has a quota above them. It does not say
+// when the figures have arrived, so a change of the usage is taken for that.
+static int s_await_mounted (admin_quotas_t *self, service_caller_t *caller,
+                            const admin_quotas_query_t *query)
+{
+    const uint64_t keys = self->rows[0].quota.keys;
+    const service_retry_t retry = service_retry (MOUNTED_WAIT_MS, MOUNTED_POLL_MS, NULL);
+    int rc = 0;
+    while (rc == 0 && s_own_row (self, query->path) && self->rows[0].quota.keys == keys &&
+           service_retry_wait (&retry)) {
+        rc = admin_quotas_collect (self, query);
+    }
+    service_remark (caller, "note: other groups are mounted below this path, and it can take a few "
+                            "seconds until all of their usage is counted; see dtctl quota show");
+    return rc;
+}
+
+int admin_quotas_set (admin_quotas_t *self, service_caller_t *caller, admin_quotas_query_t query,
+                      const protocol_quota_t *limits, admin_quotas_level_fn *level_of)
+{
+    query.rows_max = 1;
+    query.skips_mounted = true;
+    int rc = admin_quotas_collect (self, &query); // This also shows whether the node knows quotas.
+    const bool is_new = !s_own_row (self, query.path);
+    query.group = self->group;
+    rc = rc ? rc : s_write (caller, query.path, query.group, limits, NULL);
+    rc = rc ? rc : admin_quotas_collect (self, &query);
+    const bool spans = rc == 0 && s_own_row (self, query.path) && s_has_mount_below (&query);
+    rc = spans && is_new ? s_await_mounted (self, caller, &query) : rc;
+    if (rc != 0) {
+        admin_quotas_deinit (self);
+    } else if (spans && s_own_row (self, query.path)) {
+        // The quota is set, so a mounted group that does not answer is passed over after a short wait.
+        admin_quotas_t below = {0};
+        query.skips_mounted = false;
+        query.on_failure = NULL;
+        query.options.read_mode = DT_READ_STALE;
+        query.options.timeout_ms =
+            caller->timeout_ms < MOUNTED_ASK_MS ? caller->timeout_ms : MOUNTED_ASK_MS;
+        (void) admin_quotas_collect (&below, &query);
+        rc = s_tell_uncounted (caller, level_of, &below, self->rows);
+        admin_quotas_deinit (&below);
+    }
+    return rc;
 }

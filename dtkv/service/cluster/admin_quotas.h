@@ -1,10 +1,12 @@
-// admin_quotas - collects the quotas at and below a path from all groups that hold a part of it.
+// admin_quotas - sets quotas, and collects them from all groups that hold a part of a subtree.
 //
-// The calls block, and need only the permission `list` on the path.
+// A quota is a value below `@quota` (transport/protocol/protocol_quota.h), in the group of its subtree.
+// The calls block. Collecting needs only the permission `list` on the path.
 
 #ifndef ADMIN_QUOTAS_H
 #define ADMIN_QUOTAS_H
 
+#include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/cluster/admin_page.h"
 
 typedef struct {
@@ -12,19 +14,13 @@ typedef struct {
     uint32_t group;      // The group that holds the quota.
 } admin_quota_row_t;
 
-typedef struct {
-    dt_buffer_t path; // Owned.
-    uint32_t group;   // The group that holds the subtree.
-} admin_quota_mount_t;
-
 // All zero is empty.
 typedef struct {
     admin_quota_row_t *rows; // Owned. Ordered by path, and then by group.
     size_t count;
-    bool has_more;               // Further quotas follow the last row.
-    uint32_t group;              // The group that holds the path itself; 0 if it is not known.
-    admin_quota_mount_t *mounts; // Owned. The mount points below the path whose groups answered.
-    size_t mounts_count;
+    bool has_more;         // Further quotas follow the last row.
+    uint32_t group;        // The group that holds the path itself; 0 if it is not known.
+    admin_mounts_t mounts; // Those below the path whose groups answered.
 } admin_quotas_t;
 
 // A subtree whose quotas are missing, or some of them. Valid during the callback.
@@ -45,14 +41,31 @@ typedef struct {
     const dt_bytes_t *after; // Only quotas that follow this path. NULL: from the start.
     size_t rows_max;         // 0: no limit. It is exceeded rather than part the rows of one path.
     bool skips_mounted;      // Leave out the groups that are mounted below the path.
-    void (*on_failure) (void *context, const admin_quotas_failure_t *failure); // May be NULL.
+    // Returns 0 to pass over the failure. May be NULL.
+    int (*on_failure) (void *context, const admin_quotas_failure_t *failure);
     void *context;
 } admin_quotas_query_t;
 
 // Replace the contents of `self`. A group that fails does not keep the others from being asked.
-void admin_quotas_collect (admin_quotas_t *self, const admin_quotas_query_t *query);
+// Returns the first number other than 0 that `on_failure` has returned, or 0.
+int admin_quotas_collect (admin_quotas_t *self, const admin_quotas_query_t *query);
 
 // Free the rows, and leave `self` empty.
 void admin_quotas_deinit (admin_quotas_t *self);
+
+// The feature level of a group, or 0 if it is not known.
+typedef uint32_t (admin_quotas_level_fn) (service_caller_t *caller, uint32_t group);
+
+// Collect, and name the full quotas above the path and the mounted groups that a quota does not cover.
+int admin_quotas_show (admin_quotas_t *self, service_caller_t *caller,
+                       const admin_quotas_query_t *query, admin_quotas_level_fn *level_of);
+
+// Set the quota on the query's path, and name the mounted groups that it does not cover. If it has been
+// set and read back, it is the first row of `self`. Otherwise `self` is empty.
+int admin_quotas_set (admin_quotas_t *self, service_caller_t *caller, admin_quotas_query_t query,
+                      const protocol_quota_t *limits, admin_quotas_level_fn *level_of);
+
+// `name` is the path as the user has written it.
+int admin_quotas_remove (service_caller_t *caller, dt_bytes_t path, const char *name);
 
 #endif // ADMIN_QUOTAS_H

@@ -4,6 +4,7 @@
 #include <jansson.h>
 
 #include "dtkv/client/calls/client_seek.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/core/tree/dtkv_path.h"
@@ -213,10 +214,8 @@ static bool s_is_unchanged (s_check_t *self, json_t *mounts)
     return is_unchanged;
 }
 
-static void s_say_left_out (const s_check_t *self, dt_bytes_t path, const dt_node_t *mount)
+static void s_say_left_out (const s_check_t *self, dt_bytes_t path, uint32_t group)
 {
-    uint32_t group = 0;
-    (void) dt_node_group (mount, &group);
     dt_buffer_t text = {0};
     dt_buffer_printf (&text,
                       "is left out, because it is in another group; revert it separately, with an "
@@ -234,7 +233,7 @@ static void s_say_left_out (const s_check_t *self, dt_bytes_t path, const dt_nod
 }
 
 // Returns whether the subtree at a mount point below `path` is unchanged.
-static bool s_say_mount (s_check_t *self, dt_bytes_t path, const dt_list_item_t *item)
+static bool s_say_mount (s_check_t *self, dt_bytes_t path, const client_walk_t *item)
 {
     service_caller_t *caller = self->clocks.caller;
     if (self->time_ms == 0) {
@@ -244,8 +243,8 @@ static bool s_say_mount (s_check_t *self, dt_bytes_t path, const dt_list_item_t 
     self->behind_ms = 0;
     json_t *mounts = json_array ();
     s_add_path (mounts, path, item->name);
-    const bool is_unchanged = item->node.meta.modify_index <= self->index &&
-                              item->node.meta.modify_time_ms <= self->time_ms &&
+    const bool is_unchanged = item->meta.modify_index <= self->index &&
+                              item->meta.modify_time_ms <= self->time_ms &&
                               s_is_unchanged (self, mounts);
     if (is_unchanged) {
         service_note_at (
@@ -255,7 +254,7 @@ static bool s_say_mount (s_check_t *self, dt_bytes_t path, const dt_list_item_t 
                 : "is in another group, and has not changed since then, provided that "
                   "the voters which did not report their clocks had the right time");
     } else {
-        s_say_left_out (self, s_path_at (mounts, 0), &item->node);
+        s_say_left_out (self, s_path_at (mounts, 0), item->group);
     }
     json_decref (mounts);
     return is_unchanged;
@@ -263,21 +262,17 @@ static bool s_say_mount (s_check_t *self, dt_bytes_t path, const dt_list_item_t 
 
 bool document_revert_say_mounts (service_caller_t *caller, dt_bytes_t path, uint64_t index)
 {
-    const dt_call_options_t options =
-        caller->options (caller, DT_RECURSIVE | DT_MOUNTS_ONLY | DT_META);
-    dt_list_t *list = dt_list_open (caller->client, path, 0, &options);
-    dt_list_item_t item;
-    int code;
+    client_walk_t walk = client_walk (caller->client, path, caller->options (caller, DT_META), 0);
     bool is_whole = true;
     s_check_t check = {.clocks.caller = caller, .index = index};
-    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        is_whole &= !s_leads_elsewhere (&item.node) || s_say_mount (&check, path, &item);
+    while (client_walk_next (&walk)) {
+        is_whole &= s_say_mount (&check, path, &walk);
     }
     document_clocks_deinit (&check.clocks);
-    if (!dt_list_done (list) && code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR) {
+    const int code = client_walk_end (&walk);
+    if (code != DT_SUCCESS) {
         caller->note (caller, "could not look for mount points; other groups are left out");
         is_whole &= code == DT_DENIED;
     }
-    dt_list_close (&list);
     return is_whole;
 }

@@ -1,17 +1,19 @@
-#include "dtkv/cli/cluster/dtctl_repair.h"
+#include "dtkv/service/cluster/admin_repair.h"
 
 #include <inttypes.h>
 #include <time.h>
 
 #include "base/dt_escape.h"
-#include "dtkv/cli/cluster/dtctl_dispute.h"
 #include "dtkv/client/calls/client_handover.h"
 #include "dtkv/client/calls/client_mount.h"
+#include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/dt_client_queue.h"
 #include "dtkv/client/dt_client_versions.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/cluster/admin_subtree.h"
+#include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_types.h"
 
 enum {
@@ -42,7 +44,8 @@ typedef struct {
 } s_item_t;
 
 typedef struct {
-    const dtctl_repair_t *repair;
+    service_caller_t *caller;
+    const admin_repair_t *repair;
     dt_call_options_t options; // For the group whose copy goes.
     uint64_t since_index;      // Later changes end the repair. UINT64_MAX if they do not matter.
     dt_buffer_t items; // The s_item_t of the copy, parents first, without its top directory.
@@ -145,22 +148,21 @@ static int s_add (s_work_t *self, dt_bytes_t name, const dt_node_t *node)
     return DT_SUCCESS;
 }
 
-static int s_read_page (s_work_t *self, dt_buffer_t *cursor)
+static int s_read_below (s_work_t *self)
 {
     dt_call_options_t options = self->options;
     options.flags = DT_RECURSIVE | DT_META;
-    const dt_page_t page = {.after = dt_bytes (cursor->data, cursor->bytes)};
-    dt_iterator_t items = {0};
-    dt_bytes_t next = {0};
-    int code =
-        dt_client_list (self->repair->client, self->repair->path, &page, &options, s_next (self));
-    code = !code && !dt_result_list (self->result, &items, &next, NULL) ? DT_MALFORMED : code;
-    for (dt_list_item_t item; !code && dt_list_item_next (&items, &item);) {
-        code = s_add (self, item.name, &item.node);
+    dt_list_t *list = dt_list_open (self->repair->client, self->repair->path, 0, &options);
+    int code = DT_SUCCESS;
+    for (dt_list_item_t item; !code;) {
+        code = dt_list_next (list, &item);
+        code = code ? code : s_add (self, item.name, &item.node);
     }
-    dt_buffer_clear (cursor);
-    dt_buffer_append (cursor, next.data, next.bytes);
-    return !code && items.malformed ? DT_MALFORMED : code;
+    const dt_result_t *page = dt_list_result (list);
+    *s_next (self) = page && page->code == code ? client_result_copy (page) : NULL;
+    code = dt_list_done (list) ? DT_SUCCESS : code;
+    dt_list_close (&list);
+    return code;
 }
 
 static int s_read_items (s_work_t *self)
@@ -177,15 +179,7 @@ static int s_read_items (s_work_t *self)
     if (!dt_result_node (self->result, &top)) {
         return DT_MALFORMED;
     }
-    if (top.flags & DT_NODE_TOPIC) {
-        return s_add (self, dt_bytes (NULL, 0), &top);
-    }
-    dt_buffer_t cursor = {0};
-    do {
-        code = s_read_page (self, &cursor);
-    } while (!code && cursor.bytes > 0);
-    dt_buffer_deinit (&cursor);
-    return code;
+    return top.flags & DT_NODE_TOPIC ? s_add (self, dt_bytes (NULL, 0), &top) : s_read_below (self);
 }
 
 static bool s_has (const s_work_t *self, s_kind_t kind)
@@ -203,19 +197,18 @@ static bool s_has (const s_work_t *self, s_kind_t kind)
 // The group may have survived with the beginning of a move, which it now gives up.
 static int s_await_move (s_work_t *self)
 {
-    const dtctl_repair_t *repair = self->repair;
-    const uint64_t deadline_ms = dtctl_now_ms () + repair->timeout_ms;
+    const admin_repair_t *repair = self->repair;
+    const service_retry_t retry = service_retry (self->options.timeout_ms, S_MOVE_POLL_MS, NULL);
     protocol_subtree_status_t status;
-    while (dtctl_dispute_read_status (repair->client, &self->options, &status)) {
+    while (admin_subtree_status (repair->client, self->options, &status, NULL) == DT_SUCCESS) {
         if (!protocol_subtree_is_running (status.departure.phase) && status.leftover_keys == 0) {
             self->since_index =
                 repair->since ? repair->since->position + status.index_offset : UINT64_MAX;
             return DT_SUCCESS;
         }
-        if (dtctl_now_ms () >= deadline_ms) {
+        if (!service_retry_wait (&retry)) {
             return s_stop (self, repair->path, "must wait until a move from that group has ended");
         }
-        dtctl_nap (S_MOVE_POLL_MS);
     }
     return s_stop (self, repair->path, "cannot be read there");
 }
@@ -254,18 +247,24 @@ static int s_check_history (s_work_t *self)
                : code;
 }
 
-// Publishing leaves no trace in the tree.
-static int s_check_topic (s_work_t *self, dt_bytes_t path, dt_topic_settings_t *settings)
+// Read a topic in a group. Its time is that of its newest message, or 0.
+static int s_read_topic (s_work_t *self, dt_bytes_t path, uint32_t group, dt_topic_t *topic)
 {
-    dt_topic_t topic;
-    const int code =
-        dt_client_topic_get (self->repair->client, path, &self->options, s_next (self));
-    if (code || !dt_result_topic (self->result, &topic)) {
+    dt_call_options_t options = self->options;
+    options.group = group;
+    const int code = dt_client_topic_get (self->repair->client, path, &options, s_next (self));
+    if (code || !dt_result_topic (self->result, topic)) {
         return code ? code : DT_MALFORMED;
     }
-    *settings = topic.settings;
-    return topic.end > 0 && topic.time_ms > self->repair->since->wall_ms ? s_changed (self, path)
-                                                                         : DT_SUCCESS;
+    topic->time_ms = topic->end > 0 ? topic->time_ms : 0;
+    return DT_SUCCESS;
+}
+
+// Publishing leaves no trace in the tree.
+static int s_check_topic (s_work_t *self, dt_bytes_t path, dt_topic_t *topic)
+{
+    const int code = s_read_topic (self, path, self->repair->dropped, topic);
+    return !code && topic->time_ms > self->repair->since->wall_ms ? s_changed (self, path) : code;
 }
 
 static bool s_check_feed (void *work, dt_bytes_t path, const dt_topic_t *topic)
@@ -283,7 +282,7 @@ static bool s_check_feed (void *work, dt_bytes_t path, const dt_topic_t *topic)
 // The mount point comes last, so find out now whether it would be refused.
 static int s_check_mountable (s_work_t *self)
 {
-    const dtctl_repair_t *repair = self->repair;
+    const admin_repair_t *repair = self->repair;
     (void) dt_client_topic_list (repair->client, dt_bytes (NULL, 0), s_check_feed, self,
                                  &self->options, NULL);
     if (self->why.bytes > 0) {
@@ -300,17 +299,6 @@ static int s_check_mountable (s_work_t *self)
                : code;
 }
 
-// The time of a topic's newest message.
-static int s_read_time (s_work_t *self, dt_bytes_t path, const dt_call_options_t *options,
-                        uint64_t *time_ms)
-{
-    dt_topic_t topic = {0};
-    int code = dt_client_topic_get (self->repair->client, path, options, s_next (self));
-    code = !code && !dt_result_topic (self->result, &topic) ? DT_MALFORMED : code;
-    *time_ms = topic.end > 0 ? topic.time_ms : 0;
-    return code;
-}
-
 // A move keeps indexes and times, so the other copy has this item, unless it was removed there.
 static int s_check_moved (s_work_t *self, const s_item_t *item)
 {
@@ -319,18 +307,16 @@ static int s_check_moved (s_work_t *self, const s_item_t *item)
     options.group = self->repair->kept;
     options.flags = DT_META;
     dt_node_t node;
-    uint64_t older_ms = 0;
-    uint64_t newer_ms = 0;
+    dt_topic_t older = {0}, newer = {0};
     int code = dt_client_get (self->repair->client, path, &options, s_next (self));
     const bool is_there = !code && dt_result_node (self->result, &node) &&
                           node.meta.create_index == item->create_index &&
                           node.meta.modify_index >= item->modify_index;
     if (is_there && item->kind == S_TOPIC) {
-        options.flags = 0;
-        code = s_read_time (self, path, &self->options, &older_ms);
-        code = code ? code : s_read_time (self, path, &options, &newer_ms);
+        code = s_read_topic (self, path, self->repair->dropped, &older);
+        code = code ? code : s_read_topic (self, path, self->repair->kept, &newer);
     }
-    return code >= S_STORE_CODES || (!code && is_there && older_ms <= newer_ms)
+    return code >= S_STORE_CODES || (!code && is_there && older.time_ms <= newer.time_ms)
                ? code
                : s_stop (self, path, "may hold writes from after an earlier revival or restore");
 }
@@ -353,9 +339,9 @@ static int s_check_unchanged (s_work_t *self)
     code = code ? code : s_read_items (self);
     for (size_t i = 0; !code && i < s_count (self); i++) {
         const s_item_t *item = s_at (self, i);
-        dt_topic_settings_t settings;
+        dt_topic_t topic;
         if (item->kind == S_TOPIC) {
-            code = s_check_topic (self, s_path (self, item), &settings);
+            code = s_check_topic (self, s_path (self, item), &topic);
         }
         if (!code && self->repair->since->has_gone_back && item->kind != S_LOCK &&
             item->kind != S_MOUNT) {
@@ -367,8 +353,8 @@ static int s_check_unchanged (s_work_t *self)
 
 static int s_raise_index (s_work_t *self)
 {
-    const dtctl_repair_t *repair = self->repair;
-    const client_handover_t handover = {repair->client, repair->path, repair->timeout_ms,
+    const admin_repair_t *repair = self->repair;
+    const client_handover_t handover = {repair->client, repair->path, self->options.timeout_ms,
                                         repair->dropped, repair->kept};
     char warning[CLIENT_HANDOVER_WARNING_BYTES] = "";
     client_handover_raise (&handover, warning);
@@ -376,7 +362,7 @@ static int s_raise_index (s_work_t *self)
         return s_stop (self, repair->path, "would get lower indexes in the other group");
     }
     if (warning[0]) {
-        dtctl_complain ("warning: %s", warning);
+        service_warn (self->caller, "warning: %s", warning);
     }
     return DT_SUCCESS;
 }
@@ -389,16 +375,16 @@ static int s_remove_topic (s_work_t *self, dt_bytes_t path)
     dt_client_t *client = self->repair->client;
     int code = DT_SUCCESS;
     if (self->repair->since) {
-        dt_topic_settings_t before = DT_TOPIC_UNCHANGED;
+        dt_topic_t before, after;
         dt_topic_settings_t full = DT_TOPIC_UNCHANGED;
         full.max_messages = full.refuse_when_full = 1;
         code = s_check_topic (self, path, &before);
         // A change feed cannot refuse messages, but clients cannot publish to it either.
         if (!code &&
             dt_code_is_success (dt_client_topic_set (client, path, &full, &self->options, NULL))) {
-            code = s_check_topic (self, path, &full);
+            code = s_check_topic (self, path, &after);
             if (code) {
-                (void) dt_client_topic_set (client, path, &before, &self->options, NULL);
+                (void) dt_client_topic_set (client, path, &before.settings, &self->options, NULL);
             }
         }
     }
@@ -485,7 +471,7 @@ static int s_remove_all (s_work_t *self, s_kind_t kind)
 // Empty the copy and replace it by a mount point. After a refusal by the store, it may be called again.
 static int s_replace (s_work_t *self)
 {
-    const dtctl_repair_t *repair = self->repair;
+    const admin_repair_t *repair = self->repair;
     int code = s_read_items (self);
     // A recursive mount would also remove a write that has just arrived.
     const bool is_recursive = !repair->since || s_has (self, S_FIXED);
@@ -512,7 +498,7 @@ static int s_replace (s_work_t *self)
 
 static int s_repoint (s_work_t *self)
 {
-    const dtctl_repair_t *repair = self->repair;
+    const admin_repair_t *repair = self->repair;
     dt_call_options_t options = self->options;
     options.group = repair->holder;
     const int code = client_mount_remove (repair->client, repair->path, &options, s_next (self));
@@ -538,29 +524,30 @@ static int s_run (s_work_t *self)
     return code || !self->repair->is_reached || self->repair->holder == 0 ? code : s_repoint (self);
 }
 
-int dtctl_repair (const dtctl_repair_t *repair)
+int admin_repair (service_caller_t *caller, const admin_repair_t *repair)
 {
     struct timespec now;
     clock_gettime (CLOCK_REALTIME, &now);
-    const dtctl_repair_since_t quiet = {.wall_ms = (uint64_t) (now.tv_sec - S_QUIET_S) * 1000 +
+    const admin_repair_since_t quiet = {.wall_ms = (uint64_t) (now.tv_sec - S_QUIET_S) * 1000 +
                                                    (uint64_t) now.tv_nsec / 1000000};
     const bool is_by_hand = !repair->since && !repair->is_forced;
-    dtctl_repair_t guarded = *repair;
+    admin_repair_t guarded = *repair;
     guarded.since = is_by_hand ? &quiet : repair->since;
     s_work_t self = {
+        .caller = caller,
         .repair = &guarded,
         .is_by_hand = is_by_hand,
-        .options = {.group = repair->dropped, .timeout_ms = repair->timeout_ms, .no_session = true},
+        .options = {.group = repair->dropped, .timeout_ms = caller->timeout_ms, .no_session = true},
     };
     const int code = s_run (&self);
-    int rc = DTCTL_EXIT_OK;
+    int rc = 0;
     if (code == S_STOPPED) {
-        dtctl_complain ("the copy in group %" PRIu32 " %s, because %.*s", repair->dropped,
-                        self.has_begun ? "was not fully removed" : "was not removed",
-                        (int) self.why.bytes, (const char *) self.why.data);
-        rc = DTCTL_EXIT_PRECONDITION;
+        rc = service_complain (caller, DT_BAD_CHANGE,
+                               "the copy in group %" PRIu32 " %s, because %.*s", repair->dropped,
+                               self.has_begun ? "was not fully removed" : "was not removed",
+                               (int) self.why.bytes, (const char *) self.why.data);
     } else if (code) {
-        rc = dtctl_fail ("repair", repair->path, code, self.result);
+        rc = service_fail_as (caller, "repair", repair->path, code, self.result);
     }
     dt_result_free (&self.result);
     dt_buffer_deinit (&self.items);

@@ -1,4 +1,4 @@
-#include "dtkv/cli/cluster/dtctl_dispute.h"
+#include "dtkv/service/cluster/admin_dispute.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -7,12 +7,11 @@
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_dispute.h"
-#include "dtkv/cli/cluster/dtctl_nodes.h"
-#include "dtkv/cli/cluster/dtctl_peers.h"
-#include "dtkv/cli/cluster/dtctl_repair.h"
-#include "dtkv/cli/cluster/dtctl_view.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "dtkv/service/cluster/admin_repair.h"
+#include "dtkv/service/cluster/admin_subtree.h"
+#include "dtkv/service/service_ids.h"
 
 enum {
     S_READINGS_MAX = 3,
@@ -22,15 +21,13 @@ enum {
 };
 
 typedef struct {
-    const dtctl_t *ctl;
+    service_caller_t *caller;
     const cluster_catalog_t *catalog;
-    const admin_revival_t *items;
-    size_t count;
-    dt_client_t **peers;   // For each node of the catalog; opened when a source is on it.
-    bool is_thorough;      // It is not a routine check.
-    backup_outlines_t all; // What the last search has found,
-    dt_buffer_t lines;     // its lines,
-    bool is_sure;          // and whether the search before it has found the same.
+    const admin_revivals_t *revivals; // NULL unless some are being tried or carried out.
+    bool is_thorough;                 // It is not a routine check.
+    backup_outlines_t all;            // What the last search has found,
+    dt_buffer_t lines;                // its lines,
+    bool is_sure;                     // and whether the search before it has found the same.
 } s_check_t;
 
 // How one group is read.
@@ -39,102 +36,51 @@ typedef struct {
     dt_call_options_t options;
 } s_reader_t;
 
-static s_check_t s_check_begin (const dtctl_t *ctl, const cluster_catalog_t *catalog,
-                                const admin_revival_t *items, size_t count)
-{
-    return (s_check_t){.ctl = ctl,
-                       .catalog = catalog,
-                       .items = items,
-                       .count = count,
-                       .peers = dt_zalloc (catalog->nodes_count + 1, sizeof (dt_client_t *)),
-                       .is_thorough = count > 0};
-}
-
 static void s_check_end (s_check_t *self)
 {
-    for (size_t i = 0; i < self->catalog->nodes_count; i++) {
-        dt_client_close (&self->peers[i]);
-    }
-    free (self->peers);
     backup_outlines_deinit (&self->all);
     dt_buffer_deinit (&self->lines);
 }
 
-static s_reader_t s_open_source (const s_check_t *self, const admin_revival_t *item)
-{
-    const cluster_node_t *node = cluster_catalog_node (self->catalog, item->revived.source);
-    s_reader_t reader = {
-        .options = {.group = item->request.group, .timeout_ms = self->ctl->timeout_ms}};
-    if (node) {
-        dt_client_t **peer = &self->peers[node - self->catalog->nodes];
-        reader.client = *peer = *peer ? *peer : dtctl_peers_open (self->ctl, node->service);
-    }
-    if (item->request.is_dry_run) {
-        reader.options.read_mode = DT_READ_STALE;
-        reader.options.timeout_ms = DTCTL_NODES_ASK_MS;
-    }
-    return reader;
-}
-
 static const admin_revival_t *s_revival (const s_check_t *self, uint32_t group)
 {
-    for (size_t i = 0; i < self->count; i++) {
-        if (self->items[i].request.group == group) {
-            return &self->items[i];
+    for (size_t i = 0; self->revivals && i < self->revivals->count; i++) {
+        if (self->revivals->items[i].request.group == group) {
+            return &self->revivals->items[i];
         }
     }
     return NULL;
 }
 
+// A group that is revived is read at the replica that it is revived from.
 static s_reader_t s_open (const s_check_t *self, const cluster_group_t *group, bool is_stale)
 {
     const admin_revival_t *item = s_revival (self, group->id);
+    s_reader_t reader = {group->leader != 0 ? self->caller->client : NULL,
+                         {.group = group->id, .timeout_ms = ADMIN_BRIEF_MS}};
     if (item) {
-        return s_open_source (self, item);
+        reader.client = admin_revivals_peer (self->revivals, item->revived.source);
+        is_stale = item->request.is_dry_run;
+        reader.options.timeout_ms = is_stale ? ADMIN_BRIEF_MS : self->caller->timeout_ms;
     }
-    return (s_reader_t){.client = group->leader != 0 ? self->ctl->client : NULL,
-                        .options = {.group = group->id,
-                                    .timeout_ms = DTCTL_NODES_ASK_MS,
-                                    .read_mode = is_stale ? DT_READ_STALE : 0}};
-}
-
-bool dtctl_dispute_read_status (dt_client_t *client, const dt_call_options_t *options,
-                                protocol_subtree_status_t *status)
-{
-    dt_buffer_t body = {0};
-    dt_result_t *result = NULL;
-    msgpack_write_array (&body, 0);
-    const bool is_read =
-        client &&
-        dt_client_admin (client, DT_ADMIN_SUBTREE_STATUS, dt_bytes (body.data, body.bytes), options,
-                         &result) == DT_SUCCESS &&
-        protocol_subtree_status_read (status,
-                                      (msgpack_slice_t){result->body.data, result->body.bytes});
-    dt_result_free (&result);
-    dt_buffer_deinit (&body);
-    return is_read;
+    reader.options.read_mode = is_stale ? DT_READ_STALE : DT_READ_LINEARIZABLE;
+    return reader;
 }
 
 // False also if the mount points have changed between two pages.
 static bool s_read_mounts (const s_reader_t *reader, dtkv_mounts_t *mounts)
 {
-    dt_call_options_t options = reader->options;
-    options.flags = DT_RECURSIVE | DT_MOUNTS_ONLY;
-    dt_list_t *list = dt_list_open (reader->client, dt_bytes (NULL, 0), 0, &options);
-    dt_list_item_t item;
+    client_walk_t walk =
+        client_walk (reader->client, dt_bytes (NULL, 0), reader->options, CLIENT_WALK_DEPARTED);
     bool fits = true;
-    while (fits && dt_list_next (list, &item) == DT_SUCCESS) {
-        uint32_t group;
-        fits = dt_node_group (&item.node, &group) &&
-               !dtkv_mounts_above (mounts, item.name.data, item.name.bytes) &&
-               !dtkv_mounts_below (mounts, item.name.data, item.name.bytes);
+    while (fits && client_walk_next (&walk)) {
+        fits = !dtkv_mounts_above (mounts, walk.path.data, walk.path.bytes) &&
+               !dtkv_mounts_below (mounts, walk.path.data, walk.path.bytes);
         if (fits) {
-            dtkv_mounts_add (mounts, item.name.data, item.name.bytes, group);
+            dtkv_mounts_add (mounts, walk.path.data, walk.path.bytes, walk.group);
         }
     }
-    const bool is_read = fits && dt_list_done (list);
-    dt_list_close (&list);
-    return is_read;
+    return client_walk_end (&walk) == DT_SUCCESS && fits;
 }
 
 static void s_take (dt_buffer_t *found, const dt_buffer_t *path, const dt_node_t *node)
@@ -216,19 +162,21 @@ static bool s_list_directories (void *readers, size_t group, const dt_buffer_t *
 static void s_read_outline (const s_reader_t *reader, backup_outline_t *outline)
 {
     protocol_subtree_status_t status = {0};
-    outline->is_known = dtctl_dispute_read_status (reader->client, &reader->options, &status) &&
-                        status.departure.phase != PROTOCOL_SUBTREE_SWITCHED &&
-                        s_read_mounts (reader, &outline->mounts);
+    outline->is_known =
+        reader->client &&
+        admin_subtree_status (reader->client, reader->options, &status, NULL) == DT_SUCCESS &&
+        status.departure.phase != PROTOCOL_SUBTREE_SWITCHED &&
+        s_read_mounts (reader, &outline->mounts);
     outline->has_sent = status.departure.token != 0;
     outline->switch_index = status.switch_index;
 }
 
 // Returns the groups that could not be searched in full.
-static dtctl_ids_t s_find (s_check_t *self, bool is_stale)
+static service_ids_t s_find (s_check_t *self, bool is_stale)
 {
     const cluster_catalog_t *catalog = self->catalog;
     backup_outlines_t all = {.first_group = catalog->first_group,
-                             .before = self->count > 0 ? catalog : NULL};
+                             .before = self->revivals ? catalog : NULL};
     s_reader_t *readers = dt_zalloc (catalog->groups_count, sizeof *readers);
     for (size_t i = 0; i < catalog->groups_count; i++) {
         const cluster_group_t *group = &catalog->groups[i];
@@ -243,10 +191,10 @@ static dtctl_ids_t s_find (s_check_t *self, bool is_stale)
     const backup_tree_reader_t trees = {s_find_directory, s_list_directories, readers,
                                         self->is_thorough ? S_REVIVAL_READS : S_ROUTINE_READS};
     (void) backup_dispute_find (&all, &trees, &self->lines);
-    dtctl_ids_t unread = {0};
+    service_ids_t unread = {0};
     for (size_t i = 0; i < all.count; i++) {
         if (!all.groups[i].is_known || all.groups[i].is_cut_short) {
-            dtctl_ids_add (&unread, all.groups[i].id);
+            service_ids_add (&unread, all.groups[i].id);
         }
     }
     free (readers);
@@ -260,7 +208,7 @@ static dtctl_ids_t s_find (s_check_t *self, bool is_stale)
 static void s_search (s_check_t *self)
 {
     const dt_buffer_t *lines = &self->lines;
-    dtctl_ids_t unread = {0};
+    service_ids_t unread = {0};
     self->is_sure = self->catalog->groups_count < 2;
     for (int i = 0; !self->is_sure && i < S_READINGS_MAX; i++) {
         dt_buffer_t earlier = self->lines;
@@ -271,19 +219,21 @@ static void s_search (s_check_t *self)
                                   memcmp (lines->data, earlier.data, lines->bytes) == 0);
         dt_buffer_deinit (&earlier);
     }
-    if (unread.count > 0 && self->count > 0) {
-        dtctl_complain ("warning: %s could not be fully checked. If a subtree was moved there, a "
-                        "revived group may serve an old copy of it and accept writes to that copy. "
-                        "%s dtctl mounts as soon as it is back",
-                        dtctl_ids_text (&unread, "group"),
-                        self->items[0].request.is_dry_run
-                            ? "If a group is down, start it before the revival. If you cannot, run"
-                            : "If a group is down, start it, and run");
+    if (unread.count > 0 && self->revivals) {
+        service_warn (self->caller,
+                      "warning: %s could not be fully checked. If a subtree was moved there, a "
+                      "revived group may serve an old copy of it and accept writes to that copy. "
+                      "%s dtctl mounts as soon as it is back",
+                      service_ids_text (&unread, "group"),
+                      self->revivals->items[0].request.is_dry_run
+                          ? "If a group is down, start it before the revival. If you cannot, run"
+                          : "If a group is down, start it, and run");
     } else if (unread.count > 0) {
-        dtctl_view_remark (
+        service_remark (
+            self->caller,
             "note: %s could not be fully checked for subtrees that a revival or restore "
             "has left in dispute",
-            dtctl_ids_text (&unread, "group"));
+            service_ids_text (&unread, "group"));
     }
 }
 
@@ -307,14 +257,13 @@ static const backup_copies_t *s_copies (const s_check_t *self, size_t number)
     return NULL;
 }
 
-static dtctl_repair_t s_repair_of (const s_check_t *self, const backup_copies_t *copies,
+static admin_repair_t s_repair_of (const s_check_t *self, const backup_copies_t *copies,
                                    uint32_t kept)
 {
     const backup_directory_t *top =
         (const backup_directory_t *) self->all.disputed.data + copies->number;
-    return (dtctl_repair_t){.client = self->ctl->client,
+    return (admin_repair_t){.client = self->caller->client,
                             .path = dt_bytes (top->path.data, top->path.bytes),
-                            .timeout_ms = self->ctl->timeout_ms,
                             .kept = kept,
                             .dropped = kept == copies->served ? copies->other : copies->served,
                             .is_reached = kept != copies->served,
@@ -331,15 +280,15 @@ static bool s_has_gone_back (const admin_cluster_t *view)
     return has_gone_back && view->code != DT_DENIED;
 }
 
-bool dtctl_dispute_tell (const dtctl_t *ctl, const admin_cluster_t *view)
+bool admin_dispute_tell (service_caller_t *caller, const admin_cluster_t *view)
 {
     if (!s_has_gone_back (view)) {
         return false;
     }
-    s_check_t check = s_check_begin (ctl, &view->catalog, NULL, 0);
+    s_check_t check = {.caller = caller, .catalog = &view->catalog};
     s_search (&check);
     for (const char *line = NULL; (line = s_next_line (&check, line));) {
-        dtctl_complain ("%s", line);
+        service_warn (caller, "%s", line);
     }
     const bool has_any = check.lines.bytes > 0;
     s_check_end (&check);
@@ -367,117 +316,98 @@ static const backup_copies_t *s_search_path (s_check_t *self, dt_bytes_t path, u
     return NULL;
 }
 
-bool dtctl_dispute_tell_path (dtctl_t *ctl, dt_bytes_t path, uint32_t group)
+bool admin_dispute_tell_path (service_caller_t *caller, const admin_cluster_t *view,
+                              dt_bytes_t path, uint32_t group)
 {
-    const admin_cluster_source_t source = dtctl_view_source (ctl, 0);
-    admin_cluster_t view = {0};
-    const char *line = NULL;
-    bool is_disputed = false;
-    if (admin_cluster_view (&view, &source) == DT_SUCCESS && s_has_gone_back (&view)) {
-        s_check_t check = s_check_begin (ctl, &view.catalog, NULL, 0);
-        is_disputed = s_search_path (&check, path, group, &line) != NULL;
-        if (is_disputed) {
-            dtctl_complain ("%s", line);
-        }
-        s_check_end (&check);
+    s_check_t check = {.caller = caller, .catalog = &view->catalog};
+    const char *line;
+    const bool is_disputed = s_has_gone_back (view) && s_search_path (&check, path, group, &line);
+    if (is_disputed) {
+        service_warn (caller, "%s", line);
     }
-    admin_cluster_deinit (&view);
+    s_check_end (&check);
     return is_disputed;
 }
 
-int dtctl_dispute_repair (dtctl_t *ctl, dt_bytes_t path, uint32_t group)
+int admin_dispute_repair (service_caller_t *caller, const admin_cluster_t *view, dt_bytes_t path,
+                          uint32_t group, bool is_forced)
 {
-    admin_cluster_t view = {0};
-    int rc = dtctl_view_get (ctl, 0, &view);
-    s_check_t check = s_check_begin (ctl, &view.catalog, NULL, 0);
+    s_check_t check = {.caller = caller, .catalog = &view->catalog};
     const char *line;
-    const backup_copies_t *copies = rc ? NULL : s_search_path (&check, path, group, &line);
+    const backup_copies_t *copies = s_search_path (&check, path, group, &line);
+    int rc;
     if (copies && (copies->newer == 0 || copies->newer == group)) {
-        dtctl_repair_t repair = s_repair_of (&check, copies, group);
-        repair.is_forced = dtctl_args_has (&ctl->args, "force");
-        rc = dtctl_repair (&repair);
+        admin_repair_t repair = s_repair_of (&check, copies, group);
+        repair.is_forced = is_forced;
+        rc = admin_repair (caller, &repair);
     } else if (copies) {
-        dtctl_complain ("mount --repair: nothing was changed, because group %" PRIu32
-                        " has the older copy. Give the group whose copy is to stay: %" PRIu32,
-                        group, copies->newer);
-        rc = DTCTL_EXIT_PRECONDITION;
-    } else if (rc == 0) {
-        dtctl_complain ("mount --repair: nothing was changed, because group %" PRIu32
-                        " is not known to have one of two copies of %.*s. dtctl mounts names the "
-                        "subtrees that need a repair",
-                        group, (int) path.bytes, (const char *) path.data);
-        rc = DTCTL_EXIT_PRECONDITION;
+        rc =
+            service_complain (caller, DT_BAD_CHANGE,
+                              "mount --repair: nothing was changed, because group %" PRIu32
+                              " has the older copy. Give the group whose copy is to stay: %" PRIu32,
+                              group, copies->newer);
+    } else {
+        rc = service_complain (
+            caller, DT_BAD_CHANGE,
+            "mount --repair: nothing was changed, because group %" PRIu32
+            " is not known to have one of two copies of %.*s. dtctl mounts names the "
+            "subtrees that need a repair",
+            group, (int) path.bytes, (const char *) path.data);
     }
     s_check_end (&check);
-    admin_cluster_deinit (&view);
     return rc;
 }
 
 // --- at a revival --------------------------------------------------------------------------------
 
 // The older copy holds nothing of its own if the move came after all that the survivor had.
-static bool s_settle (const s_check_t *self, const backup_copies_t *copies,
-                      const uint64_t *positions)
+static bool s_settle (const s_check_t *self, const backup_copies_t *copies)
 {
-    dtctl_repair_t repair = s_repair_of (self, copies, copies->newer);
+    admin_repair_t repair = s_repair_of (self, copies, copies->newer);
     const admin_revival_t *item = s_revival (self, repair.dropped);
     if (!item || copies->switch_index <= item->revived.last_index) {
         return false;
     }
-    const cluster_group_t *group = cluster_catalog_group (self->catalog, repair.dropped);
-    const dtctl_repair_since_t since = {positions[group - self->catalog->groups],
-                                        item->revived.last_wall_ms,
+    const admin_repair_since_t since = {item->position, item->revived.last_wall_ms,
                                         item->revived.last_index >= BACKUP_DISPUTE_LEAP};
     repair.since = &since;
-    repair.client = s_open_source (self, item).client;
+    repair.client = admin_revivals_peer (self->revivals, item->revived.source);
     if (since.position == 0 || !repair.client ||
-        (!item->request.is_dry_run && dtctl_repair (&repair) != 0)) {
+        (!item->request.is_dry_run && admin_repair (self->caller, &repair) != 0)) {
         return false;
     }
     dt_buffer_t shown = {0};
     dt_escape (&shown, repair.path.data, repair.path.bytes, "");
-    dtctl_view_remark ("group %" PRIu32 " has missed the move of %.*s to group %" PRIu32 ". %s",
-                       repair.dropped, (int) shown.bytes, (const char *) shown.data, repair.kept,
-                       item->request.is_dry_run
-                           ? "The revival will remove its older copy and redirect its clients, "
-                             "unless they change that copy first"
-                           : "Its older copy was removed, and its clients are redirected");
+    service_remark (self->caller,
+                    "group %" PRIu32 " has missed the move of %.*s to group %" PRIu32 ". %s",
+                    repair.dropped, (int) shown.bytes, (const char *) shown.data, repair.kept,
+                    item->request.is_dry_run
+                        ? "The revival will remove its older copy and redirect its clients, "
+                          "unless they change that copy first"
+                        : "Its older copy was removed, and its clients are redirected");
     dt_buffer_deinit (&shown);
     return true;
 }
 
-bool dtctl_dispute_settle_revived (const dtctl_t *ctl, const cluster_catalog_t *before,
-                                   const admin_revival_t *items, size_t count,
-                                   const uint64_t *positions)
+bool admin_dispute_settle (const admin_revivals_t *revivals)
 {
-    if (count == 0) {
+    if (revivals->count == 0) {
         return false;
     }
-    s_check_t check = s_check_begin (ctl, before, items, count);
+    s_check_t check = {.caller = revivals->caller,
+                       .catalog = &revivals->view.catalog,
+                       .revivals = revivals,
+                       .is_thorough = true};
     s_search (&check);
     bool has_any = false;
     const char *line = NULL;
     for (size_t i = 0; (line = s_next_line (&check, line)); i++) {
         const backup_copies_t *copies = s_copies (&check, i);
-        if (!copies || !s_settle (&check, copies, positions)) {
-            dtctl_complain ("%s", line);
+        if (!copies || !s_settle (&check, copies)) {
+            service_warn (check.caller, "%s", line);
             has_any = true;
         }
     }
     s_check_end (&check);
     return has_any;
-}
-
-bool dtctl_dispute_index_offset (const dtctl_t *ctl, const cluster_catalog_t *catalog,
-                                 const admin_revival_t *item, uint64_t *offset)
-{
-    s_check_t check = s_check_begin (ctl, catalog, item, 1);
-    const s_reader_t reader = s_open_source (&check, item);
-    protocol_subtree_status_t status;
-    const bool is_read = dtctl_dispute_read_status (reader.client, &reader.options, &status);
-    if (is_read) {
-        *offset = status.index_offset;
-    }
-    s_check_end (&check);
-    return is_read;
 }

@@ -1,0 +1,423 @@
+#include "dtkv/service/cluster/admin_move.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "dtkv/client/dt_client_mount.h"
+#include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/cluster/admin_change.h"
+#include "dtkv/service/service_retry.h"
+#include "transport/protocol/msgpack_writer.h"
+
+enum {
+    S_RETRY_MS = 100,
+    S_HOPS_MAX = 64,
+    // New ids follow the highest one up to this, far from the reserved ones.
+    S_ID_COUNTED_MAX = 1000000000,
+};
+
+void admin_move_deinit (admin_move_t *self)
+{
+    dt_result_free (&self->result);
+    dt_buffer_deinit (&self->warning);
+    admin_reconciler_deinit (&self->reconciler);
+}
+
+// The user's read mode does not apply, because a stale answer could start a second move.
+static dt_call_options_t s_options (const admin_move_t *self, uint32_t group)
+{
+    return (dt_call_options_t){.group = group, .timeout_ms = self->reconciler.caller->timeout_ms};
+}
+
+static service_retry_t s_retry (const admin_move_t *self)
+{
+    const service_caller_t *caller = self->reconciler.caller;
+    return service_retry (caller->timeout_ms, S_RETRY_MS, caller->is_interrupted);
+}
+
+// Report the code of the last request, unless it is DT_SUCCESS.
+static int s_fail (const admin_move_t *self, int code)
+{
+    service_caller_t *caller = self->reconciler.caller;
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    const dt_bytes_t path = dt_bytes (subtree->path, subtree->path_bytes);
+    const int rc = code == DT_SUCCESS ? 0 : caller->fail (caller, path, code, self->result);
+    if (code == DT_UNKNOWN_OPERATION) {
+        service_warn (caller,
+                      "a move needs version 0.3.0 or later on all nodes of its groups; dtctl "
+                      "cluster shows the versions");
+    }
+    return rc;
+}
+
+// Send subtree_check to the source or the target. Returns a code.
+static int s_ask_check (admin_move_t *self, uint32_t group, const cluster_subtree_t *subtree,
+                        protocol_subtree_check_t *check)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 4);
+    msgpack_write_bin (&body, subtree->path, subtree->path_bytes);
+    msgpack_write_uint (&body, subtree->source);
+    msgpack_write_uint (&body, subtree->target);
+    msgpack_write_uint (&body, subtree->holder);
+    const int code = admin_subtree_ask (self->reconciler.caller->client, s_options (self, group),
+                                        DT_ADMIN_SUBTREE_CHECK, &body, &self->result);
+    if (code != DT_SUCCESS) {
+        return code;
+    }
+    const msgpack_slice_t reply = {self->result->body.data, self->result->body.bytes};
+    return protocol_subtree_check_read (check, reply) ? DT_SUCCESS : DT_MALFORMED;
+}
+
+// Send subtree_move or subtree_cancel to the source, until it is answered for good or time is up.
+static int s_send (admin_move_t *self, dt_admin_t operation)
+{
+    service_caller_t *caller = self->reconciler.caller;
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    const bool starts = operation == DT_ADMIN_SUBTREE_MOVE;
+    service_retry_t retry = s_retry (self);
+    int code;
+    do {
+        dt_buffer_t body = {0};
+        msgpack_write_array (&body, starts ? 4 : 1);
+        if (starts) {
+            msgpack_write_bin (&body, subtree->path, subtree->path_bytes);
+            msgpack_write_uint (&body, subtree->target);
+            msgpack_write_uint (&body, subtree->holder);
+        }
+        msgpack_write_uint (&body, self->plan.token);
+        code = admin_subtree_ask (caller->client, s_options (self, subtree->source), operation,
+                                  &body, &self->result);
+    } while (service_retry_again (&retry, &code, self->result));
+    self->plan.state = starts ? CLUSTER_PLAN_RUNNING : CLUSTER_PLAN_CANCELLED;
+    if (code == DT_OUTCOME_UNKNOWN) {
+        return service_complain (caller, code,
+                                 "move-subtree: the request was not confirmed, but it may have "
+                                 "taken effect; run the same command again");
+    }
+    return s_fail (self, code);
+}
+
+// A node that is alone never gets a catalog, so waiting for one would only cost time.
+static int s_read_catalog (admin_reconciler_t *reconciler)
+{
+    const cluster_catalog_t *catalog = &reconciler->catalog;
+    int code = admin_cluster_get (&reconciler->call, ADMIN_CLUSTER_LOCAL, &reconciler->catalog);
+    if (code == DT_SUCCESS && catalog->generation == 0 && catalog->nodes_count <= 1) {
+        return DT_UNKNOWN_OPERATION;
+    }
+    code = admin_reconciler_read (reconciler, 0);
+    return code == DT_NO_QUORUM && catalog->generation == 0 ? DT_UNKNOWN_OPERATION : code;
+}
+
+bool admin_move_find_plan (admin_move_t *self)
+{
+    const cluster_catalog_t *catalog = &self->reconciler.catalog;
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    self->catalog_code = s_read_catalog (&self->reconciler);
+    for (size_t i = 0; self->catalog_code == DT_SUCCESS && i < catalog->plans_count; i++) {
+        const cluster_plan_t *plan = &catalog->plans[i];
+        if (!cluster_plan_has_ended (plan) &&
+            cluster_subtree_is_at (&plan->goal.subtree, subtree->path, subtree->path_bytes)) {
+            self->plan = *plan;
+            return true;
+        }
+    }
+    return false;
+}
+
+// Ask the source whether it is moving the path, or else whether it has the path. With DT_MOVED, the
+// result says where to go on.
+static int s_look (admin_move_t *self)
+{
+    cluster_plan_t *move = &self->plan;
+    cluster_subtree_t *subtree = &move->goal.subtree;
+    protocol_subtree_status_t status;
+    int code = admin_subtree_status (self->reconciler.caller->client,
+                                     s_options (self, subtree->source), &status, &self->result);
+    if (code != DT_SUCCESS) {
+        return code;
+    }
+    const protocol_departure_t *departure = &status.departure;
+    if (protocol_subtree_is_running (departure->phase) &&
+        cluster_subtree_is_at (subtree, departure->path.data, departure->path.bytes)) {
+        subtree->target = departure->target;
+        subtree->holder = departure->holder;
+        move->token = departure->token;
+        move->state = CLUSTER_PLAN_RUNNING;
+        return DT_SUCCESS;
+    }
+    // Unlike a read of the path, this needs no other permission than the move itself. The real target
+    // may not be known yet, and is checked later.
+    cluster_subtree_t trial = *subtree;
+    trial.target = subtree->source == 1 ? 2 : 1;
+    protocol_subtree_check_t check;
+    code = s_ask_check (self, subtree->source, &trial, &check);
+    return code == DT_CHANGE_BUSY ? DT_SUCCESS : code;
+}
+
+// Returns DT_MOVED if the mount points lead nowhere, as they do while they are being changed.
+static int s_descend (admin_move_t *self, uint32_t start)
+{
+    cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    subtree->source = start;
+    subtree->holder = 0;
+    for (int hops = 0; hops < S_HOPS_MAX; hops++) {
+        dt_bytes_t mount;
+        uint32_t group;
+        int code = s_look (self);
+        if (code != DT_MOVED || !dt_result_moved (self->result, &mount, &group) || group == 0) {
+            return code;
+        }
+        subtree->holder = mount.bytes == subtree->path_bytes ? subtree->source : 0;
+        subtree->source = group;
+    }
+    return DT_MOVED;
+}
+
+int admin_move_locate (admin_move_t *self, uint32_t root)
+{
+    if (root == 0) {
+        return service_complain (
+            self->reconciler.caller, DT_NOT_READY,
+            "move-subtree: the first group does not answer; check it with dtctl cluster");
+    }
+    const service_retry_t retry = s_retry (self);
+    int code;
+    do {
+        code = s_descend (self, root);
+    } while (code == DT_MOVED && service_retry_wait (&retry));
+    return s_fail (self, code);
+}
+
+// Refuse if there is a catalog, but it could not be read.
+static int s_need_catalog (const admin_move_t *self)
+{
+    return self->catalog_code == DT_UNKNOWN_OPERATION
+               ? 0
+               : admin_reconciler_fail (&self->reconciler, self->catalog_code);
+}
+
+int admin_move_cancel (admin_move_t *self)
+{
+    admin_reconciler_t *reconciler = &self->reconciler;
+    cluster_plan_t *move = &self->plan;
+    if (move->state == 0) {
+        const int rc = service_complain (reconciler->caller, DT_NOT_FOUND,
+                                         "move-subtree %s: the subtree is in group %" PRIu32
+                                         " and is not being moved",
+                                         self->name, move->goal.subtree.source);
+        // Without the catalog's quorum, a plan may be queued unseen.
+        const int unseen = s_need_catalog (self);
+        return unseen ? unseen : rc;
+    }
+    if (self->is_dry_run) {
+        return 0;
+    }
+    return move->id == 0
+               ? s_send (self, DT_ADMIN_SUBTREE_CANCEL)
+               : admin_reconciler_fail (reconciler, admin_reconciler_cancel (reconciler, move));
+}
+
+int admin_move_resume (const admin_move_t *self)
+{
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    const bool returns = subtree->target == subtree->holder;
+    if (self->destination == ADMIN_MOVE_TO_GROUP
+            ? self->group == subtree->target
+            : returns == (self->destination == ADMIN_MOVE_TO_PARENT)) {
+        return 0;
+    }
+    return service_complain (self->reconciler.caller, DT_BAD_CHANGE,
+                             "move-subtree %s: the subtree is being moved to group %" PRIu32
+                             "; wait for that move, or cancel it with --cancel",
+                             self->name, subtree->target);
+}
+
+// The catalog may still list a mount point that an earlier move has just changed. A group whose
+// nodes are all down may be reported as unknown.
+static bool s_is_outdated (admin_move_t *self, const cluster_mount_t *mount)
+{
+    cluster_subtree_t trial = {
+        .source = mount->parent, .target = mount->group, .path_bytes = mount->path_bytes};
+    if (mount->path_bytes > sizeof trial.path) {
+        return false;
+    }
+    memcpy (trial.path, mount->path, mount->path_bytes);
+    protocol_subtree_check_t check;
+    dt_bytes_t path;
+    uint32_t group;
+    const int code = s_ask_check (self, mount->parent, &trial, &check);
+    return code == DT_MOVED ? dt_result_moved (self->result, &path, &group) && group != mount->group
+                            : code != DT_UNKNOWN_GROUP && !service_may_pass (code);
+}
+
+static bool s_is_left_behind (const cluster_subtree_t *subtree, const cluster_mount_t *mount)
+{
+    const bool is_holders = mount->parent == subtree->holder &&
+                            cluster_subtree_is_at (subtree, mount->path, mount->path_bytes);
+    return mount->group == subtree->source && !is_holders &&
+           dtkv_path_is_below ((const uint8_t *) mount->path, mount->path_bytes,
+                               (const uint8_t *) subtree->path, subtree->path_bytes);
+}
+
+int admin_move_choose_target (admin_move_t *self, const admin_cluster_t *view)
+{
+    service_caller_t *caller = self->reconciler.caller;
+    const cluster_catalog_t *catalog = &view->catalog;
+    cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    for (size_t i = 0; i < catalog->mounts_count; i++) {
+        const cluster_mount_t *mount = &catalog->mounts[i];
+        if (s_is_left_behind (subtree, mount) && !s_is_outdated (self, mount)) {
+            return service_complain (
+                caller, DT_BAD_CHANGE,
+                "move-subtree: the mount point %s in group %" PRIu32
+                " leads into this subtree, and would not follow it. Move that path "
+                "instead, with --group %" PRIu32,
+                mount->path, mount->parent, mount->parent);
+        }
+    }
+    const uint32_t first = catalog->first_group;
+    if (self->group != 0 && self->group == first && caller->group != 0 && caller->group != first) {
+        return service_complain (
+            caller, DT_BAD_CHANGE,
+            "move-subtree: the subtree belongs to the tree of group %" PRIu32
+            ", and in the first group it would become part of the main tree too. "
+            "Choose another target, or leave out --group and unset DTCTL_GROUP",
+            caller->group);
+    }
+    subtree->target = self->destination == ADMIN_MOVE_TO_GROUP ? self->group
+                      : subtree->holder                        ? subtree->holder
+                                                               : subtree->source;
+    const bool stays = self->destination != ADMIN_MOVE_TO_NEW && subtree->target == subtree->source;
+    return stays ? 0 : s_need_catalog (self);
+}
+
+// Whether the subtree is all that is mounted on its group. That is the outcome of an earlier run.
+static bool s_is_alone (const cluster_catalog_t *catalog, const cluster_subtree_t *subtree)
+{
+    bool is_alone = subtree->holder != 0 && subtree->source != catalog->first_group;
+    for (size_t i = 0; is_alone && i < catalog->mounts_count; i++) {
+        const cluster_mount_t *mount = &catalog->mounts[i];
+        is_alone = mount->group != subtree->source ||
+                   cluster_subtree_is_at (subtree, mount->path, mount->path_bytes);
+    }
+    return is_alone;
+}
+
+static bool s_is_limit (const char *name)
+{
+    return strcmp (name, "key-bytes-max") == 0 || strcmp (name, "value-bytes-max") == 0 ||
+           strcmp (name, "depth-max") == 0 || strcmp (name, "batch-items-max") == 0;
+}
+
+bool admin_move_plan_target (const admin_move_t *self, const cluster_catalog_t *catalog,
+                             const dt_group_t *source, const dt_node_ids_t *voters,
+                             dt_group_plan_t *plan)
+{
+    bool keeps_voters = voters->count == source->voters.count;
+    for (uint32_t i = 0; i < voters->count; i++) {
+        keeps_voters &= admin_change_has (&source->voters, voters->ids[i]);
+    }
+    plan->settings[plan->settings_count++] =
+        (dt_group_setting_t){"machine", dt_group_machine ("tree"), true};
+    for (uint32_t i = 0; i < source->settings_count; i++) {
+        dt_group_setting_t setting = source->settings[i];
+        // Other nodes may have lower limits than the source's, so the group then gets its own.
+        setting.given = setting.given || (s_is_limit (setting.name) && !keeps_voters);
+        if (setting.given && strcmp (setting.name, "machine") != 0 &&
+            strcmp (setting.name, "read-only") != 0 &&
+            plan->settings_count < DT_GROUP_SETTINGS_MAX) {
+            plan->settings[plan->settings_count++] = setting;
+        }
+    }
+    return !keeps_voters || !s_is_alone (catalog, &self->plan.goal.subtree);
+}
+
+uint32_t admin_move_next_id (const cluster_catalog_t *catalog, uint32_t tried)
+{
+    uint32_t id = tried;
+    for (size_t i = 0; i < catalog->groups_count && catalog->groups[i].id <= S_ID_COUNTED_MAX;
+         i++) {
+        id = catalog->groups[i].id > id ? catalog->groups[i].id : id;
+    }
+    do {
+        id++;
+    } while (cluster_catalog_group (catalog, id) || cluster_catalog_is_abandoned (catalog, id));
+    return id;
+}
+
+// A real move waits by itself for a group that is busy. A dry run cannot say what would happen then.
+static int s_check_group (admin_move_t *self, uint32_t group, protocol_subtree_check_t *check)
+{
+    const service_retry_t retry = s_retry (self);
+    int code;
+    do {
+        code = s_ask_check (self, group, &self->plan.goal.subtree, check);
+    } while (code == DT_CHANGE_BUSY && self->is_dry_run && service_retry_wait (&retry));
+    if (code == DT_UNKNOWN_GROUP) {
+        return service_complain (self->reconciler.caller, DT_NOT_FOUND,
+                                 "move-subtree: there is no group %" PRIu32
+                                 "; create it with dtctl group add, or give --to new",
+                                 group);
+    }
+    return code == DT_CHANGE_BUSY && !self->is_dry_run ? 0 : s_fail (self, code);
+}
+
+static int s_check (admin_move_t *self)
+{
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    int rc = s_check_group (self, subtree->source, &self->check);
+    if (rc != 0 || (self->destination == ADMIN_MOVE_TO_NEW && self->is_dry_run)) {
+        return rc;
+    }
+    rc = s_check_group (self, subtree->target, &self->room);
+    const char *limit = rc == 0 && self->room.depth_max != 0
+                            ? protocol_subtree_lower_limit (&self->check, &self->room)
+                            : NULL;
+    if (limit) {
+        return service_complain (self->reconciler.caller, DT_BAD_CHANGE,
+                                 "move-subtree: the setting %s is lower in group %" PRIu32
+                                 " than in group %" PRIu32
+                                 "; raise it with dtctl group set %" PRIu32 " %s=VALUE",
+                                 limit, subtree->target, subtree->source, subtree->target, limit);
+    }
+    return rc;
+}
+
+static int s_submit (admin_move_t *self)
+{
+    admin_reconciler_t *reconciler = &self->reconciler;
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    // The reconciler refuses a plan for a group that no node has reported to it yet.
+    const service_retry_t retry = service_retry (reconciler->call.timeout_ms, S_RETRY_MS, NULL);
+    bool waits = true;
+    while (waits && !(cluster_catalog_group (&reconciler->catalog, subtree->source) &&
+                      cluster_catalog_group (&reconciler->catalog, subtree->target))) {
+        waits = admin_reconciler_read (reconciler, ADMIN_CLUSTER_FRESH) == DT_SUCCESS &&
+                service_retry_wait (&retry);
+    }
+    admin_cluster_proposal_t proposal = {0};
+    reconciler->call.is_dry_run = self->is_dry_run;
+    const int code = admin_reconciler_submit (reconciler, &self->plan.goal, &proposal);
+    self->plan = code == DT_SUCCESS ? proposal.plan : self->plan;
+    free (proposal.steps);
+    return admin_reconciler_fail (reconciler, code);
+}
+
+int admin_move_start (admin_move_t *self)
+{
+    const int rc = s_check (self);
+    if (rc != 0) {
+        return rc;
+    }
+    admin_move_write_warning (self);
+    service_warn (self->reconciler.caller, "warning:%.*s", (int) self->warning.bytes,
+                  (const char *) self->warning.data);
+    if (self->catalog_code == DT_SUCCESS) {
+        const bool lacks_target = self->is_dry_run && self->destination == ADMIN_MOVE_TO_NEW;
+        return lacks_target ? 0 : s_submit (self);
+    }
+    self->plan.token = admin_reconciler_token ();
+    return self->is_dry_run ? 0 : s_send (self, DT_ADMIN_SUBTREE_MOVE);
+}

@@ -1,0 +1,71 @@
+// admin_move - moves a subtree to another group, or cancels its move.
+//
+// In a cluster, a plan starts and cancels the move. The source is asked directly if there is no catalog,
+// and about a move that runs without a plan, as it does after a restore. Such a move is shown as a plan
+// with the id 0, whose token is that of the move.
+//
+// Call admin_move_find_plan, and if it finds none, admin_move_locate. Then cancel or resume the move, or
+// else choose its target and start it.
+
+#ifndef ADMIN_MOVE_H
+#define ADMIN_MOVE_H
+
+#include "dtkv/client/dt_client_group.h"
+#include "dtkv/service/cluster/admin_reconciler.h"
+#include "dtkv/service/cluster/admin_subtree.h"
+
+typedef enum { ADMIN_MOVE_TO_GROUP, ADMIN_MOVE_TO_NEW, ADMIN_MOVE_TO_PARENT } admin_move_to_t;
+
+typedef struct {
+    // The caller sets these, and the path in plan.goal.subtree.
+    admin_reconciler_t reconciler;
+    const char *name; // The path as the user has written it.
+    admin_move_to_t destination;
+    uint32_t group;       // With ADMIN_MOVE_TO_GROUP, the target.
+    dt_node_ids_t voters; // With ADMIN_MOVE_TO_NEW, those that the user has named.
+    bool is_dry_run;
+
+    cluster_plan_t plan;            // Its state is 0 until the move exists.
+    int catalog_code;               // Of reading the catalog. DT_UNKNOWN_OPERATION: there is none.
+    protocol_subtree_check_t check; // The source's.
+    protocol_subtree_check_t room;  // The target's. All zero if it has not been checked.
+    dt_buffer_t warning;            // The consequences of the move, each after a blank.
+    dt_result_t *result;            // Of the last request to a group.
+} admin_move_t;
+
+void admin_move_deinit (admin_move_t *self);
+
+// Read the catalog. If a plan moves the path, take it and return true.
+bool admin_move_find_plan (admin_move_t *self);
+
+// Follow the mount points from the group of the root, which is 0 if it does not answer, and set the
+// source and the holder. If the subtree is moving, also set the target, the token and the state.
+int admin_move_locate (admin_move_t *self, uint32_t root);
+
+// Cancel the move, unless this is a dry run.
+int admin_move_cancel (admin_move_t *self);
+
+// The subtree is already moving. Refuse unless that is the move which is asked for.
+int admin_move_resume (const admin_move_t *self);
+
+// Set the target, unless a new group is asked for. It is the source if the subtree is already there.
+// A move changes only the mount point of the holder. So it is refused if the view has any other mount
+// point that leads into the subtree, or if it would add a part of another tree to the first group's.
+int admin_move_choose_target (admin_move_t *self, const admin_cluster_t *view);
+
+// Add the settings for a new target with these voters to `plan`. Returns false if none is needed,
+// because the subtree already has a group to itself on those voters.
+bool admin_move_plan_target (const admin_move_t *self, const cluster_catalog_t *catalog,
+                             const dt_group_t *source, const dt_node_ids_t *voters,
+                             dt_group_plan_t *plan);
+
+// The id to try for a new group after `tried`, which is 0 at first.
+uint32_t admin_move_next_id (const cluster_catalog_t *catalog, uint32_t tried);
+
+// Check both groups, warn of the consequences, and start the move unless this is a dry run.
+int admin_move_start (admin_move_t *self);
+
+// The part of that which writes `warning`. It is in admin_move_warning.c.
+void admin_move_write_warning (admin_move_t *self);
+
+#endif // ADMIN_MOVE_H

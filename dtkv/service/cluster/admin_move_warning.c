@@ -1,0 +1,177 @@
+// admin_move_warning - the consequences of a move, in words.
+
+#include <inttypes.h>
+
+#include "base/dt_level.h"
+#include "base/dt_quantity.h"
+#include "dtkv/service/cluster/admin_change.h"
+#include "dtkv/service/cluster/admin_move.h"
+#include "dtkv/service/cluster/admin_node.h"
+
+enum { S_KEY_MEMORY = 128 }; // About what a node needs for a key, beside its name and value.
+
+// Append a warning about the feature level of a group, unless the level is known to be high enough.
+static void s_warn_of_level (const admin_move_t *self, uint32_t group, dt_buffer_t *warning)
+{
+    const dt_call_options_t options = {.group = group, .timeout_ms = ADMIN_BRIEF_MS};
+    admin_node_t state = {0};
+    dt_result_t *result = NULL;
+    if (dt_client_status (self->reconciler.caller->client, &options, &result) == DT_SUCCESS) {
+        admin_node_read (&state, result);
+    }
+    dt_result_free (&result);
+    if (!state.answers || state.level < DT_LEVEL_SUBTREES) {
+        dt_buffer_printf (warning,
+                          " Group %" PRIu32
+                          " %s be raised to feature level %d, after which its nodes "
+                          "cannot go back to version 0.2.0.",
+                          group, state.answers ? "will" : "may", DT_LEVEL_SUBTREES);
+    }
+}
+
+// Append a warning if the target has fewer voters than the source.
+static void s_warn_of_voters (const admin_move_t *self, dt_buffer_t *warning)
+{
+    const cluster_catalog_t *catalog = &self->reconciler.catalog;
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    const cluster_group_t *source = cluster_catalog_group (catalog, subtree->source);
+    const cluster_group_t *target = cluster_catalog_group (catalog, subtree->target);
+    const uint32_t voters = target ? target->voters.count : self->voters.count;
+    if (source && voters > 0 && voters < source->voters.count) {
+        dt_buffer_printf (warning,
+                          " The subtree will have %" PRIu32 " voter%s instead of %" PRIu32 ".",
+                          voters, voters == 1 ? "" : "s", source->voters.count);
+    }
+}
+
+static void s_warn_of_sessions (const admin_move_t *self, dt_buffer_t *warning)
+{
+    const uint64_t count = self->check.leased_keys;
+    dt_buffer_printf (warning,
+                      " Sessions that clients name by id stay in group %" PRIu32
+                      ", and cannot be used for writes to the subtree.",
+                      self->plan.goal.subtree.source);
+    if (count > 0) {
+        dt_buffer_printf (
+            warning,
+            " The subtree has %" PRIu64 " key%s of such sessions (leases): programs "
+            "that write with those sessions, such as the etcd gateway, will get errors.",
+            count, count == 1 ? "" : "s");
+    }
+}
+
+static void s_warn_of_read_only (const admin_move_t *self, uint32_t group, dt_buffer_t *warning)
+{
+    const dt_call_options_t options = {.group = group, .timeout_ms = ADMIN_BRIEF_MS};
+    dt_group_t config;
+    dt_result_t *result = NULL;
+    const bool is_read =
+        dt_client_group_get (self->reconciler.caller->client, &options, &result) == DT_SUCCESS &&
+        dt_result_group (result, &config);
+    bool is_read_only = false;
+    for (uint32_t i = 0; is_read && i < config.settings_count; i++) {
+        is_read_only |=
+            strcmp (config.settings[i].name, "read-only") == 0 && config.settings[i].value;
+    }
+    if (is_read_only) {
+        dt_buffer_printf (warning,
+                          " Group %" PRIu32
+                          " is read-only, so the move cannot proceed until you run "
+                          "dtctl group set %" PRIu32 " read-only=default.",
+                          group, group);
+    }
+    dt_result_free (&result);
+}
+
+static void s_warn_of_quota (const admin_move_t *self, dt_buffer_t *warning)
+{
+    const protocol_subtree_check_t *room = &self->room;
+    const uint32_t target = self->plan.goal.subtree.target;
+    const bool lacks_keys = self->check.keys >= room->keys_free; // The directory counts too.
+    if (room->depth_max != 0 && (lacks_keys || self->check.bytes > room->bytes_free)) {
+        dt_buffer_printf (warning,
+                          " A quota of group %" PRIu32 " allows only %" PRIu64
+                          " more %s, so writes "
+                          "that add data will be refused after the move; see dtctl --group %" PRIu32
+                          " quota show.",
+                          target, lacks_keys ? room->keys_free : room->bytes_free,
+                          lacks_keys ? "keys" : "bytes", target);
+    }
+}
+
+static void s_warn_of_messages (const admin_move_t *self, dt_buffer_t *warning)
+{
+    if (self->check.disk_bytes == 0) {
+        return;
+    }
+    dt_buffer_printf (warning, " Each node of the target needs ");
+    dt_quantity_write_size (warning, self->check.disk_bytes);
+    dt_buffer_printf (warning, " of disk space for messages.");
+    if (self->room.depth_max != 0 && self->check.disk_bytes > self->room.disk_free) {
+        dt_buffer_printf (warning,
+                          " That exceeds a disk quota of group %" PRIu32
+                          ", so publishes will be refused after the move.",
+                          self->plan.goal.subtree.target);
+    }
+}
+
+static void s_warn_of_memory (const admin_move_t *self, const cluster_node_t *node,
+                              dt_buffer_t *warning)
+{
+    const uint64_t needed = self->check.bytes + self->check.keys * S_KEY_MEMORY;
+    if (node->memory_bytes_max != 0 && node->memory_bytes + needed > node->memory_bytes_max) {
+        dt_buffer_printf (warning, " Node %" PRIu32 " needs about ", node->id);
+        dt_quantity_write_size (warning, needed);
+        dt_buffer_printf (warning, " for the copy, which would exceed its memory-max: the move may "
+                                   "stall, and the node's groups may refuse writes.");
+    }
+}
+
+// Whether a node has a replica of the target, or will have one when the target is created.
+static bool s_hosts_target (const admin_move_t *self, uint32_t node)
+{
+    const cluster_catalog_t *catalog = &self->reconciler.catalog;
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    const bool is_new = self->destination == ADMIN_MOVE_TO_NEW;
+    if (self->voters.count > 0) {
+        return admin_change_has (&self->voters, node);
+    }
+    const cluster_group_t *group =
+        cluster_catalog_group (catalog, is_new ? subtree->source : subtree->target);
+    return group && (cluster_ids_has (&group->voters, node) ||
+                     (!is_new && cluster_ids_has (&group->observers, node)));
+}
+
+void admin_move_write_warning (admin_move_t *self)
+{
+    dt_buffer_t *warning = &self->warning;
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    if (subtree->holder == 0) {
+        dt_buffer_printf (warning,
+                          " Transactions, batches, renames and guarded writes that use keys both "
+                          "inside and outside the subtree will be refused, and watches above it "
+                          "will not cover it.");
+    } else if (subtree->holder != subtree->target) {
+        dt_buffer_printf (
+            warning,
+            " Transactions, batches, renames and guarded writes that use both the subtree and "
+            "other keys of group %" PRIu32 " will be refused.",
+            subtree->source);
+    }
+    s_warn_of_sessions (self, warning);
+    s_warn_of_voters (self, warning);
+    s_warn_of_quota (self, warning);
+    s_warn_of_messages (self, warning);
+    const cluster_catalog_t *catalog = &self->reconciler.catalog;
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        if (s_hosts_target (self, catalog->nodes[i].id)) {
+            s_warn_of_memory (self, &catalog->nodes[i], warning);
+        }
+    }
+    s_warn_of_read_only (self, subtree->source, warning);
+    s_warn_of_level (self, subtree->source, warning);
+    if (self->destination != ADMIN_MOVE_TO_NEW) {
+        s_warn_of_read_only (self, subtree->target, warning);
+        s_warn_of_level (self, subtree->target, warning);
+    }
+}
