@@ -21,8 +21,8 @@ typedef struct {
 static int s_check_limits (service_caller_t *base, const dt_bytes_t *path, dt_bytes_t value)
 {
     const dtctl_caller_t *caller = (dtctl_caller_t *) base;
-    const int rc = path ? dtctl_check_key (caller->dtctl, caller->action, *path, false) : 0;
-    return rc ? rc : dtctl_check_value (caller->dtctl, caller->action, value);
+    const int rc = path ? dtctl_check_key (caller->dtctl, base->action, *path, false) : 0;
+    return rc ? rc : dtctl_check_value (caller->dtctl, base->action, value);
 }
 
 static void s_show_progress (service_caller_t *base, uint64_t changes, uint64_t bytes)
@@ -155,11 +155,11 @@ static int s_permit (const s_command_t *command)
         dtctl_complain ("%s: nothing was done: it would replace %" PRIu64 " topics, change %" PRIu64
                         " keys and remove %" PRIu64
                         "; give --yes to proceed, or --dry-run to list them",
-                        command->caller.action, replaced, self->set, self->removed);
+                        command->caller.base.action, replaced, self->set, self->removed);
     } else if (!yes) {
         dtctl_complain ("%s: nothing was done: it would change %" PRIu64 " keys and remove %" PRIu64
                         "; give --yes to proceed, or --dry-run to list those keys",
-                        command->caller.action, self->set, self->removed);
+                        command->caller.base.action, self->set, self->removed);
     }
     return yes ? 0 : DTCTL_EXIT_USAGE;
 }
@@ -201,13 +201,13 @@ static int s_plan (s_command_t *self)
     const backup_group_t *first = backup_reader_manifest (restore->reader)->groups;
     const bool is_file = backup_reader_is_file (restore->reader);
     dtctl_source_t source;
-    dtctl_source_init (&source, self->ctl, self->caller.action);
+    dtctl_source_init (&source, self->ctl, self->caller.base.action);
     int rc = is_file || restore->is_root_named ? 0 : dtctl_source_survey (&source);
     restore->catalog = &source.view.catalog;
     restore->root = is_file || restore->is_root_named ? dtctl_group_id (self->ctl)
                                                       : restore->catalog->first_group;
     if (is_file && restore->root == 0) {
-        dtctl_complain ("%s: no member of the first group answers", self->caller.action);
+        dtctl_complain ("%s: no member of the first group answers", self->caller.base.action);
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     rc = rc ? rc : restore_plan (restore);
@@ -241,7 +241,8 @@ static int s_write_keys (s_command_t *self)
         dtctl_complain (
             "%s: %" PRIu64 " of %" PRIu64
             " changes were made%s; the same command does the rest if you run it again%s",
-            self->caller.action, restore->done, restore->created + restore->set + restore->removed,
+            self->caller.base.action, restore->done,
+            restore->created + restore->set + restore->removed,
             rc == DTCTL_EXIT_UNKNOWN ? ", perhaps more" : "",
             rc == DTCTL_EXIT_LIMIT || rc == DTCTL_EXIT_DENIED
                 ? ", but only after you have fixed the cause"
@@ -272,7 +273,7 @@ static int s_write_topics (s_command_t *self)
         dtctl_complain ("%s: the topics are not all restored. Those that were begun cannot be used "
                         "until you remove the cause and run the same command again. To give one "
                         "up, use dtctl topic rm",
-                        self->caller.action);
+                        self->caller.base.action);
     }
     return rc;
 }
@@ -302,7 +303,7 @@ static int s_run (s_command_t *self, const char *name)
     if (backup_reader_is_file (restore->reader) &&
         !backup_reader_manifest (restore->reader)->groups->is_tree) {
         dtctl_complain ("%s: %s: this is a backup of a group that is not a key-value store",
-                        self->caller.action, name);
+                        self->caller.base.action, name);
         return DTCTL_EXIT_CORRUPT;
     }
     const bool is_disputed = s_is_disputed (restore);
@@ -320,7 +321,7 @@ int dtctl_backup_restore (dtctl_t *ctl, const char *action, const char *name, bo
     const char *from = path ? path : ".";
     int rc = dtctl_connect (ctl);
     s_command_t self = {.caller = dtctl_caller (ctl), .ctl = ctl};
-    self.caller.action = action;
+    self.caller.base.action = action;
     self.caller.progress = &self.progress;
     self.restore = (restore_t){
         .caller = &self.caller.base,

@@ -83,7 +83,8 @@ typedef struct {
 static int s_list_mounts (const s_job_t *self, uint32_t holder, dt_bytes_t path, s_mounts_t *out)
 {
     service_caller_t *caller = self->caller;
-    client_walk_t walk = client_walk (caller->client, path, restore_read_options (self->restore, holder, DT_META), 0);
+    client_walk_t walk = client_walk (caller->client, path,
+                                      restore_read_options (self->restore, holder, DT_META), 0);
     while (client_walk_next (&walk)) {
         (void) backup_group_add_mount (&out->found, walk.name.data, walk.name.bytes, walk.group);
         if (dtkv_path_is_below (out->name.data, out->name.bytes, walk.name.data, walk.name.bytes)) {

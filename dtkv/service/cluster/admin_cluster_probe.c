@@ -215,15 +215,17 @@ static bool s_list_replicas (admin_probe_t *self, admin_link_t *link)
 // Read the mount points in one group. Returns a code.
 static int s_list_mounts (const s_task_t *task, uint32_t group)
 {
-    const dt_call_options_t options = {
-        .group = group, .timeout_ms = admin_link_brief_ms (task->link.source), .read_mode = DT_READ_STALE};
+    const dt_call_options_t options = {.group = group,
+                                       .timeout_ms = admin_link_brief_ms (task->link.source),
+                                       .read_mode = DT_READ_STALE};
     client_walk_t walk = client_walk (task->link.client, dt_bytes (NULL, 0), options, 0);
     bool has_time;
-    while ((has_time = service_now_ms () < task->probing->deadline_ms) && client_walk_next (&walk)) {
-        cluster_mount_t *mount =
-            walk.group == group
-                ? NULL
-                : cluster_catalog_put_mount (&task->probe->named, group, walk.path.data, walk.path.bytes);
+    while ((has_time = service_now_ms () < task->probing->deadline_ms) &&
+           client_walk_next (&walk)) {
+        cluster_mount_t *mount = walk.group == group
+                                     ? NULL
+                                     : cluster_catalog_put_mount (&task->probe->named, group,
+                                                                  walk.path.data, walk.path.bytes);
         if (mount) {
             mount->group = walk.group;
         }
