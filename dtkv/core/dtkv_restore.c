@@ -14,7 +14,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/dtkv_store_private.h"

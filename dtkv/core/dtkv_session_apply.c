@@ -5,7 +5,7 @@
 // s_find, so who may use one is decided there. Only renewing and closing also find shared sessions.
 
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"

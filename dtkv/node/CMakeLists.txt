@@ -3,27 +3,22 @@ include (GNUInstallDirs)
 file (RELATIVE_PATH DT_PC_PREFIX /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
 include (CMakePackageConfigHelpers)
 
-file (GLOB restore_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} restore/*.c)
+file (GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
 
 # Compiled once, for both libraries.
-add_library (dt_node_objects OBJECT
-    ${restore_sources}
-    node_cgroup.c
-    node_seed.c node_shares.c
-    node_acts.c node_acts_limit.c
-    dt_server.c node.c node_address.c node_audit.c node_audit_file.c node_audit_progress.c node_config.c node_console.c node_file.c node_groups.c node_hosts.c node_keys.c node_listen.c node_machine.c node_members.c node_memory.c node_options.c node_own_key.c node_plan.c node_ports.c node_rules.c node_threads.c node_value.c node_wrong_directory.c)
+add_library (dt_node_objects OBJECT ${sources})
 target_compile_options (dt_node_objects PRIVATE -fvisibility=hidden)
-target_link_libraries (dt_node_objects PRIVATE dt_reconciler dt_dtkv dt_backup dt_storage_fiber dt_storage_posix dt_transport_zmtp dt_transport_zmq dt_security dt_base_posix PkgConfig::JANSSON PkgConfig::ZLIB)
+target_link_libraries (dt_node_objects PRIVATE dt_crossing dt_dtkv dt_backup dt_storage_fiber dt_storage_posix dt_transport_zmtp dt_transport_zmq dt_security dt_base_posix PkgConfig::JANSSON PkgConfig::ZLIB)
 
 # For programs of this house.
 dt_library (dt_node
     SOURCES $<TARGET_OBJECTS:dt_node_objects>
-    LINK dt_reconciler dt_dtkv dt_backup dt_storage_fiber dt_storage_posix dt_transport_zmtp dt_transport_zmq dt_security dt_base_posix PkgConfig::JANSSON PkgConfig::ZLIB)
+    LINK dt_crossing dt_dtkv dt_backup dt_storage_fiber dt_storage_posix dt_transport_zmtp dt_transport_zmq dt_security dt_base_posix PkgConfig::JANSSON PkgConfig::ZLIB)
 
 # For everybody else: one shared library that shows nothing but the public header's calls.
 add_library (dongting_node SHARED ${PROJECT_SOURCE_DIR}/raft/machine/dt_machine.c $<TARGET_OBJECTS:dt_node_objects>)
 target_compile_options (dongting_node PRIVATE -fvisibility=hidden)
-target_link_libraries (dongting_node PRIVATE dt_reconciler dt_dtkv dt_backup dt_storage_fiber dt_storage_posix dt_transport_zmtp dt_transport_zmq dt_security dt_base_posix PkgConfig::JANSSON PkgConfig::ZLIB)
+target_link_libraries (dongting_node PRIVATE dt_crossing dt_dtkv dt_backup dt_storage_fiber dt_storage_posix dt_transport_zmtp dt_transport_zmq dt_security dt_base_posix PkgConfig::JANSSON PkgConfig::ZLIB)
 target_link_options (dongting_node PRIVATE LINKER:--exclude-libs,ALL)
 add_library (dongting::node ALIAS dongting_node)
 target_include_directories (dongting_node INTERFACE

@@ -17,7 +17,7 @@
 #include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/machine/watch_memory.h"
-#include "dtkv/node/node_acts.h"
+#include "dtkv/node/audit/node_acts.h"
 #include "dtkv/node/node_cgroup.h"
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_hosts.h"

@@ -7,7 +7,7 @@
 
 #include "base/dt_env.h"
 #include "base/dt_version.h"
-#include "dtkv/node/node_audit.h"
+#include "dtkv/node/audit/node_audit.h"
 #include "dtkv/node/node_config.h"
 #include "dtkv/reconciler/cluster_actor.h"
 #include "raft/group/raft_measures.h"

@@ -5,7 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/dtkv_export.h"
+#include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/ops/dtkv_step.h"
 #include "raft/core/raft_config.h"

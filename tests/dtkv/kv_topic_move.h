@@ -3,7 +3,7 @@
 #ifndef KV_TOPIC_MOVE_H
 #define KV_TOPIC_MOVE_H
 
-#include "dtkv/core/dtkv_export.h"
+#include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/ops/dtkv_step.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "tests/dtkv/kv_request.h"

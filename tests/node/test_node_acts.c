@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
-#include "dtkv/node/node_acts.h"
-#include "dtkv/node/node_acts_limit.h"
+#include "dtkv/node/audit/node_acts.h"
+#include "dtkv/node/audit/node_acts_limit.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_catalog.h"
 

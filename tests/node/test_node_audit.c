@@ -15,8 +15,8 @@
 
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
-#include "dtkv/node/node_audit.h"
-#include "dtkv/node/node_audit_progress.h"
+#include "dtkv/node/audit/node_audit.h"
+#include "dtkv/node/audit/node_audit_progress.h"
 #include "tests/run_suite.h"
 
 #define FIRST                                                                                      \

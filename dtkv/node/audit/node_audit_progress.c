@@ -1,4 +1,4 @@
-#include "dtkv/node/node_audit_progress.h"
+#include "dtkv/node/audit/node_audit_progress.h"
 
 #include <inttypes.h>
 #include <jansson.h>

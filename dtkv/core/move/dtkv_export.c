@@ -1,11 +1,11 @@
-#include "dtkv/core/dtkv_export.h"
+#include "dtkv/core/move/dtkv_export.h"
 
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/topic/dtkv_topic_export.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/tree/dtkv_record.h"

@@ -14,7 +14,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 
 enum { UNIDENTIFIED_MAX = 4096 }; // Sessions that wait for the leader. Others ask again.

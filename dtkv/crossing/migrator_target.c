@@ -6,8 +6,8 @@
 
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_migrate.h"
-#include "dtkv/reconciler/migrator_internal.h"
+#include "dtkv/core/move/dtkv_migrate.h"
+#include "dtkv/crossing/migrator_internal.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -1,4 +1,4 @@
-#include "dtkv/node/node_acts.h"
+#include "dtkv/node/audit/node_acts.h"
 
 #include <inttypes.h>
 #include <pthread.h>
@@ -10,7 +10,7 @@
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
 #include "dtkv/cluster/cluster_wire.h"
-#include "dtkv/node/node_acts_limit.h"
+#include "dtkv/node/audit/node_acts_limit.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_code.h"
 

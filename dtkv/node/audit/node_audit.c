@@ -1,4 +1,4 @@
-#include "dtkv/node/node_audit.h"
+#include "dtkv/node/audit/node_audit.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -13,7 +13,7 @@
 #include "base/dt_error.h"
 #include "base/dt_file_watch_posix.h"
 #include "base/dt_memory.h"
-#include "dtkv/node/node_audit_file.h"
+#include "dtkv/node/audit/node_audit_file.h"
 
 enum {
     ROOM_BYTES = 16 * 1024 * 1024,    // machines wait while more is not written

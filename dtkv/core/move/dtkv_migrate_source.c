@@ -1,8 +1,8 @@
 // The steps of a move in the source, and in the group that mounts the source.
 
 #include "base/dt_assert.h"
-#include "dtkv/core/dtkv_export.h"
-#include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/move/dtkv_export.h"
+#include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
 

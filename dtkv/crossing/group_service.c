@@ -1,4 +1,4 @@
-#include "dtkv/reconciler/group_service.h"
+#include "dtkv/crossing/group_service.h"
 
 #include "actors/fiber/fiber_group.h"
 #include "base/dt_assert.h"

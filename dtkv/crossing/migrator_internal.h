@@ -8,8 +8,8 @@
 
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/core/ops/dtkv_step.h"
-#include "dtkv/reconciler/group_service.h"
-#include "dtkv/reconciler/migrator.h"
+#include "dtkv/crossing/group_service.h"
+#include "dtkv/crossing/migrator.h"
 
 typedef struct migrator_job migrator_job_t;
 typedef void (migrator_job_fn) (migrator_job_t *job);

@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_export.h"
-#include "dtkv/reconciler/migrator_internal.h"
+#include "dtkv/core/move/dtkv_export.h"
+#include "dtkv/crossing/migrator_internal.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -1,4 +1,4 @@
-#include "dtkv/node/node_audit_file.h"
+#include "dtkv/node/audit/node_audit_file.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -5,7 +5,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/reconciler/cluster_messages.h"
-#include "dtkv/reconciler/migrator_internal.h"
+#include "dtkv/crossing/migrator_internal.h"
 #include "raft/node/raft_node_inspect.h"
 
 #define ROUND_NS CLUSTER_MS (250) // A new leader finds its work within this time.

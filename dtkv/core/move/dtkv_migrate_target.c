@@ -5,7 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_level.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/topic/dtkv_timer.h"
 #include "dtkv/core/topic/dtkv_topic_import.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"

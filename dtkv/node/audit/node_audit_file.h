@@ -5,7 +5,7 @@
 #define NODE_AUDIT_FILE_H
 
 #include "base/dt_env.h"
-#include "dtkv/node/node_audit_progress.h"
+#include "dtkv/node/audit/node_audit_progress.h"
 
 // Open or make a file to append lines to, which nobody else writes to meanwhile. The descriptor, or
 // the error; *why says what is wrong.

@@ -1,10 +1,10 @@
-#include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/move/dtkv_migrate.h"
 
 #include <inttypes.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_export.h"
+#include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
 #include "transport/protocol/msgpack_writer.h"

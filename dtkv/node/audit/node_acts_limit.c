@@ -1,4 +1,4 @@
-#include "dtkv/node/node_acts_limit.h"
+#include "dtkv/node/audit/node_acts_limit.h"
 
 bool node_acts_limit_take (node_acts_limit_t *self, uint64_t key, int64_t now_ns)
 {

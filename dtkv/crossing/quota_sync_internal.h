@@ -10,8 +10,8 @@
 #define QUOTA_SYNC_INTERNAL_H
 
 #include "dtkv/core/ops/dtkv_exchange.h"
-#include "dtkv/reconciler/group_service.h"
-#include "dtkv/reconciler/quota_sync.h"
+#include "dtkv/crossing/group_service.h"
+#include "dtkv/crossing/quota_sync.h"
 
 // A group here was asked for its usage by a group that it does not know about.
 typedef struct {
