@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "dtkv/cluster/cluster_phases.h"
 #include "dtkv/cluster/cluster_score.h"
 
@@ -94,6 +95,18 @@ static void s_plan (cluster_model_t *model)
     }
 }
 
+// cluster_model_step has checked each step against its group.
+static void s_check_steps (const cluster_steps_t *steps, const cluster_goal_t *goal)
+{
+    dt_assert (steps->verdict == CLUSTER_VERDICT_OK || steps->why[0]);
+    for (size_t i = 0; i < steps->count; i++) {
+        const cluster_step_t *step = &steps->steps[i];
+        const bool places = step->kind == CLUSTER_STEP_MOVE || step->kind == CLUSTER_STEP_ADD;
+        dt_assert (step->kind != CLUSTER_STEP_REMOVE || goal->flags & CLUSTER_PLAN_SHRINK);
+        dt_assert (!places || goal->kind == CLUSTER_PLAN_ADD || step->to != goal->node);
+    }
+}
+
 void cluster_planner_plan_within (const cluster_catalog_t *catalog, const cluster_goal_t *goal,
                                   const cluster_planner_bounds_t *bounds, cluster_steps_t *steps)
 {
@@ -116,6 +129,7 @@ void cluster_planner_plan_within (const cluster_catalog_t *catalog, const cluste
     if (steps->verdict == CLUSTER_VERDICT_REFUSED) {
         steps->count = steps->more = 0;
     }
+    s_check_steps (steps, &model.goal);
     cluster_model_deinit (&model);
 }
 

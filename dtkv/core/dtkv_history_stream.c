@@ -371,7 +371,7 @@ int dtkv_history_loader_finish (dtkv_history_loader_t *self)
     if (self->is_in_stream || self->pending.bytes > 0 || self->last != store->applied_index) {
         return DT_ERR_CORRUPT;
     }
-    dt_assert (store->applied_index == store->restored_index);
+    dt_assert (store->applied_index == store->mover.restored_index);
     dtkv_history_deinit (&store->history);
     store->history = self->history;
     self->history = (dtkv_history_t){0};

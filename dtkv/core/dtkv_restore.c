@@ -14,7 +14,6 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/dtkv_store_private.h"
@@ -153,7 +152,7 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
         return DT_ERR_CORRUPT;
     }
     taken += (int) (remotes_bytes + migration_bytes);
-    self->store->applied_index = self->store->restored_index = self->header.applied_index;
+    self->store->applied_index = self->store->mover.restored_index = self->header.applied_index;
     self->store->history.floor = self->store->history_start = self->header.applied_index;
     self->store->tree.forgotten = self->header.forgotten;
     self->store->cluster_time_ms = self->header.cluster_time_ms;
@@ -695,7 +694,7 @@ int dtkv_restore_finish (dtkv_restore_t *self, dtkv_store_t **store_p)
         dtkv_audit_t *audit = self->store->tree.audit;
         audit->skip (audit, dtkv_store_log_index (self->store));
     }
-    dtkv_migrate_settle (self->store, NULL);
+    dtkv_migrate_settle (&self->store->mover, NULL);
     *store_p = self->store;
     self->store = NULL;
     return 0;

@@ -5,7 +5,7 @@
 // s_find, so who may use one is decided there. Only renewing and closing also find shared sessions.
 
 #include "base/dt_planted.h"
-#include "dtkv/core/move/dtkv_migrate.h"
+#include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
@@ -22,8 +22,8 @@ static dtkv_session_t *s_find (const dtkv_store_t *self, uint64_t id)
 // Only the node that a client has asked knows its id. If that is the leader, it needs the id in a move.
 static void s_note_sender (const dtkv_store_t *self, dtkv_session_t *session)
 {
-    if (self->sender != 0) {
-        session->sender = self->sender;
+    if (self->mover.sender != 0) {
+        session->sender = self->mover.sender;
     }
 }
 
@@ -112,7 +112,7 @@ static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_re
     if (there && there->deadline_ms > self->cluster_time_ms) {
         return DTKV_SESSION_EXISTS;
     }
-    if (there && dtkv_migrate_is_frozen (self)) {
+    if (there && dtkv_migrate_is_frozen (&self->mover)) {
         return DTKV_BUSY;
     }
     if (there) { // its time has come, but not its turn
@@ -168,11 +168,11 @@ static int s_close (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t 
     if (refusal) {
         return refusal;
     }
-    if (dtkv_guest_is_needed (self, session)) {
+    if (dtkv_guest_is_needed (&self->mover, session)) {
         return dtkv_migration_refuse (self->why, DTKV_BUSY,
                                       "the session owns keys that are being moved; try again");
     }
-    if (dtkv_migrate_is_frozen (self) &&
+    if (dtkv_migrate_is_frozen (&self->mover) &&
         dtkv_temporaries_owned (&self->tree.temporaries, session->id) > 0) {
         // A client that is leaving does not try again. Its keys go when the freeze is over.
         dtkv_sessions_set_deadline (&self->sessions, session, self->cluster_time_ms);

@@ -8,9 +8,7 @@
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/dtkv_fallback.h"
-#include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_definition.h"
@@ -41,6 +39,8 @@ enum {
     TEMPORARY_MEMORY = 128, // the same
     SESSION_MEMORY = 208,
 };
+
+static uint64_t s_wake_history (void *store);
 
 static void s_check_limits (const dtkv_limits_t *limits)
 {
@@ -76,9 +76,20 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     self->act_argument = options->act_argument;
     self->on_spans = options->on_spans;
     self->spans_argument = options->spans_argument;
-    self->on_migration = options->on_migration;
-    self->migration_argument = options->migration_argument;
     self->why = dt_zalloc (1, sizeof *self->why);
+    self->mover = (dtkv_mover_t){
+        .tree = &self->tree,
+        .sessions = &self->sessions,
+        .limits = &self->limits,
+        .agreed = &self->agreed,
+        .cluster_time_ms = &self->cluster_time_ms,
+        .applied_index = &self->applied_index,
+        .why = self->why,
+        .wake_history = s_wake_history,
+        .store = self,
+        .on_migration = options->on_migration,
+        .migration_argument = options->migration_argument,
+    };
     self->pasts = dt_zalloc (1, sizeof *self->pasts);
     dtkv_access_build (&self->access, &self->tree, &self->usual);
     return self;
@@ -95,12 +106,7 @@ void dtkv_store_destroy (dtkv_store_t **self_p)
     if (self->on_spans && self->tree.quotas.spans) {
         self->on_spans (self->spans_argument, false);
     }
-    if (self->needs_leader) {
-        dtkv_store_tell_migrator (self, -1);
-    }
-    dtkv_export_drop (self);
-    dtkv_switches_deinit (&self->switches);
-    dt_buffer_deinit (&self->unidentified);
+    dtkv_mover_deinit (&self->mover);
     dtkv_topics_deinit (&self->topics);
     dtkv_sessions_deinit (&self->sessions);
     dtkv_history_deinit (&self->history);
@@ -268,7 +274,7 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         }
     }
     if (__builtin_expect (self->tree.migration.is_used, 0) && !code) {
-        code = dtkv_migrate_admit (self, entry, &request);
+        code = dtkv_migrate_admit (&self->mover, entry, &request);
     }
     if (code) {
         msgpack_write_nil (body);
@@ -409,8 +415,9 @@ static void s_pace_history (dtkv_store_t *self, const dt_entry_t *entry)
     }
 }
 
-void dtkv_store_wake_history (dtkv_store_t *self)
+static uint64_t s_wake_history (void *store)
 {
+    dtkv_store_t *self = store;
     self->history_awake_ms = self->cluster_time_ms + DTKV_HISTORY_AWAKE_MS;
     // It may have begun to rest with this very entry, whose changes are recorded after all.
     if (self->history.rests && self->history.floor == self->applied_index) {
@@ -419,6 +426,8 @@ void dtkv_store_wake_history (dtkv_store_t *self)
     if (self->history.bytes_max) {
         s_set_history_rests (self, false);
     }
+    // Without a history, only this entry itself can be asked about.
+    return self->history.bytes_max ? self->history.floor : self->applied_index;
 }
 
 void dtkv_store_keep_history (dtkv_store_t *self, uint64_t bytes_max)
@@ -508,10 +517,11 @@ static int s_take_copies (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer
 static void s_apply_internal (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
                               dtkv_outcome_t *outcome)
 {
+    const bool is_step = entry->operation == DTKV_STEP && !self->command;
     outcome->code = entry->operation == DTKV_RULES_COPY ? s_take_rules (self, entry, body)
                     : entry->operation == DTKV_JOB_COPY ? s_take_copies (self, entry, body)
-                    : entry->operation == DTKV_STEP     ? dtkv_migrate_step (self, entry, body)
-                                                        : s_take_remotes (self, entry, body);
+                    : is_step ? dtkv_migrate_step (&self->mover, entry, body)
+                              : s_take_remotes (self, entry, body);
     outcome->index = self->applied_index;
 }
 
@@ -560,7 +570,7 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         s_pace_history (self, entry);
     }
     // Nothing expires during a freeze, because that could change the subtree after its last page.
-    if (entry->type == DT_ENTRY_CLOCK && !dtkv_migrate_is_frozen (self)) {
+    if (entry->type == DT_ENTRY_CLOCK && !dtkv_migrate_is_frozen (&self->mover)) {
         const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
         dtkv_expire (&self->tree, &self->sessions, &change, self->cluster_time_ms,
                      dtkv_store_types (self));
@@ -591,7 +601,7 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     if (__builtin_expect (self->tree.migration.is_used, 0)) {
         // The entry may have raised the offset.
         self->applied_index = sent->index + self->tree.migration.index_offset;
-        dtkv_migrate_settle (self, entry);
+        dtkv_migrate_settle (&self->mover, entry);
     }
     if (__builtin_expect (self->tree.versions != NULL, 0)) {
         s_settle_versions (self, entry);
@@ -674,14 +684,12 @@ void dtkv_store_set_pacer (dtkv_store_t *self, struct raft_pacer *pacer)
 
 void dtkv_store_tell_sender (dtkv_store_t *self, uint64_t client_id)
 {
-    self->sender = client_id;
+    self->mover.sender = client_id;
 }
 
-void dtkv_store_take_unidentified (dtkv_store_t *self, dt_buffer_t *out)
+dtkv_mover_t *dtkv_store_mover (dtkv_store_t *self)
 {
-    dt_buffer_append (out, self->unidentified.data, self->unidentified.bytes);
-    dt_buffer_deinit (&self->unidentified);
-    self->unidentified_count = 0;
+    return &self->mover;
 }
 
 uint64_t dtkv_store_cluster_time_ms (const dtkv_store_t *self)
@@ -692,7 +700,7 @@ uint64_t dtkv_store_cluster_time_ms (const dtkv_store_t *self)
 uint64_t dtkv_store_due_ms (const dtkv_store_t *self)
 {
     const dtkv_migration_t *migration = &self->tree.migration;
-    if (dtkv_migrate_is_frozen (self)) {
+    if (dtkv_migrate_is_frozen (&self->mover)) {
         return migration->departure.thaw_ms;
     }
     uint64_t due_ms = dtkv_expire_due_ms (&self->tree, &self->sessions);
@@ -707,8 +715,9 @@ uint64_t dtkv_store_due_ms (const dtkv_store_t *self)
 
 uint64_t dtkv_store_wall_due_ms (const dtkv_store_t *self)
 {
-    return dtkv_migrate_is_frozen (self) ? UINT64_MAX
-                                         : dtkv_temporaries_wall_due_ms (&self->tree.temporaries);
+    return dtkv_migrate_is_frozen (&self->mover)
+               ? UINT64_MAX
+               : dtkv_temporaries_wall_due_ms (&self->tree.temporaries);
 }
 
 void dtkv_store_tell_wall_time (dtkv_store_t *self, uint64_t wall_ms)
@@ -733,7 +742,7 @@ const dtkv_tree_t *dtkv_store_tree (const dtkv_store_t *self)
 
 const dtkv_switches_t *dtkv_store_switches (const dtkv_store_t *self)
 {
-    return &self->switches;
+    return &self->mover.switches;
 }
 
 const dtkv_sessions_t *dtkv_store_session_table (const dtkv_store_t *self)

@@ -161,8 +161,8 @@ void dtkv_store_tell_sender (dtkv_store_t *self, uint64_t client_id);
 // Charge long work to a pacer (raft_pacer.h), which is borrowed. It changes no result.
 void dtkv_store_set_pacer (dtkv_store_t *self, struct raft_pacer *pacer);
 
-// Move to `out` the sessions whose writes wait for a DTKV_STEP_IDENTIFY, as that step lists them.
-void dtkv_store_take_unidentified (dtkv_store_t *self, dt_buffer_t *out);
+// For the leader that carries out moves of subtrees (dtkv/core/move).
+struct dtkv_mover *dtkv_store_mover (dtkv_store_t *self);
 
 // The highest cluster time of the applied entries, in ms.
 uint64_t dtkv_store_cluster_time_ms (const dtkv_store_t *self);

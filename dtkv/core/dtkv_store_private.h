@@ -6,6 +6,7 @@
 
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/dtkv_store.h"
+#include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_access.h"
@@ -19,8 +20,6 @@ typedef struct {
     uint64_t session_id; // of a session that was open then
     uint64_t principal;  // whose session it was
 } dtkv_closing_t;
-
-typedef struct dtkv_export dtkv_export_t; // dtkv_export.c
 
 struct dtkv_store {
     dtkv_limits_t limits; // in force
@@ -58,17 +57,8 @@ struct dtkv_store {
     void *spans_argument;
     dtkv_closing_t closing; // by the last session_close
 
-    // For moves of subtrees. None of this is replicated.
-    dtkv_switches_t switches;
-    dtkv_export_t *export;          // Owned; NULL unless this node is sending a subtree.
-    uint64_t restored_index;        // Of the snapshot that the store was built from; or 0.
-    uint64_t history_awake_ms;      // The history does not rest before this cluster time.
-    uint64_t sender;                // See dtkv_store_tell_sender.
-    dt_buffer_t unidentified;       // See dtkv_store_take_unidentified.
-    uint32_t unidentified_count;    // The sessions in that.
-    bool needs_leader;              // What on_migration was last told.
-    dtkv_migrator_fn *on_migration; // As the options say.
-    void *migration_argument;
+    uint64_t history_awake_ms; // The history does not rest before this cluster time.
+    dtkv_mover_t mover;
 };
 
 // What keeps the types of keys right; NULL if the group's level is too low for that.
@@ -77,18 +67,8 @@ static inline dtkv_types_t *dtkv_store_types (dtkv_store_t *self)
     return self->agreed.has_corrections ? &self->types : NULL;
 }
 
-// Record changes from this entry on and for a while, because watches are about to continue here.
-void dtkv_store_wake_history (dtkv_store_t *self);
-
 // Record the changes after the applied index for at least this long, because a read depends on them.
 void dtkv_store_keep_history_awake (dtkv_store_t *self, uint64_t duration_ms);
-
-static inline void dtkv_store_tell_migrator (const dtkv_store_t *self, int change)
-{
-    if (self->on_migration) {
-        self->on_migration (self->migration_argument, change);
-    }
-}
 
 // Read the rules again if anything of them has changed.
 void dtkv_store_renew_access (dtkv_store_t *self);

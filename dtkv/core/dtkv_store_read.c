@@ -41,7 +41,7 @@ static bool s_is_to_come (const dtkv_store_t *self, uint16_t operation,
 // asks about was in another group then.
 static bool s_look_back (const dtkv_store_t *self, uint16_t operation, dtkv_request_t *request)
 {
-    const dtkv_switches_t *switches = &self->switches;
+    const dtkv_switches_t *switches = &self->mover.switches;
     const dtkv_path_t *path = &request->path;
     if (operation == PROTOCOL_DIFF) {
         return dtkv_switches_look_back (switches, path->data, path->bytes, true,
@@ -122,7 +122,7 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
     if (operation == PROTOCOL_TRANSACTION) {
         return dtkv_store_expect_page (self, reply, s_read_transaction (self, &request, reply));
     }
-    if (__builtin_expect (self->switches.count > 0, 0) &&
+    if (__builtin_expect (self->mover.switches.count > 0, 0) &&
         !s_look_back (self, operation, &request)) {
         msgpack_write_nil (reply);
         return DTKV_COMPACTED;

@@ -3,9 +3,10 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/core/move/dtkv_migrate.h"
+#include "dtkv/crossing/migrator_internal.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/reconciler/cluster_messages.h"
-#include "dtkv/crossing/migrator_internal.h"
 #include "raft/node/raft_node_inspect.h"
 
 #define ROUND_NS CLUSTER_MS (250) // A new leader finds its work within this time.
@@ -67,7 +68,7 @@ static void s_visit (void *argument, const raft_inspected_t *seen)
         s_want (round, seen->group_id, migrator_ask_sources);
     }
     dt_buffer_t sessions = {0};
-    dtkv_store_take_unidentified (store, &sessions);
+    dtkv_guests_take_unidentified (dtkv_store_mover (store), &sessions);
     if (sessions.bytes > 0) {
         s_want (round, seen->group_id, migrator_identify)->sessions = sessions;
     }

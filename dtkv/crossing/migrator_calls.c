@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
+#include "dtkv/crossing/migrator_internal.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/reconciler/cluster_messages.h"
-#include "dtkv/crossing/migrator_internal.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/protocol_operation.h"
 

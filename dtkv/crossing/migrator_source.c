@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/crossing/migrator_internal.h"
@@ -75,7 +76,7 @@ static void s_visit_look (void *argument, dtkv_store_t *store)
     self->has_hidden = tree->hidden.top != NULL;
     dt_buffer_clear (&self->quotas);
     if (departure->phase == PROTOCOL_SUBTREE_SWITCHED) {
-        dtkv_export_quotas (store, &self->quotas);
+        dtkv_export_quotas (tree, &self->quotas);
     }
 }
 
@@ -218,6 +219,9 @@ static bool s_may_retry (s_move_t *self, const group_route_t *route, int code)
 
 static dtkv_step_t s_step_for_others (const s_move_t *self, uint32_t kind)
 {
+    // No other group serves the subtree, or leads to the target, before the source has given it up.
+    dt_assert (kind == DTKV_STEP_OPEN ? dtkv_departure_is_copying (&self->seen)
+                                      : self->seen.phase == PROTOCOL_SUBTREE_SWITCHED);
     return (dtkv_step_t){
         .kind = kind,
         .attempt = self->seen.attempt,
@@ -250,7 +254,7 @@ static void s_visit_limits (void *argument, dtkv_store_t *store)
 
 static void s_visit_mounts (void *argument, dtkv_store_t *store)
 {
-    ((s_move_t *) argument)->mounts_target = dtkv_export_mounts_target (store);
+    ((s_move_t *) argument)->mounts_target = dtkv_export_mounts_target (dtkv_store_tree (store));
 }
 
 // The target covers the whole path with a mount point, so it could not serve a part that it holds.
@@ -296,7 +300,7 @@ static bool s_check_groups (s_move_t *self)
 
 static void s_visit_begin (void *argument, dtkv_store_t *store)
 {
-    dtkv_export_begin (store, ((s_move_t *) argument)->attempt);
+    dtkv_export_begin (dtkv_store_mover (store), ((s_move_t *) argument)->attempt);
 }
 
 static bool s_begin_attempt (s_move_t *self)
@@ -346,15 +350,15 @@ static void s_visit_page (void *argument, dtkv_store_t *store)
         self->page_bytes < self->page_bytes_limit ? self->page_bytes : self->page_bytes_limit;
     if (self->has_messages) {
         const dt_buffer_t *reply = &self->job->reply.body;
-        dtkv_export_add_messages (store, self->attempt,
+        dtkv_export_add_messages (dtkv_store_mover (store), self->attempt,
                                   (msgpack_slice_t){reply->data, reply->bytes});
     }
     dt_buffer_clear (&self->page);
-    self->has_export =
-        dtkv_export_next (store, self->attempt, (uint64_t) env->now_ns (env) / 1000000, bytes,
-                          &self->page, &self->progress);
-    self->mounts_target =
-        self->has_export && self->progress.frozen_index != 0 && dtkv_export_mounts_target (store);
+    self->has_export = dtkv_export_next (dtkv_store_mover (store), self->attempt,
+                                         (uint64_t) env->now_ns (env) / 1000000, bytes, &self->page,
+                                         &self->progress);
+    self->mounts_target = self->has_export && self->progress.frozen_index != 0 &&
+                          dtkv_export_mounts_target (dtkv_store_tree (store));
 }
 
 // An entry has to fit into one file of the target's log. A page cannot be made again, so the next
@@ -451,6 +455,10 @@ static bool s_try_switch (s_move_t *self, int64_t limit_ns)
             break;
         }
         if (frozen_index != 0) {
+            // The target has just stored a page, and nothing is left to send.
+            dt_assert (!self->progress.is_empty);
+            dt_assert (!self->progress.is_scanning);
+            dt_assert (self->progress.changed == 0);
             code = s_own_step (
                 self, (dtkv_step_t){.kind = DTKV_STEP_SWITCH, .frozen_index = frozen_index});
             if (code == 0) {
@@ -589,7 +597,8 @@ static void s_complete (s_move_t *self)
     int code = DTKV_NOT_FOUND;
     while (holder.id != 0 && (code = s_repoint (self, &holder)) != 0 && code != DTKV_NOT_FOUND) {
         s_wait_for_group (self, &holder, code);
-        if (!s_look (self)) {
+        // A revival can take the source back to before the switch.
+        if (!s_look (self) || self->seen.phase != PROTOCOL_SUBTREE_SWITCHED) {
             return;
         }
     }

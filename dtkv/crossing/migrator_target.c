@@ -40,10 +40,11 @@ static void s_visit_look (void *argument, dtkv_store_t *store)
         sessions->guests > 0 ? dtkv_sessions_behind (sessions, 0) : NULL;
     for (; session; session = dtkv_sessions_next (session)) {
         if (dtkv_session_is_guest (session) && session->deadline_ms == UINT64_MAX) {
-            const dtkv_guest_t guest = {.id = session->id,
-                                        .principal = session->principal,
-                                        .identity = *session->identity,
-                                        .heir = dtkv_guest_heir_at_home (store, session)};
+            const dtkv_guest_t guest = {
+                .id = session->id,
+                .principal = session->principal,
+                .identity = *session->identity,
+                .heir = dtkv_guest_heir_at_home (dtkv_store_mover (store), session)};
             dt_buffer_append (&self->guests, &guest, sizeof guest);
         }
     }

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/reconciler/cluster_messages.h"
 #include "dtkv/crossing/quota_sync_internal.h"
+#include "dtkv/reconciler/cluster_messages.h"
 
 #define ROUND_NS CLUSTER_MS (250) // The slack in docs/QUOTAS.md follows from this.
 

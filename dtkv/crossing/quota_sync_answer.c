@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/crossing/quota_sync_internal.h"
+#include "dtkv/machine/dtkv_machine.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"
 

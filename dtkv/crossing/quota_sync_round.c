@@ -7,9 +7,9 @@
 
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
+#include "dtkv/crossing/quota_sync_internal.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/reconciler/cluster_messages.h"
-#include "dtkv/crossing/quota_sync_internal.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"
 

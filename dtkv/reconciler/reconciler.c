@@ -117,6 +117,7 @@ int reconciler_edit (reconciler_t *self, reconciler_edit_fn *fn, void *context)
     cluster_catalog_t draft = {0};
     cluster_catalog_copy (&draft, &self->view);
     if (fn (context, &draft)) {
+        reconciler_plans_check_edit (&self->view, &draft);
         rc = reconciler_commit (self, &draft, false);
         s_summarize (self);
     }

@@ -46,6 +46,10 @@ typedef struct {
     int (*call) (void *self, const reconciler_call_t *call, dt_buffer_t *reply);
 } reconciler_port_t;
 
+// Assert that an edit has changed the plans only as README.md allows. It judges the change and not
+// the catalog, which may come from another version.
+void reconciler_plans_check_edit (const cluster_catalog_t *view, const cluster_catalog_t *draft);
+
 typedef struct reconciler_plans reconciler_plans_t;
 
 // `port` must outlive the object.

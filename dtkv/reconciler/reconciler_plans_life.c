@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_calendar.h"
 #include "base/dt_planted.h"
 #include "dtkv/reconciler/reconciler_plans_internal.h"
@@ -239,6 +240,54 @@ int reconciler_plans_end_as (reconciler_plans_t *self, uint64_t plan_id, cluster
 {
     return s_change_state (self, s_edit_end_as,
                            (s_edit_t){.plan_id = plan_id, .state = state, .text = cause});
+}
+
+static void s_check_step (const cluster_catalog_t *view, const cluster_plan_t *plan,
+                          const cluster_step_t *step)
+{
+    const cluster_step_t *before = reconciler_step_find (view, plan->id, step->group);
+    if (before) {
+        dt_assert ((before->marks & ~step->marks) == 0);
+    } else {
+        dt_assert (plan->state == CLUSTER_PLAN_RUNNING);
+        dt_assert (step->marks == 0);
+        dt_assert (reconciler_plans_holder (view, step->group) == 0);
+    }
+}
+
+static void s_check_state (const cluster_catalog_t *draft, const cluster_plan_t *before,
+                           const cluster_plan_t *plan)
+{
+    dt_assert (!cluster_plan_has_ended (before));
+    dt_assert (plan->state > before->state);
+    dt_assert (!cluster_plan_has_ended (plan) || plan->steps_count == 0);
+    // A subtree's move may have switched before its plan was cancelled.
+    if (plan->state == CLUSTER_PLAN_DONE && plan->goal.kind != CLUSTER_PLAN_SUBTREE) {
+        const cluster_node_t *node =
+            cluster_catalog_node (draft, reconciler_goal_drains (&plan->goal));
+        dt_assert (before->state == CLUSTER_PLAN_RUNNING);
+        dt_assert (!node || !s_has_replicas (draft, node->id));
+    }
+}
+
+void reconciler_plans_check_edit (const cluster_catalog_t *view, const cluster_catalog_t *draft)
+{
+    for (size_t i = 0; i < view->plans_count; i++) {
+        const cluster_plan_t *before = &view->plans[i];
+        const cluster_plan_t *plan = cluster_catalog_plan (draft, before->id);
+        if (!plan) {
+            dt_assert (cluster_plan_has_ended (before));
+            continue;
+        }
+        dt_assert (plan->steps_done >= before->steps_done);
+        dt_assert (plan->steps_count + 1 >= before->steps_count); // Each step ends by itself.
+        for (uint32_t j = 0; j < plan->steps_count; j++) {
+            s_check_step (view, plan, &plan->steps[j]);
+        }
+        if (plan->state != before->state) {
+            s_check_state (draft, before, plan);
+        }
+    }
 }
 
 // Write the message for a plan that waits for `reason`. `since` has at least SECONDS_BYTES.

@@ -241,6 +241,9 @@ static bool s_is_rival (const reconciler_calls_t *self, uint32_t node_id)
 // The index makes the node refuse a request that arrives after it has joined the group again.
 int reconciler_calls_delete (reconciler_calls_t *self, uint32_t node_id)
 {
+    dt_assert (!self->config.is_joint);
+    dt_assert (!cluster_ids_has (&self->config.voters, node_id));
+    dt_assert (!cluster_ids_has (&self->config.observers, node_id));
     if (s_is_rival (self, node_id)) {
         return 0; // The replica there belongs to another group, so this one has none to delete.
     }

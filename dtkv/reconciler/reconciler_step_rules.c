@@ -285,7 +285,6 @@ static reconciler_decision_t s_swap (const cluster_step_t *step, const reconcile
             return s_overtaken (step);
         }
     }
-    dt_assert (decision.lists.voters.count >= config->voters.count);
     dt_assert (s_spare (config, &decision.lists.voters) >= s_spare (config, &config->voters));
     return decision;
 }
@@ -328,8 +327,8 @@ static bool s_is_well_formed (const cluster_step_t *step)
     }
 }
 
-reconciler_decision_t reconciler_step_decide (const cluster_step_t *step,
-                                              const reconciler_config_t *config)
+static reconciler_decision_t s_decide (const cluster_step_t *step,
+                                       const reconciler_config_t *config)
 {
     bool is_undone = step->marks & RECONCILER_MARK_UNDO;
     if (!s_is_well_formed (step)) {
@@ -365,4 +364,31 @@ reconciler_decision_t reconciler_step_decide (const cluster_step_t *step,
         return s_mark (swap_mark);
     }
     return is_undone ? s_undo (step, config) : s_advance (step, config);
+}
+
+static void s_check_change (const cluster_step_t *step, const reconciler_config_t *config,
+                            const cluster_ids_t *voters)
+{
+    dt_assert (!config->is_joint);
+    dt_assert (s_is_committed (config));
+    dt_assert (voters->count + (step->kind == CLUSTER_STEP_REMOVE) >= config->voters.count);
+    for (uint32_t i = 0; i < config->voters.count; i++) {
+        if (!cluster_ids_has (voters, config->voters.ids[i])) {
+            dt_assert (config->voters.ids[i] == step->from);
+            dt_assert (step->marks & RECONCILER_MARK_CHECKED);
+            dt_assert (!(step->marks & RECONCILER_MARK_UNDO));
+        }
+    }
+}
+
+reconciler_decision_t reconciler_step_decide (const cluster_step_t *step,
+                                              const reconciler_config_t *config)
+{
+    const reconciler_decision_t decision = s_decide (step, config);
+    dt_assert (s_role (config, decision.leftover) == ROLE_NONE);
+    dt_assert (decision.action != RECONCILER_ACTION_MARK || (decision.marks & ~step->marks));
+    if (decision.action == RECONCILER_ACTION_JOIN || decision.action == RECONCILER_ACTION_CHANGE) {
+        s_check_change (step, config, &decision.lists.voters);
+    }
+    return decision;
 }

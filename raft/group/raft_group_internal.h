@@ -5,6 +5,7 @@
 
 #include <stdatomic.h>
 
+#include "raft/group/raft_clocks.h"
 #include "raft/group/raft_group_actor.h"
 #include "raft/group/raft_group_copies.h"
 #include "raft/group/raft_group_orphans.h"
@@ -57,19 +58,13 @@ typedef struct {
 } raft_group_backups_t;
 
 // The wall clock of a voter that has reported that this node's is ahead.
-typedef struct {
-    raft_node_id_t node_id;
-    int64_t lead_ms; // That clock minus the monotonic one here.
-} raft_group_clock_t;
-
 // The comparison of wall clocks (raft_group_wall.c).
 typedef struct {
     bool has_timers;       // The group has timers for a time of day.
     bool is_ahead;         // The last event had the time of the other voters.
     raft_term_t told_term; // Of the log when the other replicas were last told the wall time,
     int64_t told_ns;       // and when that was.
-    uint32_t behind_count;
-    raft_group_clock_t behind[RAFT_CONFIG_NODES_MAX];
+    raft_clocks_t clocks;
 } raft_group_wall_t;
 
 struct raft_group {

@@ -63,59 +63,31 @@ void raft_group_tell_wall_time (raft_group_t *self)
     }
 }
 
-// The lead that the clocks of most voters do not exceed; INT64_MAX if none is known.
-static int64_t s_lead_of_most (const raft_group_wall_t *self, const raft_node_list_t *voters)
-{
-    int64_t lead_ms = INT64_MAX;
-    for (uint32_t i = 0; i < self->behind_count; i++) {
-        uint32_t count = 0;
-        for (uint32_t j = 0; j < self->behind_count; j++) {
-            count += self->behind[j].lead_ms <= self->behind[i].lead_ms &&
-                     raft_node_list_has (voters, self->behind[j].node_id);
-        }
-        if (count > voters->count / 2 && self->behind[i].lead_ms < lead_ms) {
-            lead_ms = self->behind[i].lead_ms;
-        }
-    }
-    return lead_ms;
-}
-
 void raft_group_limit_wall_time (raft_group_t *self, raft_event_t *event)
 {
     raft_group_wall_t *wall = &self->wall;
     wall->is_ahead = false;
-    if (wall->behind_count == 0 || !wall->has_timers || !raft_core_config (self->core)) {
+    if (wall->clocks.count == 0 || !wall->has_timers || !raft_core_config (self->core)) {
         return;
     }
-    const int64_t lead_ms = s_lead_of_most (wall, &raft_core_config (self->core)->config.voters);
-    const int64_t passed_ms = (event->now_ns + event->suspended_ns) / MS;
-    wall->is_ahead = lead_ms <= (int64_t) event->wall_ms - passed_ms - RAFT_WALL_JUMP_MS;
-    if (wall->is_ahead) {
-        event->wall_ms = (uint64_t) (passed_ms + lead_ms);
-    }
-}
-
-// Drop what is known of a node, and of those that no longer vote. Returns whether the node was known.
-static bool s_forget (raft_group_wall_t *self, const raft_node_list_t *voters, raft_node_id_t id)
-{
-    bool was_known = false;
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < self->behind_count; i++) {
-        const raft_group_clock_t clock = self->behind[i];
-        was_known |= clock.node_id == id;
-        if (clock.node_id != id && raft_node_list_has (voters, clock.node_id)) {
-            self->behind[count++] = clock;
-        }
-    }
-    self->behind_count = count;
-    return was_known;
+    const uint64_t wall_ms = (uint64_t) raft_clocks_limit (
+        &wall->clocks, &raft_core_config (self->core)->config.voters, (int64_t) event->wall_ms,
+        (event->now_ns + event->suspended_ns) / MS);
+    wall->is_ahead = wall_ms != event->wall_ms;
+    event->wall_ms = wall_ms;
 }
 
 static void s_hear (raft_group_t *self, raft_node_id_t node_id, int64_t wall_ms, uint64_t purpose)
 {
     const dt_env_t *env = self->env;
-    const int64_t ahead_ms = wall_ms - env->wall_ms (env);
-    if (ahead_ms >= RAFT_WALL_JUMP_MS && purpose != PURPOSE_WARN) {
+    const raft_clock_reading_t reading = {
+        .node_id = node_id,
+        .wall_ms = wall_ms,
+        .own_wall_ms = env->wall_ms (env),
+        .passed_ms = (env->now_ns (env) + dt_env_suspended_ns (env)) / MS,
+        .is_warning = purpose == PURPOSE_WARN,
+    };
+    if (wall_ms - reading.own_wall_ms >= RAFT_WALL_JUMP_MS && purpose != PURPOSE_WARN) {
         s_send (self, node_id, PURPOSE_WARN);
     } else if (purpose == PURPOSE_ASK) {
         s_send (self, node_id, PURPOSE_TELL);
@@ -124,14 +96,8 @@ static void s_hear (raft_group_t *self, raft_node_id_t node_id, int64_t wall_ms,
     if (!at) {
         return;
     }
-    raft_group_wall_t *wall = &self->wall;
-    const bool was_behind = s_forget (wall, &at->config.voters, node_id);
-    if ((was_behind || purpose == PURPOSE_WARN) && ahead_ms <= -RAFT_WALL_JUMP_MS &&
-        raft_node_list_has (&at->config.voters, node_id)) {
-        const int64_t passed_ms = (env->now_ns (env) + dt_env_suspended_ns (env)) / MS;
-        wall->behind[wall->behind_count++] = (raft_group_clock_t){node_id, wall_ms - passed_ms};
-    }
-    if (wall->is_ahead) { // A timer may be due by now.
+    raft_clocks_hear (&self->wall.clocks, &at->config.voters, &reading);
+    if (self->wall.is_ahead) { // A timer may be due by now.
         raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_CLOCK});
     }
 }

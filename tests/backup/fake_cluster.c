@@ -5,8 +5,8 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/dtkv_snapshot.h"
+#include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/ops/dtkv_step.h"
 #include "raft/core/raft_config.h"
 #include "storage/snapshot/snapshot_file.h"
@@ -133,7 +133,8 @@ static void s_send_page (fake_cluster_t *self)
     const uint64_t attempt = dtkv_store_tree (source)->migration.departure.attempt;
     dt_buffer_t page = {0};
     dtkv_export_progress_t progress;
-    const bool is_made = dtkv_export_next (source, attempt, 0, 1 << 20, &page, &progress);
+    const bool is_made =
+        dtkv_export_next (dtkv_store_mover (source), attempt, 0, 1 << 20, &page, &progress);
     dt_assert (is_made);
     s_command (self->stores[self->move.target], DTKV_STEP, &page);
 }
@@ -152,7 +153,7 @@ static void s_copy (fake_cluster_t *self)
     s_command (source, PROTOCOL_SUBTREE_MOVE, &body);
     s_step (self, move->source, DTKV_STEP_RESTART);
     s_step (self, move->target, DTKV_STEP_OPEN);
-    dtkv_export_begin (source, token);
+    dtkv_export_begin (dtkv_store_mover (source), token);
     s_send_page (self);
 }
 

@@ -50,14 +50,14 @@ void kv_move_begin (kv_move_t *self)
     dt_assert (code == DTKV_SUCCESS);
     s_do (&self->source, (dtkv_step_t){.kind = DTKV_STEP_RESTART});
     s_do (&self->target, (dtkv_step_t){.kind = DTKV_STEP_OPEN});
-    dtkv_export_begin (self->source.store, KV_ATTEMPT);
+    dtkv_export_begin (dtkv_store_mover (self->source.store), KV_ATTEMPT);
 }
 
 void kv_move_page (kv_move_t *self, size_t bytes_max)
 {
     dt_buffer_clear (&self->target.body);
-    const bool has_export = dtkv_export_next (self->source.store, KV_ATTEMPT, 0, bytes_max,
-                                              &self->target.body, &self->progress);
+    const bool has_export = dtkv_export_next (dtkv_store_mover (self->source.store), KV_ATTEMPT, 0,
+                                              bytes_max, &self->target.body, &self->progress);
     dt_assert (has_export);
     int code = self->progress.is_empty ? DTKV_SUCCESS : DTKV_BUSY;
     while (code == DTKV_BUSY) {
@@ -85,7 +85,7 @@ void kv_move_attach (kv_move_t *self)
 {
     const dtkv_departure_t *departure = &dtkv_store_tree (self->source.store)->migration.departure;
     dt_buffer_t quotas = {0};
-    dtkv_export_quotas (self->source.store, &quotas);
+    dtkv_export_quotas (dtkv_store_tree (self->source.store), &quotas);
     s_do (&self->target, (dtkv_step_t){.kind = DTKV_STEP_ATTACH,
                                        .source_index = departure->switch_index,
                                        .frozen_index = departure->frozen_index,

@@ -155,7 +155,7 @@ int kv_topic_move_step (kv_topic_move_t *self, dtkv_step_kind_t kind)
     kv_fixture_t *group = kind < DTKV_STEP_OPEN ? &self->source->kv : &self->target->kv;
     dt_buffer_t quotas = {0};
     if (kind == DTKV_STEP_ATTACH) {
-        dtkv_export_quotas (source, &quotas);
+        dtkv_export_quotas (dtkv_store_tree (source), &quotas);
     }
     const dtkv_step_t step = {
         .kind = kind,
@@ -186,8 +186,8 @@ int kv_topic_move_advance (kv_topic_move_t *self, size_t bytes_max)
     kv_fixture_t *source = &self->source->kv;
     dt_buffer_t *payload = &self->target->kv.body;
     dt_buffer_clear (payload);
-    const bool has_export =
-        dtkv_export_next (source->store, self->token, 0, bytes_max, payload, &self->progress);
+    const bool has_export = dtkv_export_next (dtkv_store_mover (source->store), self->token, 0,
+                                              bytes_max, payload, &self->progress);
     dt_assert (has_export);
     if (!self->progress.needs_read) {
         return self->progress.is_empty ? 0 : kv_apply (&self->target->kv, DTKV_STEP);
@@ -197,7 +197,7 @@ int kv_topic_move_advance (kv_topic_move_t *self, size_t bytes_max)
         self->source, dtkv_store_read (source->store, PROTOCOL_TOPIC_READ, payload->data,
                                        payload->bytes, &source->reply));
     dt_assert (code == 0);
-    dtkv_export_add_messages (source->store, self->token,
+    dtkv_export_add_messages (dtkv_store_mover (source->store), self->token,
                               (msgpack_slice_t){source->reply.data, source->reply.bytes});
     return 0;
 }
@@ -211,7 +211,7 @@ void kv_topic_move_begin (kv_topic_move_t *self)
     dt_assert (code == 0);
     s_do (self, DTKV_STEP_RESTART);
     s_do (self, DTKV_STEP_OPEN);
-    dtkv_export_begin (self->source->kv.store, self->token);
+    dtkv_export_begin (dtkv_store_mover (self->source->kv.store), self->token);
 }
 
 void kv_topic_move_freeze (kv_topic_move_t *self)

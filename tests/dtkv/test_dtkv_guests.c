@@ -39,7 +39,7 @@ static int s_write (uint16_t operation, const char *body)
 {
     const int code = kv_apply_text (s_target, operation, body);
     dt_buffer_t sessions = {0};
-    dtkv_store_take_unidentified (s_target->store, &sessions);
+    dtkv_guests_take_unidentified (dtkv_store_mover (s_target->store), &sessions);
     ck_assert_int_eq (code == DTKV_BUSY, sessions.bytes > 0);
     if (code != DTKV_BUSY) {
         return code;

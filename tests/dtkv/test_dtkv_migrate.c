@@ -1,6 +1,7 @@
 // The move of a subtree, fact by fact.
 
 #include <check.h>
+#include <signal.h>
 #include <stdio.h>
 
 #include "tests/dtkv/kv_move.h"
@@ -360,7 +361,8 @@ START_TEST (a_copy_that_differs_from_the_source_is_not_complete)
     dt_buffer_t page = {0};
     kv_move_begin (&s_move);
     ck_assert_int_eq (s_step (s_source, DTKV_STEP_FREEZE), DTKV_SUCCESS);
-    ck_assert (dtkv_export_next (s_source->store, KV_ATTEMPT, 0, 4096, &page, &s_move.progress));
+    ck_assert (dtkv_export_next (dtkv_store_mover (s_source->store), KV_ATTEMPT, 0, 4096, &page,
+                                 &s_move.progress));
     ck_assert (dtkv_step_read (&last, (msgpack_slice_t){page.data, page.bytes}) && last.is_last);
     last.size.keys += _i == 0;
     last.size.bytes += _i == 1;
@@ -404,10 +406,31 @@ START_TEST (a_subtree_that_mounts_its_target_is_noticed_before_the_switch)
     ck_assert_int_eq (kv_apply_text (&move.source, PROTOCOL_MOUNT, "['a.elsewhere' 3]"), 0);
     ck_assert_int_eq (kv_apply_text (&move.source, PROTOCOL_MOUNT, "['ab' 2]"), 0);
     kv_move_begin (&move);
-    ck_assert (!dtkv_export_mounts_target (move.source.store));
+    ck_assert (!dtkv_export_mounts_target (dtkv_store_tree (move.source.store)));
     ck_assert_int_eq (kv_apply_text (&move.source, PROTOCOL_MOUNT, "['a.target' 2]"), 0);
-    ck_assert (dtkv_export_mounts_target (move.source.store));
+    ck_assert (dtkv_export_mounts_target (dtkv_store_tree (move.source.store)));
     kv_move_deinit (&move);
+}
+END_TEST
+
+// Each case damages the state as a bug would.
+START_TEST (a_broken_invariant_aborts)
+{
+    dtkv_tree_t *source = dtkv_store_mover (s_source->store)->tree;
+    dtkv_tree_t *target = dtkv_store_mover (s_target->store)->tree;
+    kv_move_begin (&s_move);
+    kv_move_freeze (&s_move);
+    kv_move_switch (&s_move);
+    if (_i == 0) {
+        dtkv_departure_enter (&source->migration.departure, PROTOCOL_SUBTREE_COPYING);
+    } else if (_i == 1) {
+        target->migration.purge_ms = 1; // It would delete the copy that is arriving.
+        kv_clock (s_target, 5000);
+    } else {
+        dtkv_mounts_remove (&source->mounts, (const uint8_t *) "a", 1);
+        dtkv_hidden_check (source);
+    }
+    ck_abort_msg ("no assertion has failed");
 }
 END_TEST
 
@@ -440,6 +463,7 @@ int main (void)
     tcase_add_test (tcase, a_target_whose_quota_is_full_does_not_begin_a_copy);
     tcase_add_test (tcase, a_subtree_that_moves_gets_no_second_move_and_no_feed);
     tcase_add_test (tcase, a_subtree_that_mounts_its_target_is_noticed_before_the_switch);
+    tcase_add_loop_test_raise_signal (tcase, a_broken_invariant_aborts, SIGABRT, 0, 3);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -258,7 +258,8 @@ START_TEST (a_damaged_page_leaves_the_target_sound)
         dt_buffer_t *page = &s_two.kv.body;
         dtkv_step_t step;
         dt_buffer_clear (page);
-        ck_assert (dtkv_export_next (s_one.kv.store, 1, 0, 6000, page, &s_move.progress));
+        ck_assert (dtkv_export_next (dtkv_store_mover (s_one.kv.store), 1, 0, 6000, page,
+                                     &s_move.progress));
         ck_assert (dtkv_step_read (&step, (msgpack_slice_t){page->data, page->bytes}));
         bytes = step.topics.bytes;
         page->data[(size_t) (step.topics.data - page->data) + at] ^= (uint8_t) (1 << _i);

@@ -144,6 +144,7 @@ static int s_edit (void *self, reconciler_edit_fn *fn, void *context)
     cluster_catalog_t draft = {0};
     cluster_catalog_copy (&draft, &fake.catalog);
     if (fn (context, &draft)) {
+        reconciler_plans_check_edit (&fake.catalog, &draft);
         draft.version++;
         fake.edits++;
         cluster_catalog_copy (&fake.catalog, &draft);

@@ -1,6 +1,7 @@
 // Whole plans against a fake cluster. DT_TEST_LOG=1 prints the reconciler's log.
 
 #include <check.h>
+#include <signal.h>
 #include <string.h>
 
 #include "tests/reconciler/fake_cluster.h"
@@ -688,6 +689,25 @@ SCRIPT (a_subtree_plan_keeps_its_turn_unless_it_is_stuck, 2)
     ck_assert_uint_eq (fake_finish (next_move), CLUSTER_PLAN_DONE);
 }
 
+START_TEST (an_edit_that_breaks_an_invariant_of_plans_aborts)
+{
+    cluster_plan_t before = {.id = 1,
+                             .state = CLUSTER_PLAN_CANCELLING,
+                             .steps_done = 1,
+                             .steps_count = 1,
+                             .steps = {{CLUSTER_STEP_MOVE, 7, 1, 2, 1}}};
+    cluster_plan_t after[] = {before, before, before, before, before, before};
+    after[0].id = 2;
+    after[1].state = CLUSTER_PLAN_RUNNING;
+    after[2].state = CLUSTER_PLAN_CANCELLED;
+    after[3].steps_done = 0;
+    after[4].steps[0].marks = 0;
+    after[5].steps[after[5].steps_count++] = (cluster_step_t){CLUSTER_STEP_MOVE, 8, 1, 2, 0};
+    reconciler_plans_check_edit (&(cluster_catalog_t){.plans = &before, .plans_count = 1},
+                                 &(cluster_catalog_t){.plans = &after[_i], .plans_count = 1});
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("reconciler_plans");
@@ -737,6 +757,8 @@ int main (void)
     tcase_add_test (tests, a_subtree_plan_begins_one_move_however_often_the_reconciler_crashes);
     tcase_add_test (tests, a_subtree_plan_keeps_its_turn_unless_it_is_stuck);
     tcase_add_loop_test (tests, a_plan_and_its_cancellation_survive_a_crash_at_any_point, 0, 2);
+    tcase_add_loop_test_raise_signal (tests, an_edit_that_breaks_an_invariant_of_plans_aborts,
+                                      SIGABRT, 0, 6);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

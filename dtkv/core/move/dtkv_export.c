@@ -5,7 +5,6 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/topic/dtkv_topic_export.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/tree/dtkv_record.h"
@@ -14,7 +13,8 @@
 
 enum {
     CHANGED_SPARE = 1 << 20, // The changed paths may outnumber the subtree's nodes by this much.
-    DEPTH = 1,               // In the records, which only has to differ from the root's.
+    REMOVALS_MAX = 10000, // Noting more paths would hold up the group for longer than a new copy.
+    DEPTH = 1,            // In the records, which only has to differ from the root's.
 };
 
 struct dtkv_export {
@@ -34,7 +34,7 @@ struct dtkv_export {
 
 // A page that is being made.
 typedef struct {
-    const dtkv_store_t *store;
+    const dtkv_mover_t *mover;
     dtkv_export_t *export;
     size_t bytes_max;
     dt_buffer_t records;
@@ -85,58 +85,56 @@ static const dt_buffer_t *s_sort_key (dtkv_export_t *self, const uint8_t *path, 
     return &self->key;
 }
 
-static void s_observe (void *context, const uint8_t *path, size_t bytes)
+static bool s_observe (void *context, const uint8_t *path, size_t bytes, uint64_t removals)
 {
-    dtkv_export_t *self = context;
-    if (dtkv_path_is_below (path, bytes, self->top.data, self->top.bytes) &&
-        (!self->is_scanning ||
-         dtkv_path_compare (path, bytes, self->passed.data, self->passed.bytes) <= 0)) {
-        const dt_buffer_t *key = s_sort_key (self, path, bytes);
-        s_set_add (&self->changed, key->data, key->bytes);
-    }
-}
-
-// Noting each path of a large removal would hold up the group for longer than a new copy does.
-static bool s_observe_many (void *context, const uint8_t *path, size_t bytes, uint64_t count)
-{
-    enum { OBSERVED_MAX = 10000 };
     dtkv_export_t *self = context;
     if (!dtkv_path_is_below (path, bytes, self->top.data, self->top.bytes)) {
         return false;
     }
-    self->is_overrun |= count > OBSERVED_MAX;
+    if (!self->is_scanning ||
+        dtkv_path_compare (path, bytes, self->passed.data, self->passed.bytes) <= 0) {
+        const dt_buffer_t *key = s_sort_key (self, path, bytes);
+        s_set_add (&self->changed, key->data, key->bytes);
+    }
+    self->is_overrun |= removals > REMOVALS_MAX;
     return !self->is_overrun;
 }
 
-void dtkv_export_begin (dtkv_store_t *store, uint64_t attempt)
+// Whether the export still describes the departure.
+static bool s_is_current (const dtkv_export_t *self, const dtkv_departure_t *departure)
 {
-    const dtkv_departure_t *departure = &store->tree.migration.departure;
+    return dtkv_departure_is_copying (departure) && departure->attempt == self->attempt &&
+           !self->is_overrun;
+}
+
+void dtkv_export_begin (dtkv_mover_t *mover, uint64_t attempt)
+{
+    const dtkv_departure_t *departure = &mover->tree->migration.departure;
     if (!dtkv_departure_is_copying (departure) || departure->attempt != attempt) {
         return;
     }
-    dtkv_export_drop (store);
+    dtkv_export_drop (mover);
     dtkv_export_t *self = dt_zalloc (1, sizeof *self);
     self->attempt = attempt;
     self->cluster_ms = UINT64_MAX;
     self->is_scanning = true;
     dt_buffer_append (&self->top, departure->path.data, departure->path.bytes);
     dt_buffer_append (&self->passed, departure->path.data, departure->path.bytes);
-    s_observe (self, self->top.data, self->top.bytes);
-    self->topics = dtkv_topic_export_new (&store->topics, &self->top);
-    store->export = self;
-    store->tree.observe = dt_planted (DT_PLANTED_SUBTREE_CHANGES_UNTRACKED) ? NULL : s_observe;
-    store->tree.observe_many = s_observe_many;
-    store->tree.observe_context = self;
+    s_observe (self, self->top.data, self->top.bytes, 0);
+    self->topics = dtkv_topic_export_new (mover->tree->topics, &self->top);
+    mover->export = self;
+    mover->tree->observe = dt_planted (DT_PLANTED_SUBTREE_CHANGES_UNTRACKED) ? NULL : s_observe;
+    mover->tree->observe_context = self;
 }
 
-void dtkv_export_drop (dtkv_store_t *store)
+void dtkv_export_drop (dtkv_mover_t *mover)
 {
-    dtkv_export_t *self = store->export;
+    dtkv_export_t *self = mover->export;
     if (!self) {
         return;
     }
-    store->export = NULL;
-    store->tree.observe = NULL;
+    mover->export = NULL;
+    mover->tree->observe = NULL;
     dtkv_topic_export_destroy (&self->topics);
     s_set_deinit (&self->changed);
     s_set_deinit (&self->unknown);
@@ -146,13 +144,11 @@ void dtkv_export_drop (dtkv_store_t *store)
     free (self);
 }
 
-void dtkv_export_drop_if_stale (dtkv_store_t *store)
+void dtkv_export_drop_if_stale (dtkv_mover_t *mover)
 {
-    const dtkv_departure_t *departure = &store->tree.migration.departure;
-    if (!dtkv_departure_is_copying (departure) || departure->attempt != store->export->attempt ||
-        store->export->is_overrun ||
-        store->export->changed.nodes > dtkv_tree_nodes (&store->tree) + CHANGED_SPARE) {
-        dtkv_export_drop (store);
+    if (!s_is_current (mover->export, &mover->tree->migration.departure) ||
+        mover->export->changed.nodes > dtkv_tree_nodes (mover->tree) + CHANGED_SPARE) {
+        dtkv_export_drop (mover);
     }
 }
 
@@ -170,7 +166,7 @@ static bool s_add_owner (s_page_t *page, const dtkv_session_t *session)
             .client_id = session->identity ? session->identity->client_id : session->sender,
             .home_id = session->id,
             .home_opened = session->opened,
-            .home_group = page->store->group_id,
+            .home_group = page->mover->tree->migration.group_id,
         };
     }
     if (s_set_add (&page->owners, &session->id, sizeof session->id)) {
@@ -181,11 +177,11 @@ static bool s_add_owner (s_page_t *page, const dtkv_session_t *session)
 
 // A waiter learns its token by asking for the lock again, which renews its contender. A snapshot does
 // not record when that happened, so an older grant is assumed to be known.
-static bool s_is_told_grant (const dtkv_store_t *store, const dtkv_node_t *node)
+static bool s_is_told_grant (const dtkv_mover_t *mover, const dtkv_node_t *node)
 {
     return dtkv_node_is_lock (node) && node->version == DTKV_GRANT_UNTOLD_VERSION &&
            (dtkv_node_changed_index (node) > node->modify_index ||
-            node->modify_index <= store->restored_index);
+            node->modify_index <= mover->restored_index);
 }
 
 // `node` NULL: there is none at the path.
@@ -202,10 +198,10 @@ static void s_add_node (s_page_t *page, const dtkv_node_t *node, const uint8_t *
         }
         return;
     }
-    const dtkv_session_t *session = dtkv_sessions_find (&page->store->sessions, owner, 0);
+    const dtkv_session_t *session = dtkv_sessions_find (page->mover->sessions, owner, 0);
     dt_assert (session);
     dtkv_node_t *told = NULL;
-    if (!dtkv_session_is_guest (session) && s_is_told_grant (page->store, node)) {
+    if (!dtkv_session_is_guest (session) && s_is_told_grant (page->mover, node)) {
         told = dtkv_node_copy (node, dtkv_node_name (node), node->name_bytes);
         told->version++;
     }
@@ -218,7 +214,7 @@ static void s_add_node (s_page_t *page, const dtkv_node_t *node, const uint8_t *
 
 static void s_add_path (s_page_t *page, const uint8_t *path, size_t bytes)
 {
-    s_add_node (page, dtkv_tree_find (&page->store->tree, path, bytes), path, bytes);
+    s_add_node (page, dtkv_tree_find (page->mover->tree, path, bytes), path, bytes);
 }
 
 static bool s_is_full (const s_page_t *page)
@@ -244,7 +240,7 @@ static void s_scan (s_page_t *page)
 {
     dtkv_export_t *self = page->export;
     s_add_ancestors (page);
-    const dtkv_node_t *top = dtkv_tree_find (&page->store->tree, self->top.data, self->top.bytes);
+    const dtkv_node_t *top = dtkv_tree_find (page->mover->tree, self->top.data, self->top.bytes);
     dtkv_walk_t walk;
     dtkv_walk_init (&walk, dtkv_node_directory (top), self->top.data, self->top.bytes);
     if (self->passed.bytes > self->top.bytes) {
@@ -258,6 +254,9 @@ static void s_scan (s_page_t *page)
             s_add_node (page, node, walk.path.data, walk.path.bytes);
         }
     } while (self->is_scanning && !s_is_full (page));
+    // s_observe relies on this order to tell which changes the pass will still see.
+    dt_assert (!self->is_scanning || dtkv_path_compare (walk.path.data, walk.path.bytes,
+                                                        self->passed.data, self->passed.bytes) > 0);
     dt_buffer_clear (&self->passed);
     dt_buffer_append (&self->passed, walk.path.data, walk.path.bytes);
     dtkv_walk_deinit (&walk);
@@ -288,7 +287,7 @@ static void s_add_known_owners (s_page_t *page)
          !s_is_full (page) && (node = dtkv_order_at (unknown, position));) {
         uint64_t id;
         memcpy (&id, dtkv_node_name (node), sizeof id);
-        const dtkv_session_t *session = dtkv_sessions_find (&page->store->sessions, id, 0);
+        const dtkv_session_t *session = dtkv_sessions_find (page->mover->sessions, id, 0);
         if (!session ||
             ((session->sender != 0 || session->identity) && s_add_owner (page, session))) {
             dt_buffer_append (&known, &id, sizeof id);
@@ -302,33 +301,34 @@ static void s_add_known_owners (s_page_t *page)
 }
 
 // The store's time stands still between entries, so the time since the last one is added.
-static uint64_t s_source_ms (dtkv_export_t *self, const dtkv_store_t *store, uint64_t now_ms)
+static uint64_t s_source_ms (dtkv_export_t *self, const dtkv_mover_t *mover, uint64_t now_ms)
 {
-    if (self->cluster_ms != store->cluster_time_ms) {
-        self->cluster_ms = store->cluster_time_ms;
+    if (self->cluster_ms != *mover->cluster_time_ms) {
+        self->cluster_ms = *mover->cluster_time_ms;
         self->seen_ms = now_ms;
     }
     return self->cluster_ms + (now_ms - self->seen_ms);
 }
 
-void dtkv_export_add_messages (dtkv_store_t *store, uint64_t attempt, msgpack_slice_t reply)
+void dtkv_export_add_messages (dtkv_mover_t *mover, uint64_t attempt, msgpack_slice_t reply)
 {
-    if (store->export && store->export->attempt == attempt) {
-        dtkv_topic_export_add_messages (store->export->topics, reply);
+    if (mover->export && mover->export->attempt == attempt) {
+        dtkv_topic_export_add_messages (mover->export->topics, reply);
     }
 }
 
-bool dtkv_export_next (dtkv_store_t *store, uint64_t attempt, uint64_t now_ms, size_t bytes_max,
+bool dtkv_export_next (dtkv_mover_t *mover, uint64_t attempt, uint64_t now_ms, size_t bytes_max,
                        dt_buffer_t *payload, dtkv_export_progress_t *progress)
 {
-    dtkv_export_t *self = store->export;
+    dtkv_export_t *self = mover->export;
     dt_assert (bytes_max > 0);
     if (!self || self->attempt != attempt) {
         return false;
     }
+    dt_assert (s_is_current (self, &mover->tree->migration.departure));
     dtkv_topic_page_t topics = {.is_gaining = true};
     if (self->is_scanning) {
-        topics.is_behind = dtkv_topic_move_span (&store->topics, &self->top).count > 0;
+        topics.is_behind = dtkv_topic_move_span (mover->tree->topics, &self->top).count > 0;
         topics.is_current = !topics.is_behind;
     } else if (dtkv_topic_export_fill (self->topics, bytes_max, payload)) {
         topics = dtkv_topic_export_take_page (self->topics);
@@ -336,7 +336,7 @@ bool dtkv_export_next (dtkv_store_t *store, uint64_t attempt, uint64_t now_ms, s
         progress->needs_read = true;
         return true;
     }
-    s_page_t page = {.store = store, .export = self, .bytes_max = bytes_max};
+    s_page_t page = {.mover = mover, .export = self, .bytes_max = bytes_max};
     if (self->is_scanning) {
         s_scan (&page);
     }
@@ -345,12 +345,12 @@ bool dtkv_export_next (dtkv_store_t *store, uint64_t attempt, uint64_t now_ms, s
         s_add_changed (&page);
         s_add_known_owners (&page);
     }
-    const bool is_last = dtkv_migrate_is_frozen (store) && !self->is_scanning &&
+    const bool is_last = dtkv_migrate_is_frozen (mover) && !self->is_scanning &&
                          self->changed.nodes == 0 && self->unknown.nodes == 0 && topics.is_current;
     *progress = (dtkv_export_progress_t){
         .changed = self->changed.nodes,
         .unknown = self->unknown.nodes,
-        .frozen_index = is_last ? store->tree.migration.departure.frozen_index : 0,
+        .frozen_index = is_last ? mover->tree->migration.departure.frozen_index : 0,
         .is_scanning = self->is_scanning,
         .is_empty = !is_last && page.records.bytes + page.guests.bytes + topics.records.bytes == 0,
         .is_behind = topics.is_behind,
@@ -360,14 +360,14 @@ bool dtkv_export_next (dtkv_store_t *store, uint64_t attempt, uint64_t now_ms, s
         .kind = DTKV_STEP_PAGE,
         .attempt = attempt,
         .page = self->pages + 1,
-        .source_index = store->applied_index,
-        .source_ms = s_source_ms (self, store, now_ms),
-        .size = dtkv_tree_used (&store->tree, self->top.data, self->top.bytes),
+        .source_index = *mover->applied_index,
+        .source_ms = s_source_ms (self, mover, now_ms),
+        .size = dtkv_tree_used (mover->tree, self->top.data, self->top.bytes),
         .guests = {page.guests.data, page.guests.bytes},
         .data = {page.records.data, page.records.bytes},
         .is_last = is_last,
         .topics = {topics.records.data, topics.records.bytes},
-        .topics_digest = is_last ? dtkv_topic_move_digest (&store->topics, &self->top) : 0,
+        .topics_digest = is_last ? dtkv_topic_move_digest (mover->tree->topics, &self->top) : 0,
     };
     if (!progress->is_empty) {
         dtkv_step_write (&step, payload);
@@ -380,10 +380,10 @@ bool dtkv_export_next (dtkv_store_t *store, uint64_t attempt, uint64_t now_ms, s
     return true;
 }
 
-void dtkv_export_quotas (const dtkv_store_t *store, dt_buffer_t *out)
+void dtkv_export_quotas (const dtkv_tree_t *tree, dt_buffer_t *out)
 {
-    const dt_buffer_t *top = &store->tree.migration.departure.path;
-    const dtkv_quotas_t *quotas = &store->tree.quotas;
+    const dt_buffer_t *top = &tree->migration.departure.path;
+    const dtkv_quotas_t *quotas = &tree->quotas;
     dt_buffer_t text = {0};
     for (uint32_t i = 0; i < quotas->count; i++) {
         const dtkv_quota_t *quota = &quotas->items[i];
@@ -400,10 +400,10 @@ void dtkv_export_quotas (const dtkv_store_t *store, dt_buffer_t *out)
     dt_buffer_deinit (&text);
 }
 
-bool dtkv_export_mounts_target (const dtkv_store_t *store)
+bool dtkv_export_mounts_target (const dtkv_tree_t *tree)
 {
-    const dtkv_departure_t *move = &store->tree.migration.departure;
-    const dtkv_mounts_t *mounts = &store->tree.mounts;
+    const dtkv_departure_t *move = &tree->migration.departure;
+    const dtkv_mounts_t *mounts = &tree->mounts;
     for (uint32_t i = dtkv_mounts_before (mounts, move->path.data, move->path.bytes);
          i < mounts->count; i++) {
         const dtkv_mount_t *mount = &mounts->items[i];

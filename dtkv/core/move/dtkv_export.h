@@ -9,8 +9,7 @@
 #ifndef DTKV_EXPORT_H
 #define DTKV_EXPORT_H
 
-#include "dtkv/core/dtkv_store.h"
-#include "transport/protocol/msgpack_cursor.h"
+#include "dtkv/core/move/dtkv_migrate.h"
 
 // What is left to do after a page.
 typedef struct {
@@ -25,26 +24,26 @@ typedef struct {
 } dtkv_export_progress_t;
 
 // Begin to export the departure, unless its attempt is not `attempt`.
-void dtkv_export_begin (dtkv_store_t *store, uint64_t attempt);
+void dtkv_export_begin (dtkv_mover_t *mover, uint64_t attempt);
 
 // Append the payload of the next DTKV_STEP_PAGE, with about `bytes_max` of records. `now_ms` is from a
 // monotonic clock. Returns false if the store has no export of that attempt. That also happens when
 // the changes have outgrown the subtree, and a new attempt is cheaper.
-bool dtkv_export_next (dtkv_store_t *store, uint64_t attempt, uint64_t now_ms, size_t bytes_max,
+bool dtkv_export_next (dtkv_mover_t *mover, uint64_t attempt, uint64_t now_ms, size_t bytes_max,
                        dt_buffer_t *payload, dtkv_export_progress_t *progress);
 
 // Hand over the reply to that read, if it has succeeded. In any case, call dtkv_export_next again.
-void dtkv_export_add_messages (dtkv_store_t *store, uint64_t attempt, msgpack_slice_t reply);
+void dtkv_export_add_messages (dtkv_mover_t *mover, uint64_t attempt, msgpack_slice_t reply);
 
 // Append the quotas at and below the departure's path, as DTKV_STEP_ATTACH takes them.
-void dtkv_export_quotas (const dtkv_store_t *store, dt_buffer_t *out);
+void dtkv_export_quotas (const dtkv_tree_t *tree, dt_buffer_t *out);
 
 // For the store itself.
-void dtkv_export_drop (dtkv_store_t *store);
-void dtkv_export_drop_if_stale (dtkv_store_t *store);
+void dtkv_export_drop (dtkv_mover_t *mover);
+void dtkv_export_drop_if_stale (dtkv_mover_t *mover);
 
 // Whether the subtree that is being copied has a mount point that leads to the target. It must not switch
 // then, because the target would redirect requests to itself.
-bool dtkv_export_mounts_target (const dtkv_store_t *store);
+bool dtkv_export_mounts_target (const dtkv_tree_t *tree);
 
 #endif // DTKV_EXPORT_H

@@ -15,15 +15,29 @@ enum {
     PURGE_PAUSE_MS = 10,
 };
 
+void dtkv_mover_tell_migrator (const dtkv_mover_t *self, int change)
+{
+    if (self->on_migration) {
+        self->on_migration (self->migration_argument, change);
+    }
+}
+
+void dtkv_mover_deinit (dtkv_mover_t *self)
+{
+    if (self->needs_leader) {
+        dtkv_mover_tell_migrator (self, -1);
+    }
+    dtkv_export_drop (self);
+    dtkv_switches_deinit (&self->switches);
+    dt_buffer_deinit (&self->unidentified);
+}
+
 void dtkv_stepping_exceed (dtkv_stepping_t *self, uint64_t index)
 {
-    dtkv_store_t *store = self->store;
-    if (dt_planted (DT_PLANTED_SUBTREE_OFFSET_KEPT) && index > store->applied_index) {
-        return;
-    }
-    if (store->applied_index <= index) {
-        store->tree.migration.index_offset += index + 1 - store->applied_index;
-        store->applied_index = self->context.change.index = index + 1;
+    const uint64_t before = self->context.change.index;
+    if (before <= index && !(dt_planted (DT_PLANTED_SUBTREE_OFFSET_KEPT) && before < index)) {
+        self->mover->tree->migration.index_offset += index + 1 - before;
+        *self->mover->applied_index = self->context.change.index = index + 1;
     }
 }
 
@@ -35,19 +49,16 @@ bool dtkv_stepping_path (dtkv_path_t *path, msgpack_slice_t bytes)
 
 void dtkv_stepping_note_switch (dtkv_stepping_t *self, dtkv_switch_t made)
 {
-    dtkv_store_t *store = self->store;
-    made.index = store->tree.migration.switch_index = store->applied_index;
-    store->tree.quota_changes++;
-    dtkv_store_wake_history (store);
-    // Without a history, only the switch itself can be asked about.
-    dtkv_switches_add (&store->switches, &made,
-                       store->history.bytes_max ? store->history.floor : made.index);
+    dtkv_mover_t *mover = self->mover;
+    made.index = mover->tree->migration.switch_index = self->context.change.index;
+    mover->tree->quota_changes++;
+    dtkv_switches_add (&mover->switches, &made, mover->wake_history (mover->store));
 }
 
 void dtkv_stepping_purge (dtkv_stepping_t *self)
 {
-    dt_assert (self->store->tree.hidden.top);
-    self->store->tree.migration.purge_ms = self->store->cluster_time_ms + 1;
+    dt_assert (self->mover->tree->hidden.top);
+    self->mover->tree->migration.purge_ms = self->context.now_ms + 1;
 }
 
 static int s_dispatch (dtkv_stepping_t *self)
@@ -65,29 +76,29 @@ static int s_dispatch (dtkv_stepping_t *self)
     return kind == DTKV_STEP_REPOINT ? dtkv_step_repoint (self) : DTKV_CLIENT_REQ_ERROR;
 }
 
-int dtkv_migrate_step (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
+int dtkv_migrate_step (dtkv_mover_t *self, const dt_entry_t *entry, dt_buffer_t *body)
 {
     dt_buffer_t replies = {0};
     dtkv_stepping_t stepping = {
-        .store = self,
+        .mover = self,
         .context =
             {
-                .tree = &self->tree,
-                .limits = &self->limits,
+                .tree = self->tree,
+                .limits = self->limits,
                 .change = {entry->index, entry->wall_ms, DTKV_ACCESS_LOCAL},
                 .body = &replies,
                 .why = self->why,
                 .body_bytes_max = SIZE_MAX,
                 .parents_left = DTKV_DEPTH_CEILING,
                 .removals_left = UINT64_MAX,
-                .now_ms = self->cluster_time_ms,
-                .sessions = &self->sessions,
+                .now_ms = *self->cluster_time_ms,
+                .sessions = self->sessions,
             },
     };
     const bool is_sound =
-        !self->command &&
         dtkv_step_read (&stepping.step, (msgpack_slice_t){entry->payload, entry->payload_bytes});
     const int code = is_sound ? s_dispatch (&stepping) : DTKV_CLIENT_REQ_ERROR;
+    dtkv_migration_check (self->tree);
     if (code == DTKV_MOVED) {
         dt_buffer_append (body, replies.data, replies.bytes);
     } else {
@@ -100,7 +111,7 @@ int dtkv_migrate_step (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t 
 // --- the writes of clients -------------------------------------------------------------------------
 
 typedef struct {
-    const dtkv_store_t *store;
+    const dtkv_mover_t *mover;
     bool uproots; // The write would remove, rename or replace a directory that a move needs.
     bool waits;   // The write concerns what is frozen.
 } s_verdict_t;
@@ -114,7 +125,7 @@ static bool s_is_at_or_above (const dtkv_path_t *path, const dt_buffer_t *other)
 static void s_judge (void *context, const dtkv_place_t *place)
 {
     s_verdict_t *verdict = context;
-    const dtkv_tree_t *tree = &verdict->store->tree;
+    const dtkv_tree_t *tree = verdict->mover->tree;
     const dtkv_departure_t *departure = &tree->migration.departure;
     const dtkv_path_t *path = &place->path;
     const bool is_beside = (place->flags & PROTOCOL_FLAG_SEQUENTIAL) &&
@@ -137,11 +148,11 @@ static void s_judge (void *context, const dtkv_place_t *place)
     }
 }
 
-int dtkv_migrate_admit (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_request_t *request)
+int dtkv_migrate_admit (dtkv_mover_t *self, const dt_entry_t *entry, const dtkv_request_t *request)
 {
-    s_verdict_t verdict = {.store = self};
-    if (self->tree.hidden.top || dtkv_departure_is_copying (&self->tree.migration.departure)) {
-        dtkv_visit (entry->operation, request, &self->limits, s_judge, &verdict);
+    s_verdict_t verdict = {.mover = self};
+    if (self->tree->hidden.top || dtkv_departure_is_copying (&self->tree->migration.departure)) {
+        dtkv_visit (entry->operation, request, self->limits, s_judge, &verdict);
     }
     if (verdict.uproots) {
         return dtkv_migration_refuse (self->why, DTKV_MOUNT_POINT,
@@ -151,25 +162,26 @@ int dtkv_migrate_admit (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_
     if (verdict.waits && !dt_planted (DT_PLANTED_SUBTREE_FREEZE_LEAKS)) {
         return dtkv_migration_refuse (self->why, DTKV_BUSY,
                                       "the subtree is switching to group %" PRIu32 "; try again",
-                                      self->tree.migration.departure.target);
+                                      self->tree->migration.departure.target);
     }
-    return self->sessions.guests > 0 && entry->session_id != 0
+    return self->sessions->guests > 0 && entry->session_id != 0
                ? dtkv_guests_hand_over (self, entry, request)
                : 0;
 }
 
 // --- after each entry ------------------------------------------------------------------------------
 
-static void s_purge (dtkv_store_t *self, const dt_entry_t *entry)
+static void s_purge (dtkv_mover_t *self, const dt_entry_t *entry)
 {
-    dtkv_tree_t *tree = &self->tree;
+    dtkv_tree_t *tree = self->tree;
     dtkv_migration_t *migration = &tree->migration;
+    dtkv_migration_check (tree); // What is deleted here is a leftover, and no move needs it.
     dt_buffer_t bytes = {0};
     dt_buffer_append (&bytes, tree->hidden.path.data, tree->hidden.path.bytes);
     uint64_t budget = PURGE_NODES;
     dtkv_topic_move_purge (tree, &budget);
     const bool is_gone = dtkv_hidden_remove (tree, &tree->hidden.top->node, &budget);
-    migration->purge_ms = is_gone ? 0 : self->cluster_time_ms + PURGE_PAUSE_MS;
+    migration->purge_ms = is_gone ? 0 : *self->cluster_time_ms + PURGE_PAUSE_MS;
     dtkv_path_t path;
     if (is_gone && migration->made_mount &&
         dtkv_stepping_path (&path, (msgpack_slice_t){bytes.data, bytes.bytes})) {
@@ -178,20 +190,21 @@ static void s_purge (dtkv_store_t *self, const dt_entry_t *entry)
         migration->made_mount = false;
     }
     dt_buffer_deinit (&bytes);
+    dtkv_migration_check (tree);
 }
 
-void dtkv_migrate_settle (dtkv_store_t *self, const dt_entry_t *entry)
+void dtkv_migrate_settle (dtkv_mover_t *self, const dt_entry_t *entry)
 {
-    dtkv_migration_t *migration = &self->tree.migration;
+    dtkv_migration_t *migration = &self->tree->migration;
     dtkv_departure_t *departure = &migration->departure;
-    const uint64_t now_ms = self->cluster_time_ms;
+    const uint64_t now_ms = *self->cluster_time_ms;
     // The end of a session or a job's copy can change a frozen topic. The switch then needs another page.
-    if (self->topics.has_changed_frozen && !dt_planted (DT_PLANTED_SUBTREE_TOPIC_UNFROZEN)) {
-        departure->frozen_index = self->applied_index;
+    if (self->tree->topics->has_changed_frozen && !dt_planted (DT_PLANTED_SUBTREE_TOPIC_UNFROZEN)) {
+        departure->frozen_index = *self->applied_index;
     }
-    self->topics.has_changed_frozen = false;
+    self->tree->topics->has_changed_frozen = false;
     if (entry && departure->phase == PROTOCOL_SUBTREE_FROZEN && now_ms >= departure->thaw_ms) {
-        departure->phase = PROTOCOL_SUBTREE_COPYING;
+        dtkv_departure_enter (departure, PROTOCOL_SUBTREE_COPYING);
     }
     if (entry && entry->type == DT_ENTRY_CLOCK && migration->purge_ms != 0 &&
         now_ms >= migration->purge_ms) {
@@ -201,9 +214,9 @@ void dtkv_migrate_settle (dtkv_store_t *self, const dt_entry_t *entry)
         dtkv_export_drop_if_stale (self);
     }
     const bool needs_leader = protocol_subtree_is_running (departure->phase) ||
-                              migration->arrival.attempt != 0 || self->sessions.guests > 0;
+                              migration->arrival.attempt != 0 || self->sessions->guests > 0;
     if (needs_leader != self->needs_leader) {
         self->needs_leader = needs_leader;
-        dtkv_store_tell_migrator (self, needs_leader ? 1 : -1);
+        dtkv_mover_tell_migrator (self, needs_leader ? 1 : -1);
     }
 }

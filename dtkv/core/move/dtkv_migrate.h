@@ -1,34 +1,64 @@
-// dtkv_migrate - how a store takes part in moves of subtrees, for the store's own files (ADR 0038).
-//
-//     dtkv_migrate.c          what a move means for every other entry
-//     dtkv_migrate_source.c   the steps in the source and in the holder
-//     dtkv_migrate_target.c   the steps in the target
-//     dtkv_migrate_guests.c   the sessions that own keys which have arrived
+// dtkv_migrate - how a store takes part in moves of subtrees (ADR 0038).
 
 #ifndef DTKV_MIGRATE_H
 #define DTKV_MIGRATE_H
 
-#include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_step.h"
+#include "dtkv/core/tree/dtkv_agreed.h"
+#include "dtkv/core/tree/dtkv_switches.h"
+#include "raft/machine/dt_machine.h"
+
+typedef struct dtkv_export dtkv_export_t;
+
+// The part of a store that moves subtrees. The replicated state of a move is in the tree.
+typedef struct dtkv_mover {
+    // The store lends these.
+    dtkv_tree_t *tree;
+    dtkv_sessions_t *sessions;
+    const dtkv_limits_t *limits;
+    const dtkv_agreed_t *agreed;
+    const uint64_t *cluster_time_ms;
+    uint64_t *applied_index;
+    dt_buffer_t *why;
+    // Record changes from this entry on and for a while, because watches are about to continue here.
+    // Returns the oldest index that can be asked about.
+    uint64_t (*wake_history) (void *store);
+    void *store;
+    void (*on_migration) (void *argument, int change); // As the store's options say.
+    void *migration_argument;
+
+    dtkv_switches_t switches;
+    dtkv_export_t *export;       // Owned; NULL unless this node is sending a subtree.
+    uint64_t restored_index;     // Of the snapshot that the store was built from; or 0.
+    uint64_t sender;             // See dtkv_store_tell_sender.
+    dt_buffer_t unidentified;    // See dtkv_guests_take_unidentified.
+    uint32_t unidentified_count; // The sessions in that.
+    bool needs_leader;           // What on_migration was last told.
+} dtkv_mover_t;
+
+// Call this before the tree's topics are freed.
+void dtkv_mover_deinit (dtkv_mover_t *self);
+
+void dtkv_mover_tell_migrator (const dtkv_mover_t *self, int change);
 
 // Apply an entry with the operation DTKV_STEP. It may raise the store's applied index.
-int dtkv_migrate_step (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body);
+int dtkv_migrate_step (dtkv_mover_t *self, const dt_entry_t *entry, dt_buffer_t *body);
 
 // Judge a write that belongs to this group. Returns 0, or a code with which nothing may be changed.
-int dtkv_migrate_admit (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_request_t *request);
+int dtkv_migrate_admit (dtkv_mover_t *self, const dt_entry_t *entry, const dtkv_request_t *request);
 
 // Call this after each entry and after a restore (`entry` NULL), if the migration is used.
-void dtkv_migrate_settle (dtkv_store_t *self, const dt_entry_t *entry);
+void dtkv_migrate_settle (dtkv_mover_t *self, const dt_entry_t *entry);
 
-static inline bool dtkv_migrate_is_frozen (const dtkv_store_t *self)
+static inline bool dtkv_migrate_is_frozen (const dtkv_mover_t *self)
 {
-    return self->tree.migration.departure.phase == PROTOCOL_SUBTREE_FROZEN;
+    return self->tree->migration.departure.phase == PROTOCOL_SUBTREE_FROZEN;
 }
 
 // A step that is being applied.
 typedef struct {
-    dtkv_store_t *store;
+    dtkv_mover_t *mover;
     dtkv_step_t step;
     dtkv_context_t context; // For the operations of the tree. Their replies are dropped.
 } dtkv_stepping_t;
@@ -64,14 +94,17 @@ int dtkv_guests_receive (dtkv_stepping_t *self);
 
 // Give a write's session the keys and lock contenders that the write concerns and that its client
 // owned before they moved here. Returns 0, or DTKV_BUSY until the session's client id is recorded.
-int dtkv_guests_hand_over (dtkv_store_t *self, const dt_entry_t *entry,
+int dtkv_guests_hand_over (dtkv_mover_t *self, const dt_entry_t *entry,
                            const dtkv_request_t *request);
 
+// Move to `out` the sessions whose writes wait for a DTKV_STEP_IDENTIFY, as that step lists them.
+void dtkv_guests_take_unidentified (dtkv_mover_t *self, dt_buffer_t *out);
+
 // Whether a session is a guest that must not end yet, because the hidden subtree has nodes of it.
-bool dtkv_guest_is_needed (const dtkv_store_t *self, const dtkv_session_t *session);
+bool dtkv_guest_is_needed (const dtkv_mover_t *self, const dtkv_session_t *session);
 
 // The id of the session that a guest represents, if the subtree has come back to that session's group
 // and the guest still has attached keys. Otherwise 0.
-uint64_t dtkv_guest_heir_at_home (const dtkv_store_t *self, const dtkv_session_t *guest);
+uint64_t dtkv_guest_heir_at_home (const dtkv_mover_t *self, const dtkv_session_t *guest);
 
 #endif // DTKV_MIGRATE_H

@@ -24,9 +24,9 @@ uint64_t dtkv_guest_id (uint32_t source, uint64_t session_id)
     return DTKV_SESSION_CLIENT_CHOSEN | dt_hash_mix (session_id ^ dt_hash_mix (source));
 }
 
-bool dtkv_guest_is_needed (const dtkv_store_t *self, const dtkv_session_t *session)
+bool dtkv_guest_is_needed (const dtkv_mover_t *self, const dtkv_session_t *session)
 {
-    const dtkv_tree_t *tree = &self->tree;
+    const dtkv_tree_t *tree = self->tree;
     if (!tree->hidden.top || !dtkv_session_is_guest (session)) {
         return false;
     }
@@ -39,9 +39,9 @@ bool dtkv_guest_is_needed (const dtkv_store_t *self, const dtkv_session_t *sessi
 
 static int s_receive (dtkv_stepping_t *self, const dtkv_guest_t *guest)
 {
-    dtkv_store_t *store = self->store;
-    dtkv_sessions_t *sessions = &store->sessions;
-    const uint64_t id = dtkv_guest_id (store->tree.migration.arrival.source, guest->id);
+    dtkv_mover_t *mover = self->mover;
+    dtkv_sessions_t *sessions = mover->sessions;
+    const uint64_t id = dtkv_guest_id (mover->tree->migration.arrival.source, guest->id);
     dtkv_session_t *session = dtkv_sessions_find (sessions, id, 0);
     if (guest->identity.home_group == 0 || guest->ttl_ms < DTKV_SESSION_TTL_MS_MIN ||
         (session && !dtkv_session_is_guest (session))) {
@@ -49,8 +49,8 @@ static int s_receive (dtkv_stepping_t *self, const dtkv_guest_t *guest)
     }
     if (!session) {
         // Sessions are ordered by the indexes that opened them, so each guest takes one of its own.
-        dtkv_stepping_exceed (self, store->applied_index);
-        if (dtkv_sessions_open (sessions, id, store->applied_index, guest->ttl_ms, 0) != 0) {
+        dtkv_stepping_exceed (self, self->context.change.index);
+        if (dtkv_sessions_open (sessions, id, self->context.change.index, guest->ttl_ms, 0) != 0) {
             return dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
                                           "the target has too many sessions to take the owners of "
                                           "the subtree's keys; raise sessions-max");
@@ -67,7 +67,7 @@ static int s_receive (dtkv_stepping_t *self, const dtkv_guest_t *guest)
     dtkv_sessions_identify (sessions, session, &identity);
     dtkv_sessions_set_deadline (sessions, session,
                                 dt_planted (DT_PLANTED_SUBTREE_GUEST_EXPIRES)
-                                    ? store->cluster_time_ms + guest->ttl_ms
+                                    ? self->context.now_ms + guest->ttl_ms
                                     : UINT64_MAX);
     return 0;
 }
@@ -85,20 +85,21 @@ int dtkv_guests_receive (dtkv_stepping_t *self)
 
 // --- taking over -----------------------------------------------------------------------------------
 
-static void s_give (dtkv_store_t *self, const dtkv_change_t *change, dtkv_node_t *node,
+static void s_give (dtkv_mover_t *self, const dtkv_change_t *change, dtkv_node_t *node,
                     const dtkv_session_t *session)
 {
+    dt_assert (!dtkv_hidden_has (&self->tree->hidden, node)); // Only its move changes such a node.
     dt_buffer_t bytes = {0};
     dtkv_node_path (node, &bytes);
     const dtkv_path_t path = {.data = bytes.data, .bytes = (uint32_t) bytes.bytes};
     dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
     lifetime.owner = session->id;
-    dtkv_tree_renew (&self->tree, change, node, &path, &lifetime);
+    dtkv_tree_renew (self->tree, change, node, &path, &lifetime);
     dt_buffer_deinit (&bytes);
 }
 
 typedef struct {
-    dtkv_store_t *store;
+    dtkv_mover_t *mover;
     const dt_entry_t *entry;
     const dtkv_request_t *request;
     const dtkv_session_t *session; // Of the write.
@@ -109,7 +110,7 @@ typedef struct {
 static bool s_is_original (const s_claim_t *claim, const dtkv_session_t *guest)
 {
     const dtkv_identity_t *identity = guest->identity;
-    return identity->home_group == claim->store->group_id &&
+    return identity->home_group == claim->mover->tree->migration.group_id &&
            identity->home_id == claim->session->id &&
            identity->home_opened == claim->session->opened;
 }
@@ -119,7 +120,7 @@ static dtkv_session_t *s_own_guest (s_claim_t *claim, const dtkv_node_t *node)
 {
     const dtkv_session_t *session = claim->session;
     const uint64_t owner = dtkv_node_is_attached (node) ? 0 : dtkv_node_lifetime (node).owner;
-    dtkv_session_t *guest = owner ? dtkv_sessions_find (&claim->store->sessions, owner, 0) : NULL;
+    dtkv_session_t *guest = owner ? dtkv_sessions_find (claim->mover->sessions, owner, 0) : NULL;
     if (!guest || !dtkv_session_is_guest (guest) || guest->principal != session->principal) {
         return NULL;
     }
@@ -131,7 +132,7 @@ static dtkv_session_t *s_own_guest (s_claim_t *claim, const dtkv_node_t *node)
         return NULL;
     }
     if (dt_planted (DT_PLANTED_SUBTREE_SENDER_BELIEVED)) {
-        return claim->store->sender == identity->client_id ? guest : NULL;
+        return claim->mover->sender == identity->client_id ? guest : NULL;
     }
     claim->needs_client_id |= !session->identity;
     return session->identity && session->identity->client_id == identity->client_id ? guest : NULL;
@@ -173,8 +174,8 @@ static dtkv_node_t *s_own_contender (s_claim_t *claim, const dtkv_directory_t *l
 static void s_claim (void *context, const dtkv_place_t *place)
 {
     s_claim_t *claim = context;
-    dtkv_store_t *store = claim->store;
-    dtkv_node_t *node = dtkv_tree_find (&store->tree, place->path.data, place->path.bytes);
+    dtkv_mover_t *mover = claim->mover;
+    dtkv_node_t *node = dtkv_tree_find (mover->tree, place->path.data, place->path.bytes);
     if (node && dtkv_node_is_lock (node)) {
         const bool contends = dtkv_operation_has (place->operation, DTKV_CONTENDS);
         node = contends && dtkv_node_is_directory (node)
@@ -182,28 +183,28 @@ static void s_claim (void *context, const dtkv_place_t *place)
                    : NULL;
     }
     const bool changes = place->rights & (PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_LOCK);
-    dtkv_session_t *guest = node && changes && !dtkv_hidden_has (&store->tree.hidden, node)
+    dtkv_session_t *guest = node && changes && !dtkv_hidden_has (&mover->tree->hidden, node)
                                 ? s_own_guest (claim, node)
                                 : NULL;
     if (!guest) {
         return;
     }
     const dt_entry_t *entry = claim->entry;
-    s_give (store, &(dtkv_change_t){entry->index, entry->wall_ms, entry->principal}, node,
+    s_give (mover, &(dtkv_change_t){entry->index, entry->wall_ms, entry->principal}, node,
             claim->session);
-    if (dtkv_temporaries_owned (&store->tree.temporaries, guest->id) == 0) {
-        dtkv_sessions_close (&store->sessions, guest);
+    if (dtkv_temporaries_owned (&mover->tree->temporaries, guest->id) == 0) {
+        dtkv_sessions_close (mover->sessions, guest);
     }
 }
 
-int dtkv_guests_hand_over (dtkv_store_t *self, const dt_entry_t *entry,
+int dtkv_guests_hand_over (dtkv_mover_t *self, const dt_entry_t *entry,
                            const dtkv_request_t *request)
 {
     s_claim_t claim = {self, entry, request,
-                       dtkv_sessions_find (&self->sessions, entry->session_id, 0), false};
+                       dtkv_sessions_find (self->sessions, entry->session_id, 0), false};
     dt_assert (claim.session);
     dt_assert (!dtkv_session_is_guest (claim.session));
-    dtkv_visit (entry->operation, request, &self->limits, s_claim, &claim);
+    dtkv_visit (entry->operation, request, self->limits, s_claim, &claim);
     if (!claim.needs_client_id) {
         return 0;
     }
@@ -212,7 +213,7 @@ int dtkv_guests_hand_over (dtkv_store_t *self, const dt_entry_t *entry,
             &(dtkv_guest_t){.id = entry->session_id, .identity.client_id = self->sender},
             &self->unidentified);
         if (self->unidentified_count++ == 0) {
-            dtkv_store_tell_migrator (self, 0);
+            dtkv_mover_tell_migrator (self, 0);
         }
     }
     return dtkv_migration_refuse (self->why, DTKV_BUSY,
@@ -221,20 +222,27 @@ int dtkv_guests_hand_over (dtkv_store_t *self, const dt_entry_t *entry,
 
 // --- the leader's steps ----------------------------------------------------------------------------
 
-uint64_t dtkv_guest_heir_at_home (const dtkv_store_t *self, const dtkv_session_t *guest)
+void dtkv_guests_take_unidentified (dtkv_mover_t *self, dt_buffer_t *out)
+{
+    dt_buffer_append (out, self->unidentified.data, self->unidentified.bytes);
+    dt_buffer_deinit (&self->unidentified);
+    self->unidentified_count = 0;
+}
+
+uint64_t dtkv_guest_heir_at_home (const dtkv_mover_t *self, const dtkv_session_t *guest)
 {
     const dtkv_identity_t *identity = guest->identity;
     const dtkv_session_t *original =
-        identity->home_group == self->group_id
-            ? dtkv_sessions_find (&self->sessions, identity->home_id, self->cluster_time_ms)
+        identity->home_group == self->tree->migration.group_id
+            ? dtkv_sessions_find (self->sessions, identity->home_id, *self->cluster_time_ms)
             : NULL;
     if (!original || original->opened != identity->home_opened ||
         dtkv_guest_is_needed (self, guest)) {
         return 0;
     }
-    const dtkv_temporary_t *owned = dtkv_temporaries_of (&self->tree.temporaries, guest->id);
+    const dtkv_temporary_t *owned = dtkv_temporaries_of (&self->tree->temporaries, guest->id);
     while (owned && !dtkv_node_is_attached (owned->node)) {
-        owned = dtkv_temporaries_next (&self->tree.temporaries, owned);
+        owned = dtkv_temporaries_next (&self->tree->temporaries, owned);
     }
     return owned ? original->id : 0;
 }
@@ -244,13 +252,13 @@ uint64_t dtkv_guest_heir_at_home (const dtkv_store_t *self, const dtkv_session_t
 static void s_bequeath (dtkv_stepping_t *self, const dtkv_session_t *guest,
                         const dtkv_session_t *heir, bool attached)
 {
-    dtkv_store_t *store = self->store;
-    const uint32_t count = dtkv_temporaries_owned (&store->tree.temporaries, guest->id);
+    dtkv_mover_t *mover = self->mover;
+    const uint32_t count = dtkv_temporaries_owned (&mover->tree->temporaries, guest->id);
     dtkv_node_t **nodes = dt_zalloc (count + 1, sizeof nodes[0]);
-    dtkv_temporaries_list (&store->tree.temporaries, guest->id, nodes);
+    dtkv_temporaries_list (&mover->tree->temporaries, guest->id, nodes);
     for (uint32_t i = 0; i < count; i++) {
         if (!dtkv_node_is_lock (nodes[i]) && dtkv_node_is_attached (nodes[i]) == attached) {
-            s_give (store, &self->context.change, nodes[i], heir);
+            s_give (mover, &self->context.change, nodes[i], heir);
         }
     }
     free (nodes);
@@ -259,12 +267,12 @@ static void s_bequeath (dtkv_stepping_t *self, const dtkv_session_t *guest,
 // No write claims an attached key for its session, so the leader's step returns it.
 static void s_return (dtkv_stepping_t *self, dtkv_session_t *guest)
 {
-    dtkv_store_t *store = self->store;
-    const uint64_t heir_id = dtkv_guest_heir_at_home (store, guest);
+    dtkv_mover_t *mover = self->mover;
+    const uint64_t heir_id = dtkv_guest_heir_at_home (mover, guest);
     if (heir_id != 0) {
-        s_bequeath (self, guest, dtkv_sessions_find (&store->sessions, heir_id, 0), true);
-        if (dtkv_temporaries_owned (&store->tree.temporaries, guest->id) == 0) {
-            dtkv_sessions_close (&store->sessions, guest);
+        s_bequeath (self, guest, dtkv_sessions_find (mover->sessions, heir_id, 0), true);
+        if (dtkv_temporaries_owned (&mover->tree->temporaries, guest->id) == 0) {
+            dtkv_sessions_close (mover->sessions, guest);
         }
     }
 }
@@ -272,47 +280,47 @@ static void s_return (dtkv_stepping_t *self, dtkv_session_t *guest)
 // The client's own session takes the keys.
 static void s_strand (dtkv_stepping_t *self, dtkv_session_t *guest, uint64_t heir_id)
 {
-    dtkv_store_t *store = self->store;
-    const uint64_t now_ms = store->cluster_time_ms;
+    dtkv_mover_t *mover = self->mover;
+    const uint64_t now_ms = self->context.now_ms;
     const dtkv_session_t *heir =
-        heir_id ? dtkv_sessions_find (&store->sessions, heir_id, now_ms) : NULL;
+        heir_id ? dtkv_sessions_find (mover->sessions, heir_id, now_ms) : NULL;
     if (heir && !dtkv_session_is_guest (heir) && heir->principal == guest->principal) {
         s_bequeath (self, guest, heir, false);
     }
     // A holder may have renewed its lease in the home group just before that group went away.
-    dtkv_sessions_set_deadline (&store->sessions, guest, now_ms + guest->ttl_ms);
+    dtkv_sessions_set_deadline (mover->sessions, guest, now_ms + guest->ttl_ms);
 }
 
 int dtkv_step_for_guests (dtkv_stepping_t *self)
 {
-    dtkv_store_t *store = self->store;
+    dtkv_mover_t *mover = self->mover;
     const uint32_t kind = self->step.kind;
-    if (!store->tree.migration.is_used) {
+    if (!mover->tree->migration.is_used) {
         return DTKV_NOT_FOUND;
     }
-    if (kind != DTKV_STEP_IDENTIFY && dtkv_migrate_is_frozen (store)) {
+    if (kind != DTKV_STEP_IDENTIFY && dtkv_migrate_is_frozen (mover)) {
         return DTKV_BUSY; // Their keys may be in the subtree that is leaving.
     }
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, self->step.guests.data, self->step.guests.bytes);
     for (dtkv_guest_t named; dtkv_guest_next (&named, &cursor);) {
-        dtkv_session_t *session = dtkv_sessions_find (&store->sessions, named.id, 0);
+        dtkv_session_t *session = dtkv_sessions_find (mover->sessions, named.id, 0);
         if (kind == DTKV_STEP_IDENTIFY) {
             if (session && !session->identity && named.identity.client_id != 0) {
-                dtkv_sessions_identify (&store->sessions, session,
+                dtkv_sessions_identify (mover->sessions, session,
                                         &(dtkv_identity_t){.client_id = named.identity.client_id});
             }
         } else if (session && dtkv_session_is_guest (session) &&
                    session->deadline_ms == UINT64_MAX &&
                    session->identity->home_opened == named.identity.home_opened &&
-                   !dtkv_guest_is_needed (store, session)) {
+                   !dtkv_guest_is_needed (mover, session)) {
             if (kind == DTKV_STEP_STRAND) {
                 s_strand (self, session, named.heir);
             } else if (named.heir != 0) {
                 s_return (self, session);
             } else {
                 // CLOCK entries remove what it owns, a bounded amount at a time.
-                dtkv_sessions_set_deadline (&store->sessions, session, store->cluster_time_ms);
+                dtkv_sessions_set_deadline (mover->sessions, session, self->context.now_ms);
             }
         }
     }

@@ -34,7 +34,7 @@ static dtkv_node_t *s_new_mount (const dtkv_stepping_t *self, const dtkv_path_t 
 // Make a mount point lead to another group. The subtree that it hides, if any, stays.
 static void s_redirect (dtkv_stepping_t *self, const dtkv_path_t *path, uint32_t group)
 {
-    dtkv_tree_t *tree = &self->store->tree;
+    dtkv_tree_t *tree = self->mover->tree;
     dtkv_node_t *old = dtkv_tree_find (tree, path->data, path->bytes);
     dtkv_node_t *mount = s_new_mount (self, path, group);
     dtkv_directory_t *parent = old->parent;
@@ -48,13 +48,13 @@ static void s_redirect (dtkv_stepping_t *self, const dtkv_path_t *path, uint32_t
 
 static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
 {
-    dtkv_tree_t *tree = &self->store->tree;
+    dtkv_tree_t *tree = self->mover->tree;
     if (departure->phase != PROTOCOL_SUBTREE_FROZEN ||
         departure->frozen_index != self->step.frozen_index || tree->hidden.top) {
         return DTKV_NOT_FOUND; // Writes may have come in since the last page.
     }
     dt_buffer_t quotas = {0};
-    dtkv_export_quotas (self->store, &quotas);
+    dtkv_export_quotas (tree, &quotas);
     const bool fits = quotas.bytes <= QUOTAS_BYTES_MAX;
     dt_buffer_deinit (&quotas);
     if (!fits) {
@@ -73,18 +73,20 @@ static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
     dtkv_node_t *mount = s_new_mount (self, &path, group);
     dtkv_tree_record_begin (tree, path.data, path.bytes, top);
     dtkv_tree_record_end (tree, &self->context.change, mount);
-    dtkv_export_drop (self->store); // Its references would make the next call copy every topic.
+    dtkv_export_drop (self->mover); // Its references would make the next call copy every topic.
     dtkv_topic_move_hide (tree, &departure->path);
     dtkv_hidden_hide (tree, dtkv_node_directory (top), mount);
-    departure->phase = PROTOCOL_SUBTREE_SWITCHED;
-    departure->switch_index = self->store->applied_index;
+    dtkv_departure_enter (departure, PROTOCOL_SUBTREE_SWITCHED);
+    departure->switch_index = self->context.change.index;
+    dt_assert (&tree->hidden.top->node == top);
+    dtkv_hidden_check (tree);
     return DTKV_SUCCESS;
 }
 
 // The index of quotas is rebuilt only after the entry, so it can be walked while they are removed.
 static void s_remove_quotas (dtkv_stepping_t *self, const dtkv_path_t *top)
 {
-    const dtkv_quotas_t *quotas = &self->store->tree.quotas;
+    const dtkv_quotas_t *quotas = &self->mover->tree->quotas;
     dt_buffer_t key = {0};
     for (uint32_t i = 0; i < quotas->count; i++) {
         const dtkv_quota_t *quota = &quotas->items[i];
@@ -110,10 +112,11 @@ static void s_finish (dtkv_stepping_t *self, dtkv_departure_t *departure, uint32
         // Once the holder leads to the target, clients that still come here are out of date.
         if (self->step.groups.holder != 0) {
             s_redirect (self, &path, 0);
+            dtkv_hidden_check (self->mover->tree);
         }
         s_remove_quotas (self, &path);
         dtkv_stepping_purge (self);
-        self->store->tree.migration.switch_index = self->store->applied_index;
+        self->mover->tree->migration.switch_index = self->context.change.index;
     }
     dtkv_departure_end (departure, phase, self->step.data);
 }
@@ -127,7 +130,7 @@ static int s_step_of_move (dtkv_stepping_t *self, dtkv_departure_t *departure)
         if (!dtkv_departure_is_copying (departure) || step->attempt == 0) {
             return DTKV_NOT_FOUND;
         }
-        departure->phase = PROTOCOL_SUBTREE_COPYING;
+        dtkv_departure_enter (departure, PROTOCOL_SUBTREE_COPYING);
         departure->attempt = step->attempt;
         return DTKV_SUCCESS;
     case DTKV_STEP_FINISH:
@@ -152,8 +155,7 @@ static int s_step_of_move (dtkv_stepping_t *self, dtkv_departure_t *departure)
 
 int dtkv_step_in_source (dtkv_stepping_t *self)
 {
-    dtkv_store_t *store = self->store;
-    dtkv_departure_t *departure = &store->tree.migration.departure;
+    dtkv_departure_t *departure = &self->mover->tree->migration.departure;
     const dtkv_step_t *step = &self->step;
     if (step->data.bytes > PROTOCOL_SUBTREE_NOTE_BYTES_MAX) {
         return DTKV_CLIENT_REQ_ERROR;
@@ -170,18 +172,18 @@ int dtkv_step_in_source (dtkv_stepping_t *self)
         return s_switch (self, departure);
     }
     if (step->kind == DTKV_STEP_THAW) {
-        departure->phase = PROTOCOL_SUBTREE_COPYING;
+        dtkv_departure_enter (departure, PROTOCOL_SUBTREE_COPYING);
     } else if (departure->phase == PROTOCOL_SUBTREE_COPYING) {
-        departure->phase = PROTOCOL_SUBTREE_FROZEN;
-        departure->frozen_index = store->applied_index;
-        departure->thaw_ms = store->cluster_time_ms + DTKV_FREEZE_MS;
+        dtkv_departure_enter (departure, PROTOCOL_SUBTREE_FROZEN);
+        departure->frozen_index = self->context.change.index;
+        departure->thaw_ms = self->context.now_ms + DTKV_FREEZE_MS;
     }
     return DTKV_SUCCESS;
 }
 
 int dtkv_step_repoint (dtkv_stepping_t *self)
 {
-    dtkv_tree_t *tree = &self->store->tree;
+    dtkv_tree_t *tree = self->mover->tree;
     const dtkv_departure_t *departure = &tree->migration.departure;
     const dtkv_subtree_groups_t *groups = &self->step.groups;
     dtkv_path_t path;
@@ -200,7 +202,7 @@ int dtkv_step_repoint (dtkv_stepping_t *self)
                                                tree->hidden.path.bytes) == 0 &&
                            tree->migration.purge_ms == 0;
     const bool is_frozen =
-        dtkv_migrate_is_frozen (self->store) &&
+        dtkv_migrate_is_frozen (self->mover) &&
         dtkv_path_is_below (path.data, path.bytes, departure->path.data, departure->path.bytes);
     if (is_in_use || is_frozen) {
         return DTKV_BUSY;
@@ -210,6 +212,6 @@ int dtkv_step_repoint (dtkv_stepping_t *self)
     }
     s_redirect (self, &path, groups->target);
     tree->migration.is_used = true;
-    tree->migration.switch_index = self->store->applied_index;
+    tree->migration.switch_index = self->context.change.index;
     return DTKV_SUCCESS;
 }

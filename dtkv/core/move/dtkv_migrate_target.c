@@ -17,7 +17,7 @@ enum { PAGE_REMOVALS_MAX = 16384 };
 
 static int s_open (dtkv_stepping_t *self)
 {
-    dtkv_tree_t *tree = &self->store->tree;
+    dtkv_tree_t *tree = self->mover->tree;
     dtkv_migration_t *migration = &tree->migration;
     const dtkv_step_t *step = &self->step;
     dtkv_request_t request = {.flags = PROTOCOL_FLAG_PARENTS, .subtree.target = 0};
@@ -45,6 +45,7 @@ static int s_open (dtkv_stepping_t *self)
                                       step->groups.target, protocol_code_text ((uint32_t) code));
     }
     dtkv_hidden_open (tree, dtkv_tree_find (tree, path->data, path->bytes));
+    dtkv_hidden_check (tree);
     migration->is_used = true;
     migration->made_mount = !replaces_mounts;
     migration->arrival.attempt = step->attempt;
@@ -65,7 +66,7 @@ static void s_end_arrival (dtkv_arrival_t *arrival)
 // A time of day is the same in every group.
 static bool s_convert (const dtkv_stepping_t *self, dtkv_node_record_t *record)
 {
-    const dtkv_store_t *store = self->store;
+    const dtkv_mover_t *mover = self->mover;
     dtkv_lifetime_t *lifetime = &record->lifetime;
     if (lifetime->ttl_ms != 0 && !record->is_wall_marked &&
         !dt_planted (DT_PLANTED_SUBTREE_DEADLINE_KEPT)) {
@@ -73,20 +74,20 @@ static bool s_convert (const dtkv_stepping_t *self, dtkv_node_record_t *record)
         const uint64_t left_ms =
             lifetime->deadline_ms > then_ms ? lifetime->deadline_ms - then_ms : 0;
         lifetime->deadline_ms =
-            store->cluster_time_ms + (left_ms < DTKV_TTL_MS_MAX ? left_ms : DTKV_TTL_MS_MAX);
+            self->context.now_ms + (left_ms < DTKV_TTL_MS_MAX ? left_ms : DTKV_TTL_MS_MAX);
     }
     if (lifetime->owner == 0) {
         return true;
     }
-    lifetime->owner = dtkv_guest_id (store->tree.migration.arrival.source, lifetime->owner);
-    const dtkv_session_t *guest = dtkv_sessions_find (&store->sessions, lifetime->owner, 0);
+    lifetime->owner = dtkv_guest_id (mover->tree->migration.arrival.source, lifetime->owner);
+    const dtkv_session_t *guest = dtkv_sessions_find (mover->sessions, lifetime->owner, 0);
     return guest && dtkv_session_is_guest (guest);
 }
 
 static int s_put (dtkv_stepping_t *self, const dtkv_path_t *path, dtkv_node_record_t *record,
                   uint64_t *budget)
 {
-    dtkv_tree_t *tree = &self->store->tree;
+    dtkv_tree_t *tree = self->mover->tree;
     dtkv_node_t *parent = path->parent_bytes == tree->hidden.path.bytes
                               ? &tree->hidden.top->node
                               : dtkv_tree_find (tree, path->data, path->parent_bytes);
@@ -118,7 +119,7 @@ static int s_put (dtkv_stepping_t *self, const dtkv_path_t *path, dtkv_node_reco
 // Store the first record of `rest`, and move past it.
 static int s_take_record (dtkv_stepping_t *self, msgpack_slice_t *rest, uint64_t *budget)
 {
-    dtkv_tree_t *tree = &self->store->tree;
+    dtkv_tree_t *tree = self->mover->tree;
     const uint8_t *start = rest->data;
     dtkv_node_record_t record;
     dtkv_path_t path;
@@ -126,7 +127,7 @@ static int s_take_record (dtkv_stepping_t *self, msgpack_slice_t *rest, uint64_t
         return DTKV_CLIENT_REQ_ERROR;
     }
     dtkv_record_read_node (start, &record);
-    if (record.is_wall_marked && !self->store->agreed.wall_timers) {
+    if (record.is_wall_marked && !self->mover->agreed->wall_timers) {
         // Members that run 0.3.0 refuse the record with the same code.
         return dtkv_migration_refuse (self->context.why, DTKV_CLIENT_REQ_ERROR,
                                       "the subtree has a timer for a time of day, but the target "
@@ -159,9 +160,9 @@ static int s_take_record (dtkv_stepping_t *self, msgpack_slice_t *rest, uint64_t
 // Unlike nodes, these records cannot be applied twice. So they come after all that can be BUSY.
 static int s_take_topics (dtkv_stepping_t *self)
 {
-    dtkv_tree_t *tree = &self->store->tree;
+    dtkv_tree_t *tree = self->mover->tree;
     const dtkv_step_t *step = &self->step;
-    uint64_t index = self->store->applied_index;
+    uint64_t index = self->context.change.index;
     const int code = step->topics.bytes > 0
                          ? dtkv_topic_import (tree, step->topics, &index, self->context.why)
                          : 0;
@@ -186,7 +187,7 @@ static int s_take_topics (dtkv_stepping_t *self)
 static int s_page (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
 {
     const dtkv_step_t *step = &self->step;
-    const dtkv_directory_t *top = self->store->tree.hidden.top;
+    const dtkv_directory_t *top = self->mover->tree->hidden.top;
     if (step->page != arrival->pages + 1) {
         return step->page <= arrival->pages ? DTKV_SUCCESS : DTKV_NOT_FOUND;
     }
@@ -205,6 +206,8 @@ static int s_page (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
                                       top->descendants, top->below_bytes, step->size.keys,
                                       step->size.bytes);
     }
+    // Versions and tokens keep rising: no record that was stored has an index above the source's.
+    dt_assert (self->context.change.index > step->source_index);
     arrival->pages += code == 0;
     arrival->is_complete = code == 0 && step->is_last;
     return code;
@@ -243,20 +246,22 @@ static bool s_has_topics_of (const dtkv_tree_t *tree, const dtkv_node_record_t *
 
 static void s_reveal (dtkv_stepping_t *self)
 {
-    dtkv_tree_t *tree = &self->store->tree;
+    dtkv_tree_t *tree = self->mover->tree;
     dt_buffer_t path = {0};
     dt_buffer_append (&path, tree->hidden.path.data, tree->hidden.path.bytes);
+    dtkv_node_t *top = &tree->hidden.top->node;
     if (dtkv_topics_find (tree->topics, path.data, path.bytes)) {
-        tree->hidden.top->node.flags |= DTKV_NODE_TOPIC;
+        top->flags |= DTKV_NODE_TOPIC;
     }
     dtkv_hidden_reveal (tree);
-    dtkv_topic_move_reveal (tree, &path, self->store->cluster_time_ms - self->step.source_ms);
+    dt_assert (dtkv_tree_find (tree, path.data, path.bytes) == top);
+    dtkv_topic_move_reveal (tree, &path, self->context.now_ms - self->step.source_ms);
     dt_buffer_deinit (&path);
 }
 
 static int s_attach (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
 {
-    dtkv_tree_t *tree = &self->store->tree;
+    dtkv_tree_t *tree = self->mover->tree;
     const dt_buffer_t *path = &tree->hidden.path;
     dtkv_directory_t *top = tree->hidden.top;
     dtkv_node_record_t record = {0};
@@ -272,7 +277,7 @@ static int s_attach (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
                                                      .path_bytes = (uint32_t) path->bytes,
                                                      .is_arrival = true});
     dtkv_record_set_metadata (&record, &top->node);
-    top->changed_index = self->store->applied_index; // A running snapshot must leave it out.
+    top->changed_index = self->context.change.index; // A running snapshot must leave it out.
     dtkv_tree_record_begin (tree, path->data, path->bytes,
                             dtkv_tree_find (tree, path->data, path->bytes));
     s_reveal (self);
@@ -280,12 +285,14 @@ static int s_attach (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
     s_put_quotas (self);
     s_end_arrival (arrival);
     tree->migration.made_mount = false;
+    // This is how a repeated ATTACH is recognized.
+    dt_assert (tree->migration.switch_index > self->step.source_index);
     return DTKV_SUCCESS;
 }
 
 int dtkv_step_in_target (dtkv_stepping_t *self)
 {
-    dtkv_migration_t *migration = &self->store->tree.migration;
+    dtkv_migration_t *migration = &self->mover->tree->migration;
     dtkv_arrival_t *arrival = &migration->arrival;
     const dtkv_step_t *step = &self->step;
     if (step->attempt == 0) {
@@ -300,7 +307,7 @@ int dtkv_step_in_target (dtkv_stepping_t *self)
                : was_attached               ? DTKV_SUCCESS
                                             : DTKV_NOT_FOUND;
     }
-    dt_assert (self->store->tree.hidden.top);
+    dt_assert (self->mover->tree->hidden.top);
     if (dt_planted (DT_PLANTED_SUBTREE_ATTACHED_EARLY) && step->is_last &&
         s_page (self, arrival) == 0) {
         return s_attach (self, arrival);

@@ -1,5 +1,5 @@
 // subtree_move, subtree_cancel, subtree_status and subtree_check. These only record and report a move.
-// The source's leader carries it out (dtkv/core/dtkv_step.h).
+// The source's leader carries it out (dtkv_step.h).
 
 #include "dtkv/core/ops/dtkv_subtree.h"
 
@@ -187,6 +187,7 @@ int dtkv_subtree_move (dtkv_context_t *self, const dtkv_request_t *request)
         dt_buffer_append (&departure->path, request->path.data, request->path.bytes);
         dt_assert (departure->path.bytes > 0);
         dt_assert (departure->target != 0 && departure->target != migration->group_id);
+        dt_assert (dtkv_migration_is_sound (self->tree));
     }
     return dtkv_reply_nil (self, code);
 }
@@ -215,6 +216,9 @@ int dtkv_subtree_cancel (dtkv_context_t *self, const dtkv_request_t *request)
                                       "the subtree has already switched to group %" PRIu32,
                                       departure->target);
     }
+    // A client that is told of a cancellation relies on the move not going on.
+    dt_assert (code != DTKV_SUCCESS || !protocol_subtree_is_running (departure->phase));
+    dtkv_migration_check (self->tree);
     return dtkv_reply_nil (self, code);
 }
 

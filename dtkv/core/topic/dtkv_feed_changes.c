@@ -188,7 +188,8 @@ static void s_collect_source (const dtkv_tree_t *tree, dtkv_feed_t *feed,
     const dtkv_node_t *source = dtkv_tree_find (tree, path.data, path.bytes);
     if (source && notice->kind != DTKV_TREE_UPDATED &&
         (!notice->span || s_is_in_span (source, notice))) {
-        s_collect (tree, feed, &(dtkv_notice_t){notice->kind, notice->index, source, &path, NULL});
+        s_collect (tree, feed,
+                   &(dtkv_notice_t){notice->kind, notice->index, source, &path, NULL, false});
     }
 }
 
@@ -197,7 +198,8 @@ void dtkv_feeds_listen (const dtkv_tree_t *tree, const dtkv_notice_t *notice)
     const dtkv_feeds_t *self = &tree->topics->feeds;
     const bool is_undone = notice->kind == DTKV_TREE_UNDONE;
     if (is_undone ? dt_planted (DT_PLANTED_FEED_KEEPS_ABORTED)
-                  : (notice->node->flags & (DTKV_NODE_TOPIC | DTKV_NODE_MOUNT)) != 0) {
+                  : notice->kind == DTKV_TREE_UPDATING ||
+                        (notice->node->flags & (DTKV_NODE_TOPIC | DTKV_NODE_MOUNT)) != 0) {
         return;
     }
     for (dtkv_feed_t *feed = self->items; feed < self->items + self->count; feed++) {

@@ -29,6 +29,18 @@ bool dtkv_hidden_has (const dtkv_hidden_t *self, const dtkv_node_t *node)
     return above != NULL;
 }
 
+void dtkv_hidden_check (const dtkv_tree_t *tree)
+{
+    const dtkv_hidden_t *self = &tree->hidden;
+    dt_assert (self->top);
+    const dtkv_mount_t *mount =
+        dtkv_mounts_above (&tree->mounts, self->path.data, self->path.bytes);
+    dt_assert (mount);
+    dt_assert (mount->path_bytes == self->path.bytes);
+    dt_assert (dtkv_tree_find (tree, mount->path, mount->path_bytes)->parent ==
+               self->top->node.parent);
+}
+
 static void s_begin (dtkv_hidden_t *self, dtkv_directory_t *top, dtkv_directory_t *parent)
 {
     dt_assert (!self->top);

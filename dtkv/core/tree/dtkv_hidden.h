@@ -35,6 +35,9 @@ static inline bool dtkv_hidden_covers (const dtkv_hidden_t *self, const uint8_t 
 // Whether a node of the tree is in the hidden subtree.
 bool dtkv_hidden_has (const dtkv_hidden_t *self, const dtkv_node_t *node);
 
+// Assert that there is a hidden subtree, and that a mount point keeps requests away from it.
+void dtkv_hidden_check (const struct dtkv_tree *tree);
+
 // Begin an empty hidden subtree behind a mount point.
 void dtkv_hidden_open (struct dtkv_tree *tree, const dtkv_node_t *mount);
 

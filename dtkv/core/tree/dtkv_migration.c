@@ -22,10 +22,28 @@ void dtkv_migration_deinit (dtkv_migration_t *self)
     *self = (dtkv_migration_t){0};
 }
 
+void dtkv_departure_enter (dtkv_departure_t *self, uint32_t phase)
+{
+    static const bool is_legal[PROTOCOL_SUBTREE_CANCELLED + 1][PROTOCOL_SUBTREE_CANCELLED + 1] = {
+        [PROTOCOL_SUBTREE_COPYING] = {[PROTOCOL_SUBTREE_COPYING] = true,
+                                      [PROTOCOL_SUBTREE_FROZEN] = true,
+                                      [PROTOCOL_SUBTREE_FAILED] = true,
+                                      [PROTOCOL_SUBTREE_CANCELLED] = true},
+        [PROTOCOL_SUBTREE_FROZEN] = {[PROTOCOL_SUBTREE_COPYING] = true,
+                                     [PROTOCOL_SUBTREE_SWITCHED] = true,
+                                     [PROTOCOL_SUBTREE_FAILED] = true,
+                                     [PROTOCOL_SUBTREE_CANCELLED] = true},
+        [PROTOCOL_SUBTREE_SWITCHED] =
+            {[PROTOCOL_SUBTREE_DONE] = true, [PROTOCOL_SUBTREE_FAILED] = true},
+    };
+    dt_assert (is_legal[self->phase][phase]);
+    self->phase = phase;
+}
+
 void dtkv_departure_end (dtkv_departure_t *self, uint32_t phase, msgpack_slice_t note)
 {
     dt_assert (!protocol_subtree_is_running (phase));
-    self->phase = phase;
+    dtkv_departure_enter (self, phase);
     dt_buffer_clear (&self->note);
     dt_buffer_append (&self->note, note.data, note.bytes);
 }
@@ -116,15 +134,26 @@ bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, msgp
     return elements == ELEMENTS && msgpack_cursor_finished (&cursor);
 }
 
+// Only steps and the deletion of a leftover change what this looks at.
+static bool s_hiding_is_sound (const dtkv_tree_t *tree)
+{
+    const dtkv_migration_t *self = &tree->migration;
+    const dt_buffer_t *path = &self->departure.path;
+    const dt_buffer_t *hidden = &tree->hidden.path;
+    const bool is_hiding = tree->hidden.top != NULL;
+    const bool has_switched = self->departure.phase == PROTOCOL_SUBTREE_SWITCHED;
+    const int reasons = has_switched + (self->arrival.attempt != 0) + (self->purge_ms != 0);
+    const size_t top_bytes = self->arrival.top.bytes;
+    return reasons == is_hiding && is_hiding == (hidden->bytes > 0) &&
+           (top_bytes == 0 || top_bytes == DTKV_NODE_BYTES) &&
+           (!has_switched ||
+            dtkv_bytes_compare (path->data, path->bytes, hidden->data, hidden->bytes) == 0);
+}
+
 static bool s_departure_is_sound (const dtkv_tree_t *tree)
 {
-    const dtkv_departure_t *departure = &tree->migration.departure;
-    const dt_buffer_t *path = &departure->path;
-    if (departure->phase == PROTOCOL_SUBTREE_SWITCHED) {
-        const dt_buffer_t *hidden = &tree->hidden.path;
-        return dtkv_bytes_compare (path->data, path->bytes, hidden->data, hidden->bytes) == 0;
-    }
-    if (!dtkv_departure_is_copying (departure)) {
+    const dt_buffer_t *path = &tree->migration.departure.path;
+    if (!dtkv_departure_is_copying (&tree->migration.departure)) {
         return true;
     }
     const dtkv_node_t *node = dtkv_tree_find (tree, path->data, path->bytes);
@@ -134,13 +163,12 @@ static bool s_departure_is_sound (const dtkv_tree_t *tree)
 
 bool dtkv_migration_is_sound (const dtkv_tree_t *tree)
 {
-    const dtkv_migration_t *self = &tree->migration;
-    const bool is_hiding = tree->hidden.top != NULL;
-    const int reasons = (self->departure.phase == PROTOCOL_SUBTREE_SWITCHED) +
-                        (self->arrival.attempt != 0) + (self->purge_ms != 0);
-    const size_t top_bytes = self->arrival.top.bytes;
-    return reasons == is_hiding && is_hiding == (tree->hidden.path.bytes > 0) &&
-           (top_bytes == 0 || top_bytes == DTKV_NODE_BYTES) && s_departure_is_sound (tree);
+    return s_hiding_is_sound (tree) && s_departure_is_sound (tree);
+}
+
+void dtkv_migration_check (const dtkv_tree_t *tree)
+{
+    dt_assert (s_hiding_is_sound (tree));
 }
 
 int dtkv_migration_refuse (dt_buffer_t *why, int code, const char *format, ...)

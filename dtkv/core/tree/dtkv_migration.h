@@ -68,6 +68,14 @@ static inline bool dtkv_departure_is_copying (const dtkv_departure_t *self)
     return self->phase == PROTOCOL_SUBTREE_COPYING || self->phase == PROTOCOL_SUBTREE_FROZEN;
 }
 
+//     COPYING <--> FROZEN --> SWITCHED --> DONE
+//        |           |           |
+//        +-----------+-----------+-------> FAILED
+//        +-----------+-------------------> CANCELLED
+//
+// Go to another phase. It asserts that the diagram allows that.
+void dtkv_departure_enter (dtkv_departure_t *self, uint32_t phase);
+
 // End the departure in the given phase. `note` may be empty.
 void dtkv_departure_end (dtkv_departure_t *self, uint32_t phase, msgpack_slice_t note);
 
@@ -78,6 +86,10 @@ void dtkv_migration_write (const struct dtkv_tree *tree, dt_buffer_t *out);
 // `hidden_path`. False if it is malformed.
 bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path,
                           msgpack_slice_t encoded);
+
+// Assert that a hidden subtree is exactly one of the three things above. A restore refuses a snapshot
+// in which it is not.
+void dtkv_migration_check (const struct dtkv_tree *tree);
 
 // Whether the migration agrees with the nodes of the tree.
 bool dtkv_migration_is_sound (const struct dtkv_tree *tree);

@@ -11,27 +11,10 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_node.h"
+#include "dtkv/core/tree/dtkv_order_leaf.h"
 #include "dtkv/core/tree/dtkv_path.h"
 
-struct dtkv_leaf {
-    uint32_t count;
-    uint16_t capacity;
-    uint16_t staying;     // How many of its nodes are directories or mount points.
-    uint32_t shared;      // leading bytes all names of the leaf have in common, at least
-    uint16_t tally;       // The number of its tally; 0 if it has none.
-    uint16_t marked;      // How many of its nodes are marked.
-    dtkv_node_t *nodes[]; // capacity of them, followed by as many heads
-};
-
 enum { LEAF_NODES_MIN = 4, ENTRIES_MIN = 1 };
-enum { MARK = 1 };  // In a head.
-enum { AHEAD = 8 }; // A loop over nodes fetches the one that is this far ahead into the cache.
-
-static uint32_t *s_heads (const dtkv_leaf_t *leaf)
-{
-    return (uint32_t *) (leaf->nodes + leaf->capacity);
-}
 
 static uint64_t s_head64 (const uint8_t *name, size_t bytes, size_t shared)
 {
@@ -69,23 +52,6 @@ static inline bool s_is_marked (const dtkv_node_t *node)
 static uint32_t s_marked_head (const dtkv_node_t *node, size_t shared)
 {
     return s_head32 (dtkv_node_name (node), node->name_bytes, shared) | s_is_marked (node);
-}
-
-static void s_prefetch (const dtkv_node_t *node)
-{
-    __builtin_prefetch (&node->digest);
-    __builtin_prefetch (dtkv_node_name (node));
-}
-
-// Add a value to a tally if `sign` is 1, or subtract it if `sign` is -1.
-static inline void s_tally_add (dtkv_tally_t *tally, const dtkv_node_t *node, int sign)
-{
-    tally->digest += (uint64_t) sign * dtkv_node_digest (node);
-    tally->bytes += (uint64_t) sign * (node->name_bytes + node->value_bytes);
-    if (node->flags) {
-        tally->temporaries += (uint32_t) sign * dtkv_node_is_temporary (node);
-        tally->attached += (uint32_t) sign * dtkv_node_is_attached (node);
-    }
 }
 
 // Count a node that comes into a leaf, and one that leaves it.
@@ -287,12 +253,6 @@ static void s_leaf_cut (dtkv_leaf_t *leaf, uint32_t slot)
     memmove (leaf->nodes + slot, leaf->nodes + slot + 1, behind * sizeof leaf->nodes[0]);
     memmove (heads + slot, heads + slot + 1, behind * sizeof heads[0]);
     leaf->count--;
-}
-
-// How many nodes each leaf has, once more: whoever counts them needs no leaf in the cache.
-static uint16_t *s_counts (const dtkv_order_t *self)
-{
-    return (uint16_t *) (self->entries + self->capacity);
 }
 
 static void s_set_count (dtkv_order_t *self, uint32_t index)
@@ -631,15 +591,6 @@ static void s_splice (dtkv_order_t *self, uint32_t first, uint32_t last, const d
     }
 }
 
-// For a loop over all leaves: the one at an index. A later one is fetched into the cache.
-static dtkv_leaf_t *s_leaf_in_turn (const dtkv_order_t *self, uint32_t index)
-{
-    if (index + AHEAD < self->count) {
-        __builtin_prefetch (self->entries[index + AHEAD].leaf);
-    }
-    return self->entries[index].leaf;
-}
-
 // Move the nodes that stay from a leaf of a cut to a new leaf. Each leaves a hole, which is NULL.
 static dtkv_leaf_t *s_leaf_of_staying (dtkv_order_t *self, dtkv_leaf_t *from)
 {
@@ -756,155 +707,6 @@ void dtkv_order_replace (dtkv_order_t *self, const dtkv_node_t *old, dtkv_node_t
     leaf->nodes[slot] = node;
 }
 
-dtkv_node_t *dtkv_order_at (const dtkv_order_t *self, dtkv_position_t position)
-{
-    if (position.leaf >= self->count) {
-        return NULL;
-    }
-    return self->entries[position.leaf].leaf->nodes[position.slot];
-}
-
-dtkv_node_t *const *dtkv_order_rest_of_leaf (const dtkv_order_t *self, dtkv_position_t position,
-                                             uint32_t *count)
-{
-    const dtkv_leaf_t *leaf = s_leaf_in_turn (self, position.leaf);
-    *count = leaf->count - position.slot;
-    return leaf->nodes + position.slot;
-}
-
-void dtkv_order_prefetch (const dtkv_order_t *self, dtkv_position_t position)
-{
-    const dtkv_leaf_t *leaf = self->entries[position.leaf].leaf;
-    if (position.slot + AHEAD < leaf->count) {
-        __builtin_prefetch (leaf->nodes[position.slot + AHEAD]);
-        s_prefetch (leaf->nodes[position.slot + AHEAD]);
-    }
-}
-
-dtkv_position_t dtkv_order_next (const dtkv_order_t *self, dtkv_position_t position)
-{
-    dt_assert (position.leaf < self->count);
-    if (++position.slot == self->entries[position.leaf].leaf->count) {
-        position.leaf++;
-        position.slot = 0;
-    }
-    return position;
-}
-
-bool dtkv_order_back (const dtkv_order_t *self, dtkv_position_t *position)
-{
-    if (position->slot > 0) {
-        position->slot--;
-        return true;
-    }
-    if (position->leaf == 0) {
-        return false;
-    }
-    position->leaf--;
-    position->slot = self->entries[position->leaf].leaf->count - 1;
-    return true;
-}
-
-uint64_t dtkv_order_between (const dtkv_order_t *self, dtkv_position_t from, dtkv_position_t to)
-{
-    uint64_t nodes = 0;
-    for (uint32_t i = from.leaf; i < to.leaf; i++) {
-        nodes += s_counts (self)[i];
-    }
-    return nodes + to.slot - from.slot;
-}
-
-// Add the values in the slots from `from` to before `to`, one by one.
-static void s_leaf_add_up (const dtkv_leaf_t *leaf, uint32_t from, uint32_t to, dtkv_tally_t *sum)
-{
-    for (uint32_t slot = from; slot < to; slot++) {
-        if (!dtkv_node_stays_in_range (leaf->nodes[slot])) {
-            s_tally_add (sum, leaf->nodes[slot], 1);
-        }
-    }
-}
-
-dtkv_tally_t dtkv_order_tally (const dtkv_order_t *self, dtkv_position_t from, dtkv_position_t to)
-{
-    dtkv_tally_t sum = {0};
-    for (; from.leaf < to.leaf; from = (dtkv_position_t){.leaf = from.leaf + 1}) {
-        const dtkv_leaf_t *leaf = self->entries[from.leaf].leaf;
-        if (from.leaf + AHEAD < to.leaf) {
-            __builtin_prefetch (self->entries[from.leaf + AHEAD].leaf);
-        }
-        if (leaf->tally && from.slot == 0) {
-            const dtkv_tally_t *tally = &self->tallies->items[leaf->tally];
-            sum.digest += tally->digest;
-            sum.bytes += tally->bytes;
-            sum.temporaries += tally->temporaries;
-            sum.attached += tally->attached;
-        } else {
-            s_leaf_add_up (leaf, from.slot, leaf->count, &sum);
-        }
-    }
-    if (to.slot > 0) {
-        s_leaf_add_up (self->entries[to.leaf].leaf, from.slot, to.slot, &sum);
-    }
-    return sum;
-}
-
-dtkv_node_t *dtkv_marks_next (dtkv_marks_t *self)
-{
-    dtkv_position_t *at = &self->at;
-    while (at->leaf < self->end.leaf || (at->leaf == self->end.leaf && at->slot < self->end.slot)) {
-        const dtkv_leaf_t *leaf = self->order->entries[at->leaf].leaf;
-        const uint32_t *heads = s_heads (leaf);
-        const uint32_t end = at->leaf < self->end.leaf ? leaf->count : self->end.slot;
-        const bool skips = leaf->marked == leaf->staying;
-        uint32_t slot = at->slot;
-        if (skips && (leaf->marked == 0 || (slot == 0 && end == leaf->count))) {
-            self->plain += end - slot - leaf->marked;
-            slot = end;
-        }
-        for (; slot < end && (skips || !(heads[slot] & MARK)); slot++) {
-            self->plain += !(heads[slot] & MARK);
-        }
-        if (slot < end) {
-            if (slot + AHEAD < end && (heads[slot + AHEAD] & MARK)) {
-                s_prefetch (leaf->nodes[slot + AHEAD]);
-            }
-            at->slot = slot + 1;
-            if (dtkv_node_stays_in_range (leaf->nodes[slot])) {
-                continue;
-            }
-            return leaf->nodes[slot];
-        }
-        *at = (dtkv_position_t){.leaf = at->leaf + 1};
-        if (at->leaf + AHEAD < self->end.leaf) {
-            __builtin_prefetch (self->order->entries[at->leaf + AHEAD].leaf);
-        }
-    }
-    return NULL;
-}
-
-uint64_t dtkv_order_skip_plain (const dtkv_order_t *self, dtkv_position_t *position, uint64_t most)
-{
-    uint64_t passed = 0; // The plain values found, of which `position` is at the last.
-    for (dtkv_position_t at = *position; at.leaf < self->count && passed < most;) {
-        const dtkv_leaf_t *leaf = s_leaf_in_turn (self, at.leaf);
-        const uint32_t end =
-            most - passed < leaf->count - at.slot ? at.slot + (uint32_t) (most - passed) : leaf->count;
-        uint32_t slot = leaf->marked == 0 ? end : at.slot;
-        while (slot < end && !(s_heads (leaf)[slot] & MARK)) {
-            slot++;
-        }
-        if (slot > at.slot) {
-            passed += slot - at.slot;
-            *position = (dtkv_position_t){at.leaf, slot - 1};
-        }
-        if (slot < leaf->count) {
-            break;
-        }
-        at = (dtkv_position_t){.leaf = at.leaf + 1};
-    }
-    return passed - (passed > 0);
-}
-
 static void s_check_tally (const dtkv_order_t *self, const dtkv_leaf_t *leaf)
 {
     uint32_t marked = 0;
@@ -964,10 +766,4 @@ void dtkv_order_check (const dtkv_order_t *self)
         nodes += leaf->count;
     }
     dt_assert (nodes == self->nodes);
-}
-
-dtkv_node_t *dtkv_order_last (const dtkv_order_t *self)
-{
-    const dtkv_leaf_t *leaf = self->entries[self->count - 1].leaf;
-    return leaf->nodes[leaf->count - 1];
 }

@@ -111,7 +111,7 @@ static bool s_is_carried (const dtkv_tree_t *tree, const s_track_t *track,
                           const dtkv_notice_t *notice)
 {
     const dt_buffer_t *path = &track->path;
-    if (notice->kind == DTKV_TREE_UPDATED ||
+    if (notice->kind == DTKV_TREE_UPDATING || notice->kind == DTKV_TREE_UPDATED ||
         !dtkv_path_is_below (path->data, path->bytes, notice->path->data, notice->path->bytes)) {
         return false;
     }
@@ -119,7 +119,7 @@ static bool s_is_carried (const dtkv_tree_t *tree, const s_track_t *track,
     return node && (!notice->span || s_goes_with_span (node, notice));
 }
 
-void dtkv_tracks_notice (const dtkv_tree_t *tree, const dtkv_notice_t *notice)
+void dtkv_tracks_listen (const dtkv_tree_t *tree, const dtkv_notice_t *notice)
 {
     dtkv_tracks_t *self = tree->tracks;
     for (s_track_t *track = self->items; track < self->items + self->count; track++) {

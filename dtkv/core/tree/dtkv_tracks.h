@@ -39,7 +39,7 @@ void dtkv_tracks_remove (dtkv_tracks_t **self_p, msgpack_slice_t path);
 void dtkv_tracks_destroy (dtkv_tracks_t **self_p);
 
 // Take note of a change by the entry that is being applied. The tree has tracks.
-void dtkv_tracks_notice (const dtkv_tree_t *tree, const dtkv_notice_t *notice);
+dtkv_listener_fn dtkv_tracks_listen;
 
 // The entry `index` has been applied. `oldest` is the oldest index that this node's history can read.
 void dtkv_tracks_settle (const dtkv_tree_t *tree, uint64_t index, uint64_t oldest);

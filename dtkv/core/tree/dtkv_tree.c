@@ -181,7 +181,7 @@ static void s_set_lifetime (dtkv_tree_t *self, dtkv_node_t *node, const dtkv_lif
 static void s_observe (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes)
 {
     if (__builtin_expect (self->observe != NULL, 0)) {
-        self->observe (self->observe_context, path, path_bytes);
+        (void) self->observe (self->observe_context, path, path_bytes, 0);
     }
 }
 
@@ -401,23 +401,28 @@ static void s_bump (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_directo
 
 void dtkv_tree_announce (const dtkv_tree_t *self, const dtkv_notice_t *notice)
 {
+    if (self->versions) {
+        dtkv_versions_listen (self, notice);
+    }
     if (self->listener) {
         self->listener (self, notice);
     }
     if (self->tracks) {
-        dtkv_tracks_notice (self, notice);
+        dtkv_tracks_listen (self, notice);
     }
+}
+
+static inline bool s_has_listeners (const dtkv_tree_t *self)
+{
+    return __builtin_expect (self->versions || self->listener || self->tracks, 0);
 }
 
 static inline void s_notify (dtkv_tree_t *self, dtkv_notice_kind_t kind,
                              const dtkv_change_t *change, const dtkv_node_t *node,
                              const dtkv_path_t *path)
 {
-    if (kind != DTKV_TREE_UPDATED) {
-        dtkv_versions_notice (self, node, path, kind == DTKV_TREE_CREATED);
-    }
-    if (__builtin_expect (self->listener != NULL || self->tracks != NULL, 0)) {
-        dtkv_tree_announce (self, &(dtkv_notice_t){kind, change->index, node, path, NULL});
+    if (s_has_listeners (self)) {
+        dtkv_tree_announce (self, &(dtkv_notice_t){kind, change->index, node, path, NULL, false});
     }
 }
 
@@ -506,17 +511,20 @@ void dtkv_tree_overwrite_for (dtkv_tree_t *self, const dtkv_change_t *change, dt
     s_capture (self, node, path->data, path->bytes);
     s_note_change (self, path->data, path->bytes);
     dtkv_tree_record_begin (self, path->data, path->bytes, node);
-    dtkv_versions_notice (self, node, path, false);
+    const bool is_heard = s_has_listeners (self);
+    if (is_heard) {
+        s_notify (self, DTKV_TREE_UPDATING, change, node, path);
+    }
     uint64_t old_bytes = node->value_bytes;
     bool converted = dtkv_lifetime_ends (lifetime) != dtkv_node_is_temporary (node);
     if (converted || !s_set_value (self, node, path, value, value_bytes)) {
         dtkv_node_t *moved = dtkv_node_copy_with_value (node, value, value_bytes, lifetime);
         s_stamp (self, moved, change);
         dtkv_tree_record_end (self, change, moved);
-        s_notify (self, DTKV_TREE_UPDATED, change, moved, path);
         dtkv_tree_substitute (self, node, path->data, path->bytes, moved);
-        if (converted) {
-            dtkv_versions_notice (self, moved, path, true);
+        if (is_heard) {
+            dtkv_tree_announce (self, &(dtkv_notice_t){DTKV_TREE_UPDATED, change->index, moved,
+                                                       path, NULL, converted});
         }
         s_retire (self, DTKV_UNDO_REPLACED, node, path);
         return;
@@ -532,7 +540,9 @@ void dtkv_tree_overwrite_for (dtkv_tree_t *self, const dtkv_change_t *change, dt
         s_set_lifetime (self, node, lifetime, change->index);
     }
     dtkv_tree_record_end (self, change, node);
-    s_notify (self, DTKV_TREE_UPDATED, change, node, path);
+    if (is_heard) {
+        s_notify (self, DTKV_TREE_UPDATED, change, node, path);
+    }
     if (!dtkv_tree_digest_owe (self, node)) {
         dtkv_tree_digest_renew (self, node, path->data, path->bytes);
     }
@@ -558,13 +568,13 @@ void dtkv_tree_convert (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_nod
     dt_assert (node->parent);
     s_keep_metadata (self, node, path);
     dtkv_tree_record_begin (self, path->data, path->bytes, node);
-    dtkv_versions_notice (self, node, path, false);
+    s_notify (self, DTKV_TREE_UPDATING, change, node, path);
     s_set_lifetime (self, node, lifetime, change->index);
-    dtkv_versions_notice (self, node, path, true);
     s_stamp (self, node, change);
     dtkv_node_directory (node)->changed_index = change->index;
     dtkv_tree_record_end (self, change, node);
-    s_notify (self, DTKV_TREE_UPDATED, change, node, path);
+    dtkv_tree_announce (self,
+                        &(dtkv_notice_t){DTKV_TREE_UPDATED, change->index, node, path, NULL, true});
     dtkv_tree_digest_renew (self, node, path->data, path->bytes);
 }
 
@@ -572,8 +582,7 @@ void dtkv_tree_convert (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_nod
 static bool s_goes_at_once (const dtkv_tree_t *self, const dtkv_path_t *path, uint64_t count)
 {
     return !dtkv_hidden_covers (&self->hidden, path->data, path->bytes) &&
-           !(self->observe &&
-             self->observe_many (self->observe_context, path->data, path->bytes, count));
+           !(self->observe && self->observe (self->observe_context, path->data, path->bytes, count));
 }
 
 static void s_keep_removal (dtkv_tree_t *self, dtkv_removal_t *removal, const dtkv_path_t *path)
@@ -671,9 +680,8 @@ void dtkv_tree_remove_span (dtkv_tree_t *self, const dtkv_change_t *change,
     if (span->values == 0) {
         return;
     }
-    dtkv_versions_touch_span (self, directory, path, *span);
-    dtkv_tree_announce (
-        self, &(dtkv_notice_t){DTKV_TREE_REMOVING, change->index, &directory->node, path, span});
+    dtkv_tree_announce (self, &(dtkv_notice_t){DTKV_TREE_REMOVING, change->index, &directory->node,
+                                               path, span, false});
     if (span->values < self->large_removal || !s_goes_at_once (self, path, span->values) ||
         (path->bytes == 0 && s_root_has_special_value (self))) {
         s_each_value (self, change, directory, path, *span, true);
@@ -726,84 +734,4 @@ void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t
     }
     s_bump (self, change, before, from->data, from->parent_bytes);
     s_bump (self, change, parent, to->data, to->parent_bytes);
-}
-
-static void s_check_directory (const dtkv_directory_t *directory)
-{
-    uint64_t descendants = 0;
-    dtkv_sums_t sums = {0};
-    uint64_t bytes = 0;
-    dtkv_order_check (&directory->children);
-    dtkv_position_t position = {0};
-    for (const dtkv_node_t *node; (node = dtkv_order_at (&directory->children, position));) {
-        dt_assert (node->parent == directory);
-        descendants += dtkv_node_subtree_nodes (node);
-        bytes += dtkv_node_subtree_bytes (node);
-        const dtkv_sums_t below =
-            dtkv_node_is_directory (node) ? dtkv_node_directory (node)->sums : (dtkv_sums_t){0};
-        sums.digest += below.digest + dtkv_node_digest (node);
-        sums.directories += below.directories + dtkv_node_is_directory (node);
-        const dtkv_sums_t own =
-            dtkv_node_is_temporary (node) ? dtkv_sums_of_temporary (node) : (dtkv_sums_t){0};
-        sums.temporaries += below.temporaries + own.temporaries;
-        sums.contenders += below.contenders + own.contenders;
-        sums.attached += below.attached + own.attached;
-        position = dtkv_order_next (&directory->children, position);
-    }
-    dt_assert (descendants == directory->descendants);
-    dt_assert (bytes == directory->below_bytes);
-    dt_assert (memcmp (&sums, &directory->sums, sizeof sums) == 0);
-}
-
-void dtkv_tree_check (const dtkv_tree_t *self)
-{
-    uint64_t bytes = 0;
-    uint64_t nodes = 0;
-    uint64_t temporaries = 0;
-    uint64_t mounts = 0;
-    dt_assert (!self->undo);
-    dt_assert (!self->root->node.parent);
-    dtkv_table_check (&self->table);
-    s_check_directory (self->root);
-    const dtkv_directory_t *hidden = self->hidden.top;
-    if (hidden) {
-        s_check_directory (hidden);
-    }
-    dtkv_walk_t walk;
-    dtkv_walk_init (&walk, self->root, NULL, 0);
-    walk.hidden = hidden;
-    for (const dtkv_node_t *node; (node = dtkv_walk_next (&walk));) {
-        if (dtkv_node_is_directory (node)) {
-            s_check_directory (dtkv_node_directory (node));
-            dt_assert (node->value_bytes == 0);
-        }
-        dt_assert (node->name_bytes > 0);
-        dt_assert (!memchr (dtkv_node_name (node), '.', node->name_bytes));
-        dt_assert (dtkv_tree_find (self, walk.path.data, walk.path.bytes) == node);
-        dt_assert (node->version > 0);
-        dt_assert (node->create_index <= node->modify_index);
-        temporaries += dtkv_node_is_temporary (node);
-        const bool is_hidden = dtkv_hidden_has (&self->hidden, node);
-        dt_assert (is_hidden || dtkv_temporary_may_nest (node) ||
-                   !dtkv_tree_temporary_above (node->parent));
-        if (dtkv_node_is_mount (node)) {
-            const dtkv_mount_t *mount = dtkv_mounts_above (
-                is_hidden ? &self->hidden.mounts : &self->mounts, walk.path.data, walk.path.bytes);
-            dt_assert (mount);
-            dt_assert (mount->path_bytes == walk.path.bytes);
-            dt_assert (is_hidden || !dtkv_tree_temporary_above (node->parent));
-            mounts++;
-        }
-        nodes++;
-        bytes += node->name_bytes + node->value_bytes;
-    }
-    dtkv_walk_deinit (&walk);
-    dtkv_temporaries_check (&self->temporaries);
-    dt_assert (temporaries == self->temporaries.count);
-    dt_assert (mounts == self->mounts.count + self->hidden.mounts.count);
-    dt_assert (nodes == dtkv_tree_nodes (self));
-    dt_assert (nodes == self->root->descendants + (hidden ? hidden->descendants : 0));
-    dt_assert (bytes == self->root->below_bytes + (hidden ? hidden->below_bytes : 0));
-    dt_assert (dtkv_migration_is_sound (self));
-    dtkv_tree_digest_check (self);
 }

@@ -28,18 +28,16 @@
 typedef void (dtkv_capture_fn) (void *context, const dtkv_node_t *node, const uint8_t *path,
                                 size_t path_bytes);
 
-// Told of each path at which a node is created, changed or removed, perhaps several times.
-typedef void (dtkv_observe_fn) (void *context, const uint8_t *path, size_t path_bytes);
-
-// Told that `count` nodes below a path are about to be removed. Returns true if dtkv_observe_fn has to
-// be told of each of them.
-typedef bool (dtkv_observe_many_fn) (void *context, const uint8_t *path, size_t path_bytes,
-                                     uint64_t count);
+// Told of each path at which a node is created, changed or removed, perhaps several times. `removals`
+// nodes below the path are about to go. Returns whether it has to be told of each of those.
+typedef bool (dtkv_observe_fn) (void *context, const uint8_t *path, size_t path_bytes,
+                                uint64_t removals);
 
 typedef enum {
     DTKV_TREE_CREATED,  // The node has come, with all that is below it.
     DTKV_TREE_UPDATED,  // The node has changed.
     DTKV_TREE_REMOVING, // The node is about to go with all that is below it, or only its span is.
+    DTKV_TREE_UPDATING, // The node is about to change.
     DTKV_TREE_UNDONE,   // What was done under the undo log has been taken back. Nothing else is set.
 } dtkv_notice_kind_t;
 
@@ -49,6 +47,7 @@ typedef struct {
     const dtkv_node_t *node;
     const dtkv_path_t *path;
     const dtkv_range_span_t *span; // Of the node's children; or NULL.
+    bool is_converted;             // The update may have made the node temporary or permanent.
 } dtkv_notice_t;
 
 // Told of each change. Unlike the history, it gets the same notices on every replica.
@@ -79,7 +78,6 @@ typedef struct dtkv_tree {
     dtkv_capture_fn *capture;       // NULL: nobody wants to know
     void *capture_context;
     dtkv_observe_fn *observe; // NULL unless a subtree is being exported.
-    dtkv_observe_many_fn *observe_many; // Set if `observe` is.
     void *observe_context;
     dtkv_hidden_t hidden;
     dtkv_migration_t migration;
@@ -178,7 +176,7 @@ void dtkv_tree_record_gone (dtkv_tree_t *self, const dtkv_change_t *change, cons
 void dtkv_tree_record_come (dtkv_tree_t *self, const dtkv_change_t *change, const dtkv_node_t *node,
                             const uint8_t *path, size_t path_bytes);
 
-// Tell the listener and the tracked paths of a change.
+// Tell the versions, the listener and the tracked paths of a change.
 void dtkv_tree_announce (const dtkv_tree_t *self, const dtkv_notice_t *notice);
 
 // For dtkv_undo and dtkv_restore: the same without metadata and without events.

@@ -7,7 +7,6 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_tree.h"
-#include "dtkv/core/tree/dtkv_versions.h"
 
 // How many leading bytes a path shares with the last one, in whole blocks.
 static size_t s_shared_bytes (const dt_buffer_t *last, const uint8_t *path, size_t path_bytes)
@@ -149,9 +148,6 @@ void dtkv_undo_rollback (dtkv_undo_t *self, dtkv_tree_t *tree)
         raft_pacer_charge (tree->pacer, dtkv_cost_of_item (copies ? record->node->value_bytes : 0));
     }
     dtkv_recording_take_back (tree, self->events);
-    if (tree->versions) {
-        dtkv_versions_discard (tree->versions);
-    }
     dtkv_tree_announce (tree, &(dtkv_notice_t){.kind = DTKV_TREE_UNDONE});
     s_clear (self);
 }

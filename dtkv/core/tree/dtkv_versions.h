@@ -160,29 +160,14 @@ dtkv_state_t dtkv_state_at (const dtkv_tree_t *tree, const dtkv_scope_t *scope,
 
 // --- dtkv_versions_record.c ---
 
-// Call this before a node and all below it change or go, or after they have come or have become
-// permanent (`is_new`).
-void dtkv_versions_touch (dtkv_tree_t *tree, const dtkv_node_t *node, const dtkv_path_t *path,
-                          bool is_new);
-
-// The same, but quick if the tree has no versions.
-static inline void dtkv_versions_notice (dtkv_tree_t *tree, const dtkv_node_t *node,
-                                         const dtkv_path_t *path, bool is_new)
-{
-    if (__builtin_expect (tree->versions != NULL, 0)) {
-        dtkv_versions_touch (tree, node, path, is_new);
-    }
-}
-
-// Call this before the values in a span of a directory go.
-void dtkv_versions_touch_span (dtkv_tree_t *tree, const dtkv_directory_t *directory,
-                               const dtkv_path_t *path, dtkv_range_span_t span);
+// Remember the state of the paths that the entry is changing. The tree has versions.
+dtkv_listener_fn dtkv_versions_listen;
 
 // Call this when a node moves. Accepts NULL.
 void dtkv_versions_note_move (dtkv_versions_t *self, const dtkv_path_t *from,
                               const dtkv_path_t *to);
 
-// Forget what the entry has touched, because all its changes were taken back.
+// Forget what the entry has touched.
 void dtkv_versions_discard (dtkv_versions_t *self);
 
 typedef struct {

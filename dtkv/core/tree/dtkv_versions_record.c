@@ -23,7 +23,7 @@ static bool s_admit (dtkv_versions_t *self, const dtkv_scope_t *scope, uint64_t 
     return false;
 }
 
-static void s_touch_one (dtkv_tree_t *tree, const dtkv_node_t *node, bool is_new)
+static void s_touch_one (const dtkv_tree_t *tree, const dtkv_node_t *node, bool is_new)
 {
     dtkv_rows_t *touched = &tree->versions->touched;
     dt_buffer_t path = {0};
@@ -41,8 +41,8 @@ static void s_touch_one (dtkv_tree_t *tree, const dtkv_node_t *node, bool is_new
     dt_buffer_deinit (&path);
 }
 
-static void s_touch_subtree (dtkv_tree_t *tree, const dtkv_scope_t *scope, const dtkv_node_t *top,
-                             bool is_new)
+static void s_touch_subtree (const dtkv_tree_t *tree, const dtkv_scope_t *scope,
+                             const dtkv_node_t *top, bool is_new)
 {
     if (!top || !dtkv_scope_is_on (scope) ||
         !s_admit (tree->versions, scope, dtkv_node_subtree_nodes (top))) {
@@ -61,8 +61,9 @@ static void s_touch_subtree (dtkv_tree_t *tree, const dtkv_scope_t *scope, const
     dtkv_walk_deinit (&walk);
 }
 
-void dtkv_versions_touch (dtkv_tree_t *tree, const dtkv_node_t *node, const dtkv_path_t *path,
-                          bool is_new)
+// `is_new`: the node and all below it have just come, or have become permanent.
+static void s_touch (const dtkv_tree_t *tree, const dtkv_node_t *node, const dtkv_path_t *path,
+                     bool is_new)
 {
     if (dtkv_state_of_node (node).kind == DTKV_STATE_ABSENT) {
         return;
@@ -78,11 +79,11 @@ void dtkv_versions_touch (dtkv_tree_t *tree, const dtkv_node_t *node, const dtkv
     }
 }
 
-void dtkv_versions_touch_span (dtkv_tree_t *tree, const dtkv_directory_t *directory,
-                               const dtkv_path_t *path, dtkv_range_span_t span)
+static void s_touch_span (const dtkv_tree_t *tree, const dtkv_directory_t *directory,
+                          const dtkv_path_t *path, dtkv_range_span_t span)
 {
     dtkv_versions_t *self = tree->versions;
-    if (!self || dtkv_state_of_node (&directory->node).kind == DTKV_STATE_ABSENT) {
+    if (dtkv_state_of_node (&directory->node).kind == DTKV_STATE_ABSENT) {
         return;
     }
     dtkv_scope_t scope;
@@ -101,6 +102,26 @@ void dtkv_versions_touch_span (dtkv_tree_t *tree, const dtkv_directory_t *direct
     }
 }
 
+void dtkv_versions_discard (dtkv_versions_t *self)
+{
+    dtkv_rows_deinit (&self->moves);
+    dtkv_rows_deinit (&self->touched);
+    dtkv_rows_deinit (&self->gaps);
+    self->visits = 0;
+}
+
+void dtkv_versions_listen (const dtkv_tree_t *tree, const dtkv_notice_t *notice)
+{
+    if (notice->kind == DTKV_TREE_UNDONE) {
+        dtkv_versions_discard (tree->versions);
+    } else if (notice->span) {
+        s_touch_span (tree, dtkv_node_directory (notice->node), notice->path, *notice->span);
+    } else if (notice->kind != DTKV_TREE_UPDATED || notice->is_converted) {
+        s_touch (tree, notice->node, notice->path,
+                 notice->kind == DTKV_TREE_CREATED || notice->is_converted);
+    }
+}
+
 void dtkv_versions_note_move (dtkv_versions_t *self, const dtkv_path_t *from, const dtkv_path_t *to)
 {
     if (dtkv_versions_overlap (self, to)) {
@@ -108,14 +129,6 @@ void dtkv_versions_note_move (dtkv_versions_t *self, const dtkv_path_t *from, co
                        (dtkv_row_value_t){.data = {from->data, from->bytes}});
         self->visits++; // The entry must be settled, even if no version comes of it.
     }
-}
-
-void dtkv_versions_discard (dtkv_versions_t *self)
-{
-    dtkv_rows_deinit (&self->moves);
-    dtkv_rows_deinit (&self->touched);
-    dtkv_rows_deinit (&self->gaps);
-    self->visits = 0;
 }
 
 typedef struct {
