@@ -263,6 +263,7 @@
        "a restored replica follows a leader that was founded without the backup")                  \
     X (REVIVED_TAKES_OLD, "revived-takes-old",                                                     \
        "a revived group accepts a replica from before its revival")                                \
+    X (REMOVED_NODE_JOINS, "removed-node-joins", "a leader adds a node that it knows was removed") \
     X (FULL_IS_STALLED, "full-is-stalled",                                                         \
        "a leader whose entries wait for room gives up, as if its disk did not answer")             \
     X (TOPIC_RESTORE_LOSES_JOBS, "topic-restore-loses-jobs",                                       \

@@ -25,7 +25,7 @@ dt_library (dt_raft
             group/raft_group_copies.c
             group/raft_group_orphans.c
             group/raft_group_revival.c
-            hosting/raft_keeper_hidden.c hosting/raft_keeper_list.c
+            hosting/raft_keeper_hidden.c hosting/raft_keeper_list.c hosting/raft_keeper_veto.c
             snapshot/raft_snapshot_actor.c snapshot/raft_snapshot_check.c snapshot/raft_snapshot_history.c
             snapshot/raft_snapshot_disk.c snapshot/raft_snapshot_read.c snapshot/raft_snapshot_receive.c snapshot/raft_snapshot_send.c
     LINK dt_raft_wire dt_raft_core dt_storage_actor dt_transport_actor dt_storage dt_security dt_protocol dt_actors)

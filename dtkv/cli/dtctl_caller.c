@@ -36,14 +36,20 @@ static int s_fail (service_caller_t *base, dt_bytes_t path, int code, const dt_r
     return dtctl_fail (s_begin_message (base), path, code, result);
 }
 
-static int s_refuse (service_caller_t *base, service_fault_t fault, const char *why)
+int dtctl_caller_exit (service_fault_t fault)
 {
     static const int exit_codes[] = {
         [SERVICE_INVALID] = DTCTL_EXIT_USAGE,        [SERVICE_IN_THE_WAY] = DTCTL_EXIT_PRECONDITION,
         [SERVICE_CHANGED] = DTCTL_EXIT_PRECONDITION, [SERVICE_TOO_BIG] = DTCTL_EXIT_LIMIT,
         [SERVICE_UNSTEADY] = DTCTL_EXIT_UNAVAILABLE, [SERVICE_BAD_TYPES] = DTCTL_EXIT_ERROR,
         [SERVICE_NOT_FOUND] = DTCTL_EXIT_NOT_FOUND,
+        [SERVICE_DENIED] = DTCTL_EXIT_DENIED,        [SERVICE_UNFINISHED] = DTCTL_EXIT_ERROR,
     };
+    return exit_codes[fault];
+}
+
+static int s_refuse (service_caller_t *base, service_fault_t fault, const char *why)
+{
     const dtctl_caller_t *self = (dtctl_caller_t *) base;
     const char *action = s_begin_message (base);
     switch (fault) {
@@ -56,7 +62,7 @@ static int s_refuse (service_caller_t *base, service_fault_t fault, const char *
     default:
         dtctl_complain ("%s%s%s: %s", action, self->subject ? " " : "",
                         self->subject ? self->subject : "", why);
-        return exit_codes[fault];
+        return dtctl_caller_exit (fault);
     }
 }
 

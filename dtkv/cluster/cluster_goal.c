@@ -1,5 +1,6 @@
 // Goals come from clients, so every field is checked. One that the kind does not use must be 0.
 
+#include "dtkv/cluster/cluster_guard.h"
 #include "dtkv/cluster/cluster_phases.h"
 
 #include <inttypes.h>
@@ -82,11 +83,8 @@ static bool s_check_arriving (const cluster_catalog_t *catalog, uint32_t id, cha
                          "and wait until `dtctl node ls` shows it",
                          id);
     }
-    if (node->state == CLUSTER_NODE_REMOVED) {
-        return s_refuse (why,
-                         "node %" PRIu32 " was removed, and its id cannot be used again; "
-                         "start it with a new id and an empty data directory",
-                         id);
+    if (cluster_guard_node (catalog, id, why)) {
+        return false;
     }
     if (node->state == CLUSTER_NODE_DRAINING) {
         return s_refuse (why, "node %" PRIu32 " is being drained; wait for that plan, or cancel it",
@@ -115,7 +113,7 @@ static bool s_check_leaving (const cluster_catalog_t *catalog, const cluster_goa
                          "the nodes",
                          goal->node);
     }
-    // `member add` can put a removed node back into a group. It must be possible to undo that.
+    // A leader that has not heard of the removal can add the node. It must be possible to undo that.
     if (node->state == CLUSTER_NODE_REMOVED && !s_has_replicas (catalog, node->id)) {
         return s_refuse (why,
                          "node %" PRIu32 " was already removed; `dtctl node ls` lists the "

@@ -147,6 +147,19 @@ static void s_tell (const dtd_settings_t *self, dt_buffer_t *reply)
     }
 }
 
+// Only a restart could let these nodes in again.
+static int s_check_plain_peers (const dtd_settings_t *self, int at, const char *value,
+                                node_complaint_t *why)
+{
+    const plain_access_t *plain = self->node ? node_measures (self->node)->plain : NULL;
+    if (!plain || atomic_load (&plain->peers.open) == 0 ||
+        strcmp (node_setting_name (at), "allow-plain") != 0 || strcmp (value, "all") == 0) {
+        return 0;
+    }
+    return node_complain (why, "this value of allow-plain would cut off nodes that are still "
+                               "connected without encryption: first give them the cluster key");
+}
+
 // One [ name, text or nil ], put into what is wanted.
 static int s_read_change (const dtd_settings_t *self, msgpack_cursor_t *cursor,
                           node_texts_t wanted[2], bool keep, node_complaint_t *why)
@@ -189,6 +202,7 @@ static int s_read_change (const dtd_settings_t *self, msgpack_cursor_t *cursor,
             ? node_setting_read (at, &value, why)
             : node_complain (why, "%s: the value contains a zero byte", node_setting_name (at));
     rc = rc ? rc : node_setting_check_change (at, self->config->texts.values[at], value, why);
+    rc = rc ? rc : s_check_plain_peers (self, at, value, why);
     if (rc == 0) {
         s_replace (&wanted[FOR_NOW], at, keep ? NULL : value, NODE_SOURCE_SET);
     }

@@ -59,6 +59,7 @@ static void s_search (cluster_actor_t *self)
 
 static void s_round (cluster_actor_t *self)
 {
+    cluster_actor_rely_on_copy (self, false);
     cluster_actor_relink (self);
     cluster_actor_take_rules (self, false); // The board may not have been ready for them before.
     cluster_actor_remove_outdated (self);
@@ -138,7 +139,8 @@ cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
     node->cluster_view =
         (raft_node_cluster_view_t){.argument = self,
                                    .find_host = cluster_actor_find_host,
-                                   .has_current_rules = cluster_actor_has_current_rules};
+                                   .has_current_rules = cluster_actor_has_current_rules,
+                                   .veto = {self, cluster_actor_veto}};
     return self;
 }
 

@@ -384,8 +384,12 @@ static bool s_follow (cluster_actor_t *self, uint32_t reconciler, const cluster_
         cluster_actor_update (self, (msgpack_slice_t){0});
     }
     const cluster_stamp_t updated = cluster_stamp_of (&self->copy);
-    if (poll->are_rules_current && cluster_stamp_is_same_catalog (&poll->stamp, &updated) &&
-        poll->stamp.version == updated.version) {
+    const bool is_current = cluster_stamp_is_same_catalog (&poll->stamp, &updated) &&
+                            poll->stamp.version == updated.version;
+    if (is_current) {
+        cluster_actor_rely_on_copy (self, true);
+    }
+    if (is_current && poll->are_rules_current) {
         cluster_actor_take_rules (self, true);
     }
     if (is_news) {

@@ -44,7 +44,7 @@ struct cluster_actor {
     raft_calls_t *calls;
     raft_node_t *node;
 
-    bool is_loaded; // The file of the copy has been read.
+    atomic_bool is_loaded; // The file of the copy has been read.
     bool is_stopping;
     fiber_condition_t *changed; // Signalled for all that the fibers wait for, but the next three.
     fiber_condition_t *scan_wanted;
@@ -65,7 +65,9 @@ struct cluster_actor {
     bool is_unsaved;           // The file lacks a change of the copy.
     int64_t adopted_ns;        // When the copy was last replaced as a whole.
     atomic_int_least64_t
-        rules_current_until_ns; // A poll has said that the copy's rules are current.
+        rules_current_until_ns;           // A poll has said that the copy's rules are current.
+    atomic_int_least64_t relies_until_ns; // Until then, new members are judged by the copy.
+    uint64_t rounds_unconfirmed;          // Since a poll has last shown that the copy is current.
 
     uint32_t poller;          // The reconciler that has polled this node last; 0 if none has.
     int64_t polled_ns;        // When that was.
@@ -196,6 +198,13 @@ void cluster_actor_leave (cluster_actor_t *self);
 void cluster_actor_dismiss (cluster_actor_t *self, uint32_t node_id);
 void cluster_actor_on_dismiss (cluster_actor_t *self, const raft_call_asked_t *asked,
                                raft_call_reply_t *reply);
+
+// cluster_actor_veto.c
+// Call it in each round, and with `is_confirmed` when a poll shows that the copy is current.
+void cluster_actor_rely_on_copy (cluster_actor_t *self, bool is_confirmed);
+// As in raft_veto_t.
+int cluster_actor_veto (void *argument, raft_veto_act_t act, uint32_t group_id, uint32_t node_id,
+                        char why[RAFT_VETO_TEXT_BYTES]);
 
 // cluster_actor_revive.c
 void cluster_actor_on_revive (cluster_actor_t *self, const raft_call_asked_t *asked,

@@ -51,7 +51,7 @@ bool cluster_actor_is_removed (const cluster_actor_t *self)
 }
 
 // The copy is marked last. A node that stops halfway is then told again, and a node that an older
-// program has since put back into a group does not drop that replica.
+// reconciler has since let back into a group does not drop that replica.
 static bool s_leave_cluster (cluster_actor_t *self)
 {
     bool is_done = true;

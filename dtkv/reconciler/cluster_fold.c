@@ -227,14 +227,14 @@ static bool s_is_removed (const cluster_ids_t *voters, s_words_t said)
     return removed > voters->count / 2;
 }
 
-// An operator who makes a drained or removed node a member again wants it to be used.
+// An operator who makes a drained node a member again wants it to be used. A removed node stays
+// removed, even if a leader that has not heard of the removal adds it.
 static void s_welcome (cluster_catalog_t *catalog, const cluster_group_t *before,
                        const cluster_ids_t *members)
 {
     for (uint32_t i = 0; i < members->count; i++) {
         cluster_node_t *node = cluster_catalog_node (catalog, members->ids[i]);
-        if (node && !cluster_group_has (before, node->id) &&
-            (node->state == CLUSTER_NODE_DRAINED || node->state == CLUSTER_NODE_REMOVED)) {
+        if (node && !cluster_group_has (before, node->id) && node->state == CLUSTER_NODE_DRAINED) {
             node->state = CLUSTER_NODE_ACTIVE;
         }
     }

@@ -202,21 +202,6 @@ static void s_become_ready (reconciler_t *self)
     }
 }
 
-// Only programs older than 0.3.0, or requests made by hand, can do this.
-static void s_warn_of_returns (const reconciler_t *self, const cluster_catalog_t *draft)
-{
-    for (size_t i = 0; i < self->view.nodes_count; i++) {
-        const cluster_node_t *node = &self->view.nodes[i];
-        const cluster_node_t *next = cluster_catalog_node (draft, node->id);
-        if (node->state == CLUSTER_NODE_REMOVED && next && next->state != node->state) {
-            dt_log_warn (self->actor->env, CLUSTER_LOG_PART,
-                         "node %u was removed from the cluster, but has been made a member of a "
-                         "group again, so it is active again",
-                         node->id);
-        }
-    }
-}
-
 static bool s_fold (void *argument, cluster_catalog_t *draft)
 {
     reconciler_t *self = argument;
@@ -241,7 +226,6 @@ static bool s_fold (void *argument, cluster_catalog_t *draft)
     self->is_dirty = false;
     self->book_version = peer_book_version (fold.book);
     bool needs_fresh = cluster_fold (&fold, draft);
-    s_warn_of_returns (self, draft);
     if (!needs_fresh) {
         self->round_suspect = 0;
     } else if (self->round_suspect == 0) {

@@ -24,7 +24,9 @@ typedef enum {
     SERVICE_IN_THE_WAY,       // Something in the subtree prevents the change.
     SERVICE_CHANGED,          // Another write came between the reading and the writing.
     SERVICE_TOO_BIG,          // A limit is exceeded.
-    SERVICE_UNSTEADY,         // The subtree changed during each attempt to read it.
+    SERVICE_UNSTEADY,         // What was read kept changing, or too few nodes answered.
+    SERVICE_DENIED,           // A node has said that a permission is missing.
+    SERVICE_UNFINISHED,       // The change has begun, and did not end in time.
     SERVICE_BAD_TYPES,        // A `%types` key is malformed.
     SERVICE_BAD_REPLY,        // A reply is malformed, and nothing was written.
     SERVICE_BAD_CONFIRMATION, // The reply to a successful write is malformed.

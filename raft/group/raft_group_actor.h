@@ -16,6 +16,7 @@
 #include "raft/core/raft_pace.h"
 #include "raft/group/raft_measures.h"
 #include "raft/group/raft_memory.h"
+#include "raft/group/raft_veto.h"
 #include "raft/machine/raft_topic_gate.h"
 #include "raft/ttl/raft_times.h"
 #include "storage/node/disk_reserve.h"
@@ -75,6 +76,7 @@ typedef struct {
     bool closes_orphans;           // its machine can be asked for MACHINE_ORPHANS
     raft_needs_fn *needs;          // NULL: every write needs ANY
     net_guard_t guard;             // of the node
+    raft_veto_t veto;                // Is asked about new members and voters.
     struct peer_book *book; // Borrowed: the node's address book. May be NULL.
     actor_t *ttl;        // The ttl actor of the group's lane.
     raft_times_t *times; // Borrowed from the node. It knows the group.

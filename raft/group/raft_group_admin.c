@@ -230,6 +230,33 @@ static void s_on_config_get (raft_group_t *self, net_requests_t *requests)
     dt_buffer_deinit (&body);
 }
 
+// Ask the veto about each node that the target makes a member or a voter. Only a leader does, so
+// that other nodes still redirect the client.
+static int s_ask_veto (const raft_group_t *self, const net_requests_t *requests,
+                       const raft_config_t *target, char why[RAFT_VETO_TEXT_BYTES])
+{
+    const raft_veto_t *veto = &self->options.veto;
+    raft_status_t status;
+    raft_core_status (self->core, &status);
+    if (!veto->ask || status.role != RAFT_LEADER) {
+        return 0;
+    }
+    const raft_config_t *now = &raft_core_config (self->core)->config;
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < target->voters.count + target->observers.count; i++) {
+        const bool votes = i < target->voters.count;
+        const raft_node_id_t id =
+            votes ? target->voters.ids[i] : target->observers.ids[i - target->voters.count];
+        const bool is_new = !raft_config_is_member (now, id);
+        if (is_new || (votes && !raft_config_is_voter (now, id))) {
+            rc = veto->ask (veto->argument,
+                            is_new && requests->by_node == 0 ? RAFT_VETO_JOIN : RAFT_VETO_USE,
+                            self->options.group_id, id, why);
+        }
+    }
+    return rc;
+}
+
 static void s_on_prepare (raft_group_t *self, net_requests_t *requests)
 {
     raft_plan_t *plan = dt_zalloc (1, sizeof *plan);
@@ -245,8 +272,10 @@ static void s_on_prepare (raft_group_t *self, net_requests_t *requests)
         why = "this node has no endpoint for other nodes to connect to: configure the setting "
               "replicate and restart the node";
     }
-    if (why) {
-        raft_group_refuse_all (self, requests, DT_ERR_BAD_CHANGE, why);
+    char objection[RAFT_VETO_TEXT_BYTES];
+    const int rc = why ? DT_ERR_BAD_CHANGE : s_ask_veto (self, requests, target, objection);
+    if (rc != 0) {
+        raft_group_refuse_all (self, requests, rc, why ? why : objection);
     } else {
         bool succeeds = plan->flags & PROTOCOL_CHANGE_SUCCEED;
         raft_group_step (

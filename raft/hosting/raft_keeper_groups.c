@@ -354,7 +354,12 @@ static void s_add (raft_keeper_t *self, const raft_keeper_request_t *request)
 {
     raft_plan_t *plan = dt_zalloc (1, sizeof *plan);
     const char *text;
+    char why[RAFT_VETO_TEXT_BYTES];
     int rc = s_read_plan (self, request->asked, plan, &text);
+    if (rc == 0) {
+        text = why;
+        rc = raft_keeper_may_host (self, request, plan, why);
+    }
     if (rc == 0) {
         rc = plan->flags & PROTOCOL_GROUP_RETURN ? s_add_returning (self, request, plan, &text)
                                                  : s_add_new (self, request, plan, &text);
@@ -447,6 +452,11 @@ static void s_remove (raft_keeper_t *self, const raft_keeper_request_t *request)
     const char *text = s_disk_text;
     int rc = group_catalog_failure (s_catalog (self, group_id));
     bool discards = raft_keeper_number (request, 0) & PROTOCOL_GROUP_DISCARD;
+    char why[RAFT_VETO_TEXT_BYTES];
+    if (rc == 0) {
+        rc = raft_keeper_may_drop (self, request, why);
+        text = rc ? why : text;
+    }
     if (rc == 0 && discards && state != GROUP_REMOVING) {
         rc = s_may_discard (self, request, &text);
     }

@@ -5,6 +5,7 @@
 
 #include <pthread.h>
 
+#include "raft/group/raft_change.h"
 #include "raft/group/raft_group_actor.h"
 #include "raft/hosting/raft_hosts.h"
 #include "raft/hosting/raft_keeper_actor.h"
@@ -128,6 +129,13 @@ void raft_keeper_handle (raft_keeper_t *self, const raft_keeper_request_t *reque
 // Open a group that is in its catalog and is not open. `existed`: it had a hard state. It waits for
 // no disk. Returns 0, or an error with the reason in *text.
 int raft_keeper_open (raft_keeper_t *self, uint32_t group_id, bool existed, const char **text);
+
+// raft_keeper_veto.c: ask the veto about a group_add or a group_remove. Returns 0, or an error with
+// its reason in `why`. May wait for a few seconds.
+int raft_keeper_may_host (const raft_keeper_t *self, const raft_keeper_request_t *request,
+                          const raft_plan_t *plan, char why[RAFT_VETO_TEXT_BYTES]);
+int raft_keeper_may_drop (const raft_keeper_t *self, const raft_keeper_request_t *request,
+                          char why[RAFT_VETO_TEXT_BYTES]);
 
 // raft_keeper_list.c: answer group_list.
 void raft_keeper_list (raft_keeper_t *self, const raft_keeper_request_t *request);

@@ -71,6 +71,7 @@ typedef struct {
     bool (*find_host) (void *argument, uint32_t group_id, uint32_t turn, raft_node_info_t *host);
     // Whether changes of the access rules reach this node through the catalog at present.
     bool (*has_current_rules) (void *argument);
+    raft_veto_t veto; // It is not asked about hidden groups.
 } raft_node_cluster_view_t;
 
 typedef struct {

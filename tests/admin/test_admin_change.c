@@ -64,11 +64,11 @@ END_TEST
 START_TEST (voter_that_has_moved_keeps_its_vote)
 {
     dt_group_t now = s_now ();
-    ck_assert_int_eq (s_change (&now, ADMIN_CHANGE_ADDRESS, 2, "tcp://new:1"), 0);
+    ck_assert_int_eq (s_change (&now, ADMIN_CHANGE_ADD_VOTER, 2, "tcp://new:1"), 0);
     ck_assert_uint_eq (s_target.voters.count, 3);
     ck_assert_uint_eq (s_target.observers.count, 1);
     ck_assert_str_eq (s_target.members[1].peer, "tcp://new:1");
-    ck_assert_int_eq (s_change (&now, ADMIN_CHANGE_ADDRESS, 2, NULL), 1);
+    ck_assert_int_eq (s_change (&now, ADMIN_CHANGE_ADD_VOTER, 2, NULL), 1);
 }
 END_TEST
 

@@ -1,5 +1,5 @@
 dt_library (dt_made_cluster SOURCES made_cluster.c LINK dt_cluster)
-foreach (topic catalog wire health planner tend properties)
+foreach (topic catalog guard wire health planner tend properties)
     dt_test (test_cluster_${topic} SOURCES test_cluster_${topic}.c LINK dt_made_cluster)
 endforeach ()
 target_compile_definitions (test_cluster_wire PRIVATE KEPT="${CMAKE_CURRENT_SOURCE_DIR}/kept-format-1")

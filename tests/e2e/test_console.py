@@ -755,6 +755,37 @@ def test_members_and_leaders_change(workspace: lib.Workspace) -> None:
     check_equal(plain.status, 415, "what a form of another site could send")
 
 
+def test_http_and_dtctl_change_members_alike(workspace: lib.Workspace) -> None:
+    cluster = lib.Cluster(workspace, console="tcp://127.0.0.1:*").start()
+    http_ = Http(cluster.nodes[1])
+    for group in ("5", "6"):
+        cluster.ctl("group", "add", group, "--voters", "1")
+
+    def roles(group: int) -> Dict[int, str]:
+        records = cluster.ctl("--group", str(group), "members", "-o", "json").records()
+        return {r["id"]: "observer" if r["role"] == "observer" else "voter" for r in records}
+
+    wrong = {"peer": cluster.peer[3], "service": cluster.service[3]}
+    for words, change, expected in (
+        ("add 2 --peer {peer} --service {service}", {"do": "add", "node": 2, **wrong}, None),
+        ("demote 2", {"do": "demote", "node": 2}, None),
+        ("replace 2 3", {"do": "replace", "node": 2, "by": 3}, None),
+        ("add 2 --observer", {"do": "observe", "node": 2}, {1: "voter", 2: "observer"}),
+        ("replace 2 3", {"do": "replace", "node": 2, "by": 3}, {1: "voter", 3: "observer"}),
+        ("promote 3", {"do": "promote", "node": 3}, {1: "voter", 3: "voter"}),
+        ("add 2", {"do": "add", "node": 2}, {1: "voter", 2: "voter", 3: "voter"}),
+        ("demote 3", {"do": "demote", "node": 3}, {1: "voter", 2: "voter", 3: "observer"}),
+        ("remove 3", {"do": "remove", "node": 3}, {1: "voter", 2: "voter"}),
+    ):
+        arguments = words.format(**wrong).split()
+        cluster.ctl("--group", "5", "member", *arguments, code=0 if expected else 4)
+        body = json.dumps({"group": 6, **change}).encode()
+        answer = http_.ask("POST", "/v1/cluster/members", body, {"Content-Type": JSON})
+        check_equal(answer.status, 200 if expected else 409, f"{words}: {answer.body!r}")
+        wanted = expected or {1: "voter"}
+        until(lambda wanted=wanted: roles(5) == roles(6) == wanted, words, period_s=0.1)
+
+
 def test_the_cluster_is_seen_from_any_node(workspace: lib.Workspace) -> None:
     cluster = lib.Cluster(workspace, console="tcp://127.0.0.1:*").start()
     leader = cluster.leader()

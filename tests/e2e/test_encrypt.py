@@ -11,6 +11,7 @@ import urllib.error
 import urllib.request
 
 import lib
+import test_lineage as raw
 from lib import check, check_equal, until
 from test_security import Tap, ask
 
@@ -159,6 +160,8 @@ def test_encryption_is_turned_on_under_load(workspace):
                     "node", "set", *scope, "allow-plain", "clients", code=4
                 )
                 check("would cut those nodes off" in ran.err and not ran.lines, ran.err)
+            code = raw.ask(site, number, raw.NODE_SET, 0, [[["allow-plain", "none"]]])
+            check_equal(code, raw.BAD_CHANGE, "the node refuses it from any client")
     site.wait_for_node_keys()
     for number in site.nodes:
         site.reload(number, "clients", "unencrypted peer connections are refused")

@@ -10,23 +10,29 @@ from lib import check, check_equal, until
 from test_plans import World
 
 USAGE, REFUSED, UNAVAILABLE = 2, 4, 6
-GROUP_ADD, GROUP_REMOVE = 52, 53
+CONFIG_PREPARE, GROUP_ADD, GROUP_REMOVE, NODE_SET = 47, 52, 53, 120
 DISCARD, RETURN = 1, 2
-CHANGE_BUSY = 81
+AUTO_COMMIT, FORCE, PATIENT = 1, 2, 4
+CHANGE_BUSY, BAD_CHANGE = 81, 84
 
 
-def ask(world, number, operation, group, body):
+def ask(world, number, operation, group, body, timeout_ms=20000):
     """The code of a request that goes straight to a node, as those of dtctl 0.2.0 do."""
     with zmq.Context.instance().socket(zmq.DEALER) as socket:
         socket.linger = 0
         socket.connect(f"ipc://{world.nodes[number].data_dir}/admin.sock")
-        socket.send(msgpack.packb([1, operation, group, 20000, body]))
+        socket.send(msgpack.packb([1, operation, group, timeout_ms, body]))
         check(socket.poll(30000), "the node answers")
         return msgpack.unpackb(socket.recv_multipart()[-1], strict_map_key=False)[1]
 
 
+def lists(world, voters, observers=()):
+    places = [[n, world.cluster.peer[n], world.cluster.service[n]] for n in (*voters, *observers)]
+    return [voters, observers, places]
+
+
 def sole_voter(world, number):
-    return [[number], [], [[number, world.cluster.peer[number], world.cluster.service[number]]]]
+    return lists(world, [number])
 
 
 def refused(world, words, *arguments, code=REFUSED):
@@ -37,11 +43,19 @@ def refused(world, words, *arguments, code=REFUSED):
 def test_a_second_group_of_one_id_is_refused_or_kept_apart(workspace):
     world = World(workspace)
     world.catalog()
+    world.nodes[2].stop()
+    world.catalog()
     world.add_group(7, "--voters", "1")
     world.do("group", "add", 7, "--voters", "1")
-    refused(world, "already exists on node 1", "group", "add", 7, "--voters", "2")
+    refused(world, "already exists on node 1", "group", "add", 7, "--voters", "3")
 
-    check_equal(ask(world, 2, GROUP_ADD, 7, sole_voter(world, 2)), 0)
+    # Only a node that has not heard of the group makes a second one.
+    for number in (1, 3):
+        world.nodes[number].pause()
+    world.nodes[2].start(wait=False)
+    until(lambda: ask(world, 2, GROUP_ADD, 7, sole_voter(world, 2)) == 0, "it does", period_s=0.2)
+    for number in (1, 3):
+        world.nodes[number].resume()
     twice = "group 7 exists twice: node 2"
     until(lambda: twice in world.do("cluster", code=None).err, "it is noticed", period_s=0.1)
     refused(world, twice, "cluster", code=UNAVAILABLE)
@@ -49,6 +63,8 @@ def test_a_second_group_of_one_id_is_refused_or_kept_apart(workspace):
     refused(world, twice, "backup", "save", backup, code=UNAVAILABLE)
     refused(world, twice, "balance", "--replicas", 3)
     refused(world, twice, "--group", 7, "member", "add", 2)
+    check_equal(ask(world, 3, GROUP_ADD, 7, sole_voter(world, 3), 500), BAD_CHANGE)
+    check_equal(ask(world, 1, CONFIG_PREPARE, 7, lists(world, [1], [2])), CHANGE_BUSY)
     # The node also protects its group from a plan that has not noticed it yet.
     check_equal(ask(world, 2, GROUP_ADD, 7, [*sole_voter(world, 1), RETURN]), CHANGE_BUSY)
     check_equal(ask(world, 2, GROUP_REMOVE, 7, [DISCARD, 1000, 1000]), CHANGE_BUSY)
@@ -60,6 +76,11 @@ def test_a_second_group_of_one_id_is_refused_or_kept_apart(workspace):
 
     world.do("node", "drain", 3, "--shrink")
     check("node 3 is drained" in world.do("--group", 7, "member", "add", 3).err, "it warns")
+
+    world.do("mount", "m", 7)
+    check_equal(ask(world, 1, GROUP_REMOVE, 7, None, 500), BAD_CHANGE)
+    world.do("unmount", "m")
+    check_equal(ask(world, 1, GROUP_REMOVE, 7, None), 0, "the node waits for the news")
 
 
 def test_a_lost_group_is_given_up_and_its_node_removed(workspace):
@@ -100,6 +121,20 @@ def test_a_lost_group_is_given_up_and_its_node_removed(workspace):
     check("node 4 was removed from the cluster" in ran.err and "quorum" not in ran.err, ran.err)
     place = ("--peer", world.cluster.peer[4], "--service", world.cluster.service[4])
     refused(world, "its id cannot be used again", "member", "add", 4, *place)
+
+    # The nodes refuse the same to a client that makes no checks.
+    leader = world.leader()
+    for body in (
+        lists(world, [1, 2, 3], [4]),
+        [*lists(world, [1, 2, 3, 4]), AUTO_COMMIT | PATIENT],
+        [*lists(world, [1, 2, 4]), AUTO_COMMIT | FORCE],
+    ):
+        check_equal(ask(world, leader, CONFIG_PREPARE, 1, body), BAD_CHANGE, str(body))
+    check_equal(ask(world, 4, GROUP_ADD, 9, sole_voter(world, 4)), BAD_CHANGE)
+    check_equal(ask(world, 4, GROUP_ADD, 1, [*lists(world, [1, 2, 3]), RETURN]), BAD_CHANGE)
+    check_equal(ask(world, 1, GROUP_ADD, 9, lists(world, [1, 4])), BAD_CHANGE)
+    check_equal(ask(world, 1, GROUP_ADD, 7, sole_voter(world, 1)), BAD_CHANGE)
+    check_equal((world.state(4), set(world.roles(1))), ("removed", {1, 2, 3}))
 
 
 if __name__ == "__main__":

@@ -285,7 +285,7 @@ START_TEST (states_that_operators_and_plans_have_set_stay)
     s_host (1, 7, 5, "14");
     s_options.forgets = true;
     s_fold ();
-    ck_assert_uint_eq (s_node (4)->state, CLUSTER_NODE_ACTIVE);
+    ck_assert_uint_eq (s_node (4)->state, CLUSTER_NODE_REMOVED);
     ck_assert_ptr_null (s_node (5));
 }
 END_TEST

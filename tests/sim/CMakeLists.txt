@@ -157,7 +157,7 @@ sim_preset (access SAMPLE 4 MANY 30 LONG 300
 sim_preset (plans SAMPLE 2 MANY 9 LONG 300
     PLANTED source-removed-early steps-forgotten plan-forgotten done-with-group-left token-ignored step-not-undone
             leftover-forgotten old-copy-taken copy-not-saved copy-saved-at-rest mounts-kept untrusted-obeyed
-            catalog-is-vital)
+            catalog-is-vital removed-node-joins)
 sim_preset (moves SAMPLE 3 MANY 20 LONG 300
     PLANTED subtree-attached-early subtree-freeze-leaks subtree-changes-untracked subtree-retry-redirected
             subtree-offset-kept subtree-guest-expires subtree-deadline-kept subtree-watch-skips subtree-cancelled-late

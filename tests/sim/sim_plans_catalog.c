@@ -136,16 +136,6 @@ static void s_check_tokens (sim_plans_t *self, const cluster_catalog_t *catalog)
 
 // --- versions ------------------------------------------------------------------------------------
 
-// `member add` and `group add` make even a removed node active.
-static bool s_was_given_a_replica (const sim_plans_t *self, uint32_t node_id)
-{
-    sim_nodes_t nodes = 0;
-    for (uint32_t i = 1; i < self->cluster->groups_count; i++) {
-        nodes |= self->groups[i].by_hand | self->groups[i].founders;
-    }
-    return (nodes | self->groups[0].by_hand) & sim_nodes_of (node_id);
-}
-
 static void s_see_nodes (sim_plans_t *self, const cluster_catalog_t *catalog)
 {
     for (size_t i = 0; i < catalog->nodes_count; i++) {
@@ -157,8 +147,7 @@ static void s_see_nodes (sim_plans_t *self, const cluster_catalog_t *catalog)
         }
         sim_say (self, "the catalog has node %u as %s", node->id, state);
         bool returns = before && before->state == CLUSTER_NODE_REMOVED &&
-                       catalog->generation == self->newest.generation &&
-                       !s_was_given_a_replica (self, node->id);
+                       catalog->generation == self->newest.generation;
         if (returns || (node->id == self->stranger && node->state != CLUSTER_NODE_NEW)) {
             sim_fail (self, "node %u must not be trusted, but has become %s", node->id, state);
         }
@@ -226,14 +215,22 @@ static void s_look_at_copy (sim_plans_t *self, uint32_t node_id, cluster_actor_t
                   known->generation, (unsigned) known->version, summary.generation,
                   (unsigned) summary.version);
     }
+    if (known->generation == summary.generation && known->version == summary.version) {
+        return;
+    }
     known->generation = summary.generation;
     known->version = summary.version;
-    if (s_is_news (self, summary.generation, summary.version)) {
-        cluster_catalog_t copy = {0};
-        cluster_actor_copy (actor, &copy);
-        s_see_catalog (self, &copy);
-        cluster_catalog_deinit (&copy);
+    cluster_catalog_t copy = {0};
+    cluster_actor_copy (actor, &copy);
+    known->removed = 0;
+    for (size_t i = 0; i < copy.nodes_count; i++) {
+        const cluster_node_t *node = &copy.nodes[i];
+        known->removed |= node->state == CLUSTER_NODE_REMOVED ? sim_nodes_of (node->id) : 0;
     }
+    if (s_is_news (self, summary.generation, summary.version)) {
+        s_see_catalog (self, &copy);
+    }
+    cluster_catalog_deinit (&copy);
 }
 
 void sim_plans_catalog_look (sim_plans_t *self, const sim_cluster_node_t *node)
@@ -255,5 +252,6 @@ void sim_plans_catalog_look (sim_plans_t *self, const sim_cluster_node_t *node)
     } else {
         known->generation = 0;
         known->version = 0;
+        known->removed = 0;
     }
 }

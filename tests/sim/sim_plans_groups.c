@@ -93,6 +93,10 @@ static void s_look_at_leader (sim_plans_t *self, sim_plans_group_t *group, uint3
     }
     sim_nodes_t all = sim_members_all (members);
     sim_nodes_t joiners = all & ~sim_members_all (&before) & ~sim_members_all (&group->committed);
+    if (term == group->term && s_is_data (group) && (joiners & self->nodes[node_id].removed)) {
+        sim_fail (self, "node %u has added a node to group %u that it knows was removed", node_id,
+                  group->id);
+    }
     for (uint32_t id = 1; id <= SIM_CLUSTER_NODES_MAX && before.voters != 0; id++) {
         if (joiners & sim_nodes_of (id)) {
             group->joined[id] = members->index;

@@ -2,17 +2,25 @@
 // `member remove` and the transfer of leadership. The operator uses them while plans run, and the
 // catalog has to follow.
 
+#include "base/dt_error.h"
 #include "tests/sim/sim_plans_internal.h"
 #include "transport/protocol/protocol_operation.h"
 
 // --- groups --------------------------------------------------------------------------------------
 
 // If the request was held up until a plan had moved the replica away, it leaves a replica behind.
+// If it was held up until a founder was removed, it is refused. The operator then gives up the group,
+// unless another founder has created it.
 static void s_on_created (sim_plans_t *self, const sim_plans_ask_t *ask,
                           const protocol_reply_t *reply)
 {
-    (void) reply;
     sim_plans_group_t *group = &self->groups[ask->group_id - 1];
+    if (reply && reply->code == -DT_ERR_BAD_CHANGE && group->committed.voters == 0 &&
+        group->hosts == 0) {
+        sim_say (self, "group %u is refused", group->id);
+        self->cluster->groups[group->id - 1].is_gone = true;
+        group->by_hand |= group->founders;
+    }
     if (group->committed.voters != 0) {
         group->by_hand |= sim_nodes_of (ask->node_id) & ~sim_members_all (&group->committed);
     }
@@ -117,9 +125,22 @@ static void s_add_member (sim_plans_t *self, sim_plans_group_t *group, sim_nodes
              group->id);
 }
 
+// A client without checks of its own. Only a leader that has not heard of the removal may agree.
+static void s_add_removed (sim_plans_t *self, sim_plans_group_t *group, uint32_t id)
+{
+    sim_members_t wanted = group->committed;
+    if (wanted.next_voters == 0 && !(sim_members_all (&wanted) & sim_nodes_of (id))) {
+        group->by_hand |= sim_nodes_of (id);
+        wanted.observers |= sim_nodes_of (id);
+        s_change_members (self, group, &wanted);
+    }
+}
+
 static sim_nodes_t s_hopeless (const sim_plans_t *self, const sim_plans_group_t *group)
 {
-    return group->committed.observers & group->by_hand & (sim_plans_lost (self) | ~group->hosts);
+    return group->committed.observers & group->by_hand &
+           (sim_plans_lost (self) | sim_plans_in_state (self, CLUSTER_NODE_REMOVED) |
+            ~group->hosts);
 }
 
 static void s_on_aborted (sim_plans_t *self, const sim_plans_ask_t *ask,
@@ -174,6 +195,7 @@ void sim_plans_work_by_hand (sim_plans_t *self)
     sim_nodes_t nodes = sim_plans_up (self) & (sim_plans_in_state (self, CLUSTER_NODE_ACTIVE) |
                                                sim_plans_in_state (self, CLUSTER_NODE_NEW));
     nodes &= ~sim_nodes_of (self->stranger);
+    const sim_nodes_t removed = sim_plans_in_state (self, CLUSTER_NODE_REMOVED);
     sim_plans_group_t *group =
         &self->groups[dt_random_below (&self->random, self->cluster->groups_count)];
     uint64_t idea = dt_random_below (&self->random, 10);
@@ -181,6 +203,8 @@ void sim_plans_work_by_hand (sim_plans_t *self)
         sim_plans_create_group (self, nodes);
     } else if (!sim_plans_group_lives (self, group) || group->committed.index == 0) {
         return; // Index 0 cannot protect a change from undoing another.
+    } else if (removed && sim_plans_chance (self, 3)) {
+        s_add_removed (self, group, sim_plans_any (self, removed));
     } else if (idea < 4) {
         s_add_member (self, group, nodes);
     } else if (idea < 7) {

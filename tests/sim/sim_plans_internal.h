@@ -49,6 +49,7 @@ typedef struct {
     uint32_t generation;    // Of the newest catalog that it has shown in this life.
     uint64_t version;       // Of the same catalog.
     bool is_reconciler;     // At the last look.
+    sim_nodes_t removed;    // The nodes that its copy has as removed.
     sim_nodes_t contacts;   // For a node that joins: the members that its settings name.
     raft_config_t settings; // The same nodes, with their addresses.
     bool has_old_addresses; // Other nodes have moved since its settings were written.

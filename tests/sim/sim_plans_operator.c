@@ -81,7 +81,16 @@ static sim_nodes_t s_spare (const sim_plans_t *self)
 // The lost machines that the catalog still counts on, and that no plan is about to remove.
 static sim_nodes_t s_dead (const sim_plans_t *self)
 {
-    sim_nodes_t dead = sim_plans_lost (self);
+    sim_nodes_t dead = sim_plans_lost (self) & (sim_plans_in_state (self, CLUSTER_NODE_ACTIVE) |
+                                                sim_plans_in_state (self, CLUSTER_NODE_DRAINING) |
+                                                sim_plans_in_state (self, CLUSTER_NODE_DRAINED));
+    // A command that was under way during a removal may have made the removed node a voter.
+    for (uint32_t i = 0; i < self->cluster->groups_count; i++) {
+        if (sim_plans_group_lives (self, &self->groups[i])) {
+            dead |=
+                self->groups[i].committed.voters & sim_plans_in_state (self, CLUSTER_NODE_REMOVED);
+        }
+    }
     for (size_t i = 0; i < self->newest.plans_count; i++) {
         const cluster_plan_t *plan = &self->newest.plans[i];
         if (!cluster_plan_has_ended (plan) &&
@@ -89,9 +98,7 @@ static sim_nodes_t s_dead (const sim_plans_t *self)
             dead &= ~sim_nodes_of (plan->goal.node);
         }
     }
-    return dead & (sim_plans_in_state (self, CLUSTER_NODE_ACTIVE) |
-                   sim_plans_in_state (self, CLUSTER_NODE_DRAINING) |
-                   sim_plans_in_state (self, CLUSTER_NODE_DRAINED));
+    return dead;
 }
 
 static cluster_goal_t s_draw_departure (sim_plans_t *self, uint32_t kind)

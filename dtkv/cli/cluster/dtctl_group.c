@@ -3,106 +3,94 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/service/cluster/admin_change.h"
-#include "dtkv/cli/cluster/dtctl_nodes.h"
 
-enum { LEADER_POLL_MS = 100, LEADER_ASKS = 3 };
-
-static int s_get_config (dtctl_t *self, dt_group_t *config)
+static int s_fail (service_caller_t *base, dt_bytes_t path, int code, const dt_result_t *result)
 {
-    dt_result_t *result = NULL;
-    dt_call_options_t options = dtctl_call_options (self, 0);
-    int code = dt_client_group_get (self->client, &options, &result);
-    if (!dt_code_is_success (code)) {
-        return dtctl_fail_free ("group get", dt_bytes (NULL, 0), code, &result);
-    }
-    bool sound = dt_result_group (result, config);
-    dt_result_free (&result);
-    return sound ? 0 : dtctl_fail_answer ("group get");
+    return dtctl_fail (((dtctl_work_t *) base)->work.action, path, code, result);
 }
 
-// Take the leader's own answer, if it is another node than the one that answered and is there. Who
-// does not know it may have been taken out of the group; the others are asked then, or if it
-// matters.
-static void s_ask_leader (dtctl_t *self, dt_group_t *config, bool matters)
+// These messages name their subject themselves, so the command's name does not precede them.
+static int s_refuse (service_caller_t *base, service_fault_t fault, const char *why)
 {
-    const dt_node_ids_t asked = {1, {self->limits.node_id}};
-    bool learns = config->leader == 0 && (matters || !admin_change_belongs (config, asked.ids[0]));
-    if (!learns && (config->leader == 0 || config->leader == asked.ids[0])) {
-        return;
+    const dtctl_work_t *self = (dtctl_work_t *) base;
+    if (fault == SERVICE_BAD_REPLY) {
+        return dtctl_fail_answer (self->work.action);
     }
-    dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
-    work->ctl = self;
-    work->group = self->group;
-    dtctl_nodes_know (work, config);
-    if (learns) {
-        dtctl_nodes_learn (work, &asked);
+    if (fault == SERVICE_INVALID) {
+        return dtctl_usage (self->caller.dtctl, "%s", why);
     }
-    const dt_group_node_t *leader = dtctl_nodes_find (work, learns ? work->leader : config->leader);
-    if (leader) {
-        const dtctl_question_t question = {.call = dt_client_group_get,
-                                           .wait_ms = DTCTL_NODES_ASK_MS};
-        dt_result_t *result = NULL;
-        if (dt_code_is_success (dtctl_nodes_ask (work, leader, &question, &result))) {
-            dt_result_group (result, config);
-        }
-        dt_result_free (&result);
+    dtctl_complain ("%s", why);
+    return dtctl_caller_exit (fault);
+}
+
+static void s_note (service_caller_t *base, const char *text)
+{
+    (void) base;
+    dtctl_complain ("%s", text);
+}
+
+static void s_show (const admin_work_t *work, uint32_t node, const char *state, const char *detail)
+{
+    dtctl_nodes_t *nodes = dt_zalloc (1, sizeof *nodes);
+    nodes->ctl = ((dtctl_caller_t *) work->caller)->dtctl;
+    dtctl_nodes_show (nodes, work->group, node, state, detail);
+    free (nodes);
+}
+
+admin_work_t *dtctl_work (dtctl_work_t *self, dtctl_t *ctl, uint32_t group)
+{
+    self->caller = dtctl_caller (ctl);
+    self->caller.base.fail = s_fail;
+    self->caller.base.refuse = s_refuse;
+    self->caller.base.note = s_note;
+    self->work = (admin_work_t){.caller = &self->caller.base,
+                                .group = group,
+                                .timeout_ms = ctl->timeout_ms,
+                                .unreached = ctl->unknown,
+                                .show = s_show};
+    return &self->work;
+}
+
+admin_work_t *dtctl_work_or_dry_run (dtctl_work_t *self, dtctl_t *ctl, uint32_t group)
+{
+    dtctl_work (self, ctl, group)->is_dry_run = dtctl_args_has (&ctl->args, "dry-run");
+    return &self->work;
+}
+
+admin_replicas_t dtctl_group_replicas (const dtctl_nodes_t *nodes)
+{
+    return (admin_replicas_t){.nodes = nodes->nodes,
+                              .count = nodes->count,
+                              .voters = nodes->voters,
+                              .observers = nodes->observers,
+                              .waiting = nodes->waiting,
+                              .leader = nodes->leader,
+                              .read_only = nodes->read_only};
+}
+
+static dt_group_t *s_config (dtctl_t *self, admin_work_source_t source, int *rc)
+{
+    dt_group_t *config = dt_zalloc (1, sizeof *config);
+    dtctl_work_t work;
+    *rc = self->client ? 0 : dtctl_connect (self);
+    if (*rc == 0) {
+        *rc = admin_work_config (dtctl_work (&work, self, self->group), source, config);
     }
-    free (work);
+    return config;
 }
 
 dt_group_t *dtctl_group_members (dtctl_t *self, int *rc)
 {
-    dt_group_t *config = dt_zalloc (1, sizeof *config);
-    *rc = self->client ? 0 : dtctl_connect (self);
-    if (*rc == 0) {
-        *rc = s_get_config (self, config);
-    }
-    return config;
-}
-
-static dt_group_t *s_config (dtctl_t *self, bool matters, int *rc)
-{
-    dt_group_t *config = dtctl_group_members (self, rc);
-    if (*rc == 0) {
-        s_ask_leader (self, config, matters);
-    }
-    return config;
+    return s_config (self, ADMIN_WORK_ANY, rc);
 }
 
 dt_group_t *dtctl_group_config (dtctl_t *self, int *rc)
 {
-    return s_config (self, false, rc);
+    return s_config (self, ADMIN_WORK_LEADER, rc);
 }
 
-// Only who leads follows the others.
-bool dtctl_group_is_from_leader (const dt_group_t *config)
+uint32_t dtctl_group_id (dtctl_t *self)
 {
-    bool follows = config->leader != 0 && config->members_count <= 1;
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        follows = follows || config->members[i].followed;
-    }
-    return follows;
-}
-
-dt_group_t *dtctl_group_latest (dtctl_t *self, int *rc)
-{
-    uint64_t deadline_ms = dtctl_now_ms () + self->timeout_ms;
-    for (uint32_t silent = 0;;) {
-        dt_group_t *config = s_config (self, true, rc);
-        if (*rc != 0 || dtctl_group_is_from_leader (config)) {
-            return config;
-        }
-        silent += config->leader != 0; // perhaps it cannot be reached from here
-        if (silent >= LEADER_ASKS || dtctl_now_ms () >= deadline_ms) {
-            if (config->index == 0 && !dtctl_args_has (&self->args, "dry-run")) {
-                dtctl_complain ("nothing was changed: the group's current members are unknown, "
-                                "because no leader answered");
-                *rc = DTCTL_EXIT_UNAVAILABLE;
-            }
-            return config;
-        }
-        free (config);
-        dtctl_nap (LEADER_POLL_MS);
-    }
+    dtctl_work_t work;
+    return admin_work_group_id (dtctl_work (&work, self, self->group));
 }

@@ -11,13 +11,9 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "transport/protocol/protocol_settings.h"
 #include "dtkv/service/cluster/admin_change.h"
-#include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
-#include "dtkv/cli/cluster/dtctl_lineage.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/text/dtctl_parse.h"
-
-enum { LEADER_POLL_MS = 100 };
 
 // The group may be on other nodes than the one of --group.
 static void s_know_all (dtctl_nodes_t *work)
@@ -57,55 +53,6 @@ static int s_list (dtctl_nodes_t *work, const dt_group_t *config)
 
 // --- changing ------------------------------------------------------------------------------------
 
-// Wait until the group has a leader, so that whoever comes next can write.
-static int s_await_leader (const dtctl_nodes_t *work)
-{
-    uint64_t deadline_ms = dtctl_now_ms () + work->ctl->timeout_ms;
-    for (;;) {
-        for (uint32_t i = 0; i < work->count; i++) {
-            dtctl_hosted_t found;
-            if (admin_change_has (&work->voters, work->nodes[i].id) &&
-                dtctl_nodes_list (work, &work->nodes[i], false, &found) &&
-                strcmp (found.state, "leads") == 0) {
-                return 0;
-            }
-        }
-        if (dtctl_now_ms () >= deadline_ms) {
-            dtctl_complain ("group %" PRIu32
-                            " has no leader yet; check it with dtctl group status %" PRIu32,
-                            work->group, work->group);
-            return DTCTL_EXIT_UNAVAILABLE;
-        }
-        dtctl_nap (LEADER_POLL_MS);
-    }
-}
-
-static bool s_is_wanted (const dtctl_nodes_t *work, const dt_group_node_t *node)
-{
-    return admin_change_has (&work->voters, node->id) ||
-           admin_change_has (&work->observers, node->id) ||
-           admin_change_has (&work->waiting, node->id);
-}
-
-// Returns on how many it is not done; with `check` only how many refuse: who does not answer may
-// come back.
-static dtctl_left_t s_add_on_nodes (const dtctl_nodes_t *work, const dt_group_plan_t *plan,
-                                    bool check)
-{
-    const dtctl_question_t question = {.plan = plan, .wait_ms = work->ctl->timeout_ms};
-    bool show = !check || dtctl_args_has (&work->ctl->args, "dry-run");
-    dtctl_left_t left = {0};
-    for (uint32_t i = 0; i < work->count; i++) {
-        const dt_group_node_t *node = &work->nodes[i];
-        if (s_is_wanted (work, node)) {
-            int code =
-                dtctl_nodes_do (work, node, &question, check ? "can take it" : "is there", show);
-            dtctl_left_add (&left, check && code == DT_TIMEOUT ? 0 : code);
-        }
-    }
-    return left;
-}
-
 // What the group is to begin with. 0, or an exit code after complaining.
 static int s_take_plan (dtctl_nodes_t *work, const dt_group_t *config, dt_group_plan_t *plan)
 {
@@ -123,65 +70,19 @@ static int s_take_plan (dtctl_nodes_t *work, const dt_group_t *config, dt_group_
     return rc;
 }
 
-static int s_name_members (const dtctl_nodes_t *work, dt_group_plan_t *plan)
-{
-    plan->voters = work->voters;
-    plan->observers = work->observers;
-    for (uint32_t i = 0; i < work->count; i++) {
-        bool waits = admin_change_has (&work->waiting, work->nodes[i].id);
-        if (s_is_wanted (work, &work->nodes[i]) && !waits && work->nodes[i].peer[0]) {
-            if (plan->members_count == DT_GROUP_NODES_MAX) {
-                return dtctl_usage (work->ctl, "a group can have at most %d members",
-                                    DT_GROUP_NODES_MAX);
-            }
-            plan->members[plan->members_count++] = work->nodes[i];
-        }
-    }
-    return 0;
-}
-
-static int s_add_as_planned (dtctl_nodes_t *work, dt_group_plan_t *plan)
-{
-    // Ask all before the first is changed: a group that only some take is of no use.
-    plan->flags = DT_GROUP_CHECK;
-    dtctl_left_t left = s_add_on_nodes (work, plan, true);
-    if (left.count > 0) {
-        dtctl_complain ("group %" PRIu32 " was not added on any node", work->group);
-        return left.denied ? DTCTL_EXIT_DENIED : DTCTL_EXIT_PRECONDITION;
-    }
-    if (dtctl_args_has (&work->ctl->args, "dry-run")) {
-        return 0;
-    }
-    plan->flags = 0;
-    left = s_add_on_nodes (work, plan, false);
-    int rc = dtctl_nodes_tell_left (&left);
-    return rc ? rc : s_await_leader (work);
-}
-
 int dtctl_group_create (dtctl_nodes_t *work, dt_group_plan_t *plan)
 {
-    int rc = s_name_members (work, plan);
-    rc = rc ? rc : dtctl_lineage_check_new (work);
-    return rc ? rc : s_add_as_planned (work, plan);
+    dtctl_work_t job;
+    const admin_replicas_t replicas = dtctl_group_replicas (work);
+    return admin_replicas_create (dtctl_work_or_dry_run (&job, work->ctl, work->group), &replicas,
+                                  plan);
 }
 
 bool dtctl_group_was_removed (const dtctl_nodes_t *work, const dt_group_plan_t *plan)
 {
-    dt_group_plan_t *check = dt_memdup (plan, sizeof *plan);
-    check->flags = DT_GROUP_CHECK;
-    const dtctl_question_t question = {.plan = check, .wait_ms = work->ctl->timeout_ms};
-    const bool is_sound = s_name_members (work, check) == 0;
-    bool was_removed = false;
-    for (uint32_t i = 0; is_sound && i < work->count && !was_removed; i++) {
-        dt_result_t *result = NULL;
-        if (s_is_wanted (work, &work->nodes[i])) {
-            const int code = dtctl_nodes_ask (work, &work->nodes[i], &question, &result);
-            was_removed = dtctl_nodes_had_group (code, result);
-        }
-        dt_result_free (&result);
-    }
-    free (check);
-    return was_removed;
+    dtctl_work_t job;
+    const admin_replicas_t replicas = dtctl_group_replicas (work);
+    return admin_replicas_were_removed (dtctl_work (&job, work->ctl, work->group), &replicas, plan);
 }
 
 static int s_add (dtctl_nodes_t *work, const dt_group_t *config)
@@ -193,37 +94,6 @@ static int s_add (dtctl_nodes_t *work, const dt_group_t *config)
     return rc;
 }
 
-// Start the group on a node again, wait until it runs or has failed again, and say which. Returns
-// 0 if it runs, or may do so soon; else a code.
-static int s_restart_on (const dtctl_nodes_t *work, const dt_group_node_t *node)
-{
-    const dtctl_question_t question = {.call = dt_client_group_restart,
-                                       .wait_ms = work->ctl->timeout_ms};
-    uint64_t deadline_ms = dtctl_now_ms () + work->ctl->timeout_ms;
-    int code = dtctl_nodes_do (work, node, &question, "", false);
-    if (code == DT_TIMEOUT) {
-        dtctl_nodes_show_silent (work, node);
-    }
-    if (code != 0) {
-        return code;
-    }
-    for (;;) {
-        dtctl_hosted_t found;
-        bool answers = dtctl_nodes_list (work, node, false, &found);
-        bool starts = !answers || strcmp (found.state, "starts") == 0;
-        if (!starts || dtctl_now_ms () >= deadline_ms) {
-            bool failed = strcmp (found.state, "has failed") == 0;
-            dtctl_nodes_show (work, work->group, node->id,
-                              failed   ? "has failed again"
-                              : starts ? "starts again"
-                                       : "runs again",
-                              found.failure);
-            return failed ? DT_NOT_READY : 0;
-        }
-        dtctl_nap (LEADER_POLL_MS);
-    }
-}
-
 // On the nodes that are named, else on those where it has failed.
 static int s_restart (dtctl_nodes_t *work, const dt_group_t *config)
 {
@@ -231,25 +101,26 @@ static int s_restart (dtctl_nodes_t *work, const dt_group_t *config)
     s_know_all (work);
     dt_node_ids_t ids = {0};
     int rc = dtctl_nodes_take_ids (work, "on", &ids);
-    dtctl_left_t left = {0};
+    dtctl_work_t job;
+    dtctl_work (&job, work->ctl, work->group);
     uint32_t done = 0;
     bool here = ids.count > 0;
     for (uint32_t i = 0; rc == 0 && i < work->count; i++) {
         const dt_group_node_t *node = &work->nodes[i];
-        dtctl_hosted_t found = {0};
+        admin_replica_t found = {0};
         bool wanted = ids.count ? admin_change_has (&ids, node->id)
-                                : dtctl_nodes_list (work, node, false, &found) &&
+                                : admin_work_probe (&job.work, node, &found) &&
                                       strcmp (found.state, "has failed") == 0;
         here = here || found.state[0];
-        if (ids.count == 0 && !found.state[0] && s_is_wanted (work, node) &&
-            dtctl_absent_ask (work->ctl, node, work->group) != DTCTL_ABSENT_NO) {
+        if (found.is_absent && (admin_change_has (&work->voters, node->id) ||
+                                admin_change_has (&work->observers, node->id))) {
             dtctl_complain ("note: node %" PRIu32 " is a member of the group, but has no replica "
                             "to restart; dtctl cluster says what to do",
                             node->id);
         }
         if (wanted) {
             done++;
-            dtctl_left_add (&left, s_restart_on (work, node));
+            admin_replicas_restart (&job.work, node);
         }
     }
     if (rc == 0 && !here) {
@@ -261,7 +132,7 @@ static int s_restart (dtctl_nodes_t *work, const dt_group_t *config)
                              " has not failed on any node, so nothing was restarted\n",
                              work->group);
     }
-    return rc ? rc : dtctl_nodes_tell_left (&left);
+    return rc ? rc : admin_work_conclude (&job.work);
 }
 
 // --- the command ---------------------------------------------------------------------------------

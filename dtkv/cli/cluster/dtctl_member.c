@@ -7,18 +7,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_command.h"
-#include "dtkv/service/cluster/admin_change.h"
-#include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_others.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_parse.h"
+#include "dtkv/service/cluster/admin_members.h"
 #include "transport/protocol/protocol_endpoint_list.h"
-
-enum { CATCH_UP_POLL_MS = 300, RETRY_MS = 200, CATCH_UP_ENTRIES = 1000 };
 
 // Of a node, without a NUL.
 enum { ENDPOINT_BYTES_MAX = sizeof ((dt_group_node_t *) NULL)->peer - 1 };
@@ -78,13 +74,6 @@ static void s_print_lists (const char *title, const dt_node_ids_t *voters,
     fprintf (stderr, "  tolerates %" PRIu32 " failed\n", admin_change_tolerates (voters));
 }
 
-// The lists of a plan, as they are once it is carried out.
-static void s_print_plan (const dt_group_plan_t *plan)
-{
-    const dt_node_ids_t observers = admin_change_observers (plan);
-    s_print_lists ("after", &plan->voters, &observers);
-}
-
 // The lists as they are once a node votes.
 static void s_print_promoted (const dt_group_t *config, uint32_t id)
 {
@@ -122,109 +111,44 @@ static int dtctl_members (dtctl_t *self)
 
 // --- changing ------------------------------------------------------------------------------------
 
-static uint64_t s_deadline_ms (const dtctl_t *self)
+static void s_on_plan (const admin_members_t *members)
 {
-    return dtctl_now_ms () + self->timeout_ms;
-}
-
-// Among exit codes.
-enum {
-    AGAIN = -1,    // the configuration has to be read again, since it may have changed
-    BY_STEPS = -2, // the group makes nobody a voter by itself: a member is of an older version
-};
-
-// What is asked of the group: to belong to these, or to end the change under way.
-typedef struct {
-    const char *action; // for messages
-    const dt_group_plan_t *plan;
-    bool commits;
-    uint64_t deadline_ms; // for trying again
-} s_wish_t;
-
-static int s_ask (dtctl_t *self, const s_wish_t *wish, dt_result_t **result)
-{
-    dt_call_options_t options = dtctl_call_options (self, 0);
-    return wish->plan      ? dt_client_group_change (self->client, wish->plan, &options, result)
-           : wish->commits ? dt_client_group_commit (self->client, 0, &options, result)
-                           : dt_client_group_abort (self->client, 0, &options, result);
-}
-
-// Ask until it is answered for good: another change may be on its way, or the leader just
-// beginning. A plan is asked for once, AGAIN: it may not fit any more.
-static int s_ask_patiently (dtctl_t *self, const s_wish_t *wish)
-{
-    for (;;) {
-        dt_result_t *result = NULL;
-        int code = s_ask (self, wish, &result);
-        bool busy = code == DT_CHANGE_BUSY || code == DT_NOT_READY;
-        if (busy && dtctl_now_ms () < wish->deadline_ms) {
-            dt_result_free (&result);
-            dtctl_nap (RETRY_MS);
-            if (wish->plan) {
-                return AGAIN;
-            }
-            continue;
-        }
-        if (code == DT_NOT_CAUGHT_UP && wish->plan && wish->plan->flags & DT_GROUP_PATIENT) {
-            dt_result_free (&result);
-            return BY_STEPS;
-        }
-        if (!dt_code_is_success (code)) {
-            return dtctl_fail_free (wish->action, dt_bytes (NULL, 0), code, &result);
-        }
-        dt_result_free (&result);
-        return 0;
+    const dt_group_t *config = &members->config;
+    const dt_node_ids_t observers = admin_change_observers (&members->plan);
+    s_print_lists ("before", &config->voters, &config->observers);
+    s_print_lists ("after", &members->plan.voters, &observers);
+    if ((members->is_forced || members->work->is_dry_run) &&
+        !admin_group_lives (config, &members->plan.voters)) {
+        fprintf (stderr,
+                 "too few of the voters in the new membership are alive to form a quorum: %s\n",
+                 members->is_forced ? "the group will not accept writes until a quorum is back"
+                                    : "the change would be refused without --force");
     }
 }
 
-// Then a change takes one step, and there is nothing to wait for in between.
-static bool s_same_voters (const dt_group_t *config, const dt_group_plan_t *target)
+static void s_remark (const admin_members_t *members, const char *text)
 {
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < target->voters.count; i++) {
-        kept += admin_change_has (&config->voters, target->voters.ids[i]);
+    (void) members;
+    dtctl_view_remark ("%s", text);
+}
+
+static void s_on_wait (const char *text)
+{
+    if (isatty (STDERR_FILENO)) {
+        fputs (*text ? text : "\r\033[K", stderr);
     }
-    return kept == target->voters.count && kept == config->voters.count;
 }
 
 // Whether a command ends with the change carried out, and says so.
-static bool s_carries_out (const dtctl_t *self)
+static bool s_carries_out (const admin_members_t *members)
 {
-    return !dtctl_args_has (&self->args, "dry-run") && !dtctl_args_has (&self->args, "prepare");
+    return !members->work->is_dry_run && !members->only_prepares;
 }
 
-// How one change is tried, until it is carried out or refused for good.
-typedef struct {
-    uint64_t deadline_ms;
-    uint64_t shown; // index of the configuration that was printed last
-    bool patient;   // a new voter may have to catch up first: the group sees to it
-} s_tries_t;
-
-static int s_prepare (dtctl_t *self, const dt_group_t *config, dt_group_plan_t *target,
-                      s_tries_t *tries)
+static int s_change (dtctl_t *self, admin_members_t *members, const admin_change_t *change)
 {
-    if (tries->shown != config->index) {
-        s_print_lists ("before", &config->voters, &config->observers);
-        s_print_plan (target);
-        tries->shown = config->index;
-    }
-    bool forced = dtctl_args_has (&self->args, "force");
-    if ((forced || dtctl_args_has (&self->args, "dry-run")) &&
-        !admin_group_lives (config, &target->voters)) {
-        fprintf (stderr,
-                 "too few of the voters in the new membership are alive to form a quorum: %s\n",
-                 forced ? "the group will not accept writes until a quorum is back"
-                        : "the change would be refused without --force");
-    }
-    if (dtctl_args_has (&self->args, "dry-run")) {
-        return 0;
-    }
-    bool waits = dtctl_args_has (&self->args, "prepare") && !s_same_voters (config, target);
-    target->flags |= waits ? 0 : DT_GROUP_AUTO_COMMIT;
-    target->flags |= forced ? DT_GROUP_FORCE : tries->patient ? DT_GROUP_PATIENT : 0;
-    int rc = s_ask_patiently (
-        self, &(s_wish_t){.action = "change", .plan = target, .deadline_ms = tries->deadline_ms});
-    if (rc == 0 && waits) {
+    const int rc = admin_members_change (members, change);
+    if (rc == 0 && members->is_prepared) {
         dtctl_output_simple (
             self->out,
             "prepared: the group now needs a majority of both the old and the new voters. Finish "
@@ -233,348 +157,130 @@ static int s_prepare (dtctl_t *self, const dt_group_t *config, dt_group_plan_t *
     return rc;
 }
 
-static int s_try_change (dtctl_t *self, const admin_change_t *change, s_tries_t *tries, bool *done)
-{
-    int rc;
-    dt_group_t *config = dtctl_group_latest (self, &rc);
-    dt_group_plan_t *target = dt_zalloc (1, sizeof *target);
-    const char *why = NULL;
-    *done = false;
-    bool changes = (config->joint && config->auto_commit) || admin_change_may_vanish (config);
-    if (rc == 0 && changes && dtctl_now_ms () < tries->deadline_ms) {
-        dtctl_nap (RETRY_MS); // another change, which ends by itself
-        rc = AGAIN;
-    }
-    if (rc == 0) {
-        int fits = admin_change_target (config, change, target, &why);
-        if (fits < 0) {
-            dtctl_complain ("node %" PRIu32 ": %s", change->id, why);
-            rc = DTCTL_EXIT_PRECONDITION;
-        } else if (fits == 1) {
-            *done = true;
-        } else {
-            rc = s_prepare (self, config, target, tries);
-        }
-    }
-    free (target);
-    free (config);
-    return rc;
-}
-
-static int s_request (dtctl_t *self, const admin_change_t *change, bool patient, bool *done)
-{
-    s_tries_t tries = {.deadline_ms = s_deadline_ms (self), .patient = patient};
-    int rc;
-    do {
-        rc = s_try_change (self, change, &tries, done);
-    } while (rc == AGAIN);
-    return rc;
-}
-
-// One step; done: nothing had to be changed.
-static int s_change (dtctl_t *self, const admin_change_t *change, bool *done)
-{
-    return s_request (self, change, false, done);
-}
-
-// How far a node is that is to vote.
-typedef enum {
-    STEP_OBSERVES,  //
-    STEP_NEAR,      // near enough to become voter
-    STEP_JOINS,     // the change of voters is under way
-    STEP_DONE,      // it votes, or has taken the place of an observer
-    STEP_CANCELLED, // the group was to make it a voter, and is not any more
-} s_step_t;
-
-static s_step_t s_find_step (const dt_group_t *config, const dt_group_node_t *node,
-                             const admin_change_t *change, bool by_group)
+static int s_add (dtctl_t *self, admin_members_t *members, admin_change_t *change)
 {
     const uint32_t id = change->id;
-    if (change->kind == ADMIN_CHANGE_SUCCEED) {
-        return !admin_change_belongs (config, change->replaced) ? STEP_DONE
-               : node && node->succeeds                         ? STEP_OBSERVES
-                                                                : STEP_CANCELLED;
-    }
-    if (config->joint && admin_change_has (&config->next_voters, id)) {
-        return STEP_JOINS;
-    }
-    if (admin_change_has (&config->voters, id)) {
-        return STEP_DONE;
-    }
-    if (by_group) {
-        return node && node->succeeds ? STEP_OBSERVES : STEP_CANCELLED;
-    }
-    bool near = node && node->active && node->match > 0 &&
-                node->match + CATCH_UP_ENTRIES >= admin_group_last (config);
-    return near ? STEP_NEAR : STEP_OBSERVES;
-}
-
-// Wait until a node is what it was to become, by_group, or else near enough to be made that.
-static int s_wait (dtctl_t *self, const admin_change_t *change, bool by_group)
-{
-    const uint32_t id = change->id;
-    const bool observes = change->kind == ADMIN_CHANGE_SUCCEED;
-    uint64_t deadline_ms = s_deadline_ms (self);
-    bool terminal = isatty (STDERR_FILENO);
-    for (;;) {
-        int rc;
-        dt_group_t *config =
-            by_group ? dtctl_group_latest (self, &rc) : dtctl_group_config (self, &rc);
-        uint64_t last = admin_group_last (config);
-        const dt_group_node_t *node = NULL;
-        for (uint32_t i = 0; i < config->members_count; i++) {
-            node = config->members[i].id == id ? &config->members[i] : node;
-        }
-        s_step_t step = s_find_step (config, node, change, by_group);
-        uint64_t lag = node && node->match < last ? last - node->match : 0;
-        bool active = node && node->active;
-        free (config);
-        if (terminal) {
-            fputs ("\r\033[K", stderr);
-        }
-        if (rc != 0 || step == STEP_DONE || step == STEP_NEAR) {
-            return rc;
-        }
-        if (step == STEP_CANCELLED) {
-            dtctl_complain ("node %" PRIu32
-                            " will not %s: another client has cancelled or changed the request",
-                            id, observes ? "replace the old node" : "become a voter");
-            return DTCTL_EXIT_PRECONDITION;
-        }
-        if (dtctl_now_ms () >= deadline_ms) {
-            dtctl_complain (
-                "node %" PRIu32 " is an observer and did not catch up in time (%s%" PRIu64
-                " entries behind): %s",
-                id, active ? "" : "not answering, ", lag,
-                observes   ? "the group will complete the replacement once the node has caught up"
-                : by_group ? "the group makes it a voter once it has caught up"
-                           : "run the same command again to continue");
-            return DTCTL_EXIT_ERROR;
-        }
-        if (terminal) {
-            fprintf (stderr, "node %" PRIu32 " is catching up: %s%" PRIu64 " entries behind", id,
-                     active ? "" : "no answer yet, ", lag);
-        }
-        dtctl_nap (CATCH_UP_POLL_MS);
-    }
-}
-
-// Have a node vote once it has caught up, and wait for it; change: to what it is then. The group sees
-// to it, whether this program waits or not; where it cannot, this program takes the steps.
-static int s_join (dtctl_t *self, const admin_change_t *change, bool by_group)
-{
-    bool done = false;
-    int rc = by_group ? s_request (self, change, true, &done) : BY_STEPS;
-    if (rc != BY_STEPS) {
-        return rc != 0 || done ? rc : s_wait (self, change, true);
-    }
-    admin_change_t observe = *change;
-    observe.kind = ADMIN_CHANGE_ADD_OBSERVER;
-    rc = s_change (self, &observe, &done);
-    rc = rc == 0 ? s_wait (self, change, false) : rc;
-    return rc == 0 ? s_change (self, change, &done) : rc;
-}
-
-// Whether the group is asked to see to a change of voters.
-static bool s_leaves_it_to_group (const dtctl_t *self)
-{
-    return s_carries_out (self) && !dtctl_args_has (&self->args, "force");
-}
-
-// A node to be added votes: that is what was wanted, or more. It may be somewhere else by now.
-static int s_votes_already (dtctl_t *self, admin_change_t *change)
-{
-    uint32_t id = change->id;
-    bool done = true;
-    if (dtctl_args_has (&self->args, "observer")) {
+    const bool stays = dtctl_args_has (&self->args, "observer");
+    const bool dry_run = members->work->is_dry_run;
+    const bool voter = admin_change_has (&members->config.voters, id);
+    if (voter && stays) {
         dtctl_complain ("node %" PRIu32 " is a voter: dtctl member demote %" PRIu32
                         " makes it an observer",
                         id, id);
         return DTCTL_EXIT_PRECONDITION;
     }
-    if (change->peer || change->service) {
-        change->kind = ADMIN_CHANGE_ADDRESS;
-        int rc = s_change (self, change, &done);
-        if (rc != 0 || (!done && !s_carries_out (self))) {
-            return rc;
+    dt_group_node_t member = admin_group_member (&members->config, id);
+    bool moves = admin_change_belongs (&members->config, id) &&
+                 ((change->peer && strcmp (change->peer, member.peer) != 0) ||
+                  (change->service && strcmp (change->service, member.service) != 0));
+    if (change->service) {
+        snprintf (member.service, sizeof member.service, "%s", change->service);
+    }
+    // A dry run shows both steps that a new voter takes.
+    change->kind = stays || (dry_run && !voter) ? ADMIN_CHANGE_ADD_OBSERVER : change->kind;
+    const int rc = s_change (self, members, change);
+    if (rc != 0 || (members->was_absent && dry_run)) {
+        return rc;
+    }
+    if (voter && !members->was_absent) {
+        if (members->was_so || s_carries_out (members)) {
+            dtctl_output_simple (self->out, "node %" PRIu32 " is a voter%s\n", id,
+                                 members->was_so ? " already" : ", and its address has been updated");
         }
-    }
-    dtctl_output_simple (self->out, "node %" PRIu32 " is a voter%s\n", id,
-                         done ? " already" : ", and its address has been updated");
-    return 0;
-}
-
-// Add a node that does not vote yet; a dry run says which steps that takes.
-static int s_add (dtctl_t *self, const dt_group_t *config, admin_change_t *change)
-{
-    bool done;
-    bool stays = dtctl_args_has (&self->args, "observer");
-    bool dry_run = dtctl_args_has (&self->args, "dry-run");
-    dt_group_node_t place = {0};
-    int rc = dtctl_group_bring (self, config, change, &place);
-    if (rc == 0 && !stays && !dry_run) {
-        change->kind = ADMIN_CHANGE_ADD_VOTER;
-        return s_join (self, change, s_leaves_it_to_group (self));
-    }
-    rc = rc == 0 ? s_change (self, change, &done) : rc;
-    if (rc == 0 && !stays) {
-        s_print_promoted (config, change->id);
-    }
-    return rc;
-}
-
-// A member with its addresses. They are empty if the node is not a member.
-static dt_group_node_t s_find_member (const dt_group_t *config, uint32_t id)
-{
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        if (config->members[i].id == id) {
-            return config->members[i];
-        }
-    }
-    return (dt_group_node_t){.id = id};
-}
-
-// A voter without a replica may have voted and acknowledged writes with an earlier data directory.
-// So it leaves the group, and does not count again until it has caught up like any new member.
-static int s_remove_absent (dtctl_t *self, const dt_group_t *config, uint32_t id,
-                            dtctl_absent_t absence)
-{
-    if (absence == DTCTL_ABSENT_REMOVED) {
-        dtctl_complain ("node %" PRIu32 " is a voter, but has given up its replica of the group; "
-                        "dtctl cluster says what to do",
-                        id);
-        return DTCTL_EXIT_PRECONDITION;
-    }
-    if (!dtctl_group_is_from_leader (config)) {
-        dtctl_complain ("node %" PRIu32 " is a voter without a replica, and cannot get one while "
-                        "the group has no leader; dtctl cluster says what to do",
-                        id);
-        return DTCTL_EXIT_UNAVAILABLE;
-    }
-    const bool dry_run = dtctl_args_has (&self->args, "dry-run");
-    if (!dry_run && !s_leaves_it_to_group (self)) {
-        dtctl_complain ("node %" PRIu32 " is a voter without a replica; to give it one, run this "
-                        "command without --force and --prepare",
-                        id);
-        return DTCTL_EXIT_PRECONDITION;
-    }
-    fprintf (stderr, "node %" PRIu32 " is a voter without a replica, so it %s removed and added again\n",
-             id, dry_run ? "would be" : "is");
-    bool done;
-    const admin_change_t removal = {.kind = ADMIN_CHANGE_REMOVE, .id = id};
-    return dry_run ? 0 : s_change (self, &removal, &done);
-}
-
-static int s_member_add (dtctl_t *self, uint32_t id)
-{
-    admin_change_t change = {.kind = ADMIN_CHANGE_ADD_OBSERVER,
-                             .id = id,
-                             .peer = dtctl_args_value (&self->args, "peer"),
-                             .service = dtctl_args_value (&self->args, "service")};
-    int rc = 0;
-    dt_group_t *config = dtctl_group_latest (self, &rc);
-    bool voter = rc == 0 && admin_change_has (&config->voters, id);
-    dt_group_node_t member = s_find_member (config, id);
-    bool moves = admin_change_belongs (config, id) &&
-                 ((change.peer && strcmp (change.peer, member.peer) != 0) ||
-                  (change.service && strcmp (change.service, member.service) != 0));
-    if (change.service) {
-        snprintf (member.service, sizeof member.service, "%s", change.service);
-    }
-    const dtctl_absent_t absence = voter && !dtctl_args_has (&self->args, "observer")
-                                       ? dtctl_absent_ask (self, &member, self->group)
-                                       : DTCTL_ABSENT_NO;
-    if (absence != DTCTL_ABSENT_NO) {
-        rc = s_remove_absent (self, config, id, absence);
-        free (config);
-        if (rc != 0 || !s_carries_out (self)) {
-            return rc;
-        }
-        change.peer = change.peer ? change.peer : member.peer; // The group has forgotten them.
-        change.service = member.service;
-        config = dtctl_group_latest (self, &rc);
-        voter = false;
-    }
-    if (rc == 0 && !voter) {
-        rc = s_add (self, config, &change);
-    }
-    free (config);
-    if (voter) {
-        rc = s_votes_already (self, &change);
-    }
-    bool dry_run = dtctl_args_has (&self->args, "dry-run");
-    bool stays = dtctl_args_has (&self->args, "observer") || dry_run;
-    if (rc == 0 && !voter && (s_carries_out (self) || (stays && !dry_run))) {
+    } else if (dry_run && !stays) {
+        s_print_promoted (&members->config, id);
+    } else if (s_carries_out (members) || (stays && !dry_run)) {
         dtctl_output_simple (self->out, "node %" PRIu32 " is %s\n", id,
                              stays ? "an observer" : "a voter");
     }
-    if (rc == 0 && moves) {
+    if (moves) {
         dtctl_others_name_groups (self, DTCTL_OTHERS_MOVED, &member, 0);
+    }
+    return 0;
+}
+
+static int s_replace (dtctl_t *self, admin_members_t *members, admin_change_t *change)
+{
+    const dt_group_node_t member = admin_group_member (&members->config, change->replaced);
+    const int rc = s_change (self, members, change);
+    if (rc == 0 && s_carries_out (members)) {
+        dtctl_output_simple (self->out, "node %" PRIu32 " has taken the place of node %" PRIu32 "\n",
+                             change->id, change->replaced);
+    }
+    if (rc == 0) {
+        dtctl_others_name_groups (self, DTCTL_OTHERS_REPLACED, &member, change->id);
     }
     return rc;
 }
 
-// Have a node take the place of an observer once it has caught up. Here, too, the group sees to it.
-static int s_relieve (dtctl_t *self, const admin_change_t *replace)
+static int s_change_role (dtctl_t *self, admin_members_t *members, admin_change_t *change)
 {
-    admin_change_t change = *replace;
-    change.kind = ADMIN_CHANGE_SUCCEED;
-    bool done;
-    int rc = s_change (self, &change, &done);
-    dt_group_t *config = rc == 0 ? dtctl_group_latest (self, &rc) : NULL;
-    bool awaits = rc == 0 && admin_change_succeeds (config, change.id) == change.replaced;
-    bool taken = rc == 0 && !admin_change_belongs (config, change.replaced);
-    free (config);
-    return rc != 0  ? rc
-           : taken  ? 0
-           : awaits ? s_wait (self, &change, true)
-                    : s_join (self, replace, false); // a member is of an older version
+    const int rc = s_change (self, members, change);
+    if (rc == 0 && (members->was_so || s_carries_out (members))) {
+        dtctl_output_simple (self->out, "node %" PRIu32 " is %s%s\n", change->id,
+                             change->kind == ADMIN_CHANGE_PROMOTE ? "a voter" : "an observer",
+                             members->was_so ? " already" : "");
+    }
+    return rc;
 }
 
-// Take a node's place by another, in one change once the new one has caught up.
-static int s_member_replace (dtctl_t *self, uint32_t old)
+static int s_remove (dtctl_t *self, admin_members_t *members, admin_change_t *change)
 {
-    uint64_t id = 0;
-    if (self->args.arguments_count < 3 ||
-        dtctl_parse_number (self->args.arguments[2], UINT32_MAX, &id) != 0 || id == 0 ||
-        id == old) {
-        return dtctl_usage (self, "member replace OLD NEW: give two different node ids");
+    const uint32_t id = change->id;
+    const dt_group_node_t member = admin_group_member (&members->config, id);
+    const int rc = s_change (self, members, change);
+    if (rc != 0) {
+        return rc;
     }
-    bool dry_run = dtctl_args_has (&self->args, "dry-run");
-    admin_change_t replace = {.kind = ADMIN_CHANGE_REPLACE,
-                              .id = (uint32_t) id,
-                              .replaced = old,
-                              .peer = dtctl_args_value (&self->args, "peer"),
-                              .service = dtctl_args_value (&self->args, "service")};
-    int rc;
-    bool done;
-    dt_group_t *config = dtctl_group_latest (self, &rc);
-    bool joined = rc == 0 && admin_change_has (&config->voters, (uint32_t) id);
-    const dt_group_node_t member = s_find_member (config, old);
-    bool relieves = rc == 0 && admin_change_is_succession (config, &replace);
-    dt_group_node_t place = {0};
-    if (rc == 0 && !admin_change_belongs (config, old) &&
-        !admin_change_belongs (config, (uint32_t) id)) {
-        dtctl_complain ("node %" PRIu32 " does not belong to the group: nothing was changed", old);
-        rc = DTCTL_EXIT_PRECONDITION;
+    if (members->was_so) {
+        dtctl_output_simple (self->out, "node %" PRIu32 " does not belong to the group\n", id);
+    } else if (s_carries_out (members)) {
+        dtctl_output_simple (self->out, "node %" PRIu32 " is removed\n", id);
+        if (self->group) {
+            fprintf (stderr,
+                     "the replica of group %" PRIu32
+                     " stays on that node until you run dtctl group rm %" PRIu32 " --on %" PRIu32
+                     "\n",
+                     self->group, self->group, id);
+        }
     }
-    if (rc == 0 && !joined) {
-        rc = dtctl_group_bring (self, config, &replace, &place);
+    dtctl_others_name_groups (self, DTCTL_OTHERS_REMOVED, &member, 0);
+    return 0;
+}
+
+typedef struct {
+    const char *name;
+    admin_change_kind_t kind;
+    int (*run) (dtctl_t *self, admin_members_t *members, admin_change_t *change);
+} s_verb_t;
+
+static const s_verb_t s_verbs[] = {
+    {"add", ADMIN_CHANGE_ADD_VOTER, s_add},
+    {"replace", ADMIN_CHANGE_REPLACE, s_replace},
+    {"remove", ADMIN_CHANGE_REMOVE, s_remove},
+    {"promote", ADMIN_CHANGE_PROMOTE, s_change_role},
+    {"demote", ADMIN_CHANGE_DEMOTE, s_change_role},
+    {0},
+};
+
+static int s_run (dtctl_t *self, const s_verb_t *verb, admin_change_t *change)
+{
+    int rc = dtctl_connect (self);
+    if (rc != 0) {
+        return rc;
     }
-    free (config);
-    if (rc == 0) {
-        bool by_group = s_leaves_it_to_group (self);
-        rc = joined || dry_run      ? s_change (self, &replace, &done)
-             : relieves && by_group ? s_relieve (self, &replace)
-                                    : s_join (self, &replace, by_group);
-    }
-    if (rc == 0 && s_carries_out (self)) {
-        dtctl_output_simple (self->out,
-                             "node %" PRIu64 " has taken the place of node %" PRIu32 "\n", id, old);
-    }
-    if (rc == 0) {
-        dtctl_others_name_groups (self, DTCTL_OTHERS_REPLACED, &member, (uint32_t) id);
-    }
+    dtctl_work_t work;
+    admin_members_t *members = dt_zalloc (1, sizeof *members);
+    members->work = dtctl_work_or_dry_run (&work, self, self->group);
+    members->source = dtctl_view_source (self, ADMIN_CLUSTER_FRESH);
+    members->is_forced = dtctl_args_has (&self->args, "force");
+    members->only_prepares = dtctl_args_has (&self->args, "prepare");
+    members->on_plan = s_on_plan;
+    members->remark = s_remark;
+    members->on_wait = s_on_wait;
+    rc = admin_members_read (members);
+    rc = rc ? rc : verb->run (self, members, change);
+    free (members);
     return rc;
 }
 
@@ -622,69 +328,37 @@ static int dtctl_member (dtctl_t *self)
     if (rc != 0) {
         return rc;
     }
-    if (strcmp (verb, "add") == 0) {
-        return s_member_add (self, (uint32_t) id);
+    const s_verb_t *found = s_verbs;
+    while (found->name && strcmp (found->name, verb) != 0) {
+        found++;
     }
-    if (strcmp (verb, "replace") == 0) {
-        return s_member_replace (self, (uint32_t) id);
-    }
-    admin_change_t change = {.id = (uint32_t) id};
-    const char *past;
-    if (strcmp (verb, "remove") == 0) {
-        change.kind = ADMIN_CHANGE_REMOVE;
-        past = "removed";
-    } else if (strcmp (verb, "promote") == 0) {
-        change.kind = ADMIN_CHANGE_PROMOTE;
-        past = "a voter";
-    } else if (strcmp (verb, "demote") == 0) {
-        change.kind = ADMIN_CHANGE_ADD_OBSERVER;
-        past = "an observer";
-    } else {
+    if (!found->name) {
         return dtctl_usage (
             self, "member %s: unknown subcommand; use ls, add, promote, demote, remove or replace",
             verb);
     }
-    dt_group_node_t member = {0};
-    if (change.kind == ADMIN_CHANGE_REMOVE) { // Afterwards the group no longer has its address.
-        dt_group_t *config = dtctl_group_members (self, &rc);
-        member = s_find_member (config, change.id);
-        free (config);
-    }
-    if (rc != 0) {
-        return rc;
-    }
-    bool done;
-    bool patient = change.kind == ADMIN_CHANGE_PROMOTE && s_leaves_it_to_group (self);
-    rc = s_request (self, &change, patient, &done);
-    if (rc == BY_STEPS) {
-        rc = s_change (self, &change, &done);
-    } else if (rc == 0 && patient && !done) {
-        rc = s_wait (self, &change, true);
-    }
-    if (rc == 0 && done && change.kind == ADMIN_CHANGE_REMOVE) {
-        dtctl_output_simple (self->out, "node %" PRIu64 " does not belong to the group\n", id);
-    } else if (rc == 0 && (done || s_carries_out (self))) {
-        dtctl_output_simple (self->out, "node %" PRIu64 " is %s%s\n", id, past,
-                             done ? " already" : "");
-        if (change.kind == ADMIN_CHANGE_REMOVE && self->group) {
-            fprintf (stderr,
-                     "the replica of group %" PRIu32
-                     " stays on that node until you run dtctl group rm %" PRIu32 " --on %" PRIu64
-                     "\n",
-                     self->group, self->group, id);
+    admin_change_t change = {.kind = found->kind, .id = (uint32_t) id};
+    if (change.kind == ADMIN_CHANGE_REPLACE) {
+        if (self->args.arguments_count < 3 ||
+            dtctl_parse_number (self->args.arguments[2], UINT32_MAX, &id) != 0 || id == 0 ||
+            id == change.id) {
+            return dtctl_usage (self, "member replace OLD NEW: give two different node ids");
         }
+        change.replaced = change.id;
+        change.id = (uint32_t) id;
     }
-    if (rc == 0 && change.kind == ADMIN_CHANGE_REMOVE) {
-        dtctl_others_name_groups (self, DTCTL_OTHERS_REMOVED, &member, 0);
+    if (change.kind == ADMIN_CHANGE_REPLACE || change.kind == ADMIN_CHANGE_ADD_VOTER) {
+        change.peer = dtctl_args_value (&self->args, "peer");
+        change.service = dtctl_args_value (&self->args, "service");
     }
-    return rc;
+    return s_run (self, found, &change);
 }
 
 // What the end of a change would make of the group.
-static int s_show_end (dtctl_t *self, bool commit)
+static int s_show_end (dtctl_t *self, admin_work_t *work, bool commit)
 {
-    int rc;
-    dt_group_t *config = dtctl_group_latest (self, &rc);
+    dt_group_t *config = dt_zalloc (1, sizeof *config);
+    int rc = admin_work_config (work, ADMIN_WORK_LATEST, config);
     uint32_t waiting = 0;
     for (uint32_t i = 0; rc == 0 && i < config->members_count; i++) {
         waiting += config->members[i].succeeds != 0;
@@ -716,15 +390,15 @@ static int dtctl_config (dtctl_t *self)
                             "shows the configuration)",
                             verb);
     }
-    if (dtctl_args_has (&self->args, "dry-run")) {
-        return s_show_end (self, commit);
-    }
     int rc = dtctl_connect (self);
-    if (rc == 0) {
-        rc = s_ask_patiently (
-            self,
-            &(s_wish_t){.action = verb, .commits = commit, .deadline_ms = s_deadline_ms (self)});
+    if (rc != 0) {
+        return rc;
     }
+    dtctl_work_t work;
+    if (dtctl_work_or_dry_run (&work, self, self->group)->is_dry_run) {
+        return s_show_end (self, &work.work, commit);
+    }
+    rc = admin_members_end (&work.work, commit);
     if (rc == 0) {
         dtctl_output_simple (self->out, "the membership change is no longer under way\n");
     }
@@ -739,19 +413,13 @@ static int dtctl_transfer (dtctl_t *self)
         return dtctl_usage (self, "transfer-leader %s: a node id must be a number, 1 or higher",
                             self->args.arguments[0]);
     }
+    dtctl_work_t work;
+    uint32_t leader = (uint32_t) target;
     int rc = dtctl_connect (self);
+    rc = rc ? rc : admin_members_lead (dtctl_work (&work, self, self->group), &leader);
     if (rc != 0) {
         return rc;
     }
-    uint32_t leader = 0;
-    dt_result_t *result = NULL;
-    dt_call_options_t options = dtctl_call_options (self, 0);
-    int code =
-        dt_client_group_transfer (self->client, (uint32_t) target, &options, &leader, &result);
-    if (!dt_code_is_success (code)) {
-        return dtctl_fail_free ("transfer-leader", dt_bytes (NULL, 0), code, &result);
-    }
-    dt_result_free (&result);
     dtctl_output_simple (self->out, "node %" PRIu32 " leads\n", leader);
     dtctl_output_begin (self->out);
     dtctl_output_number (self->out, "leader", leader);

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "dtkv/cli/cluster/dtctl_absent.h"
-#include "dtkv/cli/cluster/dtctl_lineage.h"
+#include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/text/dtctl_text.h"

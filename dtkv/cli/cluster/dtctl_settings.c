@@ -11,8 +11,6 @@
 #include "dtkv/cli/text/dtctl_text.h"
 #include "transport/protocol/protocol_settings.h"
 
-enum { RETRY_MS = 50 };
-
 // Warn if a valid NAME=VALUE, which turned `before` into `after`, is rounded or overrides another.
 static void s_warn (const char *text, const group_settings_t *before, const group_settings_t *after)
 {
@@ -64,21 +62,10 @@ int dtctl_group_set (dtctl_t *self)
         return rc;
     }
     dt_result_t *result = NULL;
-    dt_call_options_t options = dtctl_call_options (self, 0);
-    const uint64_t deadline_ms = dtctl_now_ms () + options.timeout_ms;
-    int code;
-    // A group makes one change at a time, and nodes and etcd gateways make changes of their own.
-    while ((code = dt_client_group_set (self->client, wanted, count, &options, &result)) ==
-               DT_CHANGE_BUSY &&
-           dtctl_now_ms () < deadline_ms && !dtctl_interrupted ()) {
-        dt_result_free (&result);
-        dtctl_nap (RETRY_MS);
-    }
-    if (!dt_code_is_success (code)) {
-        return dtctl_fail_free ("group set", dt_bytes (NULL, 0), code, &result);
-    }
-    dt_result_free (&result);
-    return dtctl_group_show (self);
+    dtctl_work_t work;
+    int code = admin_replicas_set (dtctl_work (&work, self, self->group), wanted, count, &result);
+    rc = admin_work_finish (&work.work, "group set", code, &result);
+    return rc ? rc : dtctl_group_show (self);
 }
 
 static void s_print_value (const group_setting_row_t *setting, uint64_t value, dt_buffer_t *text)

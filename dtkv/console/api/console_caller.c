@@ -41,6 +41,7 @@ static int s_refuse (service_caller_t *base, service_fault_t fault, const char *
         [SERVICE_TOO_BIG] = {413, DT_TOO_BIG},       [SERVICE_UNSTEADY] = {503, DT_BUSY},
         [SERVICE_BAD_TYPES] = {409, DT_BAD_CHANGE},  [SERVICE_BAD_REPLY] = {500, DT_MALFORMED},
         [SERVICE_NOT_FOUND] = {404, DT_NOT_FOUND},
+        [SERVICE_DENIED] = {403, DT_DENIED},         [SERVICE_UNFINISHED] = {503, DT_BUSY},
     };
     console_call_t *call = ((console_caller_t *) base)->call;
     if (fault == SERVICE_BAD_CONFIRMATION) {
@@ -83,7 +84,7 @@ static void s_close (service_caller_t *base, dt_client_t *client)
                                client);
 }
 
-bool console_caller_init (console_caller_t *self, console_call_t *call)
+bool console_caller_init_without_turn (console_caller_t *self, console_call_t *call)
 {
     *self = (console_caller_t){.base = {.client = call->client,
                                         .room = &s_room,
@@ -98,10 +99,15 @@ bool console_caller_init (console_caller_t *self, console_call_t *call)
     const int code = dt_client_limits (call->client, &self->base.limits);
     if (code != DT_SUCCESS) {
         console_fail (call, code, NULL);
-        return false;
     }
+    return code == DT_SUCCESS;
+}
+
+bool console_caller_init (console_caller_t *self, console_call_t *call)
+{
     // A short request can make the library read a large subtree.
-    return call->has_turn || console_call_take_turn (call);
+    return console_caller_init_without_turn (self, call) &&
+           (call->has_turn || console_call_take_turn (call));
 }
 
 void console_caller_deinit (console_caller_t *self)

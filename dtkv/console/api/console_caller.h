@@ -15,6 +15,9 @@ typedef struct {
 // Set up the caller, and wait for a turn unless the request has one. Returns false after answering.
 bool console_caller_init (console_caller_t *self, console_call_t *call);
 
+// The same for work that reads no subtree.
+bool console_caller_init_without_turn (console_caller_t *self, console_call_t *call);
+
 // Also accepts a zeroed struct.
 void console_caller_deinit (console_caller_t *self);
 

@@ -1,18 +1,15 @@
 // console_operate - who leads a group and who belongs to it, changed or only tried.
 
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/console/api/console_caller.h"
 #include "dtkv/console/api/console_routes.h"
-#include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_group.h"
+#include "dtkv/service/cluster/admin_members.h"
 #include "transport/protocol/protocol_endpoint.h"
 
-enum {
-    PATIENCE_MS = 5000, // with changes of others that are under way
-    NAP_MS = 200,
-};
+enum { PATIENCE_MS = 5000 }; // with changes of others that are under way
 
 static const char s_no_quorum[] = "a quorum of the new voters is not reachable, so the change is "
                                   "refused unless you set \"force\"";
@@ -51,31 +48,45 @@ static void s_answer (console_call_t *call, bool done, json_t *before, json_t *a
                                     after, "note", note ? json_string (note) : json_null ()));
 }
 
+// These requests have no path to report.
+static int s_fail (service_caller_t *base, dt_bytes_t path, int code, const dt_result_t *result)
+{
+    (void) path;
+    console_fail (((console_caller_t *) base)->call, code, result);
+    return 1;
+}
+
+// Returns false after answering.
+static bool s_begin (console_caller_t *caller, admin_work_t *work, console_call_t *call,
+                     uint32_t group)
+{
+    const bool is_ready = console_caller_init_without_turn (caller, call);
+    caller->base.fail = s_fail;
+    *work = (admin_work_t){.caller = &caller->base, .group = group, .timeout_ms = PATIENCE_MS};
+    return is_ready;
+}
+
 // --- the leader ----------------------------------------------------------------------------------
 
 static void s_lead (console_call_t *call, uint32_t group, uint32_t node, bool dry_run)
 {
-    const console_asker_t asker = console_call_asker (call);
-    const dt_call_options_t options = {.group = group};
-    dt_group_t *config = dt_zalloc (1, sizeof *config);
-    dt_result_t *result = NULL;
-    uint32_t leader = node;
-    int code = console_view_config (&asker, group, config, &result);
-    if (dt_code_is_success (code) && !dry_run) {
-        code = dt_client_group_transfer (call->client, node, &options, &leader, &result);
+    console_caller_t caller;
+    admin_work_t work;
+    if (!s_begin (&caller, &work, call, group)) {
+        return;
     }
-    bool votes = node == 0 || admin_change_has (&config->voters, node);
-    if (dt_code_is_success (code)) {
+    dt_group_t *config = dt_zalloc (1, sizeof *config);
+    uint32_t leader = node;
+    if (admin_work_config (&work, ADMIN_WORK_LEADER, config) == 0 &&
+        (dry_run || admin_members_lead (&work, &leader) == 0)) {
+        bool votes = node == 0 || admin_change_has (&config->voters, node);
         s_answer (call, !dry_run,
                   s_show_lists (config->leader, &config->voters, &config->observers),
                   s_show_lists (leader, &config->voters, &config->observers),
                   !votes        ? "the node is not a voter, so it cannot become the leader"
                   : leader == 0 ? "the group will choose a suitable voter as its leader"
                                 : NULL);
-    } else {
-        console_fail (call, code, result);
     }
-    dt_result_free (&result);
     free (config);
 }
 
@@ -110,22 +121,25 @@ typedef struct {
 } s_request_t;
 
 // Whether the group has yet to see a new voter catch up.
-static bool s_is_awaited (const console_asker_t *asker, const s_request_t *request)
+static bool s_is_awaited (const admin_work_t *work, uint32_t id)
 {
     dt_group_t *config = dt_zalloc (1, sizeof *config);
     dt_result_t *result = NULL;
-    int code = console_view_config (asker, request->group, config, &result);
-    bool awaited =
-        dt_code_is_success (code) && admin_change_succeeds (config, request->change.id) != 0;
+    bool awaited = admin_work_read (work, ADMIN_WORK_LEADER, config, &result) == DT_SUCCESS &&
+                   admin_change_succeeds (config, id) != 0;
     dt_result_free (&result);
     free (config);
     return awaited;
 }
 
 // What should be known of a change that is made, or would be; NULL: nothing.
-static const char *s_note (const console_asker_t *asker, const s_request_t *request,
-                           const dt_group_t *config, const dt_group_plan_t *plan)
+static const char *s_note (const admin_members_t *members, const s_request_t *request)
 {
+    const dt_group_t *config = &members->config;
+    const dt_group_plan_t *plan = &members->plan;
+    if (members->was_so) {
+        return "nothing to change: the group already has this configuration";
+    }
     if (plan->flags & DT_GROUP_SUCCEED) {
         return request->dry_run ? s_later_if_known : s_later;
     }
@@ -134,109 +148,48 @@ static const char *s_note (const console_asker_t *asker, const s_request_t *requ
     if (!joins || request->force) {
         return admin_group_lives (config, &plan->voters) ? NULL : s_no_quorum;
     }
-    return request->dry_run || s_is_awaited (asker, request) ? s_later : NULL;
+    return request->dry_run || s_is_awaited (members->work, request->change.id) ? s_later : NULL;
 }
 
-// A group with a member of an older version takes the new observer, and notes nothing of the one
-// that is to leave. Waiting for the new one here, as dtctl does, would outlast a request. Returns a
-// code, after answering if it is no success.
-static int s_confirm_succession (console_call_t *call, const s_request_t *request)
+static void s_remark (const admin_members_t *members, const char *text)
 {
-    const console_asker_t asker = console_call_asker (call);
-    const admin_change_t *change = &request->change;
-    dt_group_t *config = dt_zalloc (1, sizeof *config);
-    dt_result_t *result = NULL;
-    int code = console_view_config (&asker, request->group, config, &result);
-    if (!dt_code_is_success (code)) {
-        console_refuse (call, 503, code,
-                        "node %u is now an observer, but the console could not confirm that it "
-                        "will replace node %u; repeat the request",
-                        change->id, change->replaced);
-    } else if (admin_change_belongs (config, change->replaced) &&
-               admin_change_succeeds (config, change->id) != change->replaced) {
-        code = DT_BAD_CHANGE;
-        console_refuse (
-            call, 409, code,
-            "node %u is now an observer, but node %u stays a member, because a "
-            "member runs an older version. Remove the old node once the new one has caught up",
-            change->id, change->replaced);
-    }
-    dt_result_free (&result);
-    free (config);
-    return code;
+    members->work->caller->note (members->work->caller, text);
 }
 
-static void s_nap (void)
+static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options)
 {
-    struct timespec nap = {0, NAP_MS * 1000000L};
-    nanosleep (&nap, NULL);
+    const console_asker_t *asker = context;
+    return console_clients_open (asker->clients, asker->authorization, options, client_p);
 }
 
-// Change the configuration as it is now. DT_CHANGE_BUSY: another one may have come in between, or is
-// still under way. Other codes are answered.
-static int s_try (console_call_t *call, const s_request_t *request, dt_group_t *config,
-                  dt_group_plan_t *plan)
-{
-    const console_asker_t asker = console_call_asker (call);
-    const dt_call_options_t options = {.group = request->group};
-    dt_result_t *result = NULL;
-    const char *why = NULL;
-    int code = console_view_config (&asker, request->group, config, &result);
-    if (!dt_code_is_success (code)) {
-        console_fail_free (call, code, &result);
-        return code;
-    }
-    if ((config->joint && config->auto_commit) || admin_change_may_vanish (config)) {
-        return DT_CHANGE_BUSY;
-    }
-    admin_change_t change = request->change;
-    if (!request->force && admin_change_is_succession (config, &change)) {
-        change.kind = ADMIN_CHANGE_SUCCEED;
-    }
-    int fits = admin_change_target (config, &change, plan, &why);
-    if (fits < 0) {
-        console_refuse (call, 409, DT_BAD_CHANGE, "node %u: %s", request->change.id, why);
-        return DT_BAD_CHANGE;
-    }
-    if (fits == 0 && !request->dry_run) {
-        plan->flags |= DT_GROUP_AUTO_COMMIT | (request->force ? DT_GROUP_FORCE : DT_GROUP_PATIENT);
-        code = dt_client_group_change (call->client, plan, &options, &result);
-        if (dt_code_is_success (code) && (plan->flags & DT_GROUP_SUCCEED) &&
-            !dt_code_is_success (s_confirm_succession (call, request))) {
-            dt_result_free (&result);
-            return DT_BAD_CHANGE;
-        }
-    }
-    if (dt_code_is_success (code)) {
-        const dt_node_ids_t observers = admin_change_observers (plan);
-        s_answer (call, fits == 1 || !request->dry_run,
-                  s_show_lists (config->leader, &config->voters, &config->observers),
-                  s_show_lists (config->leader, &plan->voters, &observers),
-                  fits == 1 ? "nothing to change: the group already has this configuration"
-                            : s_note (&asker, request, config, plan));
-    } else if (code != DT_CHANGE_BUSY && code != DT_NOT_READY) {
-        console_fail (call, code, result);
-    }
-    dt_result_free (&result);
-    return code == DT_NOT_READY ? DT_CHANGE_BUSY : code;
-}
-
+// Waiting for a new member to catch up, as dtctl does, would outlast a request.
 static void s_change (console_call_t *call, const s_request_t *request)
 {
-    int64_t start_ns = call->env->now_ns (call->env);
-    dt_group_t *config = dt_zalloc (1, sizeof *config);
-    dt_group_plan_t *plan = dt_zalloc (1, sizeof *plan);
-    int code = s_try (call, request, config, plan);
-    while (code == DT_CHANGE_BUSY &&
-           call->env->now_ns (call->env) - start_ns < PATIENCE_MS * INT64_C (1000000)) {
-        s_nap ();
-        code = s_try (call, request, config, plan);
+    console_caller_t caller;
+    admin_work_t work;
+    if (!s_begin (&caller, &work, call, request->group)) {
+        return;
     }
-    if (code == DT_CHANGE_BUSY) {
-        console_fail (call, code, NULL);
+    work.is_dry_run = request->dry_run;
+    console_asker_t asker = console_call_asker (call);
+    admin_members_t *members = dt_zalloc (1, sizeof *members);
+    members->work = &work;
+    members->source =
+        (admin_cluster_source_t){.client = call->client, .open = s_open, .context = &asker};
+    members->is_forced = request->force;
+    members->remark = s_remark;
+    if (admin_members_read (members) == 0 &&
+        admin_members_change (members, &request->change) == 0) {
+        const dt_group_t *config = &members->config;
+        const dt_node_ids_t observers = admin_change_observers (&members->plan);
+        const char *note = s_note (members, request);
+        s_answer (call, members->was_so || !request->dry_run,
+                  s_show_lists (config->leader, &config->voters, &config->observers),
+                  s_show_lists (config->leader, &members->plan.voters, &observers),
+                  note ? note : json_string_value (json_array_get (caller.notes, 0)));
     }
-    free (plan);
-    free (config);
+    free (members);
+    console_caller_deinit (&caller);
 }
 
 static bool s_read_kind (const char *text, admin_change_kind_t *kind)
@@ -245,9 +198,9 @@ static bool s_read_kind (const char *text, admin_change_kind_t *kind)
         const char *name;
         admin_change_kind_t kind;
     } kinds[] = {
-        {"add", ADMIN_CHANGE_ADD_VOTER},       {"promote", ADMIN_CHANGE_PROMOTE},
-        {"demote", ADMIN_CHANGE_ADD_OBSERVER}, {"remove", ADMIN_CHANGE_REMOVE},
-        {"replace", ADMIN_CHANGE_REPLACE},     {"observe", ADMIN_CHANGE_ADD_OBSERVER},
+        {"add", ADMIN_CHANGE_ADD_VOTER},   {"promote", ADMIN_CHANGE_PROMOTE},
+        {"demote", ADMIN_CHANGE_DEMOTE},   {"remove", ADMIN_CHANGE_REMOVE},
+        {"replace", ADMIN_CHANGE_REPLACE}, {"observe", ADMIN_CHANGE_ADD_OBSERVER},
     };
     for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
         if (strcmp (text, kinds[i].name) == 0) {

@@ -14,6 +14,15 @@ bool admin_change_has (const dt_node_ids_t *ids, uint32_t id)
     return false;
 }
 
+bool admin_change_equal (const dt_node_ids_t *one, const dt_node_ids_t *other)
+{
+    bool is_equal = one->count == other->count;
+    for (uint32_t i = 0; is_equal && i < one->count; i++) {
+        is_equal = admin_change_has (other, one->ids[i]);
+    }
+    return is_equal;
+}
+
 bool admin_change_belongs (const dt_group_t *group, uint32_t id)
 {
     return admin_change_has (&group->voters, id) || admin_change_has (&group->observers, id);
@@ -154,7 +163,8 @@ static int s_add (const dt_group_t *now, const admin_change_t *change, dt_group_
         return s_fail (why, "a new node needs --peer (its endpoint for other nodes) and --service "
                             "(its endpoint for clients)");
     }
-    if (change->kind == ADMIN_CHANGE_ADD_OBSERVER && admin_change_succeeds (now, change->id)) {
+    if ((change->kind == ADMIN_CHANGE_ADD_OBSERVER || change->kind == ADMIN_CHANGE_DEMOTE) &&
+        admin_change_succeeds (now, change->id)) {
         return s_fail (why, "the node will become a voter once it has caught up; to keep it an "
                             "observer, run dtctl config abort");
     }
@@ -282,13 +292,12 @@ int admin_change_target (const dt_group_t *now, const admin_change_t *change,
     s_copy_members (now, target);
     switch (change->kind) {
     case ADMIN_CHANGE_ADD_OBSERVER:
+    case ADMIN_CHANGE_DEMOTE:
         return s_add (now, change, target, why);
     case ADMIN_CHANGE_ADD_VOTER:
         return s_add_voter (now, change, target, why);
     case ADMIN_CHANGE_PROMOTE:
         return s_promote (now, change, target, why);
-    case ADMIN_CHANGE_ADDRESS:
-        return s_locate (change, s_member (target, change->id));
     case ADMIN_CHANGE_REMOVE:
         return s_remove (now, change, target, why);
     case ADMIN_CHANGE_SUCCEED:

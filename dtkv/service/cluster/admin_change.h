@@ -8,9 +8,9 @@
 
 typedef enum {
     ADMIN_CHANGE_ADD_OBSERVER, // a node, new or a voter so far
-    ADMIN_CHANGE_ADD_VOTER,    // a node, new or an observer so far
+    ADMIN_CHANGE_ADD_VOTER,    // a node, new or an observer so far; of a voter, the address
     ADMIN_CHANGE_PROMOTE,      // an observer becomes voter
-    ADMIN_CHANGE_ADDRESS,      // a node is, or will be, somewhere else
+    ADMIN_CHANGE_DEMOTE,       // a voter becomes observer
     ADMIN_CHANGE_REMOVE,       // a node leaves
     ADMIN_CHANGE_SUCCEED, // a node becomes observer, and takes the place of another one once it
                           // has caught up: the group sees to that
@@ -23,7 +23,7 @@ typedef struct {
     admin_change_kind_t kind;
     uint32_t id;
     uint32_t replaced;   // REPLACE, SUCCEED: who leaves
-    const char *peer;    // ADD_*, ADDRESS, REPLACE: endpoints; NULL: as they are known
+    const char *peer;    // ADD_*, REPLACE: endpoints; NULL: as they are known
     const char *service; //
 } admin_change_t;
 
@@ -54,6 +54,9 @@ int admin_change_spare (const dt_node_ids_t *voters, const dt_node_ids_t *well);
 
 // Whether an id is in a list.
 bool admin_change_has (const dt_node_ids_t *ids, uint32_t id);
+
+// Whether two lists have the same ids, in any order.
+bool admin_change_equal (const dt_node_ids_t *one, const dt_node_ids_t *other);
 
 // Whether a node is a voter or an observer of a group.
 bool admin_change_belongs (const dt_group_t *group, uint32_t id);

@@ -13,6 +13,26 @@ const char *admin_group_role (const dt_group_t *config, uint32_t id)
     return admin_change_has (&config->next_voters, id) ? "joining" : "observer";
 }
 
+dt_group_node_t admin_group_member (const dt_group_t *config, uint32_t id)
+{
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        if (config->members[i].id == id) {
+            return config->members[i];
+        }
+    }
+    return (dt_group_node_t){.id = id};
+}
+
+// Only the leader follows the others.
+bool admin_group_is_from_leader (const dt_group_t *config)
+{
+    bool follows = config->leader != 0 && config->members_count <= 1;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        follows = follows || config->members[i].followed;
+    }
+    return follows;
+}
+
 uint64_t admin_group_last (const dt_group_t *config)
 {
     uint64_t last = 0;

@@ -9,6 +9,12 @@
 // "joining".
 const char *admin_group_role (const dt_group_t *config, uint32_t id);
 
+// A member's record. If the node is not a member, only the id is set.
+dt_group_node_t admin_group_member (const dt_group_t *config, uint32_t id);
+
+// Whether a configuration is the leader's own answer.
+bool admin_group_is_from_leader (const dt_group_t *config);
+
 // The index up to which the log is known to reach.
 uint64_t admin_group_last (const dt_group_t *config);
 

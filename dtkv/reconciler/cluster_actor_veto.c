@@ -1,0 +1,77 @@
+// The node applies cluster_guard.h to its copy of the catalog (ADR 0070).
+
+#include <stdio.h>
+
+#include "base/dt_error.h"
+#include "base/dt_planted.h"
+#include "dtkv/cluster/cluster_guard.h"
+#include "dtkv/reconciler/cluster_actor_internal.h"
+
+// Groups must be able to change while the catalog has no quorum. So a node that has looked for a
+// newer copy for this many rounds goes by the one that it has.
+enum { SEARCH_ROUNDS = 4 };
+
+void cluster_actor_rely_on_copy (cluster_actor_t *self, bool is_confirmed)
+{
+    self->rounds_unconfirmed = is_confirmed ? 0 : self->rounds_unconfirmed + 1;
+    if (is_confirmed || self->copy.generation == 0 || self->rounds_unconfirmed > SEARCH_ROUNDS) {
+        self->relies_until_ns = self->env->now_ns (self->env) + CLUSTER_SILENT_NS;
+    }
+}
+
+static bool s_is_forbidden_for_good (const cluster_catalog_t *copy, raft_veto_act_t act,
+                                     uint32_t group_id, uint32_t node_id, char *why)
+{
+    switch (act) {
+    case RAFT_VETO_DROP:
+        return false;
+    case RAFT_VETO_NAME: // A founder may get its replica after another founder has been removed.
+        return !cluster_catalog_group (copy, group_id) && cluster_guard_node (copy, node_id, why);
+    case RAFT_VETO_HOST:
+    case RAFT_VETO_FOUND:
+        return cluster_guard_node (copy, node_id, why) || cluster_guard_group (copy, group_id, why);
+    default:
+        return !dt_planted (DT_PLANTED_REMOVED_NODE_JOINS) &&
+               cluster_guard_node (copy, node_id, why);
+    }
+}
+
+// A copy that no reconciler keeps up to date may list a group or a mount point for ever.
+static bool s_is_forbidden_now (const cluster_catalog_t *copy, bool is_kept, raft_veto_act_t act,
+                                uint32_t group_id, uint32_t node_id, char *why)
+{
+    switch (act) {
+    case RAFT_VETO_JOIN:
+        return cluster_guard_joining (copy, group_id, why);
+    case RAFT_VETO_FOUND:
+        return is_kept && cluster_guard_founding (copy, group_id, node_id, why);
+    case RAFT_VETO_DROP:
+        return is_kept && cluster_guard_removal (copy, group_id, node_id, why);
+    default:
+        return false;
+    }
+}
+
+int cluster_actor_veto (void *argument, raft_veto_act_t act, uint32_t group_id, uint32_t node_id,
+                        char why[RAFT_VETO_TEXT_BYTES])
+{
+    _Static_assert((int) RAFT_VETO_TEXT_BYTES >= CLUSTER_TEXT_BYTES, "the reason fits");
+    cluster_actor_t *self = argument;
+    const bool is_kept = cluster_actor_summary (self).reconciler != 0;
+    const bool is_unsure = act == RAFT_VETO_JOIN
+                               ? self->env->now_ns (self->env) >= self->relies_until_ns
+                               : act != RAFT_VETO_USE && !self->is_loaded;
+    int rc = 0;
+    pthread_mutex_lock (&self->lock);
+    if (s_is_forbidden_for_good (&self->copy, act, group_id, node_id, why)) {
+        rc = DT_ERR_BAD_CHANGE;
+    } else if (is_unsure) {
+        snprintf (why, RAFT_VETO_TEXT_BYTES,
+                  "this node is bringing its copy of the cluster's catalog up to date; try again");
+        rc = DT_ERR_NOT_READY;
+    } else if (s_is_forbidden_now (&self->copy, is_kept, act, group_id, node_id, why)) {
+        rc = DT_ERR_CHANGE_BUSY;
+    }
+    pthread_mutex_unlock (&self->lock);
+    return rc;
+}
