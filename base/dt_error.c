@@ -5,7 +5,7 @@ const char *dt_error_name (int rc)
     switch (rc) {
     case 0:
         return "OK";
-#define DT_ERROR_NAME(name, number, text)                                                          \
+#define DT_ERROR_NAME(name, number, ...)                                                           \
     case -(number):                                                                                \
         return #name;
         DT_ERROR_TABLE (DT_ERROR_NAME)
@@ -20,7 +20,7 @@ const char *dt_error_text (int rc)
     switch (rc) {
     case 0:
         return "success";
-#define DT_ERROR_TEXT(name, number, text)                                                          \
+#define DT_ERROR_TEXT(name, number, text, ...)                                                     \
     case -(number):                                                                                \
         return text;
         DT_ERROR_TABLE (DT_ERROR_TEXT)

@@ -50,9 +50,10 @@ static int s_fail_key (const dtctl_t *self, const char *error)
     return DTCTL_EXIT_DENIED;
 }
 
-bool dtctl_is_telling (int code, const char *error)
+bool dtctl_is_telling (int code)
 {
-    return code == DT_DENIED || dtctl_is_over_connections (code, error) || strncmp (error, "host '", strlen ("host '")) == 0;
+    return code == DT_DENIED || dtctl_is_over_connections (code) ||
+           (code != DT_SUCCESS && dt_client_open_reason () == DT_REASON_UNKNOWN_HOST);
 }
 
 // With `may_wait`, a read-only group gives S_READ_ONLY and no complaint.
@@ -89,11 +90,11 @@ static int s_connect (dtctl_t *self, bool may_wait)
     if (code == DT_DENIED) {
         return s_fail_key (self, error);
     }
-    if (dtctl_is_over_connections (code, error)) {
+    if (dtctl_is_over_connections (code)) {
         dtctl_complain ("%s; " DTCTL_CONNECTIONS_REMEDY, error);
         return DTCTL_EXIT_UNAVAILABLE;
     }
-    if (dtctl_is_telling (code, error)) {
+    if (dtctl_is_telling (code)) {
         dtctl_complain ("%s; use --endpoint to choose another node", error);
         return DTCTL_EXIT_UNAVAILABLE;
     }

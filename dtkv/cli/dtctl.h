@@ -167,16 +167,16 @@ int dtctl_connect (dtctl_t *self);
 // The same, but wait for as long as a read-only group refuses the session.
 int dtctl_connect_when_writable (dtctl_t *self);
 
-// Does dt_client_open say more than that nobody answers: that a host is unknown, or that nodes turn us
-// away?
-bool dtctl_is_telling (int code, const char *error);
+// Did this thread's last dt_client_open say more than that nobody answers: that a host is unknown, or
+// that nodes turn us away?
+bool dtctl_is_telling (int code);
 
 #define DTCTL_CONNECTIONS_REMEDY                                                                   \
     "close other connections, or raise the limit with dtctl limit set, which always works at a "   \
     "node's admin socket"
 
-// Whether a client could not be opened because its principal has too many connections.
-bool dtctl_is_over_connections (int code, const char *error);
+// Whether that call has failed because the client's principal has too many connections.
+bool dtctl_is_over_connections (int code);
 
 // For commands that report nodes as down: if that is why a further client could not be opened, say
 // so, once. Any thread. dtctl_was_over_connections returns whether it was said.

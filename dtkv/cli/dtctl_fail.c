@@ -10,6 +10,7 @@
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_watch.h"
+#include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_operation.h"
 
 static void s_complain (const char *format, va_list args)
@@ -53,88 +54,14 @@ int dtctl_usage (const dtctl_t *self, const char *format, ...)
 
 int dtctl_exit_of (int code, dt_outcome_t outcome)
 {
-    if (outcome == DT_OUTCOME_UNCERTAIN || code == DT_OUTCOME_UNKNOWN) {
+#define S_EXIT(NAME, number, text, exit, ...) [number] = DTCTL_EXIT_##exit,
+    static const uint8_t exits[] = {DT_RESULT_TABLE (S_EXIT) DT_ANSWER_TABLE (S_EXIT)
+                                        DT_LIBRARY_TABLE (S_EXIT)};
+    if (outcome == DT_OUTCOME_UNCERTAIN) {
         return DTCTL_EXIT_UNKNOWN;
     }
-    switch (code) {
-    case DT_SUCCESS:
-    case DT_SUCCESS_OVERWRITE:
-        return DTCTL_EXIT_OK;
-    case DT_NOT_FOUND:
-    case DT_PARENT_DIR_NOT_EXISTS:
-        return DTCTL_EXIT_NOT_FOUND;
-    case DT_DIR_EXISTS:
-    case DT_VALUE_EXISTS:
-    case DT_PARENT_NOT_DIR:
-    case DT_HAS_CHILDREN:
-    case DT_CAS_MISMATCH:
-    case DT_NOT_A_COUNTER:
-    case DT_BATCH_ABORTED:
-    case DT_FENCED:
-    case DT_NOT_OWNER:
-    case DT_NOT_TEMP_NODE:
-    case DT_IS_TEMP_NODE:
-    case DT_UNDER_TEMP_DIR:
-    case DT_PARENT_IS_LOCK:
-    case DT_NOT_LOCK_NODE:
-    case DT_IS_LOCK_NODE:
-    case DT_LOCK_BY_OTHER:
-    case DT_NOT_CAUGHT_UP:
-    case DT_NO_QUORUM:
-    case DT_BAD_CHANGE:
-    case DT_MOVED:
-    case DT_MOUNT_POINT:
-    case DT_SPANS_GROUPS:
-    case DT_SESSION_EXISTS:
-    case DT_IS_TOPIC:
-    case DT_NOT_TOPIC:
-    case DT_BEYOND_END:
-    case DT_NOT_HELD:
-    case DT_WRONG_CONSUMER:
-    case DT_DUPLICATE:
-    case DT_OUT_OF_SEQUENCE:
-        return DTCTL_EXIT_PRECONDITION;
-    case DT_INVALID_KEY:
-    case DT_INVALID_VALUE:
-    case DT_INVALID_TTL:
-    case DT_CLIENT_REQ_ERROR:
-    case DT_INVALID:
-    case DT_UNKNOWN_GROUP:
-        return DTCTL_EXIT_USAGE;
-    case DT_KEY_TOO_LONG:
-    case DT_VALUE_TOO_LONG:
-    case DT_BATCH_TOO_LARGE:
-    case DT_TOO_MANY_SESSIONS:
-    case DT_TOO_MANY_OWNED:
-    case DT_TOO_MANY_WATCHES:
-    case DT_TOO_BIG:
-    case DT_NO_SPACE:
-    case DT_NO_MEMORY:
-    case DT_OVER_QUOTA:
-    case DT_TOPIC_FULL:
-        return DTCTL_EXIT_LIMIT;
-    case DT_TRIMMED:
-        return DTCTL_EXIT_GAP;
-    case DT_DENIED:
-    case DT_READ_ONLY:
-        return DTCTL_EXIT_DENIED;
-    case DT_INSTALL_SNAPSHOT:
-    case DT_NOT_LEADER:
-    case DT_NOT_READY:
-    case DT_BUSY:
-    case DT_TIMEOUT:
-    case DT_STOPPING:
-    case DT_DISK_FAILED:
-    case DT_SNAPSHOT_BUSY:
-    case DT_TOO_STALE:
-    case DT_CHANGE_BUSY:
-    case DT_CLOSED:
-        return DTCTL_EXIT_UNAVAILABLE;
-    case DT_CORRUPT:
-        return DTCTL_EXIT_CORRUPT;
-    default:
-        return DTCTL_EXIT_ERROR;
-    }
+    const bool is_known = (size_t) code < sizeof exits && protocol_code (code)->name;
+    return is_known ? exits[code] : DTCTL_EXIT_ERROR;
 }
 
 static bool s_is_about_a_node (const dt_result_t *result)
@@ -156,112 +83,23 @@ int dtctl_exit_of_result (int code, const dt_result_t *result)
                           result ? result->outcome : DT_OUTCOME_NOT_DONE);
 }
 
-// What a person can do about a code; NULL if there is nothing general to say.
-static const char *s_remedy (int code, dt_outcome_t outcome)
+// What a person can do about a failure; "" if there is nothing general to say.
+static const char *s_advice (int code, int reason, const dt_result_t *result)
 {
-    if (outcome == DT_OUTCOME_UNCERTAIN) {
+    if (result && result->outcome == DT_OUTCOME_UNCERTAIN) {
         return "read the key to check whether the write happened before you try again";
     }
-    switch (code) {
-    case DT_DIR_EXISTS:
-        return "remove the directory first, or use another key";
-    case DT_VALUE_EXISTS:
-        return "remove the key first, or use another path";
-    case DT_PARENT_NOT_DIR:
-        return "part of the path is a key, not a directory; check the parent path with dtctl ls";
-    case DT_PARENT_DIR_NOT_EXISTS:
-        return "give -p to create the parent directory, or run dtctl mkdir -p";
-    case DT_HAS_CHILDREN:
-        return "dtctl rm -r removes the directory with all its contents";
-    case DT_IS_TEMP_NODE:
-        return "the key is temporary: put --ttl writes and renews it, --keep-ttl replaces only its "
-               "value, and --convert makes it permanent";
-    case DT_NOT_TEMP_NODE:
-        return "the key is permanent: add --convert to make it temporary, and leave out any "
-               "--keep-ttl";
-    case DT_NOT_OWNER:
-        return "give --session with the owner's id, or take the key over for your own session with "
-               "put or mkdir --take-over --session ID, which works only if both sessions belong to "
-               "the same principal";
-    case DT_UNDER_TEMP_DIR:
-        return "leave out --ttl, --owned, --take-over and --attach: everything in a temporary "
-               "directory ends with the directory";
-    case DT_MOUNT_POINT:
-        return "dtctl mounts lists the mount points; run dtctl unmount first";
-    case DT_MOVED:
-    case DT_SPANS_GROUPS:
-        return "dtctl mounts shows which group stores each subtree";
-    case DT_IS_TOPIC:
-        return "use dtctl topic to list, change or remove topics, dtctl position or dtctl "
-               "queue for consumers, and dtctl timer or dtctl producer for the rest";
-    case DT_WRONG_CONSUMER:
-        return "dtctl work and dtctl queue are for queues; dtctl read and dtctl position are for "
-               "positions";
-    case DT_NOT_TOPIC:
-        return dtctl_partitioned_was_denied () ? "if it is a partitioned topic, you must be "
-                                                 "allowed to read its key `partitions`"
-                                               : "dtctl topic list shows the topics";
-    case DT_TRIMMED:
-        return "to continue after the gap, move a consumer with dtctl position set PATH NAME "
-               "first; without a consumer, read with --from first";
-    case DT_COMPACTED:
-        return "the node settings history-bytes-max and history-bytes-total limit how much history "
-               "is kept, and a moved subtree does not bring its history along";
-    case DT_UNKNOWN_GROUP:
-        return "dtctl group ls shows which nodes host each group";
-    case DT_NOT_LEADER: // asked everywhere, and waited
-        return "check the nodes with dtctl cluster, or wait longer with --timeout";
-    case DT_TIMEOUT:
-    case DT_NOT_READY:
-        return "try again; check the node with dtctl status, or wait longer with --timeout";
-    case DT_BUSY:
-        return "try again in a moment";
-    case DT_NO_SPACE:
-        return "free space on the node's disk, or remove keys; reads still work";
-    case DT_NO_MEMORY:
-        return "remove keys, or raise the nodes' memory-max setting; reads still work";
-    case DT_DISK_FAILED:
-        return "repair the node's disk, then run dtctl group restart";
-    case DT_STOPPING:
-        return "try again, or name another node with --endpoint";
-    case DT_KEY_TOO_LONG:
-    case DT_VALUE_TOO_LONG:
-    case DT_BATCH_TOO_LARGE:
-    case DT_TOO_MANY_OWNED:
-    case DT_TOO_BIG:
-        return "dtctl info lists the limits";
-    case DT_OVER_QUOTA:
-        return "remove keys or raise the quota; dtctl quota show prints the usage, dtctl quota set "
-               "changes the limit";
-    case DT_TOO_MANY_SESSIONS:
-        return "raise the nodes' sessions-max setting to allow more sessions";
-    case DT_TOO_MANY_WATCHES:
-        return "close some watches, or raise the limit with dtctl limit set or in the node's "
-               "settings; dtctl watch --list shows who uses what";
-    case DT_UNKNOWN_OPERATION:
-        return "the group is not a key-value store, or the node is older than this dtctl";
-    default:
-        return NULL;
+    // The general advice is about the history, not about kept versions.
+    if (result && result->operation == DT_OPERATION_VERSIONS_DIFF && code == DT_COMPACTED) {
+        return "";
     }
-}
-
-static bool s_says (const dt_result_t *result, const char *words)
-{
-    return result && result->message.bytes > 0 &&
-           memmem (result->message.data, result->message.bytes, words, strlen (words));
-}
-
-// OVER_QUOTA also stands for the limits of topics, where removing keys does not help.
-static const char *s_quota_remedy (const dt_result_t *result)
-{
-    if (s_says (result, "bytes for messages")) {
-        return "delete messages with dtctl topic trim, or raise the quota with dtctl quota set";
+    if (reason && protocol_code (reason)->advice) {
+        return protocol_code (reason)->advice;
     }
-    if (s_says (result, "which is the limit")) {
-        return "this limit is fixed, so remove one that is no longer needed";
+    if (code == DT_NOT_TOPIC && dtctl_partitioned_was_denied ()) {
+        return "if it is a partitioned topic, you must be allowed to read its key `partitions`";
     }
-    return s_says (result, "workers can wait") ? "run fewer workers"
-                                               : s_remedy (DT_OVER_QUOTA, DT_OUTCOME_NOT_DONE);
+    return protocol_code (code)->advice ? protocol_code (code)->advice : "";
 }
 
 // Append what was probably meant, if a path that is not there is written as elsewhere.
@@ -335,33 +173,8 @@ static void s_hint_quorum (dt_buffer_t *text, int code, const dt_result_t *resul
 
 int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t *result)
 {
-    dt_outcome_t outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
-    // The library's text about an unreachable leader has its address, and says what to do.
-    static const char unreachable[] = "cannot be reached from here";
-    bool explained =
-        result && result->message.bytes > 0 && outcome != DT_OUTCOME_UNCERTAIN &&
-        memmem (result->message.data, result->message.bytes, unreachable, sizeof unreachable - 1);
-    // So do the texts about transaction-work-max and the reply limit, which info does not list.
-    explained |= code == DT_BATCH_TOO_LARGE && result && result->message.bytes > 0 &&
-                 (memmem (result->message.data, result->message.bytes, "-work-max", 9) ||
-                  memmem (result->message.data, result->message.bytes, "the reply would", 15));
-    // The general advice about topics and mount points does not fit change feeds.
-    explained |= s_says (result, "change feed");
-    explained |= s_says (result, "being restored");
-    explained |= s_says (result, "without a message");
-    // The same goes for kept versions.
-    explained |= s_says (result, "keeps versions") || s_says (result, "kept versions") ||
-                 (result && result->operation == DT_OPERATION_VERSIONS_DIFF &&
-                  (code == DT_COMPACTED || code == DT_CAS_MISMATCH));
-    // A move also causes MOUNT_POINT, and then there is nothing to unmount.
-    static const char moving[] = "is being moved";
-    bool is_moving =
-        code == DT_MOUNT_POINT && result && result->message.bytes > 0 &&
-        memmem (result->message.data, result->message.bytes, moving, sizeof moving - 1);
-    const char *remedy = explained               ? NULL
-                         : is_moving             ? "dtctl mounts lists the running moves"
-                         : code == DT_OVER_QUOTA ? s_quota_remedy (result)
-                                                 : s_remedy (code, outcome);
+    const int reason = dt_result_reason (result);
+    const char *advice = s_advice (code, reason, result);
     dt_buffer_t text = {0};
     dt_buffer_printf (&text, "%s", action);
     if (path.bytes) {
@@ -372,16 +185,16 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
                 (result->message.bytes != strlen (dt_code_text (code)) ||
                  memcmp (result->message.data, dt_code_text (code), result->message.bytes) != 0);
     bool refused = code == DT_BAD_CHANGE && news; // by a group, or of what is to become one
-    dt_buffer_printf (&text, ": %s",
-                      refused || is_moving ? "this cannot be done" : dt_code_text (code));
+    refused |= reason == DT_REASON_BEING_MOVED;   // the code's text would name a mount point
+    dt_buffer_printf (&text, ": %s", refused ? "this cannot be done" : dt_code_text (code));
     if (news) {
         dt_buffer_append (&text, " (", 2);
         dtctl_text_escape (&text, result->message.data, result->message.bytes);
         dt_buffer_append (&text, ")", 1);
     }
-    s_hint_quorum (&text, code, result, news && !s_says (result, unreachable));
-    if (remedy) {
-        dt_buffer_printf (&text, "; %s", remedy);
+    s_hint_quorum (&text, code, result, news && reason != DT_REASON_UNREACHABLE);
+    if (*advice) {
+        dt_buffer_printf (&text, "; %s", advice);
     }
     s_hint_guard (&text, code);
     if (code == DT_NOT_FOUND && path.bytes && memchr (path.data, '\\', path.bytes)) {
@@ -392,7 +205,8 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
     if (code == DT_NOT_FOUND && dtctl_path_has_slashes_only (path.data, path.bytes)) {
         s_hint_dots (&text, path);
     }
-    if (code == DT_NOT_LEADER && result && result->leader_address.bytes && !explained) {
+    if (code == DT_NOT_LEADER && result && result->leader_address.bytes &&
+        reason != DT_REASON_UNREACHABLE) {
         dt_buffer_append (&text, "; the leader is at ", 19);
         dtctl_text_escape (&text, result->leader_address.data, result->leader_address.bytes);
     }
@@ -435,15 +249,14 @@ int dtctl_fail_watch (const char *action, dt_bytes_t path, dt_watch_t *watch, in
 
 static atomic_bool s_was_over_connections;
 
-bool dtctl_is_over_connections (int code, const char *error)
+bool dtctl_is_over_connections (int code)
 {
-    return code == DT_TIMEOUT && strstr (error, "`connections`");
+    return code == DT_TIMEOUT && dt_client_open_reason () == DT_REASON_CONNECTION_LIMIT;
 }
 
 void dtctl_note_connections (int code, const char *error)
 {
-    if (dtctl_is_over_connections (code, error) &&
-        !atomic_exchange (&s_was_over_connections, true)) {
+    if (dtctl_is_over_connections (code) && !atomic_exchange (&s_was_over_connections, true)) {
         dtctl_complain ("%s; a node that refuses the connection is reported as down, although it "
                         "may be healthy; " DTCTL_CONNECTIONS_REMEDY,
                         error);

@@ -15,7 +15,7 @@ int dtctl_reach (void *context, dt_client_t **client_p, const dt_client_options_
     const int code = dtctl_open (&secret, client_p, options, why, DTCTL_ERROR_BYTES);
     dtctl_secret_deinit (&secret);
     dtctl_note_connections (code, why);
-    if (!dtctl_is_telling (code, why)) {
+    if (!dtctl_is_telling (code)) {
         why[0] = 0;
     }
     return code;

@@ -91,7 +91,8 @@ DT_PUBLIC uint64_t dt_client_writes (const dt_client_t *self);
 // The client's exactly-once session; 0 without one.
 DT_PUBLIC uint64_t dt_client_session_id (dt_client_t *self);
 
-// Name ("NOT_FOUND") and text ("not found") of a code; "UNKNOWN" and "unknown code" for others.
+// Name ("NOT_FOUND") and text ("not found") of a code or a reason; "UNKNOWN" and "unknown code" for
+// other numbers.
 DT_PUBLIC const char *dt_code_name (int code);
 DT_PUBLIC const char *dt_code_text (int code);
 // For an error about a temporary key, the flag or call that helps. "" for other codes.
@@ -100,6 +101,9 @@ DT_PUBLIC const char *dt_code_hint (int code);
 // The reason why the library itself last failed a call on this thread with DT_INVALID, DT_TOO_BIG
 // or DT_CLOSED. Returns a static string, such as "a lock needs a client with a session".
 DT_PUBLIC const char *dt_client_why (void);
+
+// The DT_REASON_* for which this thread's last attempt to open a client has failed, or 0.
+DT_PUBLIC int dt_client_open_reason (void);
 
 // True for SUCCESS and SUCCESS_OVERWRITE.
 static inline bool dt_code_is_success (int code)
@@ -279,6 +283,10 @@ DT_PUBLIC bool dt_list_item_next (dt_iterator_t *iterator, dt_list_item_t *item)
 // whose value would make the reply longer than 4 MiB has DT_BATCH_TOO_LARGE and no node.
 DT_PUBLIC bool dt_result_batch (const dt_result_t *result, dt_iterator_t *iterator);
 DT_PUBLIC bool dt_batch_item_next (dt_iterator_t *iterator, dt_batch_item_t *item);
+
+// The DT_REASON_* that tells the causes of a failure's code apart; 0 if there is none, or if the
+// result is NULL. A newer node may give a number that this header does not have.
+DT_PUBLIC int dt_result_reason (const dt_result_t *result);
 
 // Get the latency breakdown of a call made with want_stages, as measured by the node that answered.
 // Returns false if the node did not report it; older versions do not.

@@ -179,6 +179,11 @@ const char *dtkv_store_why (const dtkv_store_t *self)
     return self->why->bytes > 0 ? (const char *) self->why->data : NULL;
 }
 
+const dt_buffer_t *dtkv_store_refusal (const dtkv_store_t *self)
+{
+    return self->why;
+}
+
 void dtkv_store_forget_why (const dtkv_store_t *self)
 {
     dt_buffer_clear (self->why);

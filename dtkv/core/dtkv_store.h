@@ -124,6 +124,9 @@ int dtkv_store_may_query (const dtkv_store_t *self, uint64_t who);
 // its code says it all.
 const char *dtkv_store_why (const dtkv_store_t *self);
 
+// The same text with its reason, as protocol_why_end leaves them; empty if there is none.
+const dt_buffer_t *dtkv_store_refusal (const dtkv_store_t *self);
+
 // Forget it: what is answered next is not the store's, and the text may be about somebody else.
 void dtkv_store_forget_why (const dtkv_store_t *self);
 void dtkv_store_set_why (const dtkv_store_t *self, const char *text);

@@ -165,7 +165,7 @@ static void s_wait (s_move_t *self, const char *format, ...)
 
 static const char *s_reason (const s_move_t *self, int code)
 {
-    const char *text = protocol_code_text ((uint32_t) code);
+    const char *text = protocol_code (code)->text;
     return self->job->reply.text[0] ? self->job->reply.text : text ? text : "unknown error";
 }
 

@@ -560,9 +560,9 @@ uint32_t dtkv_machine_orphans (dt_machine_t *self, uint64_t *session_ids, uint32
     return dtkv_store_orphans (s_of (self)->store, session_ids, count_max);
 }
 
-const char *dtkv_machine_why (const dt_machine_t *self)
+const dt_buffer_t *dtkv_machine_why (const dt_machine_t *self)
 {
-    return dtkv_machine_is (self) ? dtkv_store_why (s_of_const (self)->store) : NULL;
+    return dtkv_machine_is (self) ? dtkv_store_refusal (s_of_const (self)->store) : NULL;
 }
 
 void dtkv_machine_heed (dt_machine_t *self, rules_board_t *board)

@@ -43,8 +43,8 @@ bool dtkv_machine_tell_who (dt_machine_t *self, uint64_t who);
 // As dtkv_store_orphans. 0 for another kind of machine.
 uint32_t dtkv_machine_orphans (dt_machine_t *self, uint64_t *session_ids, uint32_t count_max);
 
-// Why the request answered last was refused. NULL: its code says it all, or as above.
-const char *dtkv_machine_why (const dt_machine_t *self);
+// Why the request answered last was refused, as dtkv_store_refusal says it. NULL: as above.
+const dt_buffer_t *dtkv_machine_why (const dt_machine_t *self);
 
 // Heed the node's rules of who may do what, and tell it of those that stand in this state. Once,
 // before it is used.

@@ -291,9 +291,9 @@ uint32_t session_machine_orphans (dt_machine_t *machine, uint64_t *session_ids, 
     return dtkv_store_orphans (s_of (machine)->sessions, session_ids, count_max);
 }
 
-const char *session_machine_why (const dt_machine_t *machine)
+const dt_buffer_t *session_machine_why (const dt_machine_t *machine)
 {
-    return machine->ops == &s_ops ? dtkv_store_why (s_of_const (machine)->sessions) : NULL;
+    return machine->ops == &s_ops ? dtkv_store_refusal (s_of_const (machine)->sessions) : NULL;
 }
 
 dt_machine_t *session_machine_new (dt_machine_t *inner, const char *name,

@@ -41,7 +41,7 @@ bool session_machine_tell_who (dt_machine_t *machine, uint64_t who);
 // As dtkv_store_orphans. 0 for another kind of machine.
 uint32_t session_machine_orphans (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max);
 
-// Why the request answered last was refused. NULL: its code says it all, or as above.
-const char *session_machine_why (const dt_machine_t *machine);
+// Why the request answered last was refused, as dtkv_store_refusal says it. NULL: as above.
+const dt_buffer_t *session_machine_why (const dt_machine_t *machine);
 
 #endif // SESSION_MACHINE_H

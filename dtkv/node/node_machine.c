@@ -209,9 +209,9 @@ static void s_tell_who (dt_machine_t *machine, uint64_t who)
     }
 }
 
-static const char *s_why (const dt_machine_t *machine)
+static const dt_buffer_t *s_why (const dt_machine_t *machine)
 {
-    const char *why = dtkv_machine_why (machine);
+    const dt_buffer_t *why = dtkv_machine_why (machine);
     return why ? why : session_machine_why (machine);
 }
 

@@ -18,7 +18,7 @@ void cluster_actor_refuse (raft_call_reply_t *reply, int code, const char *forma
     va_start (arguments, format);
     vsnprintf (reply->text, sizeof reply->text, format, arguments);
     va_end (arguments);
-    reply->code = code;
+    raft_call_set_code (reply, code);
     dt_buffer_clear (&reply->body);
 }
 

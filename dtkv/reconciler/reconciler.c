@@ -174,6 +174,7 @@ static int s_port_call (void *argument, const reconciler_call_t *call, dt_buffer
     dt_buffer_clear (body);
     if (rc == 0 && reply.code < 0 && reply.text[0]) {
         msgpack_write_text (body, reply.text);
+        msgpack_write_uint (body, reply.reason);
     } else if (rc == 0) {
         dt_buffer_append (body, reply.body.data, reply.body.bytes);
     }

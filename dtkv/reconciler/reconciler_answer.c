@@ -7,8 +7,6 @@
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_operation.h"
 
-enum { ERROR_CODE_MIN = -DT_ERR_MALFORMED }; // Lower codes in a reply are results of the store.
-
 static int s_get (reconciler_t *self, const cluster_forward_t *request, int64_t deadline_ns,
                   raft_call_reply_t *reply)
 {
@@ -93,7 +91,7 @@ static int s_ask_plans (reconciler_t *self, const cluster_forward_t *request,
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, reply->body.data, reply->body.bytes);
     msgpack_slice_t why = msgpack_cursor_bytes (&cursor);
-    cluster_actor_refuse (reply, code >= ERROR_CODE_MIN ? -code : code, "%.*s", (int) why.bytes,
+    cluster_actor_refuse (reply, code, "%.*s", (int) why.bytes,
                           why.bytes ? (const char *) why.data : "");
     return 0;
 }

@@ -42,7 +42,8 @@ typedef struct {
     int (*edit) (void *self, reconciler_edit_fn *fn, void *context);
 
     // Returns the reply's result code and puts its body in `reply`, or returns a negative DT_ERR_*
-    // if no reply came. In that case the request may still be carried out.
+    // if no reply came. In that case the request may still be carried out. In place of a body, a
+    // refusal may have its message followed by its reason.
     int (*call) (void *self, const reconciler_call_t *call, dt_buffer_t *reply);
 } reconciler_port_t;
 

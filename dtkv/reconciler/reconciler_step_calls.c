@@ -8,6 +8,7 @@
 #include "base/dt_text.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
+#include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define READ_NS   INT64_C (1000000000)
@@ -69,7 +70,7 @@ static int s_call (reconciler_calls_t *self, reconciler_call_t call, const char 
         reason = (msgpack_slice_t){(const uint8_t *) text, strlen (text)};
     }
     // A node that has just been admitted trusts nobody until the catalog has reached it.
-    if (-code == DT_ERR_DENIED && memmem (reason.data, reason.bytes, "does not trust", 14)) {
+    if (-code == DT_ERR_DENIED && msgpack_cursor_uint (&cursor) == PROTOCOL_REASON_UNTRUSTED_NODE) {
         reconciler_format (self->why, sizeof self->why,
                            "node %u has yet to learn that it was admitted to the cluster",
                            call.node_id);

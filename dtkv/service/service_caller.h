@@ -22,6 +22,7 @@ typedef enum {
     SERVICE_BAD_RANGE,        // The end of a range of indexes is in the future.
     SERVICE_NOT_FOUND,        // What is asked for does not exist.
     SERVICE_IN_THE_WAY,       // Something in the subtree prevents the change.
+    SERVICE_MOVED_HERE,       // A key that was moved into the subtree cannot be moved back.
     SERVICE_CHANGED,          // Another write came between the reading and the writing.
     SERVICE_TOO_BIG,          // A limit is exceeded.
     SERVICE_UNSTEADY,         // What was read kept changing, or too few nodes answered.

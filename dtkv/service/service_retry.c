@@ -2,6 +2,8 @@
 
 #include <time.h>
 
+#include "transport/protocol/protocol_code.h"
+
 uint64_t service_now_ms (void)
 {
     struct timespec now;
@@ -42,24 +44,7 @@ bool service_retry_wait (const service_retry_t *self)
 
 bool service_may_pass (int code)
 {
-    switch (code) {
-    case DT_INSTALL_SNAPSHOT:
-    case DT_NOT_LEADER:
-    case DT_NOT_READY:
-    case DT_BUSY:
-    case DT_TIMEOUT:
-    case DT_STOPPING:
-    case DT_DISK_FAILED:
-    case DT_SNAPSHOT_BUSY:
-    case DT_TOO_STALE:
-    case DT_CHANGE_BUSY:
-    case DT_CLOSED:
-    case DT_NO_QUORUM:
-    case DT_OUTCOME_UNKNOWN:
-        return true;
-    default:
-        return false;
-    }
+    return protocol_code (code)->retry & PROTOCOL_RETRY_COMMANDS;
 }
 
 bool service_retry_again (service_retry_t *self, int *code, const dt_result_t *result)

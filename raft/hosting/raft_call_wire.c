@@ -27,13 +27,16 @@ void raft_wire_call_write (dt_buffer_t *head, const raft_wire_call_t *call)
 
 void raft_wire_reply_write (dt_buffer_t *head, const raft_wire_reply_t *reply)
 {
-    msgpack_write_array (head, REPLY_ELEMENTS);
+    msgpack_write_array (head, REPLY_ELEMENTS + (reply->reason != 0));
     msgpack_write_uint (head, reply->id);
     msgpack_write_uint (head, reply->outcome);
     msgpack_write_uint (head, (uint64_t) (reply->code < 0 ? -reply->code : reply->code));
     msgpack_write_uint (head, reply->index);
     msgpack_write_uint (head, reply->leader_id);
     msgpack_write_str (head, reply->text.data, (uint32_t) reply->text.bytes);
+    if (reply->reason) {
+        msgpack_write_uint (head, reply->reason);
+    }
 }
 
 static uint32_t s_read_u32 (msgpack_cursor_t *cursor, uint32_t limit)
@@ -90,6 +93,10 @@ bool raft_wire_reply_read (raft_wire_reply_t *reply, const uint8_t *data, size_t
     reply->index = msgpack_cursor_uint (&cursor);
     reply->leader_id = s_read_u32 (&cursor, UINT32_MAX);
     reply->text = msgpack_cursor_bytes (&cursor);
+    if (elements > REPLY_ELEMENTS && msgpack_cursor_kind (&cursor) == MSGPACK_KIND_UINT) {
+        reply->reason = (uint16_t) s_read_u32 (&cursor, UINT16_MAX);
+        elements--;
+    }
     return cursor.rc == 0 &&
            s_read_body (&cursor, elements, REPLY_ELEMENTS, data + bytes, &reply->body);
 }

@@ -2,7 +2,7 @@
 //
 //     call       = [ id, directory-id, generation, term, timeout-ms, is-message, group, operation,
 //                    read-mode ] body
-//     call-reply = [ id, outcome, code, index, leader, text ] body
+//     call-reply = [ id, outcome, code, index, leader, text, reason ? ] body
 //
 // The body is raw and runs to the end. Readers ignore further elements at the end of the arrays.
 
@@ -30,6 +30,7 @@ typedef struct {
     uint64_t id;      // Of the call.
     uint32_t outcome; // A raft_call_outcome_t.
     int code;         // As in raft_call_reply_t.
+    uint16_t reason;
     uint64_t index;
     uint32_t leader_id;
     msgpack_slice_t text;

@@ -11,6 +11,7 @@
 #include "raft/hosting/raft_calls_internal.h"
 #include "transport/net/net_calls.h"
 #include "transport/peer/peer_protocol.h"
+#include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_request.h"
 
 #define EARLY_RETRY_NS RAFT_CALLS_MS (20)
@@ -38,10 +39,16 @@ static void s_clear (raft_call_reply_t *reply)
     *reply = (raft_call_reply_t){.body = body};
 }
 
+void raft_call_set_code (raft_call_reply_t *reply, int code)
+{
+    reply->reason = protocol_take_reason (&code);
+    reply->code = code < 0 ? code : raft_wire_code ((uint32_t) code);
+}
+
 void raft_calls_refuse (raft_call_reply_t *reply, int code, const char *text)
 {
     s_clear (reply);
-    reply->code = code;
+    raft_call_set_code (reply, code);
     snprintf (reply->text, sizeof reply->text, "%s", text);
 }
 
@@ -90,6 +97,7 @@ static void s_complete (raft_calls_t *self, uint32_t node_id, const raft_wire_re
     raft_call_reply_t *reply = waiter->reply;
     s_clear (reply);
     reply->code = got->code;
+    reply->reason = got->reason ? got->reason : protocol_old_reason (abs (got->code), got->text);
     reply->index = got->index;
     reply->leader_id = got->leader_id;
     reply->is_deposed = got->outcome == RAFT_CALL_DEPOSED;
@@ -141,6 +149,7 @@ static void s_on_replies (raft_calls_t *self, const net_replies_t *replies)
         const raft_wire_reply_t got = {
             .id = reply.id,
             .code = raft_wire_code (reply.code),
+            .reason = reply.reason,
             .index = reply.index,
             .leader_id = (uint32_t) reply.leader_node_id,
             .text = reply.message,

@@ -57,12 +57,16 @@ typedef struct {
 // Start with all zero. A reply can be used for several calls. Free `body` with dt_buffer_deinit.
 typedef struct {
     int code;           // 0, a result code of the store (above 0), or a DT_ERR_* (below 0).
+    uint16_t reason;    // Refines the code (base/dt_code_table.h); 0 if there is none.
     uint64_t index;     // The group's index; 0 if there is none.
     uint32_t leader_id; // With DT_ERR_NOT_LEADER or DT_ERR_UNKNOWN_GROUP, whom to ask; or 0.
     bool is_deposed;    // The call's epoch was too low. The code is then DT_ERR_DENIED.
-    char text[RAFT_CALL_TEXT_BYTES]; // The reason for a refusal; may be empty.
+    char text[RAFT_CALL_TEXT_BYTES]; // The message of a refusal; may be empty.
     dt_buffer_t body;                // Owned. It is empty if the reply to a request was nil.
 } raft_call_reply_t;
+
+// Set a reply's code and reason from a code, with or without its sign, or from a reason.
+void raft_call_set_code (raft_call_reply_t *reply, int code);
 
 // What is known about the node that sent a message.
 typedef struct {

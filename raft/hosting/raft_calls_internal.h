@@ -60,7 +60,7 @@ void raft_calls_hand_over (raft_calls_t *self, const raft_call_sender_t *sender,
                            const raft_call_t *call, raft_call_reply_t *reply);
 // Copy a body into a message for the peer actor, choose its channel, and send it.
 void raft_calls_send (raft_calls_t *self, peer_call_t *message, const void *body, size_t bytes);
-// Make the reply a refusal.
+// Make the reply a refusal. `code` may be a reason.
 void raft_calls_refuse (raft_call_reply_t *reply, int code, const char *text);
 
 // raft_calls_serve.c

@@ -8,6 +8,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "raft/hosting/raft_calls_internal.h"
+#include "transport/protocol/protocol_code.h"
 
 void raft_calls_set_nodes (raft_calls_t *self, const raft_call_node_t *nodes, size_t count)
 {
@@ -92,7 +93,7 @@ bool raft_calls_admit (raft_calls_t *self, const raft_call_sender_t *sender, boo
                        raft_call_epoch_t epoch, raft_call_reply_t *reply)
 {
     if (!is_message && !sender->is_trusted && !dt_planted (DT_PLANTED_UNTRUSTED_OBEYED)) {
-        raft_calls_refuse (reply, DT_ERR_DENIED,
+        raft_calls_refuse (reply, PROTOCOL_REASON_UNTRUSTED_NODE,
                            "the receiving node does not trust the calling node: it does not know "
                            "that node's id, data directory and node key as those of a member");
         return false;

@@ -6,10 +6,12 @@
 #include "base/dt_env_muted.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "raft/hosting/raft_call_wire.h"
 #include "raft/hosting/raft_calls_actor.h"
 #include "raft/hosting/raft_keeper_internal.h"
 #include "storage/node/hidden_groups.h"
 #include "transport/peer/peer_message.h"
+#include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define SETTLE_NS INT64_C (1000000000)
@@ -35,12 +37,14 @@ void raft_keeper_refuse (raft_keeper_t *self, const raft_keeper_request_t *reque
                          const char *text)
 {
     const net_requests_t *asked = request->asked;
+    const uint16_t reason = protocol_take_reason (&rc);
+    rc = reason ? raft_wire_code ((uint32_t) rc) : rc;
     // The node that called knows what to make of a refusal, and often asks again.
     const dt_env_t *env = asked->by_node != 0 ? &self->muted : self->env;
     dt_log_warn (env, actor_name (self->actor), "%s of group %u refused: %s (%s)",
                  protocol_operation_name (asked->items[0].operation), asked->group_id, text,
                  dt_error_text (rc));
-    raft_keeper_reply (self, request, &(net_answer_t){.code = rc, .text = text});
+    raft_keeper_reply (self, request, &(net_answer_t){.code = rc, .reason = reason, .text = text});
 }
 
 uint64_t raft_keeper_number (const raft_keeper_request_t *request, uint32_t position)

@@ -12,6 +12,7 @@
 #include "storage/node/data_dir.h"
 #include "storage/node/group_steps.h"
 #include "storage/node/hidden_groups.h"
+#include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_operation.h"
 
 // --- answers -------------------------------------------------------------------------------------
@@ -149,7 +150,7 @@ static int s_judge (const raft_keeper_t *self, uint32_t group_id, const dt_buffe
     if (entry && (entry->state == GROUP_REMOVING || entry->state == GROUP_REMOVED)) {
         *text = "a group with this id was removed from this node. Once an id has been removed, the "
                 "node never takes it again; use another id or another node";
-        return DT_ERR_DENIED;
+        return PROTOCOL_REASON_GROUP_ID_USED;
     }
     if (entry && (entry->bytes != definition->bytes ||
                   memcmp (entry->definition, definition->data, definition->bytes) != 0)) {

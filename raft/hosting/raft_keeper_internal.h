@@ -116,7 +116,7 @@ struct raft_keeper {
 // Answer a request, of a client or of the program around the node.
 void raft_keeper_reply (raft_keeper_t *self, const raft_keeper_request_t *request,
                         const net_answer_t *answer);
-// The same with an error, which is logged.
+// The same with an error or a reason, which is logged.
 void raft_keeper_refuse (raft_keeper_t *self, const raft_keeper_request_t *request, int rc,
                          const char *text);
 // An element of a request's body, counted from 0. It is 0 if it is missing or is not a number,

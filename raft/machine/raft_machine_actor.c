@@ -11,6 +11,7 @@
 #include "base/dt_planted.h"
 #include "raft/machine/raft_machine_internal.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum {
@@ -47,8 +48,12 @@ static void s_reply (raft_machine_host_t *self, const net_requests_t *requests, 
         .index = index,
         .body = self->body.data,
         .body_bytes = self->body.bytes,
-        .text = may_refuse && self->talk.why ? self->talk.why (self->machine) : NULL,
     };
+    const dt_buffer_t *why = may_refuse && self->talk.why ? self->talk.why (self->machine) : NULL;
+    if (why && why->bytes > 0) {
+        answer.text = (const char *) why->data;
+        answer.reason = protocol_why_reason (why, code);
+    }
     if (request->want_digest) {
         answer.has_digest = true;
         answer.digest = self->machine->ops->digest (self->machine);

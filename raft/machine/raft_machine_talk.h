@@ -32,8 +32,9 @@ typedef struct {
     void (*tell_settings) (dt_machine_t *machine, const group_settings_t *settings);
     // Who asks what is read or asked of streams next: transport_message_t.who.
     void (*tell_who) (dt_machine_t *machine, uint64_t who);
-    // Why the request answered last was refused; NULL: its code says it all.
-    const char *(*why) (const dt_machine_t *machine);
+    // Why the request answered last was refused (see protocol_why_end); NULL or empty: its code says
+    // it all.
+    const dt_buffer_t *(*why) (const dt_machine_t *machine);
     // The limits that requests to a machine have, for hello.
     net_limits_fn *limits;
     // What the machine charges long work to, at the start and after each restored snapshot.

@@ -5,6 +5,7 @@
 
 #include "dtkv/client/dt_client.h"
 #include "dtkv/client/dt_client_group.h"
+#include "dtkv/client/wire/client_code.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/group_settings.h"
 #include "transport/protocol/protocol.h"
@@ -22,12 +23,28 @@ END_TEST
 
 START_TEST (codes_have_the_protocols_numbers_names_and_texts)
 {
-#define SAME(NAME, number, text)                                                                   \
+#define SAME(NAME, number, text, ...)                                                              \
     ck_assert_int_eq (DT_##NAME, number);                                                          \
     ck_assert_str_eq (dt_code_name (number), #NAME);                                               \
     ck_assert_str_eq (dt_code_text (number), text);
     PROTOCOL_CODE_TABLE (SAME)
 #undef SAME
+}
+END_TEST
+
+START_TEST (a_result_gives_the_reason_that_was_set_or_that_an_older_node_means)
+{
+    dt_result_t result = {.code = DT_OVER_QUOTA, .message = dt_text ("at most 9 workers can wait")};
+    dt_stages_t stages;
+    ck_assert_int_eq (dt_result_reason (NULL), 0);
+    ck_assert_int_eq (dt_result_reason (&result), DT_REASON_TOO_MANY_WORKERS);
+#define SAME(NAME, number, ...)                                                                    \
+    client_result_set_reason (&result, DT_REASON_##NAME);                                          \
+    ck_assert_int_eq (dt_result_reason (&result), number);                                         \
+    ck_assert_str_eq (dt_code_name (number), #NAME);
+    DT_REASON_TABLE (SAME)
+#undef SAME
+    ck_assert (!dt_result_stages (&result, &stages));
 }
 END_TEST
 
@@ -60,6 +77,7 @@ int main (void)
     TCase *tcase = tcase_create ("client_types");
     tcase_add_test (tcase, operations_are_the_protocols);
     tcase_add_test (tcase, codes_have_the_protocols_numbers_names_and_texts);
+    tcase_add_test (tcase, a_result_gives_the_reason_that_was_set_or_that_an_older_node_means);
     tcase_add_test (tcase, flags_are_the_protocols);
     tcase_add_test (tcase, groups_have_the_protocols_flags_and_limits);
     suite_add_tcase (suite, tcase);

@@ -48,6 +48,8 @@ START_TEST (what_would_go_over_a_quota_is_refused_and_says_why)
     ck_assert_int_eq (kv_put (&s_kv, "a.b.z", "", 0), DTKV_OVER_QUOTA);
     ck_assert_str_eq (dtkv_store_why (s_kv.store),
                       "the quota of a.b: 2 of 2 keys, 10 of 10 bytes are used");
+    ck_assert_uint_eq (protocol_why_reason (dtkv_store_refusal (s_kv.store), DTKV_OVER_QUOTA),
+                       PROTOCOL_REASON_KEY_QUOTA);
     ck_assert_int_eq (kv_put (&s_kv, "a.b.y", "1234", 0), DTKV_OVER_QUOTA);
     ck_assert_int_eq (kv_put (&s_kv, "a.c", "elsewhere", 0), DTKV_SUCCESS);
     ck_assert_ptr_null (dtkv_store_why (s_kv.store));

@@ -222,7 +222,9 @@ def test_a_disk_quota_stops_publishes_until_retention_frees_space(workspace):
     node.kill()
     node.start()
     topic = Topic(node)
-    check("bytes for messages" in str(topic.ask(PUBLISH, ["t", [[b""]]]).extras), "the refusal")
+    extras = topic.ask(PUBLISH, ["t", [[b""]]]).extras
+    check("bytes for messages" in str(extras), "the refusal")
+    check_equal(extras[8], 268, "its reason is MESSAGE_QUOTA")
     shown = node.ctl("quota", "show").text
     check("full" in shown and f"disk={topic.call(GET, ['t'])[3]}/1048576" in shown, shown)
     topic.call(TRIM, ["t", 150])

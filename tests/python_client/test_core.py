@@ -347,13 +347,8 @@ class Groups(unittest.TestCase):
 
 class Words(unittest.TestCase):
     def test_every_code_has_its_exception_with_the_name_and_text_of_the_protocol(self) -> None:
-        rows = []
-        for file in ("transport/protocol/protocol_code.h", "base/dt_error.h"):
-            with open(os.path.join(ROOT, file), encoding="utf-8") as header:
-                rows += re.findall(
-                    r'X \((\w+), +(\d+), "([^"]*)"\)',
-                    header.read().split("DT_ERROR_INNER_TABLE")[0],
-                )
+        with open(os.path.join(ROOT, "base/dt_code_table.h"), encoding="utf-8") as header:
+            rows = re.findall(r'X \((\w+), (\d\d?), "([^"]*)"', header.read())
         self.assertGreater(len(rows), 60)
         for name, code, text in rows:
             error = dongting.errors.error_of(int(code))
@@ -361,6 +356,11 @@ class Words(unittest.TestCase):
                 self.assertEqual(
                     (error.name, error.code, error.text, str(error)), (name, int(code), text, text)
                 )
+
+    def test_an_error_has_the_reason_of_its_reply(self) -> None:
+        for extras, reason in (({3: "full", 8: 269}, 269), ({3: "full"}, 0)):
+            reply = dongting.operations.Reply(46, 0, None, extras)
+            self.assertEqual(dongting.operations.refusal(reply, "t").reason, reason)
 
     def test_replies_of_the_protocols_page_are_read(self) -> None:
         with open(os.path.join(ROOT, "docs/internals/PROTOCOL.md"), encoding="utf-8") as page:

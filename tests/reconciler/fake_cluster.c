@@ -11,6 +11,7 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"
+#include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_operation.h"
 
 fake_cluster_t fake;
@@ -305,6 +306,7 @@ static int s_serve (const reconciler_call_t *call, dt_buffer_t *reply)
     }
     if (call->node_id == fake.wary_node) {
         msgpack_write_text (reply, "the receiving node does not trust the calling node");
+        msgpack_write_uint (reply, PROTOCOL_REASON_UNTRUSTED_NODE);
         return DT_ERR_DENIED;
     }
     if (call->operation == PROTOCOL_PING) {

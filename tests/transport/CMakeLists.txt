@@ -1,5 +1,6 @@
 dt_test (test_msgpack SOURCES test_msgpack.c LINK dt_protocol dt_msgpack)
 dt_test (test_protocol SOURCES test_protocol.c LINK dt_protocol dt_msgpack)
+dt_test (test_protocol_code SOURCES test_protocol_code.c LINK dt_protocol)
 dt_test (test_protocol_endpoint_list SOURCES test_protocol_endpoint_list.c LINK dt_protocol)
 dt_test (test_protocol_explain SOURCES test_protocol_explain.c LINK dt_protocol)
 foreach (port zmq zmtp)

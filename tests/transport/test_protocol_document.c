@@ -105,8 +105,8 @@ static void s_see (const char *number, const char *name, int *found)
     char *after;
     uint32_t code = (uint32_t) strtoul (number, &after, 10);
     if (after != number) { // else a table's head, or a cell left empty
-        ck_assert_msg (protocol_code_name (code) != NULL, "%u", (unsigned) code);
-        ck_assert_str_eq (name, protocol_code_name (code));
+        ck_assert_msg (protocol_code ((int) code)->name != NULL, "%u", (unsigned) code);
+        ck_assert_str_eq (name, protocol_code ((int) code)->name);
         (*found)++;
     }
 }

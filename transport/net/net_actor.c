@@ -10,6 +10,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "transport/net/net_internal.h"
+#include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/security/zap_rules.h"
 
@@ -144,10 +145,11 @@ static void s_refuse_busy (net_t *self, const net_client_t *client, uint64_t id,
 
 static void s_refuse_connection (net_t *self, const net_client_t *client, uint64_t id)
 {
-    s_refuse_busy (self, client, id,
-                   client->who == ZAP_OVER_OWN_LIMIT
-                       ? "this principal has reached its limit `connections` (see dtctl usage)"
-                       : "this principal has used up its share of `connections` (see dtctl usage)");
+    net_count (&self->counters.busy, 1);
+    net_refuse (self, client, id, PROTOCOL_REASON_CONNECTION_LIMIT,
+                client->who == ZAP_OVER_OWN_LIMIT
+                    ? "this principal has reached its limit `connections` (see dtctl usage)"
+                    : "this principal has used up its share of `connections` (see dtctl usage)");
 }
 
 // False: the client has to wait, and was told so. The local administrator never has.

@@ -5,6 +5,7 @@
 #include "base/dt_error.h"
 #include "transport/net/net_internal.h"
 #include "transport/protocol/protocol_admin.h"
+#include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_explain.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/security/zap_rules.h"
@@ -35,7 +36,8 @@ void net_refuse (net_t *self, const net_client_t *client, uint64_t id, int code,
 {
     net_count (&self->counters.refused, self->call ? 0 : 1);
     text = text ? text : dt_error_text (code);
-    protocol_reply_t reply = {.id = id, .code = (uint32_t) (code < 0 ? -code : code)};
+    protocol_reply_t reply = {.id = id, .reason = protocol_take_reason (&code)};
+    reply.code = (uint32_t) (code < 0 ? -code : code);
     if (self->told++ < TOLD_MAX) {
         reply.message = (msgpack_slice_t){(const uint8_t *) text, strlen (text)};
     }
@@ -169,7 +171,9 @@ bool net_may (net_t *self, const net_client_t *client, const protocol_request_t 
     int rc =
         guard->judge ? guard->judge (guard->argument, client->who, request->operation, &why) : 0;
     if (rc != 0) {
-        net_refuse (self, client, request->id, rc, why.bytes ? (const char *) why.data : NULL);
+        const int reason = protocol_why_reason (&why, -rc);
+        net_refuse (self, client, request->id, reason ? reason : rc,
+                    why.bytes ? (const char *) why.data : NULL);
     }
     dt_buffer_clear (&why);
     if (rc == 0 && protocol_explain_body (&why, request->operation, request->body, self->strict)) {

@@ -129,7 +129,7 @@ static inline void net_reply (net_t *self, const net_client_t *client,
     net_witness_reply (self, client, reply);
 }
 
-// Answer a request with an error. `text` NULL: the code's own.
+// Answer a request with an error, or with a reason and its text. `text` NULL: the error's own.
 void net_refuse (net_t *self, const net_client_t *client, uint64_t id, int code, const char *text);
 
 // Refuse what has not the form it should have; `text` says what is wrong with anything else.

@@ -232,6 +232,7 @@ static void s_write_with_extras (dt_buffer_t *frame, const net_requests_t *reque
     protocol_reply_t reply = {
         .id = request->id,
         .code = s_number (answer->code),
+        .reason = answer->reason,
         .index = answer->index,
         .body = {answer->body, answer->body_bytes},
         .has_digest = answer->has_digest,

@@ -182,6 +182,7 @@ dt_buffer_t *net_replies_frame (net_replies_t *self, const net_client_t *client)
 // a message (NULL: none). Traces are returned.
 typedef struct {
     int code;                   // >= 0: of the store; < 0: DT_ERR_*
+    uint16_t reason;            // refines the code, if there is a text; 0: none
     uint64_t index;             // group index, 0: none
     const uint8_t *body;        // NULL: nil
     size_t body_bytes;          //

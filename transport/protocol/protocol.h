@@ -70,7 +70,8 @@ enum {
     X (LEADER_ADDRESS, 4, "leader-address")                                                        \
     X (TRACE, 5, "trace")                                                                          \
     X (STAGES, 6, "stages")                                                                        \
-    X (CHANGED, 7, "changed")
+    X (CHANGED, 7, "changed")                                                                      \
+    X (REASON, 8, "reason")
 
 enum {
 #define PROTOCOL_KEY_ENUM(NAME, number, name) PROTOCOL_HEADER_##NAME = (number),

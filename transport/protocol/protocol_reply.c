@@ -4,7 +4,7 @@ static uint32_t s_count_extras (const protocol_reply_t *reply)
 {
     return reply->has_digest + !!reply->leader_node_id + !!reply->message.data +
            !!reply->leader_address.data + !!reply->trace.data + !!reply->stages.data +
-           !!reply->changed.data;
+           !!reply->changed.data + !!reply->reason;
 }
 
 void protocol_reply_open (dt_buffer_t *buffer, const protocol_reply_t *reply)
@@ -54,6 +54,10 @@ void protocol_reply_close (dt_buffer_t *buffer, const protocol_reply_t *reply)
         msgpack_write_uint (buffer, PROTOCOL_EXTRA_CHANGED);
         dt_buffer_append (buffer, reply->changed.data, reply->changed.bytes);
     }
+    if (reply->reason) {
+        msgpack_write_uint (buffer, PROTOCOL_EXTRA_REASON);
+        msgpack_write_uint (buffer, reply->reason);
+    }
 }
 
 void protocol_reply_write (dt_buffer_t *buffer, const protocol_reply_t *reply)
@@ -92,6 +96,9 @@ static void s_read_extra (msgpack_cursor_t *cursor, uint64_t key, protocol_reply
     case PROTOCOL_EXTRA_CHANGED:
         reply->changed = msgpack_cursor_object (cursor, MSGPACK_DEPTH_MAX - 2);
         break;
+    case PROTOCOL_EXTRA_REASON:
+        reply->reason = (uint16_t) msgpack_cursor_uint_max (cursor, UINT16_MAX);
+        break;
     default:
         msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX - 2);
     }
@@ -122,7 +129,9 @@ int protocol_reply_next (msgpack_cursor_t *cursor, protocol_reply_t *reply)
     reply->index = msgpack_cursor_uint (cursor);
     reply->body = msgpack_cursor_object (cursor, MSGPACK_DEPTH_MAX - 1);
     if (elements > 4) {
+        const uint8_t *start = cursor->place;
         s_read_extras (cursor, reply);
+        reply->extras_bytes = (uint32_t) (cursor->place - start);
     }
     for (; elements > 5 && !cursor->rc; elements--) {
         msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX - 1);

@@ -2,7 +2,7 @@
 //
 //     reply  = [ id, code, index, body, extras ? ]
 //     extras = { 1: digest, 2: leader-node-id, 3: message, 4: leader-address, 5: trace,
-//                6: stages, 7: changed }
+//                6: stages, 7: changed, 8: reason }
 
 #ifndef PROTOCOL_REPLY_H
 #define PROTOCOL_REPLY_H
@@ -19,9 +19,11 @@
 typedef struct {
     uint64_t id;                    // of the request
     uint32_t code;                  // 0 .. 63 of the store, from 64 on a DT_ERR_* without sign
+    uint16_t reason;                // refines the code (base/dt_code_table.h); 0: none
     uint64_t index;                 // group index, 0: none
     msgpack_slice_t body;           // one msgpack object, well formed; empty in writing: nil
     bool has_digest;                //
+    uint32_t extras_bytes;          // of the map behind the body; only set in reading
     uint64_t digest;                // of the state at index, if has_digest
     uint64_t leader_node_id;        // 0: not said
     msgpack_slice_t message;        // what was wrong; data NULL: none

@@ -59,14 +59,6 @@ static bool s_tell_disputes (dtctl_t *self, dt_bytes_t path, uint32_t group)
     return has_any;
 }
 
-// A move would be refused for the same reason.
-static bool s_is_about_feed (const dt_result_t *result)
-{
-    static const char words[] = "change feed";
-    return result && result->message.bytes > 0 &&
-           memmem (result->message.data, result->message.bytes, words, sizeof words - 1);
-}
-
 static int s_fail_lock (const dtctl_t *self, const char *action)
 {
     dtctl_complain ("%s %s: a lock is held at or below this path. Wait until it is released, or end "
@@ -138,7 +130,7 @@ static int dtctl_mount (dtctl_t *self)
                         "keys while it is in use, run dtctl move-subtree %s --to %s",
                         self->args.arguments[0], self->args.arguments[0], number);
         rc = DTCTL_EXIT_PRECONDITION;
-    } else if (code == DT_IS_TOPIC && !s_is_about_feed (result)) {
+    } else if (code == DT_IS_TOPIC && dt_result_reason (result) != DT_REASON_CHANGE_FEED) {
         rc = dtctl_fail ("mount", path, code, result);
         dtctl_complain ("a mount point cannot replace a topic; "
                         "to move topics with their messages, run dtctl move-subtree %s --to %s",

@@ -435,14 +435,9 @@ static void s_take_text (dt_bytes_t text, char *place, size_t room)
     snprintf (place, room, "%.*s", (int) text.bytes, (const char *) text.data);
 }
 
-// Nodes have one code for missing permissions, whose text says how to grant them, and for a group that
-// they once had.
 bool dtctl_nodes_had_group (int code, const dt_result_t *result)
 {
-    static const char remedy[] = "dtctl access";
-    return code == DT_DENIED &&
-           !(result && result->message.bytes > 0 &&
-             memmem (result->message.data, result->message.bytes, remedy, sizeof remedy - 1));
+    return code == DT_DENIED && dt_result_reason (result) == DT_REASON_GROUP_ID_USED;
 }
 
 int dtctl_nodes_do (const dtctl_nodes_t *work, const dt_group_node_t *node,

@@ -317,7 +317,7 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
                                     : DTCTL_EXIT_OK;
     const dt_result_t *refusal = rc == DTCTL_EXIT_DENIED ? dt_list_result (list) : NULL;
     if (refusal && !keys_only && !longer && !values &&
-        memmem (refusal->message.data, refusal->message.bytes, "needs read", 10)) {
+        dt_result_reason (refusal) == DT_REASON_NO_READ_PERMISSION) {
         dtctl_complain ("note: to see only the names, run dtctl ls --keys-only, which needs only "
                         "the list permission");
     }

@@ -12,7 +12,6 @@
 #include "base/dt_memory.h"
 #include "dtkv/cli/program/dtctl_cache.h"
 #include "dtkv/client/coordination/client_thread.h"
-#include "dtkv/client/wire/client_secret.h"
 
 enum {
     S_LOOK_MS = 100,
@@ -42,6 +41,7 @@ struct dtctl_feed {
     dt_mirror_t *mirror;       // NULL while there is no client.
     uint64_t cluster_id;       // Of the last connection, or 0.
     dt_mirror_status_t status; // Of the mirror, or why there is none.
+    bool has_ended;            // That status is the end of a mirror, not a failure to connect.
     uint64_t contact_ms;       // When the cluster last answered.
     dt_view_t *view;
     bool is_cached;  // The view is from the cache.
@@ -71,6 +71,10 @@ static void *s_connect (void *user)
     options.session = false;
     self->attempt.code = dtctl_open (&self->ctl->secret, &self->client, &options,
                                      self->attempt.message, sizeof self->attempt.message);
+    // The code is DT_TIMEOUT if one node has refused the key and another one is down.
+    if (self->attempt.code == DT_TIMEOUT && dt_client_open_reason () == DT_REASON_KEY_REFUSED) {
+        self->attempt.code = DT_DENIED;
+    }
     atomic_store (&self->attempted, true);
     eventfd_write (self->wakeup, 1);
     return NULL;
@@ -100,7 +104,7 @@ static void s_take_attempt (dtctl_feed_t *self)
         self->is_current = self->is_saved = false;
         return;
     }
-    code = client_secret_mentions_refusal (self->attempt.message) ? DT_DENIED : code;
+    self->has_ended = false;
     bool away = dtctl_exit_of (code, DT_OUTCOME_NOT_DONE) == DTCTL_EXIT_UNAVAILABLE;
     self->status =
         (dt_mirror_status_t){.state = away ? DT_MIRROR_AWAY : DT_MIRROR_ENDED, .code = code};
@@ -144,6 +148,7 @@ static bool s_update (dtctl_feed_t *self)
 {
     if (self->mirror) {
         dt_mirror_status (self->mirror, &self->status);
+        self->has_ended = self->status.state == DT_MIRROR_ENDED;
         // Only the first state is compared, because the path may later move to another group.
         if (self->status.state == DT_MIRROR_LIVE && (!self->view || self->is_cached) &&
             self->status.index < self->ctl->min_index) {
@@ -182,7 +187,7 @@ static const char *s_denial_remedy (const dtctl_feed_t *self)
     if (!self->ctl->secret.is_named && !self->ctl->secret.is_in_use) {
         return "; give a client key with --key";
     }
-    return strstr (self->status.message, "permission")
+    return self->has_ended
                ? "; an administrator can give it to your principal with dtctl access grant"
                : "; check that the client key is registered, with dtctl access show";
 }

@@ -3,6 +3,7 @@
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_body.h"
+#include "dtkv/client/wire/client_stages.h"
 
 int client_track_async (dt_client_t *self, dt_bytes_t path, dt_callback_t *callback, void *user)
 {
@@ -25,18 +26,9 @@ void client_track_ask (dt_client_t *self, dt_bytes_t path)
 
 protocol_changed_t client_track_result (const dt_result_t *result)
 {
-    if (result->tail_bytes == 0) {
-        return (protocol_changed_t){0};
-    }
     msgpack_cursor_t cursor;
-    uint64_t seen = 0;
-    msgpack_cursor_init (&cursor, (const uint8_t *) result->body.data + result->body.bytes,
-                         result->tail_bytes);
-    for (uint32_t pairs = msgpack_cursor_map (&cursor); pairs > 0 && !cursor.rc; pairs--) {
-        if (msgpack_cursor_key (&cursor, &seen) == PROTOCOL_EXTRA_CHANGED) {
-            return protocol_changed_read (&cursor);
-        }
-        msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX);
+    if (client_result_extra (result, PROTOCOL_EXTRA_CHANGED, &cursor)) {
+        return protocol_changed_read (&cursor);
     }
     return (protocol_changed_t){0};
 }

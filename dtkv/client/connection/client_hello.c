@@ -72,6 +72,7 @@ void client_hello_answered (client_loop_t *self, uint32_t number, const dt_resul
     if (result->code == DT_BUSY && result->message.bytes > 0) {
         (void) snprintf (link->limit, sizeof link->limit, "%.*s", (int) result->message.bytes,
                          (const char *) result->message.data);
+        link->limit_reason = dt_result_reason (result);
         link->limit_ms = self->now_ms + CLIENT_HELLO_TIMEOUT_MS;
     }
     if (result->code != DT_SUCCESS) {

@@ -1,5 +1,7 @@
 #include "dtkv/client/connection/client_hints.h"
 
+#include "dtkv/client/dt_client.h"
+
 #include <stdio.h>
 
 enum {
@@ -75,11 +77,13 @@ bool client_hints_explain (const client_hints_t *self, const client_loop_t *loop
     return true;
 }
 
-void client_hints_note_refusal (client_hints_t *self, uint32_t group, dt_bytes_t message,
+void client_hints_note_refusal (client_hints_t *self, uint32_t group, const dt_result_t *reply,
                                 int64_t now_ms)
 {
     client_refusal_t *refusal = &self->refusal;
+    const dt_bytes_t message = reply->message;
     refusal->group = group;
+    refusal->reason = dt_result_reason (reply);
     refusal->heard_ms = now_ms;
     snprintf (refusal->message, sizeof refusal->message, "%.*s", (int) message.bytes,
               message.bytes > 0 ? (const char *) message.data : "");

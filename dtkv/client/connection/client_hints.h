@@ -31,6 +31,7 @@ typedef struct {
 
 typedef struct {
     uint32_t group;
+    int reason;
     int64_t heard_ms;
     char message[CLIENT_REFUSAL_BYTES]; // empty: there is no refusal
 } client_refusal_t;
@@ -54,8 +55,8 @@ bool client_hints_is_unreachable (const client_hints_t *self, const client_loop_
 bool client_hints_explain (const client_hints_t *self, const client_loop_t *loop, uint32_t group,
                            char *text, size_t text_bytes);
 
-// Remember the message of a reply after which a request is sent again.
-void client_hints_note_refusal (client_hints_t *self, uint32_t group, dt_bytes_t message,
+// Remember the message and the reason of a reply after which a request is sent again.
+void client_hints_note_refusal (client_hints_t *self, uint32_t group, const dt_result_t *reply,
                                 int64_t now_ms);
 
 // The last such message, if it is recent and about this group. Otherwise NULL.

@@ -137,12 +137,14 @@ static void s_fail (client_loop_t *self, uint32_t number, int code, const char *
     const client_link_t *refused = link->refusal ? link : client_links_refused (self);
     const client_link_t *limited = client_links_limited (self);
     if (refused) {
-        client_loop_note (self, s_is_shut_out (self) ? DT_DENIED : DT_TIMEOUT, "%s: %s",
+        client_loop_note (self, s_is_shut_out (self) ? DT_DENIED : DT_TIMEOUT,
+                          refused->refuses_key ? DT_REASON_KEY_REFUSED : 0, "%s: %s",
                           refused->address, refused->refusal);
     } else if (limited) {
-        client_loop_note (self, DT_TIMEOUT, "%s: %s", limited->address, limited->limit);
+        client_loop_note (self, DT_TIMEOUT, limited->limit_reason, "%s: %s", limited->address,
+                          limited->limit);
     } else {
-        client_loop_note (self, code, "%s: %s", link->address, why);
+        client_loop_note (self, code, 0, "%s: %s", link->address, why);
     }
     s_back_off (self, number);
 }
@@ -192,8 +194,8 @@ static void s_resolve (client_loop_t *self, uint32_t number)
         s_connect (self, number, LINK_CONNECTING, endpoint);
         return;
     }
-    client_loop_note (self, DT_TIMEOUT, "host '%s' is unknown: %s", name->host,
-                      resolver_name_unknown (name));
+    client_loop_note (self, DT_TIMEOUT, DT_REASON_UNKNOWN_HOST, "host '%s' is unknown: %s",
+                      name->host, resolver_name_unknown (name));
     if (name->state != RESOLVER_RUNNING) {
         s_back_off (self, number);
     }

@@ -86,7 +86,7 @@ void client_loop_activate_all (client_loop_t *self)
     }
 }
 
-void client_loop_note (client_loop_t *self, int code, const char *format, ...)
+void client_loop_note (client_loop_t *self, int code, int reason, const char *format, ...)
 {
     char text[400];
     va_list arguments;
@@ -95,7 +95,7 @@ void client_loop_note (client_loop_t *self, int code, const char *format, ...)
     va_end (arguments);
     for (uint32_t i = 0; i < self->clients_end; i++) {
         if (self->clients[i]) {
-            self->hooks->note (self->clients[i], code, text);
+            self->hooks->note (self->clients[i], code, reason, text);
         }
     }
 }

@@ -106,7 +106,7 @@ typedef struct {
     // A connection has ended: requests that were sent over it will get no reply.
     void (*link_lost) (client_task_t *task, uint32_t link, uint32_t epoch);
     // Record why no node can be used, for dt_client_open.
-    void (*note) (client_task_t *task, int code, const char *text);
+    void (*note) (client_task_t *task, int code, int reason, const char *text);
 } client_loop_hooks_t;
 
 // The states of a link. Every failure leads to BACKOFF, with the wire closed.
@@ -145,6 +145,7 @@ typedef struct {
     int64_t begun_ms;      // when the link began to connect
     int64_t due_ms;        // end of CONNECTING, HELLO or BACKOFF; else CLIENT_NEVER
     char limit[128];       // the message with which the node last refused it for a limit
+    int limit_reason;      // the reason that came with that message
     int64_t limit_ms;      // until when that message explains failures; 0: there is none
 } client_link_t;
 
@@ -265,8 +266,8 @@ void client_loop_activate_all (client_loop_t *self);
 void client_loop_take_poked (client_loop_t *self);
 
 // Tell every client why no node can be used.
-void client_loop_note (client_loop_t *self, int code, const char *format, ...)
-    __attribute__ ((format (printf, 3, 4)));
+void client_loop_note (client_loop_t *self, int code, int reason, const char *format, ...)
+    __attribute__ ((format (printf, 4, 5)));
 
 // client_hello.c: the first request on a connection -----------------------------------------------
 

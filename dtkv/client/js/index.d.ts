@@ -995,6 +995,8 @@ export class DongtingError extends Error {
   /** The name of the result code, such as NOT_FOUND, PARENT_DIR_NOT_EXISTS, FENCED or TIMEOUT. */
   readonly code: string;
   readonly number: number;
+  /** The number that tells the causes of one code apart; 0 if the node gave none. */
+  readonly reason: number;
 }
 
 /** A write that may or may not have happened. */

@@ -181,6 +181,13 @@ static void s_wait (dt_client_t *self, int64_t deadline_ms)
     pthread_mutex_lock (&self->lock);
 }
 
+static _Thread_local int s_open_reason;
+
+int dt_client_open_reason (void)
+{
+    return s_open_reason;
+}
+
 static int s_wait_ready (dt_client_t *self, char *error, size_t error_bytes)
 {
     int64_t deadline_ms = client_now_ms () + self->options.connect_timeout_ms;
@@ -197,6 +204,7 @@ static int s_wait_ready (dt_client_t *self, char *error, size_t error_bytes)
         }
         s_wait (self, deadline_ms);
     }
+    s_open_reason = code ? self->open_reason : 0;
     if (code && error && error_bytes) {
         snprintf (error, error_bytes, "%s",
                   self->open_text[0] ? self->open_text : "no node answered");
@@ -207,6 +215,7 @@ static int s_wait_ready (dt_client_t *self, char *error, size_t error_bytes)
 
 static int s_refuse (const char *text, char *error, size_t error_bytes)
 {
+    s_open_reason = 0;
     if (error && error_bytes) {
         snprintf (error, error_bytes, "%s", text);
     }

@@ -16,6 +16,7 @@
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_session.h"
 #include "dtkv/client/request/client_submit.h"
+#include "dtkv/client/wire/client_code.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -235,32 +236,31 @@ static bool s_note_lost (dt_client_t *self, uint32_t number)
     return frame->session_id == atomic_load_explicit (&session->id, memory_order_relaxed);
 }
 
-// Why a request found no node that takes it: the message given, or that a node does not let the client
-// in, or that the node it was sent on to cannot be reached, or that a host is unknown.
-static dt_bytes_t s_explain (const dt_client_t *self, const client_slot_t *slot, dt_bytes_t message,
-                             char text[EXPLANATION_BYTES])
+// Say why a request found no node that takes it, if a node does not let the client in, the node it was
+// sent on to cannot be reached, or a host is unknown. The result's message then points to `text`.
+static void s_explain (const dt_client_t *self, const client_slot_t *slot, dt_result_t *result,
+                       char text[EXPLANATION_BYTES])
 {
     const resolver_name_t *name = client_links_unknown (self->loop);
     const client_link_t *refused = client_links_refused (self->loop);
+    const client_link_t *limited = client_links_limited (self->loop);
     if (refused) {
         snprintf (text, EXPLANATION_BYTES, "%s: %s", refused->address, refused->refusal);
-        return dt_text (text);
-    }
-    const client_link_t *limited = client_links_limited (self->loop);
-    if (limited) {
+        client_result_set_reason (result, refused->refuses_key ? DT_REASON_KEY_REFUSED : 0);
+    } else if (limited) {
         (void) snprintf (text, EXPLANATION_BYTES, "%s: %s", limited->address, limited->limit);
-        return dt_text (text);
+        client_result_set_reason (result, limited->limit_reason);
+    } else if (client_hints_explain (&self->hints, self->loop, s_frame (slot)->key.group, text,
+                                     EXPLANATION_BYTES)) {
+        client_result_set_reason (result, DT_REASON_UNREACHABLE);
+    } else if (name) {
+        snprintf (text, EXPLANATION_BYTES, CLIENT_HOST_UNKNOWN, name->host,
+                  resolver_name_unknown (name));
+        client_result_set_reason (result, DT_REASON_UNKNOWN_HOST);
+    } else {
+        return;
     }
-    if (client_hints_explain (&self->hints, self->loop, s_frame (slot)->key.group, text,
-                              EXPLANATION_BYTES)) {
-        return dt_text (text);
-    }
-    if (!name) {
-        return message;
-    }
-    snprintf (text, EXPLANATION_BYTES, CLIENT_HOST_UNKNOWN, name->host,
-              resolver_name_unknown (name));
-    return dt_text (text);
+    result->message = dt_text (text);
 }
 
 static void s_redirect (dt_client_t *self, uint32_t number, dt_result_t *result, uint32_t link)
@@ -285,7 +285,7 @@ static void s_redirect (dt_client_t *self, uint32_t number, dt_result_t *result,
     }
     if (!client_retry (self, number, delay_ms)) {
         char text[EXPLANATION_BYTES];
-        result->message = s_explain (self, slot, result->message, text);
+        s_explain (self, slot, result, text);
         s_complete_refused (self, number, result);
     }
 }
@@ -404,7 +404,7 @@ void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, u
         break;
     }
     if (delay_ms && client_retry (self, number, delay_ms)) {
-        client_hints_note_refusal (&self->hints, s_frame (slot)->key.group, result->message,
+        client_hints_note_refusal (&self->hints, s_frame (slot)->key.group, result,
                                    self->loop->now_ms);
         return;
     }
@@ -444,16 +444,16 @@ void client_lost_link (dt_client_t *self, uint32_t link, uint32_t epoch)
 }
 
 // The deadline may cut off a retry just after it was sent. The cause is then the refusal before it.
-static const char *s_why_late (const dt_client_t *self, const client_slot_t *slot,
-                               char text[EXPLANATION_BYTES])
+static void s_explain_late (const dt_client_t *self, const client_slot_t *slot, dt_result_t *result,
+                            char text[EXPLANATION_BYTES])
 {
     const char *refusal =
         client_hints_refusal (&self->hints, s_frame (slot)->key.group, self->loop->now_ms);
-    if (slot->attempts == 0 || !refusal) {
-        return NO_ANSWER;
+    if (slot->attempts > 0 && refusal) {
+        snprintf (text, EXPLANATION_BYTES, NO_ANSWER "; the last reply was: %s", refusal);
+        result->message = dt_text (text);
+        client_result_set_reason (result, self->hints.refusal.reason);
     }
-    snprintf (text, EXPLANATION_BYTES, NO_ANSWER "; the last reply was: %s", refusal);
-    return text;
 }
 
 static void s_expire (dt_client_t *self, uint32_t number)
@@ -464,13 +464,15 @@ static void s_expire (dt_client_t *self, uint32_t number)
     bool changes = (slot->flags & SLOT_WRITE) || !(slot->flags & SLOT_SAFE);
     bool unknown = (slot->flags & SLOT_MAYBE) || (changes && under_way);
     const client_limit_t *limit = under_way ? NULL : client_pacer_limit (self, number);
-    char late[EXPLANATION_BYTES];
-    const char *why = limit ? limit->message : s_why_late (self, slot, late);
     char text[EXPLANATION_BYTES];
     dt_result_t result = {
         .code = unknown ? DT_OUTCOME_UNKNOWN : DT_TIMEOUT,
-        .message = s_explain (self, slot, dt_text (why), text),
+        .message = dt_text (limit ? limit->message : NO_ANSWER),
     };
+    if (!limit) {
+        s_explain_late (self, slot, &result, text);
+    }
+    s_explain (self, slot, &result, text);
     self->counters.timeouts++;
     client_complete (self, number, &result);
 }

@@ -81,9 +81,9 @@ static void s_link_lost (client_task_t *task, uint32_t link, uint32_t epoch)
     client_lost_link (client_of_task (task), link, epoch);
 }
 
-static void s_note (client_task_t *task, int code, const char *text)
+static void s_note (client_task_t *task, int code, int reason, const char *text)
 {
-    client_note (client_of_task (task), code, "%s", text);
+    client_note (client_of_task (task), code, reason, "%s", text);
 }
 
 const client_loop_hooks_t client_loop_hooks = {

@@ -198,6 +198,7 @@ struct dt_client {
     bool closing;
     bool hello_seen;
     int open_code; // why no node is usable so far
+    int open_reason;
     char open_text[400];
     dt_limits_t limits;
     uint32_t *groups;

@@ -48,10 +48,9 @@ static void s_read (const client_loop_t *self, uint32_t link, const protocol_rep
     result->message = s_bytes (reply->message);
     result->leader_address = s_bytes (reply->leader_address);
     result->body = s_bytes (reply->body);
-    // Extras stand behind the body; dt_result_stages and client_track_result read them again.
-    const uint8_t *behind = reply->body.data + reply->body.bytes;
-    const msgpack_slice_t last = reply->changed.data ? reply->changed : reply->stages;
-    result->tail_bytes = last.data ? (uint32_t) (last.data + last.bytes - behind) : 0;
+    // Extras stand behind the body; client_result_extra reads them again.
+    const bool is_read_again = reply->changed.data || reply->stages.data || reply->reason;
+    result->tail_bytes = is_read_again ? reply->extras_bytes : 0;
 }
 
 // What the loop asked by itself. False: it did not.

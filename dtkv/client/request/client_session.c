@@ -19,6 +19,7 @@
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_session.h"
 #include "dtkv/client/request/client_submit.h"
+#include "dtkv/client/wire/client_code.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_request.h"
@@ -83,10 +84,11 @@ client_session_t *client_session_need (dt_client_t *self, uint32_t group)
     return session;
 }
 
-void client_note (dt_client_t *self, int code, const char *format, ...)
+void client_note (dt_client_t *self, int code, int reason, const char *format, ...)
 {
     pthread_mutex_lock (&self->lock);
     self->open_code = code;
+    self->open_reason = reason;
     va_list arguments;
     va_start (arguments, format);
     vsnprintf (self->open_text, sizeof self->open_text, format, arguments);
@@ -115,6 +117,7 @@ static void s_fail_numbered (client_session_t *self, bool maybe_only, const dt_r
                                   .message = cause->message,
                                   .leader_node_id = cause->leader_node_id,
                                   .leader_address = cause->leader_address};
+            client_result_set_reason (&result, dt_result_reason (cause));
             if (!client_route_answered (client, number, &result)) {
                 client_complete (client, number, &result);
             }
@@ -153,7 +156,7 @@ static void s_opened (void *user, const dt_result_t *result)
         self->renewed = atomic_load (&self->sequence);
         client->counters.sessions_opened++;
         atomic_store_explicit (&self->id, id, memory_order_relaxed);
-        client_note (client, 0, "%s", "");
+        client_note (client, 0, 0, "%s", "");
         return;
     }
     int code = result->code == DT_SUCCESS ? DT_MALFORMED : result->code;
@@ -162,7 +165,8 @@ static void s_opened (void *user, const dt_result_t *result)
     if (code == DT_CLOSED) {
         return;
     }
-    client_note (client, code, "cannot open a session: %s%s%.*s", dt_code_text (code),
+    client_note (client, code, dt_result_reason (result), "cannot open a session: %s%s%.*s",
+                 dt_code_text (code),
                  result->message.bytes ? ": " : "", (int) result->message.bytes,
                  result->message.bytes ? (const char *) result->message.data : "");
     if (s_is_permanent (code)) {

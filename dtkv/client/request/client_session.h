@@ -37,8 +37,8 @@ static inline uint64_t client_session_span (const client_session_t *self)
 void client_session_completed (client_session_t *self, uint64_t sequence);
 
 // Remember why no node can be used, for dt_client_open; 0: one can.
-void client_note (dt_client_t *self, int code, const char *format, ...)
-    __attribute__ ((format (printf, 3, 4)));
+void client_note (dt_client_t *self, int code, int reason, const char *format, ...)
+    __attribute__ ((format (printf, 4, 5)));
 
 // A node says that it does not know the session `session_id`.
 void client_session_lost (client_session_t *self, uint64_t session_id);

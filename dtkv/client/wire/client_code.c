@@ -4,35 +4,19 @@
 
 #include "dtkv/client/dt_client.h"
 #include "dtkv/client/dt_client_queue.h"
+#include "transport/protocol/protocol.h"
+#include "transport/protocol/protocol_code.h"
 
 const char *dt_code_name (int code)
 {
-    switch (code) {
-#define CODE_NAME(name, number, text)                                                              \
-    case number:                                                                                   \
-        return #name;
-        DT_CODE_TABLE (CODE_NAME)
-#undef CODE_NAME
-    case DT_NO_MESSAGE:
-        return "NO_MESSAGE";
-    default:
-        return "UNKNOWN";
-    }
+    const char *name = protocol_code (code)->name;
+    return name ? name : code == DT_NO_MESSAGE ? "NO_MESSAGE" : "UNKNOWN";
 }
 
 const char *dt_code_text (int code)
 {
-    switch (code) {
-#define CODE_TEXT(name, number, text)                                                              \
-    case number:                                                                                   \
-        return text;
-        DT_CODE_TABLE (CODE_TEXT)
-#undef CODE_TEXT
-    case DT_NO_MESSAGE:
-        return "there is no message";
-    default:
-        return "unknown code";
-    }
+    const char *text = protocol_code (code)->text;
+    return text ? text : code == DT_NO_MESSAGE ? "there is no message" : "unknown code";
 }
 
 const char *dt_code_hint (int code)
@@ -56,23 +40,19 @@ const char *dt_code_hint (int code)
     }
 }
 
+// dt_result_t has no space for another field, so a reason is where a node puts it: in the extras,
+// after the body.
+void client_result_set_reason (dt_result_t *result, int reason)
+{
+#define S_REPLY_END(NAME, number, ...)                                                             \
+    [(number) &0xff] = {0xc0, 0x81, PROTOCOL_EXTRA_REASON, 0xcd, (number) >> 8, (number) &0xff},
+    static const uint8_t ends[][6] = {DT_REASON_TABLE (S_REPLY_END)}; // nil, {reason: number}
+    const bool is_known = protocol_code (reason)->refines != 0;
+    result->body = is_known ? dt_bytes (ends[reason & 0xff], 1) : dt_bytes (NULL, 0);
+    result->tail_bytes = is_known ? sizeof *ends - 1 : 0;
+}
+
 bool client_code_is_transient (int code)
 {
-    switch (code) {
-    case DT_SESSION_UNKNOWN:
-    case DT_SESSION_SEQ_STALE:
-    case DT_SESSION_WINDOW_FULL:
-    case DT_NOT_LEADER:
-    case DT_NOT_READY:
-    case DT_BUSY:
-    case DT_TIMEOUT:
-    case DT_NO_SPACE:
-    case DT_NO_MEMORY:
-    case DT_STOPPING:
-    case DT_DISK_FAILED:
-    case DT_OUTCOME_UNKNOWN:
-        return true;
-    default:
-        return false;
-    }
+    return protocol_code (code)->retry & PROTOCOL_RETRY_OBJECTS;
 }

@@ -7,6 +7,7 @@
 #include "dtkv/client/wire/client_stages.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/protocol.h"
+#include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_hello.h"
 #include "transport/protocol/protocol_slow.h"
 
@@ -20,22 +21,43 @@ static dt_bytes_t s_bytes (msgpack_slice_t slice)
     return dt_bytes (slice.data, slice.bytes);
 }
 
-bool client_result_stages (const dt_result_t *result, protocol_stages_t *stages)
+bool client_result_extra (const dt_result_t *result, uint64_t key, msgpack_cursor_t *cursor)
 {
     if (result->tail_bytes == 0) {
         return false;
     }
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data + result->body.bytes, result->tail_bytes);
+    msgpack_cursor_init (cursor, result->body.data + result->body.bytes, result->tail_bytes);
     uint64_t seen = 0;
-    protocol_stages_t told = {0};
-    for (uint32_t pairs = msgpack_cursor_map (&cursor); pairs && !cursor.rc; pairs--) {
-        if (msgpack_cursor_key (&cursor, &seen) == PROTOCOL_EXTRA_STAGES) {
-            protocol_stages_read (&cursor, &told);
-            break;
+    for (uint32_t pairs = msgpack_cursor_map (cursor); pairs && !cursor->rc; pairs--) {
+        if (msgpack_cursor_key (cursor, &seen) == key) {
+            return true;
         }
-        msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX - 2);
+        msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX - 2);
     }
+    return false;
+}
+
+int dt_result_reason (const dt_result_t *result)
+{
+    msgpack_cursor_t cursor;
+    if (!result) {
+        return 0;
+    }
+    if (client_result_extra (result, PROTOCOL_EXTRA_REASON, &cursor)) {
+        return (int) msgpack_cursor_uint_max (&cursor, UINT16_MAX);
+    }
+    return protocol_old_reason (result->code,
+                                (msgpack_slice_t){result->message.data, result->message.bytes});
+}
+
+bool client_result_stages (const dt_result_t *result, protocol_stages_t *stages)
+{
+    msgpack_cursor_t cursor;
+    if (!client_result_extra (result, PROTOCOL_EXTRA_STAGES, &cursor)) {
+        return false;
+    }
+    protocol_stages_t told = {0};
+    protocol_stages_read (&cursor, &told);
     if (cursor.rc == 0) {
         *stages = told;
     }

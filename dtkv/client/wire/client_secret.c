@@ -32,10 +32,3 @@ const char *client_secret_refusal (const client_secret_t *self, client_end_t end
     }
     return NULL;
 }
-
-bool client_secret_mentions_refusal (const char *error)
-{
-    const client_secret_t plain = {0}, keyed = {.count = 1};
-    return strstr (error, client_secret_refusal (&keyed, CLIENT_END_REFUSED)) ||
-           strstr (error, client_secret_refusal (&plain, CLIENT_END_REFUSED));
-}

@@ -29,8 +29,4 @@ void client_secret_take (client_secret_t *self, const key_file_t *file);
 // Why a node turned the client away, with the remedy, as static text; NULL: it did not.
 const char *client_secret_refusal (const client_secret_t *self, client_end_t end);
 
-// Whether the error of dt_client_open says that a node has refused the client's key or user. The
-// code is DT_TIMEOUT and not DT_DENIED if another node is down.
-bool client_secret_mentions_refusal (const char *error);
-
 #endif // CLIENT_SECRET_H

@@ -13,6 +13,7 @@
 #include "dtkv/console/api/console_status.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/topic/topic_rules.h"
+#include "transport/protocol/protocol_code.h"
 
 bool console_call_has (const console_call_t *self, const char *name)
 {
@@ -336,6 +337,14 @@ void console_error_field (console_call_t *self, const char *name, json_t *value)
     json_object_set_new (self->error_fields, name, value);
 }
 
+static void s_name_reason (console_call_t *self, int reason)
+{
+    const char *name = reason ? protocol_code (reason)->name : NULL;
+    if (name) {
+        console_error_field (self, "reason", json_string (name));
+    }
+}
+
 static void s_hint_quorum (console_call_t *self)
 {
     console_error_field (self, "hint",
@@ -346,6 +355,7 @@ static void s_hint_quorum (console_call_t *self)
 void console_fail (console_call_t *self, int code, const dt_result_t *result)
 {
     dt_outcome_t outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
+    s_name_reason (self, dt_result_reason (result));
     if (code == DT_TIMEOUT || code == DT_OUTCOME_UNKNOWN || code == DT_NOT_LEADER ||
         code == DT_NOT_READY) {
         s_hint_quorum (self);
@@ -399,6 +409,7 @@ void console_refuse (console_call_t *self, int status, int code, const char *for
     va_start (arguments, format);
     vsnprintf (text, sizeof text, format, arguments);
     va_end (arguments);
+    s_name_reason (self, protocol_take_reason (&code));
     s_fail (self, status, code, DT_OUTCOME_NOT_DONE, dt_text (text));
 }
 

@@ -171,7 +171,7 @@ void console_error_field (console_call_t *self, const char *name, json_t *value)
 void console_fail (console_call_t *self, int code, const dt_result_t *result);
 // The same, and free the result.
 void console_fail_free (console_call_t *self, int code, dt_result_t **result_p);
-// The same in words of our own.
+// The same in words of our own. `code` may be a reason.
 void console_refuse (console_call_t *self, int status, int code, const char *format, ...)
     __attribute__ ((format (printf, 4, 5)));
 

@@ -9,6 +9,7 @@ export class Refusal extends Error {
     super(said.detail || said.text || `the node answered ${status}`);
     this.status = status;
     this.name = said.error || 'ERROR';
+    this.reason = said.reason;
     this.unknown = said.outcome === 'unknown';
   }
 }

@@ -13,8 +13,12 @@ import { isTypesKey } from './types.js';
 
 /** The options that a refusal can name. Each gives something up, so only the user turns it on. */
 const WAYS_OUT = /** @type {const} */ ([
-  { option: 'skip_lost', label: 'Skip keys whose version is gone' },
-  { option: 'remove_moved', label: 'Remove the keys without moving them back' },
+  { reason: 'VERSION_LOST', option: 'skip_lost', label: 'Skip keys whose version is gone' },
+  {
+    reason: 'MOVED_HERE',
+    option: 'remove_moved',
+    label: 'Remove the keys without moving them back',
+  },
 ]);
 
 /**
@@ -139,8 +143,8 @@ async function tryGoingBack(place, path, request, done) {
   try {
     await goBack(path, request, done);
   } catch (error) {
-    const { message } = /** @type {Error} */ (error);
-    const way = WAYS_OUT.find(({ option }) => message.endsWith(`(HTTP: ${option})`));
+    const { message, reason } = /** @type {import('./api.js').Refusal} */ (error);
+    const way = WAYS_OUT.find((each) => each.reason === reason);
     // The button replaces the advice for dtctl and HTTP, which is the last clause.
     const cause = way ? message.replace(/[.;] [^.;]*$/, '.') : message;
     place.replaceChildren(h('p.error', { role: 'alert' }, stored(cause)));

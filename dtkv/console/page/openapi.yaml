@@ -1142,6 +1142,7 @@ components:
         code: {type: integer, format: int64}
         text: {type: string}
         detail: {type: string, nullable: true}
+        reason: {type: string, description: 'Tells the causes of one error apart, such as `KEY_QUOTA`.'}
         hint: {type: string, description: 'For people: a likely cause, and how to check it.'}
         outcome:
           type: string

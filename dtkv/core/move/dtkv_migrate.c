@@ -155,7 +155,7 @@ int dtkv_migrate_admit (dtkv_mover_t *self, const dt_entry_t *entry, const dtkv_
         dtkv_visit (entry->operation, request, self->limits, s_judge, &verdict);
     }
     if (verdict.uproots) {
-        return dtkv_migration_refuse (self->why, DTKV_MOUNT_POINT,
+        return dtkv_migration_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
                                       "a subtree at or below this path is being moved to another "
                                       "group; try again when the move has ended");
     }

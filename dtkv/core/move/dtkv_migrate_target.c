@@ -42,7 +42,7 @@ static int s_open (dtkv_stepping_t *self)
     } else if (makes_mount && (code = dtkv_mount (&self->context, &request)) != 0) {
         return dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
                                       "the target, group %" PRIu32 ", cannot create the path: %s",
-                                      step->groups.target, protocol_code_text ((uint32_t) code));
+                                      step->groups.target, protocol_code (code)->text);
     }
     dtkv_hidden_open (tree, dtkv_tree_find (tree, path->data, path->bytes));
     dtkv_hidden_check (tree);

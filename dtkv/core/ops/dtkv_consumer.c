@@ -30,7 +30,7 @@ int dtkv_consumer_add (dtkv_context_t *self, const dtkv_path_t *path, const char
             "the name `partitions` is reserved; give the consumer another name");
     }
     if (dtkv_topic_count_consumers (topic) >= PROTOCOL_CONSUMERS_MAX) {
-        return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
+        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
                                   "the topic already has %d consumers, which is the limit",
                                   PROTOCOL_CONSUMERS_MAX);
     }
@@ -79,12 +79,12 @@ int dtkv_consumer_add_queue (dtkv_context_t *self, const dtkv_path_t *path,
     dtkv_topics_t *topics = self->tree->topics;
     dt_buffer_clear (self->why);
     if (found->topic->queue_count >= PROTOCOL_TOPIC_QUEUES_MAX) {
-        return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
+        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
                                   "the topic already has %d queues, which is the limit",
                                   PROTOCOL_TOPIC_QUEUES_MAX);
     }
     if (dtkv_topics_totals (topics)->queues >= PROTOCOL_QUEUES_MAX) {
-        return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
+        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
                                   "the group already has %d queues, which is the limit",
                                   PROTOCOL_QUEUES_MAX);
     }

@@ -50,8 +50,9 @@ void dtkv_explain_full_reply (const dtkv_context_t *self)
     dt_buffer_clear (self->why);
     dt_buffer_printf (self->why,
                       "the reply would exceed the limit of %g MiB, so nothing was changed; ask for "
-                      "fewer values in one request%c",
-                      (double) self->limits->reply_bytes_max / (1 << 20), 0);
+                      "fewer values in one request",
+                      (double) self->limits->reply_bytes_max / (1 << 20));
+    (void) protocol_why_end (self->why, PROTOCOL_REASON_REPLY_TOO_LARGE);
 }
 
 int dtkv_reply_nil (dtkv_context_t *self, int code)

@@ -161,7 +161,7 @@ static int s_admit (const dtkv_context_t *self, const dtkv_request_t *request)
 {
     const uint64_t limit_ms = self->limits->transaction_ms_max;
     if (limit_ms > 0 && s_estimate (self, request) > limit_ms * 1000000) {
-        return dtkv_migration_refuse (self->why, DTKV_BATCH_TOO_LARGE,
+        return dtkv_migration_refuse (self->why, PROTOCOL_REASON_TOO_MUCH_WORK,
                                       "the estimated work exceeds the group's transaction-work-max "
                                       "of %" PRIu64
                                       " ms; use a smaller subtree, or raise the setting",

@@ -52,12 +52,6 @@ static void s_say (dt_buffer_t *why, const uint8_t *data, size_t bytes)
     }
 }
 
-static int s_end (const dtkv_permit_t *self, int code)
-{
-    dt_buffer_append (self->why, "", 1);
-    return code;
-}
-
 static int s_deny (const dtkv_permit_t *self, uint32_t right, const uint8_t *path, size_t bytes)
 {
     const dtkv_principal_t *who = self->who;
@@ -69,7 +63,7 @@ static int s_deny (const dtkv_permit_t *self, uint32_t right, const uint8_t *pat
                                          ? " has no permissions: the client has no key that is "
                                            "registered to a principal (see dtctl access add)"
                                          : " has no permissions (see dtctl access grant)");
-        return s_end (self, DTKV_DENIED);
+        return protocol_why_end (self->why, PROTOCOL_REASON_NO_PERMISSION);
     }
     dt_buffer_printf (self->why, " may not %s", verb);
     if (right == PROTOCOL_RIGHT_OPERATE) {
@@ -84,14 +78,16 @@ static int s_deny (const dtkv_permit_t *self, uint32_t right, const uint8_t *pat
     dt_buffer_printf (self->why, " (dtctl access show ");
     s_say (self->why, who->name, who->name_bytes);
     dt_buffer_printf (self->why, ")");
-    return s_end (self, DTKV_DENIED);
+    return protocol_why_end (self->why, right == PROTOCOL_RIGHT_READ
+                                            ? PROTOCOL_REASON_NO_READ_PERMISSION
+                                            : PROTOCOL_REASON_NO_PERMISSION);
 }
 
 static int s_refuse (const dtkv_permit_t *self, int code, const char *text)
 {
     dt_buffer_clear (self->why);
     dt_buffer_printf (self->why, "%s", text);
-    return s_end (self, code);
+    return protocol_why_end (self->why, code);
 }
 
 // --- rights --------------------------------------------------------------------------------------
@@ -173,7 +169,7 @@ static int s_judge_text (const dtkv_permit_t *self, msgpack_slice_t name, bool o
             dt_buffer_printf (self->why, "line %u: ", text.line);
             s_say (self->why, owner->name, owner->name_bytes);
             dt_buffer_printf (self->why, " already has this client key");
-            return s_end (self, DTKV_CLIENT_REQ_ERROR);
+            return protocol_why_end (self->why, DTKV_CLIENT_REQ_ERROR);
         }
     }
     if (!text.why) {
@@ -181,7 +177,7 @@ static int s_judge_text (const dtkv_permit_t *self, msgpack_slice_t name, bool o
     }
     dt_buffer_clear (self->why);
     dt_buffer_printf (self->why, "line %u: %s", text.line, text.why);
-    return s_end (self, DTKV_CLIENT_REQ_ERROR);
+    return protocol_why_end (self->why, DTKV_CLIENT_REQ_ERROR);
 }
 
 // Below the feature level the code is the one that version 0.2.0 gives for this path.
@@ -206,7 +202,7 @@ static int s_judge_limits (s_judge_t *judge, const dtkv_place_t *place)
     }
     dt_buffer_clear (self->why);
     dt_buffer_printf (self->why, "line %u: %s", line, why);
-    return s_end (self, DTKV_CLIENT_REQ_ERROR);
+    return protocol_why_end (self->why, DTKV_CLIENT_REQ_ERROR);
 }
 
 static int s_judge_value (s_judge_t *judge, const dtkv_place_t *place)

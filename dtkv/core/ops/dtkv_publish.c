@@ -92,7 +92,7 @@ int dtkv_publish_judge (const dtkv_context_t *self, const dtkv_topic_t *topic,
 {
     if (dtkv_topic_is_feed (self->tree, topic)) {
         return dtkv_topic_refuse (
-            self->why, DTKV_IS_TOPIC,
+            self->why, PROTOCOL_REASON_CHANGE_FEED,
             "the topic is a change feed, so only its source can add messages");
     }
     if (request->publish.count == 0) {

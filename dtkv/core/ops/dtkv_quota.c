@@ -77,6 +77,7 @@ static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, cons
                      bool is_publish)
 {
     dt_buffer_t *why = self->why;
+    int reason = is_publish ? PROTOCOL_REASON_MESSAGE_QUOTA : PROTOCOL_REASON_KEY_QUOTA;
     if (why) {
         dt_buffer_clear (why);
         dt_buffer_printf (why, "the quota of ");
@@ -102,10 +103,10 @@ static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, cons
         if (!is_publish && s_kept (self, quota) > 0) {
             dt_buffer_printf (why, "; kept versions take %" PRIu64 " bytes (see dtctl versions)",
                               s_kept (self, quota));
+            reason = PROTOCOL_REASON_VERSIONS_QUOTA;
         }
-        dt_buffer_append (why, "", 1);
     }
-    return DTKV_OVER_QUOTA;
+    return protocol_why_end (why, reason);
 }
 
 // The directory of a path that stands at another one or above it; both so long.

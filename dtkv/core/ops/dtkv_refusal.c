@@ -15,7 +15,7 @@ const char *dtkv_refusal_text (uint32_t operation, int code)
     switch (code) {
     case PROTOCOL_HAS_UNKNOWN:
     case DTKV_CLIENT_REQ_ERROR:
-        return row ? row->form : protocol_code_text (DTKV_CLIENT_REQ_ERROR);
+        return row ? row->form : protocol_code (DTKV_CLIENT_REQ_ERROR)->text;
     case DTKV_INVALID_KEY:
         return "a path must consist of non-empty names separated by dots";
     case DTKV_KEY_TOO_LONG:
@@ -34,6 +34,6 @@ const char *dtkv_refusal_text (uint32_t operation, int code)
         return "a time to live must be between 1 ms and 100 years, or between 1 s and 24 h for a "
                "session";
     default:
-        return protocol_code_text ((uint32_t) code);
+        return protocol_code (code)->text;
     }
 }

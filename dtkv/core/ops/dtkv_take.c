@@ -41,7 +41,7 @@ static int s_let_wait (dtkv_context_t *self, dtkv_queue_t *queue, const dtkv_tak
         dtkv_topics_totals (self->tree->topics)->jobs_and_takes >= PROTOCOL_GROUP_JOBS_MAX;
     const size_t limit = is_crowded ? PROTOCOL_QUEUE_JOBS_ASSURED : PROTOCOL_WAITING_TAKES_MAX;
     if (queue->take_count >= limit) {
-        return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
+        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_TOO_MANY_WORKERS,
                                   "at most %zu workers can wait at a queue%s", limit,
                                   is_crowded ? " while its group is at its limit of jobs" : "");
     }

@@ -64,7 +64,7 @@ static int s_may_create (const dtkv_context_t *self, const dtkv_path_t *path)
                                   "no name in the path of a topic can begin with @");
     }
     if (self->tree->topics->count >= PROTOCOL_TOPICS_MAX) {
-        return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
+        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
                                   "the group already has %d topics, which is the limit",
                                   PROTOCOL_TOPICS_MAX);
     }

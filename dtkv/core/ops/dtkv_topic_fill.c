@@ -227,7 +227,7 @@ static int s_judge_space (const s_page_t *self, const dtkv_queue_t *queue, uint6
     const uint64_t jobs = queue->jobs.end - queue->jobs.begin + self->count;
     if (self->count > 0 && totals->jobs_and_takes >= PROTOCOL_GROUP_JOBS_MAX &&
         jobs > PROTOCOL_QUEUE_JOBS_ASSURED) {
-        return dtkv_topic_refuse (self->context->why, DTKV_OVER_QUOTA,
+        return dtkv_topic_refuse (self->context->why, PROTOCOL_REASON_FIXED_LIMIT,
                                   "the group already has %d jobs, which is the limit",
                                   PROTOCOL_GROUP_JOBS_MAX);
     }
@@ -235,7 +235,7 @@ static int s_judge_space (const s_page_t *self, const dtkv_queue_t *queue, uint6
                                  DTKV_QUEUE_COPIED_BYTES_MAX + TOPIC_MESSAGE_BYTES_MAX ||
                              totals->copied_bytes + copied_bytes >
                                  DTKV_GROUP_COPIED_BYTES_MAX + TOPIC_MESSAGE_BYTES_MAX)) {
-        return dtkv_topic_refuse (self->context->why, DTKV_OVER_QUOTA,
+        return dtkv_topic_refuse (self->context->why, PROTOCOL_REASON_FIXED_LIMIT,
                                   "copies of jobs would take more than 64 MiB in the queue or 256 "
                                   "MiB in the group, which is the limit");
     }

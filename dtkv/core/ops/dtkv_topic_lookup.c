@@ -13,9 +13,9 @@ int dtkv_topic_refuse (dt_buffer_t *why, int code, const char *format, ...)
     va_end (arguments);
     if (why) {
         dt_buffer_clear (why);
-        dt_buffer_append (why, text, strlen (text) + 1);
+        dt_buffer_append (why, text, strlen (text));
     }
-    return code;
+    return protocol_why_end (why, code);
 }
 
 static bool s_is_partitioned (const dtkv_node_t *node)
@@ -54,7 +54,7 @@ int dtkv_topic_lookup (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_
             "so its offsets may now belong to other messages");
     }
     if (dtkv_topic_is_unfinished (*topic)) {
-        return dtkv_topic_refuse (why, DTKV_NOT_TOPIC,
+        return dtkv_topic_refuse (why, PROTOCOL_REASON_TOPIC_RESTORING,
                                   "the topic is being restored from a backup; if that was "
                                   "interrupted, run dtctl backup restore again");
     }

@@ -6,7 +6,7 @@
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_result.h"
 
-// Set the text of a refusal, unless `why` is NULL. Returns the code.
+// Set the text of a refusal, unless `why` is NULL. `code` may be a reason. Returns the code.
 int dtkv_topic_refuse (dt_buffer_t *why, int code, const char *format, ...)
     __attribute__ ((format (printf, 3, 4)));
 

@@ -25,7 +25,7 @@ static int s_judge_begin (const dtkv_context_t *self, const dtkv_request_t *requ
     if (dtkv_departure_is_copying (departure) &&
         dtkv_path_is_below (request->path.data, request->path.bytes, departure->path.data,
                             departure->path.bytes)) {
-        return dtkv_topic_refuse (self->why, DTKV_MOUNT_POINT,
+        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
                                   "the path is being moved to another group; try again when the "
                                   "move has ended");
     }

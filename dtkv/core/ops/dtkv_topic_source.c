@@ -38,7 +38,7 @@ int dtkv_feed_judge_settings (const dtkv_tree_t *tree, const dtkv_path_t *path,
         const uint64_t left = s_unclaimed (tree->topics, quota, path);
         if (quota->limits.disk_max != PROTOCOL_QUOTA_NONE && (bytes_max == 0 || bytes_max > left)) {
             return dtkv_topic_refuse (
-                why, DTKV_OVER_QUOTA,
+                why, PROTOCOL_REASON_FEED_LIMIT,
                 "a change feed under a disk quota needs a max-bytes, and the quota has %" PRIu64
                 " bytes left for feeds",
                 left);
@@ -119,22 +119,22 @@ static int s_judge (const dtkv_context_t *self, const dtkv_topic_t *topic,
             "a source cannot be the root, begin with @, or be a topic or inside one");
     }
     if (dtkv_mounts_below (&tree->mounts, source->data, source->bytes)) {
-        return dtkv_topic_refuse (self->why, DTKV_MOUNT_POINT,
+        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
                                   "the source contains a mount point, but a change feed gets only "
                                   "the changes of its own group");
     }
     if (s_is_moving (tree, source) || s_is_moving (tree, &request->path)) {
-        return dtkv_topic_refuse (self->why, DTKV_MOUNT_POINT,
+        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
                                   "the topic or the source is being moved to another group; try "
                                   "again when the move has ended");
     }
     if (topic->timers > 0) {
         return dtkv_topic_refuse (
-            self->why, DTKV_IS_TOPIC,
+            self->why, PROTOCOL_REASON_CHANGE_FEED,
             "a topic with timers cannot become a change feed; cancel them first");
     }
     if (s_is_crowded (&tree->topics->feeds, request, &others) || others >= PROTOCOL_FEEDS_MAX) {
-        return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
+        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_FEED_LIMIT,
                                   "a group can have %d change feeds, and a key can be in %d of "
                                   "them; add consumers to an existing feed instead",
                                   PROTOCOL_FEEDS_MAX, PROTOCOL_OVERLAPPING_FEEDS_MAX);

@@ -14,6 +14,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_topic_lookup.h"
 #include "dtkv/core/topic/dtkv_queues.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -36,16 +37,11 @@ static int s_afford (dtkv_transact_t *self, const dtkv_context_t *context, uint6
     if (self->work_ns <= limit_ms * 1000000) {
         return 0;
     }
-    if (context->why) {
-        dt_buffer_clear (context->why);
-        dt_buffer_printf (
-            context->why,
-            "the transaction's estimated work exceeds the group's transaction-work-max "
-            "of %" PRIu64
-            " ms, so nothing was changed; split the transaction, or raise the setting%c",
-            limit_ms, 0);
-    }
-    return DTKV_BATCH_TOO_LARGE;
+    return dtkv_topic_refuse (
+        context->why, PROTOCOL_REASON_TOO_MUCH_WORK,
+        "the transaction's estimated work exceeds the group's transaction-work-max of %" PRIu64
+        " ms, so nothing was changed; split the transaction, or raise the setting",
+        limit_ms);
 }
 
 // --- conditions ----------------------------------------------------------------------------------

@@ -23,9 +23,9 @@ int dtkv_versions_refuse (dt_buffer_t *why, int code, msgpack_slice_t path, cons
     if (why) {
         dt_buffer_clear (why);
         dt_escape (why, path.data, path.bytes < SHOWN_BYTES ? path.bytes : SHOWN_BYTES, "");
-        dt_buffer_append (why, text, strlen (text) + 1);
+        dt_buffer_append (why, text, strlen (text));
     }
-    return code;
+    return protocol_why_end (why, code);
 }
 
 static msgpack_slice_t s_top (const dtkv_scope_t *scope)
@@ -91,7 +91,7 @@ static int s_judge_new (const dtkv_context_t *self, const dtkv_path_t *path)
     if (dtkv_mounts_below (&tree->mounts, path->data, path->bytes) ||
         s_is_moving (&tree->migration.departure, path)) {
         return dtkv_topic_refuse (
-            self->why, DTKV_MOUNT_POINT,
+            self->why, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
             "a subtree that keeps versions must be in one group, but this one "
             "contains a mount point or takes part in a move");
     }

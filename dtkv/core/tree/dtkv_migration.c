@@ -7,6 +7,7 @@
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_code.h"
 
 // The number of revivals shares a word with the pages of an arrival. The tools of 0.3.0 refuse a
 // further element, but accept any count of pages. Its nodes never open a group that was revived.
@@ -179,6 +180,6 @@ int dtkv_migration_refuse (dt_buffer_t *why, int code, const char *format, ...)
     vsnprintf (text, sizeof text, format, arguments);
     va_end (arguments);
     dt_buffer_clear (why);
-    dt_buffer_append (why, text, strlen (text) + 1);
-    return code;
+    dt_buffer_append (why, text, strlen (text));
+    return protocol_why_end (why, code);
 }

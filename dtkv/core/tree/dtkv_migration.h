@@ -94,7 +94,7 @@ void dtkv_migration_check (const struct dtkv_tree *tree);
 // Whether the migration agrees with the nodes of the tree.
 bool dtkv_migration_is_sound (const struct dtkv_tree *tree);
 
-// Replace `why` by a text with its terminating zero, and return `code`.
+// Replace `why` by a text with its terminating zero, and return the code. It may be a reason.
 int dtkv_migration_refuse (dt_buffer_t *why, int code, const char *format, ...)
     __attribute__ ((format (printf, 3, 4)));
 

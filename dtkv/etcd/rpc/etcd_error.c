@@ -1,11 +1,11 @@
 #include "dtkv/etcd/rpc/etcd_error.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "base/dt_assert.h"
 #include "dtkv/etcd/rpc/etcd_call_internal.h"
 #include "dtkv/etcd/rpc/etcd_reason.h"
+#include "transport/protocol/protocol_code.h"
 
 #define S_REFUSED "etcdserver: the store refused the request: "
 
@@ -116,17 +116,26 @@ void etcd_error_refuse (etcd_call_t *call, etcd_error_t error)
     etcd_call_refuse (call, s_code (error), "%s", etcd_error_report (call, error, text));
 }
 
-static bool s_mentions (const dt_result_t *result, const char *words)
+// A reason must not make a write that may have happened look refused.
+static int s_reason (const dt_result_t *result)
 {
-    return result->message.bytes > 0 &&
-           memmem (result->message.data, result->message.bytes, words, strlen (words));
+    return result->code == DT_OUTCOME_UNKNOWN ? 0 : dt_result_reason (result);
 }
 
 bool etcd_error_is_connection_limit (const dt_result_t *result)
 {
-    const int code = result->code;
-    return (code == DT_TIMEOUT || code == DT_BUSY || code == DT_NOT_LEADER) &&
-           s_mentions (result, "`connections`");
+    return s_reason (result) == DT_REASON_CONNECTION_LIMIT;
+}
+
+// The error in the row of a code or a reason. ETCD_ERROR_REFUSED if it names none.
+static etcd_error_t s_error_of (int number)
+{
+    enum { ETCD_ERROR_SAME = ETCD_ERROR_REFUSED };
+#define S_OF_CODE(NAME, number, text, exit, status, etcd, ...) [number] = ETCD_ERROR_##etcd,
+#define S_OF_REASON(NAME, number, CODE, text, etcd, ...)       [number] = ETCD_ERROR_##etcd,
+    static const uint16_t errors[] = {DT_RESULT_TABLE (S_OF_CODE) DT_ANSWER_TABLE (
+        S_OF_CODE) DT_LIBRARY_TABLE (S_OF_CODE) DT_REASON_TABLE (S_OF_REASON)};
+    return protocol_code (number)->name ? (etcd_error_t) errors[number] : ETCD_ERROR_REFUSED;
 }
 
 etcd_error_t etcd_error_of_result (const dt_result_t *result)
@@ -134,68 +143,17 @@ etcd_error_t etcd_error_of_result (const dt_result_t *result)
     if (dt_code_is_success (result->code)) { // The caller could not read the reply's body.
         return ETCD_ERROR_INTERNAL;
     }
-    if (result->code == DT_BATCH_TOO_LARGE && s_mentions (result, "transaction-work-max")) {
-        return ETCD_ERROR_TOO_MUCH_WORK;
-    }
-    return etcd_error_is_connection_limit (result) ? ETCD_ERROR_TOO_MANY_CONNECTIONS
-                                                   : etcd_error_of (result->code);
+    const int reason = s_reason (result);
+    const etcd_error_t error = reason ? s_error_of (reason) : ETCD_ERROR_REFUSED;
+    return error != ETCD_ERROR_REFUSED ? error : etcd_error_of (result->code);
 }
 
-// Clients repeat what is UNAVAILABLE, so only what may pass becomes that.
+// NOT_FOUND is about a lease, because a missing key is not a failure. PARENT_DIR_NOT_EXISTS stands
+// for a missing key in etcd_txn_plan.c.
 etcd_error_t etcd_error_of (int dt_code)
 {
     dt_assert (!dt_code_is_success (dt_code));
-    switch (dt_code) {
-    case DT_PARENT_DIR_NOT_EXISTS: // etcd_txn_plan.c has it so
-        return ETCD_ERROR_KEY_NOT_FOUND;
-    case DT_KEY_TOO_LONG:
-    case DT_VALUE_TOO_LONG:
-    case DT_BATCH_TOO_LARGE:
-    case DT_TOO_BIG:
-        return ETCD_ERROR_REQUEST_TOO_LARGE;
-    case DT_NOT_FOUND: // a key that is not there is no failure; what a key is to be attached to may be
-    case DT_SESSION_UNKNOWN:
-        return ETCD_ERROR_LEASE_NOT_FOUND;
-    case DT_TOO_MANY_SESSIONS:
-        return ETCD_ERROR_TOO_MANY_LEASES;
-    case DT_TOO_MANY_OWNED:
-        return ETCD_ERROR_TOO_MANY_LEASED;
-    case DT_TOO_MANY_WATCHES:
-        return ETCD_ERROR_TOO_MANY_WATCHES;
-    case DT_INVALID_TTL:
-        return ETCD_ERROR_LEASE_TTL_TOO_LARGE;
-    case DT_COMPACTED:
-        return ETCD_ERROR_COMPACTED;
-    case DT_OVER_QUOTA:
-    case DT_NO_SPACE:
-    case DT_NO_MEMORY:
-        return ETCD_ERROR_NO_SPACE;
-    case DT_BUSY:
-    case DT_SESSION_WINDOW_FULL:
-        return ETCD_ERROR_TOO_MANY_REQUESTS;
-    case DT_NOT_LEADER:
-    case DT_NOT_READY:
-        return ETCD_ERROR_NO_LEADER;
-    case DT_TIMEOUT:
-    case DT_OUTCOME_UNKNOWN:
-        return ETCD_ERROR_TIMEOUT;
-    case DT_STOPPING:
-    case DT_CLOSED:
-        return ETCD_ERROR_STOPPED;
-    case DT_DISK_FAILED:
-        return ETCD_ERROR_UNHEALTHY;
-    case DT_DENIED:
-        return ETCD_ERROR_PERMISSION_DENIED;
-    case DT_CORRUPT:
-        return ETCD_ERROR_CORRUPT;
-    case DT_READ_ONLY:
-        return ETCD_ERROR_READ_ONLY;
-    case DT_IS_TOPIC:
-        return ETCD_ERROR_IS_TOPIC;
-    case DT_UNKNOWN_OPERATION:
-        return ETCD_ERROR_OLD_NODES;
-    default:
-        return (etcd_error_t) (ETCD_ERROR_REFUSED +
-                               (dt_code > 0 && dt_code < S_CODES ? dt_code : S_CODES - 1));
-    }
+    const int code = dt_code > 0 && dt_code < S_CODES ? dt_code : S_CODES - 1;
+    const etcd_error_t error = s_error_of (code);
+    return error != ETCD_ERROR_REFUSED ? error : (etcd_error_t) (ETCD_ERROR_REFUSED + code);
 }

@@ -115,7 +115,7 @@ const char *etcd_error_report (etcd_call_t *call, etcd_error_t error,
 // What a code of the store that is no success means to a client of etcd.
 etcd_error_t etcd_error_of (int dt_code);
 
-// The same for a result, whose message may name a limit.
+// The same for a result, whose reason may name a limit.
 etcd_error_t etcd_error_of_result (const dt_result_t *result);
 
 // Whether a request was not carried out because a node refused the connection for a limit.

@@ -73,7 +73,10 @@ static dt_bytes_t s_copy (uint8_t **to, dt_bytes_t bytes)
 void etcd_store_answered (void *user, const dt_result_t *result)
 {
     etcd_store_ask_t *ask = user;
-    size_t bytes = result->body.bytes + result->message.bytes + result->leader_address.bytes;
+    // A failure keeps its extras, which follow the body and have its reason.
+    const uint32_t tail_bytes = dt_code_is_success (result->code) ? 0 : result->tail_bytes;
+    const dt_bytes_t body = dt_bytes (result->body.data, result->body.bytes + tail_bytes);
+    size_t bytes = body.bytes + result->message.bytes + result->leader_address.bytes;
     if (bytes > sizeof ask->inline_bytes) {
         ask->bytes = dt_malloc (bytes);
     }
@@ -82,8 +85,8 @@ void etcd_store_answered (void *user, const dt_result_t *result)
     // Within the gateway, 0 stands for the gateway's own group.
     ask->result.group = result->group == ask->store->group ? 0 : result->group;
     ask->changed = client_track_result (result);
-    ask->result.tail_bytes = 0;
-    ask->result.body = s_copy (&to, result->body);
+    ask->result.tail_bytes = tail_bytes;
+    ask->result.body = dt_bytes (s_copy (&to, body).data, result->body.bytes);
     ask->result.message = s_copy (&to, result->message);
     ask->result.leader_address = s_copy (&to, result->leader_address);
     s_send (ask);

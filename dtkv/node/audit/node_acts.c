@@ -42,7 +42,7 @@ struct node_acts {
 
 static void s_write_heading (dt_buffer_t *out, const dtkv_act_t *act)
 {
-    const char *result = protocol_code_name (act->code);
+    const char *result = protocol_code ((int) act->code)->name;
     dt_escape (out, act->name.data, act->name.bytes, "");
     out->bytes = out->bytes < NAME_BYTES ? out->bytes : NAME_BYTES;
     if (act->key > DTKV_ACCESS_LOCAL) {

@@ -60,12 +60,12 @@ static int s_judge (s_run_t *self, int code)
     if (dt_code_is_success (code)) {
         return 0;
     }
-    static const char words[] = "the quota of ";
-    const dt_bytes_t said = self->result ? self->result->message : dt_text ("");
-    if (code != DT_OVER_QUOTA || said.bytes < sizeof words ||
-        memcmp (said.data, words, sizeof words - 1) != 0) {
+    const int reason = dt_result_reason (self->result);
+    if (reason != DT_REASON_KEY_QUOTA && reason != DT_REASON_VERSIONS_QUOTA &&
+        reason != DT_REASON_MESSAGE_QUOTA) {
         return self->caller->fail (self->caller, s_path (self), code, self->result);
     }
+    const dt_bytes_t said = self->result->message;
     // The usual advice is to trim the topic, which an unfinished one refuses.
     return service_refuse (self->caller, SERVICE_TOO_BIG,
                            "%.*s: over a quota (%.*s); raise the quota with dtctl quota set",

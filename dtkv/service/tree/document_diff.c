@@ -1,5 +1,7 @@
 #include "dtkv/service/tree/document_diff.h"
 
+#include "dtkv/client/wire/client_code.h"
+
 #include <inttypes.h>
 
 enum { S_PAGE_ITEMS = 1000 };
@@ -83,6 +85,7 @@ static int s_fail_lost (service_caller_t *caller, dt_bytes_t path, dt_versions_d
     dt_buffer_printf (
         &text, "; to leave such keys as they are, use dtctl revert --skip-lost (HTTP: skip_lost)");
     dt_result_t advised = *result;
+    client_result_set_reason (&advised, DT_REASON_VERSION_LOST);
     advised.message = dt_bytes (text.data, text.bytes);
     const int rc = caller->fail (caller, path, DT_COMPACTED, &advised);
     dt_buffer_deinit (&text);

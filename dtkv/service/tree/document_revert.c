@@ -14,6 +14,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/wire/client_code.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_census.h"
 #include "dtkv/service/tree/document_revert_mounts.h"
@@ -364,6 +365,7 @@ static int s_send_patch (const document_revert_t *self, uint64_t *index)
         path = dt_bytes ((const char *) name.data - skipped, skipped + name.bytes);
     }
     if (result && code == DT_MOUNT_POINT && result->message.bytes == 0 && patch.message.bytes > 0) {
+        client_result_set_reason (result, DT_REASON_MUST_BE_ONE_GROUP);
         result->message = dt_text ("revert it without a message, or revert the subtrees beside the "
                                    "mount point one by one");
     }

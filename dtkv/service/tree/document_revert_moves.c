@@ -21,7 +21,7 @@ static int s_refuse (service_caller_t *caller, const dt_version_t *version, cons
                       cause);
     dt_buffer_append (&text, "", 1);
     const int rc =
-        service_refuse_at (caller, SERVICE_IN_THE_WAY, version->path, (const char *) text.data);
+        service_refuse_at (caller, SERVICE_MOVED_HERE, version->path, (const char *) text.data);
     dt_buffer_deinit (&text);
     return rc;
 }

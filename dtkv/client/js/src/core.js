@@ -71,11 +71,11 @@ export class Call {
 }
 
 /** @param {Reply} reply @param {string} [subject] what it is about, if the node does not say */
-export function refusal({ code, message, body }, subject) {
+export function refusal({ code, message, reason = 0, body }, subject) {
   const paths =
     code === codes.SPANS_GROUPS &&
     body?.map((/** @type {any[]} */ [path]) => toText(path) || 'the root').join(' and ');
-  return new DongtingError(code, message || paths || subject);
+  return Object.assign(new DongtingError(code, message || paths || subject), { reason });
 }
 
 export class Core {

@@ -34,6 +34,7 @@ export class DongtingError extends Error {
     this.name = 'DongtingError';
     this.code = name;
     this.number = number;
+    this.reason = 0;
   }
 }
 

@@ -166,7 +166,8 @@ export class Reader {
       this.#closed.signal,
     );
     if (reply.code !== codes.SUCCESS && reply.code !== codes.TRIMMED) {
-      throw new DongtingError(reply.code, this.#details(reply));
+      const { code, reason = 0 } = reply;
+      throw Object.assign(new DongtingError(code, this.#details(reply)), { reason });
     }
     // A replica that lags behind this reply would deny the topic or the offset.
     if (this.#options.stale) this.#options.minIndex = reply.index;

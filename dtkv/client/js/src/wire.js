@@ -184,6 +184,7 @@ export function encode(value) {
  * @property {number} index
  * @property {any} body whose numbers from 2^32 on may be BigInt, and whose bytes are Uint8Array
  * @property {string} message
+ * @property {number} [reason]
  * @property {number | bigint} [leaderId]
  * @property {string} leader its address, as far as the node knows
  */
@@ -212,6 +213,7 @@ export function* replies(frame) {
       index: exact(index),
       body,
       message: toText(extras?.[3] ?? ''),
+      reason: extras?.[8],
       leaderId: extras?.[2],
       leader: toText(extras?.[4] ?? ''),
     };

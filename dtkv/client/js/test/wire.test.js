@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { decodeMulti } from '@msgpack/msgpack';
 import { curveKeyPair } from 'zeromq';
+import { refusal } from '../src/core.js';
 import { DongtingError, codes } from '../src/errors.js';
 import { readKey } from '../src/key.js';
 import { Writer, encode, replies, toBytes, toText } from '../src/wire.js';
@@ -50,6 +51,11 @@ test("replies are read as the protocol's examples", () => {
     ...replies(/** @type {any} */ (vectors.find(({ name }) => name === 'reply-not-leader')).bytes),
   ][0];
   assert.deepEqual([leader, message], ['tcp://10.0.0.3:9332', 'not the leader of group 1']);
+});
+
+test('an error has the reason of its reply', () => {
+  const [plain, reasoned] = replies(Buffer.from('94012e00c0' + '95022e00c08108cd010d', 'hex'));
+  assert.deepEqual([refusal(plain, 't').reason, refusal(reasoned, 't').reason], [0, 269]);
 });
 
 test('numbers are exact or refused', () => {
@@ -101,8 +107,8 @@ test("each code has its name and the C client's text", () => {
     Object.fromEntries(rows),
     Object.fromEntries(Object.entries(codes).filter(([, number]) => number < 128)),
   );
-  for (const [, number, text] of read('transport/protocol/protocol_code.h').matchAll(
-    /X \(\w+, (\d+), "(.*?)"\)/g,
+  for (const [, number, text] of read('base/dt_code_table.h').matchAll(
+    /X \(\w+, (\d\d?), "(.*?)"/g,
   )) {
     assert.equal(new DongtingError(Number(number)).message, text);
   }

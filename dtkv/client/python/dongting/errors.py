@@ -15,6 +15,7 @@ class DongtingError(Exception):
     code = ERROR
     name = "ERROR"
     text = "error"
+    reason = 0  # the number that tells the causes of one code apart; 0 if the node gave none
     missed = 0  # for Trimmed: how many messages were deleted before the reader got them
 
     def __init__(self, message: str = "") -> None:
@@ -217,12 +218,12 @@ _HINTS = {
 }
 
 
-def error_of(code: int, message: str = "", subject: str = "") -> DongtingError:
+def error_of(code: int, message: str = "", subject: str = "", reason: int = 0) -> DongtingError:
     """The exception for a code, with the node's message or the code's text, and what it is about."""
     kind = _by_code.get(code, DongtingError)
     text = message or (kind.text if code in _by_code else f"code {code}")
     error = kind(f"{subject}: {text}{_HINTS.get(code, '')}" if subject else text)
-    error.code = code
+    error.code, error.reason = code, reason
     return error
 
 

@@ -1420,7 +1420,8 @@ def is_referral(reply: Reply) -> bool:
 
 
 def refusal(reply: Reply, path: Text) -> errors.DongtingError:
-    error = errors.error_of(reply.code, to_text(reply.extras.get(3) or ""), to_text(path))
+    message = to_text(reply.extras.get(3) or "")
+    error = errors.error_of(reply.code, message, to_text(path), reply.extras.get(8) or 0)
     if is_referral(reply):
         return errors.GroupUnavailable(str(error))
     return error

@@ -317,7 +317,8 @@ class Watch:
         limited = code == TOO_MANY_WATCHES and not self._ready.known
         self._limited += limited
         if code in FINAL or (limited and self._limited >= links.count()):
-            self._end(error_of(code, to_text(reply.extras.get(3) or ""), to_text(self._path)))
+            message = to_text(reply.extras.get(3) or "")
+            self._end(error_of(code, message, to_text(self._path), reply.extras.get(8) or 0))
         elif code == MOVED:
             mount, group, *complete = reply.body
             self._engine.places.learn(to_path(mount), group)
