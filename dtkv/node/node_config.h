@@ -1,4 +1,4 @@
-// node_config - the settings of a node: one table of names, bounds, defaults and help.
+// node_config - the settings of a node: read by the table in node_settings.h.
 //
 // Settings come as texts, from wherever (dtd_config.h: flags, environment, file; dt_server.h: the
 // application), and are read all at once. Sizes take KiB, MiB, GiB; durations ms, s, m.
@@ -12,8 +12,8 @@
 
 #include "base/dt_env.h"
 #include "dtkv/node/dt_server.h"
+#include "dtkv/node/node_settings.h"
 #include "raft/core/raft_config.h"
-#include "transport/net/net_shares.h"
 
 enum { NODE_GROUPS_MAX = 16384, NODE_IO_THREADS_MAX = 32, NODE_ZONE_BYTES_MAX = 63 };
 
@@ -41,68 +41,23 @@ typedef enum {
 typedef enum { NODE_PLAIN_NONE, NODE_PLAIN_CLIENTS, NODE_PLAIN_ALL } node_plain_t;
 
 typedef struct {
-    char *data_dir;     // owned; directory of everything the node keeps
-    char *service;      // owned; endpoint for clients
-    char *replicate;    // owned; endpoint for other nodes; "": there are none
-    char *admin_socket; // owned; path of the door for this machine's administrator; "": it is
-                        // DATA_DIR/admin.sock
-    char *cluster_key;  // owned; file with the secret key of all nodes; "": connections are plain
-    node_insecure_t insecure;
-    node_plain_t allow_plain;
+#define NODE_CONFIG_FIELD(type, field, ...) type field;
+    NODE_SETTINGS (NODE_CONFIG_FIELD)
+#undef NODE_CONFIG_FIELD
     raft_config_t *members; // owned; what a new group begins with; no voters: join
-    bool join;              // begin nothing, wait to be added
-    uint32_t election_timeout_ms;
-    uint32_t heartbeat_ms;
     group_settings_t presets;            // of groups that say nothing else; by the same names
-    char *audit_file;                    // owned; "": none
-    char *log_file;                      // owned; "": standard error
-    char *pid_file;                      // owned; "": none
-    char *console;                       // owned; endpoint for browsers; "": none
-    char *metrics;                       // owned; endpoint for monitoring; "": none
-    uint32_t metrics_topic_series; // The limit on series that name a topic.
-    uint32_t node_id;                    // from 1
-    uint64_t cluster_id;                 // 0: drawn when the data directory is made
     uint32_t groups[NODE_GROUPS_MAX];    // ids, the first is the default group of requests
     size_t groups_count;                 // 0: it waits for some to be added
     const dt_server_machine_t *machines; // borrowed; an application's, for some groups
     size_t machines_count;
     const struct raft_node_settings *steered; // borrowed; how operators ask for settings and change
                                               // some (raft_node.h); NULL: they have no say
-    node_placement_t placement;
     uint32_t lanes;      // of NODE_PLACEMENT_LANES
-    uint32_t io_threads; // for clients' connections; 0: by processors
-    node_disk_t disk;
-    uint64_t segment_bytes;           // of a log file
-    uint64_t catch_up_rate;           // see raft_node_options_t
-    uint64_t in_flight_max;           // requests
-    net_share_limits_t client_shares; // what one client may take
-    uint64_t slow_ms;                 // requests that take longer are told in the log; 0: none is
-    uint64_t sessions_max;            // of a group
-    uint64_t memory_max;              // for the states of all groups; 0: by what there is
-    uint64_t history_bytes_total;     // of all groups
-    uint64_t watches_max;             // of a group
-    uint64_t client_watch_bytes_max;  // of one client, in all groups; 0: only its share
-    uint64_t stop_timeout_ms;         // for an orderly stop
-    uint64_t max_clients;             // connections the node makes room for
-    dt_log_level_t log_level;
-    bool log_json; // lines are JSON objects
     // A restore takes only `groups` from a directory, not all groups that are in it.
     bool restores_named_only;
     const char *restore_key_file; // Borrowed. It opens an encrypted backup, and may be NULL.
-    char zone[NODE_ZONE_BYTES_MAX + 1]; // The node's failure domain; empty if it has none.
-    char *advertise_peer, *advertise_service; // Owned; may be empty.
-    char *seed;         // Owned. The peer endpoint to join through (node_seed.h); may be empty.
     bool names_members; // The setting `members` lists nodes.
     bool names_groups;  // The setting `groups` was given, and is not just its default.
-    char *backup_dir;   // Owned. Where scheduled backups go; empty if there are none.
-    char *backup_encrypt_to;  // Owned. Public keys with commas between them; may be empty.
-    uint64_t backup_every_ms; // From the beginning of one backup to that of the next.
-    uint32_t backup_keep;     // At least 1.
-    char *console_cert;       // Owned. Empty for plain HTTP, and then so is console_key.
-    char *console_key;        // Owned.
-    char *console_prefix;     // Owned. Empty, or begins with a slash and does not end with one.
-    char *console_hosts;      // Owned. Host names with commas between them; may be empty.
-    uint32_t console_watches_max;
 } node_config_t;
 
 enum { NODE_SETTINGS_MAX = 64 };

@@ -19,6 +19,7 @@ void node_options_take (raft_node_options_t *options, const node_config_t *confi
     node_machine_limits (config, &options->limits);
     options->limits.frame_bytes_max = PROTOCOL_FRAME_BYTES_MAX;
     options->limits.in_flight_max = config->in_flight_max;
-    options->shares = config->client_shares;
+    options->shares.in_flight_max = config->client_in_flight_max;
+    options->shares.writes_max = config->client_writes_max;
     options->slow_ns = (int64_t) config->slow_ms * 1000000;
 }

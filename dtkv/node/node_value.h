@@ -24,12 +24,15 @@ typedef enum {
 typedef struct {
     const char *name; // as flag and as key in the file
     node_value_kind_t kind;
-    const char *preset;         // default, in the same words a user would use
+    const char *preset; // default, in the same words a user would use
+    const char *help;
     uint64_t low, high;         // bounds of a number, size (bytes) or duration (ms); of an
                                 // endpoint high 1: a port is enough, 2: or the
                                 // address of a page
     const char *const *choices; // of KIND_CHOICE, NULL-ended; with a high, numbers are taken, too
-    const char *help;
+    bool is_live;               // A running node can take another value.
+    size_t offset, bytes;       // Of its field in node_config_t.
+    bool is_text;               // That field is an owned text, and not a number.
 } node_setting_t;
 
 // Read a value. *text, on the heap, becomes what it is understood as: blanks and quotes around it
