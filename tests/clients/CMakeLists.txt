@@ -46,7 +46,7 @@ add_test (NAME clients_moves_asyncio COMMAND ${moves} ${python_runner} asyncio)
 set_tests_properties (clients_moves_c clients_moves_js clients_moves_sync clients_moves_asyncio
                       PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
-add_test (NAME clients_codes COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/scripts/make-client-codes --check)
+add_test (NAME clients_generated COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/scripts/make-clients --check)
 
 # With Debian's pyzmq and msgpack.
 add_test (NAME clients_vectors
@@ -80,4 +80,4 @@ dt_schedule ("^clients_benchmarks$" LABEL benchmarks)
 dt_schedule ("^clients_(c|js|js_core|vectors)$" LABEL quick)
 dt_schedule ("^clients_(c|js)$" COST 70)
 dt_schedule ("_guarded$|^clients_js_installed$" COST 30)
-dt_schedule ("^clients_codes$" LABEL script)
+dt_schedule ("^clients_generated$" LABEL script)

@@ -21,7 +21,7 @@ import dongting
 
 PACKAGE = os.path.dirname(dongting.__file__)
 setattr(
-    dongting.sync, "HURRY_S", lib.WAIT_S
+    dongting.sync_runner, "HURRY_S", lib.WAIT_S
 )  # a busy machine may take longer than a second to clean up
 leaks.close_patiently()
 warnings.filterwarnings(

@@ -2,14 +2,13 @@
 //
 // docs/PROTOCOL.md, "Acknowledge without writing", gives the rules.
 
+import * as protocol from './protocol.js';
 import { encode } from './wire.js';
 
 /** @import { Call } from './core.js' */
 /** @import { Session } from './session.js' */
 /** @import { Reply } from './wire.js' */
 
-const COMMAND = 68;
-const BATCH_REMOVE = 75;
 const IGNORED_BYTES = 64;
 const LARGE_BYTES = 4096;
 const IDLE_MS = 100;
@@ -33,7 +32,7 @@ export class IdleAck {
   /** A write has ended. Without a reply, it may have been applied. @param {Call} call @param {Reply} [reply] */
   note(call, reply) {
     const bytes = reply ? sizeOf(reply.body) : LARGE_BYTES;
-    if (bytes <= IGNORED_BYTES || call.request.operation === COMMAND) return;
+    if (bytes <= IGNORED_BYTES || call.request.operation === protocol.COMMAND) return;
     this.#bytes += bytes;
     if (!this.#active) this.#wait();
   }
@@ -53,7 +52,7 @@ export class IdleAck {
     const { core, client, group, ttl, id, ack } = this.#session;
     this.#bytes = 0;
     core.submit({
-      operation: BATCH_REMOVE,
+      operation: protocol.BATCH_REMOVE,
       body: encode([[]]),
       options: new Map().set(2, id).set(3, ack),
       client,

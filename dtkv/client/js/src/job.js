@@ -6,6 +6,7 @@ import { inspect } from 'node:util';
 import { DongtingError, codes } from './errors.js';
 import { transaction } from './operations.js';
 import { checkOptions, checkSurplus, itemsOf, unlessIndex } from './options.js';
+import * as protocol from './protocol.js';
 import { operation, topicOf } from './queues.js';
 
 /** @import { Message } from '../index.js' */
@@ -14,17 +15,20 @@ import { operation, topicOf } from './queues.js';
 
 /** Runs an operation as a method of the store does. @typedef {<T>(make: (own: any) => Operation<T>, given: ArrayLike<any>, place: number) => Promise<T>} Run */
 
-export const SETTLE = 148;
-export const ACTIONS = { ack: 0, fail: 1, reject: 2, release: 3 };
-const REASON_BYTES_MAX = 256;
+export const ACTIONS = {
+  ack: protocol.ACK,
+  fail: protocol.FAIL,
+  reject: protocol.REJECT,
+  release: protocol.RELEASE,
+};
 export const NO_ROOM = [codes.TOPIC_FULL, codes.OVER_QUOTA, codes.NO_SPACE, codes.NO_MEMORY]; // not the fault of a job
 
 /** Text that a node accepts, for anything that can be thrown. @param {unknown} reason */
 export function toReason(reason) {
   const isText = typeof reason === 'string' || reason instanceof Error;
   const bytes = Buffer.from(isText ? String(reason) : inspect(reason));
-  if (bytes.length <= REASON_BYTES_MAX) return bytes.toString();
-  return `${new StringDecoder().write(bytes.subarray(0, REASON_BYTES_MAX - 3))}...`;
+  if (bytes.length <= protocol.REASON_BYTES_MAX) return bytes.toString();
+  return `${new StringDecoder().write(bytes.subarray(0, protocol.REASON_BYTES_MAX - 3))}...`;
 }
 
 export class Job {
@@ -111,7 +115,7 @@ export class Job {
     const why = reason === undefined || reason === null ? null : toReason(reason);
     const rest = [token, ACTIONS[action], jobs[0].offset, jobs.length, delay, why];
     for (const job of jobs) job.#explicit = true;
-    const settle = operation(SETTLE, [path, ...rest], (body, code, index) => {
+    const settle = operation(protocol.SETTLE, [path, ...rest], (body, code, index) => {
       for (const job of jobs) job.#settled = true;
       return { index };
     });

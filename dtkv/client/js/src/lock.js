@@ -6,14 +6,12 @@ import { DongtingError, codes } from './errors.js';
 import { firstOf, onAbort, pause } from './abort.js';
 import { refusal } from './core.js';
 import { LockSessions } from './lock_sessions.js';
+import * as protocol from './protocol.js';
 import { Watch } from './watch.js';
 import { encode, exact, toText } from './wire.js';
 
 /** @import { Client } from './client.js' */
 
-const LOCK = 83;
-const PARENTS = 1;
-const CONVERT = 512; // take over a grant that has moved: each lock has a client id of its own
 const FOR_EVER = Number.MAX_SAFE_INTEGER;
 const ASK_AGAIN_MS = 1000; // for who may not read the queue
 
@@ -52,7 +50,7 @@ export class Lock {
   async ask(how, signal) {
     const body = encode([this.path, ...how]);
     return this.#client.request(
-      { operation: LOCK, body, write: true, paths: [this.path], sessions: this.#sessions },
+      { operation: protocol.LOCK, body, write: true, paths: [this.path], sessions: this.#sessions },
       signal,
     );
   }
@@ -116,7 +114,8 @@ async function turn(client, path, signal) {
  *   signal: AbortSignal }} options
  */
 export async function acquire(client, path, { ttl, wait, mode, permits, value, signal }) {
-  const how = [mode, wait ? FOR_EVER : 0, 0, value, permits, PARENTS | CONVERT];
+  // CONVERT takes over a grant that has moved: each lock has a client id of its own.
+  const how = [mode, wait ? FOR_EVER : 0, 0, value, permits, protocol.PARENTS | protocol.CONVERT];
   for (;;) {
     signal.throwIfAborted();
     const lock = new Lock(client, path, ttl);

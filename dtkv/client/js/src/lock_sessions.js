@@ -5,14 +5,12 @@
 // taken for the holder.
 
 import { codes } from './errors.js';
+import * as protocol from './protocol.js';
 import { CLOSE_MS, Session, newClientId } from './session.js';
 import { encode } from './wire.js';
 
 /** @import { Core } from './core.js' */
 /** @import { Reply } from './wire.js' */
-
-const UNLOCK = 84;
-const LOCK_RENEW = 86;
 
 export class LockSessions {
   #core;
@@ -80,7 +78,7 @@ export class LockSessions {
   /** Renewing the lock keeps the session alive, and notices when somebody forced the lock open. @param {number} token */
   grant(token) {
     this.#token = token;
-    this.#owner.renewal = this.#request(LOCK_RENEW, token);
+    this.#owner.renewal = this.#request(protocol.LOCK_RENEW, token);
   }
 
   /** @param {number} operation @param {number} token */
@@ -97,7 +95,7 @@ export class LockSessions {
       return;
     }
     // The end of the owner releases the lock, but a group that the lock has moved to hears of that only later.
-    const unlock = { ...this.#request(UNLOCK, token), write: true, timeout: CLOSE_MS };
+    const unlock = { ...this.#request(protocol.UNLOCK, token), write: true, timeout: CLOSE_MS };
     let left = 2;
     const step = () => void (--left || done());
     this.#core.submit({ ...unlock, done: () => this.#end(step) });

@@ -4,15 +4,12 @@
 
 import { refusal } from './core.js';
 import { codes } from './errors.js';
+import * as protocol from './protocol.js';
 import { encode, exact, toText } from './wire.js';
 
 /** @import { Alarm } from './alarms.js' */
 /** @import { Call, Core, Request } from './core.js' */
 /** @import { Reply } from './wire.js' */
-
-const PING = 1;
-const HELLO = 2;
-const CONFIG_GET = 57;
 
 const DIAL_MS = 3000; // for a connection to be made
 const LOOK_MS = 500; // between looks at a connection that owes answers
@@ -140,7 +137,7 @@ export class Nodes {
       }
       if (!link.pinged && link.flight.size && now - link.heard >= LOOK_MS) {
         link.pinged = now;
-        this.#core.submit({ operation: PING, body: encode(null), link, done() {} });
+        this.#core.submit({ operation: protocol.PING, body: encode(null), link, done() {} });
       }
       this.#mind(link);
     });
@@ -174,7 +171,7 @@ export class Nodes {
       this.#ask(link);
       core.ready?.();
     };
-    this.#core.submit({ operation: HELLO, body, group: 0, link, done });
+    this.#core.submit({ operation: protocol.HELLO, body, group: 0, link, done });
   }
 
   /** Learn where the members are. @param {Link} [link] */
@@ -194,7 +191,7 @@ export class Nodes {
       }
     };
     this.#core.submit({
-      operation: CONFIG_GET,
+      operation: protocol.CONFIG_GET,
       body: encode(null),
       group: this.#core.home,
       link,

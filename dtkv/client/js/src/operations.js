@@ -14,29 +14,22 @@ import {
   know,
   unlessIndex,
 } from './options.js';
+import * as protocol from './protocol.js';
 import { encode, exact, toBytes, toText } from './wire.js';
 
 /** @import { Options, Value, PathLike as Path, Condition, Expected, Range } from '../index.js' */
 
 const bits = {
-  parents: 1,
-  previous: 2,
-  recursive: 4,
-  owned: 128,
-  keepTtl: 256,
-  convert: 512,
-  sequential: 1024,
-  absentOk: 16384,
-  takeOver: 65536 | 128, // it implies owned
+  parents: protocol.PARENTS,
+  previous: protocol.PREVIOUS,
+  recursive: protocol.RECURSIVE,
+  owned: protocol.OWNED,
+  keepTtl: protocol.KEEP_TTL,
+  convert: protocol.CONVERT,
+  sequential: protocol.SEQUENTIAL,
+  absentOk: protocol.ABSENT_OK,
+  takeOver: protocol.TAKE_OVER | protocol.OWNED, // it implies owned
 };
-const KEYS_ONLY = 8;
-const META = 16;
-const ATOMIC = 32;
-const COUNT_ONLY = 64;
-const MOUNTS_ONLY = 8192;
-const REVERSE = 32768;
-
-const TRANSACTION = 89;
 
 const REPLY_LIMIT =
   'the reply would exceed the limit of 4 MiB; ask for fewer values in one request';
@@ -44,10 +37,6 @@ const REPLY_LIMIT =
 /** This bit is set in session ids that clients choose, and clear in those that the cluster assigns. */
 export const WISHED = 1n << 63n;
 
-// What a node is.
-const DIRECTORY = 1;
-const MOUNT = 8;
-const TOPIC = 32;
 const RESERVED = /\.@(source|(timers|producers)(\.[^.]+)?)$/; // inside a topic
 
 /** The options that each operation honours. `parents` is true of one that creates nothing, whatever its value. */
@@ -179,7 +168,7 @@ export function value(bytes, encoding) {
 
 /** A node without its metadata. @param {any} item @param {BufferEncoding} [encoding] */
 export function bareNode([kind, bytes], encoding) {
-  const directory = !!(kind & (DIRECTORY | MOUNT)); // the value of a mount point is for who follows it
+  const directory = !!(kind & (protocol.NODE_DIRECTORY | protocol.NODE_MOUNT)); // the value of a mount point is for who follows it
   return {
     value: directory ? null : value(bytes, encoding),
     directory,
@@ -192,7 +181,9 @@ export function bareNode([kind, bytes], encoding) {
 export function node(item, encoding, path = '') {
   if (!item) return undefined;
   const result = nodeWithMeta(item, encoding);
-  return item[0] & TOPIC && !RESERVED.test(path) ? { ...result, topic: true } : result;
+  return item[0] & protocol.NODE_TOPIC && !RESERVED.test(path)
+    ? { ...result, topic: true }
+    : result;
 }
 
 /** @param {any} item @param {BufferEncoding} [encoding] */
@@ -299,10 +290,10 @@ export function put(path, bytes, options = {}) {
     );
   }
   const [number, ...lifetime] = temporary
-    ? [80, ttl ?? 0]
+    ? [protocol.PUT_TEMP, ttl ?? 0]
     : session === undefined
-      ? [6]
-      : [113, session];
+      ? [protocol.PUT]
+      : [protocol.PUT_ATTACHED, session];
   return {
     number,
     body: [at, data(bytes), ...lifetime, making('put', options)],
@@ -324,7 +315,7 @@ export function mkdir(path, options = {}) {
     warnOnce('IGNORED_OPTION', 'mkdir ignores the option "keepTtl", and renews the directory');
   }
   return {
-    number: temporary ? 81 : 71,
+    number: temporary ? protocol.MKDIR_TEMP : protocol.MKDIR,
     body: temporary ? [at, ttl ?? 0, making('mkdir', options)] : [at, making('mkdir', options)],
     paths: [sequential ? parent(at) : at],
     write: true,
@@ -339,7 +330,7 @@ export function remove(path, options = {}) {
   options = unlessIndex(options);
   const at = text(path);
   return {
-    number: 70,
+    number: protocol.REMOVE,
     body: [at, flags('remove', options)],
     paths: [parent(at)],
     write: true,
@@ -370,7 +361,7 @@ export function removeRange(path, range, options = {}) {
     }
   }
   return {
-    number: 109,
+    number: protocol.RANGE_REMOVE,
     body: [at, ...bounds, flags('removeRange', options)],
     paths: [at],
     write: true,
@@ -388,7 +379,7 @@ export function move(from, to, options = {}) {
   checkSurplus(arguments, 2);
   const paths = [text(from), text(to)];
   return {
-    number: 87,
+    number: protocol.MOVE,
     body: [...paths, making('move', options ?? {})],
     paths: paths.map(parent),
     write: true,
@@ -402,7 +393,7 @@ export function get(path, options = {}) {
   options = unlessIndex(options);
   const at = text(path);
   return {
-    number: 5,
+    number: protocol.GET,
     body: [at, flags('get', options)],
     paths: [at],
     write: false,
@@ -418,8 +409,8 @@ export function stat(path, options = {}) {
   options = unlessIndex(options);
   const at = text(path);
   return {
-    number: 5,
-    body: [at, flags('stat', options) | META],
+    number: protocol.GET,
+    body: [at, flags('stat', options) | protocol.META],
     paths: [at],
     write: false,
     also: codes.NOT_FOUND,
@@ -433,7 +424,7 @@ export function increment(path, delta = 1, options = {}) {
   checkSurplus(arguments, 2);
   const at = text(path);
   return {
-    number: 88,
+    number: protocol.INCREMENT,
     body: [at, delta, making('increment', options ?? {})],
     paths: [at],
     write: true,
@@ -447,7 +438,13 @@ export function touch(path, ttl, options = {}) {
   checkSurplus(arguments, 2);
   const at = text(path);
   flags('touch', options);
-  return { number: 82, body: [at, whole(ttl, 'a ttl')], paths: [at], write: true, read: done };
+  return {
+    number: protocol.UPDATE_TTL,
+    body: [at, whole(ttl, 'a ttl')],
+    paths: [at],
+    write: true,
+    read: done,
+  };
 }
 
 /** What compareAndSet compares, in the order of the protocol's numbers. */
@@ -532,7 +529,7 @@ export function compareAndSet(path, expected, bytes, options = {}) {
   const rest = [isRemoval ? null : data(bytes), making('compareAndSet', options)];
   /** @param {[string, any]} condition @returns {Operation<{ index: number, previous?: any } | false>} */
   const comparing = ([name, operand]) => ({
-    number: 76,
+    number: protocol.COMPARE_AND_SET,
     body: [at, expectations.indexOf(name), operand, ...rest],
     paths: [at],
     write: true,
@@ -557,7 +554,7 @@ export function getMany(paths, options = {}) {
   options = unlessIndex(options);
   const all = itemsOf(paths, 'paths', 'an array').map(text);
   return {
-    number: 73,
+    number: protocol.BATCH_GET,
     body: [all, flags('getMany', options)],
     paths: all,
     write: false,
@@ -596,8 +593,8 @@ export function putMany(entries, options = {}) {
   const paths = pairs.map(([path]) => text(path));
   const items = pairs.map(([, bytes], i) => [paths[i], data(bytes)]);
   return {
-    number: 74,
-    body: [items, making('putMany', options ?? {}) | ATOMIC],
+    number: protocol.BATCH_PUT,
+    body: [items, making('putMany', options ?? {}) | protocol.ATOMIC],
     paths,
     write: true,
     parts: (/** @type {any[][]} */ items) => ({ items, paths }),
@@ -611,8 +608,8 @@ export function removeMany(paths, options = {}) {
   options = unlessIndex(options);
   const all = itemsOf(paths, 'paths', 'an array').map(text);
   return {
-    number: 75,
-    body: [all, flags('removeMany', options) | ATOMIC],
+    number: protocol.BATCH_REMOVE,
+    body: [all, flags('removeMany', options) | protocol.ATOMIC],
     paths: all.map(parent),
     write: true,
     parts: (/** @type {any[][]} */ items) => ({ items, paths: all }),
@@ -731,9 +728,9 @@ export function transaction(branches, options = {}) {
   const branch = (succeeded) => (succeeded ? then : otherwise);
   /** One in another travels packed, and so does its answer. @param {Operation<any>[]} list */
   const asked = (list) =>
-    list.map(({ number, body }) => [number, number === TRANSACTION ? encode(body) : body]);
+    list.map(({ number, body }) => [number, number === protocol.TRANSACTION ? encode(body) : body]);
   return {
-    number: TRANSACTION,
+    number: protocol.TRANSACTION,
     body: [questions.map(holds), asked(then), asked(otherwise), flags('transaction', options)],
     paths: [...questions.map(({ path }) => text(path)), ...all.flatMap(({ paths }) => paths)],
     write,
@@ -775,15 +772,15 @@ export function list(path, options = {}, after = undefined) {
   }
   const at = text(path);
   const what = count
-    ? COUNT_ONLY
+    ? protocol.COUNT_ONLY
     : mounts
-      ? MOUNTS_ONLY | KEYS_ONLY
+      ? protocol.MOUNTS_ONLY | protocol.KEYS_ONLY
       : meta
-        ? META
+        ? protocol.META
         : values
           ? 0
-          : KEYS_ONLY;
-  const how = flags('list', options) | what | (reverse ? REVERSE : 0);
+          : protocol.KEYS_ONLY;
+  const how = flags('list', options) | what | (reverse ? protocol.REVERSE : 0);
   // Only list goes below the children, and only range_list goes backwards or into the past.
   const ranged = range !== undefined || reverse || past !== undefined;
   if (ranged && options.recursive) {
@@ -794,7 +791,7 @@ export function list(path, options = {}, after = undefined) {
   const bounds = ends(range === undefined ? {} : range);
   if (after) bounds[reverse ? 1 : 0] = after;
   return {
-    number: ranged ? 108 : 72,
+    number: ranged ? protocol.RANGE_LIST : protocol.LIST,
     body: ranged ? [at, ...bounds, how, limit, null, past] : [at, how, limit, null, after ?? null],
     paths: [at],
     write: false,
@@ -817,7 +814,7 @@ export function diff(path, from, to = 0, options = {}, after = undefined) {
   checkSurplus(arguments, 3);
   const at = text(path);
   return {
-    number: 97,
+    number: protocol.DIFF,
     body: [
       at,
       whole(from, 'an index'),
@@ -846,7 +843,7 @@ export function getAt(path, index, options = {}) {
   checkSurplus(arguments, 2);
   return {
     ...get(path),
-    number: 96,
+    number: protocol.GET_AT,
     body: [text(path), whole(index, 'an index'), flags('getAt', options)],
   };
 }
@@ -856,7 +853,13 @@ export function forget(index, options = {}) {
   checkSurplus(arguments, 1);
   options = unlessIndex(options);
   flags('forget', options);
-  return { number: 116, body: [whole(index, 'an index')], paths: [], write: true, read: done };
+  return {
+    number: protocol.FORGET,
+    body: [whole(index, 'an index')],
+    paths: [],
+    write: true,
+    read: done,
+  };
 }
 
 /** @param {number | bigint} number @param {number} ttl in ms @param {Options} options */
@@ -866,7 +869,7 @@ export function openSession(number, ttl, options = {}) {
   /** @type {Operation<bigint>['read']} */
   const read = ([id]) => BigInt(id);
   return {
-    number: 114,
+    number: protocol.SESSION_OPEN_AS,
     body: [WISHED | BigInt(number), whole(ttl, 'a ttl')],
     paths: [],
     write: true,
@@ -881,7 +884,7 @@ export function keepSession(id, options = {}) {
   options = unlessIndex(options);
   flags('keepSession', options);
   return {
-    number: 92,
+    number: protocol.SESSION_KEEPALIVE,
     body: [whole(id, 'a session id')],
     paths: [],
     write: false,
@@ -895,7 +898,7 @@ export function closeSession(id, options = {}) {
   options = unlessIndex(options);
   flags('closeSession', options);
   return {
-    number: 91,
+    number: protocol.SESSION_CLOSE,
     body: [whole(id, 'a session id')],
     paths: [],
     write: true,
@@ -910,7 +913,7 @@ export function sessionInfo(id, options = {}, after = undefined) {
   if (Number.isInteger(options)) [options, after] = [{}, undefined]; // the index and the array of map
   flags('sessionInfo', options);
   return {
-    number: 115,
+    number: protocol.SESSION_GET,
     body: [whole(id, 'a session id'), after],
     paths: [],
     write: false,
@@ -929,7 +932,7 @@ export function command(number, bytes, write, options = {}) {
   checkSurplus(arguments, 3);
   flags(write ? 'command' : 'query', options);
   return {
-    number: write ? 68 : 69,
+    number: write ? protocol.COMMAND : protocol.QUERY,
     body: [number, bytes],
     paths: [],
     write,
@@ -945,5 +948,5 @@ export function command(number, bytes, write, options = {}) {
 export function status(options = {}) {
   checkSurplus(arguments, 0);
   flags('status', options);
-  return { number: 46, body: [], paths: [], write: false, read: (body) => body };
+  return { number: protocol.STATUS, body: [], paths: [], write: false, read: (body) => body };
 }

@@ -11,6 +11,7 @@ import { partitionOf } from './murmur.js';
 import { stat } from './operations.js';
 import { checkOptions, guardsOf, optionsAt, ownOptions } from './options.js';
 import { producerRemove } from './producer.js';
+import * as protocol from './protocol.js';
 import {
   SETTINGS,
   field,
@@ -34,8 +35,6 @@ import {
  * @property {(paths: readonly string[], consumer: Path, options: any) => Worker<any>} work
  */
 
-const COUNT_MAX = 256;
-
 /** 0: the key is missing. @param {Run} run @param {string} path @param {Options} options */
 async function readCount(run, path, options) {
   const key = `${path}.partitions`;
@@ -53,8 +52,10 @@ async function readCount(run, path, options) {
 export async function partitionedAdd(run, path, count, options) {
   checkOptions('partitionedAdd', ownOptions(options), SETTINGS);
   guardsOf(options);
-  if (!Number.isInteger(count) || count < 1 || count > COUNT_MAX) {
-    throw new TypeError(`the number of partitions must be from 1 to ${COUNT_MAX}, not ${count}`);
+  if (!Number.isInteger(count) || count < 1 || count > protocol.PARTITIONS_MAX) {
+    throw new TypeError(
+      `the number of partitions must be from 1 to ${protocol.PARTITIONS_MAX}, not ${count}`,
+    );
   }
   const mark = () => run(() => partitionsSet(path, count), [options], 0);
   const { timeout, signal } = options;

@@ -15,7 +15,8 @@ import {
 import { partitionOf } from './murmur.js';
 import { nameOf, text, value } from './operations.js';
 import { checkOptions, optionsAt } from './options.js';
-import { PUBLISH, done, field, operation, toBatch } from './topics.js';
+import * as protocol from './protocol.js';
+import { done, field, operation, toBatch } from './topics.js';
 import { exact, toText } from './wire.js';
 
 /** @import { NewMessage, Options, PathLike as Path, ProducerInfo } from '../index.js' */
@@ -27,14 +28,9 @@ import { exact, toText } from './wire.js';
 /** @typedef {ProducerInfo<any> & { digest?: Buffer }} Opened */
 /** @typedef {[path: string, part: Fields[], numbers: unknown[]]} Body */
 
-const PRODUCER_OPEN = 155;
-const PRODUCER_REMOVE = 156;
-export const PRODUCER_LIST = 157;
-const CHECKPOINT_BYTES_MAX = 256;
 const RETRY_MS = 50;
 const NO_DIGEST = Buffer.alloc(8);
 const TRIAL_EPOCH = 0; // no producer has it, so a node only checks the size of such a publish
-const [KEY_AND_HEADERS_BYTES_MAX, HEADERS_MAX, HEADERS_PER_ITEM] = [64 * 1024, 128, 16];
 const FIELD_BYTES = 8; // the most that the encoding adds to a field
 const DOUBTS = [codes.OUTCOME_UNKNOWN, codes.DUPLICATE, codes.OUT_OF_SEQUENCE];
 
@@ -55,13 +51,19 @@ function isLarge(part, { frameMax, valueMax, itemsMax }) {
   for (const fields of part) {
     const [bytes, count] = [fields[0]?.length ?? 0, (fields.length - 1) >> 1];
     const size = fields.reduce((sum, each) => sum + FIELD_BYTES + (each?.length ?? 0), 0);
-    if (bytes > valueMax || size - bytes > KEY_AND_HEADERS_BYTES_MAX || count > HEADERS_MAX) {
+    if (
+      bytes > valueMax ||
+      size - bytes > protocol.KEY_AND_HEADERS_BYTES_MAX ||
+      count > protocol.HEADERS_MAX
+    ) {
       return true;
     }
     total += size;
     headers += count;
   }
-  return total > frameMax / 2 || part.length + Math.floor(headers / HEADERS_PER_ITEM) > itemsMax;
+  return (
+    total > frameMax / 2 || part.length + Math.floor(headers / protocol.HEADERS_PER_ITEM) > itemsMax
+  );
 }
 
 /** @param {any[]} producer @param {BufferEncoding} [encoding] @returns {ProducerInfo<any>} */
@@ -76,7 +78,7 @@ export const toProducer = ([name, epoch, sequence, checkpoint, time], encoding) 
 /** @param {Path} path @param {Path} name @param {object} options */
 export function producerRemove(path, name, options) {
   checkOptions('producerRemove', options, []);
-  return operation(PRODUCER_REMOVE, [text(path), nameOf(name, 'a producer')], done);
+  return operation(protocol.PRODUCER_REMOVE, [text(path), nameOf(name, 'a producer')], done);
 }
 
 export class Producer {
@@ -99,7 +101,7 @@ export class Producer {
       digest: body[5] && Buffer.from(body[5]),
     });
     const calls = paths.map((path) =>
-      run(() => operation(PRODUCER_OPEN, [path, named], read), [options], 0),
+      run(() => operation(protocol.PRODUCER_OPEN, [path, named], read), [options], 0),
     );
     await Promise.allSettled(calls); // a call that is left running could fence the next producer
     return new Producer(
@@ -184,9 +186,9 @@ export class Producer {
 
   /** @param {Buffer | null} checkpoint */
   #check(checkpoint) {
-    if (checkpoint && checkpoint.length > CHECKPOINT_BYTES_MAX) {
+    if (checkpoint && checkpoint.length > protocol.CHECKPOINT_BYTES_MAX) {
       throw new TypeError(
-        `a checkpoint may have ${CHECKPOINT_BYTES_MAX} bytes, not ${checkpoint.length}`,
+        `a checkpoint may have ${protocol.CHECKPOINT_BYTES_MAX} bytes, not ${checkpoint.length}`,
       );
     }
     if (this.#busy) throw new TypeError('a producer sends one batch at a time: await publish');
@@ -270,7 +272,7 @@ export class Producer {
     const deadline = performance.now() + options.timeout;
     const left = () => Math.max(deadline - performance.now(), 0);
     const trial = body[2][1] === TRIAL_EPOCH;
-    const publish = operation(PUBLISH, body, trial ? () => 0 : exact);
+    const publish = operation(protocol.PUBLISH, body, trial ? () => 0 : exact);
     for (let maybeSent = false; ; maybeSent = true) {
       const also = trial ? codes.FENCED : maybeSent ? codes.DUPLICATE : undefined;
       try {

@@ -3,19 +3,13 @@
 import { DongtingError, codes } from './errors.js';
 import { consumerName, text, whole } from './operations.js';
 import { checkOptions } from './options.js';
+import * as protocol from './protocol.js';
 import { toStart } from './reader.js';
-import { CHANGE, added, adding, done, settings, toMessage, topicGet } from './topics.js';
+import { added, adding, done, settings, toMessage, topicGet } from './topics.js';
 import { exact, toText } from './wire.js';
 
 /** @import { JobInfo, JobState, PathLike as Path, Queue, QueueSettings, Start } from '../index.js' */
 /** @import { Operation } from './operations.js' */
-
-const TOPIC_READ = 138;
-const QUEUE_SET = 142;
-const QUEUE_REMOVE = 143;
-export const TAKE_READ = 145;
-const JOB_LIST = 149;
-const DEAD_SETTLE = 150;
 
 // In the order of the protocol's numbers.
 const SETTINGS = [
@@ -42,13 +36,13 @@ export const topicOf = (queue) => queue.slice(0, queue.lastIndexOf('.'));
  * @returns {Operation<T>}
  */
 export function operation(number, body, read) {
-  const write = ![TOPIC_READ, TAKE_READ, JOB_LIST].includes(number);
+  const write = ![protocol.TOPIC_READ, protocol.TAKE_READ, protocol.JOB_LIST].includes(number);
   return { number, body, paths: [body[0]], write, read };
 }
 
 /** The offset that a start stands for. @param {Path} path @param {Start} start */
 export const offsetOf = (path, start) =>
-  operation(TOPIC_READ, [text(path), ...toStart(start), 1], (body) => exact(body[3]));
+  operation(protocol.TOPIC_READ, [text(path), ...toStart(start), 1], (body) => exact(body[3]));
 
 /**
  * Checks the arguments, and returns the operation for an offset that may have to be looked up first.
@@ -58,7 +52,11 @@ export function queueAdd(path, consumer, options) {
   checkOptions('queueAdd', options, [...SETTINGS, 'start', 'existOk']);
   const at = queuePath(path, consumer);
   return (/** @type {unknown} */ offset) =>
-    operation(QUEUE_SET, [at, adding(options), settings(options, SETTINGS), offset], added);
+    operation(
+      protocol.QUEUE_SET,
+      [at, adding(options), settings(options, SETTINGS), offset],
+      added,
+    );
 }
 
 /** The same for a seek. @param {Path} path @param {Path} consumer @param {Start} start @param {object} options */
@@ -67,14 +65,14 @@ export function queueSeek(path, consumer, start, options) {
   checkOptions('queueSeek', { start: start ?? null }, ['start']);
   const at = queuePath(path, consumer);
   return (/** @type {unknown} */ offset) =>
-    operation(QUEUE_SET, [at, CHANGE, [], offset], () => Number(offset));
+    operation(protocol.QUEUE_SET, [at, protocol.CHANGE, [], offset], () => Number(offset));
 }
 
 /** @param {Path} path @param {Path} consumer @param {QueueSettings} options */
 export function queueSet(path, consumer, options) {
   checkOptions('queueSet', options, SETTINGS);
   const at = queuePath(path, consumer);
-  return operation(QUEUE_SET, [at, CHANGE, settings(options, SETTINGS)], done);
+  return operation(protocol.QUEUE_SET, [at, protocol.CHANGE, settings(options, SETTINGS)], done);
 }
 
 /** @param {Path} path @param {Path} consumer @param {object} options @returns {Operation<Queue>} */
@@ -94,7 +92,7 @@ export function queueGet(path, consumer, options) {
 /** @param {Path} path @param {Path} consumer @param {{ queueId?: number }} options */
 export function queueRemove(path, consumer, options) {
   checkOptions('queueRemove', options, ['queueId']);
-  return operation(QUEUE_REMOVE, [queuePath(path, consumer), options.queueId], done);
+  return operation(protocol.QUEUE_REMOVE, [queuePath(path, consumer), options.queueId], done);
 }
 
 /** @param {any[]} job @returns {JobInfo} */
@@ -119,17 +117,21 @@ function toInfo([offset, state, attempts, token, session, left, time, cause, rea
 export function jobPage(path, consumer, offset, options) {
   checkOptions('jobList', options, ['state']);
   const states = options.state ? 1 << STATES.indexOf(options.state) : 0;
-  return operation(JOB_LIST, [queuePath(path, consumer), states, offset], ([jobs, more]) => ({
-    jobs: jobs.map(toInfo),
-    more,
-  }));
+  return operation(
+    protocol.JOB_LIST,
+    [queuePath(path, consumer), states, offset],
+    ([jobs, more]) => ({
+      jobs: jobs.map(toInfo),
+      more,
+    }),
+  );
 }
 
 /** @param {Path} path @param {Path} consumer @param {number} offset @param {object} options */
 export function jobRead(path, consumer, offset, options) {
   checkOptions('jobRead', options, []);
   return operation(
-    TAKE_READ,
+    protocol.TAKE_READ,
     [queuePath(path, consumer), 0, whole(offset, 'an offset')],
     (body, code, index, encoding) => toMessage(body[4][0], exact(body[3]), encoding),
   );
@@ -143,5 +145,5 @@ export function deadSettle(action, path, consumer, offset, options) {
   checkOptions(action, options, []);
   const at = queuePath(path, consumer);
   const which = offset === 'all' ? [] : [whole(offset, "an offset other than 'all'"), 1];
-  return operation(DEAD_SETTLE, [at, Number(action === 'redrive'), ...which], exact);
+  return operation(protocol.DEAD_SETTLE, [at, Number(action === 'redrive'), ...which], exact);
 }

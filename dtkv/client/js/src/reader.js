@@ -7,6 +7,7 @@ import { Waiters, onAbort, pause } from './abort.js';
 import { DongtingError, TrimmedError, codes } from './errors.js';
 import { consumerName } from './operations.js';
 import { reading, signalOfWait } from './options.js';
+import * as protocol from './protocol.js';
 import { toMessage, topicGet } from './topics.js';
 import { encode, exact } from './wire.js';
 
@@ -14,16 +15,18 @@ import { encode, exact } from './wire.js';
 /** @import { Reply } from './wire.js' */
 /** @import { Message, ReaderOptions } from '../index.js' */
 
-const TOPIC_READ = 138;
-const [AT_OFFSET, AFTER_FIRST, BEFORE_END, AT_TIME] = [0, 1, 2, 3];
-const STARTS = { first: [AFTER_FIRST, 0], last: [BEFORE_END, 1], end: [BEFORE_END, 0] };
+const STARTS = {
+  first: [protocol.START_FIRST, 0],
+  last: [protocol.START_END, 1],
+  end: [protocol.START_END, 0],
+};
 export const WAIT_MS = 2000; // in the node, at the end of the topic; a node that is cut off is noticed this much later
 export const RETRY_MS = 250; // between requests during an outage
 
 /** @param {ReaderOptions['start']} start */
 export function toStart(start = 'first') {
-  if (start instanceof Date) return [AT_TIME, Math.max(start.getTime(), 0)];
-  return typeof start === 'string' ? STARTS[start] : [AT_OFFSET, start];
+  if (start instanceof Date) return [protocol.START_TIME, Math.max(start.getTime(), 0)];
+  return typeof start === 'string' ? STARTS[start] : [protocol.START_OFFSET, start];
 }
 
 export class Reader {
@@ -138,7 +141,7 @@ export class Reader {
     let [start, wait, topicId] = [this.#start, 0, this.#topicId];
     if (this.#stalled) await pause(RETRY_MS, this.#closed.signal);
     if (this.#position !== undefined) {
-      start = [AT_OFFSET, this.#position];
+      start = [protocol.START_OFFSET, this.#position];
       wait = this.#options.follow ? WAIT_MS : 0;
     } else if (this.#consumer) {
       const lookup = topicGet(this.#path);
@@ -146,10 +149,14 @@ export class Reader {
       const topic = lookup.read(body, code, index);
       const consumer = topic.consumers.get(this.#consumer);
       if (consumer?.queue) throw new DongtingError(codes.WRONG_CONSUMER, this.#path);
-      if (consumer) start = [AT_OFFSET, consumer.position];
+      if (consumer) start = [protocol.START_OFFSET, consumer.position];
       topicId ||= topic.id;
     }
-    return this.#request(TOPIC_READ, [this.#path, ...start, null, null, wait, topicId], wait);
+    return this.#request(
+      protocol.TOPIC_READ,
+      [this.#path, ...start, null, null, wait, topicId],
+      wait,
+    );
   }
 
   /** @param {number} operation @param {unknown[]} body @param {number} wait in ms */

@@ -7,15 +7,12 @@ import { randomBytes } from 'node:crypto';
 import { DongtingError, codes } from './errors.js';
 import { IdleAck } from './idle_ack.js';
 import { Pacer } from './pacer.js';
+import * as protocol from './protocol.js';
 import { encode, exact } from './wire.js';
 
 /** @import { Alarm } from './alarms.js' */
 /** @import { Call, Core, Request } from './core.js' */
 /** @import { Reply } from './wire.js' */
-
-const SESSION_OPEN = 90;
-const SESSION_CLOSE = 91;
-const SESSION_KEEPALIVE = 92;
 
 export const CLOSE_MS = 2000; // for the cluster to take note
 
@@ -153,7 +150,7 @@ export class Session {
       }
     };
     const call = this.core.submit({
-      operation: SESSION_OPEN,
+      operation: protocol.SESSION_OPEN,
       body: encode([this.ttl]),
       client: this.client,
       group: this.group,
@@ -192,7 +189,7 @@ export class Session {
       if (renewal) this.core.submit({ ...renewal, write: true, session, timeout, done });
       else {
         this.core.submit({
-          operation: SESSION_KEEPALIVE,
+          operation: protocol.SESSION_KEEPALIVE,
           body: encode([this.id]),
           client: this.client,
           group,
@@ -262,7 +259,7 @@ export class Session {
     this.#linger();
     const done = () => this.#closed();
     this.core.submit({
-      operation: SESSION_CLOSE,
+      operation: protocol.SESSION_CLOSE,
       body: encode([this.id]),
       client: this.client,
       group: this.group,

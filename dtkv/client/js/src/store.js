@@ -15,7 +15,8 @@ import { Mirror } from './mirror.js';
 import * as op from './operations.js';
 import { checkOptions, guardsAmong, guardsOf, optionsAt, ownOptions, reading } from './options.js';
 import { Partitioned, partitionedAdd } from './partitions.js';
-import { PRODUCER_LIST, Producer, producerRemove, toProducer } from './producer.js';
+import { Producer, producerRemove, toProducer } from './producer.js';
+import * as protocol from './protocol.js';
 import { Publisher } from './publisher.js';
 import * as queues from './queues.js';
 import { Reader } from './reader.js';
@@ -27,7 +28,6 @@ import { Worker } from './worker.js';
 /** @import { ConnectOptions, ListOptions, LockOptions, Options, PathLike as Path, Store as Interface } from '../index.js' */
 /** @import { Operation } from './operations.js' */
 
-const GUARDED = 94;
 const SEMAPHORE = 2;
 const LISTING = ['recursive', 'absentOk', 'values', 'meta', 'range', 'reverse', 'at'];
 const WORKING = ['batch', 'lease', 'jobTimeout', 'drain', 'timeout', 'encoding', 'signal'];
@@ -132,7 +132,7 @@ export class Store extends EventEmitter {
       options: reading(options),
     };
     if (guards.length) {
-      request.operation = GUARDED;
+      request.operation = protocol.GUARDED;
       request.body = encode([guards.map(({ path, token }) => [path, token]), number, body]);
       request.paths = [...paths, ...guards.map(({ path }) => path)];
     }
@@ -646,12 +646,12 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['timerList']} */
   timerList(path) {
-    return this.#byName('timerList', timers.TIMER_LIST, path, arguments, timers.toTimer);
+    return this.#byName('timerList', protocol.TIMER_LIST, path, arguments, timers.toTimer);
   }
 
   /** @type {Interface<any>['producerList']} */
   producerList(path) {
-    return this.#byName('producerList', PRODUCER_LIST, path, arguments, toProducer);
+    return this.#byName('producerList', protocol.PRODUCER_LIST, path, arguments, toProducer);
   }
 
   /**

@@ -10,6 +10,7 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import { Document } from './document.js';
 import { DongtingError } from './errors.js';
+import * as protocol from './protocol.js';
 import { Watch } from './watch.js';
 import { toText } from './wire.js';
 import { Writes } from './writes.js';
@@ -24,9 +25,7 @@ import { Writes } from './writes.js';
  */
 
 const RELOAD_MS = 50; // mount points are briefly inconsistent while a subtree moves
-const DIRECTORY = 1;
-const MOUNT = 8;
-const LOCK_OR_TOPIC = 2 | 32;
+const LOCK_OR_TOPIC = protocol.NODE_LOCK | protocol.NODE_TOPIC;
 
 /** @param {Uint8Array | null} bytes @returns {Stored} */
 const stored = (bytes) => bytes && (isUtf8(bytes) ? toText(bytes) : Buffer.from(bytes));
@@ -141,12 +140,12 @@ export class Subtree {
     for (const { path, node } of events) {
       if (!this.path && path.startsWith('@')) continue;
       if (this.#watchesParent && path === this.path) {
-        if (node?.[0] & (DIRECTORY | MOUNT)) {
-          this.#replaceWatch(Boolean(node[0] & MOUNT));
+        if (node?.[0] & (protocol.NODE_DIRECTORY | protocol.NODE_MOUNT)) {
+          this.#replaceWatch(Boolean(node[0] & protocol.NODE_MOUNT));
           return true;
         }
       } else if (this.#watchesParent && !this.#document.isTypes(path)) continue;
-      if (node?.[0] & MOUNT || (this.#parts.get(path) ?? part) !== part) {
+      if (node?.[0] & protocol.NODE_MOUNT || (this.#parts.get(path) ?? part) !== part) {
         if (!reset || this.#parts.has(path)) return false;
         const group = Number(toText(node[1])); // 0: the subtree has left
         if (group) this.#add(path, group);

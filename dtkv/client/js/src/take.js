@@ -6,8 +6,8 @@
 
 import { refusal } from './core.js';
 import { codes } from './errors.js';
-import { ACTIONS, Job, SETTLE } from './job.js';
-import { TAKE_READ } from './queues.js';
+import { ACTIONS, Job } from './job.js';
+import * as protocol from './protocol.js';
 import { toMessage } from './topics.js';
 import { encode, exact } from './wire.js';
 
@@ -26,9 +26,6 @@ import { encode, exact } from './wire.js';
  * @property {boolean} closing no more jobs are taken
  */
 
-const TAKE = 144;
-const TAKE_EXTEND = 146;
-const TAKE_END = 147;
 const UNSETTLED = 'the worker left the job unsettled';
 const NOT_APPLIED = 'the transaction or request that should have settled the job was not applied';
 const REST_MS = 1000; // a worker starts no job for so long after the store had no room
@@ -103,7 +100,7 @@ export class Take {
   async read(wait, signal) {
     const sent = this.#client.now;
     try {
-      const body = await this.#request(TAKE_READ, [this.token, this.#offset, wait], {
+      const body = await this.#request(protocol.TAKE_READ, [this.token, this.#offset, wait], {
         wait,
         signal,
       });
@@ -144,7 +141,7 @@ export class Take {
   async extend(persists) {
     const sent = this.#client.now;
     try {
-      await this.#request(TAKE_EXTEND, [this.token, this.#lease], { persists });
+      await this.#request(protocol.TAKE_EXTEND, [this.token, this.#lease], { persists });
     } catch (error) {
       if (!isGone(error)) throw error;
       void this.end('its lease or session has ended, or its queue has changed');
@@ -170,7 +167,7 @@ export class Take {
       operation,
       body,
       paths: [this.path],
-      write: operation !== TAKE_READ,
+      write: operation !== protocol.TAKE_READ,
       timeout,
       persists,
     };
@@ -181,7 +178,7 @@ export class Take {
 
   /** @param {unknown[]} rest of the body @returns {Promise<number[]>} */
   async #ask(rest) {
-    const body = (await this.#request(TAKE, rest)).slice(0, 7).map(exact);
+    const body = (await this.#request(protocol.TAKE, rest)).slice(0, 7).map(exact);
     [, this.token, this.#unread, this.#lease] = body;
     this.#session = this.#client.core.sessionAt(this.path);
     if (this.#unread) this.#keep(this.#renewed);
@@ -252,7 +249,7 @@ export class Take {
       : [ACTIONS.fail, job.offset, 1, null, why];
     if (noRoom) this.restUntil = this.#client.now + REST_MS;
     Job.lose(job, noRoom || why);
-    await this.#request(SETTLE, [this.token, ...how], { persists: this.working });
+    await this.#request(protocol.SETTLE, [this.token, ...how], { persists: this.working });
     return noRoom ? `will be retried without using an attempt: ${noRoom}` : `failed: ${why}`;
   }
 
@@ -263,7 +260,7 @@ export class Take {
     await this.failUnsettled(reason);
     const hasMore = this.unstarted.length || this.#unread > 0 || !this.#readAll;
     if (this.token && this.#releases && hasMore) {
-      await this.#request(TAKE_END, [this.token]).catch((error) => {
+      await this.#request(protocol.TAKE_END, [this.token]).catch((error) => {
         if (isGone(error)) return;
         warn(this.#client, this.path, `unstarted jobs may lose an attempt: ${error.message}`);
       });

@@ -2,15 +2,12 @@
 
 import { nameOf, text } from './operations.js';
 import { checkObject, checkOptions, checkSurplus, isWhole } from './options.js';
-import { CHANGE, EITHER, ENSURE, done, operation, toBatch, toFields, toMessage } from './topics.js';
+import * as protocol from './protocol.js';
+import { done, operation, toBatch, toFields, toMessage } from './topics.js';
 import { exact, toText } from './wire.js';
 
 /** @import { Due, MessageOptions, NewMessage, PathLike as Path, Timer, Value } from '../index.js' */
 
-const TIMER_SET = 151;
-const TIMER_CANCEL = 152;
-const TIMER_GET = 153;
-export const TIMER_LIST = 154;
 const DELAY_MS_MAX = 100 * 365 * 86400000;
 
 /**
@@ -47,8 +44,14 @@ export function timerSet(path, name, messages, options) {
   const due = dueOf('timerSet', options, ['keepExisting']);
   const named = name === null ? null : nameOf(name, 'a timer');
   return operation(
-    TIMER_SET,
-    [text(path), named, toBatch(messages), ...due, options.keepExisting ? ENSURE : EITHER],
+    protocol.TIMER_SET,
+    [
+      text(path),
+      named,
+      toBatch(messages),
+      ...due,
+      options.keepExisting ? protocol.ENSURE : protocol.EITHER,
+    ],
     (body, code, index) => ({ index, name: toText(body), created: code === 0 }),
   );
 }
@@ -58,28 +61,34 @@ export function publishLater(path, bytes, options) {
   checkSurplus(arguments, 2);
   const due = dueOf('publishLater', options, ['key', 'headers']);
   const fields = toFields(bytes, { key: options.key, headers: options.headers });
-  return operation(TIMER_SET, [text(path), null, [fields], ...due], (body) => toText(body));
+  return operation(protocol.TIMER_SET, [text(path), null, [fields], ...due], (body) =>
+    toText(body),
+  );
 }
 
 /** @param {Path} path @param {Path} name @param {Due} options */
 export function timerMove(path, name, options) {
   checkSurplus(arguments, 2);
   const due = dueOf('timerMove', options, []);
-  return operation(TIMER_SET, [text(path), nameOf(name, 'a timer'), null, ...due, CHANGE], done);
+  return operation(
+    protocol.TIMER_SET,
+    [text(path), nameOf(name, 'a timer'), null, ...due, protocol.CHANGE],
+    done,
+  );
 }
 
 /** @param {Path} path @param {Path} name */
 export function timerCancel(path, name, options = {}) {
   checkSurplus(arguments, 2);
   checkOptions('timerCancel', options, []);
-  return operation(TIMER_CANCEL, [text(path), nameOf(name, 'a timer')], Boolean);
+  return operation(protocol.TIMER_CANCEL, [text(path), nameOf(name, 'a timer')], Boolean);
 }
 
 /** @param {Path} path @param {Path} name @param {object} options */
 export function timerGet(path, name, options) {
   checkOptions('timerGet', options, []);
   const lookup = operation(
-    TIMER_GET,
+    protocol.TIMER_GET,
     [text(path), nameOf(name, 'a timer')],
     ([timer, batch], code, index, encoding) => ({
       ...toTimer(timer),

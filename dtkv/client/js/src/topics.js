@@ -3,6 +3,7 @@
 import { Buffer } from 'node:buffer';
 import { consumerName, text, value, whole } from './operations.js';
 import { checkOptions, checkSurplus, itemsOf, know, unlessIndex } from './options.js';
+import * as protocol from './protocol.js';
 import { exact, toBytes, toText } from './wire.js';
 
 /** @import { Message, MessageOptions, NewMessage, PathLike as Path, Queue, SameTopic, Topic, TopicSettings, Value } from '../index.js' */
@@ -10,18 +11,6 @@ import { exact, toBytes, toText } from './wire.js';
 
 /** A message as it is sent: value, key, and the names and values of headers. @typedef {(Buffer | null)[]} Fields */
 
-const TOPIC_SET = 132;
-const TOPIC_REMOVE = 133;
-const TOPIC_TRIM = 134;
-const TOPIC_GET = 135;
-const TOPIC_LIST = 136;
-export const PUBLISH = 137;
-const POSITION_SET = 139;
-const TOPIC_SOURCE = 158;
-const PARTITIONS_SET = 159;
-
-export const [EITHER, ADD, CHANGE, ENSURE] = [0, 1, 2, 3];
-const PARENTS = 1;
 export const SETTINGS = ['keep', 'maxBytes', 'maxMessages', 'untilConsumed', 'refuseWhenFull'];
 
 /** In the order of the protocol's numbers. @type {Queue['blocked'][]} */
@@ -33,7 +22,7 @@ export const BLOCKS = [null, 'paused', 'maxOpen', 'deadLetters', 'groupLimit'];
  * @returns {Operation<T>}
  */
 export function operation(number, body, read) {
-  const write = number !== TOPIC_GET && number !== TOPIC_LIST;
+  const write = number !== protocol.TOPIC_GET && number !== protocol.TOPIC_LIST;
   return { number, body, paths: [body[0]], write, read };
 }
 
@@ -44,7 +33,7 @@ export const done = (body, code, index) => ({ index });
 export const added = (body, code, index) => ({ index, created: code === 0 });
 
 /** @param {{ existOk?: boolean }} options */
-export const adding = ({ existOk }) => (existOk ? ENSURE : ADD);
+export const adding = ({ existOk }) => (existOk ? protocol.ENSURE : protocol.ADD);
 
 /** @param {any} given */
 const isRecord = (given) =>
@@ -170,21 +159,21 @@ export function topicAdd(path, options) {
   checkOptions('topicAdd', options, [...SETTINGS, 'existOk', 'parents']);
   const { parents = true } = options;
   return operation(
-    TOPIC_SET,
-    [text(path), adding(options), settings(options), parents ? PARENTS : 0],
+    protocol.TOPIC_SET,
+    [text(path), adding(options), settings(options), parents ? protocol.PARENTS : 0],
     added,
   );
 }
 
 /** @param {string} path @param {number} count */
 export function partitionsSet(path, count) {
-  return operation(PARTITIONS_SET, [text(path), count], added);
+  return operation(protocol.PARTITIONS_SET, [text(path), count], added);
 }
 
 /** @param {Path} path @param {TopicSettings} options */
 export function topicSet(path, options) {
   checkOptions('topicSet', options, SETTINGS);
-  return operation(TOPIC_SET, [text(path), CHANGE, settings(options)], done);
+  return operation(protocol.TOPIC_SET, [text(path), protocol.CHANGE, settings(options)], done);
 }
 
 /** @param {Path} path */
@@ -192,7 +181,7 @@ export function topicGet(path, options = {}) {
   checkSurplus(arguments, 1);
   checkOptions('topicGet', unlessIndex(options), []);
   const at = text(path);
-  return operation(TOPIC_GET, [at], (body) => toTopic(at, body));
+  return operation(protocol.TOPIC_GET, [at], (body) => toTopic(at, body));
 }
 
 /**
@@ -202,7 +191,7 @@ export function topicGet(path, options = {}) {
  */
 export function topicPage(path, after, options) {
   checkOptions('topicList', options, []);
-  return operation(TOPIC_LIST, [path, null, after || null], ([items, more]) => ({
+  return operation(protocol.TOPIC_LIST, [path, null, after || null], ([items, more]) => ({
     topics: items.map((/** @type {any[]} */ [name, topic]) => toTopic(toText(name), topic)),
     more,
   }));
@@ -211,16 +200,16 @@ export function topicPage(path, after, options) {
 /** @param {Path} path @param {number} offset @param {SameTopic} options */
 export function topicTrim(path, offset, options) {
   const id = idOf('topicTrim', options);
-  return operation(TOPIC_TRIM, [text(path), whole(offset, 'an offset'), id], exact);
+  return operation(protocol.TOPIC_TRIM, [text(path), whole(offset, 'an offset'), id], exact);
 }
 
 /** @param {Path} path @param {SameTopic} options */
 export function topicRemove(path, options) {
-  return operation(TOPIC_REMOVE, [text(path), idOf('topicRemove', options)], done);
+  return operation(protocol.TOPIC_REMOVE, [text(path), idOf('topicRemove', options)], done);
 }
 
 /** @param {Path} path @param {Fields[]} batch */
-export const publishing = (path, batch) => operation(PUBLISH, [text(path), batch], exact);
+export const publishing = (path, batch) => operation(protocol.PUBLISH, [text(path), batch], exact);
 
 /** @param {Path} path @param {Value | null} bytes @param {MessageOptions} options */
 export function publish(path, bytes, options = {}) {
@@ -250,7 +239,7 @@ export function toBatch(messages) {
 export function topicSource(path, source, options) {
   checkOptions('topicSource', options, []);
   const paths = source === null ? [text(path)] : [text(path), text(source)];
-  return { ...operation(TOPIC_SOURCE, [paths[0], paths[1] ?? null], exact), paths };
+  return { ...operation(protocol.TOPIC_SOURCE, [paths[0], paths[1] ?? null], exact), paths };
 }
 
 /** @param {Path} path @param {Path} consumer @param {number} offset @param {SameTopic} options */
@@ -258,7 +247,7 @@ export function positionSet(path, consumer, offset, options = {}) {
   checkSurplus(arguments, 3);
   const at = `${text(path)}.${consumerName(consumer)}`;
   return operation(
-    POSITION_SET,
+    protocol.POSITION_SET,
     [at, whole(offset, 'an offset'), idOf('positionSet', options)],
     done,
   );
@@ -268,5 +257,5 @@ export function positionSet(path, consumer, offset, options = {}) {
 export function positionRemove(path, consumer, options = {}) {
   checkSurplus(arguments, 2);
   const at = `${text(path)}.${consumerName(consumer)}`;
-  return operation(POSITION_SET, [at, null, idOf('positionRemove', options)], done);
+  return operation(protocol.POSITION_SET, [at, null, idOf('positionRemove', options)], done);
 }

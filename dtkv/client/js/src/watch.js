@@ -12,25 +12,12 @@
 import { DongtingError, codes } from './errors.js';
 import { refusal } from './core.js';
 import { movePause } from './places.js';
+import * as protocol from './protocol.js';
 import { encode, exact, toText } from './wire.js';
 
 /** @import { Call, Core, Request } from './core.js' */
 /** @import { Link } from './nodes.js' */
 /** @import { Reply } from './wire.js' */
-
-const WATCH_OPEN = 77;
-const WATCH_REMOVE = 78;
-const WATCH_ADD = 79;
-const WATCH_ACK = 95;
-
-// What a push brings.
-const CHANGES = 1;
-const CHANGES_MORE = 2;
-const STATE = 3;
-const STATE_END = 4;
-const ENDED = 6;
-const CUT_OFF = 7;
-const ANEW = 8;
 
 const BEAT_MS = 2000; // the node wants to hear of its stream
 const OPEN_MS = 3000;
@@ -160,7 +147,7 @@ export class Watch {
     if (this.over) return;
     const { link } = this.#stream ?? {};
     if (link?.up && this.#id) {
-      this.#ask(WATCH_REMOVE, [this.#id, null], link, this.core.delayClose());
+      this.#ask(protocol.WATCH_REMOVE, [this.#id, null], link, this.core.delayClose());
     }
     this.over = true;
     // A stream that the node may be opening can only be ended once its id has come.
@@ -177,7 +164,7 @@ export class Watch {
 
   /** @param {number} operation @param {unknown} body @param {Link} link @param {Request['done']} done */
   #ask(operation, body, link, done) {
-    const options = operation === WATCH_ACK ? STALE : undefined;
+    const options = operation === protocol.WATCH_ACK ? STALE : undefined;
     this.core.submit({
       operation,
       body: encode(body),
@@ -209,7 +196,7 @@ export class Watch {
     if (this.#toldPart) this.#miss('interrupted');
     /** @type {Call} */
     const stream = this.core.submit({
-      operation: WATCH_OPEN,
+      operation: protocol.WATCH_OPEN,
       body: encode(null),
       group: this.#group,
       link,
@@ -275,7 +262,7 @@ export class Watch {
   #leave(stream) {
     if (this.#stream !== stream || stream.over) return;
     const { link } = stream;
-    if (link?.up && this.#id) this.#ask(WATCH_REMOVE, [this.#id, null], link, () => {});
+    if (link?.up && this.#id) this.#ask(protocol.WATCH_REMOVE, [this.#id, null], link, () => {});
     this.core.settle(stream, new DongtingError(codes.STOPPING));
   }
 
@@ -293,7 +280,7 @@ export class Watch {
     if (this.#state) options.push([4, true]);
     else if (this.#after !== undefined) options.push([3, this.#after]);
     this.#ask(
-      WATCH_ADD,
+      protocol.WATCH_ADD,
       [this.#id, [[1, this.path, new Map(options), ...this.bounds]]],
       link,
       (error, reply) => {
@@ -379,7 +366,7 @@ export class Watch {
       if (this.#stream !== stream || this.over) return;
       if (!this.#isBehind()) this.#acked = this.#seq; // pushes without events count against the window too
       const free = this.#acked === this.#seq;
-      this.#ask(WATCH_ACK, [this.#id, this.#acked], link, (error, reply) => {
+      this.#ask(protocol.WATCH_ACK, [this.#id, this.#acked], link, (error, reply) => {
         if (this.#stream !== stream) return;
         // If the connection had no room for the last pushes, no later one shows the gap: the window is full.
         const mute = free && reply?.code === 0 && ++this.#mute > MUTE_BEATS;
@@ -398,7 +385,7 @@ export class Watch {
     const link = this.#stream?.link;
     if (!link || this.#acked === this.#seq || this.#isBehind()) return;
     this.#acked = this.#seq;
-    this.#ask(WATCH_ACK, [this.#id, this.#seq], link, () => {});
+    this.#ask(protocol.WATCH_ACK, [this.#id, this.#seq], link, () => {});
   }
 
   /** @param {Call} stream @param {Link} link @param {Reply} reply */
@@ -417,12 +404,12 @@ export class Watch {
     }
     this.notify();
     this.#mute = 0;
-    this.#cut = kind === CUT_OFF ? this.#cut + 1 : 0;
+    this.#cut = kind === protocol.CUT_OFF ? this.#cut + 1 : 0;
     if (exact(seq) !== ++this.#seq || this.#cut === 3) {
       this.#leave(stream); // a push was lost, or the node is cut off from the others
       return;
     }
-    if (kind === ENDED) {
+    if (kind === protocol.ENDED) {
       const [, code, index, mount, group, complete] = items[0];
       this.#refuse(stream, code, {
         mount,
@@ -432,26 +419,32 @@ export class Watch {
       return;
     }
     this.#read(kind, items, reply.index);
-    if (kind !== CUT_OFF && kind !== 5) this.#ack();
+    if (kind !== protocol.CUT_OFF && kind !== protocol.PROGRESS) this.#ack();
   }
 
   /** @param {number} kind @param {any[]} items @param {number} index */
   #read(kind, items, index) {
-    if (kind === ANEW) this.#miss(items[0][2] === codes.MOVED ? 'moved' : 'history');
-    else if (kind === CHANGES || kind === CHANGES_MORE || kind === STATE) {
+    if (kind === protocol.ANEW) this.#miss(items[0][2] === codes.MOVED ? 'moved' : 'history');
+    else if (
+      kind === protocol.CHANGES ||
+      kind === protocol.CHANGES_MORE ||
+      kind === protocol.STATE
+    ) {
       for (const [, at, operation, path, node, previous] of items) {
         const type = operation === 1 ? 'put' : 'remove';
-        const initial = kind === STATE;
+        const initial = kind === protocol.STATE;
         /** @type {Event} */
         const event = { type, path: toText(path), index: exact(at), initial, node, previous };
         this.#held.push(event);
         if (this.#state) this.#stateBytes += weight(event);
       }
-    } else if (kind === STATE_END) {
+    } else if (kind === protocol.STATE_END) {
       this.#state = this.#toldPart = false;
       this.#held.push({ type: 'current', path: this.path, index, initial: true });
     }
-    if (kind === CHANGES_MORE || (this.#state && this.#stateBytes <= STATE_HELD_BYTES)) return;
+    if (kind === protocol.CHANGES_MORE || (this.#state && this.#stateBytes <= STATE_HELD_BYTES)) {
+      return;
+    }
     const last = this.#held.at(-1);
     if (this.#state) this.#toldPart = true;
     else {

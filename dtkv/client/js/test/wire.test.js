@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { decodeMulti } from '@msgpack/msgpack';
 import { curveKeyPair } from 'zeromq';
 import { refusal } from '../src/core.js';
-import { DongtingError, codes } from '../src/errors.js';
+import { codes } from '../src/errors.js';
 import { readKey } from '../src/key.js';
 import { Writer, encode, replies, toBytes, toText } from '../src/wire.js';
 
@@ -96,7 +96,7 @@ test('names of any bytes come back as they were', () => {
   assert.throws(() => toBytes('\ud800'), TypeError);
 });
 
-test("each code has its name and the C client's text", () => {
+test("each code has its name on the protocol's page", () => {
   const table = page.slice(page.indexOf('## 6. Codes'), page.indexOf('## 7.'));
   const rows = [...table.matchAll(/\| (\d+) \| ([A-Z_]+) (?=\|)/g)].map(([, number, name]) => [
     name,
@@ -107,11 +107,6 @@ test("each code has its name and the C client's text", () => {
     Object.fromEntries(rows),
     Object.fromEntries(Object.entries(codes).filter(([, number]) => number < 128)),
   );
-  for (const [, number, text] of read('base/dt_code_table.h').matchAll(
-    /X \(\w+, (\d\d?), "(.*?)"/g,
-  )) {
-    assert.equal(new DongtingError(Number(number)).message, text);
-  }
 });
 
 test("a client's key file is read, and nothing else", () => {

@@ -4,9 +4,11 @@
         await store.put("a", "1")
 """
 
+# scripts/make-clients makes sync.py from this file. There, a signal can end a call at almost any line (sync_runner.py).
+# So return what a call has taken directly from the runner, and give it back on an Interruption.
+
 from __future__ import annotations
 
-import asyncio
 import weakref
 from contextlib import suppress
 from types import TracebackType
@@ -17,23 +19,21 @@ from typing import (
     Callable,
     Coroutine,
     Deque,
-    Dict,
     Generator,
     Generic,
     List,
     Optional,
-    Set,
     Type,
     TypeVar,
 )
 
 from . import clock, conveniences, operations as do, queue_admin
 from .aio_mirror import Mirror as Mirror
+from .aio_runner import Interruption, Runner as Runner
 from .arguments import Duration, to_seconds
 from .engine import Engine, Options
 from .errors import Closed, DongtingError
-from .kernel import FOREVER, Task
-from .keys import KeyFile
+from .kernel import FOREVER
 from .listing import Listing
 from .lock import Lock as LockCore
 from .mirror import Callback
@@ -51,7 +51,6 @@ from .shell import (
     Endpoints,
     Guard,
     Position,
-    Process,
     Progress,
     View,
     check_publishers,
@@ -59,9 +58,7 @@ from .shell import (
     keeping,
     open_with,
     release_timeout,
-    result_of,
 )
-from .sockets import Sockets
 from .take import Delivery
 from .topic_listing import list_topics, producer_list, timer_list
 from .topics import Message, Published, Topic
@@ -74,138 +71,9 @@ if TYPE_CHECKING:
 
     P = ParamSpec("P")
 
+C = TypeVar("C")
 T = TypeVar("T")
 W = TypeVar("W", bound="BaseWatch[Any]")
-
-
-class Runner(Process):
-    """Runs an engine in the event loop. What tasks ask for in one turn of it leaves in one frame."""
-
-    def __init__(self, endpoints: List[str], key_file: Optional[KeyFile], **options: Any) -> None:
-        super().__init__()
-        self._loop = asyncio.get_running_loop()
-        self._sockets = Sockets(
-            key_file,
-            lambda fd: self._loop.add_reader(fd, self._look, fd),
-            self._loop.remove_reader,
-            self.post_from_any_thread,
-        )
-        self.engine = Engine(self._sockets, endpoints, now=clock.now(), **options)
-        self._sockets.links = self.engine.links
-        self._tasks: Set[Task[Any]] = set()  # that somebody awaits
-        self._turn_comes = False
-        self._timer: Optional[asyncio.TimerHandle] = None
-        self._due = FOREVER  # of the timer
-        self._stopped: Optional[
-            asyncio.Future[None]
-        ] = None  # set when the closing begins, done when it has ended
-
-    def _soon(self) -> None:
-        if not self._turn_comes and not self.ended:
-            self._turn_comes = True
-            self._loop.call_soon(self._turn)
-
-    def _ring(self) -> None:
-        self._timer, self._due = None, FOREVER
-        self._turn()
-
-    def _look(self, fd: int) -> None:
-        self._sockets.look(fd)
-        self._turn()
-
-    def _turn(self) -> None:
-        self._turn_comes = False
-        if self.ended or not self.is_here():
-            return
-        self._sockets.pump()
-        due = self.engine.run(clock.now())
-        if self._sockets.pump():
-            self._soon()
-        elif due < self._due:  # else a timer rings before that, and finds out
-            if self._timer:
-                self._timer.cancel()
-            self._due = due
-            self._timer = self._loop.call_later(clock.sleep_until(due), self._ring)
-
-    def post(self, callback: Callable[[], None]) -> None:
-        self.engine.kernel.ready.append(callback)
-        self._soon()
-
-    def post_from_any_thread(self, callback: Callable[[], None]) -> None:
-        try:
-            if self.is_here():
-                self._loop.call_soon_threadsafe(self.post, callback)
-        except RuntimeError:  # the loop is closed, so the engine never runs again
-            pass
-
-    async def wait(
-        self, work: Coroutine[Any, Any, T], undo: Optional[Callable[[T], None]] = None
-    ) -> T:
-        """Have the engine do it, and await the result. If a cancellation comes together with the result, `undo` gets it."""
-        try:
-            self.check()
-        except Closed:
-            work.close()
-            raise
-        task = Task(self.engine.kernel, work)
-        done = self._loop.create_future()
-        task.then(lambda: None if done.done() else done.set_result(None))
-        self._tasks.add(task)
-        self.post(task.step)
-        try:
-            await done
-        except asyncio.CancelledError:
-            self.clean_up(lambda: task.abandon(undo))
-            raise
-        finally:
-            self._tasks.discard(task)
-        return result_of(task)
-
-    def clean_up(self, callback: Callable[[], None]) -> None:
-        """Call this at once for a cancelled caller, who must find it done: a lock is then no longer `held`."""
-        if self.is_here():
-            callback()
-            self._soon()
-
-    async def take(self, items: Deque[T], fill: Callable[[], Coroutine[Any, Any, bool]]) -> T:
-        """Remove and return the first item, awaiting `fill` while there is none. StopAsyncIteration: `fill` returned False."""
-        while not items:
-            if not await self.wait(fill()):
-                raise StopAsyncIteration
-        return items.popleft()
-
-    async def stop(self) -> None:
-        """Close the engine. A cancellation has to wait, because the loop may end before the sessions are closed."""
-        if not self.is_here():
-            return
-        if self._stopped is None:
-            stopped = self._stopped = self._loop.create_future()
-            closer = self.engine.kernel.spawn(self.engine.close())
-            closer.then(lambda: self._end(stopped))
-            self._soon()
-        cancelled = None
-        while not self._stopped.done():
-            try:
-                await asyncio.shield(self._stopped)
-            except asyncio.CancelledError as error:
-                cancelled = error
-        if cancelled:
-            raise cancelled
-
-    def _end(self, stopped: asyncio.Future[None]) -> None:
-        """Runs in the engine. The callers that still wait are failed after the engine has finished its turn."""
-
-        def end() -> None:
-            stopped.set_result(None)
-            self.ended = True
-            for task in list(self._tasks):
-                task.fail(Closed())
-            self.engine.kernel.run(clock.now())
-            if self._timer:
-                self._timer.cancel()
-            self._sockets.end()
-
-        self._loop.call_soon(end)
 
 
 def _doing(
@@ -215,24 +83,6 @@ def _doing(
         return await self.run(make(*arguments, **named))
 
     return dressed(method, make)
-
-
-def _listing(
-    make: Callable[Concatenate[Engine, Options, P], Listing]
-) -> Callable[Concatenate[Store, P], Nodes]:
-    def list(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Nodes:
-        return Nodes(self, make(self._runner.engine, self._options, *arguments, **named))
-
-    return dressed(list, make, 2)
-
-
-def _reading(
-    make: Callable[Concatenate[Engine, Options, P], ReaderCore]
-) -> Callable[Concatenate[Store, P], Reader]:
-    def read(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Reader:
-        return Reader(self, make(self._runner.engine, self._options, *arguments, **named))
-
-    return dressed(read, make, 2)
 
 
 def _calling(
@@ -246,23 +96,25 @@ def _calling(
     return dressed(method, work, 2)
 
 
-def _working(
-    make: Callable[Concatenate[Engine, Options, P], WorkerCore]
-) -> Callable[Concatenate[Store, P], Worker]:
-    def work(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Worker:
-        return Worker(self, make(self._runner.engine, self._options, *arguments, **named))
+def _making(
+    name: str,
+    make: Callable[Concatenate[Engine, Options, P], C],
+    kind: Callable[[], Callable[[Store, C], T]],  # a function, because the class is defined later
+) -> Callable[Concatenate[Store, P], T]:
+    def method(self: Store, /, *arguments: P.args, **named: P.kwargs) -> T:
+        return kind()(self, make(self._runner.engine, self._options, *arguments, **named))
 
-    return dressed(work, make, 2)
+    method.__name__ = name
+    return dressed(method, make, 2)
 
 
 def _watching(
     make: Callable[Concatenate[Engine, P], WatchCore]
 ) -> Callable[Concatenate[Store, P], Watch]:
     def watch(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Watch:
-        self._runner.check()
-        core = make(self._runner.engine, *arguments, **named)
-        self._runner.post(lambda: None)
-        return Watch(self, core)
+        return self._runner.begin(
+            lambda: Watch(self, make(self._runner.engine, *arguments, **named))
+        )
 
     return dressed(watch, make, 1)
 
@@ -317,9 +169,9 @@ class Store(View):
 
     def watch_writes(self, path: do.Path = "", **options: Any) -> Writes:
         """Watch a path write by write. The options are those of `watch`."""
-        self._runner.check()
-        self._runner.post(lambda: None)
-        return Writes(self, WritesCore(self._runner.engine, path, **options))
+        return self._runner.begin(
+            lambda: Writes(self, WritesCore(self._runner.engine, path, **options))
+        )
 
     def publisher(self, path: do.Path) -> Publisher:
         """Make a publisher, which sends many messages to a topic in order without waiting for each."""
@@ -421,9 +273,9 @@ class Store(View):
     redrive = _calling(queue_admin.redrive)
     discard = _calling(queue_admin.discard)
     ack = _doing(do.ack)
-    work = _working(WorkerCore)
-    read = _reading(ReaderCore)
-    list = _listing(Listing)
+    work = _making("work", WorkerCore, lambda: Worker)
+    read = _making("read", ReaderCore, lambda: Reader)
+    list = _making("list", Listing, lambda: Nodes)
     watch = _watching(WatchCore)
     lock = _locking(LockCore)
 
@@ -455,13 +307,11 @@ class Reader(Cursor):
     async def next(self, timeout: Duration = FOREVER) -> Optional[Message]:
         """Return the next message, or None if none arrives within `timeout` seconds or the reader has `ended`."""
         deadline = clock.now() + to_seconds("timeout", timeout)
+        messages: Deque[Any] = self._core.messages
         try:
-            message = await self._store._runner.take(
-                self._core.messages, lambda: self._core.fill(deadline)
-            )
+            return await self._store._runner.take(messages, lambda: self._core.fill(deadline))
         except StopAsyncIteration:
             return None
-        return message
 
     def __aiter__(self) -> Reader:
         return self
@@ -690,19 +540,17 @@ class BaseWatch(Position, Generic[T]):
     def __init__(self, store: Store, core: WatchCore) -> None:
         super().__init__(core)
         self._store = store
-        self._items: Deque[T] = core.changes
-        weakref.finalize(
-            self, store._runner.post_from_any_thread, core.close
-        )  # nobody can read it any more
+        self._items: Deque[Any] = core.changes
+        # Close the watch when nobody can read it any more.
+        weakref.finalize(self, store._runner.post_from_any_thread, core.close)
 
     async def next(self, timeout: Duration = FOREVER) -> Optional[T]:
         """Return the next change, or None if none arrives within `timeout` seconds or the watch is closed."""
         deadline = clock.now() + to_seconds("timeout", timeout)
         try:
-            change = await self._store._runner.take(self._items, lambda: self._core.wait(deadline))
+            return await self._store._runner.take(self._items, lambda: self._core.wait(deadline))
         except StopAsyncIteration:
             return None
-        return change
 
     def __aiter__(self) -> AsyncIterator[T]:
         return self
@@ -718,10 +566,10 @@ class BaseWatch(Position, Generic[T]):
         """Wait until a node serves the watch, so that it reports every later write. On failure the watch is closed."""
         try:
             await self._store._runner.wait(self._core.begun(self._store._options.timeout))
+            return self
         except BaseException:
             self.close()
             raise
-        return self
 
     async def __aexit__(
         self,
@@ -757,13 +605,10 @@ class Lock(Guard):
 
     async def release(self) -> None:
         """Release the lock, waiting for the cluster up to the store's timeout. Raises Fenced if it was already lost."""
-        await self._release(self._store._options.timeout)
-
-    async def _release(self, timeout: float) -> None:
         token = self._core.token
         try:
-            await self._store._runner.wait(self._core.release(timeout))
-        except asyncio.CancelledError:
+            await self._store._runner.wait(self._core.release(self._store._options.timeout))
+        except Interruption:
             self._store._runner.clean_up(lambda: self._core.abandon(token))
             raise
 
@@ -777,8 +622,7 @@ class Lock(Guard):
         return self._store.using(guards=[self])
 
     async def __aenter__(self) -> Lock:
-        await self.acquire()
-        return self
+        return await self._store._runner.wait(self._enter(), self._give_back)
 
     async def __aexit__(
         self,
@@ -786,12 +630,21 @@ class Lock(Guard):
         error: Optional[BaseException],
         trace: Optional[TracebackType],
     ) -> None:
-        if self._process.is_here():
-            try:
-                await self._release(release_timeout(self._store._options, error))
-            except DongtingError:
-                if error is None:
-                    raise
+        token = self._core.token
+        try:  # not through `release`: an interruption on the way there would leave the lock held
+            if self._process.is_here():
+                await self._store._runner.wait(
+                    self._core.release(release_timeout(self._store._options, error))
+                )
+        except DongtingError:
+            if error is None:
+                raise
+        except Interruption:
+            self._store._runner.clean_up(lambda: self._core.abandon(token))
+            raise
+
+
+# What follows is written by hand in both aio.py and sync.py.
 
 
 class connect:
@@ -815,7 +668,7 @@ class connect:
         self._timeouts = to_seconds("timeout", timeout), to_seconds(
             "connect_timeout", connect_timeout
         )
-        self._options: Dict[str, Any] = {"group": group, "session_ttl": session_ttl, "name": name}
+        self._options: dict[str, Any] = {"group": group, "session_ttl": session_ttl, "name": name}
         self._store: Optional[Store] = None
 
     async def _open(self) -> Store:

@@ -16,12 +16,11 @@ from .engine import Engine
 from .errors import Closed, Denied, DongtingError, InvalidValue, error_of
 from .kernel import FOREVER, Promise, log
 from .names import Path
-from .operations import to_path, to_text
+from .operations import NODE_LOCK, NODE_TOPIC, to_path, to_text
 from .shell import Process
 from .writes import Write, Writes
 
 RELOAD_S = 0.05  # mount points are briefly inconsistent while a subtree moves
-LOCK_OR_TOPIC = 2 | 32  # node flags
 UNLOADED = object()  # None is the value of a key with the type null
 
 Callback = Optional[Callable[[Any], object]]
@@ -190,7 +189,7 @@ class Mirror:
                     return False
                 if value and int(value):  # group 0: the subtree has left
                     self._add(path, int(value))
-            elif node is None or node.flags & LOCK_OR_TOPIC:
+            elif node is None or node.flags & (NODE_LOCK | NODE_TOPIC):
                 if self._loading is None:
                     self._document.remove(path)
                 else:

@@ -14,7 +14,6 @@ from .worker import Worker
 
 T = TypeVar("T")
 
-COUNT_MAX = 256
 _SEED, _FACTOR, _MASK = 0x9747B28C, 0x5BD1E995, 0xFFFFFFFF
 
 
@@ -76,7 +75,7 @@ async def partitioned_add(
 
     Repeat the call after a failure: existing partitions stay unchanged. Raises ValueExists if the count differs.
     """
-    count, key = to_number("count", count, 1, COUNT_MAX), _child(path, "partitions")
+    count, key = to_number("count", count, 1, do.PARTITIONS_MAX), _child(path, "partitions")
     options = options._replace(stale=None)
     adds = [do.topic_add(_child(path, n), exist_ok=True, **settings) for n in range(count)]
     if await engine.do(do.exists(key), options):

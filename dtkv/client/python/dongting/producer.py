@@ -16,11 +16,9 @@ from .operations import Fields, Request, Text, to_text
 from .partitions import PartlyPublished, each_of, partition_of
 from .topics import ProducerInfo, Published
 
-CHECKPOINT_BYTES_MAX = 256
 RETRY_S = 0.05
 NO_DIGEST = bytes(8)
 TRIAL_EPOCH = 0  # no producer has it, so a node only checks the size of such a publish
-KEY_AND_HEADERS_BYTES_MAX, HEADERS_MAX, HEADERS_PER_ITEM = 64 * 1024, 128, 16
 FIELD_BYTES = 8  # the most that the encoding adds to a field
 
 Answers = Dict[int, Union[int, DongtingError]]  # by partition: the first offset, or the error
@@ -42,12 +40,12 @@ def _is_large(part: List[Fields], limits: Dict[str, int]) -> bool:
         size = FIELD_BYTES * len(fields) + sum(map(len, filter(None, fields)))
         if (
             value > limits.get("value_bytes_max", 1 << 20)
-            or size - value > KEY_AND_HEADERS_BYTES_MAX
-            or count > HEADERS_MAX
+            or size - value > do.KEY_AND_HEADERS_BYTES_MAX
+            or count > do.HEADERS_MAX
         ):
             return True
         total, headers = total + size, headers + count
-    items = len(part) + headers // HEADERS_PER_ITEM
+    items = len(part) + headers // do.HEADERS_PER_ITEM
     bytes_max = limits.get("frame_bytes_max", 8 << 20) // 2
     return total > bytes_max or items > limits.get("batch_items_max", 10000)
 
@@ -115,9 +113,9 @@ class Producer:
         self._in_doubt = True
 
     def _check(self, checkpoint: Optional[bytes]) -> None:
-        if checkpoint and len(checkpoint) > CHECKPOINT_BYTES_MAX:
+        if checkpoint and len(checkpoint) > do.CHECKPOINT_BYTES_MAX:
             raise ValueError(
-                f"checkpoint may have {CHECKPOINT_BYTES_MAX} bytes, but has {len(checkpoint)}"
+                f"checkpoint may have {do.CHECKPOINT_BYTES_MAX} bytes, but has {len(checkpoint)}"
             )
         if self._busy:
             raise RuntimeError("a producer sends one batch at a time: wait for the last `publish`")

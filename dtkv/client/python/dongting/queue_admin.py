@@ -10,10 +10,9 @@ from .errors import error_of
 from .names import Path
 from .operations import Text, consumer_path, raw, to_text
 from .queues import CAUSES, JobInfo, JobState, Queue
-from .reader import AT_OFFSET, Start, to_start
+from .reader import Start, to_start
 from .topics import Message
 
-DISCARD, REDRIVE = range(2)
 STATES = get_args(JobState)
 
 Which = Union[int, Literal["all"]]
@@ -41,7 +40,7 @@ def _settings(
 
 async def _offset_of(engine: Engine, options: Options, path: Path, start: Start) -> int:
     kind, number = to_start(start)
-    if kind == AT_OFFSET:
+    if kind == do.START_OFFSET:
         return number
     request = raw(do.TOPIC_READ, [do.to_path(path), kind, number, 1], reads=True)
     return int((await engine.do(request, options._replace(stale=None))).body[3])
@@ -172,11 +171,11 @@ async def redrive(
     engine: Engine, options: Options, path: Path, consumer: Text, offset: Which
 ) -> int:
     """Retry the dead letter at an offset, or "all" of them, and return their number."""
-    return int((await engine.do(_dead_settle(path, consumer, REDRIVE, offset), options)).body)
+    return int((await engine.do(_dead_settle(path, consumer, do.REDRIVE, offset), options)).body)
 
 
 async def discard(
     engine: Engine, options: Options, path: Path, consumer: Text, offset: Which
 ) -> int:
     """Delete the dead letter at an offset, or "all" of them, and return their number."""
-    return int((await engine.do(_dead_settle(path, consumer, DISCARD, offset), options)).body)
+    return int((await engine.do(_dead_settle(path, consumer, do.DISCARD, offset), options)).body)

@@ -16,6 +16,10 @@ from .errors import Closed, DongtingError
 from .kernel import FOREVER, Task, log
 from .names import Path
 from .operations import (
+    START_END,
+    START_FIRST,
+    START_OFFSET,
+    START_TIME,
     TOPIC_READ,
     Reply,
     Request,
@@ -31,17 +35,16 @@ from .topics import Message
 
 Start = Union[Literal["first", "last", "end"], int, datetime]
 
-AT_OFFSET, AFTER_FIRST, BEFORE_END, AT_TIME = range(4)
-STARTS = {"first": (AFTER_FIRST, 0), "last": (BEFORE_END, 1), "end": (BEFORE_END, 0)}
+STARTS = {"first": (START_FIRST, 0), "last": (START_END, 1), "end": (START_END, 0)}
 WAIT_S = 2.0  # in the node, at the end of the topic; a node that hangs is noticed this much later
 RETRY_S = 0.25  # between requests during an outage
 
 
 def to_start(start: Start) -> Tuple[int, int]:
     if isinstance(start, datetime):
-        return AT_TIME, max(0, round(start.timestamp() * 1e6) // 1000)
+        return START_TIME, max(0, round(start.timestamp() * 1e6) // 1000)
     if not isinstance(start, str):
-        return AT_OFFSET, to_number("start", start)
+        return START_OFFSET, to_number("start", start)
     if start not in STARTS:
         raise ValueError(
             f'start must be "first", "last", "end", an offset or a datetime, not {start!r}'
@@ -142,7 +145,7 @@ class Reader:
         if self._stalled:
             await self._engine.nap(RETRY_S)
         if self._offset is not None:
-            start, wait = (AT_OFFSET, self._offset), WAIT_S * self._follow
+            start, wait = (START_OFFSET, self._offset), WAIT_S * self._follow
         elif self._consumer is not None:
             lookup = topic_get(self._path)
             reply = await self._engine.ask(lookup, self._options)
@@ -154,7 +157,7 @@ class Reader:
             if self._consumer in topic.consumers:
                 if topic.consumers[self._consumer].queue:
                     return Reply(WRONG_CONSUMER, 0, None, {})
-                start = AT_OFFSET, topic.consumers[self._consumer].position
+                start = START_OFFSET, topic.consumers[self._consumer].position
         body = [self._path, *start, None, None, round(wait * 1000), topic_id]
         return await self._engine.ask(
             Request(TOPIC_READ, body, lambda _: None, places=[self._path], reads=True),

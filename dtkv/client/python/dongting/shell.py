@@ -39,6 +39,7 @@ from .worker import Worker as WorkerCore
 
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Any])
+G = TypeVar("G", bound="Guard")
 V = TypeVar("V", bound="View")
 
 HURRY_S = 1.0  # the longest that a caller who was interrupted or cancelled waits for the cleanup
@@ -121,6 +122,10 @@ class Guard:
     def token(self) -> int:
         """The fencing token, which is higher than that of every earlier holder; 0 if the lock is not held."""
         return self._core.token if self.held else 0
+
+    async def _enter(self: G) -> G:
+        await self._core.acquire()
+        return self
 
     def _give_back(self, acquired: object) -> None:
         """Undo an acquisition whose caller was cancelled before it saw the result. Runs in the engine's thread."""

@@ -32,6 +32,12 @@ from .kernel import FOREVER, Promise, backoff, log
 from .links import READY, Link
 from .names import Path
 from .operations import (
+    ANEW,
+    CHANGES,
+    CHANGES_MORE,
+    ENDED,
+    STATE,
+    STATE_END,
     WATCH_ACK,
     WATCH_ADD,
     WATCH_OPEN,
@@ -69,7 +75,6 @@ FINAL = (
     UNKNOWN_OPERATION,
     DENIED,
 )  # no other node would serve the watch
-CHANGES, CHANGES_MORE, STATE, STATE_END, ENDED, ANEW = 1, 2, 3, 4, 6, 8
 
 
 class Change(NamedTuple):

@@ -1,0 +1,153 @@
+"""Runs the engine of a store in the event loop of asyncio."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, Callable, Coroutine, Deque, List, Optional, Set, TypeVar
+
+from . import clock
+from .engine import Engine
+from .errors import Closed
+from .kernel import FOREVER, Task
+from .keys import KeyFile
+from .shell import Process, result_of
+from .sockets import Sockets
+
+T = TypeVar("T")
+Interruption = asyncio.CancelledError  # what ends a wait from outside
+
+
+class Runner(Process):
+    """Runs an engine in the event loop. What tasks ask for in one turn of it leaves in one frame."""
+
+    def __init__(self, endpoints: List[str], key_file: Optional[KeyFile], **options: Any) -> None:
+        super().__init__()
+        self._loop = asyncio.get_running_loop()
+        self._sockets = Sockets(
+            key_file,
+            lambda fd: self._loop.add_reader(fd, self._look, fd),
+            self._loop.remove_reader,
+            self.post_from_any_thread,
+        )
+        self.engine = Engine(self._sockets, endpoints, now=clock.now(), **options)
+        self._sockets.links = self.engine.links
+        self._tasks: Set[Task[Any]] = set()  # that somebody awaits
+        self._turn_comes = False
+        self._timer: Optional[asyncio.TimerHandle] = None
+        self._due = FOREVER  # of the timer
+        self._stopped: Optional[
+            asyncio.Future[None]
+        ] = None  # set when the closing begins, done when it has ended
+
+    def _soon(self) -> None:
+        if not self._turn_comes and not self.ended:
+            self._turn_comes = True
+            self._loop.call_soon(self._turn)
+
+    def _ring(self) -> None:
+        self._timer, self._due = None, FOREVER
+        self._turn()
+
+    def _look(self, fd: int) -> None:
+        self._sockets.look(fd)
+        self._turn()
+
+    def _turn(self) -> None:
+        self._turn_comes = False
+        if self.ended or not self.is_here():
+            return
+        self._sockets.pump()
+        due = self.engine.run(clock.now())
+        if self._sockets.pump():
+            self._soon()
+        elif due < self._due:  # else a timer rings before that, and finds out
+            if self._timer:
+                self._timer.cancel()
+            self._due = due
+            self._timer = self._loop.call_later(clock.sleep_until(due), self._ring)
+
+    def post(self, callback: Callable[[], None]) -> None:
+        self.engine.kernel.ready.append(callback)
+        self._soon()
+
+    def post_from_any_thread(self, callback: Callable[[], None]) -> None:
+        try:
+            if self.is_here():
+                self._loop.call_soon_threadsafe(self.post, callback)
+        except RuntimeError:  # the loop is closed, so the engine never runs again
+            pass
+
+    async def wait(
+        self, work: Coroutine[Any, Any, T], undo: Optional[Callable[[T], None]] = None
+    ) -> T:
+        """Have the engine do it, and await the result. If a cancellation comes together with the result, `undo` gets it."""
+        try:
+            self.check()
+        except Closed:
+            work.close()
+            raise
+        task = Task(self.engine.kernel, work)
+        done = self._loop.create_future()
+        task.then(lambda: None if done.done() else done.set_result(None))
+        self._tasks.add(task)
+        self.post(task.step)
+        try:
+            await done
+        except asyncio.CancelledError:
+            self.clean_up(lambda: task.abandon(undo))
+            raise
+        finally:
+            self._tasks.discard(task)
+        return result_of(task)
+
+    def begin(self, make: Callable[[], T]) -> T:
+        """Make a watch, which starts work in the engine."""
+        self.check()
+        self._soon()
+        return make()
+
+    def clean_up(self, callback: Callable[[], None]) -> None:
+        """Call this at once for a cancelled caller, who must find it done: a lock is then no longer `held`."""
+        if self.is_here():
+            callback()
+            self._soon()
+
+    async def take(self, items: Deque[T], fill: Callable[[], Coroutine[Any, Any, bool]]) -> T:
+        """Remove and return the first item, awaiting `fill` while there is none. StopAsyncIteration: `fill` returned False."""
+        while not items:
+            if not await self.wait(fill()):
+                raise StopAsyncIteration
+        return items.popleft()
+
+    async def stop(self) -> None:
+        """Close the engine. A cancellation has to wait, because the loop may end before the sessions are closed."""
+        if not self.is_here():
+            return
+        if self._stopped is None:
+            stopped = self._stopped = self._loop.create_future()
+            closer = self.engine.kernel.spawn(self.engine.close())
+            closer.then(lambda: self._end(stopped))
+            self._soon()
+        cancelled = None
+        while not self._stopped.done():
+            try:
+                await asyncio.shield(self._stopped)
+            except asyncio.CancelledError as error:
+                cancelled = error
+        if cancelled:
+            raise cancelled
+
+    def _end(self, stopped: asyncio.Future[None]) -> None:
+        """Runs in the engine. The callers that still wait are failed after the engine has finished its turn."""
+
+        def end() -> None:
+            stopped.set_result(None)
+            self.ended = True
+            for task in list(self._tasks):
+                task.fail(Closed())
+            self.engine.kernel.run(clock.now())
+            if self._timer:
+                self._timer.cancel()
+            self._sockets.end()
+
+        self._loop.call_soon(end)
