@@ -307,9 +307,10 @@ class Reader(Cursor):
     async def next(self, timeout: Duration = FOREVER) -> Optional[Message]:
         """Return the next message, or None if none arrives within `timeout` seconds or the reader has `ended`."""
         deadline = clock.now() + to_seconds("timeout", timeout)
-        messages: Deque[Any] = self._core.messages
         try:
-            return await self._store._runner.take(messages, lambda: self._core.fill(deadline))
+            return await self._store._runner.take(
+                self._core.messages, lambda: self._core.fill(deadline)
+            )
         except StopAsyncIteration:
             return None
 
@@ -540,7 +541,7 @@ class BaseWatch(Position, Generic[T]):
     def __init__(self, store: Store, core: WatchCore) -> None:
         super().__init__(core)
         self._store = store
-        self._items: Deque[Any] = core.changes
+        self._items: Deque[T] = core.changes
         # Close the watch when nobody can read it any more.
         weakref.finalize(self, store._runner.post_from_any_thread, core.close)
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Any, Callable, Coroutine, Deque, List, Optional, Set, TypeVar
+from typing import Any, Callable, Coroutine, List, Optional, Sequence, Set, TypeVar
 
 from . import clock
 from .engine import Engine
@@ -112,12 +112,13 @@ class Runner(Process):
             callback()
             self._soon()
 
-    async def take(self, items: Deque[T], fill: Callable[[], Coroutine[Any, Any, bool]]) -> T:
+    async def take(self, items: Sequence[T], fill: Callable[[], Coroutine[Any, Any, bool]]) -> T:
         """Remove and return the first item, awaiting `fill` while there is none. StopAsyncIteration: `fill` returned False."""
         while not items:
             if not await self.wait(fill()):
                 raise StopAsyncIteration
-        return items.popleft()
+        # It is a deque, but under that type mypy refuses a caller that returns Optional[T].
+        return items.popleft()  # type: ignore[attr-defined,no-any-return]
 
     async def stop(self) -> None:
         """Close the engine. A cancellation has to wait, because the loop may end before the sessions are closed."""
