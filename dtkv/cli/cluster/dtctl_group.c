@@ -1,5 +1,6 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
@@ -37,12 +38,26 @@ static void s_show (const admin_work_t *work, uint32_t node, const char *state, 
     free (nodes);
 }
 
+// The service finds out for itself which node, and which cluster, has answered.
+static dt_client_t *s_open (service_caller_t *base, const char *endpoint)
+{
+    dtctl_nodes_t *nodes = dt_zalloc (1, sizeof *nodes);
+    dt_group_node_t node = {0};
+    dt_client_t *client = NULL;
+    nodes->ctl = ((dtctl_caller_t *) base)->dtctl;
+    (void) snprintf (node.service, sizeof node.service, "%s", endpoint);
+    (void) dtctl_nodes_open (nodes, &node, nodes->ctl->timeout_ms, &client);
+    free (nodes);
+    return client;
+}
+
 admin_work_t *dtctl_work (dtctl_work_t *self, dtctl_t *ctl, uint32_t group)
 {
     self->caller = dtctl_caller (ctl);
     self->caller.base.fail = s_fail;
     self->caller.base.refuse = s_refuse;
     self->caller.base.note = s_note;
+    self->caller.base.open = s_open;
     self->work = (admin_work_t){.caller = &self->caller.base,
                                 .group = group,
                                 .timeout_ms = ctl->timeout_ms,

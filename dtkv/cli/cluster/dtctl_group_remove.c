@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "dtkv/cli/cluster/dtctl_group.h"
-#include "dtkv/cli/cluster/dtctl_reconciler.h"
+#include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cluster/cluster_lineage.h"
@@ -49,16 +49,17 @@ static int s_abandon (dtctl_nodes_t *work)
 {
     dtctl_t *self = work->ctl;
     const bool is_dry_run = dtctl_args_has (&self->args, "dry-run");
-    dtctl_reconciler_t reconciler = {0};
+    dtctl_caller_t caller;
+    admin_reconciler_t reconciler = {0};
     int rc = dtctl_verb_refuse_both (self, "force", "on");
     rc = rc ? rc : dtctl_verb_refuse_both (self, "force", "snapshot");
-    rc = rc ? rc : dtctl_reconciler_init (&reconciler, self);
-    int code = rc == 0 ? dtctl_reconciler_read (&reconciler, ADMIN_CLUSTER_FRESH) : DT_SUCCESS;
+    rc = rc ? rc : dtctl_plan_connect (self, &caller, &reconciler);
+    int code = rc == 0 ? admin_reconciler_read (&reconciler, ADMIN_CLUSTER_FRESH) : DT_SUCCESS;
     rc = rc == 0 && code == DT_SUCCESS ? s_permit (work, &reconciler.catalog) : rc;
     if (rc == 0 && code == DT_SUCCESS && !is_dry_run) {
-        code = dtctl_reconciler_ask (&reconciler, s_send_abandon, &work->group);
+        code = admin_reconciler_ask (&reconciler, s_send_abandon, &work->group);
     }
-    rc = code == DT_SUCCESS ? rc : dtctl_reconciler_fail (&reconciler, code);
+    rc = rc ? rc : admin_reconciler_fail (&reconciler, code);
     const cluster_group_t *group = cluster_catalog_group (&reconciler.catalog, work->group);
     for (size_t i = 0; rc == 0 && group && i < reconciler.catalog.nodes_count; i++) {
         const uint32_t id = reconciler.catalog.nodes[i].id;
@@ -68,7 +69,7 @@ static int s_abandon (dtctl_nodes_t *work)
                 "the node stops its replica once it hears of this, and keeps the files");
         }
     }
-    dtctl_reconciler_deinit (&reconciler);
+    admin_reconciler_deinit (&reconciler);
     return rc;
 }
 
@@ -125,7 +126,7 @@ int dtctl_group_remove (dtctl_nodes_t *work, const dt_group_t *config)
         return rc ? rc : admin_replicas_remove_leftovers (&job.work, &replicas, &places);
     }
     rc = s_check_mounts (work);
-    rc = rc ? rc : dtctl_subtree_check_removal (work->ctl, work->group);
+    rc = rc ? rc : admin_subtree_check_removal (DTCTL_CALLER (work->ctl), work->group);
     rc = rc ? rc : admin_replicas_remove (&job.work, &replicas, keeps_state);
     if (rc == DTCTL_EXIT_UNAVAILABLE && job.work.undone > 0) {
         dtctl_complain ("if most of the group's voters are lost for good, keep its data with dtctl "

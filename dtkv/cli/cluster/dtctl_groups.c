@@ -107,7 +107,7 @@ static int s_restart (dtctl_nodes_t *work, const dt_group_t *config)
     bool here = ids.count > 0;
     for (uint32_t i = 0; rc == 0 && i < work->count; i++) {
         const dt_group_node_t *node = &work->nodes[i];
-        admin_replica_t found = {0};
+        admin_found_t found = {0};
         bool wanted = ids.count ? admin_change_has (&ids, node->id)
                                 : admin_work_probe (&job.work, node, &found) &&
                                       strcmp (found.state, "has failed") == 0;

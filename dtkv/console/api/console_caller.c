@@ -36,12 +36,18 @@ static int s_refuse (service_caller_t *base, service_fault_t fault, const char *
     static const struct {
         int status, code;
     } answers[] = {
-        [SERVICE_INVALID] = {400, DT_INVALID},       [SERVICE_BAD_RANGE] = {400, DT_INVALID},
-        [SERVICE_IN_THE_WAY] = {409, DT_BAD_CHANGE}, [SERVICE_CHANGED] = {409, DT_CAS_MISMATCH},
-        [SERVICE_TOO_BIG] = {413, DT_TOO_BIG},       [SERVICE_UNSTEADY] = {503, DT_BUSY},
-        [SERVICE_BAD_TYPES] = {409, DT_BAD_CHANGE},  [SERVICE_BAD_REPLY] = {500, DT_MALFORMED},
-        [SERVICE_NOT_FOUND] = {404, DT_NOT_FOUND}, [SERVICE_MOVED_HERE] = {409, DT_REASON_MOVED_HERE},
-        [SERVICE_DENIED] = {403, DT_DENIED},         [SERVICE_UNFINISHED] = {503, DT_BUSY},
+        [SERVICE_INVALID] = {400, DT_INVALID},
+        [SERVICE_BAD_RANGE] = {400, DT_INVALID},
+        [SERVICE_IN_THE_WAY] = {409, DT_BAD_CHANGE},
+        [SERVICE_CHANGED] = {409, DT_CAS_MISMATCH},
+        [SERVICE_TOO_BIG] = {413, DT_TOO_BIG},
+        [SERVICE_UNSTEADY] = {503, DT_BUSY},
+        [SERVICE_BAD_TYPES] = {409, DT_BAD_CHANGE},
+        [SERVICE_BAD_REPLY] = {500, DT_MALFORMED},
+        [SERVICE_NOT_FOUND] = {404, DT_NOT_FOUND},
+        [SERVICE_MOVED_HERE] = {409, DT_REASON_MOVED_HERE},
+        [SERVICE_DENIED] = {403, DT_DENIED},
+        [SERVICE_UNFINISHED] = {503, DT_BUSY},
     };
     console_call_t *call = ((console_caller_t *) base)->call;
     if (fault == SERVICE_BAD_CONFIRMATION) {

@@ -5,6 +5,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/console/api/console_caller.h"
 #include "dtkv/console/api/console_routes.h"
+#include "dtkv/console/api/console_view.h"
 #include "dtkv/service/cluster/admin_group.h"
 #include "dtkv/service/cluster/admin_members.h"
 #include "transport/protocol/protocol_endpoint.h"
@@ -156,12 +157,6 @@ static void s_remark (const admin_members_t *members, const char *text)
     members->work->caller->note (members->work->caller, text);
 }
 
-static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options)
-{
-    const console_asker_t *asker = context;
-    return console_clients_open (asker->clients, asker->authorization, options, client_p);
-}
-
 // Waiting for a new member to catch up, as dtctl does, would outlast a request.
 static void s_change (console_call_t *call, const s_request_t *request)
 {
@@ -174,8 +169,7 @@ static void s_change (console_call_t *call, const s_request_t *request)
     console_asker_t asker = console_call_asker (call);
     admin_members_t *members = dt_zalloc (1, sizeof *members);
     members->work = &work;
-    members->source =
-        (admin_cluster_source_t){.client = call->client, .open = s_open, .context = &asker};
+    members->source = console_view_source (&asker);
     members->is_forced = request->force;
     members->remark = s_remark;
     if (admin_members_read (members) == 0 &&

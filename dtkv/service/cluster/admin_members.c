@@ -370,7 +370,7 @@ static int s_give (admin_work_t *work, const dt_group_t *config, const dt_group_
 // See to it that the right node is at `place`, and that it has a replica if it runs.
 static int s_bring (admin_members_t *self, admin_work_t *work, const dt_group_node_t *place)
 {
-    admin_replica_t found;
+    admin_found_t found;
     const bool has_listed = admin_work_probe (work, place, &found) && work->group != 0;
     const uint64_t cluster_id = work->caller->limits.cluster_id;
     if (admin_change_has (&self->config.voters, place->id)) {

@@ -24,7 +24,7 @@ static bool s_is_wanted (const admin_replicas_t *self, uint32_t id)
 // Whether the node answers, and has a replica (`hosts`) or has none.
 static bool s_says (const admin_work_t *work, const dt_group_node_t *node, bool hosts)
 {
-    admin_replica_t found;
+    admin_found_t found;
     return admin_work_probe (work, node, &found) && (found.state[0] != 0) == hosts;
 }
 
@@ -164,7 +164,7 @@ static int s_await_leader (const admin_work_t *work, const admin_replicas_t *sel
     const service_retry_t retry = admin_work_retry (work, POLL_MS);
     do {
         for (const dt_group_node_t *node = self->nodes; node < self->nodes + self->count; node++) {
-            admin_replica_t found;
+            admin_found_t found;
             if (admin_change_has (&self->voters, node->id) &&
                 admin_work_probe (work, node, &found) && strcmp (found.state, "leads") == 0) {
                 return 0;
@@ -236,7 +236,7 @@ void admin_replicas_restart (admin_work_t *work, const dt_group_node_t *node)
     if (!dt_code_is_success (code)) {
         return;
     }
-    admin_replica_t found;
+    admin_found_t found;
     bool starts;
     do {
         starts = !admin_work_probe (work, node, &found) || strcmp (found.state, "starts") == 0;
@@ -367,7 +367,7 @@ int admin_replicas_remove (admin_work_t *work, const admin_replicas_t *self, boo
 static int s_check_leftover (const admin_work_t *work, const admin_replicas_t *self,
                              const dt_group_node_t *node)
 {
-    admin_replica_t found;
+    admin_found_t found;
     if (s_is_member (self, node->id)) {
         return service_refuse (work->caller, SERVICE_IN_THE_WAY,
                                "node %u belongs to group %u: first run dtctl --group %u member "

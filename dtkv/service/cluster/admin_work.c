@@ -73,13 +73,9 @@ int admin_work_ask (const admin_work_t *self, const dt_group_node_t *node,
     return code;
 }
 
-// Nodes have one code for that and for a missing permission, whose text says how to grant it.
 bool admin_work_had_group (int code, const dt_result_t *result)
 {
-    static const char remedy[] = "dtctl access";
-    return code == DT_DENIED &&
-           !(result && result->message.bytes > 0 &&
-             memmem (result->message.data, result->message.bytes, remedy, sizeof remedy - 1));
+    return code == DT_DENIED && dt_result_reason (result) == DT_REASON_GROUP_ID_USED;
 }
 
 void admin_work_settle (admin_work_t *self, uint32_t node, const char *past, int code,
@@ -114,10 +110,9 @@ int admin_work_conclude (admin_work_t *self)
                                  self->undone, self->undone == 1 ? "node" : "nodes");
 }
 
-bool admin_work_probe (const admin_work_t *self, const dt_group_node_t *node,
-                       admin_replica_t *found)
+bool admin_work_probe (const admin_work_t *self, const dt_group_node_t *node, admin_found_t *found)
 {
-    *found = (admin_replica_t){0};
+    *found = (admin_found_t){0};
     dt_client_t *client = s_open (self, node);
     if (!client) {
         return false;

@@ -83,10 +83,9 @@ typedef struct {
     char failure[512];
     bool is_absent;   // It is the expected node, and certainly has no replica.
     bool was_removed; // It has had one.
-} admin_replica_t;
+} admin_found_t;
 
 // Returns whether the node has listed its groups.
-bool admin_work_probe (const admin_work_t *self, const dt_group_node_t *node,
-                       admin_replica_t *found);
+bool admin_work_probe (const admin_work_t *self, const dt_group_node_t *node, admin_found_t *found);
 
 #endif // ADMIN_WORK_H
