@@ -2,7 +2,6 @@
 file (GLOB tested CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} text/*.c)
 list (APPEND tested
     access/dtctl_audit_line.c
-    access/dtctl_rules.c
     cluster/dtctl_stages.c
     cluster/dtctl_trace.c
     data/dtctl_statement.c

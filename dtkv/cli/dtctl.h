@@ -14,7 +14,6 @@
 #include "base/dt_buffer.h"
 #include "base/dt_version.h"
 #include "dtkv/cli/dtctl_open.h"
-#include "dtkv/cli/dtctl_writer.h"
 #include "dtkv/cli/text/dtctl_args.h"
 #include "dtkv/cli/text/dtctl_lines.h"
 #include "dtkv/cli/text/dtctl_output.h"
@@ -82,7 +81,8 @@ struct dtctl {
     dt_guard_t guards[DTCTL_GUARDS_MAX]; // of writes; the paths belong to args
     size_t guard_count;
     char unknown[DTCTL_ERROR_BYTES]; // why the node asked last cannot be; empty: nobody knows
-    dtctl_writers_t writers;         // names of who wrote what is shown
+    bool names_writers;              // records have the names of writers
+    struct json_t *writers;          // owned: from access_writers; NULL until one is needed
     bool hex;
     bool read_failed; // of a batch, whose writes were answered line by line
     bool offline;     // --version: no node is asked
@@ -262,6 +262,9 @@ void dtctl_end_as_asked (int exit_code);
 
 // Make the key of a client in a file, as `key new` does. Returns the exit code.
 int dtctl_key_make (dtctl_t *self, const char *path);
+
+// Check the name of a principal or role. Returns 0, or an exit code after complaining.
+int dtctl_check_principal (dtctl_t *self, const char *name);
 
 // watch --list: who watches at the node that is asked.
 int dtctl_watch_list (dtctl_t *self);

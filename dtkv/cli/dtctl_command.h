@@ -8,6 +8,17 @@
 
 #include "dtkv/cli/dtctl.h"
 
+// The first member of each row in a table of subcommands. The table ends at a row without a name.
+typedef struct {
+    const char *name;
+    const char *flags; // The names of the command's flags that it takes. NULL: all.
+} dtctl_action_t;
+
+// The row that the first argument names. NULL after complaining, with `advice` if there is none, or
+// with `refusal` ("does not take") if the row lacks a flag that was given.
+const void *dtctl_take_action (dtctl_t *self, const void *rows, size_t row_bytes,
+                               const char *advice, const char *refusal);
+
 #define DTCTL_SECTION_KEYS         "Read and write keys"
 #define DTCTL_SECTION_TRANSACTIONS "Transactions and batches"
 #define DTCTL_SECTION_HISTORY      "Watches and history"

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/dt_env_posix.h"
-#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -203,6 +203,27 @@ int dtctl_take_number (dtctl_t *self, const char *flag, uint64_t max, uint64_t *
                             max);
     }
     return 0;
+}
+
+const void *dtctl_take_action (dtctl_t *self, const void *rows, size_t row_bytes, const char *advice,
+                               const char *refusal)
+{
+    const char *command = self->command->name, *name = self->args.arguments[0];
+    const dtctl_action_t *action = rows;
+    while (action->name && strcmp (action->name, name) != 0) {
+        action = (const void *) ((const char *) action + row_bytes);
+    }
+    if (!action->name) {
+        (void) dtctl_usage (self, "%s %s: %s", command, name, advice);
+        return NULL;
+    }
+    for (const dtctl_flag_t *flag = self->command->flags; action->flags && flag->name; flag++) {
+        if (dtctl_args_has (&self->args, flag->name) && !strstr (action->flags, flag->name)) {
+            (void) dtctl_usage (self, "%s %s %s --%s", command, name, refusal, flag->name);
+            return NULL;
+        }
+    }
+    return action;
 }
 
 bool dtctl_confirm (const char *question)

@@ -4,11 +4,21 @@
 
 #include "transport/protocol/protocol_code.h"
 
-uint64_t service_now_ms (void)
+static uint64_t s_clock_ms (clockid_t clock)
 {
     struct timespec now;
-    (void) clock_gettime (CLOCK_MONOTONIC, &now);
+    (void) clock_gettime (clock, &now);
     return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
+}
+
+uint64_t service_now_ms (void)
+{
+    return s_clock_ms (CLOCK_MONOTONIC);
+}
+
+uint64_t service_wall_ms (void)
+{
+    return s_clock_ms (CLOCK_REALTIME);
 }
 
 void service_sleep (uint32_t duration_ms)

@@ -21,6 +21,9 @@ typedef struct {
 // Milliseconds that only go forward.
 uint64_t service_now_ms (void);
 
+// Milliseconds since 1970, by this machine's clock.
+uint64_t service_wall_ms (void);
+
 // Sleep. A signal may end the sleep early.
 void service_sleep (uint32_t duration_ms);
 

@@ -1,7 +1,4 @@
 // dtctl_access - the command access: who may do what (docs/SECURITY.md).
-//
-// Rules are values below `@access`. Each is changed under the condition that nobody else has changed
-// it meanwhile.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,142 +7,103 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/access/dtctl_admin_socket.h"
-#include "dtkv/cli/access/dtctl_rules.h"
-#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/core/ops/dtkv_own.h"
-#include "dtkv/core/tree/dtkv_access.h"
-#include "dtkv/core/tree/dtkv_access_text.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/access/access_rule.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/security/curve_key_read.h"
 #include "transport/security/key_file_posix.h"
 
-enum {
-    PATH_BYTES = 300,
-    TRIES = 10, // if others change the same rule
-    LINE_BYTES = 9000,
-};
+enum { PATH_BYTES = 300, LINE_BYTES = 9000 };
 
 // --- one rule ------------------------------------------------------------------------------------
 
-typedef struct {
-    char path[PATH_BYTES];
-    dt_buffer_t text;
-    uint64_t version; // 0: it is not there
-} s_rule_t;
-
-static int s_name (dtctl_t *self, s_rule_t *rule, const char *name, bool is_role)
+int dtctl_check_principal (dtctl_t *self, const char *name)
 {
-    bool sound = *name && strlen (name) < PATH_BYTES / 2;
+    bool sound = *name && strlen (name) < ACCESS_NAME_BYTES;
     for (const char *at = name; *at; at++) {
         sound = sound && (unsigned char) *at > ' ' && *at != '.' && *at != 0x7f;
     }
-    if (!sound) {
-        return dtctl_usage (self, "invalid name '%s': a name must not contain dots or spaces",
-                            name);
-    }
-    (void) snprintf (rule->path, sizeof rule->path, "%s.%.*s",
-                     is_role ? DTKV_ACCESS_PATH_ROLES : DTKV_ACCESS_PATH_WHO, PATH_BYTES / 2, name);
-    return 0;
+    return sound ? 0
+                 : dtctl_usage (self, "invalid name '%s': a name must not contain dots or spaces",
+                                name);
 }
 
-// Read a rule that may not be there.
-static int s_read (dtctl_t *self, s_rule_t *rule)
+static const char *s_directory (bool is_role)
 {
-    dt_result_t *result;
-    dt_node_t node;
-    dt_call_options_t options = dtctl_call_options (self, DT_META);
-    int code = dt_client_get (self->client, dt_text (rule->path), &options, &result);
-    dt_buffer_clear (&rule->text);
-    rule->version = 0;
-    if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
-        return dtctl_fail_free ("access", dt_text (rule->path), code, &result);
-    }
-    if (code == DT_SUCCESS && dt_result_node (result, &node)) {
-        dt_buffer_append (&rule->text, node.value.data, node.value.bytes);
-        rule->version = node.meta.version;
-    }
-    dt_result_free (&result);
-    return 0;
+    return is_role ? DTKV_ACCESS_PATH_ROLES : DTKV_ACCESS_PATH_WHO;
 }
 
-// Write it if it is still what was read. *again: it is not.
-static int s_write (dtctl_t *self, s_rule_t *rule, bool *again)
+static void s_show_titled (dtctl_t *self, const char *title, dt_bytes_t name, dt_bytes_t text)
 {
-    dt_result_t *result;
-    const dt_bytes_t value = dt_bytes (rule->text.data, rule->text.bytes);
-    const dt_condition_t condition = {
-        .compare = DT_COMPARE_VERSION,
-        .absent = rule->version == 0,
-        .number = rule->version,
-    };
-    dt_call_options_t options = dtctl_call_options (self, DT_PARENTS);
-    int code = dt_client_compare_and_set (self->client, dt_text (rule->path), &condition, &value,
-                                          &options, &result);
-    *again = code == DT_CAS_MISMATCH;
-    if (!*again && !dt_code_is_success (code)) {
-        return dtctl_fail_free ("access", dt_text (rule->path), code, &result);
-    }
-    dt_result_free (&result);
-    return 0;
-}
-
-static void s_show_rule (dtctl_t *self, const char *name, const void *data, size_t left)
-{
-    const char *at = data;
+    char shown[PATH_BYTES];
+    (void) snprintf (shown, sizeof shown, "%s%.*s", title, (int) name.bytes,
+                     (const char *) name.data);
     dtctl_output_begin (self->out);
-    dtctl_output_text (self->out, "name", name);
-    dtctl_output_bytes (self->out, "rules", at, left);
+    dtctl_output_text (self->out, "name", shown);
+    dtctl_output_bytes (self->out, "rules", text.data, text.bytes);
     dtctl_output_end (self->out);
-    dtctl_output_simple (self->out, "%s\n", name);
-    while (left > 0) {
-        const char *end = memchr (at, '\n', left);
-        size_t bytes = end ? (size_t) (end - at) : left;
-        if (bytes > 0) {
+    dtctl_output_simple (self->out, "%s\n", shown);
+    for (dt_bytes_t line; access_next_line (&text, &line);) {
+        if (line.bytes > 0) {
             dtctl_output_simple (self->out, "    ");
-            dtctl_output_simple_bytes (self->out, at, bytes);
+            dtctl_output_simple_bytes (self->out, line.data, line.bytes);
             dtctl_output_simple (self->out, "\n");
         }
-        at += bytes + (end ? 1 : 0);
-        left -= bytes + (end ? 1 : 0);
     }
 }
 
-typedef bool (s_edit_fn) (dt_buffer_t *text, const char *line);
-
-// Have a rule with a line, or without it. make: it may be new.
-static int s_edit (dtctl_t *self, const char *name, bool is_role, s_edit_fn *edit, const char *line,
-                   bool make)
+static void s_show_rule (void *self, dt_bytes_t name, dt_bytes_t text)
 {
-    s_rule_t rule = {0};
-    int rc = s_name (self, &rule, name, is_role);
-    bool again = true;
-    for (int i = 0; rc == 0 && again && i < TRIES; i++) {
-        again = false;
-        rc = s_read (self, &rule);
-        if (rc == 0 && rule.version == 0 && !make) {
-            dtctl_complain (
-                "access: there is no %s %s; dtctl access show lists all principals and roles",
+    s_show_titled (self, "", name, text);
+}
+
+static void s_show_role (void *self, dt_bytes_t name, dt_bytes_t text)
+{
+    s_show_titled (self, "role ", name, text);
+}
+
+typedef enum {
+    S_REVOKE,
+    S_GRANT,
+    S_CREATE
+} s_edit_t; // Only S_CREATE makes a rule that is missing.
+
+// `line` may be NULL for S_CREATE.
+static int s_edit (dtctl_t *self, const char *name, bool is_role, s_edit_t how, const char *line)
+{
+    access_rule_t rule = access_rule (DTCTL_CALLER (self), s_directory (is_role), dt_text (name));
+    for (bool changes = true; changes && access_rule_change (&rule);) {
+        if (!rule.exists && how != S_CREATE) {
+            rule.rc = service_refuse (
+                rule.caller, SERVICE_NOT_FOUND,
+                "there is no %s %s; dtctl access show lists all principals and roles",
                 is_role ? "role" : "principal", name);
-            rc = DTCTL_EXIT_NOT_FOUND;
-        } else if (rc == 0 && !(line ? edit (&rule.text, line) : rule.version == 0)) {
-            if (edit == dtctl_rules_remove) {
-                dtctl_complain ("note: nothing was revoked: %s%s has no rule '%s'",
-                                is_role ? "role " : "", name, line);
-            }
-            break; // as it is wanted
-        } else if (rc == 0) {
-            rc = s_write (self, &rule, &again);
+            break;
+        }
+        changes = how == S_REVOKE ? access_rule_remove (&rule, line)
+                  : line          ? access_rule_add (&rule, line)
+                                  : !rule.exists;
+        if (!changes && how == S_REVOKE) {
+            dtctl_complain ("note: nothing was revoked: %s%s has no rule '%s'",
+                            is_role ? "role " : "", name, line);
         }
     }
-    if (rc == 0 && again) {
-        dtctl_complain ("access: other clients keep changing %s; try again", name);
-        rc = DTCTL_EXIT_PRECONDITION;
+    return access_rule_end (&rule);
+}
+
+// Find out whether a rule exists, and if so pass it to `show`, which may be NULL.
+static int s_read (dtctl_t *self, dt_bytes_t name, bool is_role, access_visit_fn *show,
+                   bool *exists)
+{
+    access_rule_t rule = access_rule (DTCTL_CALLER (self), s_directory (is_role), name);
+    *exists = access_rule_read (&rule) && rule.exists;
+    if (*exists && show) {
+        show (self, name, dt_bytes (rule.text.data, rule.text.bytes));
     }
-    dt_buffer_deinit (&rule.text);
-    return rc;
+    return access_rule_end (&rule);
 }
 
 // --- keys ----------------------------------------------------------------------------------------
@@ -182,33 +140,35 @@ static int s_key_line (const char *from, char *line, size_t bytes)
 // Are there rules in force, or a directory of this name that somebody else made?
 static int s_look (dtctl_t *self, bool *is_there, bool *in_force)
 {
-    dt_result_t *result;
-    dt_node_t node;
-    dt_call_options_t options = dtctl_call_options (self, DT_META);
-    int code = dt_client_get (self->client, dt_text (DTKV_ACCESS_PATH), &options, &result);
-    *is_there = code == DT_SUCCESS && dt_result_node (result, &node);
-    *in_force = *is_there && node.meta.writer == DTKV_ACCESS_LOCAL;
-    if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
-        int rc = dtctl_fail_free ("access init", dt_text (DTKV_ACCESS_PATH), code, &result);
-        if (code == DT_DENIED) {
-            dtctl_admin_socket_advise ();
-        }
-        return rc;
+    access_rule_t rules = access_rule (DTCTL_CALLER (self), DTKV_ACCESS_PATH, dt_text (""));
+    rules.caller->action = "access init";
+    *is_there = access_rule_read (&rules) && rules.exists;
+    *in_force = *is_there && rules.writer == DTKV_ACCESS_LOCAL;
+    if (rules.rc == DTCTL_EXIT_DENIED) {
+        dtctl_admin_socket_advise ();
     }
+    return access_rule_end (&rules);
+}
+
+typedef int (s_request_fn) (dt_client_t *client, dt_bytes_t path, const dt_call_options_t *options,
+                            dt_result_t **result_p);
+
+static int s_write (dtctl_t *self, const char *action, s_request_fn *request, const char *path,
+                    uint32_t flags)
+{
+    dt_result_t *result;
+    const dt_call_options_t options = dtctl_call_options (self, flags);
+    const int code = request (self->client, dt_text (path), &options, &result);
+    const int rc =
+        dt_code_is_success (code) ? 0 : dtctl_fail (action, dt_text (path), code, result);
     dt_result_free (&result);
-    return 0;
+    return rc;
 }
 
 static int s_clear (dtctl_t *self)
 {
-    dt_result_t *result;
-    dt_call_options_t options = dtctl_call_options (self, DT_RECURSIVE | DT_ABSENT_OK);
-    int code = dt_client_remove (self->client, dt_text (DTKV_ACCESS_PATH), &options, &result);
-    if (!dt_code_is_success (code)) {
-        return dtctl_fail_free ("access init", dt_text (DTKV_ACCESS_PATH), code, &result);
-    }
-    dt_result_free (&result);
-    return 0;
+    return s_write (self, "access init", dt_client_remove, DTKV_ACCESS_PATH,
+                    DT_RECURSIVE | DT_ABSENT_OK);
 }
 
 // Make the directory, and see that it counts: only the local administrator's does.
@@ -220,14 +180,7 @@ static int s_begin (dtctl_t *self)
         return rc;
     }
     rc = is_there ? s_clear (self) : 0;
-    dt_result_t *result = NULL;
-    dt_call_options_t options = dtctl_call_options (self, 0);
-    int code =
-        rc ? rc : dt_client_mkdir (self->client, dt_text (DTKV_ACCESS_PATH), &options, &result);
-    if (rc == 0 && !dt_code_is_success (code)) {
-        return dtctl_fail_free ("access init", dt_text (DTKV_ACCESS_PATH), code, &result);
-    }
-    dt_result_free (&result);
+    rc = rc ? rc : s_write (self, "access init", dt_client_mkdir, DTKV_ACCESS_PATH, 0);
     rc = rc ? rc : s_look (self, &is_there, &in_force);
     if (rc == 0 && !in_force) {
         (void) s_clear (self);
@@ -265,8 +218,7 @@ static int s_init (dtctl_t *self, const char *file)
     bool reused = false;
     const char *name = dtctl_args_value (&self->args, "name");
     name = name ? name : "admin";
-    s_rule_t rule;
-    int rc = s_name (self, &rule, name, false);
+    int rc = dtctl_check_principal (self, name);
     rc = rc ? rc : s_own_key (self, file, line, sizeof line, &key, &reused);
     if (rc == 0) {
         dtctl_admin_socket_find (self);
@@ -283,11 +235,11 @@ static int s_init (dtctl_t *self, const char *file)
         bool is_there, in_force;
         rc = s_look (self, &is_there, &in_force);
         rc = rc || !is_there || in_force ? rc : s_clear (self);
-        rc = rc ? rc : s_edit (self, DTKV_ACCESS_ANYONE, false, dtctl_rules_add, "all .", true);
+        rc = rc ? rc : s_edit (self, DTKV_ACCESS_ANYONE, false, S_CREATE, "all .");
     }
     rc = rc ? rc : s_begin (self);
-    rc = rc ? rc : s_edit (self, name, false, dtctl_rules_add, line, true);
-    rc = rc ? rc : s_edit (self, name, false, dtctl_rules_add, "admin .", true);
+    rc = rc ? rc : s_edit (self, name, false, S_CREATE, line);
+    rc = rc ? rc : s_edit (self, name, false, S_CREATE, "admin .");
     if (rc == DTCTL_EXIT_UNAVAILABLE) {
         dtctl_admin_socket_complain (self);
     }
@@ -310,48 +262,11 @@ static int s_init (dtctl_t *self, const char *file)
 
 // --- reading -------------------------------------------------------------------------------------
 
-static int s_show_all (dtctl_t *self, const char *folder, const char *title)
-{
-    dt_call_options_t options = dtctl_call_options (self, 0);
-    dt_list_t *list = dt_list_open (self->client, dt_text (folder), 0, &options);
-    dt_list_item_t item;
-    int code;
-    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        char name[PATH_BYTES];
-        (void) snprintf (name, sizeof name, "%s%.*s", title, (int) item.name.bytes,
-                         (const char *) item.name.data);
-        s_show_rule (self, name, item.node.value.data, item.node.value.bytes);
-    }
-    int rc = dt_list_done (list) || code == DT_NOT_FOUND
-                 ? 0
-                 : dtctl_fail ("access show", dt_text (folder), code, dt_list_result (list));
-    dt_list_close (&list);
-    return rc;
-}
-
 static bool s_may_see_all (dtctl_t *self)
 {
-    dt_result_t *result;
-    dt_call_options_t options = dtctl_call_options (self, 0);
-    int code = dt_client_get (self->client, dt_text (DTKV_ACCESS_PATH_WHO), &options, &result);
-    dt_result_free (&result);
-    return code != DT_DENIED;
-}
-
-static int s_show_role (dtctl_t *self, const msgpack_slice_t *name)
-{
-    char text[PATH_BYTES];
-    const char *const title = "role ";
-    (void) snprintf (text, sizeof text, "%s%.*s", title, (int) name->bytes,
-                     (const char *) name->data);
-    s_rule_t role = {0};
-    int rc = s_name (self, &role, text + strlen (title), true);
-    rc = rc ? rc : s_read (self, &role);
-    if (rc == 0 && role.version != 0) {
-        s_show_rule (self, text, role.text.data, role.text.bytes);
-    }
-    dt_buffer_deinit (&role.text);
-    return rc;
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    return dt_client_get (self->client, dt_text (DTKV_ACCESS_PATH_WHO), &options, NULL) !=
+           DT_DENIED;
 }
 
 // Show the rules of the calling principal and of its roles.
@@ -369,17 +284,17 @@ static int s_show_own (dtctl_t *self)
                      (const char *) node.value.data);
     dt_result_free (&result);
     int rc = s_show (self, name, false);
-    s_rule_t own = {0};
-    rc = rc ? rc : s_name (self, &own, name, false);
-    rc = rc ? rc : s_read (self, &own);
+    access_rule_t own = access_rule (DTCTL_CALLER (self), DTKV_ACCESS_PATH_WHO, dt_text (name));
+    rc = rc || access_rule_read (&own) ? rc : own.rc;
     dtkv_access_line_t line;
     dtkv_access_text_t text = {.left = {own.text.data, own.text.bytes}, .of_copy = true};
     while (rc == 0 && dtkv_access_text_next (&text, &DTKV_LIMITS_DEFAULT, &line)) {
         if (line.kind == DTKV_ACCESS_ROLE) {
-            rc = s_show_role (self, &line.text);
+            rc = s_read (self, dt_bytes (line.text.data, line.text.bytes), true, s_show_role,
+                         &(bool){0});
         }
     }
-    dt_buffer_deinit (&own.text);
+    (void) access_rule_end (&own);
     return rc;
 }
 
@@ -389,20 +304,18 @@ static int s_show (dtctl_t *self, const char *name, bool is_role)
         return s_show_own (self);
     }
     if (!name) {
-        int rc = s_show_all (self, DTKV_ACCESS_PATH_ROLES, "role ");
-        return rc ? rc : s_show_all (self, DTKV_ACCESS_PATH_WHO, "");
+        service_caller_t *caller = DTCTL_CALLER (self);
+        int rc = access_each (caller, "access show", DTKV_ACCESS_PATH_ROLES, s_show_role, self);
+        return rc ? rc
+                  : access_each (caller, "access show", DTKV_ACCESS_PATH_WHO, s_show_rule, self);
     }
-    s_rule_t rule = {0};
-    int rc = s_name (self, &rule, name, is_role);
-    rc = rc ? rc : s_read (self, &rule);
-    if (rc == 0 && rule.version == 0) {
+    bool exists;
+    int rc = s_read (self, dt_text (name), is_role, s_show_rule, &exists);
+    if (rc == 0 && !exists) {
         dtctl_complain ("access: there is no %s %s, so it has no permissions",
                         is_role ? "role" : "principal", name);
-        rc = DTCTL_EXIT_NOT_FOUND;
-    } else if (rc == 0) {
-        s_show_rule (self, name, rule.text.data, rule.text.bytes);
+        return DTCTL_EXIT_NOT_FOUND;
     }
-    dt_buffer_deinit (&rule.text);
     return rc;
 }
 
@@ -415,33 +328,6 @@ static bool s_read_grant (const char *line, dtkv_access_line_t *grant, const cha
     return read;
 }
 
-// What a rule grants of `wanted`, with its roles. These name no others.
-static int s_given (dtctl_t *self, const s_rule_t *rule, bool is_role,
-                    const dtkv_access_line_t *wanted, uint32_t *given)
-{
-    int rc = 0;
-    dtkv_access_line_t line;
-    dtkv_access_text_t text = {
-        .left = {rule->text.data, rule->text.bytes}, .of_role = is_role, .of_copy = true};
-    while (rc == 0 && dtkv_access_text_next (&text, &DTKV_LIMITS_DEFAULT, &line)) {
-        if (line.kind == DTKV_ACCESS_GRANT &&
-            dtkv_path_is_below (wanted->text.data, wanted->text.bytes, line.text.data,
-                                line.text.bytes)) {
-            *given |= line.rights;
-        } else if (line.kind == DTKV_ACCESS_ROLE) {
-            s_rule_t role = {0};
-            char name[PATH_BYTES];
-            (void) snprintf (name, sizeof name, "%.*s", (int) line.text.bytes,
-                             (const char *) line.text.data);
-            rc = s_name (self, &role, name, true);
-            rc = rc ? rc : s_read (self, &role);
-            rc = rc ? rc : s_given (self, &role, true, wanted, given);
-            dt_buffer_deinit (&role.text);
-        }
-    }
-    return rc;
-}
-
 static int s_check (dtctl_t *self, const char *name, const char *line)
 {
     const char *why;
@@ -449,12 +335,14 @@ static int s_check (dtctl_t *self, const char *name, const char *line)
     if (!s_read_grant (line, &wanted, &why)) {
         return dtctl_usage (self, "%s", why);
     }
-    s_rule_t rule = {0};
     uint32_t given = 0;
-    int rc = s_name (self, &rule, name, false);
-    rc = rc ? rc : s_read (self, &rule);
-    rc = rc ? rc : s_given (self, &rule, false, &wanted, &given);
-    dt_buffer_deinit (&rule.text);
+    access_rule_t rule = access_rule (DTCTL_CALLER (self), DTKV_ACCESS_PATH_WHO, dt_text (name));
+    int rc = dtctl_check_principal (self, name);
+    rc = rc || access_rule_read (&rule) ? rc : rule.rc;
+    rc = rc ? rc
+            : access_rights (rule.caller, dt_bytes (rule.text.data, rule.text.bytes), wanted.text,
+                             &given);
+    (void) access_rule_end (&rule);
     if (rc != 0) {
         return rc;
     }
@@ -484,11 +372,11 @@ static void s_append_word (dt_buffer_t *command, const char *word)
 }
 
 // Print the command that revokes each key of a principal, except for the new one.
-static void s_note_keys_of (dtctl_t *self, const char *name, const s_rule_t *rule,
-                            const char *new_line, bool *noted)
+static void s_note_keys_of (dtctl_t *self, const char *name, dt_bytes_t rule, const char *new_line,
+                            bool *noted)
 {
     dtkv_access_line_t line;
-    dtkv_access_text_t text = {.left = {rule->text.data, rule->text.bytes}, .of_copy = true};
+    dtkv_access_text_t text = {.left = {rule.data, rule.bytes}, .of_copy = true};
     while (dtkv_access_text_next (&text, &DTKV_LIMITS_DEFAULT, &line)) {
         curve_key_t key;
         char digits[CURVE_KEY_TEXT_BYTES];
@@ -516,9 +404,6 @@ static void s_note_keys_of (dtctl_t *self, const char *name, const s_rule_t *rul
 // is every principal with `admin .`, by a grant of its own or by a role.
 static void s_note_older_keys (dtctl_t *self, const char *new_line)
 {
-    const char *why;
-    dtkv_access_line_t wanted;
-    (void) s_read_grant ("admin .", &wanted, &why);
     dt_call_options_t options = dtctl_call_options (self, 0);
     dt_list_t *list = dt_list_open (self->client, dt_text (DTKV_ACCESS_PATH_WHO), 0, &options);
     dt_list_item_t item;
@@ -528,14 +413,11 @@ static void s_note_older_keys (dtctl_t *self, const char *new_line)
         char name[PATH_BYTES];
         (void) snprintf (name, sizeof name, "%.*s", (int) item.name.bytes,
                          (const char *) item.name.data);
-        s_rule_t rule = {0};
         uint32_t given = 0;
-        dt_buffer_append (&rule.text, item.node.value.data, item.node.value.bytes);
-        rc = s_given (self, &rule, false, &wanted, &given);
+        rc = access_rights (DTCTL_CALLER (self), item.node.value, (msgpack_slice_t){0}, &given);
         if (rc == 0 && (given & PROTOCOL_RIGHT_ADMIN)) {
-            s_note_keys_of (self, name, &rule, new_line, &noted);
+            s_note_keys_of (self, name, item.node.value, new_line, &noted);
         }
-        dt_buffer_deinit (&rule.text);
     }
     if (rc != 0 || !dt_list_done (list)) {
         dtctl_complain (
@@ -549,33 +431,21 @@ static void s_note_older_keys (dtctl_t *self, const char *new_line)
 
 static int s_remove (dtctl_t *self, const char *name, bool is_role)
 {
-    s_rule_t rule;
-    dt_result_t *result;
-    int rc = s_name (self, &rule, name, is_role);
-    if (rc != 0) {
+    char path[PATH_BYTES];
+    (void) snprintf (path, sizeof path, "%s.%s", s_directory (is_role), name);
+    const int rc = s_write (self, "access rm", dt_client_remove, path, 0);
+    if (rc != 0 || is_role) {
         return rc;
-    }
-    dt_call_options_t options = dtctl_call_options (self, 0);
-    int code = dt_client_remove (self->client, dt_text (rule.path), &options, &result);
-    if (!dt_code_is_success (code)) {
-        return dtctl_fail_free ("access rm", dt_text (rule.path), code, &result);
-    }
-    dt_result_free (&result);
-    if (is_role) {
-        return 0;
     }
     // A later principal with this name must not inherit the limits. An administrator who has just
     // removed itself is no longer allowed to look.
-    (void) snprintf (rule.path, sizeof rule.path, DTKV_ACCESS_PATH_LIMITS ".%.*s", PATH_BYTES / 2,
-                     name);
-    code = dt_client_get (self->client, dt_text (rule.path), &options, &result);
-    dt_result_free (&result);
-    if (code == DT_SUCCESS && !dt_code_is_success (dt_client_remove (
-                                  self->client, dt_text (rule.path), &options, &result))) {
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    (void) snprintf (path, sizeof path, DTKV_ACCESS_PATH_LIMITS ".%s", name);
+    if (dt_client_get (self->client, dt_text (path), &options, NULL) == DT_SUCCESS &&
+        !dt_code_is_success (dt_client_remove (self->client, dt_text (path), &options, NULL))) {
         dtctl_complain ("note: the limits of %s are still stored; remove them with dtctl limit rm",
                         name);
     }
-    dt_result_free (&result);
     return 0;
 }
 
@@ -624,15 +494,14 @@ static int s_join (dtctl_t *self, size_t from, char line[LINE_BYTES])
 // A role may be granted before it is made, or misspelt.
 static int s_note_role (dtctl_t *self, const char *name)
 {
-    s_rule_t role = {0};
-    int rc = s_name (self, &role, name, true);
-    rc = rc ? rc : s_read (self, &role);
-    if (rc == 0 && role.version == 0) {
+    bool exists = false;
+    int rc = dtctl_check_principal (self, name);
+    rc = rc ? rc : s_read (self, dt_text (name), true, NULL, &exists);
+    if (rc == 0 && !exists) {
         dtctl_complain (
             "note: there is no role %s; create it with dtctl access grant --role %s VERB PATH",
             name, name);
     }
-    dt_buffer_deinit (&role.text);
     return rc;
 }
 
@@ -657,6 +526,7 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
     int rc = 0;
     if (strcmp (verb, "show") == 0) {
         rc = dtctl_connect (self);
+        rc = rc || !name ? rc : dtctl_check_principal (self, name);
         return rc ? rc : s_show (self, name, is_role);
     }
     if (!name || (count < 3 && !adds && strcmp (verb, "rm") != 0)) {
@@ -671,19 +541,20 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
         rc = s_join (self, 2, line);
     }
     rc = rc ? rc : dtctl_connect (self);
-    if (rc != 0) {
-        return rc;
-    }
-    if (strcmp (verb, "rm") == 0) {
-        return s_remove (self, name, is_role);
-    }
-    if (strcmp (verb, "check") == 0) {
+    if (rc == 0 && strcmp (verb, "check") == 0) {
         return s_check (self, name, line);
+    }
+    rc = rc ? rc : dtctl_check_principal (self, name);
+    if (rc != 0 || strcmp (verb, "rm") == 0) {
+        return rc ? rc : s_remove (self, name, is_role);
     }
     bool takes = strcmp (verb, "revoke") == 0;
     bool make = adds || is_role || strcmp (name, DTKV_ACCESS_ANYONE) == 0;
-    rc = s_edit (self, name, is_role, takes ? dtctl_rules_remove : dtctl_rules_add,
-                 count > 2 ? line : NULL, make && !takes);
+    rc = s_edit (self, name, is_role,
+                 takes  ? S_REVOKE
+                 : make ? S_CREATE
+                        : S_GRANT,
+                 count > 2 ? line : NULL);
     rc = rc ? rc : s_show_changed (self, name, is_role);
     const char *why;
     dtkv_access_line_t grant;

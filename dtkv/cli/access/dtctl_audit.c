@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 #include <zlib.h>
 
@@ -15,6 +14,7 @@
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_path.h"
+#include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum { PIECE_BYTES = 1024 * 1024 };
@@ -80,13 +80,12 @@ static void s_simple_act (s_search_t *self, const dtctl_audit_line_t *line)
     }
 }
 
-static void s_record_of_act (s_search_t *self, const dtctl_audit_line_t *line, const char *field,
-                             const dt_buffer_t *text)
+static void s_field (dtctl_output_t *out, const char *field, const dt_buffer_t *text, bool is_known)
 {
-    if (s_has_act (self, line) && text->bytes > 0) {
-        dtctl_output_bytes (self->ctl->out, field, text->data, text->bytes);
+    if (is_known) {
+        dtctl_output_bytes (out, field, text->data, text->bytes);
     } else {
-        dtctl_output_null (self->ctl->out, field);
+        dtctl_output_null (out, field);
     }
 }
 
@@ -139,27 +138,16 @@ static void s_record (s_search_t *self, const dtctl_audit_line_t *line,
     dtctl_output_begin (out);
     dtctl_output_time (out, "time", time_ms);
     dtctl_output_id (out, "principal", line->principal);
-    if (line->name.bytes > 0) {
-        dtctl_output_bytes (out, "name", self->name.data, self->name.bytes);
-    } else {
-        dtctl_output_null (out, "name");
-    }
+    s_field (out, "name", &self->name, line->name.bytes > 0);
     dtctl_output_text (out, "operation", operation);
-    if (deed->path.data) {
-        dtctl_output_bytes (out, "path", self->path.data, self->path.bytes);
-    } else {
-        dtctl_output_null (out, "path");
-    }
+    s_field (out, "path", &self->path, deed->path.data != NULL);
     dtctl_output_text (out, "result", result);
     dtctl_output_number (out, "group", line->group);
     dtctl_output_number (out, "index", line->index);
     dtctl_output_session (out, "session", line->session);
-    s_record_of_act (self, line, "key", &self->key);
-    if (self->message.bytes > 0 && !s_has_act (self, line)) {
-        dtctl_output_bytes (out, "details", self->message.data, self->message.bytes);
-    } else {
-        s_record_of_act (self, line, "details", &self->details);
-    }
+    const dt_buffer_t *details = s_has_act (self, line) ? &self->details : &self->message;
+    s_field (out, "key", &self->key, s_has_act (self, line) && self->key.bytes > 0);
+    s_field (out, "details", details, details->bytes > 0);
     dtctl_output_end (out);
 }
 
@@ -372,7 +360,6 @@ static int s_take_when (dtctl_t *self, const char *flag, char moment[DT_CALENDAR
 {
     const char *text = dtctl_args_value (&self->args, flag);
     uint64_t ago_ms;
-    struct timespec now;
     if (!text) {
         return 0;
     }
@@ -385,8 +372,7 @@ static int s_take_when (dtctl_t *self, const char *flag, char moment[DT_CALENDAR
             self, "--%s %s: give an age such as 2h or 3d, or a UTC time such as 2026-01-31T23:59",
             flag, text);
     }
-    clock_gettime (CLOCK_REALTIME, &now);
-    uint64_t now_ms = (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
+    const uint64_t now_ms = service_wall_ms ();
     dt_calendar_write (ago_ms < now_ms ? now_ms - ago_ms : 0, moment);
     *bytes = DT_CALENDAR_BYTES;
     return 0;

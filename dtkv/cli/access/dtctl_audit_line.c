@@ -5,6 +5,7 @@
 #include "base/dt_escape.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_words.h"
+#include "dtkv/core/tree/dtkv_path.h"
 
 static const char s_begin[] = "{\"time\":\"";
 
@@ -297,14 +298,6 @@ bool dtctl_audit_is_wanted (const dtctl_audit_question_t *self, const dtctl_audi
             (self->by_number && line->principal == self->number));
 }
 
-// Is a path at another one, or below it?
-static bool s_is_below (const void *path, size_t bytes, const void *above, size_t above_bytes)
-{
-    return above_bytes == 0 ||
-           (bytes >= above_bytes && memcmp (path, above, above_bytes) == 0 &&
-            (bytes == above_bytes || ((const char *) path)[above_bytes] == '.'));
-}
-
 // Does it take along all that is below its path?
 static bool s_takes_along (dt_bytes_t operation)
 {
@@ -330,7 +323,7 @@ bool dtctl_audit_concerns (const dtctl_audit_question_t *self, const dtctl_audit
     if (!path.data) { // that is not the root, which would take every key along
         return asked->bytes == 0;
     }
-    return s_is_below (path.data, path.bytes, asked->data, asked->bytes) ||
+    return dtkv_path_is_below (path.data, path.bytes, asked->data, asked->bytes) ||
            (s_takes_along (deed->operation) &&
-            s_is_below (asked->data, asked->bytes, path.data, path.bytes));
+            dtkv_path_is_below (asked->data, asked->bytes, path.data, path.bytes));
 }

@@ -168,9 +168,8 @@ static int s_take_endpoints (dtctl_t *self, key_file_t *file)
 
 // --- the verbs -----------------------------------------------------------------------------------
 
-static int s_new_cluster (dtctl_t *self, const char *path, const char *cluster)
+static int s_new_cluster (dtctl_t *self, const char *path)
 {
-    (void) cluster;
     key_file_t file = {.kind = KEY_FILE_CLUSTER, .own.count = 1};
     int rc = s_make_pair (&file.own.pairs[0]);
     return rc ? rc : s_save (self, &file, path, dtctl_args_has (&self->args, "force"));
@@ -191,10 +190,10 @@ static int s_take_name (dtctl_t *self, key_file_t *file)
     return 0;
 }
 
-static int s_new (dtctl_t *self, const char *path, const char *cluster)
+static int s_new (dtctl_t *self, const char *path)
 {
     key_file_t file = {.kind = KEY_FILE_CLIENT, .own.count = 1};
-    cluster = dtctl_args_value (&self->args, "cluster");
+    const char *cluster = dtctl_args_value (&self->args, "cluster");
     int rc = s_take_name (self, &file);
     rc = rc ? rc : s_take_endpoints (self, &file);
     rc = rc || !cluster ? rc : s_take_cluster (self, &file, cluster);
@@ -214,12 +213,11 @@ int dtctl_key_make (dtctl_t *self, const char *path)
         dtctl_complain ("cannot create the directory for %s: %s", path, strerror (error));
         return DTCTL_EXIT_ERROR;
     }
-    return s_new (self, path, NULL);
+    return s_new (self, path);
 }
 
-static int s_show_file (dtctl_t *self, const char *path, const char *cluster)
+static int s_show_file (dtctl_t *self, const char *path)
 {
-    (void) cluster;
     key_file_t file;
     int rc = s_load (&file, path, KEY_FILE_UNKNOWN);
     if (rc == 0) {
@@ -229,7 +227,7 @@ static int s_show_file (dtctl_t *self, const char *path, const char *cluster)
     return rc;
 }
 
-static int s_trust (dtctl_t *self, const char *path, const char *cluster)
+static int s_trust (dtctl_t *self, const char *path)
 {
     key_file_t file;
     int rc = s_load (&file, path, KEY_FILE_UNKNOWN);
@@ -242,7 +240,7 @@ static int s_trust (dtctl_t *self, const char *path, const char *cluster)
     }
     file.kind = KEY_FILE_CLIENT;
     rc = rc ? rc : s_take_endpoints (self, &file);
-    rc = rc ? rc : s_take_cluster (self, &file, cluster);
+    rc = rc ? rc : s_take_cluster (self, &file, self->args.arguments[2]);
     rc = rc ? rc : s_save (self, &file, path, true);
     key_file_wipe (&file);
     return rc;
@@ -295,9 +293,8 @@ static int s_rotate_finish (dtctl_t *self, key_file_t *file, const char *path)
     return rc;
 }
 
-static int s_rotate (dtctl_t *self, const char *path, const char *cluster)
+static int s_rotate (dtctl_t *self, const char *path)
 {
-    (void) cluster;
     bool switches = dtctl_args_has (&self->args, "switch");
     bool finishes = dtctl_args_has (&self->args, "finish");
     if (switches && finishes) {
@@ -317,50 +314,11 @@ static int s_rotate (dtctl_t *self, const char *path, const char *cluster)
 }
 
 typedef struct {
-    const char *name;
-    int (*run) (dtctl_t *self, const char *path, const char *cluster);
-    bool has_own;     // without a file it is about the user's own
-    bool has_cluster; // names the cluster behind the file
-    const char *const *flags;
+    dtctl_action_t base;
+    int (*run) (dtctl_t *self, const char *path);
+    int (*run_own) (dtctl_t *self,
+                    const char *path); // For the user's own file. NULL: it needs a file.
 } s_verb_t;
-
-static const char *const s_no_flags[] = {NULL};
-static const char *const s_new_flags[] = {"cluster", "name", "force", NULL};
-static const char *const s_new_cluster_flags[] = {"force", NULL};
-static const char *const s_rotate_flags[] = {"switch", "finish", NULL};
-
-static const s_verb_t s_verbs[] = {
-    {"new-cluster", s_new_cluster, false, false, s_new_cluster_flags},
-    {"new", s_new, true, false, s_new_flags},
-    {"show", s_show_file, true, false, s_no_flags},
-    {"trust", s_trust, false, true, s_no_flags},
-    {"rotate", s_rotate, false, false, s_rotate_flags},
-};
-
-static const s_verb_t *s_find_verb (const char *name)
-{
-    for (size_t i = 0; i < sizeof s_verbs / sizeof *s_verbs; i++) {
-        if (strcmp (s_verbs[i].name, name) == 0) {
-            return &s_verbs[i];
-        }
-    }
-    return NULL;
-}
-
-// Are all flags of the command line the verb's?
-static int s_check_flags (const dtctl_t *self, const s_verb_t *verb)
-{
-    for (const dtctl_flag_t *flag = self->command->flags; flag->name; flag++) {
-        const char *const *own = verb->flags;
-        while (*own && strcmp (*own, flag->name) != 0) {
-            own++;
-        }
-        if (!*own && dtctl_args_has (&self->args, flag->name)) {
-            return dtctl_usage (self, "key %s does not accept --%s", verb->name, flag->name);
-        }
-    }
-    return 0;
-}
 
 static int s_run_own (dtctl_t *self, const s_verb_t *verb)
 {
@@ -368,37 +326,41 @@ static int s_run_own (dtctl_t *self, const s_verb_t *verb)
     if (!path) {
         return dtctl_usage (
             self, "key %s: there is no home directory for the default key file; give a FILE",
-            verb->name);
+            verb->base.name);
     }
-    int rc = verb->run == s_new ? dtctl_key_make (self, path) : verb->run (self, path, NULL);
+    int rc = verb->run_own (self, path);
     free (path);
     return rc;
 }
 
 static int dtctl_key (dtctl_t *self)
 {
-    const char *const *arguments = self->args.arguments;
-    size_t files = self->args.arguments_count - 1;
-    const s_verb_t *verb = s_find_verb (arguments[0]);
+    static const s_verb_t verbs[] = {
+        {{"new-cluster", "force"}, s_new_cluster, NULL},
+        {{"new", "cluster name force"}, s_new, dtctl_key_make},
+        {{"show", ""}, s_show_file, s_show_file},
+        {{"trust", ""}, s_trust, NULL},
+        {{"rotate", "switch finish"}, s_rotate, NULL},
+        {.base.name = NULL},
+    };
+    const s_verb_t *verb = dtctl_take_action (
+        self, verbs, sizeof *verbs,
+        "unknown subcommand; use new-cluster, new, show, trust or rotate", "does not accept");
     if (!verb) {
-        return dtctl_usage (
-            self, "key %s: unknown subcommand; use new-cluster, new, show, trust or rotate",
-            arguments[0]);
+        return DTCTL_EXIT_USAGE;
     }
-    int rc = s_check_flags (self, verb);
-    if (rc != 0) {
-        return rc;
-    }
-    if (files == 0 && verb->has_own) {
+    const size_t files = self->args.arguments_count - 1;
+    const bool has_cluster = verb->run == s_trust;
+    if (files == 0 && verb->run_own) {
         return s_run_own (self, verb);
     }
-    if (files != (verb->has_cluster ? 2 : 1)) {
-        return dtctl_usage (self, "key %s needs %s", verb->name,
-                            verb->has_cluster ? "two arguments: a client key file, and either the "
-                                                "cluster key file or the cluster's public key"
-                                              : "one file");
+    if (files != (has_cluster ? 2 : 1)) {
+        return dtctl_usage (self, "key %s needs %s", verb->base.name,
+                            has_cluster ? "two arguments: a client key file, and either the "
+                                          "cluster key file or the cluster's public key"
+                                        : "one file");
     }
-    return verb->run (self, arguments[1], verb->has_cluster ? arguments[2] : NULL);
+    return verb->run (self, self->args.arguments[1]);
 }
 
 // clang-format off

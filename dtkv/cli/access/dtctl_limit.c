@@ -1,69 +1,46 @@
 // dtctl_limit - the command limit: the limits of one principal (docs/QUOTAS.md).
-//
-// They are the value of `@access.limits.NAME`, which is changed only if nobody else has changed it
-// since it was read.
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/dt_quantity.h"
-#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
-#include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_access_limits.h"
-
-enum { NAME_BYTES = 150, PATH_BYTES = 200, TRIES = 10 };
+#include "dtkv/service/access/access_rule.h"
 
 #define KEEP UINT64_MAX // In a change: leave this limit as it is. 0 lifts it.
 
-static int s_check_name (dtctl_t *self, const char *name)
+// Returns 0, or an exit code after complaining.
+static int s_exists (dtctl_t *self, const char *directory, const char *name, bool *exists)
 {
-    bool is_sound = *name && strlen (name) < NAME_BYTES;
-    for (const char *at = name; *at; at++) {
-        is_sound = is_sound && (unsigned char) *at > ' ' && *at != '.' && *at != 0x7f;
-    }
-    return is_sound ? 0
-                    : dtctl_usage (
-                          self, "invalid name '%s': a name must not contain dots or spaces", name);
+    access_rule_t rule = access_rule (DTCTL_CALLER (self), directory, dt_text (name));
+    *exists = access_rule_read (&rule) && rule.exists;
+    return access_rule_end (&rule);
 }
 
-// Read the value of a name in a directory. *version is 0 if there is none. `limits` may be NULL.
-static int s_read (dtctl_t *self, const char *directory, const char *name, uint64_t *version,
-                   protocol_own_limits_t *limits)
+static protocol_own_limits_t s_parse (const void *text, size_t bytes)
 {
-    char path[PATH_BYTES];
-    (void) snprintf (path, sizeof path, "%s%s%s", directory, *name ? "." : "", name);
-    dt_result_t *result;
-    dt_node_t node = {0};
-    dt_call_options_t options = dtctl_call_options (self, DT_META);
-    int code = dt_client_get (self->client, dt_text (path), &options, &result);
-    if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
-        return dtctl_fail_free ("limit", dt_text (path), code, &result);
-    }
-    *version = code == DT_SUCCESS && dt_result_node (result, &node) ? node.meta.version : 0;
-    if (limits) {
-        uint32_t line;
-        (void) dtkv_access_limits_read (
-            limits, (msgpack_slice_t){node.value.data, node.value.bytes}, &line);
-    }
-    dt_result_free (&result);
-    return 0;
+    protocol_own_limits_t limits;
+    uint32_t line;
+    (void) dtkv_access_limits_read (&limits, (msgpack_slice_t){text, bytes}, &line);
+    return limits;
 }
 
-static int s_check_principal (dtctl_t *self, const char *name)
+static int s_need_principal (dtctl_t *self, const char *name)
 {
     // The principal `anyone` is built in, so it exists wherever there are access rules.
     const bool is_anyone = strcmp (name, DTKV_ACCESS_ANYONE) == 0;
-    uint64_t version = 0;
-    int rc = s_read (self, DTKV_ACCESS_PATH_WHO, is_anyone ? "" : name, &version, NULL);
-    if (rc == 0 && version == 0 && is_anyone) {
+    bool exists;
+    int rc = s_exists (self, DTKV_ACCESS_PATH_WHO, is_anyone ? "" : name, &exists);
+    if (rc == 0 && !exists && is_anyone) {
         dtctl_complain ("limit: there are no access rules; run dtctl access init first, or use the "
                         "node settings client-writes-max and client-in-flight-max");
         return DTCTL_EXIT_NOT_FOUND;
     }
-    if (rc == 0 && version == 0) {
+    if (rc == 0 && !exists) {
         dtctl_complain ("limit: there is no principal %s; dtctl access show lists all principals, "
                         "and dtctl access add creates one",
                         name);
@@ -75,103 +52,53 @@ static int s_check_principal (dtctl_t *self, const char *name)
 // A group's copy of the rules is brought up to date only by the next write to that group.
 static int s_note_copy (dtctl_t *self)
 {
-    uint64_t version = 0;
-    int rc = s_read (self, DTKV_ACCESS_PATH_COPY, "", &version, NULL);
-    if (rc == 0 && version != 0) {
+    bool is_copy;
+    int rc = s_exists (self, DTKV_ACCESS_PATH_COPY, "", &is_copy);
+    if (is_copy) {
         dtctl_complain ("note: this group has only a copy of the limits, which may be out of date; "
                         "leave out --group to see the limits that are in force");
     }
     return rc;
 }
 
-static void s_show (dtctl_t *self, const char *name, const protocol_own_limits_t *limits)
+static void s_show (void *user, dt_bytes_t principal, dt_bytes_t text)
 {
+    dtctl_t *self = user;
+    const protocol_own_limits_t limits = s_parse (text.data, text.bytes);
+    char name[2 * ACCESS_NAME_BYTES];
+    (void) snprintf (name, sizeof name, "%.*s", (int) principal.bytes,
+                     (const char *) principal.data);
     for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS_LIMITED; pool++) {
-        if (limits->values[pool] == 0) {
+        if (limits.values[pool] == 0) {
             continue;
         }
         dtctl_output_simple_shown (self->out, name, strlen (name));
         dtctl_output_simple (self->out, "\t%s\t%" PRIu64 "\n", protocol_pool_name (pool),
-                             limits->values[pool]);
+                             limits.values[pool]);
         dtctl_output_begin (self->out);
         dtctl_output_text (self->out, "principal", name);
         dtctl_output_text (self->out, "pool", protocol_pool_name (pool));
-        dtctl_output_number (self->out, "limit", limits->values[pool]);
+        dtctl_output_number (self->out, "limit", limits.values[pool]);
         dtctl_output_end (self->out);
     }
 }
 
-static int s_show_all (dtctl_t *self)
-{
-    const dt_bytes_t path = dt_text (DTKV_ACCESS_PATH_LIMITS);
-    dt_call_options_t options = dtctl_call_options (self, 0);
-    dt_list_t *list = dt_list_open (self->client, path, 0, &options);
-    dt_list_item_t item;
-    int code;
-    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        char name[PATH_BYTES];
-        (void) snprintf (name, sizeof name, "%.*s", (int) item.name.bytes,
-                         (const char *) item.name.data);
-        protocol_own_limits_t limits;
-        uint32_t line;
-        (void) dtkv_access_limits_read (
-            &limits, (msgpack_slice_t){item.node.value.data, item.node.value.bytes}, &line);
-        s_show (self, name, &limits);
-    }
-    int rc = dt_list_done (list) || code == DT_NOT_FOUND
-                 ? 0
-                 : dtctl_fail ("limit show", path, code, dt_list_result (list));
-    dt_list_close (&list);
-    return rc;
-}
-
-// Write the limits, or remove the key if none is left. *again: it is no longer at `version`.
-static int s_write (dtctl_t *self, const char *name, uint64_t version,
-                    const protocol_own_limits_t *limits, bool *again)
-{
-    char path[PATH_BYTES];
-    (void) snprintf (path, sizeof path, DTKV_ACCESS_PATH_LIMITS ".%s", name);
-    dt_buffer_t text = {0};
-    dtkv_access_limits_write (limits, &text);
-    const dt_bytes_t value = dt_bytes (text.data, text.bytes);
-    const dt_condition_t condition = {
-        .compare = DT_COMPARE_VERSION, .absent = version == 0, .number = version};
-    dt_call_options_t options = dtctl_call_options (self, value.bytes ? DT_PARENTS : 0);
-    dt_result_t *result = NULL;
-    int code = value.bytes == 0 && version == 0
-                   ? DT_SUCCESS
-                   : dt_client_compare_and_set (self->client, dt_text (path), &condition,
-                                                value.bytes ? &value : NULL, &options, &result);
-    dt_buffer_deinit (&text);
-    *again = code == DT_CAS_MISMATCH;
-    if (!*again && !dt_code_is_success (code)) {
-        return dtctl_fail_free ("limit", dt_text (path), code, &result);
-    }
-    dt_result_free (&result);
-    return 0;
-}
-
 static int s_change (dtctl_t *self, const char *name, const protocol_own_limits_t *change)
 {
-    for (int i = 0; i < TRIES; i++) {
-        protocol_own_limits_t limits = {0};
-        uint64_t version = 0;
-        bool again = false;
-        int rc = s_read (self, DTKV_ACCESS_PATH_LIMITS, name, &version, &limits);
+    access_rule_t rule = access_rule (DTCTL_CALLER (self), DTKV_ACCESS_PATH_LIMITS, dt_text (name));
+    while (access_rule_change (&rule)) {
+        protocol_own_limits_t limits = s_parse (rule.text.data, rule.text.bytes);
         for (int pool = 0; pool < PROTOCOL_POOLS; pool++) {
             limits.values[pool] =
                 change->values[pool] == KEEP ? limits.values[pool] : change->values[pool];
         }
-        rc = rc ? rc : s_write (self, name, version, &limits, &again);
-        if (rc == 0 && !again) {
-            s_show (self, name, &limits);
-        }
-        if (rc != 0 || !again) {
-            return rc;
-        }
+        dt_buffer_clear (&rule.text);
+        dtkv_access_limits_write (&limits, &rule.text);
     }
-    dtctl_complain ("limit: other clients keep changing the limits of %s; try again", name);
-    return DTCTL_EXIT_PRECONDITION;
+    if (rule.rc == 0) {
+        s_show (self, rule.name, dt_bytes (rule.text.data, rule.text.bytes));
+    }
+    return access_rule_end (&rule);
 }
 
 static int s_take_value (dtctl_t *self, protocol_pool_t pool, const char *text, uint64_t *value)
@@ -228,21 +155,23 @@ static int dtctl_limit (dtctl_t *self)
         return dtctl_usage (self, "limit %s: give the NAME of one principal", verb);
     }
     protocol_own_limits_t limits = {0};
-    int rc = name ? s_check_name (self, name) : 0;
+    int rc = name ? dtctl_check_principal (self, name) : 0;
     rc = rc || shows ? rc : s_take_change (self, sets, &limits);
     rc = rc ? rc : dtctl_connect (self);
     rc = rc || !shows ? rc : s_note_copy (self);
     if (rc != 0 || !name) {
-        return rc ? rc : s_show_all (self);
+        return rc ? rc
+                  : access_each (DTCTL_CALLER (self), "limit show", DTKV_ACCESS_PATH_LIMITS, s_show,
+                                 self);
     }
     // Limits that a removed principal has left behind can still be shown and lifted.
-    protocol_own_limits_t present = {0};
-    uint64_t version = 0;
-    rc = s_read (self, DTKV_ACCESS_PATH_LIMITS, name, &version, &present);
-    rc = rc || (version != 0 && !sets) ? rc : s_check_principal (self, name);
+    access_rule_t rule = access_rule (DTCTL_CALLER (self), DTKV_ACCESS_PATH_LIMITS, dt_text (name));
+    rc = !access_rule_read (&rule) || (rule.exists && !sets) ? rule.rc
+                                                             : s_need_principal (self, name);
     if (rc == 0 && shows) {
-        s_show (self, name, &present);
+        s_show (self, rule.name, dt_bytes (rule.text.data, rule.text.bytes));
     }
+    (void) access_rule_end (&rule);
     return rc || shows ? rc : s_change (self, name, &limits);
 }
 

@@ -1,6 +1,7 @@
 // dtctl_get - the commands that read nodes: get, ls, tree.
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,6 +14,7 @@
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_past.h"
+#include "dtkv/service/access/access_rule.h"
 
 static const char *s_kind (dt_bytes_t top, dt_bytes_t name, const dt_node_t *node)
 {
@@ -29,6 +31,27 @@ static const char *s_kind (dt_bytes_t top, dt_bytes_t name, const dt_node_t *nod
         return node->flags & DT_NODE_TEMPORARY ? "temporary directory" : "directory";
     }
     return node->flags & DT_NODE_TEMPORARY ? "temporary" : "value";
+}
+
+// Only administrators can read the names. Everybody else gets only the number.
+static void s_record_writer (dtctl_t *self, uint64_t number)
+{
+    dtctl_output_id (self->out, "writer", number);
+    if (!self->names_writers || dtctl_output_format (self->out) == DTCTL_FORMAT_SIMPLE) {
+        return;
+    }
+    if (!self->writers) {
+        self->writers = access_writers (self->client, dtctl_call_options (self, 0));
+    }
+    char digits[24];
+    snprintf (digits, sizeof digits, "%" PRIu64, number);
+    const json_t *name = json_object_get (self->writers, digits);
+    if (name) {
+        dtctl_output_bytes (self->out, "writer_name", json_string_value (name),
+                            json_string_length (name));
+    } else {
+        dtctl_output_null (self->out, "writer_name");
+    }
 }
 
 void dtctl_record_node (dtctl_t *self, dt_bytes_t top, dt_bytes_t name, const dt_node_t *node,
@@ -53,7 +76,7 @@ void dtctl_record_node (dtctl_t *self, dt_bytes_t top, dt_bytes_t name, const dt
         dtctl_output_number (out, "modify_index", node->meta.modify_index);
         dtctl_output_time (out, "create_time", node->meta.create_time_ms);
         dtctl_output_time (out, "modify_time", node->meta.modify_time_ms);
-        dtctl_record_writer (self, node->meta.writer);
+        s_record_writer (self, node->meta.writer);
         dtctl_output_session (out, "owner_session", node->meta.owner_session);
         dtctl_output_number (out, "ttl_ms", node->meta.ttl_ms);
     }
@@ -107,7 +130,7 @@ static int dtctl_get (dtctl_t *self)
     if (rc != 0) {
         return rc;
     }
-    bool meta = self->writers.wanted = dtctl_args_has (&self->args, "long");
+    bool meta = self->names_writers = dtctl_args_has (&self->args, "long");
     dt_call_options_t options = dtctl_call_options (self, DT_META);
     dt_result_t *result;
     dt_node_t node;
@@ -288,7 +311,7 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
     if (rc != 0) {
         return rc;
     }
-    bool longer = self->writers.wanted = dtctl_args_has (&self->args, "long");
+    bool longer = self->names_writers = dtctl_args_has (&self->args, "long");
     bool values = dtctl_args_has (&self->args, "values");
     bool keys_only = dtctl_args_has (&self->args, "keys-only");
     if (keys_only && (longer || values)) {

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/cli/program/dtctl_draft.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/mirror/client_view.h"
@@ -139,19 +140,6 @@ static const char *s_check_file (const dtctl_cache_t *self)
                                                                  : "it is not private to this user";
 }
 
-static const char *s_make_folder (dtctl_cache_t *self)
-{
-    int error = 0;
-    for (char *slash = self->file; (slash = strchr (slash + 1, '/'));) {
-        *slash = 0;
-        if (mkdir (self->file, 0700) != 0 && errno != EEXIST && !error) {
-            error = errno;
-        }
-        *slash = '/';
-    }
-    return error ? strerror (error) : s_check_folder (self);
-}
-
 static void s_encode_entry (void *out, dt_bytes_t path, const dt_node_t *node)
 {
     msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
@@ -173,7 +161,8 @@ static void s_save (dtctl_cache_t *self, dt_bytes_t endpoints, const dt_view_t *
     client_view_each (view, s_encode_entry, &content);
     crypto_generichash (hash, sizeof hash, content.data, content.bytes, NULL, 0);
     dt_buffer_append (&content, hash, sizeof hash);
-    const char *why = s_make_folder (self);
+    const int error = dtctl_key_file_make_folders (self->file);
+    const char *why = error ? strerror (error) : s_check_folder (self);
     if (!why && s_check_file (self)) {
         unlink (self->file); // The new file would inherit its permissions.
     }

@@ -11,17 +11,6 @@
 #include "dtkv/cli/text/dtctl_text.h"
 #include "transport/protocol/protocol_queue.h"
 
-int dtctl_check_action_flags (dtctl_t *self, const char *flags)
-{
-    for (const dtctl_flag_t *flag = self->command->flags; flag->name; flag++) {
-        if (dtctl_args_has (&self->args, flag->name) && !strstr (flags, flag->name)) {
-            return dtctl_usage (self, "%s %s does not take --%s", self->command->name,
-                                self->args.arguments[0], flag->name);
-        }
-    }
-    return 0;
-}
-
 int dtctl_report (dtctl_t *self, const dtctl_report_t *report, dt_result_t **result_p)
 {
     dtctl_output_t *out = self->out;
@@ -391,10 +380,9 @@ static int s_settle_dead (dtctl_t *self, const dt_queue_name_t *queue)
 }
 
 typedef struct {
-    const char *name;
+    dtctl_action_t base;
     int (*run) (dtctl_t *self, const dt_queue_name_t *queue); // NULL if it has run_all.
     int (*run_all) (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t name);
-    const char *flags; // The names of those that it takes.
     const char *arguments;
     size_t arguments_min;
     size_t arguments_max;
@@ -402,17 +390,13 @@ typedef struct {
 
 static int s_run (dtctl_t *self, const s_action_t *action)
 {
-    int rc = dtctl_check_action_flags (self, action->flags);
-    if (rc) {
-        return rc;
-    }
     const size_t count = self->args.arguments_count - 1;
     if (count < action->arguments_min || count > action->arguments_max) {
-        return dtctl_usage (self, "give queue %s %s", action->name, action->arguments);
+        return dtctl_usage (self, "give queue %s %s", action->base.name, action->arguments);
     }
     const bool lists = action->run == dtctl_queue_list;
     dt_queue_name_t queue = {.consumer = dt_text (lists ? NULL : self->args.arguments[2])};
-    rc = lists ? 0 : dtctl_check_consumer (self, "queue", queue.consumer);
+    int rc = lists ? 0 : dtctl_check_consumer (self, "queue", queue.consumer);
     rc = rc ? rc : dtctl_connect (self);
     rc = rc ? rc
             : dtctl_take_path (self, count ? self->args.arguments[1] : ".", lists, &queue.topic);
@@ -433,31 +417,36 @@ static int s_run (dtctl_t *self, const s_action_t *action)
 static int dtctl_queue (dtctl_t *self)
 {
     static const s_action_t actions[] = {
-        {"add", NULL, s_add, "lease max-attempts backoff max-backoff max-open order-by-key from",
-         "PATH NAME", 2, 2},
-        {"set", NULL, s_set, "lease max-attempts backoff max-backoff max-open order-by-key",
-         "PATH NAME", 2, 2},
-        {"show", NULL, dtctl_queue_show, "", "PATH NAME", 2, 2},
-        {"ls", dtctl_queue_list, NULL, "", "[PATH]", 0, 1},
-        {"list", dtctl_queue_list, NULL, "", "[PATH]", 0, 1},
-        {"rm", NULL, s_remove, "yes", "PATH NAME", 2, 2},
-        {"pause", NULL, s_pause, "", "PATH NAME", 2, 2},
-        {"resume", NULL, s_pause, "", "PATH NAME", 2, 2},
-        {"seek", s_seek, NULL, "yes", "PATH NAME PLACE", 3, 3},
-        {"jobs", dtctl_queue_jobs, NULL, "values", "PATH NAME [OFFSET]", 2, 3},
-        {"dead", dtctl_queue_jobs, NULL, "values", "PATH NAME [OFFSET]", 2, 3},
-        {"redrive", s_settle_dead, NULL, "all", "PATH NAME OFFSET", 2, 3},
-        {"discard", s_settle_dead, NULL, "all yes", "PATH NAME OFFSET", 2, 3},
+        {{"add", "lease max-attempts backoff max-backoff max-open order-by-key from"},
+         NULL,
+         s_add,
+         "PATH NAME",
+         2,
+         2},
+        {{"set", "lease max-attempts backoff max-backoff max-open order-by-key"},
+         NULL,
+         s_set,
+         "PATH NAME",
+         2,
+         2},
+        {{"show", ""}, NULL, dtctl_queue_show, "PATH NAME", 2, 2},
+        {{"ls", ""}, dtctl_queue_list, NULL, "[PATH]", 0, 1},
+        {{"list", ""}, dtctl_queue_list, NULL, "[PATH]", 0, 1},
+        {{"rm", "yes"}, NULL, s_remove, "PATH NAME", 2, 2},
+        {{"pause", ""}, NULL, s_pause, "PATH NAME", 2, 2},
+        {{"resume", ""}, NULL, s_pause, "PATH NAME", 2, 2},
+        {{"seek", "yes"}, s_seek, NULL, "PATH NAME PLACE", 3, 3},
+        {{"jobs", "values"}, dtctl_queue_jobs, NULL, "PATH NAME [OFFSET]", 2, 3},
+        {{"dead", "values"}, dtctl_queue_jobs, NULL, "PATH NAME [OFFSET]", 2, 3},
+        {{"redrive", "all"}, s_settle_dead, NULL, "PATH NAME OFFSET", 2, 3},
+        {{"discard", "all yes"}, s_settle_dead, NULL, "PATH NAME OFFSET", 2, 3},
+        {.base.name = NULL},
     };
-    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
-        if (strcmp (self->args.arguments[0], actions[i].name) == 0) {
-            return s_run (self, &actions[i]);
-        }
-    }
-    return dtctl_usage (self,
-                        "queue %s: give add, set, show, ls, rm, pause, resume, seek, jobs, dead, "
-                        "redrive or discard",
-                        self->args.arguments[0]);
+    const s_action_t *action = dtctl_take_action (
+        self, actions, sizeof *actions,
+        "give add, set, show, ls, rm, pause, resume, seek, jobs, dead, redrive or discard",
+        "does not take");
+    return action ? s_run (self, action) : DTCTL_EXIT_USAGE;
 }
 
 // clang-format off

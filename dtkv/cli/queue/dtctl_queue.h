@@ -20,9 +20,6 @@ int dtctl_start_parse (dtctl_t *self, const char *text, dt_topic_read_t *start);
 // position->topic_id too, so that the offset is not applied to a later topic at the same path.
 int dtctl_start_find (dtctl_t *self, const char *text, dt_position_t *position);
 
-// Refuse the flags of the command that are not named in `flags`, which are those of its action.
-int dtctl_check_action_flags (dtctl_t *self, const char *flags);
-
 // What an action has done to a topic, or to its consumer, timer or producer.
 typedef struct {
     dt_bytes_t topic;

@@ -1,9 +1,8 @@
 // dtctl_start - a place in a topic as people write it: first, last, end, an offset, a time or an age.
 
-#include <time.h>
-
 #include "base/dt_quantity.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
+#include "dtkv/service/service_retry.h"
 
 static bool s_parse_age (const char *text, uint64_t *time_ms)
 {
@@ -12,9 +11,7 @@ static bool s_parse_age (const char *text, uint64_t *time_ms)
     if (dt_quantity_duration (text, &age_ms) != 0 || !strpbrk (text, "smhd")) {
         return false;
     }
-    struct timespec now;
-    clock_gettime (CLOCK_REALTIME, &now);
-    const uint64_t now_ms = (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
+    const uint64_t now_ms = service_wall_ms ();
     *time_ms = now_ms > age_ms ? now_ms - age_ms : 0;
     return true;
 }

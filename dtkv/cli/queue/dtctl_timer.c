@@ -1,7 +1,6 @@
 // dtctl_timer - the command timer: set, move, cancel, list and show.
 
 #include <inttypes.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "dtkv/cli/dtctl_command.h"
@@ -11,6 +10,7 @@
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/calls/client_named.h"
 #include "dtkv/client/wire/client_timer_body.h"
+#include "dtkv/service/service_retry.h"
 
 typedef struct {
     dtctl_t *dtctl;
@@ -130,10 +130,7 @@ static int s_cancel (const s_timer_t *self)
 // `at_ms` is the timer's time of day, or 0. The end of a delay is estimated by this machine's clock.
 static uint64_t s_due_ms (const dt_timer_t *timer, uint64_t at_ms)
 {
-    struct timespec now;
-    clock_gettime (CLOCK_REALTIME, &now);
-    return at_ms ? at_ms
-                 : (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000 + timer->left_ms;
+    return at_ms ? at_ms : service_wall_ms () + timer->left_ms;
 }
 
 static void s_print_line (const s_timer_t *self, const dt_timer_t *timer, uint64_t at_ms)
@@ -236,9 +233,8 @@ static int s_list (const s_timer_t *self)
 }
 
 typedef struct {
-    const char *name;
+    dtctl_action_t base;
     int (*run) (const s_timer_t *self);
-    const char *flags; // The names of those that it takes. NULL: all.
     bool has_name;
     bool writes;
 } s_action_t;
@@ -246,13 +242,9 @@ typedef struct {
 static int s_run (dtctl_t *dtctl, const s_action_t *action)
 {
     const bool sets = action->run == s_set;
-    int rc = action->flags ? dtctl_check_action_flags (dtctl, action->flags) : 0;
-    if (rc) {
-        return rc;
-    }
     const size_t count = dtctl->args.arguments_count;
     if ((count > 2) != action->has_name || (count > 3 && !sets)) {
-        return dtctl_usage (dtctl, "give timer %s PATH%s", action->name,
+        return dtctl_usage (dtctl, "give timer %s PATH%s", action->base.name,
                             sets               ? " NAME [VALUE]"
                             : action->has_name ? " NAME"
                                                : "");
@@ -260,7 +252,7 @@ static int s_run (dtctl_t *dtctl, const s_action_t *action)
     s_timer_t self = {.dtctl = dtctl,
                       .name = dt_text (count > 2 ? dtctl->args.arguments[2] : NULL)};
     dtctl->session_ttl_ms = action->writes && !dtctl->owner_session ? DTCTL_QUEUE_SESSION_MS : 0;
-    rc = action->has_name ? dtctl_check_name (dtctl, "timer", self.name) : 0;
+    int rc = action->has_name ? dtctl_check_name (dtctl, "timer", self.name) : 0;
     rc = rc ? rc : dtctl_connect (dtctl);
     rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[1], false, &self.path);
     const dt_bytes_t key = dt_text (dtctl_args_value (&dtctl->args, "message-key"));
@@ -277,20 +269,17 @@ static int s_run (dtctl_t *dtctl, const s_action_t *action)
 static int dtctl_timer (dtctl_t *self)
 {
     static const s_action_t actions[] = {
-        {"set", s_set, NULL, true, true},
-        {"move", s_move, "message-key delay at", true, true},
-        {"cancel", s_cancel, "message-key", true, true},
-        {"show", s_show, "message-key", true, false},
-        {"list", s_list, "", false, false},
-        {"ls", s_list, "", false, false},
+        {{"set", NULL}, s_set, true, true},
+        {{"move", "message-key delay at"}, s_move, true, true},
+        {{"cancel", "message-key"}, s_cancel, true, true},
+        {{"show", "message-key"}, s_show, true, false},
+        {{"list", ""}, s_list, false, false},
+        {{"ls", ""}, s_list, false, false},
+        {.base.name = NULL},
     };
-    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
-        if (strcmp (self->args.arguments[0], actions[i].name) == 0) {
-            return s_run (self, &actions[i]);
-        }
-    }
-    return dtctl_usage (self, "timer %s: give set, move, cancel, list or show",
-                        self->args.arguments[0]);
+    const s_action_t *action = dtctl_take_action (
+        self, actions, sizeof *actions, "give set, move, cancel, list or show", "does not take");
+    return action ? s_run (self, action) : DTCTL_EXIT_USAGE;
 }
 
 // clang-format off

@@ -450,24 +450,19 @@ static int s_remove (dtctl_t *self, const dtctl_partitions_t *topics)
 }
 
 typedef struct {
-    const char *name;
+    dtctl_action_t base;
     int (*run) (dtctl_t *self, const dtctl_partitions_t *topics);
-    const char *flags; // The names of those that it takes.
 } s_action_t;
 
 static int s_run (dtctl_t *self, const s_action_t *action)
 {
-    int rc = dtctl_check_action_flags (self, action->flags);
-    if (rc) {
-        return rc;
-    }
     const bool lists = action->run == dtctl_topic_list;
     const bool has_path = self->args.arguments_count > 1;
     if (!has_path && !lists) {
-        return dtctl_usage (self, "topic %s needs the path of a topic", action->name);
+        return dtctl_usage (self, "topic %s needs the path of a topic", action->base.name);
     }
     dtctl_partitions_t topics = {0};
-    rc = dtctl_connect (self);
+    int rc = dtctl_connect (self);
     rc = rc ? rc
             : dtctl_take_path (self, has_path ? self->args.arguments[1] : ".", lists, &topics.path);
     if (rc == 0 && !lists && action->run != s_add) {
@@ -483,22 +478,20 @@ static int s_run (dtctl_t *self, const s_action_t *action)
 static int dtctl_topic (dtctl_t *self)
 {
     static const s_action_t actions[] = {
-        {"add", s_add, S_SETTINGS " partitions groups"},
-        {"set", s_set, S_SETTINGS " no-source"},
-        {"show", dtctl_topic_show, ""},
-        {"list", dtctl_topic_list, ""},
-        {"ls", dtctl_topic_list, ""},
-        {"partition", s_partition, "message-key"},
-        {"trim", s_trim, "before"},
-        {"rm", s_remove, "yes"},
+        {{"add", S_SETTINGS " partitions groups"}, s_add},
+        {{"set", S_SETTINGS " no-source"}, s_set},
+        {{"show", ""}, dtctl_topic_show},
+        {{"list", ""}, dtctl_topic_list},
+        {{"ls", ""}, dtctl_topic_list},
+        {{"partition", "message-key"}, s_partition},
+        {{"trim", "before"}, s_trim},
+        {{"rm", "yes"}, s_remove},
+        {.base.name = NULL},
     };
-    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
-        if (strcmp (self->args.arguments[0], actions[i].name) == 0) {
-            return s_run (self, &actions[i]);
-        }
-    }
-    return dtctl_usage (self, "topic %s: give add, set, show, list, partition, trim or rm",
-                        self->args.arguments[0]);
+    const s_action_t *action =
+        dtctl_take_action (self, actions, sizeof *actions,
+                           "give add, set, show, list, partition, trim or rm", "does not take");
+    return action ? s_run (self, action) : DTCTL_EXIT_USAGE;
 }
 
 // clang-format off

@@ -2,9 +2,7 @@
 // what they own. Nothing is asked of a node beyond what is shown.
 
 #include <inttypes.h>
-#include <stdlib.h>
 
-#include "base/dt_memory.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -16,79 +14,44 @@ enum {
     S_ENDED = -1,  // no exit code: the session has ended meanwhile
 };
 
-// Ask for a page and open its list of items. Returns 0, S_ENDED, or an exit code after complaining.
-static int s_ask (dtctl_t *self, dt_admin_t operation, const dt_buffer_t *body,
-                  dt_result_t **result, admin_page_t *page)
+// Returns 0, S_ENDED, or an exit code after complaining. `lists`: the request was for a page.
+static int s_judge (int code, const dt_result_t *result, bool lists)
 {
-    dt_call_options_t options = dtctl_call_options (self, 0);
-    int code = dt_client_admin (self->client, operation, dt_bytes (body->data, body->bytes),
-                                &options, result);
-    if (code == DT_SESSION_UNKNOWN) {
-        dt_result_free (result);
-        return S_ENDED;
+    if (code == DT_SUCCESS || code == DT_SESSION_UNKNOWN) {
+        return code ? S_ENDED : 0;
     }
-    if (code == DT_UNKNOWN_OPERATION) {
-        dt_result_free (result);
+    if (code == DT_UNKNOWN_OPERATION && lists) {
         dtctl_complain ("session ls: the node runs an older version, which cannot list sessions");
         return DTCTL_EXIT_ERROR;
     }
-    if (code != DT_SUCCESS) {
-        return dtctl_fail_free ("session ls", dt_bytes (NULL, 0), code, result);
-    }
-    admin_page_open (page, *result);
-    return 0;
+    return code == DT_MALFORMED && !result
+               ? dtctl_fail_answer ("session ls")
+               : dtctl_fail ("session ls", dt_bytes (NULL, 0), code, result);
 }
 
-// [ [ [ session-id, ttl-ms, left-ms, owned ] ... ], next ]; *next is 0 at the end. The sessions
-// and *result, into which they point, belong to the caller.
-static int s_fetch_sessions (dtctl_t *self, uint64_t items_max, uint64_t *next,
-                             admin_session_t **sessions, uint32_t *count, dt_result_t **result)
+// Append the paths that a session owns to both forms of output.
+static int s_fetch_owned (dtctl_t *self, uint64_t id, dt_buffer_t *simple, dt_buffer_t *json)
 {
-    dt_buffer_t body = {0};
     admin_page_t page = {0};
-    admin_page_ask_sessions (&body, *next, items_max);
-    int rc = s_ask (self, DT_ADMIN_SESSION_LIST, &body, result, &page);
-    dt_buffer_deinit (&body);
-    if (rc != 0) {
-        return rc;
-    }
-    *sessions = dt_zalloc (page.left + 1, sizeof **sessions);
-    *count = 0;
-    while (admin_page_next_session (&page, &(*sessions)[*count])) {
-        ++*count;
-    }
-    bool good = admin_page_close (&page);
-    *next = page.after_number;
-    return good ? 0 : dtctl_fail_answer ("session ls");
-}
-
-// Append a page of the paths that a session owns to both forms of output. *after is where the next
-// one begins, empty at the end.
-static int s_fetch_nodes (dtctl_t *self, uint64_t id, dt_buffer_t *after, dt_buffer_t *simple,
-                          dt_buffer_t *json)
-{
-    dt_buffer_t body = {0};
-    dt_result_t *result;
-    admin_page_t page = {0};
-    const dt_bytes_t last = dt_bytes (after->data, after->bytes);
-    admin_page_ask_owned (&body, id, last.bytes ? &last : NULL);
-    dt_buffer_clear (after);
-    int rc = s_ask (self, DT_ADMIN_SESSION_NODES, &body, &result, &page);
-    dt_buffer_deinit (&body);
-    if (rc != 0) {
-        return rc;
-    }
-    for (dt_bytes_t path; admin_page_next_owned (&page, &path);) {
-        dt_buffer_append (simple, "\t", 1);
-        (self->hex ? dtctl_text_hex : dtctl_text_escape) (simple, path.data, path.bytes);
-        dt_buffer_append (simple, "\n", 1);
-        dt_buffer_append (json, ",", json->bytes > 0);
-        dtctl_output_json_bytes (json, path.data, path.bytes, self->hex);
-    }
-    bool good = admin_page_close (&page);
-    dt_buffer_append (after, page.after_path.data, page.after_path.bytes);
+    dt_result_t *result = NULL;
+    int rc;
+    do {
+        const dt_call_options_t options = dtctl_call_options (self, 0);
+        dt_result_t *previous = result; // page.after_path points into it.
+        const int code =
+            admin_page_owned (&page, self->client, &options, id, page.after_path, &result);
+        dt_result_free (&previous);
+        rc = s_judge (code, result, true);
+        for (dt_bytes_t path; rc == 0 && admin_page_next_owned (&page, &path);) {
+            dt_buffer_append (simple, "\t", 1);
+            (self->hex ? dtctl_text_hex : dtctl_text_escape) (simple, path.data, path.bytes);
+            dt_buffer_append (simple, "\n", 1);
+            dt_buffer_append (json, ",", json->bytes > 1);
+            dtctl_output_json_bytes (json, path.data, path.bytes, self->hex);
+        }
+    } while (rc == 0 && page.after_path.bytes > 0);
     dt_result_free (&result);
-    return good ? 0 : dtctl_fail_answer ("session ls");
+    return rc;
 }
 
 static void s_simple (dtctl_t *self, const admin_session_t *session)
@@ -115,15 +78,11 @@ static void s_show_kept (dtctl_t *self, const admin_session_t *session)
 
 static int s_show (dtctl_t *self, const admin_session_t *session, bool with_keys)
 {
-    dt_buffer_t after = {0};
-    dt_buffer_t simple = {0};
-    dt_buffer_t json = {0};
-    int rc = 0;
-    if (with_keys && session->owned > 0) {
-        do {
-            rc = s_fetch_nodes (self, session->id, &after, &simple, &json);
-        } while (rc == 0 && after.bytes > 0);
-    }
+    dt_buffer_t simple = {0}, json = {0};
+    dt_buffer_append (&json, "[", 1);
+    const int rc =
+        with_keys && session->owned > 0 ? s_fetch_owned (self, session->id, &simple, &json) : 0;
+    dt_buffer_append (&json, "]", 1);
     if (rc == 0) {
         s_simple (self, session);
         dtctl_output_simple_raw (self->out, simple.data, simple.bytes);
@@ -134,14 +93,10 @@ static int s_show (dtctl_t *self, const admin_session_t *session, bool with_keys
         dtctl_output_number (self->out, "owned", session->owned);
         s_show_kept (self, session);
         if (with_keys && dtctl_output_format (self->out) == DTCTL_FORMAT_JSON) {
-            dt_buffer_t array = {0};
-            dt_buffer_printf (&array, "[%.*s]", (int) json.bytes, (char *) json.data);
-            dtctl_output_json (self->out, "keys", array.data, array.bytes);
-            dt_buffer_deinit (&array);
+            dtctl_output_json (self->out, "keys", json.data, json.bytes);
         }
         dtctl_output_end (self->out);
     }
-    dt_buffer_deinit (&after);
     dt_buffer_deinit (&simple);
     dt_buffer_deinit (&json);
     return rc;
@@ -149,62 +104,33 @@ static int s_show (dtctl_t *self, const admin_session_t *session, bool with_keys
 
 static int s_list (dtctl_t *self, uint64_t limit, bool with_keys)
 {
-    uint64_t next = 0;
-    int rc = 0;
+    admin_page_t page = {0};
+    int rc;
     do {
-        admin_session_t *sessions = NULL;
-        uint32_t count = 0;
-        dt_result_t *result = NULL;
-        rc = s_fetch_sessions (self, limit < S_PAGE ? limit : S_PAGE, &next, &sessions, &count,
-                               &result);
-        for (uint32_t i = 0; i < count && rc == 0; i++) {
-            rc = s_show (self, &sessions[i], with_keys);
+        const dt_call_options_t options = dtctl_call_options (self, 0);
+        dt_result_t *result;
+        const int code = admin_page_sessions (&page, self->client, &options, page.after_number,
+                                              limit < S_PAGE ? limit : S_PAGE, &result);
+        rc = s_judge (code, result, true);
+        limit -= page.left < limit ? page.left : limit;
+        for (admin_session_t session; rc == 0 && admin_page_next_session (&page, &session);) {
+            rc = s_show (self, &session, with_keys);
             rc = rc == S_ENDED ? 0 : rc;
         }
-        free (sessions);
         dt_result_free (&result);
-        limit -= count < limit ? count : limit;
-    } while (rc == 0 && next > 0 && limit > 0 && !dtctl_output_is_unread (self->out));
-    return rc;
-}
-
-// A session with a client-chosen id. Such ids are not listed in any order.
-static int s_show_chosen (dtctl_t *self, uint64_t id)
-{
-    dt_call_options_t options = dtctl_call_options (self, 0);
-    dt_result_t *result;
-    admin_session_t session;
-    int code = dt_client_session_get (self->client, id, dt_bytes (NULL, 0), 1, &options, &result);
-    if (code == DT_SESSION_UNKNOWN) {
-        dt_result_free (&result);
-        return S_ENDED;
-    }
-    if (code != DT_SUCCESS) {
-        return dtctl_fail_free ("session ls", dt_bytes (NULL, 0), code, &result);
-    }
-    const bool good = admin_session_read (result, &session);
-    dt_result_free (&result);
-    return good ? s_show (self, &session, true) : dtctl_fail_answer ("session ls");
-}
-
-static int s_show_given (dtctl_t *self, uint64_t id)
-{
-    uint64_t next = id - 1;
-    admin_session_t *sessions = NULL;
-    uint32_t count = 0;
-    dt_result_t *result = NULL;
-    int rc = s_fetch_sessions (self, 1, &next, &sessions, &count, &result);
-    if (rc == 0) {
-        rc = count > 0 && sessions->id == id ? s_show (self, sessions, true) : S_ENDED;
-    }
-    free (sessions);
-    dt_result_free (&result);
+    } while (rc == 0 && page.after_number > 0 && limit > 0 && !dtctl_output_is_unread (self->out));
     return rc;
 }
 
 static int s_show_one (dtctl_t *self, uint64_t id)
 {
-    int rc = id >= DT_SESSION_WISHED ? s_show_chosen (self, id) : s_show_given (self, id);
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result;
+    admin_session_t session;
+    const int code = admin_session_find (&session, self->client, &options, id, &result);
+    int rc = s_judge (code, result, id < DT_SESSION_WISHED);
+    rc = rc ? rc : s_show (self, &session, true);
+    dt_result_free (&result);
     if (rc == S_ENDED) {
         dtctl_complain ("session %" PRIu64 " has ended or never existed", id);
         return DTCTL_EXIT_NOT_FOUND;

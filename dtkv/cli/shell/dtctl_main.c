@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <jansson.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -436,7 +437,7 @@ void dtctl_end_line (dtctl_t *line)
         dt_client_close (&line->client);
     }
     dtctl_args_deinit (&line->args);
-    dtctl_writers_deinit (&line->writers);
+    json_decref (line->writers);
     free (line->endpoints);
     dtctl_secret_deinit (&line->secret);
 }
@@ -494,7 +495,7 @@ int dtctl_run (dtctl_t *shell, int count, char **arguments)
         }
     }
     dtctl_args_deinit (&self.args);
-    dtctl_writers_deinit (&self.writers);
+    json_decref (self.writers);
     free (self.endpoints);
     dtctl_secret_deinit (&self.secret);
     return rc;

@@ -442,16 +442,3 @@ uint32_t console_group_of (dt_client_t *client, dt_bytes_t path)
     const uint32_t group = admin_mounts_group_of (client, path, NULL);
     return group ? group : s_default_group (client);
 }
-
-int console_ask_page (console_call_t *self, dt_admin_t operation, dt_buffer_t *body, uint32_t group,
-                      dt_result_t **result)
-{
-    const dt_call_options_t options = {.group = group};
-    int code = dt_client_admin (self->client, operation, dt_bytes (body->data, body->bytes),
-                                &options, result);
-    dt_buffer_deinit (body);
-    if (!dt_code_is_success (code)) {
-        console_fail_free (self, code, result);
-    }
-    return code;
-}

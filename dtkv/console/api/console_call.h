@@ -152,11 +152,6 @@ void console_answer_index (console_call_t *self, uint64_t index);
 void console_answer_seen (console_call_t *self, console_seen_t *seen, uint64_t question,
                           void (*look) (console_call_t *self, uint64_t question));
 
-// Ask a group for a page (admin_page.h); takes the body. Returns a code, after answering if it is no
-// success.
-int console_ask_page (console_call_t *self, dt_admin_t operation, dt_buffer_t *body, uint32_t group,
-                      dt_result_t **result);
-
 // Answer a write with `status` if it has succeeded, and free its result.
 void console_finish (console_call_t *self, int code, dt_result_t **result_p, int status);
 

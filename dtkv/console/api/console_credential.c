@@ -6,7 +6,7 @@
 #include "base/dt_base64.h"
 #include "base/dt_calendar.h"
 #include "dtkv/core/ops/dtkv_own.h"
-#include "dtkv/service/cluster/admin_token.h"
+#include "dtkv/service/access/access_token.h"
 #include "transport/security/key_file.h"
 
 // What follows "Bearer ", or "" for any other header.
@@ -40,7 +40,7 @@ bool console_credential_read (console_credential_t *self, const char *authorizat
     const char *text = s_bearer (authorization);
     const size_t bytes = strcspn (text, " ");
     *self = (console_credential_t){0};
-    if (strncmp (text, ADMIN_TOKEN_PREFIX, strlen (ADMIN_TOKEN_PREFIX)) != 0) {
+    if (strncmp (text, ACCESS_TOKEN_PREFIX, strlen (ACCESS_TOKEN_PREFIX)) != 0) {
         const bool is_read = bytes > 0 && dt_base64_read (&self->key_file, text, bytes) == 0;
         if (!is_read) {
             snprintf (error, CONSOLE_ERROR_BYTES,
@@ -49,8 +49,8 @@ bool console_credential_read (console_credential_t *self, const char *authorizat
         }
         return is_read;
     }
-    admin_token_t token;
-    if (!admin_token_open (&token, text, bytes, cluster)) {
+    access_token_t token;
+    if (!access_token_open (&token, text, bytes, cluster)) {
         snprintf (error, CONSOLE_ERROR_BYTES,
                   "the token is not valid: it is incomplete, or was made for another cluster or "
                   "an earlier cluster key");

@@ -1,6 +1,6 @@
 // console_credential - turns the header Authorization into the client key with which the console asks.
 //
-// The header is "Bearer " followed by a token (admin_token.h), or by a client key file in base64.
+// The header is "Bearer " followed by a token (access_token.h), or by a client key file in base64.
 
 #ifndef CONSOLE_CREDENTIAL_H
 #define CONSOLE_CREDENTIAL_H

@@ -4,7 +4,7 @@
 
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/console/api/console_routes.h"
-#include "dtkv/console/api/console_writers.h"
+#include "dtkv/service/access/access_rule.h"
 
 enum {
     ITEMS_MAX = 1000,
@@ -96,9 +96,9 @@ static int s_read (console_call_t *call, s_history_t *self, uint64_t after, uint
 static void s_answer (console_call_t *call, const s_history_t *self)
 {
     json_t *newest_first = json_array ();
-    json_t *names = console_writers_ask (call);
+    json_t *names = access_writers (call->client, (dt_call_options_t){0});
     for (size_t i = json_array_size (self->items); i-- > 0;) {
-        console_writers_name (names, json_array_get (self->items, i));
+        console_json_name_writer (json_array_get (self->items, i), names);
         json_array_append (newest_first, json_array_get (self->items, i));
     }
     json_decref (names);

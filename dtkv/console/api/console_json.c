@@ -134,6 +134,16 @@ json_t *console_json_node (dt_bytes_t path, const dt_node_t *node, bool with_val
     return self;
 }
 
+void console_json_name_writer (json_t *node, const json_t *names)
+{
+    const char *writer = json_string_value (json_object_get (node, "writer"));
+    if (writer) {
+        const json_t *name = json_object_get (names, writer);
+        const dt_bytes_t text = dt_bytes (json_string_value (name), json_string_length (name));
+        json_object_set_new (node, "writer_name", name ? console_json_text (text) : json_null ());
+    }
+}
+
 json_t *console_json_error (int code, dt_outcome_t outcome, dt_bytes_t detail)
 {
     json_t *self = json_object ();

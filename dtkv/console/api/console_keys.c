@@ -15,7 +15,7 @@
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_stale.h"
 #include "dtkv/console/api/console_ttl.h"
-#include "dtkv/console/api/console_writers.h"
+#include "dtkv/service/access/access_rule.h"
 
 // --- reading -------------------------------------------------------------------------------------
 
@@ -78,8 +78,10 @@ static void s_show (console_call_t *self, const dt_result_t *result, bool meta)
         json_t *shown = console_json_node (console_call_path (self), &node, true,
                                            past ? UINT64_MAX : dt_result_left_ms (result));
         // Looking up the names needs a quorum.
-        json_t *names = console_call_is_stale (self) ? NULL : console_writers_ask (self);
-        console_writers_name (names, shown);
+        json_t *names = console_call_is_stale (self)
+                            ? NULL
+                            : access_writers (self->client, (dt_call_options_t){0});
+        console_json_name_writer (shown, names);
         json_decref (names);
         console_answer_json (self, 200, shown);
     } else {

@@ -23,20 +23,6 @@ void admin_page_ask_quotas (dt_buffer_t *body, dt_bytes_t path, uint64_t items_m
     s_write_after (body, after);
 }
 
-void admin_page_ask_sessions (dt_buffer_t *body, uint64_t after, uint64_t items_max)
-{
-    msgpack_write_array (body, 2);
-    msgpack_write_uint (body, after);
-    msgpack_write_uint (body, items_max);
-}
-
-void admin_page_ask_owned (dt_buffer_t *body, uint64_t session, const dt_bytes_t *after)
-{
-    msgpack_write_array (body, 2);
-    msgpack_write_uint (body, session);
-    s_write_after (body, after);
-}
-
 void admin_page_open (admin_page_t *self, const dt_result_t *result)
 {
     *self = (admin_page_t){0};
@@ -142,16 +128,75 @@ bool admin_page_close (admin_page_t *self)
     return cursor->rc == 0;
 }
 
-bool admin_session_read (const dt_result_t *result, admin_session_t *session)
+// Takes the body. The page is read once in advance, to check it and to learn where the next begins.
+static int s_fetch (admin_page_t *self, dt_client_t *client, const dt_call_options_t *options,
+                    dt_admin_t operation, dt_buffer_t *body, dt_result_t **result)
 {
-    dt_session_t read;
-    dt_iterator_t paths;
-    const bool good = dt_result_session_get (result, &read, &paths);
-    if (good) {
-        *session = (admin_session_t){
+    const int code =
+        dt_client_admin (client, operation, dt_bytes (body->data, body->bytes), options, result);
+    dt_buffer_deinit (body);
+    *self = (admin_page_t){0};
+    if (code != DT_SUCCESS) {
+        return code;
+    }
+    admin_page_open (self, *result);
+    const admin_page_t start = *self;
+    while (operation == DT_ADMIN_SESSION_LIST
+               ? admin_page_next_session (self, &(admin_session_t){0})
+               : admin_page_next_owned (self, &(dt_bytes_t){0})) {
+    }
+    if (!admin_page_close (self)) {
+        dt_result_free (result);
+        return DT_MALFORMED;
+    }
+    self->cursor = start.cursor;
+    self->left = start.left;
+    return DT_SUCCESS;
+}
+
+int admin_page_sessions (admin_page_t *self, dt_client_t *client, const dt_call_options_t *options,
+                         uint64_t after, uint64_t items_max, dt_result_t **result)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2);
+    msgpack_write_uint (&body, after);
+    msgpack_write_uint (&body, items_max);
+    return s_fetch (self, client, options, DT_ADMIN_SESSION_LIST, &body, result);
+}
+
+int admin_page_owned (admin_page_t *self, dt_client_t *client, const dt_call_options_t *options,
+                      uint64_t session, dt_bytes_t after, dt_result_t **result)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2);
+    msgpack_write_uint (&body, session);
+    s_write_after (&body, after.bytes ? &after : NULL);
+    return s_fetch (self, client, options, DT_ADMIN_SESSION_NODES, &body, result);
+}
+
+int admin_session_find (admin_session_t *self, dt_client_t *client,
+                        const dt_call_options_t *options, uint64_t id, dt_result_t **result)
+{
+    int code;
+    if (id < DT_SESSION_WISHED) {
+        admin_page_t page;
+        code = admin_page_sessions (&page, client, options, id - 1, 1, result);
+        if (code == DT_SUCCESS && (!admin_page_next_session (&page, self) || self->id != id)) {
+            code = DT_SESSION_UNKNOWN;
+        }
+    } else { // Ids that clients have chosen are not listed in any order.
+        dt_session_t read = {0};
+        code = dt_client_session_get (client, id, dt_bytes (NULL, 0), 1, options, result);
+        if (code == DT_SUCCESS && !dt_result_session_get (*result, &read, &(dt_iterator_t){0})) {
+            code = DT_MALFORMED;
+        }
+        *self = (admin_session_t){
             .id = read.id, .ttl_ms = read.ttl_ms, .left_ms = read.left_ms, .owned = read.nodes};
     }
-    return good;
+    if (code == DT_SESSION_UNKNOWN || code == DT_MALFORMED) {
+        dt_result_free (result);
+    }
+    return code;
 }
 
 const char *admin_quota_state (const admin_quota_t *self)

@@ -1,4 +1,4 @@
-// admin_page - pages of quotas, of sessions, and of what a session owns, as groups answer them. Pure.
+// admin_page - pages of quotas, of sessions, and of what a session owns, as groups answer them.
 //
 //     admin_page_ask_quotas (&body, path, 1000, after);
 //     ... dt_client_admin (client, DT_ADMIN_QUOTA_LIST, body, ...)
@@ -35,11 +35,9 @@ typedef struct {
     dt_bytes_t principal; // Points into the result. Empty if the node does not say.
 } admin_session_t;
 
-// Write the request's body. after NULL, or 0: from the start. (That of the root is a path, too.)
+// Write the request's body. after NULL: from the start. (That of the root is a path, too.)
 void admin_page_ask_quotas (dt_buffer_t *body, dt_bytes_t path, uint64_t items_max,
                             const dt_bytes_t *after);
-void admin_page_ask_sessions (dt_buffer_t *body, uint64_t after, uint64_t items_max);
-void admin_page_ask_owned (dt_buffer_t *body, uint64_t session, const dt_bytes_t *after);
 
 // Read the answer, which must live as long.
 void admin_page_open (admin_page_t *self, const dt_result_t *result);
@@ -49,8 +47,18 @@ bool admin_page_next_owned (admin_page_t *self, dt_bytes_t *path);
 // False: the answer could not be read.
 bool admin_page_close (admin_page_t *self);
 
-// What dt_client_session_get answered, but for the paths. False: it could not be read.
-bool admin_session_read (const dt_result_t *result, admin_session_t *session);
+// These return a code, and the caller frees *result, into which the rest points. After DT_MALFORMED
+// for an answer that cannot be read, *result is NULL.
+//
+// Fetch and open a page of sessions, or of the paths that one owns. It need not be closed.
+// An `after` that is 0 or empty is the start.
+int admin_page_sessions (admin_page_t *self, dt_client_t *client, const dt_call_options_t *options,
+                         uint64_t after, uint64_t items_max, dt_result_t **result);
+int admin_page_owned (admin_page_t *self, dt_client_t *client, const dt_call_options_t *options,
+                      uint64_t session, dt_bytes_t after, dt_result_t **result);
+// Find one session. DT_SESSION_UNKNOWN, with a NULL *result: it has ended.
+int admin_session_find (admin_session_t *self, dt_client_t *client,
+                        const dt_call_options_t *options, uint64_t id, dt_result_t **result);
 
 // "ok", "near" or "full".
 const char *admin_quota_state (const admin_quota_t *self);

@@ -199,15 +199,11 @@ static bool s_is_arriving (service_caller_t *caller, uint32_t group,
 static void s_warn_of_sessions (service_caller_t *caller, uint32_t group,
                                 const protocol_departure_t *departure)
 {
-    dt_buffer_t body = {0};
-    dt_result_t *result = NULL;
-    admin_page_t page = {0};
-    admin_page_ask_sessions (&body, 0, 1);
-    if (admin_subtree_ask (caller->client, s_brief (caller, group), DT_ADMIN_SESSION_LIST, &body,
-                           &result) == DT_SUCCESS) {
-        admin_page_open (&page, result);
-    }
-    if (page.left > 0) {
+    const dt_call_options_t options = s_brief (caller, group);
+    dt_result_t *result;
+    admin_page_t page;
+    if (admin_page_sessions (&page, caller->client, &options, 0, 1, &result) == DT_SUCCESS &&
+        page.left > 0) {
         service_warn (
             caller,
             "warning: group %" PRIu32 " has moved %.*s to group %" PRIu32

@@ -138,30 +138,23 @@ static int s_ask_group (admin_usage_t *self, admin_usage_t *kept, dt_client_t *c
         .group = id, .timeout_ms = ASK_MS, .read_mode = DT_READ_STALE};
     const size_t from = self->count;
     admin_page_t page = {.more = true};
-    dt_buffer_t body = {0};
     int code = DT_SUCCESS;
     while (code == DT_SUCCESS && page.more) {
-        dt_result_t *result = NULL;
-        dt_buffer_clear (&body);
-        admin_page_ask_sessions (&body, page.after_number, SESSIONS_PAGE);
-        code = dt_client_admin (client, DT_ADMIN_SESSION_LIST, dt_bytes (body.data, body.bytes),
-                                &options, &result);
-        if (code == DT_SUCCESS) {
-            admin_page_open (&page, result);
-            for (admin_session_t session; admin_page_next_session (&page, &session);) {
-                const msgpack_slice_t name = {session.principal.data, session.principal.bytes};
-                if (session.kept_bytes > 0) {
-                    s_count_kept (self, from, (msgpack_slice_t){0}, id, session.kept_bytes);
-                }
-                if (session.kept_bytes > 0 && name.bytes > 0) {
-                    s_count_kept (self, from, name, id, session.kept_bytes);
-                }
+        dt_result_t *result;
+        code = admin_page_sessions (&page, client, &options, page.after_number, SESSIONS_PAGE,
+                                    &result);
+        for (admin_session_t session;
+             code == DT_SUCCESS && admin_page_next_session (&page, &session);) {
+            const msgpack_slice_t name = {session.principal.data, session.principal.bytes};
+            if (session.kept_bytes > 0) {
+                s_count_kept (self, from, (msgpack_slice_t){0}, id, session.kept_bytes);
             }
-            code = admin_page_close (&page) ? DT_SUCCESS : DT_MALFORMED;
+            if (session.kept_bytes > 0 && name.bytes > 0) {
+                s_count_kept (self, from, name, id, session.kept_bytes);
+            }
         }
         dt_result_free (&result);
     }
-    dt_buffer_deinit (&body);
     s_limit_kept (self, from, kept);
     return code;
 }
