@@ -1,5 +1,5 @@
 # The store. A part that is not there yet is left out.
-foreach (part core config cluster reconciler crossing backup client service etcd console cli bench)
+foreach (part core config cluster reconciler crossing backup client service etcd service/etcd console cli bench)
     if (EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
         add_subdirectory (${part})
     endif ()

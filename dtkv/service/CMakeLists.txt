@@ -1,4 +1,5 @@
 file (GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
+list (FILTER sources EXCLUDE REGEX "^etcd/") # A library of its own, which only dtctl links.
 dt_library (dt_service
     SOURCES ${sources}
     LINK dt_backup dt_cluster dt_config dt_dtkv_core dt_client dt_protocol dt_base_posix dt_base

@@ -34,11 +34,12 @@ dt_test (test_etcd_writes SOURCES test_etcd_writes.c LINK dt_etcd_store)
 dt_test (test_etcd_retention SOURCES test_etcd_retention.c LINK dt_etcd_store)
 dt_test (test_etcd_watch_state SOURCES test_etcd_watch_state.c LINK dt_etcd_live dt_base)
 dt_test (test_etcd_txn_check SOURCES test_etcd_txn_check.c LINK dt_etcd_store dt_etcd_net)
-if (TARGET dt_ctl_etcd_db)
-    dt_fuzz (fuzz_etcd_db SOURCES fuzz_etcd_db.c LINK dt_ctl_etcd_db)
-    set (mirror .c _batch.c _cursor.c _lease.c _receipt.c _record.c _revision.c)
-    list (TRANSFORM mirror PREPEND ${PROJECT_SOURCE_DIR}/dtkv/cli/etcd/dtctl_mirror)
-    dt_test (test_etcd_mirror SOURCES test_etcd_mirror.c ${mirror} LINK dt_ctl_etcd_db dt_etcd_messages PkgConfig::SODIUM)
+if (TARGET dt_service_etcd)
+    dt_fuzz (fuzz_etcd_db SOURCES fuzz_etcd_db.c LINK dt_etcd_db)
+    set (mirror etcd_mirror.c mirror_batch.c mirror_cursor.c mirror_lease.c mirror_receipt.c mirror_record.c
+                mirror_revision.c)
+    list (TRANSFORM mirror PREPEND ${PROJECT_SOURCE_DIR}/dtkv/service/etcd/)
+    dt_test (test_etcd_mirror SOURCES test_etcd_mirror.c ${mirror} LINK dt_etcd_db)
 endif ()
 
 # Below the methods, with methods that answer by themselves.

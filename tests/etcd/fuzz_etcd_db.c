@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/cli/etcd/dtctl_etcd_db.h"
+#include "dtkv/service/etcd/etcd_db.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

@@ -3,49 +3,36 @@
 #include <check.h>
 #include <string.h>
 
-#include "dtkv/cli/dtctl.h"
-#include "dtkv/cli/etcd/dtctl_mirror.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/etcd_mirror.h"
+#include "dtkv/service/service_retry.h"
 #include "tests/run_suite.h"
 
 enum { TTL_S = 10, ROUNDS = 500, HELD = 1 };
 
 // A server has only leases, whose ids are below ROUNDS. The key of lease N is put at revision N.
-struct dtctl_etcd {
+struct etcd_remote {
     bool has[ROUNDS];
     int64_t revision;
+    ProtobufCMessage *answer;
 };
 
-static dtctl_etcd_t s_from, s_to;
+static etcd_remote_t s_from, s_to;
 static uint64_t s_now_ms;
 static Mvccpb__Event *s_event; // The next answer of the watch, or NULL.
 
-uint64_t dtctl_now_ms (void)
+uint64_t service_now_ms (void)
 {
     return s_now_ms;
 }
 
-bool dtctl_interrupted (void)
+void service_note (service_caller_t *self, const char *format, ...)
 {
-    return false;
-}
-
-void dtctl_complain (const char *format, ...)
-{
+    (void) self;
     ck_abort_msg ("unexpected warning: %s", format);
 }
 
-void dtctl_progress_show (dtctl_progress_t *self, uint64_t keys, uint64_t bytes)
-{
-    (void) self, (void) keys, (void) bytes;
-}
-
-void dtctl_progress_clear (dtctl_progress_t *self)
-{
-    (void) self;
-}
-
-const char *dtctl_etcd_error (const dtctl_etcd_t *self)
+const char *etcd_remote_error (const etcd_remote_t *self)
 {
     (void) self;
     return "";
@@ -59,7 +46,7 @@ static ProtobufCMessage *s_copy (const ProtobufCMessage *message)
     return protobuf_c_message_unpack (message->descriptor, NULL, bytes, packed);
 }
 
-static ProtobufCMessage *s_answer_for_keys (dtctl_etcd_t *self, const ProtobufCMessage *request)
+static ProtobufCMessage *s_answer_for_keys (etcd_remote_t *self, const ProtobufCMessage *request)
 {
     Etcdserverpb__ResponseHeader header = ETCDSERVERPB__RESPONSE_HEADER__INIT;
     if (request->descriptor == &etcdserverpb__txn_request__descriptor) {
@@ -87,55 +74,59 @@ static ProtobufCMessage *s_answer_for_keys (dtctl_etcd_t *self, const ProtobufCM
     return s_copy (&found.base);
 }
 
-int dtctl_etcd_call (dtctl_etcd_t *self, const char *method, const ProtobufCMessage *request,
-                     const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer)
+void *etcd_remote_take_answer (etcd_remote_t *self)
 {
-    if (strcmp (method, "etcdserverpb.Lease/LeaseTimeToLive") == 0) {
+    ProtobufCMessage *answer = self->answer;
+    self->answer = NULL;
+    return answer;
+}
+
+const void *etcd_remote_answer (const etcd_remote_t *self)
+{
+    return self->answer;
+}
+
+int etcd_remote_call (etcd_remote_t *self, const ProtobufCMessage *request)
+{
+    const ProtobufCMessageDescriptor *type = request->descriptor;
+    protobuf_c_message_free_unpacked (etcd_remote_take_answer (self), NULL);
+    if (type == &etcdserverpb__lease_time_to_live_request__descriptor) {
         Etcdserverpb__LeaseTimeToLiveResponse left =
             ETCDSERVERPB__LEASE_TIME_TO_LIVE_RESPONSE__INIT;
         const int64_t id = ((const Etcdserverpb__LeaseTimeToLiveRequest *) request)->id;
         left.ttl = self->has[id] ? TTL_S : -1;
         left.grantedttl = TTL_S;
-        *answer = s_copy (&left.base);
-    } else if (strstr (method, ".KV/")) {
-        *answer = s_answer_for_keys (self, request);
+        self->answer = s_copy (&left.base);
+    } else if (type == &etcdserverpb__lease_grant_request__descriptor) {
+        self->has[((const Etcdserverpb__LeaseGrantRequest *) request)->id] = true;
+    } else if (type == &etcdserverpb__range_request__descriptor ||
+               type == &etcdserverpb__txn_request__descriptor) {
+        self->answer = s_answer_for_keys (self, request);
     } else { // An empty list makes the mirror ask for each lease.
-        ck_assert_str_eq (method, "etcdserverpb.Lease/LeaseLeases");
-        *answer = protobuf_c_message_unpack (type, NULL, 0, NULL);
+        ck_assert_ptr_eq (type, &etcdserverpb__lease_leases_request__descriptor);
+        self->answer = protobuf_c_message_unpack (&etcdserverpb__lease_leases_response__descriptor,
+                                                  NULL, 0, NULL);
     }
     return 0;
 }
 
-int dtctl_etcd_do (dtctl_etcd_t *self, const char *method, const ProtobufCMessage *request,
-                   const ProtobufCMessageDescriptor *type)
+int etcd_remote_call_many (etcd_remote_t *self, const ProtobufCMessage *const *requests,
+                           size_t count, etcd_remote_answer_fn *each, void *context)
 {
-    (void) type;
-    ck_assert_str_eq (method, "etcdserverpb.Lease/LeaseGrant");
-    self->has[((const Etcdserverpb__LeaseGrantRequest *) request)->id] = true;
+    (void) self, (void) count, (void) each, (void) context;
+    ck_assert_ptr_eq (requests[0]->descriptor, &etcdserverpb__lease_keep_alive_request__descriptor);
     return 0;
 }
 
-int dtctl_etcd_call_many (dtctl_etcd_t *self, const char *method,
-                          const ProtobufCMessage *const *requests, size_t count,
-                          const ProtobufCMessageDescriptor *type, dtctl_etcd_answer_fn *each,
-                          void *context)
+etcd_remote_watch_t *etcd_remote_watch_new (etcd_remote_t *self, const ProtobufCMessage *request)
 {
-    (void) self, (void) requests, (void) count, (void) type, (void) each, (void) context;
-    ck_assert_str_eq (method, "etcdserverpb.Lease/LeaseKeepAlive");
-    return 0;
-}
-
-dtctl_etcd_watch_t *dtctl_etcd_watch_new (dtctl_etcd_t *self, const char *method,
-                                          const ProtobufCMessage *request)
-{
-    (void) self, (void) method, (void) request;
+    (void) self, (void) request;
     return NULL;
 }
 
-int dtctl_etcd_watch_next (dtctl_etcd_watch_t *self, uint32_t wait_ms,
-                           const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer)
+int etcd_remote_watch_next (etcd_remote_watch_t *self, uint32_t wait_ms, ProtobufCMessage **answer)
 {
-    (void) self, (void) type;
+    (void) self;
     Etcdserverpb__WatchResponse response = ETCDSERVERPB__WATCH_RESPONSE__INIT;
     response.events = &s_event;
     response.n_events = 1;

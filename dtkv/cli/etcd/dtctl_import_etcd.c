@@ -1,33 +1,26 @@
 // dtctl_import_etcd - the command import-etcd: a running etcd is copied and followed until one switches over.
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <time.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-#include "dtkv/cli/dtctl.h"
-#include "dtkv/cli/etcd/dtctl_etcd_file.h"
-#include "dtkv/cli/etcd/dtctl_etcd_tls.h"
-#include "dtkv/cli/etcd/dtctl_mirror.h"
-#include "dtkv/cli/etcd/dtctl_mirror_cursor.h"
-#include "dtkv/cli/etcd/dtctl_mirror_limits.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
-#include "dtkv/etcd/proto/healthpb.pb-c.h"
+#include "dtkv/service/etcd/etcd_mirror.h"
+#include "dtkv/service/service_retry.h"
 
 enum {
     S_WAIT_MS = 200,   // for changes, before other things are looked after
     S_EQUAL_MS = 500,  // how often both sides are compared
     S_AGAIN_MS = 500,  // after a failure
     S_DRAIN_MS = 3000, // After an interruption, for the changes that are still on their way.
-    S_PROBE_TTL_S = 5,
-    S_HEALTH_TRIES = 3,
 };
 
 typedef struct {
-    dtctl_t *dtctl;
+    dtctl_caller_t caller;
     mirror_t mirror;
     dtctl_progress_t progress;
     bool once;        // end when both are equal
@@ -45,7 +38,7 @@ typedef struct {
 static void s_report (s_import_t *self, bool has_ended, uint64_t differing)
 {
     const mirror_t *mirror = &self->mirror;
-    dtctl_output_t *out = self->dtctl->out;
+    dtctl_output_t *out = self->caller.dtctl->out;
     dt_buffer_t size = {0};
     dtctl_progress_clear (&self->progress);
     dtctl_text_size (&size, mirror->bytes);
@@ -80,166 +73,34 @@ static int s_exit_of (int code)
 {
     switch (code) {
     case 4: // time ran out
-    case DTCTL_ETCD_UNAVAILABLE:
+    case ETCD_REMOTE_UNAVAILABLE:
         return DTCTL_EXIT_UNAVAILABLE;
-    case DTCTL_ETCD_DENIED:
-    case DTCTL_ETCD_UNAUTHENTICATED:
+    case ETCD_REMOTE_DENIED:
+    case ETCD_REMOTE_UNAUTHENTICATED:
         return DTCTL_EXIT_DENIED;
-    case DTCTL_ETCD_EXHAUSTED:
+    case ETCD_REMOTE_EXHAUSTED:
         return DTCTL_EXIT_LIMIT;
     default:
         return DTCTL_EXIT_ERROR;
     }
 }
 
-// Before anything is written
-// ------------------------------------------------------------------------------------------
-
-// Is the other side the same etcd, by whatever address? Then it would follow its own changes for ever. It is
-// if it has a lease that the other one is given. Ids of clusters tell nothing: all that were started with the
-// same names have the same.
-static int s_check_apart (s_import_t *self)
-{
-    mirror_t *mirror = &self->mirror;
-    struct timespec now;
-    mirror_lease_t lease = {0};
-    clock_gettime (CLOCK_REALTIME, &now);
-    uint64_t chance =
-        (uint64_t) now.tv_nsec << 33 ^ (uint64_t) now.tv_sec << 8 ^ (uint64_t) getpid ();
-    int64_t id = (int64_t) (chance & INT64_MAX) | 1;
-    int code = mirror_lease_grant (mirror->to, id, S_PROBE_TTL_S);
-    if (code != 0) {
-        return code;
-    }
-    code = mirror_lease_ask (mirror->from, id, &lease);
-    int revoked = mirror_lease_revoke (mirror->to, id);
-    if (lease.ttl_s > 0) {
-        snprintf (mirror->refusal, sizeof mirror->refusal,
-                  "the source (FROM) and the destination (--to) are the same etcd cluster");
-        return DTCTL_ETCD_INVALID;
-    }
-    return code ? code : revoked;
-}
-
-// Ask gRPC's health service whether the destination has the service Move. Calling a method of Move
-// would not do: etcd resets the stream of an unknown method so early that libcurl often loses the
-// answer. For the same reason, a server that serves keys but never answers this question has no Move.
-static int s_find_move (dtctl_etcd_t *to, bool *has_move)
-{
-    Grpc__Health__V1__HealthCheckRequest request = GRPC__HEALTH__V1__HEALTH_CHECK_REQUEST__INIT;
-    request.service = "dongtingpb.Move";
-    int code = 0;
-    for (int tries = 0; tries < S_HEALTH_TRIES && code == 0; tries++) {
-        ProtobufCMessage *answer = NULL;
-        code = dtctl_etcd_call (to, "grpc.health.v1.Health/Check", &request.base,
-                                &grpc__health__v1__health_check_response__descriptor, &answer);
-        protobuf_c_message_free_unpacked (answer, NULL);
-        *has_move = code == 0;
-        if (code == 0 || code == DTCTL_ETCD_NOT_FOUND || code == DTCTL_ETCD_UNIMPLEMENTED) {
-            return 0;
-        }
-        if (code == DTCTL_ETCD_UNAVAILABLE) {
-            Etcdserverpb__RangeRequest range = ETCDSERVERPB__RANGE_REQUEST__INIT;
-            Etcdserverpb__RangeResponse *page = NULL;
-            range.key = MIRROR_ZERO;
-            code = mirror_range (to, &range, &page);
-            mirror_range_free (&page);
-        }
-    }
-    return code;
-}
-
-// What is over there and not here would go.
-static int s_check_room (s_import_t *self)
-{
-    mirror_t *mirror = &self->mirror;
-    ProtobufCMessage *answer = NULL;
-    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    request.key = request.range_end = (ProtobufCBinaryData){1, (uint8_t *) ""};
-    request.count_only = true;
-    int code = dtctl_etcd_call (mirror->to, "etcdserverpb.KV/Range", &request.base,
-                                &etcdserverpb__range_response__descriptor, &answer);
-    if (code != 0) {
-        return code;
-    }
-    int64_t count = ((const Etcdserverpb__RangeResponse *) answer)->count;
-    protobuf_c_message_free_unpacked (answer, NULL);
-    if (count > 0 && !mirror->replaces) {
-        snprintf (mirror->refusal, sizeof mirror->refusal,
-                  "the destination has %" PRId64
-                  " keys already; give --replace to overwrite them with the source's keys and to "
-                  "remove any key that the source does not have",
-                  count);
-        return DTCTL_ETCD_PRECONDITION;
-    }
-    return 0;
-}
-
-// The number of the source's users. A source that denies the question has at least one.
-static size_t s_count_users (dtctl_etcd_t *from)
-{
-    ProtobufCMessage *answer = NULL;
-    Etcdserverpb__AuthUserListRequest request = ETCDSERVERPB__AUTH_USER_LIST_REQUEST__INIT;
-    const int code = dtctl_etcd_call (from, "etcdserverpb.Auth/UserList", &request.base,
-                                      &etcdserverpb__auth_user_list_response__descriptor, &answer);
-    if (code != 0) {
-        return code == DTCTL_ETCD_DENIED;
-    }
-    const size_t count = ((const Etcdserverpb__AuthUserListResponse *) answer)->n_users;
-    protobuf_c_message_free_unpacked (answer, NULL);
-    return count;
-}
-
-// etcd's API does not reveal passwords, so users cannot be copied.
-static void s_mention_users (const mirror_t *mirror)
-{
-    if (mirror->db ? mirror->db->users + mirror->db->roles > 0 : s_count_users (mirror->from) > 0) {
-        dtctl_complain ("import-etcd: warning: the source's users and roles are not copied. Create "
-                        "them at the destination with etcdctl user and etcdctl role, and then run "
-                        "etcdctl auth enable there");
-    }
-}
-
-// Find out whether the destination takes the keys' versions, and warn if it does not.
-static int s_check_versions (mirror_t *mirror)
-{
-    const char *why = mirror->revisions.has_move
-                          ? "Its gateway runs an older version: upgrade the gateway and all nodes"
-                          : "It is etcd or an old gateway, and etcd's API cannot set a version";
-    if (mirror->has_import) {
-        const int code = mirror_batch_ask_for_versions (&mirror->batch, mirror->to);
-        if (code != DTCTL_ETCD_UNIMPLEMENTED) {
-            return code;
-        }
-        why = dtctl_etcd_error (mirror->to);
-    }
-    dtctl_complain ("import-etcd: warning: the destination cannot keep the keys' versions, so they "
-                    "may go back, and a program that draws ids from a version would repeat ids. %s",
-                    why);
-    return 0;
-}
-
-// Copying and following
-// ------------------------------------------------------------------------------------------
-
 // A failure that may pass is waited for, once both sides have answered. Returns an exit code, 0: go on.
 static int s_fail (s_import_t *self, int code)
 {
     mirror_t *mirror = &self->mirror;
-    if (code == DTCTL_ETCD_OUT_OF_RANGE || code == DTCTL_ETCD_NOT_FOUND) {
+    if (code == ETCD_REMOTE_OUT_OF_RANGE || code == ETCD_REMOTE_NOT_FOUND) {
         mirror->seen =
             0; // a revision was compacted, a lease has ended: what differs is found by a new copy
         return 0;
     }
     if (s_exit_of (code) != DTCTL_EXIT_UNAVAILABLE) {
-        dtctl_progress_clear (&self->progress);
-        dtctl_complain ("import-etcd: %s", mirror_error (mirror));
+        service_note (&self->caller.base, "%s", mirror_error (mirror));
         return s_exit_of (code);
     }
     if (!self->waiting) {
-        dtctl_progress_clear (&self->progress);
-        dtctl_complain ("import-etcd: %s; trying again until the server answers",
-                        mirror_error (mirror));
+        service_note (&self->caller.base, "%s; trying again until the server answers",
+                      mirror_error (mirror));
     }
     self->waiting = true;
     self->equal = false;
@@ -247,7 +108,7 @@ static int s_fail (s_import_t *self, int code)
     if (mirror->receipt.revision != 0) { // It must not be compacted while the source is away.
         mirror_check_destination (mirror);
     }
-    usleep (S_AGAIN_MS * 1000);
+    service_sleep (S_AGAIN_MS);
     return 0;
 }
 
@@ -270,7 +131,7 @@ static int s_compare (s_import_t *self)
 
 // Take the changes that the source made before the interruption. An operator stops the programs that
 // write, and then this command, so their last writes may not have arrived yet.
-static int s_drain (s_import_t *self, dtctl_etcd_watch_t *watch)
+static int s_drain (s_import_t *self, etcd_remote_watch_t *watch)
 {
     mirror_t *mirror = &self->mirror;
     const uint64_t deadline_ms = dtctl_now_ms () + S_DRAIN_MS;
@@ -280,7 +141,7 @@ static int s_drain (s_import_t *self, dtctl_etcd_watch_t *watch)
         const int64_t seen = mirror->seen;
         code = mirror_follow (mirror, watch, 0);
         if (mirror->seen == seen) {
-            usleep (1000);
+            service_sleep (1);
         }
     }
     return code;
@@ -294,7 +155,7 @@ static int s_follow (s_import_t *self)
     if (code != 0) {
         return code;
     }
-    dtctl_etcd_watch_t *watch = mirror_watch (mirror);
+    etcd_remote_watch_t *watch = mirror_watch (mirror);
     uint64_t next_ms = 0;
     while (code == 0 && mirror->seen != 0 && !dtctl_interrupted () &&
            !(self->once && self->equal)) {
@@ -307,7 +168,7 @@ static int s_follow (s_import_t *self)
     if (code == 0 && dtctl_interrupted ()) {
         code = s_drain (self, watch);
     }
-    dtctl_etcd_watch_destroy (&watch);
+    etcd_remote_watch_destroy (&watch);
     return code;
 }
 
@@ -315,16 +176,16 @@ static int s_copy (s_import_t *self)
 {
     const int code = mirror_copy (&self->mirror);
     if (code == 0 && self->mirror.kept > 0) {
-        dtctl_progress_clear (&self->progress);
-        dtctl_complain ("import-etcd: copied the source, but left %" PRIu64
-                        " keys as other programs have written or deleted them at the destination",
-                        self->mirror.kept);
+        service_note (&self->caller.base,
+                      "copied the source, but left %" PRIu64
+                      " keys as other programs have written or deleted them at the destination",
+                      self->mirror.kept);
     }
     if (code == 0 && self->mirror.higher > 0) {
-        dtctl_progress_clear (&self->progress);
-        dtctl_complain ("import-etcd: warning: %" PRIu64 " keys have a higher version at the "
-                        "destination than at the source, because a version never goes back",
-                        self->mirror.higher);
+        service_note (&self->caller.base,
+                      "warning: %" PRIu64 " keys have a higher version at the "
+                      "destination than at the source, because a version never goes back",
+                      self->mirror.higher);
     }
     return code;
 }
@@ -353,26 +214,13 @@ static void s_finish (s_import_t *self)
 static int s_run (s_import_t *self)
 {
     mirror_t *mirror = &self->mirror;
-    int code = mirror->db ? 0 : s_check_apart (self);
-    if (code == 0) {
-        code = s_check_room (self);
-    }
-    if (code == 0) {
-        code = s_find_move (mirror->to, &mirror->revisions.has_move);
-    }
-    if (code == 0 && mirror->revisions.has_move) {
-        dtctl_progress_init (&self->progress, "checked");
-        code = mirror_check_limits (mirror);
-        dtctl_progress_clear (&self->progress);
-    }
-    if (code == 0) {
-        code = s_check_versions (mirror);
-    }
+    dtctl_progress_init (&self->progress, "checked");
+    int code = mirror_prepare (mirror);
+    dtctl_progress_clear (&self->progress);
     if (code != 0) {
         dtctl_complain ("import-etcd: %s", mirror_error (mirror));
-        return code == DTCTL_ETCD_PRECONDITION ? DTCTL_EXIT_PRECONDITION : s_exit_of (code);
+        return code == ETCD_REMOTE_PRECONDITION ? DTCTL_EXIT_PRECONDITION : s_exit_of (code);
     }
-    s_mention_users (mirror);
     dtctl_progress_init (&self->progress, "copied");
     int rc = 0;
     dtctl_catch_signals ();
@@ -383,17 +231,17 @@ static int s_run (s_import_t *self)
         rc = code == 0 ? 0 : s_fail (self, code);
     }
     if (mirror->overwritten > 0) {
-        dtctl_progress_clear (&self->progress);
-        dtctl_complain ("import-etcd: warning: changes of the source have overwritten %" PRIu64
-                        " changes that were made at the destination",
-                        mirror->overwritten);
+        service_note (&self->caller.base,
+                      "warning: changes of the source have overwritten %" PRIu64
+                      " changes that were made at the destination",
+                      mirror->overwritten);
     }
     if (rc != 0) {
         return rc;
     }
     s_finish (self);
     if (*mirror->refusal) {
-        return s_fail (self, DTCTL_ETCD_PRECONDITION);
+        return s_fail (self, ETCD_REMOTE_PRECONDITION);
     }
     if (!self->equal) {
         dtctl_complain (
@@ -406,6 +254,64 @@ static int s_run (s_import_t *self)
     const bool is_counted = mirror_count_differing (mirror, &differing);
     s_report (self, true, is_counted ? differing : S_NOT_COUNTED);
     return DTCTL_EXIT_OK;
+}
+
+static bool s_is_file (const char *argument)
+{
+    struct stat status;
+    if (stat (argument, &status) == 0 && S_ISREG (status.st_mode)) {
+        return true;
+    }
+    // A mistyped file name should not be reported as an unknown host.
+    const char *dot = strrchr (argument, '.');
+    return !strchr (argument, ':') && (strchr (argument, '/') || (dot && strcmp (dot, ".db") == 0));
+}
+
+// Returns NULL, or the reason why the file cannot be read.
+static const char *s_map (bolt_slice_t *mapped, int fd)
+{
+    struct stat status;
+    if (fd < 0 || fstat (fd, &status) != 0) {
+        return strerror (errno);
+    }
+    if (!S_ISREG (status.st_mode)) {
+        return "it is not a regular file; in a data directory of etcd, give member/snap/db";
+    }
+    if (status.st_size == 0) {
+        return "the file is empty";
+    }
+    const void *data = mmap (NULL, (size_t) status.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+    if (data == MAP_FAILED) {
+        return strerror (errno);
+    }
+    *mapped = (bolt_slice_t){data, (size_t) status.st_size};
+    return NULL;
+}
+
+// Map a snapshot into memory, and index it. Returns 0, or an exit code after complaining.
+static int s_open_file (const char *path, bolt_slice_t *mapped, etcd_db_t *db)
+{
+    const int fd = open (path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    const char *why = s_map (mapped, fd);
+    if (fd >= 0) {
+        close (fd);
+    }
+    if (why) {
+        dtctl_complain ("import-etcd: cannot read %s: %s", path, why);
+        return DTCTL_EXIT_ERROR;
+    }
+    if (!bolt_has_magic (*mapped)) {
+        dtctl_complain ("import-etcd: %s is not a snapshot of etcd. If it was saved from Dongting "
+                        "or its gateway, restore it with dtd --restore",
+                        path);
+        return DTCTL_EXIT_USAGE;
+    }
+    why = etcd_db_init (db, *mapped);
+    if (why) {
+        dtctl_complain ("import-etcd: %s is not an intact snapshot of etcd: %s", path, why);
+        return DTCTL_EXIT_CORRUPT;
+    }
+    return 0;
 }
 
 enum { S_CA, S_CERT, S_CERT_KEY, S_TLS_FILES };
@@ -431,9 +337,9 @@ static const char *s_tls_file (const dtctl_args_t *args, s_tls_flags_t flags, in
 
 // Warn of a side's own flags that it ignores. `client` is NULL if the side is a snapshot.
 static void s_warn_of_own_flags (const dtctl_args_t *args, s_tls_flags_t flags,
-                                 const dtctl_etcd_t *client)
+                                 const etcd_remote_t *client)
 {
-    const char *plain_url = client ? dtctl_etcd_plain_url (client) : NULL;
+    const char *plain_url = client ? etcd_remote_plain_url (client) : NULL;
     for (int file = 0; file < S_TLS_FILES; file++) {
         if (dtctl_args_has (args, flags[file]) && !client) {
             dtctl_complain (
@@ -451,8 +357,8 @@ static void s_warn_of_unused_flags (const dtctl_args_t *args, const mirror_t *mi
 {
     s_warn_of_own_flags (args, s_from_flags, mirror->from);
     s_warn_of_own_flags (args, s_to_flags, mirror->to);
-    const bool from_has_tls = mirror->from && dtctl_etcd_uses_tls (mirror->from);
-    const bool to_has_tls = dtctl_etcd_uses_tls (mirror->to);
+    const bool from_has_tls = mirror->from && etcd_remote_uses_tls (mirror->from);
+    const bool to_has_tls = etcd_remote_uses_tls (mirror->to);
     for (int file = 0; file < S_TLS_FILES; file++) {
         const char *why = NULL;
         if (!from_has_tls && !to_has_tls) {
@@ -471,55 +377,69 @@ static void s_warn_of_unused_flags (const dtctl_args_t *args, const mirror_t *mi
 }
 
 // Make the client for one side. Returns 0, or an exit code after complaining.
-static int s_connect (dtctl_t *dtctl, const char *endpoints, s_tls_flags_t flags,
-                      dtctl_etcd_t **client)
+static int s_connect (dtctl_caller_t *caller, const char *endpoints, s_tls_flags_t flags,
+                      etcd_remote_t **client)
 {
+    dtctl_t *dtctl = caller->dtctl;
     const dtctl_args_t *args = &dtctl->args;
     if (!dtctl_args_has (args, flags[S_CERT]) && dtctl_args_has (args, flags[S_CERT_KEY])) {
         return dtctl_usage (dtctl, "--%s needs --%s", flags[S_CERT_KEY], flags[S_CERT]);
     }
-    const dtctl_etcd_options_t options = {
+    const etcd_remote_options_t options = {
+        .caller = &caller->base,
         .endpoints = endpoints,
         .ca = s_tls_file (args, flags, S_CA),
         .cert = s_tls_file (args, flags, S_CERT),
         .cert_key = s_tls_file (args, flags, S_CERT_KEY),
         .timeout_ms = dtctl->timeout_ms,
     };
-    *client = dtctl_etcd_new (&options);
+    *client = etcd_remote_new (&options);
     if (!*client) {
         dtctl_complain ("import-etcd needs libcurl, which is not installed (Debian: libcurl4)");
         return DTCTL_EXIT_ERROR;
     }
-    return !dtctl_etcd_uses_tls (*client) || dtctl_etcd_check_tls (&options)
+    return !etcd_remote_uses_tls (*client) || etcd_remote_check_tls (&options)
                ? 0
                : DTCTL_EXIT_UNAVAILABLE;
+}
+
+static void s_show (service_caller_t *caller, uint64_t keys, uint64_t bytes)
+{
+    dtctl_progress_show (((dtctl_caller_t *) caller)->progress, keys, bytes);
 }
 
 int dtctl_import_etcd (dtctl_t *dtctl)
 {
     const char *from = dtctl->args.arguments[0];
     const char *to = dtctl_args_value (&dtctl->args, "to");
-    s_import_t self = {.dtctl = dtctl, .once = dtctl_args_has (&dtctl->args, "once")};
+    s_import_t self = {.caller = dtctl_caller (dtctl),
+                       .once = dtctl_args_has (&dtctl->args, "once")};
     mirror_t *mirror = &self.mirror;
-    etcd_file_t file = {0};
-    int rc = s_connect (dtctl, to ? to : "http://127.0.0.1:2379", s_to_flags, &mirror->to);
-    if (rc == 0 && etcd_file_is_meant (from)) {
-        rc = etcd_file_open (&file, from);
-        mirror->db = &file.db;
+    bolt_slice_t mapped = {0};
+    etcd_db_t db = {0};
+    self.caller.progress = &self.progress;
+    int rc = s_connect (&self.caller, to ? to : "http://127.0.0.1:2379", s_to_flags, &mirror->to);
+    if (rc == 0 && s_is_file (from)) {
+        rc = s_open_file (from, &mapped, &db);
+        mirror->db = &db;
         self.once = true;
     } else if (rc == 0) {
-        rc = s_connect (dtctl, from, s_from_flags, &mirror->from);
+        rc = s_connect (&self.caller, from, s_from_flags, &mirror->from);
     }
     if (rc == 0) {
         s_warn_of_unused_flags (&dtctl->args, mirror);
     }
     mirror->leases = (mirror_leases_t){.from = mirror->from, .to = mirror->to, .db = mirror->db};
-    mirror->progress = &self.progress;
+    mirror->caller = &self.caller.base;
+    mirror->show = s_show;
     mirror->replaces = dtctl_args_has (&dtctl->args, "replace");
     rc = rc ? rc : s_run (&self);
     mirror_deinit (mirror);
-    etcd_file_close (&file);
-    dtctl_etcd_destroy (&mirror->from);
-    dtctl_etcd_destroy (&mirror->to);
+    etcd_db_deinit (&db);
+    if (mapped.data) {
+        munmap ((void *) mapped.data, mapped.bytes);
+    }
+    etcd_remote_destroy (&mirror->from);
+    etcd_remote_destroy (&mirror->to);
     return rc;
 }

@@ -414,21 +414,13 @@ static int s_run (dtctl_t *self, const s_action_t *action)
     return rc;
 }
 
+#define S_SETTINGS "lease max-attempts backoff max-backoff max-open order-by-key"
+
 static int dtctl_queue (dtctl_t *self)
 {
     static const s_action_t actions[] = {
-        {{"add", "lease max-attempts backoff max-backoff max-open order-by-key from"},
-         NULL,
-         s_add,
-         "PATH NAME",
-         2,
-         2},
-        {{"set", "lease max-attempts backoff max-backoff max-open order-by-key"},
-         NULL,
-         s_set,
-         "PATH NAME",
-         2,
-         2},
+        {{"add", S_SETTINGS " from"}, NULL, s_add, "PATH NAME", 2, 2},
+        {{"set", S_SETTINGS}, NULL, s_set, "PATH NAME", 2, 2},
         {{"show", ""}, NULL, dtctl_queue_show, "PATH NAME", 2, 2},
         {{"ls", ""}, dtctl_queue_list, NULL, "[PATH]", 0, 1},
         {{"list", ""}, dtctl_queue_list, NULL, "[PATH]", 0, 1},

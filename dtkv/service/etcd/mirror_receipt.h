@@ -1,14 +1,14 @@
-// dtctl_mirror_receipt - confirms that the destination still has all that the mirror has written to it.
+// mirror_receipt - confirms that the destination still has all that the mirror has written to it.
 //
 // Comparing keys cannot show that, because programs may change them there. But a store only ever loses the
 // end of its history. So if it has the mirror's last write, and had the one before when that was made, it has
 // them all. The receipt is one key of the last write, as it was at a recent revision. Checking it takes one
 // or two reads of that key, whatever the size of the store.
 
-#ifndef DTCTL_MIRROR_RECEIPT_H
-#define DTCTL_MIRROR_RECEIPT_H
+#ifndef MIRROR_RECEIPT_H
+#define MIRROR_RECEIPT_H
 
-#include "dtkv/cli/etcd/dtctl_mirror_batch.h"
+#include "dtkv/service/etcd/mirror_batch.h"
 
 // A zeroed one holds for any destination.
 typedef struct {
@@ -28,9 +28,9 @@ bool mirror_receipt_is_strong (const mirror_receipt_t *self);
 
 // *holds is false if the destination has lost changes, or can no longer show that it has not.
 // Returns gRPC's code.
-int mirror_receipt_check (mirror_receipt_t *self, dtctl_etcd_t *to, bool *holds);
+int mirror_receipt_check (mirror_receipt_t *self, etcd_remote_t *to, bool *holds);
 
 // The receipt is zeroed afterwards.
 void mirror_receipt_deinit (mirror_receipt_t *self);
 
-#endif // DTCTL_MIRROR_RECEIPT_H
+#endif // MIRROR_RECEIPT_H

@@ -1,15 +1,16 @@
-// dtctl_curl - libcurl, loaded when a command needs it.
+// etcd_curl - libcurl, loaded when a command needs it.
 //
 // It is not linked: with it come thirty libraries, and every dtctl would start 10 ms later.
 
-#ifndef DTCTL_CURL_H
-#define DTCTL_CURL_H
+#ifndef ETCD_CURL_H
+#define ETCD_CURL_H
 
 #define CURL_DISABLE_TYPECHECK // its macros are for functions that are linked
 #include <curl/curl.h>
+#include <stdbool.h>
 
 // clang-format off
-#define DTCTL_CURL_FUNCTIONS(X)                                                                    \
+#define ETCD_CURL_FUNCTIONS(X)                                                                    \
     X (easy_init)                                                                                  \
     X (easy_setopt)                                                                                \
     X (easy_getinfo)                                                                               \
@@ -30,14 +31,13 @@
 // clang-format on
 
 typedef struct {
-#define DTCTL_CURL_MEMBER(name)                                                                    \
-    __typeof__ (&curl_##name) name; // NOLINT(bugprone-macro-parentheses)
-    DTCTL_CURL_FUNCTIONS (DTCTL_CURL_MEMBER)
-#undef DTCTL_CURL_MEMBER
+#define ETCD_CURL_MEMBER(name) __typeof__ (&curl_##name) name; // NOLINT(bugprone-macro-parentheses)
+    ETCD_CURL_FUNCTIONS (ETCD_CURL_MEMBER)
+#undef ETCD_CURL_MEMBER
     void *library; // For dlsym, which also searches the libraries that libcurl uses.
-} dtctl_curl_t;
+} etcd_curl_t;
 
-// Its functions; NULL: it is not installed. Called by one thread.
-const dtctl_curl_t *dtctl_curl (void);
+// Load the library, which stays loaded. False: it is not installed.
+bool etcd_curl_load (etcd_curl_t *self);
 
-#endif // DTCTL_CURL_H
+#endif // ETCD_CURL_H

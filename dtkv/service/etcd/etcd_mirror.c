@@ -1,12 +1,13 @@
-#include "dtkv/cli/etcd/dtctl_mirror.h"
+#include "dtkv/service/etcd/etcd_mirror.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/dt_buffer.h"
-#include "dtkv/cli/dtctl.h"
-#include "dtkv/cli/etcd/dtctl_mirror_cursor.h"
+#include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/etcd/mirror_cursor.h"
+#include "dtkv/service/service_retry.h"
 
 enum {
     S_CHECK_MS = 500,  // How often a copy checks the destination, even if it writes nothing.
@@ -47,22 +48,19 @@ static int s_refuse_source (mirror_t *self, int64_t revision)
         "snapshot, or replaced. To discard what the destination has and copy the source as it "
         "is now, run the command again with --replace",
         self->witness.revision, revision);
-    return DTCTL_ETCD_PRECONDITION;
+    return ETCD_REMOTE_PRECONDITION;
 }
 
 // Get the source's revision, which may never fall.
 static int s_source_revision (mirror_t *self, int64_t *revision)
 {
-    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    Etcdserverpb__RangeResponse *answer = NULL;
-    request.key = MIRROR_ZERO;
-    int code = mirror_range (self->from, &request, &answer);
-    if (code == 0) {
-        *revision = answer->header->revision;
-        code = *revision < self->witness.revision ? s_refuse_source (self, *revision) : 0;
+    const int code = mirror_get (self->from, MIRROR_ZERO, 0);
+    if (code != 0) {
+        return code;
     }
-    mirror_range_free (&answer);
-    return code;
+    const Etcdserverpb__RangeResponse *answer = etcd_remote_answer (self->from);
+    *revision = answer->header->revision;
+    return *revision < self->witness.revision ? s_refuse_source (self, *revision) : 0;
 }
 
 int mirror_check_destination (mirror_t *self)
@@ -72,13 +70,12 @@ int mirror_check_destination (mirror_t *self)
     if (code != 0 || holds) {
         return code;
     }
-    dtctl_progress_clear (self->progress);
-    dtctl_complain ("import-etcd: warning: the destination may have lost changes that were already "
-                    "copied, so all keys must be compared again");
+    service_note (self->caller, "warning: the destination may have lost changes that were already "
+                                "copied, so all keys must be compared again");
     mirror_receipt_deinit (&self->receipt);
     self->is_in_doubt = true;
     self->seen = 0;
-    return DTCTL_ETCD_OUT_OF_RANGE;
+    return ETCD_REMOTE_OUT_OF_RANGE;
 }
 
 int mirror_check_source (mirror_t *self)
@@ -90,19 +87,16 @@ int mirror_check_source (mirror_t *self)
     // New writes may have taken a restored source past the old revision, so that alone proves nothing.
     bool differs = false;
     if (witness->key.bytes > 0) {
-        Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-        Etcdserverpb__RangeResponse *answer = NULL;
-        request.key = (ProtobufCBinaryData){witness->key.bytes, witness->key.data};
-        request.revision = witness->revision;
-        const int code = mirror_range (self->from, &request, &answer);
+        const ProtobufCBinaryData key = {witness->key.bytes, witness->key.data};
+        const int code = mirror_get (self->from, key, witness->revision);
         if (code == 0) {
+            const Etcdserverpb__RangeResponse *answer = etcd_remote_answer (self->from);
             const Mvccpb__KeyValue *kv = answer->n_kvs > 0 ? answer->kvs[0] : NULL;
             differs = (kv ? kv->mod_revision : 0) != witness->mod_revision ||
                       (kv && mirror_record_hash (&self->record, kv->value) != witness->value);
-        } else if (code != DTCTL_ETCD_OUT_OF_RANGE) {
+        } else if (code != ETCD_REMOTE_OUT_OF_RANGE) {
             return code;
         }
-        mirror_range_free (&answer);
     }
     int64_t revision = 0;
     const int code = s_source_revision (self, &revision);
@@ -111,12 +105,6 @@ int mirror_check_source (mirror_t *self)
 
 // Copying
 // ------------------------------------------------------------------------------------------
-
-static int s_order (ProtobufCBinaryData a, ProtobufCBinaryData b)
-{
-    int order = memcmp (a.data, b.data, a.len < b.len ? a.len : b.len);
-    return order ? order : (a.len > b.len) - (a.len < b.len);
-}
 
 // The version that the destination is to have for a key; 0 if it counts versions by itself.
 static int64_t s_version (const mirror_t *self, const Mvccpb__KeyValue *kv)
@@ -144,7 +132,7 @@ static void s_record_batch (mirror_t *self, int64_t revision)
     const mirror_batch_t *batch = &self->batch;
     for (size_t i = 0; i < batch->count; i++) {
         const mirror_change_t *item = &batch->items[i];
-        const ProtobufCBinaryData key = {item->key_bytes, batch->bytes.data + item->key};
+        const ProtobufCBinaryData key = mirror_batch_key (batch, item);
         const Mvccpb__KeyValue kv = {.value = {item->value_bytes, batch->bytes.data + item->value},
                                      .version = item->version,
                                      .mod_revision = revision,
@@ -176,12 +164,12 @@ static void s_name_once (mirror_t *self, ProtobufCBinaryData key)
     }
     if (is_due) {
         self->named[self->named_count++] = hash;
-        dtctl_progress_clear (self->progress);
-        dtctl_complain ("import-etcd: warning: the key %s was changed at the destination, and "
-                        "a change of the source has overwritten it%s",
-                        mirror_key_text (key).text,
-                        self->named_count == MIRROR_NAMED_MAX ? "; further keys are only counted"
-                                                              : "");
+        service_note (self->caller,
+                      "warning: the key %s was changed at the destination, and "
+                      "a change of the source has overwritten it%s",
+                      mirror_key_text (key).text,
+                      self->named_count == MIRROR_NAMED_MAX ? "; further keys are only counted"
+                                                            : "");
     }
 }
 
@@ -193,17 +181,17 @@ static void s_report_overwritten (mirror_t *self, int64_t revision)
     int64_t before[MIRROR_BATCH_ITEMS];
     if (mirror_batch_read (batch, self->to, revision - 1, before) != 0) {
         if (!self->has_missed_check) {
-            dtctl_progress_clear (self->progress);
-            dtctl_complain ("import-etcd: warning: cannot always check whether a change overwrites "
-                            "what another program wrote to the destination: %s",
-                            dtctl_etcd_error (self->to));
+            service_note (self->caller,
+                          "warning: cannot always check whether a change overwrites "
+                          "what another program wrote to the destination: %s",
+                          etcd_remote_error (self->to));
         }
         self->has_missed_check = true;
         return;
     }
     for (size_t i = 0; i < batch->count; i++) {
         const mirror_change_t *item = &batch->items[i];
-        const ProtobufCBinaryData key = {item->key_bytes, batch->bytes.data + item->key};
+        const ProtobufCBinaryData key = mirror_batch_key (batch, item);
         if (s_has_overwritten (item, mirror_record_entry (&self->record, key), before[i])) {
             self->overwritten++;
             s_name_once (self, key);
@@ -236,7 +224,7 @@ static int s_send (mirror_t *self)
         s_report_overwritten (self, revision);
     }
     s_record_batch (self, revision);
-    if (code == DTCTL_ETCD_INVALID || code == DTCTL_ETCD_EXHAUSTED) {
+    if (code == ETCD_REMOTE_INVALID || code == ETCD_REMOTE_EXHAUSTED) {
         const mirror_change_t *largest = &batch->items[0];
         for (size_t i = 1; i < batch->count; i++) {
             const mirror_change_t *item = &batch->items[i];
@@ -244,12 +232,12 @@ static int s_send (mirror_t *self)
                 largest = item;
             }
         }
-        const ProtobufCBinaryData key = {largest->key_bytes, batch->bytes.data + largest->key};
+        const ProtobufCBinaryData key = mirror_batch_key (batch, largest);
         snprintf (
             self->refusal, sizeof self->refusal,
             "%s; the largest of the %zu refused changes is to the key %s, with a value of %zu "
             "bytes and lease %016" PRIx64,
-            dtctl_etcd_error (self->to), batch->count, mirror_key_text (key).text,
+            etcd_remote_error (self->to), batch->count, mirror_key_text (key).text,
             largest->value_bytes, (uint64_t) largest->lease);
     }
     mirror_batch_clear (batch);
@@ -284,11 +272,6 @@ static int s_is_left_to_lease (mirror_t *self, ProtobufCBinaryData key, bool *is
     return code;
 }
 
-static bool s_may_live (const void *leases, int64_t id)
-{
-    return mirror_lease_may_live (leases, id);
-}
-
 // Forget the keys whose leases have now ended on both sides. Until then the destination has such a key,
 // and a new copy must know that the mirror wrote it, in case the source has created it again.
 static int s_forget_expired (mirror_t *self)
@@ -296,7 +279,7 @@ static int s_forget_expired (mirror_t *self)
     bool has_ended;
     const int code = mirror_leases_check_left (&self->leases, &has_ended);
     if (has_ended) {
-        mirror_record_forget_left (&self->record, s_may_live, &self->leases);
+        mirror_record_forget_left (&self->record, &self->leases);
     }
     return code;
 }
@@ -338,7 +321,7 @@ static int s_may_overwrite (mirror_t *self, ProtobufCBinaryData key, const Mvccp
             "revived, restored or created again. To copy the source again, run the command "
             "with --replace, which discards what programs have written to the destination",
             mirror_key_text (key).text);
-        return DTCTL_ETCD_PRECONDITION;
+        return ETCD_REMOTE_PRECONDITION;
     }
     if (s_is_as_recorded (self, entry, ours, false)) {
         self->kept++;
@@ -349,7 +332,7 @@ static int s_may_overwrite (mirror_t *self, ProtobufCBinaryData key, const Mvccp
               "the destination. Nothing that programs wrote to the destination was overwritten by "
               "this copy, and the source's latest changes may be missing there",
               mirror_key_text (key).text);
-    return DTCTL_ETCD_PRECONDITION;
+    return ETCD_REMOTE_PRECONDITION;
 }
 
 // Copy a key that the source has at `revision`. theirs is NULL if the destination lacks it.
@@ -364,9 +347,8 @@ static int s_copy_key (mirror_t *self, const Mvccpb__KeyValue *ours, const Mvccp
     }
     if (theirs && (theirs->lease == lease || theirs->lease == ours->lease) &&
         s_version (self, ours) <= s_version (self, theirs) &&
-        ours->value.len == theirs->value.len &&
-        (ours->value.len == 0 ||
-         memcmp (ours->value.data, theirs->value.data, ours->value.len) == 0)) {
+        dtkv_bytes_compare (ours->value.data, ours->value.len, theirs->value.data,
+                            theirs->value.len) == 0) {
         s_record (self, ours->key, MIRROR_ENTRY_PRESENT, theirs);
         mirror_record_entry (&self->record, ours->key)->version = s_version (self, ours);
         self->higher += s_version (self, theirs) > s_version (self, ours);
@@ -396,21 +378,19 @@ static int s_merge (mirror_t *self, mirror_cursor_t *here, mirror_cursor_t *ther
 {
     const Mvccpb__KeyValue *ours, *theirs;
     int code = mirror_cursor_peek (here, &ours);
-    if (code == 0) {
-        code = mirror_cursor_peek (there, &theirs);
-    }
+    code = code ? code : mirror_cursor_peek (there, &theirs);
     *more = code == 0 && (ours || theirs);
     if (!*more) {
         return code;
     }
-    int order = !ours ? 1 : !theirs ? -1 : s_order (ours->key, theirs->key);
+    int order = !ours     ? 1
+                : !theirs ? -1
+                          : dtkv_bytes_compare (ours->key.data, ours->key.len, theirs->key.data,
+                                                theirs->key.len);
+    here->at += order <= 0;
+    there->at += order >= 0;
     if (order > 0) {
-        mirror_cursor_advance (there);
         return s_copy_absence (self, theirs);
-    }
-    mirror_cursor_advance (here);
-    if (order == 0) {
-        mirror_cursor_advance (there);
     }
     self->keys++;
     self->bytes += ours->value.len;
@@ -426,16 +406,14 @@ static int s_merge_all (mirror_t *self, mirror_cursor_t *here, mirror_cursor_t *
 {
     int code = mirror_check_destination (self);
     self->receipt.needed = self->receipt.revision; // What is there already is not written again.
-    uint64_t check_ms = dtctl_now_ms () + S_CHECK_MS;
-    for (bool more = true; code == 0 && more && !dtctl_interrupted ();) {
+    uint64_t check_ms = service_now_ms () + S_CHECK_MS;
+    for (bool more = true; code == 0 && more && !self->caller->is_interrupted ();) {
         code = s_merge (self, here, there, latest, &more);
-        dtctl_progress_show (self->progress, self->keys, self->bytes);
-        if (code == 0) {
-            code = mirror_leases_renew (&self->leases);
-        }
-        if (code == 0 && dtctl_now_ms () >= check_ms) {
+        self->show (self->caller, self->keys, self->bytes);
+        code = code ? code : mirror_leases_renew (&self->leases);
+        if (code == 0 && service_now_ms () >= check_ms) {
             code = mirror_check_destination (self);
-            check_ms = dtctl_now_ms () + S_CHECK_MS;
+            check_ms = service_now_ms () + S_CHECK_MS;
         }
     }
     return code;
@@ -449,7 +427,7 @@ int mirror_copy (mirror_t *self)
     mirror_witness_t latest = {0};
     self->keys = self->bytes = self->kept = self->higher = 0;
     mirror_batch_clear (&self->batch); // of an attempt that failed
-    mirror_record_begin_sweep (&self->record);
+    self->record.sweeps++;
     if (self->receipt.revision == 0) {
         self->revisions.floor = 0; // Nothing shows that an earlier raise has lasted.
     }
@@ -459,19 +437,14 @@ int mirror_copy (mirror_t *self)
         code = mirror_leases_renew (&self->leases);
     }
     self->leases.lost = false;
-    if (code == 0) {
-        code = mirror_cursor_peek (&here, &first);
-    }
-    if (code == 0) {
-        code = mirror_revisions_secure (&self->revisions, self->to, here.revision);
-    }
+    code = code ? code : mirror_cursor_peek (&here, &first);
+    code = code ? code
+                : mirror_revisions_secure (&self->revisions, self->caller, self->to, here.revision);
     if (code == 0 && self->db) {
         code = mirror_leases_take_snapshot (&self->leases);
     }
-    if (code == 0) {
-        code = s_merge_all (self, &here, &there, &latest);
-    }
-    if (code == 0 && !dtctl_interrupted ()) {
+    code = code ? code : s_merge_all (self, &here, &there, &latest);
+    if (code == 0 && !self->caller->is_interrupted ()) {
         code = s_send (self);
         self->seen = code == 0 ? here.revision : 0;
     }
@@ -492,7 +465,7 @@ int mirror_copy (mirror_t *self)
 // Following
 // ------------------------------------------------------------------------------------------
 
-dtctl_etcd_watch_t *mirror_watch (mirror_t *self)
+etcd_remote_watch_t *mirror_watch (mirror_t *self)
 {
     Etcdserverpb__WatchCreateRequest create = ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
     Etcdserverpb__WatchRequest request = ETCDSERVERPB__WATCH_REQUEST__INIT;
@@ -502,7 +475,7 @@ dtctl_etcd_watch_t *mirror_watch (mirror_t *self)
     create.progress_notify = true;
     request.request_union_case = ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
     request.create_request = &create;
-    return dtctl_etcd_watch_new (self->from, "etcdserverpb.Watch/Watch", &request.base);
+    return etcd_remote_watch_new (self->from, &request.base);
 }
 
 // Have what one revision changed made over there: with what waits already, or after it if a key is in both.
@@ -553,7 +526,7 @@ static int s_take (mirror_t *self, const Etcdserverpb__WatchResponse *answer)
     if (answer->canceled && answer->compact_revision == 0) {
         snprintf (self->refusal, sizeof self->refusal, "the watch was cancelled: %s",
                   answer->cancel_reason);
-        return DTCTL_ETCD_PRECONDITION;
+        return ETCD_REMOTE_PRECONDITION;
     }
     if (answer->canceled) {
         self->seen = 0; // what it needs was compacted
@@ -570,21 +543,16 @@ static int s_take (mirror_t *self, const Etcdserverpb__WatchResponse *answer)
     return code;
 }
 
-int mirror_follow (mirror_t *self, dtctl_etcd_watch_t *watch, uint32_t wait_ms)
+int mirror_follow (mirror_t *self, etcd_remote_watch_t *watch, uint32_t wait_ms)
 {
     ProtobufCMessage *answer = NULL;
-    int code =
-        dtctl_etcd_watch_next (watch, wait_ms, &etcdserverpb__watch_response__descriptor, &answer);
+    int code = etcd_remote_watch_next (watch, wait_ms, &answer);
     if (answer) {
         code = s_take (self, (const void *) answer);
         protobuf_c_message_free_unpacked (answer, NULL);
     }
-    if (code == 0) {
-        code = mirror_leases_renew (&self->leases);
-    }
-    if (code == 0) {
-        code = s_forget_expired (self);
-    }
+    code = code ? code : mirror_leases_renew (&self->leases);
+    code = code ? code : s_forget_expired (self);
     if (self->leases.lost) {
         self->seen = 0; // keys went with it
     }
@@ -599,23 +567,23 @@ int mirror_follow (mirror_t *self, dtctl_etcd_watch_t *watch, uint32_t wait_ms)
 static int s_is_unchanged (mirror_t *self, int64_t revision, bool *unchanged)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    Etcdserverpb__RangeResponse *then = NULL, *now = NULL;
     request.key = request.range_end = MIRROR_ZERO;
     request.revision = self->seen;
     request.count_only = true;
-    int code = mirror_range (self->from, &request, &then);
+    int code = etcd_remote_call (self->from, &request.base);
+    Etcdserverpb__RangeResponse *then = etcd_remote_take_answer (self->from);
     if (code == 0) {
         request.revision = revision;
         request.count_only = false;
         request.keys_only = true;
         request.min_mod_revision = self->seen + 1;
         request.limit = 1;
-        code = mirror_range (self->from, &request, &now);
+        code = etcd_remote_call (self->from, &request.base);
     }
+    const Etcdserverpb__RangeResponse *now = code ? NULL : etcd_remote_answer (self->from);
     *unchanged = code == 0 && now->n_kvs == 0 && now->count == then->count;
-    mirror_range_free (&then);
-    mirror_range_free (&now);
-    return code == DTCTL_ETCD_OUT_OF_RANGE ? 0 : code; // compacted: nobody can tell
+    etcdserverpb__range_response__free_unpacked (then, NULL);
+    return code == ETCD_REMOTE_OUT_OF_RANGE ? 0 : code; // compacted: nobody can tell
 }
 
 int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revision)
@@ -647,17 +615,17 @@ int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revisi
 bool mirror_count_differing (mirror_t *self, uint64_t *count)
 {
     mirror_cursor_t there = {.etcd = self->to, .keys_only = true};
-    const uint64_t deadline_ms = dtctl_now_ms () + S_COUNT_MS;
+    const uint64_t deadline_ms = service_now_ms () + S_COUNT_MS;
     uint64_t changed = 0, missing = mirror_record_count (&self->record);
     const Mvccpb__KeyValue *kv;
     int code;
     while ((code = mirror_cursor_peek (&there, &kv)) == 0 && kv &&
-           (!there.page->more || dtctl_now_ms () < deadline_ms)) {
+           (!there.page->more || service_now_ms () < deadline_ms)) {
         const mirror_entry_t *entry = mirror_record_entry (&self->record, kv->key);
         const bool is_copied = entry->state == MIRROR_ENTRY_PRESENT;
         missing -= is_copied;
         changed += !is_copied || entry->mod_revision != kv->mod_revision;
-        mirror_cursor_advance (&there);
+        there.at++;
     }
     const bool is_complete = code == 0 && !kv;
     if (is_complete) {
@@ -669,13 +637,13 @@ bool mirror_count_differing (mirror_t *self, uint64_t *count)
 
 const char *mirror_error (const mirror_t *self)
 {
-    const char *here = self->from ? dtctl_etcd_error (self->from) : "";
-    return *self->refusal ? self->refusal : *here ? here : dtctl_etcd_error (self->to);
+    const char *here = self->from ? etcd_remote_error (self->from) : "";
+    return *self->refusal ? self->refusal : *here ? here : etcd_remote_error (self->to);
 }
 
 void mirror_deinit (mirror_t *self)
 {
-    mirror_batch_deinit (&self->batch);
+    dt_buffer_deinit (&self->batch.bytes);
     mirror_record_deinit (&self->record);
     mirror_receipt_deinit (&self->receipt);
     dt_buffer_deinit (&self->witness.key);

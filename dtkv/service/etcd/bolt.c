@@ -1,6 +1,8 @@
-#include "dtkv/cli/etcd/dtctl_bolt.h"
+#include "dtkv/service/etcd/bolt.h"
 
 #include <string.h>
+
+#include "dtkv/core/tree/dtkv_path.h"
 
 #define MAGIC UINT32_C (0xed0cdaed)
 
@@ -121,12 +123,6 @@ static const char *s_enter_page (s_walk_t *self, uint64_t id)
     return s_enter (self, (bolt_slice_t){data, (further + 1) * bolt->page_bytes});
 }
 
-static bool s_is_before (bolt_slice_t a, bolt_slice_t b)
-{
-    const int order = memcmp (a.data, b.data, a.bytes < b.bytes ? a.bytes : b.bytes);
-    return order < 0 || (order == 0 && a.bytes < b.bytes);
-}
-
 // Visit the element of a leaf that begins `place` bytes into the page.
 static const char *s_visit_pair (s_walk_t *self, bolt_slice_t page, size_t place,
                                  bolt_visit_fn *visit, void *context)
@@ -140,7 +136,8 @@ static const char *s_visit_pair (s_walk_t *self, bolt_slice_t page, size_t place
     }
     self->pair_bytes_left -= bytes;
     const bolt_slice_t key = {page.data + begin, key_bytes};
-    if (self->has_last_key && !s_is_before (self->last_key, key)) {
+    if (self->has_last_key &&
+        dtkv_bytes_compare (self->last_key.data, self->last_key.bytes, key.data, key.bytes) >= 0) {
         return "the keys of a tree are out of order";
     }
     self->last_key = key;

@@ -1,6 +1,5 @@
-#include "dtkv/cli/etcd/dtctl_etcd.h"
+#include "dtkv/service/etcd/etcd_remote.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,9 +8,11 @@
 #include "base/dt_assert.h"
 #include "base/dt_buffer.h"
 #include "base/dt_memory.h"
-#include "dtkv/cli/dtctl.h"
-#include "dtkv/cli/etcd/dtctl_curl.h"
+#include "dtkv/etcd/proto/dongtingpb.pb-c.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/etcd/proto/healthpb.pb-c.h"
+#include "dtkv/service/etcd/etcd_curl.h"
+#include "dtkv/service/service_retry.h"
 
 enum {
     S_FRAME_BYTES = 5, // before each message: 0 (not compressed), and its length in network order
@@ -24,26 +25,53 @@ enum {
 };
 
 typedef struct {
+    const char *name;
+    const ProtobufCMessageDescriptor *request, *answer;
+} s_method_t;
+
+// clang-format off
+#define S_METHOD(name, type) {name, &type##_request__descriptor, &type##_response__descriptor}
+// clang-format on
+
+static const s_method_t s_methods[] = {
+    S_METHOD ("etcdserverpb.KV/Range", etcdserverpb__range),
+    S_METHOD ("etcdserverpb.KV/Txn", etcdserverpb__txn),
+    S_METHOD ("etcdserverpb.Watch/Watch", etcdserverpb__watch),
+    S_METHOD ("etcdserverpb.Lease/LeaseGrant", etcdserverpb__lease_grant),
+    S_METHOD ("etcdserverpb.Lease/LeaseRevoke", etcdserverpb__lease_revoke),
+    S_METHOD ("etcdserverpb.Lease/LeaseKeepAlive", etcdserverpb__lease_keep_alive),
+    S_METHOD ("etcdserverpb.Lease/LeaseTimeToLive", etcdserverpb__lease_time_to_live),
+    S_METHOD ("etcdserverpb.Lease/LeaseLeases", etcdserverpb__lease_leases),
+    S_METHOD ("etcdserverpb.Auth/Authenticate", etcdserverpb__authenticate),
+    S_METHOD ("etcdserverpb.Auth/UserList", etcdserverpb__auth_user_list),
+    S_METHOD ("dongtingpb.Move/Import", dongtingpb__import),
+    S_METHOD ("dongtingpb.Move/Limits", dongtingpb__limits),
+    S_METHOD ("dongtingpb.Move/RaiseRevision", dongtingpb__raise_revision),
+    S_METHOD ("grpc.health.v1.Health/Check", grpc__health__v1__health_check),
+};
+
+typedef struct {
     char *url;             // http[s]://HOST:PORT
     char *user, *password; // NULL: no login
 } s_endpoint_t;
 
-struct dtctl_etcd {
-    const dtctl_curl_t *curl;
+struct etcd_remote {
+    etcd_curl_t curl;
+    etcd_remote_options_t options;
     s_endpoint_t *endpoints;
-    size_t count, at; // how many, and who is asked
-    char *ca, *cert, *cert_key;
-    char *token; // of the login; NULL: none yet
-    uint32_t timeout_ms;
-    CURLM *multi;   // keeps the connection from call to call
-    CURL *easy;     // of the calls
-    bool connected; // that was used last, and not in vain
+    size_t count, at;         // how many, and who is asked
+    ProtobufCMessage *answer; // to the last call; owned
+    char *token;              // of the login; NULL: none yet
+    CURLM *multi;             // keeps the connection from call to call
+    CURL *easy;               // of the calls
+    bool connected;           // that was used last, and not in vain
     char error[S_ERROR_BYTES];
 };
 
 // One request and what has come for it.
 typedef struct {
-    dtctl_etcd_t *owner;
+    etcd_remote_t *owner;
+    const s_method_t *method;
     CURL *easy;
     struct curl_slist *headers;
     dt_buffer_t request, answer;
@@ -53,7 +81,7 @@ typedef struct {
     char transport[CURL_ERROR_SIZE];
 } s_exchange_t;
 
-struct dtctl_etcd_watch {
+struct etcd_remote_watch {
     CURLM *multi;
     s_exchange_t exchange;
     bool ended;
@@ -63,7 +91,7 @@ struct dtctl_etcd_watch {
 // Endpoints
 // ------------------------------------------------------------------------------------------
 
-static char *s_unescape (const dtctl_curl_t *curl, const char *text, size_t bytes)
+static char *s_unescape (const etcd_curl_t *curl, const char *text, size_t bytes)
 {
     char *plain = curl->easy_unescape (NULL, text, (int) bytes, NULL);
     char *copy = dt_strdup (plain ? plain : "");
@@ -71,7 +99,7 @@ static char *s_unescape (const dtctl_curl_t *curl, const char *text, size_t byte
     return copy;
 }
 
-static s_endpoint_t s_endpoint (const dtctl_curl_t *curl, const char *text, size_t bytes)
+static s_endpoint_t s_endpoint (const etcd_curl_t *curl, const char *text, size_t bytes)
 {
     s_endpoint_t endpoint = {0};
     const char *end = text + bytes;
@@ -98,47 +126,41 @@ static s_endpoint_t s_endpoint (const dtctl_curl_t *curl, const char *text, size
     return endpoint;
 }
 
-dtctl_etcd_t *dtctl_etcd_new (const dtctl_etcd_options_t *options)
+etcd_remote_t *etcd_remote_new (const etcd_remote_options_t *options)
 {
-    const dtctl_curl_t *curl = dtctl_curl ();
-    if (!curl) {
+    etcd_remote_t *self = dt_zalloc (1, sizeof *self);
+    if (!etcd_curl_load (&self->curl)) {
+        free (self);
         return NULL;
     }
-    dtctl_etcd_t *self = dt_zalloc (1, sizeof *self);
-    self->curl = curl;
-    self->multi = curl->multi_init ();
-    self->easy = curl->easy_init ();
-    self->timeout_ms = options->timeout_ms;
-    self->ca = options->ca ? dt_strdup (options->ca) : NULL;
-    self->cert = options->cert ? dt_strdup (options->cert) : NULL;
-    self->cert_key = options->cert_key ? dt_strdup (options->cert_key) : NULL;
+    self->options = *options;
+    self->multi = self->curl.multi_init ();
+    self->easy = self->curl.easy_init ();
     const char *rest = options->endpoints;
     do {
         size_t bytes = strcspn (rest, ",");
         self->endpoints = dt_realloc (self->endpoints, (self->count + 1) * sizeof *self->endpoints);
-        self->endpoints[self->count++] = s_endpoint (curl, rest, bytes);
+        self->endpoints[self->count++] = s_endpoint (&self->curl, rest, bytes);
         rest += bytes + (rest[bytes] == ',');
     } while (*rest);
     return self;
 }
 
-void dtctl_etcd_destroy (dtctl_etcd_t **self_p)
+void etcd_remote_destroy (etcd_remote_t **self_p)
 {
-    dtctl_etcd_t *self = *self_p;
+    etcd_remote_t *self = *self_p;
     if (!self) {
         return;
     }
-    self->curl->easy_cleanup (self->easy);
-    self->curl->multi_cleanup (self->multi);
+    self->curl.easy_cleanup (self->easy);
+    self->curl.multi_cleanup (self->multi);
     for (size_t i = 0; i < self->count; i++) {
         free (self->endpoints[i].url);
         free (self->endpoints[i].user);
         free (self->endpoints[i].password);
     }
     free (self->endpoints);
-    free (self->ca);
-    free (self->cert);
-    free (self->cert_key);
+    protobuf_c_message_free_unpacked (self->answer, NULL);
     free (self->token);
     free (self);
     *self_p = NULL;
@@ -149,7 +171,7 @@ static bool s_has_tls (const s_endpoint_t *endpoint)
     return strncasecmp (endpoint->url, "https://", 8) == 0;
 }
 
-bool dtctl_etcd_uses_tls (const dtctl_etcd_t *self)
+bool etcd_remote_uses_tls (const etcd_remote_t *self)
 {
     for (size_t i = 0; i < self->count; i++) {
         if (s_has_tls (&self->endpoints[i])) {
@@ -159,7 +181,7 @@ bool dtctl_etcd_uses_tls (const dtctl_etcd_t *self)
     return false;
 }
 
-const char *dtctl_etcd_plain_url (const dtctl_etcd_t *self)
+const char *etcd_remote_plain_url (const etcd_remote_t *self)
 {
     for (size_t i = 0; i < self->count; i++) {
         if (!s_has_tls (&self->endpoints[i])) {
@@ -169,7 +191,7 @@ const char *dtctl_etcd_plain_url (const dtctl_etcd_t *self)
     return NULL;
 }
 
-const char *dtctl_etcd_error (const dtctl_etcd_t *self)
+const char *etcd_remote_error (const etcd_remote_t *self)
 {
     return self->error;
 }
@@ -221,13 +243,18 @@ static size_t s_on_header (char *line, size_t one, size_t bytes, void *user)
         self->status = atoi (digits);
     } else if (s_header (line, bytes, "grpc-message", &value, &value_bytes)) {
         free (self->message);
-        self->message = s_unescape (self->owner->curl, value, value_bytes);
+        self->message = s_unescape (&self->owner->curl, value, value_bytes);
     }
     return bytes;
 }
 
-static void s_add_message (dt_buffer_t *out, const ProtobufCMessage *message)
+// Add a request, whose type selects the method.
+static void s_add_message (s_exchange_t *self, const ProtobufCMessage *message)
 {
+    for (self->method = s_methods; self->method->request != message->descriptor; self->method++) {
+        dt_assert (self->method + 1 < s_methods + sizeof s_methods / sizeof *s_methods);
+    }
+    dt_buffer_t *out = &self->request;
     size_t bytes = protobuf_c_message_get_packed_size (message);
     uint8_t *frame = dt_buffer_reserve (out, S_FRAME_BYTES + bytes);
     frame[0] = 0;
@@ -238,9 +265,8 @@ static void s_add_message (dt_buffer_t *out, const ProtobufCMessage *message)
     out->bytes += S_FRAME_BYTES + bytes;
 }
 
-// Take the next whole message that has come; NULL: there is none. *code is set if it is none of this type.
-static ProtobufCMessage *s_take_message (s_exchange_t *self, const ProtobufCMessageDescriptor *type,
-                                         int *code)
+// Take the next whole message that has come; NULL: there is none. *code is set if it is malformed.
+static ProtobufCMessage *s_take_message (s_exchange_t *self, int *code)
 {
     const uint8_t *frame = self->answer.data + self->taken;
     size_t left = self->answer.bytes - self->taken;
@@ -253,12 +279,14 @@ static ProtobufCMessage *s_take_message (s_exchange_t *self, const ProtobufCMess
         return NULL;
     }
     ProtobufCMessage *message =
-        frame[0] == 0 ? protobuf_c_message_unpack (type, NULL, bytes, frame + S_FRAME_BYTES) : NULL;
+        frame[0] == 0
+            ? protobuf_c_message_unpack (self->method->answer, NULL, bytes, frame + S_FRAME_BYTES)
+            : NULL;
     if (!message) {
         snprintf (self->owner->error, S_ERROR_BYTES,
                   "%s sent a reply that is not valid in etcd's v3 API",
                   self->owner->endpoints[self->owner->at].url);
-        *code = DTCTL_ETCD_INVALID;
+        *code = ETCD_REMOTE_INVALID;
         return NULL;
     }
     self->taken += S_FRAME_BYTES + bytes;
@@ -275,19 +303,19 @@ static ProtobufCMessage *s_take_message (s_exchange_t *self, const ProtobufCMess
 // again by this, the server refuses HTTP/1.1, and s_send repeats the call.
 static long s_http_version (const s_exchange_t *self, const char *url)
 {
-    const dtctl_etcd_t *owner = self->owner;
+    const etcd_remote_t *owner = self->owner;
     bool goes_on = self->easy == owner->easy && owner->connected &&
-                   owner->curl->version_info (CURLVERSION_NOW)->version_num < S_CURL_REUSES;
+                   owner->curl.version_info (CURLVERSION_NOW)->version_num < S_CURL_REUSES;
     return strncmp (url, "https", 5) == 0 ? (long) CURL_HTTP_VERSION_2TLS
            : goes_on                      ? (long) CURL_HTTP_VERSION_2
                                           : (long) CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
 }
 
 // Prepare what is in self->request for the endpoint that is asked now.
-static void s_prepare (s_exchange_t *self, const char *method, uint32_t timeout_ms)
+static void s_prepare (s_exchange_t *self, uint32_t timeout_ms)
 {
-    dtctl_etcd_t *owner = self->owner;
-    const dtctl_curl_t *curl = owner->curl;
+    etcd_remote_t *owner = self->owner;
+    const etcd_curl_t *curl = &owner->curl;
     const char *url = owner->endpoints[owner->at].url;
     dt_buffer_t text = {0};
     self->status = S_NO_STATUS;
@@ -304,7 +332,7 @@ static void s_prepare (s_exchange_t *self, const char *method, uint32_t timeout_
         self->headers = curl->slist_append (self->headers, (char *) text.data);
     }
     dt_buffer_clear (&text);
-    dt_buffer_printf (&text, "%s/%s%c", url, method, 0);
+    dt_buffer_printf (&text, "%s/%s%c", url, self->method->name, 0);
     curl->easy_setopt (self->easy, CURLOPT_URL, (char *) text.data);
     curl->easy_setopt (self->easy, CURLOPT_HTTP_VERSION, s_http_version (self, url));
     curl->easy_setopt (self->easy, CURLOPT_HTTPHEADER, self->headers);
@@ -316,29 +344,29 @@ static void s_prepare (s_exchange_t *self, const char *method, uint32_t timeout_
     curl->easy_setopt (self->easy, CURLOPT_HEADERFUNCTION, s_on_header);
     curl->easy_setopt (self->easy, CURLOPT_HEADERDATA, self);
     curl->easy_setopt (self->easy, CURLOPT_ERRORBUFFER, self->transport);
-    curl->easy_setopt (self->easy, CURLOPT_CONNECTTIMEOUT_MS, (long) owner->timeout_ms);
+    curl->easy_setopt (self->easy, CURLOPT_CONNECTTIMEOUT_MS, (long) owner->options.timeout_ms);
     curl->easy_setopt (self->easy, CURLOPT_TIMEOUT_MS, (long) timeout_ms);
     curl->easy_setopt (self->easy, CURLOPT_NOSIGNAL, 1L);
     curl->easy_setopt (self->easy, CURLOPT_NOPROXY, "*");
     curl->easy_setopt (self->easy, CURLOPT_TCP_KEEPALIVE, 1L);
     curl->easy_setopt (self->easy, CURLOPT_TCP_KEEPIDLE, (long) S_KEEPALIVE_S);
     curl->easy_setopt (self->easy, CURLOPT_TCP_KEEPINTVL, (long) S_KEEPALIVE_S);
-    if (owner->ca) {
-        curl->easy_setopt (self->easy, CURLOPT_CAINFO, owner->ca);
+    if (owner->options.ca) {
+        curl->easy_setopt (self->easy, CURLOPT_CAINFO, owner->options.ca);
         // libcurl would otherwise also trust the system's directory of authorities.
         curl->easy_setopt (self->easy, CURLOPT_CAPATH, (char *) NULL);
     }
-    if (owner->cert) {
-        curl->easy_setopt (self->easy, CURLOPT_SSLCERT, owner->cert);
+    if (owner->options.cert) {
+        curl->easy_setopt (self->easy, CURLOPT_SSLCERT, owner->options.cert);
         curl->easy_setopt (self->easy, CURLOPT_SSLKEY,
-                           owner->cert_key ? owner->cert_key : owner->cert);
+                           owner->options.cert_key ? owner->options.cert_key : owner->options.cert);
     }
     dt_buffer_deinit (&text);
 }
 
 static void s_exchange_deinit (s_exchange_t *self)
 {
-    self->owner->curl->slist_free_all (self->headers);
+    self->owner->curl.slist_free_all (self->headers);
     free (self->message);
     dt_buffer_deinit (&self->request);
     dt_buffer_deinit (&self->answer);
@@ -347,10 +375,10 @@ static void s_exchange_deinit (s_exchange_t *self)
 // gRPC's code for how it went, with self->owner->error if not well.
 static int s_outcome (s_exchange_t *self, CURLcode outcome)
 {
-    dtctl_etcd_t *owner = self->owner;
+    etcd_remote_t *owner = self->owner;
     const char *url = owner->endpoints[owner->at].url;
     long http = 0;
-    owner->curl->easy_getinfo (self->easy, CURLINFO_RESPONSE_CODE, &http);
+    owner->curl.easy_getinfo (self->easy, CURLINFO_RESPONSE_CODE, &http);
     if (outcome == CURLE_OK && self->status == 0) {
         *owner->error = 0;
         return 0;
@@ -365,16 +393,16 @@ static int s_outcome (s_exchange_t *self, CURLcode outcome)
                   url, http);
     } else {
         snprintf (owner->error, S_ERROR_BYTES, "%s: %s", url,
-                  *self->transport ? self->transport : owner->curl->easy_strerror (outcome));
+                  *self->transport ? self->transport : owner->curl.easy_strerror (outcome));
     }
-    return DTCTL_ETCD_UNAVAILABLE;
+    return ETCD_REMOTE_UNAVAILABLE;
 }
 
 // Have sockets read and written, then wait until there is more to do, at most so long. True: it has ended.
 //
 // libcurl 7.88 may hold back what it has read already until it is asked again, and tells nobody: while
 // something comes it is asked all the time.
-static bool s_turn (const dtctl_curl_t *curl, CURLM *multi, const dt_buffer_t *answer,
+static bool s_turn (const etcd_curl_t *curl, CURLM *multi, const dt_buffer_t *answer,
                     uint32_t wait_ms, CURLcode *outcome)
 {
     int running, waiting;
@@ -394,21 +422,21 @@ static bool s_turn (const dtctl_curl_t *curl, CURLM *multi, const dt_buffer_t *a
 // Calls
 // ------------------------------------------------------------------------------------------
 
-static int s_perform (s_exchange_t *self, const char *method)
+static int s_perform (s_exchange_t *self)
 {
-    dtctl_etcd_t *owner = self->owner;
+    etcd_remote_t *owner = self->owner;
     CURLcode outcome;
-    s_prepare (self, method, owner->timeout_ms);
-    owner->curl->multi_add_handle (owner->multi, self->easy);
-    while (!s_turn (owner->curl, owner->multi, &self->answer, S_CALL_WAIT_MS, &outcome)) {
+    s_prepare (self, owner->options.timeout_ms);
+    owner->curl.multi_add_handle (owner->multi, self->easy);
+    while (!s_turn (&owner->curl, owner->multi, &self->answer, S_CALL_WAIT_MS, &outcome)) {
     }
-    owner->curl->multi_remove_handle (owner->multi, self->easy);
+    owner->curl.multi_remove_handle (owner->multi, self->easy);
     owner->connected = self->status != S_NO_STATUS;
     return s_outcome (self, outcome);
 }
 
 // Log in, if the endpoint has a name for that and it was not done.
-static int s_login (dtctl_etcd_t *self)
+static int s_login (etcd_remote_t *self)
 {
     const s_endpoint_t *endpoint = &self->endpoints[self->at];
     if (!endpoint->user || self->token) {
@@ -418,16 +446,15 @@ static int s_login (dtctl_etcd_t *self)
     Etcdserverpb__AuthenticateRequest request = ETCDSERVERPB__AUTHENTICATE_REQUEST__INIT;
     request.name = endpoint->user;
     request.password = endpoint->password;
-    s_add_message (&exchange.request, &request.base);
-    int code = s_perform (&exchange, "etcdserverpb.Auth/Authenticate");
+    s_add_message (&exchange, &request.base);
+    int code = s_perform (&exchange);
     if (code == 0) {
-        ProtobufCMessage *message =
-            s_take_message (&exchange, &etcdserverpb__authenticate_response__descriptor, &code);
+        ProtobufCMessage *message = s_take_message (&exchange, &code);
         if (message) {
             self->token = dt_strdup (((Etcdserverpb__AuthenticateResponse *) message)->token);
             protobuf_c_message_free_unpacked (message, NULL);
         }
-    } else if (code == DTCTL_ETCD_PRECONDITION) {
+    } else if (code == ETCD_REMOTE_PRECONDITION) {
         code = 0; // logins are not enabled there, and not needed
     }
     s_exchange_deinit (&exchange);
@@ -436,18 +463,18 @@ static int s_login (dtctl_etcd_t *self)
 
 // Send what is in the exchange: to the next endpoint if one does not serve, with a new login if the old one
 // has run out.
-static int s_send (s_exchange_t *self, const char *method)
+static int s_send (s_exchange_t *self)
 {
-    dtctl_etcd_t *owner = self->owner;
+    etcd_remote_t *owner = self->owner;
     int code = 0;
     for (size_t tries = owner->count + 1; tries > 0; tries--) {
         code = s_login (owner);
         if (code == 0) {
-            code = s_perform (self, method);
+            code = s_perform (self);
         }
-        if (code == DTCTL_ETCD_UNAVAILABLE) {
+        if (code == ETCD_REMOTE_UNAVAILABLE) {
             owner->at = (owner->at + 1) % owner->count;
-        } else if (code == DTCTL_ETCD_UNAUTHENTICATED && owner->token) {
+        } else if (code == ETCD_REMOTE_UNAUTHENTICATED && owner->token) {
             free (owner->token);
             owner->token = NULL;
         } else {
@@ -457,29 +484,16 @@ static int s_send (s_exchange_t *self, const char *method)
     return code;
 }
 
-int dtctl_etcd_do (dtctl_etcd_t *self, const char *method, const ProtobufCMessage *request,
-                   const ProtobufCMessageDescriptor *type)
-{
-    ProtobufCMessage *answer = NULL;
-    const int code = dtctl_etcd_call (self, method, request, type, &answer);
-    if (code == 0) {
-        protobuf_c_message_free_unpacked (answer, NULL);
-    }
-    return code;
-}
-
-int dtctl_etcd_call_many (dtctl_etcd_t *self, const char *method,
-                          const ProtobufCMessage *const *requests, size_t count,
-                          const ProtobufCMessageDescriptor *type, dtctl_etcd_answer_fn *each,
-                          void *context)
+int etcd_remote_call_many (etcd_remote_t *self, const ProtobufCMessage *const *requests,
+                           size_t count, etcd_remote_answer_fn *each, void *context)
 {
     s_exchange_t exchange = {.owner = self, .easy = self->easy};
     for (size_t i = 0; i < count; i++) {
-        s_add_message (&exchange.request, requests[i]);
+        s_add_message (&exchange, requests[i]);
     }
-    int code = s_send (&exchange, method);
+    int code = s_send (&exchange);
     ProtobufCMessage *answer;
-    while (code == 0 && (answer = s_take_message (&exchange, type, &code))) {
+    while (code == 0 && (answer = s_take_message (&exchange, &code))) {
         each (context, answer);
         protobuf_c_message_free_unpacked (answer, NULL);
     }
@@ -487,47 +501,59 @@ int dtctl_etcd_call_many (dtctl_etcd_t *self, const char *method,
     return code;
 }
 
-int dtctl_etcd_call (dtctl_etcd_t *self, const char *method, const ProtobufCMessage *request,
-                     const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer)
+int etcd_remote_call (etcd_remote_t *self, const ProtobufCMessage *request)
 {
+    protobuf_c_message_free_unpacked (etcd_remote_take_answer (self), NULL);
     s_exchange_t exchange = {.owner = self, .easy = self->easy};
-    s_add_message (&exchange.request, request);
-    int code = s_send (&exchange, method);
+    s_add_message (&exchange, request);
+    int code = s_send (&exchange);
     if (code == 0) {
-        *answer = s_take_message (&exchange, type, &code);
-        if (!*answer && code == 0) {
+        self->answer = s_take_message (&exchange, &code);
+        if (!self->answer && code == 0) {
             snprintf (self->error, S_ERROR_BYTES, "%s sent an empty reply",
                       self->endpoints[self->at].url);
-            code = DTCTL_ETCD_UNAVAILABLE;
+            code = ETCD_REMOTE_UNAVAILABLE;
         }
     }
     s_exchange_deinit (&exchange);
     return code;
 }
 
+const void *etcd_remote_answer (const etcd_remote_t *self)
+{
+    dt_assert (self->answer);
+    return self->answer;
+}
+
+void *etcd_remote_take_answer (etcd_remote_t *self)
+{
+    ProtobufCMessage *answer = self->answer;
+    self->answer = NULL;
+    return answer;
+}
+
 // Watches
 // ------------------------------------------------------------------------------------------
 
-dtctl_etcd_watch_t *dtctl_etcd_watch_new (dtctl_etcd_t *owner, const char *method,
-                                          const ProtobufCMessage *request)
+etcd_remote_watch_t *etcd_remote_watch_new (etcd_remote_t *owner, const ProtobufCMessage *request)
 {
-    const dtctl_curl_t *curl = owner->curl;
-    dtctl_etcd_watch_t *self = dt_zalloc (1, sizeof *self);
+    const etcd_curl_t *curl = &owner->curl;
+    etcd_remote_watch_t *self = dt_zalloc (1, sizeof *self);
     self->multi = curl->multi_init ();
     self->exchange = (s_exchange_t){.owner = owner, .easy = curl->easy_init ()};
-    s_add_message (&self->exchange.request, request);
-    s_prepare (&self->exchange, method, 0);
+    s_add_message (&self->exchange, request);
+    s_prepare (&self->exchange, 0);
     curl->multi_add_handle (self->multi, self->exchange.easy);
     return self;
 }
 
-void dtctl_etcd_watch_destroy (dtctl_etcd_watch_t **self_p)
+void etcd_remote_watch_destroy (etcd_remote_watch_t **self_p)
 {
-    dtctl_etcd_watch_t *self = *self_p;
+    etcd_remote_watch_t *self = *self_p;
     if (!self) {
         return;
     }
-    const dtctl_curl_t *curl = self->exchange.owner->curl;
+    const etcd_curl_t *curl = &self->exchange.owner->curl;
     curl->multi_remove_handle (self->multi, self->exchange.easy);
     curl->easy_cleanup (self->exchange.easy);
     curl->multi_cleanup (self->multi);
@@ -536,15 +562,14 @@ void dtctl_etcd_watch_destroy (dtctl_etcd_watch_t **self_p)
     *self_p = NULL;
 }
 
-int dtctl_etcd_watch_next (dtctl_etcd_watch_t *self, uint32_t wait_ms,
-                           const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer)
+int etcd_remote_watch_next (etcd_remote_watch_t *self, uint32_t wait_ms, ProtobufCMessage **answer)
 {
     s_exchange_t *exchange = &self->exchange;
-    dtctl_etcd_t *owner = exchange->owner;
-    uint64_t deadline_ms = dtctl_now_ms () + wait_ms;
+    etcd_remote_t *owner = exchange->owner;
+    uint64_t deadline_ms = service_now_ms () + wait_ms;
     int code = 0;
     for (bool turned = false;; turned = true) {
-        *answer = s_take_message (exchange, type, &code);
+        *answer = s_take_message (exchange, &code);
         if (*answer || code != 0) {
             return code;
         }
@@ -554,15 +579,15 @@ int dtctl_etcd_watch_next (dtctl_etcd_watch_t *self, uint32_t wait_ms,
                 snprintf (owner->error, S_ERROR_BYTES, "%s ended the stream",
                           owner->endpoints[owner->at].url);
             }
-            return code ? code : DTCTL_ETCD_UNAVAILABLE;
+            return code ? code : ETCD_REMOTE_UNAVAILABLE;
         }
-        uint64_t now_ms = dtctl_now_ms ();
-        if (turned && (now_ms >= deadline_ms || dtctl_interrupted ())) {
+        uint64_t now_ms = service_now_ms ();
+        if (turned && (now_ms >= deadline_ms || owner->options.caller->is_interrupted ())) {
             return 0;
         }
         uint64_t left_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 0;
         bool begun = exchange->answer.bytes > exchange->taken;
-        self->ended = s_turn (owner->curl, self->multi, &exchange->answer,
+        self->ended = s_turn (&owner->curl, self->multi, &exchange->answer,
                               begun ? S_CALL_WAIT_MS : (uint32_t) left_ms, &self->outcome);
     }
 }

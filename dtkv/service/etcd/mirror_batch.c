@@ -1,4 +1,4 @@
-#include "dtkv/cli/etcd/dtctl_mirror_batch.h"
+#include "dtkv/service/etcd/mirror_batch.h"
 
 #include <string.h>
 
@@ -40,7 +40,7 @@ mirror_change_t *mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key
     return item;
 }
 
-static int s_send_import (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t *revision)
+static int s_send_import (const mirror_batch_t *self, etcd_remote_t *to, int64_t *revision)
 {
     Dongtingpb__Change changes[MIRROR_BATCH_ITEMS], *pointers[MIRROR_BATCH_ITEMS];
     Dongtingpb__ImportRequest request = DONGTINGPB__IMPORT_REQUEST__INIT;
@@ -48,24 +48,21 @@ static int s_send_import (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t 
         const mirror_change_t *item = &self->items[i];
         Dongtingpb__Change *change = pointers[i] = &changes[i];
         dongtingpb__change__init (change);
-        change->key = (ProtobufCBinaryData){item->key_bytes, self->bytes.data + item->key};
+        change->key = mirror_batch_key (self, item);
         change->value = (ProtobufCBinaryData){item->value_bytes, self->bytes.data + item->value};
         change->lease = item->lease;
         change->version = item->version;
     }
     request.n_changes = self->count;
     request.changes = pointers;
-    ProtobufCMessage *answer = NULL;
-    const int code = dtctl_etcd_call (to, "dongtingpb.Move/Import", &request.base,
-                                      &dongtingpb__import_response__descriptor, &answer);
+    const int code = etcd_remote_call (to, &request.base);
     if (code == 0) {
-        *revision = ((const Dongtingpb__ImportResponse *) answer)->revision;
-        protobuf_c_message_free_unpacked (answer, NULL);
+        *revision = ((const Dongtingpb__ImportResponse *) etcd_remote_answer (to))->revision;
     }
     return code;
 }
 
-int mirror_batch_ask_for_versions (mirror_batch_t *self, dtctl_etcd_t *to)
+int mirror_batch_ask_for_versions (mirror_batch_t *self, etcd_remote_t *to)
 {
     dt_assert (self->count == 0);
     const int code = s_send_import (self, to, &(int64_t){0});
@@ -73,7 +70,7 @@ int mirror_batch_ask_for_versions (mirror_batch_t *self, dtctl_etcd_t *to)
     return code;
 }
 
-static int s_send_txn (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t *revision)
+static int s_send_txn (const mirror_batch_t *self, etcd_remote_t *to, int64_t *revision)
 {
     Etcdserverpb__PutRequest puts[MIRROR_BATCH_ITEMS];
     Etcdserverpb__DeleteRangeRequest removals[MIRROR_BATCH_ITEMS];
@@ -81,17 +78,16 @@ static int s_send_txn (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t *re
     Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
     for (size_t i = 0; i < self->count; i++) {
         const mirror_change_t *item = &self->items[i];
-        ProtobufCBinaryData key = {item->key_bytes, self->bytes.data + item->key};
         pointers[i] = &operations[i];
         etcdserverpb__request_op__init (&operations[i]);
         if (item->remove) {
             etcdserverpb__delete_range_request__init (&removals[i]);
-            removals[i].key = key;
+            removals[i].key = mirror_batch_key (self, item);
             operations[i].request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
             operations[i].request_delete_range = &removals[i];
         } else {
             etcdserverpb__put_request__init (&puts[i]);
-            puts[i].key = key;
+            puts[i].key = mirror_batch_key (self, item);
             puts[i].value =
                 (ProtobufCBinaryData){item->value_bytes, self->bytes.data + item->value};
             puts[i].lease = item->lease;
@@ -101,24 +97,21 @@ static int s_send_txn (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t *re
     }
     request.n_success = self->count;
     request.success = pointers;
-    ProtobufCMessage *answer = NULL;
-    const int code = dtctl_etcd_call (to, "etcdserverpb.KV/Txn", &request.base,
-                                      &etcdserverpb__txn_response__descriptor, &answer);
+    const int code = etcd_remote_call (to, &request.base);
     if (code == 0) {
-        *revision = ((const Etcdserverpb__TxnResponse *) answer)->header->revision;
-        protobuf_c_message_free_unpacked (answer, NULL);
+        *revision = ((const Etcdserverpb__TxnResponse *) etcd_remote_answer (to))->header->revision;
     }
     return code;
 }
 
-int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t *revision)
+int mirror_batch_send (const mirror_batch_t *self, etcd_remote_t *to, int64_t *revision)
 {
     dt_assert (self->count > 0);
     return self->has_versions ? s_send_import (self, to, revision)
                               : s_send_txn (self, to, revision);
 }
 
-int mirror_batch_read (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t revision,
+int mirror_batch_read (const mirror_batch_t *self, etcd_remote_t *to, int64_t revision,
                        int64_t mod_revisions[MIRROR_BATCH_ITEMS])
 {
     Etcdserverpb__RangeRequest ranges[MIRROR_BATCH_ITEMS];
@@ -127,7 +120,7 @@ int mirror_batch_read (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t rev
     for (size_t i = 0; i < self->count; i++) {
         const mirror_change_t *item = &self->items[i];
         etcdserverpb__range_request__init (&ranges[i]);
-        ranges[i].key = (ProtobufCBinaryData){item->key_bytes, self->bytes.data + item->key};
+        ranges[i].key = mirror_batch_key (self, item);
         ranges[i].revision = revision;
         ranges[i].keys_only = true;
         pointers[i] = &operations[i];
@@ -137,13 +130,11 @@ int mirror_batch_read (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t rev
     }
     request.n_success = self->count;
     request.success = pointers;
-    ProtobufCMessage *message = NULL;
-    const int code = dtctl_etcd_call (to, "etcdserverpb.KV/Txn", &request.base,
-                                      &etcdserverpb__txn_response__descriptor, &message);
+    const int code = etcd_remote_call (to, &request.base);
     if (code != 0) {
         return code;
     }
-    const Etcdserverpb__TxnResponse *answer = (const void *) message;
+    const Etcdserverpb__TxnResponse *answer = etcd_remote_answer (to);
     for (size_t i = 0; i < self->count; i++) {
         const Etcdserverpb__ResponseOp *op = i < answer->n_responses ? answer->responses[i] : NULL;
         const bool exists =
@@ -151,7 +142,6 @@ int mirror_batch_read (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t rev
             op->response_range->n_kvs > 0;
         mod_revisions[i] = exists ? op->response_range->kvs[0]->mod_revision : 0;
     }
-    protobuf_c_message_free_unpacked (message, NULL);
     return 0;
 }
 
@@ -159,9 +149,4 @@ void mirror_batch_clear (mirror_batch_t *self)
 {
     self->count = 0;
     dt_buffer_clear (&self->bytes);
-}
-
-void mirror_batch_deinit (mirror_batch_t *self)
-{
-    dt_buffer_deinit (&self->bytes);
 }

@@ -1,16 +1,16 @@
-// dtctl_mirror_cursor - reads all keys of a server or of a snapshot, in order.
+// mirror_cursor - reads all keys of a server or of a snapshot, in order.
 
-#ifndef DTCTL_MIRROR_CURSOR_H
-#define DTCTL_MIRROR_CURSOR_H
+#ifndef MIRROR_CURSOR_H
+#define MIRROR_CURSOR_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/cli/etcd/dtctl_etcd.h"
-#include "dtkv/cli/etcd/dtctl_etcd_db.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/etcd_db.h"
+#include "dtkv/service/etcd/etcd_remote.h"
 
 // Set `etcd` or `db`, and perhaps `is_consistent` and `keys_only`. Leave the rest zero.
 typedef struct {
-    dtctl_etcd_t *etcd;  // Borrowed.
+    etcd_remote_t *etcd; // Borrowed.
     const etcd_db_t *db; // Borrowed.
     bool is_consistent;  // All pages are read at the revision of the first one.
     bool keys_only;      // A server sends no values.
@@ -19,24 +19,19 @@ typedef struct {
     dt_buffer_t next;    // The least key that is still to come.
     Etcdserverpb__RangeResponse *page;
     Mvccpb__KeyValue *unpacked; // What the last peek at a snapshot gave.
-    size_t at;                  // The current key's place in the page or in the snapshot.
+    size_t at;                  // The current key's place. Add 1 to move on.
 } mirror_cursor_t;
 
 // Get the current key, which is valid until the next peek. *kv is NULL at the end.
 // Returns gRPC's code.
 int mirror_cursor_peek (mirror_cursor_t *self, const Mvccpb__KeyValue **kv);
 
-// Move on from the key that the last peek gave.
-void mirror_cursor_advance (mirror_cursor_t *self);
-
 void mirror_cursor_deinit (mirror_cursor_t *self);
 
-// Call Range. Returns gRPC's code. *answer is NULL after a failure; mirror_range_free accepts that.
-int mirror_range (dtctl_etcd_t *etcd, const Etcdserverpb__RangeRequest *request,
-                  Etcdserverpb__RangeResponse **answer);
-void mirror_range_free (Etcdserverpb__RangeResponse **answer);
+// Read one key at a revision; 0 is the current one. Returns gRPC's code, as etcd_remote_call.
+int mirror_get (etcd_remote_t *etcd, ProtobufCBinaryData key, int64_t revision);
 
 // The least key. As the end of a range, it means that there is no end.
 #define MIRROR_ZERO ((ProtobufCBinaryData){1, (uint8_t *) ""})
 
-#endif // DTCTL_MIRROR_CURSOR_H
+#endif // MIRROR_CURSOR_H

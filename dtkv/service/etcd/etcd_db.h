@@ -1,16 +1,16 @@
-// dtctl_etcd_db - the current keys and the leases in a snapshot of etcd. Pure.
+// etcd_db - the current keys and the leases in a snapshot of etcd. Pure.
 //
-// A snapshot is etcd's database (dtctl_bolt.h), followed by its SHA-256 if it was saved through the
+// A snapshot is etcd's database (bolt.h), followed by its SHA-256 if it was saved through the
 // API. The bucket `key` has one pair for each change that is not compacted. The pair's key is the
 // revision in 8 big-endian bytes, '_', the change's place in that revision in 8 bytes, and 't' if the
 // change is a deletion. Its value is a KeyValue message. A pair without a value changes no key:
 // `etcdutl snapshot restore --bump-revision` writes one to raise the revision.
 
-#ifndef DTCTL_ETCD_DB_H
-#define DTCTL_ETCD_DB_H
+#ifndef ETCD_DB_H
+#define ETCD_DB_H
 
-#include "dtkv/cli/etcd/dtctl_bolt.h"
 #include "dtkv/etcd/proto/mvccpb.pb-c.h"
+#include "dtkv/service/etcd/bolt.h"
 
 typedef struct {
     int64_t id;
@@ -34,4 +34,4 @@ void etcd_db_deinit (etcd_db_t *self);
 // The key at a place below `keys`. Free it with protobuf_c_message_free_unpacked.
 Mvccpb__KeyValue *etcd_db_key (const etcd_db_t *self, size_t place);
 
-#endif // DTCTL_ETCD_DB_H
+#endif // ETCD_DB_H

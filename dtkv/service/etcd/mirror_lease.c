@@ -1,11 +1,11 @@
-#include "dtkv/cli/etcd/dtctl_mirror_lease.h"
+#include "dtkv/service/etcd/mirror_lease.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/cli/dtctl.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/service_retry.h"
 
 enum {
     S_PERIOD_MS_MIN = 300,
@@ -61,23 +61,20 @@ static void s_remove (mirror_lease_set_t *self, size_t place)
              (self->count - place) * sizeof *self->items);
 }
 
-int mirror_lease_ask (dtctl_etcd_t *etcd, int64_t id, mirror_lease_t *lease)
+int mirror_lease_ask (etcd_remote_t *etcd, int64_t id, mirror_lease_t *lease)
 {
-    const uint64_t now_ms = dtctl_now_ms ();
-    ProtobufCMessage *answer = NULL;
+    const uint64_t now_ms = service_now_ms ();
     Etcdserverpb__LeaseTimeToLiveRequest question = ETCDSERVERPB__LEASE_TIME_TO_LIVE_REQUEST__INIT;
     question.id = id;
-    int code = dtctl_etcd_call (etcd, "etcdserverpb.Lease/LeaseTimeToLive", &question.base,
-                                &etcdserverpb__lease_time_to_live_response__descriptor, &answer);
+    int code = etcd_remote_call (etcd, &question.base);
     if (code == 0) {
-        const Etcdserverpb__LeaseTimeToLiveResponse *left = (const void *) answer;
+        const Etcdserverpb__LeaseTimeToLiveResponse *left = etcd_remote_answer (etcd);
         // The time that is left has been rounded to seconds.
         *lease = (mirror_lease_t){
             .id = id,
             .ttl_s = left->ttl < 0 ? 0 : left->grantedttl,
             .safe_until_ms = now_ms + (left->ttl > 1 ? (uint64_t) (left->ttl - 1) * 1000 : 0),
         };
-        protobuf_c_message_free_unpacked (answer, NULL);
     }
     return code;
 }
@@ -93,11 +90,11 @@ static int s_look (mirror_leases_t *self, size_t place)
     if (now.ttl_s > 0) {
         now.grant = lease->grant;
         *lease = now;
-    } else if (lease->is_revoked || dtctl_now_ms () < lease->safe_until_ms) {
+    } else if (lease->is_revoked || service_now_ms () < lease->safe_until_ms) {
         lease->is_revoked = true;
     } else {
         if (!s_has (&self->left, lease->id)) {
-            const uint64_t end_ms = dtctl_now_ms () + (uint64_t) lease->ttl_s * 1000;
+            const uint64_t end_ms = service_now_ms () + (uint64_t) lease->ttl_s * 1000;
             s_add (&self->left, (mirror_lease_t){.id = lease->id, .safe_until_ms = end_ms});
         }
         s_remove (&self->kept, place);
@@ -106,19 +103,18 @@ static int s_look (mirror_leases_t *self, size_t place)
     return 0;
 }
 
-int mirror_lease_grant (dtctl_etcd_t *etcd, int64_t id, int64_t ttl_s)
+int mirror_lease_grant (etcd_remote_t *etcd, int64_t id, int64_t ttl_s)
 {
     Etcdserverpb__LeaseGrantRequest grant = ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
     grant.id = id;
     grant.ttl = ttl_s;
-    return dtctl_etcd_do (etcd, "etcdserverpb.Lease/LeaseGrant", &grant.base,
-                          &etcdserverpb__lease_grant_response__descriptor);
+    return etcd_remote_call (etcd, &grant.base);
 }
 
 static int s_grant (mirror_leases_t *self, mirror_lease_t lease)
 {
     const int code = mirror_lease_grant (self->to, lease.id, lease.ttl_s);
-    const bool is_there = code == DTCTL_ETCD_PRECONDITION; // from a mirror before this one
+    const bool is_there = code == ETCD_REMOTE_PRECONDITION; // from a mirror before this one
     if (code != 0 && !is_there) {
         return code;
     }
@@ -154,7 +150,7 @@ int mirror_leases_take_snapshot (mirror_leases_t *self)
     for (size_t i = 0; i < self->db->lease_count && code == 0; i++) {
         const mirror_lease_t lease = {.id = self->db->leases[i].id,
                                       .ttl_s = self->db->leases[i].ttl_s};
-        const uint64_t due_ms = dtctl_now_ms () + s_period_ms (lease.ttl_s);
+        const uint64_t due_ms = service_now_ms () + s_period_ms (lease.ttl_s);
         self->next_ms = due_ms < self->next_ms ? due_ms : self->next_ms;
         code = s_has (&self->kept, lease.id) ? 0 : s_grant (self, lease);
         code = code ? code : mirror_leases_renew (self);
@@ -172,24 +168,21 @@ int mirror_leases_of_source (const mirror_leases_t *self, int64_t **ids, size_t 
         }
         return 0;
     }
-    ProtobufCMessage *answer = NULL;
     Etcdserverpb__LeaseLeasesRequest request = ETCDSERVERPB__LEASE_LEASES_REQUEST__INIT;
-    int code = dtctl_etcd_call (self->from, "etcdserverpb.Lease/LeaseLeases", &request.base,
-                                &etcdserverpb__lease_leases_response__descriptor, &answer);
+    int code = etcd_remote_call (self->from, &request.base);
     if (code != 0) {
         return code;
     }
-    const Etcdserverpb__LeaseLeasesResponse *leases = (const void *) answer;
+    const Etcdserverpb__LeaseLeasesResponse *leases = etcd_remote_answer (self->from);
     *count = leases->n_leases;
     *ids = dt_zalloc (*count + 1, sizeof **ids);
     for (size_t i = 0; i < *count; i++) {
         (*ids)[i] = leases->leases[i]->id;
     }
-    protobuf_c_message_free_unpacked (answer, NULL);
     return 0;
 }
 
-static int s_by_id (const void *one, const void *other)
+int mirror_lease_compare_ids (const void *one, const void *other)
 {
     int64_t a = *(const int64_t *) one, b = *(const int64_t *) other;
     return (a > b) - (a < b);
@@ -205,14 +198,15 @@ static int s_compare_to (mirror_leases_t *self, int64_t *ids, size_t count)
             return code;
         }
     }
-    qsort (ids, count, sizeof *ids, s_by_id);
-    const uint64_t now_ms = dtctl_now_ms ();
+    qsort (ids, count, sizeof *ids, mirror_lease_compare_ids);
+    const uint64_t now_ms = service_now_ms ();
     int code = 0;
     for (size_t i = self->kept.count; i > 0 && code == 0; i--) {
         const mirror_lease_t *lease = &self->kept.items[i - 1];
-        const bool is_listed = bsearch (&lease->id, ids, count, sizeof *ids, s_by_id) != NULL;
+        const bool is_listed =
+            bsearch (&lease->id, ids, count, sizeof *ids, mirror_lease_compare_ids) != NULL;
         const bool is_due = lease->safe_until_ms < now_ms + s_period_ms (lease->ttl_s);
-        if (is_listed ? is_due && dtctl_now_ms () < now_ms + S_LOOK_MS : !lease->is_revoked) {
+        if (is_listed ? is_due && service_now_ms () < now_ms + S_LOOK_MS : !lease->is_revoked) {
             code = s_look (self, i - 1);
         }
     }
@@ -244,7 +238,7 @@ static void s_on_renewed (void *context, const ProtobufCMessage *message)
 
 int mirror_leases_renew (mirror_leases_t *self)
 {
-    uint64_t now_ms = dtctl_now_ms ();
+    uint64_t now_ms = service_now_ms ();
     if (now_ms < self->next_ms) {
         return 0;
     }
@@ -262,9 +256,8 @@ int mirror_leases_renew (mirror_leases_t *self)
         period_ms = third_ms < period_ms ? third_ms : period_ms;
     }
     if (self->kept.count > 0) {
-        int renewed = dtctl_etcd_call_many (
-            self->to, "etcdserverpb.Lease/LeaseKeepAlive", pointers, self->kept.count,
-            &etcdserverpb__lease_keep_alive_response__descriptor, s_on_renewed, self);
+        int renewed =
+            etcd_remote_call_many (self->to, pointers, self->kept.count, s_on_renewed, self);
         code = code ? code : renewed;
     }
     free (requests);
@@ -283,7 +276,7 @@ int mirror_lease_has_expired (mirror_leases_t *self, int64_t id, bool *has_expir
     int code = 0;
     if (!self->db && s_has (&self->kept, id)) {
         const size_t place = s_place (&self->kept, id);
-        if (dtctl_now_ms () >= self->kept.items[place].safe_until_ms) {
+        if (service_now_ms () >= self->kept.items[place].safe_until_ms) {
             code = s_look (self, place);
         }
     }
@@ -293,7 +286,7 @@ int mirror_lease_has_expired (mirror_leases_t *self, int64_t id, bool *has_expir
 
 int mirror_leases_check_left (mirror_leases_t *self, bool *has_ended)
 {
-    const uint64_t now_ms = dtctl_now_ms ();
+    const uint64_t now_ms = service_now_ms ();
     *has_ended = false;
     if (now_ms < self->next_left_ms) {
         return 0;
@@ -305,7 +298,7 @@ int mirror_leases_check_left (mirror_leases_t *self, bool *has_ended)
         if (now_ms < lease->safe_until_ms) {
             continue;
         }
-        if (dtctl_now_ms () >= now_ms + S_LOOK_MS) {
+        if (service_now_ms () >= now_ms + S_LOOK_MS) {
             break;
         }
         code = mirror_lease_ask (self->to, lease->id, &there);
@@ -317,7 +310,7 @@ int mirror_leases_check_left (mirror_leases_t *self, bool *has_ended)
         }
     }
     // With a backlog, it takes up to half of the time.
-    self->next_left_ms = dtctl_now_ms () + (i > 0 ? S_LOOK_MS : S_PERIOD_MS_MAX);
+    self->next_left_ms = service_now_ms () + (i > 0 ? S_LOOK_MS : S_PERIOD_MS_MAX);
     return code;
 }
 
@@ -326,12 +319,11 @@ bool mirror_lease_may_live (const mirror_leases_t *self, int64_t id)
     return s_has (&self->kept, id) || s_has (&self->left, id);
 }
 
-int mirror_lease_revoke (dtctl_etcd_t *etcd, int64_t id)
+int mirror_lease_revoke (etcd_remote_t *etcd, int64_t id)
 {
     Etcdserverpb__LeaseRevokeRequest request = ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
     request.id = id;
-    return dtctl_etcd_do (etcd, "etcdserverpb.Lease/LeaseRevoke", &request.base,
-                          &etcdserverpb__lease_revoke_response__descriptor);
+    return etcd_remote_call (etcd, &request.base);
 }
 
 int mirror_leases_revoke (mirror_leases_t *self, int64_t revision, int64_t applied)
@@ -348,7 +340,7 @@ int mirror_leases_revoke (mirror_leases_t *self, int64_t revision, int64_t appli
         code = s_look (self, i - 1); // The source may have granted the same id again.
         if (code == 0 && lease->is_revoked) {
             code = mirror_lease_revoke (self->to, lease->id);
-            if (code == 0 || code == DTCTL_ETCD_NOT_FOUND) {
+            if (code == 0 || code == ETCD_REMOTE_NOT_FOUND) {
                 s_remove (&self->kept, i - 1);
                 code = 0;
             }

@@ -1,4 +1,4 @@
-#include "dtkv/cli/etcd/dtctl_etcd_db.h"
+#include "dtkv/service/etcd/etcd_db.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -6,6 +6,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/etcd/proto/leasepb.pb-c.h"
 
 enum {
@@ -108,9 +109,7 @@ static const char *s_count (void *count, bolt_slice_t key, bolt_slice_t value)
 
 static int s_compare_keys (const struct etcd_db_change *a, const struct etcd_db_change *b)
 {
-    const int order =
-        memcmp (a->key, b->key, a->key_bytes < b->key_bytes ? a->key_bytes : b->key_bytes);
-    return order ? order : (a->key_bytes > b->key_bytes) - (a->key_bytes < b->key_bytes);
+    return dtkv_bytes_compare (a->key, a->key_bytes, b->key, b->key_bytes);
 }
 
 static int s_compare (const void *one, const void *other)

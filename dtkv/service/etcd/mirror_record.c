@@ -1,4 +1,4 @@
-#include "dtkv/cli/etcd/dtctl_mirror_record.h"
+#include "dtkv/service/etcd/mirror_record.h"
 
 #include <stdlib.h>
 
@@ -79,11 +79,6 @@ uint64_t mirror_record_hash (mirror_record_t *self, ProtobufCBinaryData value)
     return hash;
 }
 
-void mirror_record_begin_sweep (mirror_record_t *self)
-{
-    self->sweeps++;
-}
-
 void mirror_record_end_sweep (mirror_record_t *self)
 {
     for (size_t i = 0; i < self->capacity; i++) {
@@ -95,12 +90,11 @@ void mirror_record_end_sweep (mirror_record_t *self)
     }
 }
 
-void mirror_record_forget_left (mirror_record_t *self, mirror_record_lease_fn *may_live,
-                                const void *context)
+void mirror_record_forget_left (mirror_record_t *self, const mirror_leases_t *leases)
 {
     for (size_t i = 0; i < self->capacity; i++) {
         mirror_entry_t *entry = &self->entries[i];
-        if (entry->state == MIRROR_ENTRY_LEFT && !may_live (context, entry->lease)) {
+        if (entry->state == MIRROR_ENTRY_LEFT && !mirror_lease_may_live (leases, entry->lease)) {
             entry->state = MIRROR_ENTRY_ABSENT;
             entry->lease = 0;
         }

@@ -1,4 +1,4 @@
-// dtctl_bolt - reads a database of bbolt, the storage library of etcd, from memory. Pure.
+// bolt - reads a database of bbolt, the storage library of etcd, from memory. Pure.
 //
 // The file consists of pages of one size. All numbers are little-endian.
 //
@@ -11,8 +11,8 @@
 //
 // No input is trusted. A walk takes time in proportion to the size of the file at most.
 
-#ifndef DTCTL_BOLT_H
-#define DTCTL_BOLT_H
+#ifndef BOLT_H
+#define BOLT_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -43,4 +43,4 @@ typedef const char *(bolt_visit_fn) (void *context, bolt_slice_t key, bolt_slice
 const char *bolt_walk (const bolt_t *self, const char *bucket, bool *exists, bolt_visit_fn *visit,
                        void *context);
 
-#endif // DTCTL_BOLT_H
+#endif // BOLT_H

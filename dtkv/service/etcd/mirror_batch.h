@@ -1,14 +1,14 @@
-// dtctl_mirror_batch - changes that a mirror makes in one transaction.
+// mirror_batch - changes that a mirror makes in one transaction.
 
-#ifndef DTCTL_MIRROR_BATCH_H
-#define DTCTL_MIRROR_BATCH_H
+#ifndef MIRROR_BATCH_H
+#define MIRROR_BATCH_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
-#include "dtkv/cli/etcd/dtctl_etcd.h"
+#include "dtkv/service/etcd/etcd_remote.h"
 
 enum {
     MIRROR_BATCH_ITEMS = 100,         // etcd takes 128, unless it is told to take fewer
@@ -23,7 +23,7 @@ typedef struct {
     bool remove;
 } mirror_change_t;
 
-// A zeroed one is empty.
+// A zeroed one is empty. Its owner frees `bytes`.
 typedef struct {
     dt_buffer_t bytes;
     mirror_change_t items[MIRROR_BATCH_ITEMS];
@@ -31,6 +31,12 @@ typedef struct {
     size_t request_bytes_max; // Of the destination; 0 if it is not known.
     bool has_versions;        // The destination takes versions, through the method Move/Import.
 } mirror_batch_t;
+
+static inline ProtobufCBinaryData mirror_batch_key (const mirror_batch_t *self,
+                                                    const mirror_change_t *item)
+{
+    return (ProtobufCBinaryData){item->key_bytes, self->bytes.data + item->key};
+}
 
 // May a change of this key, with so many bytes of value, go along? A key changes once in a transaction.
 bool mirror_batch_takes (const mirror_batch_t *self, ProtobufCBinaryData key, size_t value_bytes);
@@ -41,19 +47,18 @@ mirror_change_t *mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key
                                    const ProtobufCBinaryData *value);
 
 // Ask a destination that has the method Move/Import whether its cluster takes versions, and set
-// has_versions if so. Returns gRPC's code, which is DTCTL_ETCD_UNIMPLEMENTED if it does not.
-int mirror_batch_ask_for_versions (mirror_batch_t *self, dtctl_etcd_t *to);
+// has_versions if so. Returns gRPC's code, which is ETCD_REMOTE_UNIMPLEMENTED if it does not.
+int mirror_batch_ask_for_versions (mirror_batch_t *self, etcd_remote_t *to);
 
 // Have them made, all or none. There must be some. *revision is the destination's after them.
 // Returns gRPC's code.
-int mirror_batch_send (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t *revision);
+int mirror_batch_send (const mirror_batch_t *self, etcd_remote_t *to, int64_t *revision);
 
 // Read the mod_revision that each change's key had at a revision of the destination; 0 if it did not
 // exist. Returns gRPC's code.
-int mirror_batch_read (const mirror_batch_t *self, dtctl_etcd_t *to, int64_t revision,
+int mirror_batch_read (const mirror_batch_t *self, etcd_remote_t *to, int64_t revision,
                        int64_t mod_revisions[MIRROR_BATCH_ITEMS]);
 
 void mirror_batch_clear (mirror_batch_t *self);
-void mirror_batch_deinit (mirror_batch_t *self);
 
-#endif // DTCTL_MIRROR_BATCH_H
+#endif // MIRROR_BATCH_H

@@ -1,9 +1,9 @@
-#include "dtkv/cli/etcd/dtctl_mirror_receipt.h"
+#include "dtkv/service/etcd/mirror_receipt.h"
 
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/cli/etcd/dtctl_mirror_cursor.h"
+#include "dtkv/service/etcd/mirror_cursor.h"
 
 static void s_set (dt_buffer_t *buffer, const uint8_t *data, size_t bytes)
 {
@@ -33,17 +33,6 @@ bool mirror_receipt_is_strong (const mirror_receipt_t *self)
     return self->mod_revision > 0 && self->mod_revision >= self->needed;
 }
 
-// Read the key at a revision; 0 is the current one.
-static int s_read (const mirror_receipt_t *self, dtctl_etcd_t *to, int64_t revision,
-                   Etcdserverpb__RangeResponse **answer)
-{
-    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    request.key =
-        self->key.bytes > 0 ? (ProtobufCBinaryData){self->key.bytes, self->key.data} : MIRROR_ZERO;
-    request.revision = revision;
-    return mirror_range (to, &request, answer);
-}
-
 // A restored etcd gives out the lost revisions again, so the value counts too.
 static bool s_matches (const mirror_receipt_t *self, const Etcdserverpb__RangeResponse *answer)
 {
@@ -55,28 +44,22 @@ static bool s_matches (const mirror_receipt_t *self, const Etcdserverpb__RangeRe
            (kv->value.len == 0 || memcmp (kv->value.data, self->value.data, kv->value.len) == 0);
 }
 
-static int s_check_past (const mirror_receipt_t *self, dtctl_etcd_t *to, bool *holds)
-{
-    Etcdserverpb__RangeResponse *then = NULL;
-    const int code = s_read (self, to, self->revision, &then);
-    *holds = code == 0 && s_matches (self, then);
-    mirror_range_free (&then);
-    return code == DTCTL_ETCD_OUT_OF_RANGE ? 0 : code; // Compacted, or in the future.
-}
-
-int mirror_receipt_check (mirror_receipt_t *self, dtctl_etcd_t *to, bool *holds)
+int mirror_receipt_check (mirror_receipt_t *self, etcd_remote_t *to, bool *holds)
 {
     // The present is read first, so a loss between the two reads is noticed now or by the next check.
-    Etcdserverpb__RangeResponse *now = NULL;
-    int code = s_read (self, to, 0, &now);
+    const ProtobufCBinaryData key =
+        self->key.bytes > 0 ? (ProtobufCBinaryData){self->key.bytes, self->key.data} : MIRROR_ZERO;
+    int code = mirror_get (to, key, 0);
     if (code != 0) {
         return code;
     }
+    Etcdserverpb__RangeResponse *now = etcd_remote_take_answer (to);
     const bool is_quiet = now->header->revision == self->revision;
     *holds = self->revision == 0 ||
              (s_matches (self, now) && (is_quiet || mirror_receipt_is_strong (self)));
     if (!*holds) {
-        code = s_check_past (self, to, holds);
+        code = mirror_get (to, key, self->revision);
+        *holds = code == 0 && s_matches (self, etcd_remote_answer (to));
     }
     if (*holds) {
         const Mvccpb__KeyValue *kv = now->n_kvs > 0 ? now->kvs[0] : NULL;
@@ -84,8 +67,8 @@ int mirror_receipt_check (mirror_receipt_t *self, dtctl_etcd_t *to, bool *holds)
         self->mod_revision = kv ? kv->mod_revision : 0;
         s_set (&self->value, kv ? kv->value.data : NULL, kv ? kv->value.len : 0);
     }
-    mirror_range_free (&now);
-    return code;
+    protobuf_c_message_free_unpacked (&now->base, NULL);
+    return code == ETCD_REMOTE_OUT_OF_RANGE ? 0 : code; // Compacted, or in the future.
 }
 
 void mirror_receipt_deinit (mirror_receipt_t *self)

@@ -1,4 +1,4 @@
-// dtctl_mirror - keeps one etcd equal to another one.
+// etcd_mirror - keeps one etcd equal to another one.
 //
 // It copies what is there, as it was at one revision, and follows the changes from then on. Both sides are
 // asked by etcd's API, so either may be a gateway of ours. What a revision changed is one transaction over
@@ -6,19 +6,18 @@
 // `seen`, or with a new copy, which changes only what differs. Programs may already write to the
 // destination by then, so a new copy applies only what the source has changed.
 
-#ifndef DTCTL_MIRROR_H
-#define DTCTL_MIRROR_H
+#ifndef ETCD_MIRROR_H
+#define ETCD_MIRROR_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dtkv/cli/dtctl_progress.h"
-#include "dtkv/cli/etcd/dtctl_etcd.h"
-#include "dtkv/cli/etcd/dtctl_mirror_batch.h"
-#include "dtkv/cli/etcd/dtctl_mirror_lease.h"
-#include "dtkv/cli/etcd/dtctl_mirror_receipt.h"
-#include "dtkv/cli/etcd/dtctl_mirror_record.h"
-#include "dtkv/cli/etcd/dtctl_mirror_revision.h"
+#include "dtkv/service/etcd/etcd_remote.h"
+#include "dtkv/service/etcd/mirror_batch.h"
+#include "dtkv/service/etcd/mirror_lease.h"
+#include "dtkv/service/etcd/mirror_receipt.h"
+#include "dtkv/service/etcd/mirror_record.h"
+#include "dtkv/service/etcd/mirror_revision.h"
 
 enum { MIRROR_NAMED_MAX = 20 }; // Overwritten keys that get a warning.
 
@@ -31,7 +30,10 @@ typedef struct {
 } mirror_witness_t;
 
 typedef struct {
-    dtctl_etcd_t *from, *to; // borrowed
+    service_caller_t *caller; // Borrowed. Only `note` and `is_interrupted` are used.
+    void (*show) (service_caller_t *caller, uint64_t keys,
+                  uint64_t bytes); // Progress, after each key.
+    etcd_remote_t *from, *to;      // borrowed
     const etcd_db_t *db; // Borrowed. If the source is a snapshot, this is set and `from` is NULL.
     mirror_revisions_t revisions;
     mirror_leases_t leases;
@@ -47,22 +49,26 @@ typedef struct {
     uint64_t overwritten;  // The writes of others that followed changes have replaced.
     uint64_t named[MIRROR_NAMED_MAX]; // Hashes of the overwritten keys that were reported.
     size_t named_count;
-    uint64_t higher; // The keys that the last copy left with a higher version than the source's.
-    uint64_t kept;   // The keys that the last copy left as others had written them.
-    dtctl_progress_t *progress; // borrowed
-    int64_t seen;               // all up to this revision is over there; 0: it has to be copied
-    uint64_t keys;              // of the last copy
-    uint64_t bytes;             // of these keys' values
-    uint64_t changes;           // that were followed
-    char refusal[1024];         // Why the mirror cannot continue; empty if it can.
+    uint64_t higher;    // The keys that the last copy left with a higher version than the source's.
+    uint64_t kept;      // The keys that the last copy left as others had written them.
+    int64_t seen;       // all up to this revision is over there; 0: it has to be copied
+    uint64_t keys;      // of the last copy
+    uint64_t bytes;     // of these keys' values
+    uint64_t changes;   // that were followed
+    char refusal[1024]; // Why the mirror cannot continue; empty if it can.
 } mirror_t;
+
+// Before anything is copied, find out what the destination can do, and note what it would refuse. Fails
+// with ETCD_REMOTE_EXHAUSTED if something is over a limit there, and with ETCD_REMOTE_PRECONDITION if it has
+// keys that may not be replaced. As mirror_copy.
+int mirror_prepare (mirror_t *self);
 
 // Make the other side as this one is. Returns 0, or gRPC's code, and mirror_error says why. Ends early, with 0 and
 // `seen` 0, when the user interrupts it.
 int mirror_copy (mirror_t *self);
 
 // Fail if the destination does not answer. If it may have lost changes, set `seen` to 0 and fail with
-// DTCTL_ETCD_OUT_OF_RANGE. The new copy then fails at any key that may be one of them. As mirror_copy.
+// ETCD_REMOTE_OUT_OF_RANGE. The new copy then fails at any key that may be one of them. As mirror_copy.
 int mirror_check_destination (mirror_t *self);
 
 // Fail if the source has lost changes that were mirrored, as after a restore. As mirror_copy.
@@ -70,8 +76,8 @@ int mirror_check_source (mirror_t *self);
 
 // The changes since then, one watch of them. mirror_follow returns after each answer or after wait_ms; as
 // mirror_copy. Whatever it fails with, open a new watch; a new copy is needed if `seen` is 0.
-dtctl_etcd_watch_t *mirror_watch (mirror_t *self);
-int mirror_follow (mirror_t *self, dtctl_etcd_watch_t *watch, uint32_t wait_ms);
+etcd_remote_watch_t *mirror_watch (mirror_t *self);
+int mirror_follow (mirror_t *self, etcd_remote_watch_t *watch, uint32_t wait_ms);
 
 // Is everything over there that was here when this was called? *revision is that of this moment.
 // thorough: if the revision has risen, look at all keys to see whether one has changed.
@@ -94,4 +100,4 @@ const char *mirror_error (const mirror_t *self);
 
 void mirror_deinit (mirror_t *self);
 
-#endif // DTCTL_MIRROR_H
+#endif // ETCD_MIRROR_H

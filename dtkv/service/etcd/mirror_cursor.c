@@ -1,4 +1,4 @@
-#include "dtkv/cli/etcd/dtctl_mirror_cursor.h"
+#include "dtkv/service/etcd/mirror_cursor.h"
 
 enum {
     S_PAGE_KEYS_MIN = 16,
@@ -6,27 +6,17 @@ enum {
     S_PAGE_BYTES = 1024 * 1024, // what a page should have, by what the keys before had
 };
 
-int mirror_range (dtctl_etcd_t *etcd, const Etcdserverpb__RangeRequest *request,
-                  Etcdserverpb__RangeResponse **answer)
+int mirror_get (etcd_remote_t *etcd, ProtobufCBinaryData key, int64_t revision)
 {
-    ProtobufCMessage *message = NULL;
-    int code = dtctl_etcd_call (etcd, "etcdserverpb.KV/Range", &request->base,
-                                &etcdserverpb__range_response__descriptor, &message);
-    *answer = (Etcdserverpb__RangeResponse *) message;
-    return code;
-}
-
-void mirror_range_free (Etcdserverpb__RangeResponse **answer)
-{
-    if (*answer) {
-        protobuf_c_message_free_unpacked (&(*answer)->base, NULL);
-        *answer = NULL;
-    }
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    request.key = key;
+    request.revision = revision;
+    return etcd_remote_call (etcd, &request.base);
 }
 
 void mirror_cursor_deinit (mirror_cursor_t *self)
 {
-    mirror_range_free (&self->page);
+    etcdserverpb__range_response__free_unpacked (self->page, NULL);
     mvccpb__key_value__free_unpacked (self->unpacked, NULL);
     dt_buffer_deinit (&self->next);
 }
@@ -34,7 +24,7 @@ void mirror_cursor_deinit (mirror_cursor_t *self)
 static int s_turn_page (mirror_cursor_t *self)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    mirror_range_free (&self->page);
+    etcdserverpb__range_response__free_unpacked (self->page, NULL);
     self->at = 0;
     request.key =
         self->next.bytes ? (ProtobufCBinaryData){self->next.bytes, self->next.data} : MIRROR_ZERO;
@@ -42,7 +32,8 @@ static int s_turn_page (mirror_cursor_t *self)
     request.revision = self->is_consistent ? self->revision : 0;
     request.keys_only = self->keys_only;
     request.limit = self->limit ? self->limit : S_PAGE_KEYS_MIN;
-    int code = mirror_range (self->etcd, &request, &self->page);
+    int code = etcd_remote_call (self->etcd, &request.base);
+    self->page = etcd_remote_take_answer (self->etcd);
     if (code == 0 && self->revision == 0) {
         self->revision = self->page->header->revision;
     }
@@ -77,9 +68,4 @@ int mirror_cursor_peek (mirror_cursor_t *self, const Mvccpb__KeyValue **kv)
     }
     *kv = code == 0 && self->at < self->page->n_kvs ? self->page->kvs[self->at] : NULL;
     return code;
-}
-
-void mirror_cursor_advance (mirror_cursor_t *self)
-{
-    self->at++;
 }

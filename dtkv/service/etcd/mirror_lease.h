@@ -1,4 +1,4 @@
-// dtctl_mirror_lease - leases of one etcd, alive under their ids at another one.
+// mirror_lease - leases of one etcd, alive under their ids at another one.
 //
 // The mirror renews a lease at the destination for as long as the source has it. A lease that is revoked at
 // the source is revoked at the destination too. A lease that expires at the source is only no longer renewed:
@@ -6,15 +6,15 @@
 //
 // etcd does not say why a lease has ended. It was revoked if it ended before it could have expired.
 
-#ifndef DTCTL_MIRROR_LEASE_H
-#define DTCTL_MIRROR_LEASE_H
+#ifndef MIRROR_LEASE_H
+#define MIRROR_LEASE_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dtkv/cli/etcd/dtctl_etcd.h"
-#include "dtkv/cli/etcd/dtctl_etcd_db.h"
+#include "dtkv/service/etcd/etcd_db.h"
+#include "dtkv/service/etcd/etcd_remote.h"
 
 typedef struct {
     int64_t id, ttl_s;
@@ -30,7 +30,7 @@ typedef struct {
 } mirror_lease_set_t;
 
 typedef struct {
-    dtctl_etcd_t *from, *to; // borrowed
+    etcd_remote_t *from, *to; // borrowed
     const etcd_db_t *db; // Borrowed. If the source is a snapshot, this is set and `from` is NULL.
     mirror_lease_set_t kept; // The mirror renews these.
     mirror_lease_set_t left; // These have expired at the source, but maybe not at the destination.
@@ -71,15 +71,18 @@ int mirror_leases_check_left (mirror_leases_t *self, bool *has_ended);
 // Whether the destination may still have a lease that the mirror has granted.
 bool mirror_lease_may_live (const mirror_leases_t *self, int64_t id);
 
+// Compare two int64_t, for qsort.
+int mirror_lease_compare_ids (const void *one, const void *other);
+
 // Call LeaseTimeToLive. lease->ttl_s is 0 if the lease has ended. Returns gRPC's code.
-int mirror_lease_ask (dtctl_etcd_t *etcd, int64_t id, mirror_lease_t *lease);
+int mirror_lease_ask (etcd_remote_t *etcd, int64_t id, mirror_lease_t *lease);
 
 // Call LeaseGrant. Returns gRPC's code.
-int mirror_lease_grant (dtctl_etcd_t *etcd, int64_t id, int64_t ttl_s);
+int mirror_lease_grant (etcd_remote_t *etcd, int64_t id, int64_t ttl_s);
 
 // Call LeaseRevoke. Returns gRPC's code.
-int mirror_lease_revoke (dtctl_etcd_t *etcd, int64_t id);
+int mirror_lease_revoke (etcd_remote_t *etcd, int64_t id);
 
 void mirror_leases_deinit (mirror_leases_t *self);
 
-#endif // DTCTL_MIRROR_LEASE_H
+#endif // MIRROR_LEASE_H

@@ -1,4 +1,4 @@
-#include "dtkv/cli/etcd/dtctl_etcd_tls.h"
+// etcd_remote_tls - checks a client's files for TLS before it connects.
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "dtkv/cli/dtctl.h"
-#include "dtkv/cli/etcd/dtctl_curl.h"
+#include "dtkv/service/etcd/etcd_curl.h"
+#include "dtkv/service/etcd/etcd_remote.h"
 
 enum { S_FILETYPE_PEM = 1 };
 
@@ -28,18 +28,19 @@ typedef struct {
     void (*ERR_clear_error) (void);
 } s_openssl_t;
 
-static bool s_find (void *function, const char *name)
+static bool s_find (void *library, void *function, const char *name)
 {
-    void *found = dlsym (dtctl_curl ()->library, name);
+    void *found = dlsym (library, name);
     memcpy (function, (const void *) &found, sizeof found);
     return found != NULL;
 }
 
 static bool s_load (s_openssl_t *ssl)
 {
-#define S_FIND(name) s_find ((void *) &ssl->name, #name)
-    return S_FIND (TLS_client_method) && S_FIND (SSL_CTX_new) && S_FIND (SSL_CTX_free) &&
-           S_FIND (SSL_CTX_set_default_passwd_cb) &&
+    etcd_curl_t curl;
+#define S_FIND(name) s_find (curl.library, (void *) &ssl->name, #name)
+    return etcd_curl_load (&curl) && S_FIND (TLS_client_method) && S_FIND (SSL_CTX_new) &&
+           S_FIND (SSL_CTX_free) && S_FIND (SSL_CTX_set_default_passwd_cb) &&
            S_FIND (SSL_CTX_set_default_passwd_cb_userdata) &&
            S_FIND (SSL_CTX_load_verify_locations) && S_FIND (SSL_CTX_use_PrivateKey_file) &&
            S_FIND (SSL_CTX_use_certificate_chain_file) && S_FIND (SSL_CTX_check_private_key) &&
@@ -47,14 +48,15 @@ static bool s_load (s_openssl_t *ssl)
 #undef S_FIND
 }
 
-static bool s_refuse (const char *kind, const char *path, const char *why)
+static bool s_refuse (service_caller_t *caller, const char *kind, const char *path, const char *why)
 {
-    dtctl_complain ("import-etcd: cannot use the %s file %s: %s", kind, path, why);
+    service_note (caller, "cannot use the %s file %s: %s", kind, path, why);
     return false;
 }
 
 // Accepts a NULL path. Clears *are_plain if only libcurl may read it: a pipe, or a hardware token.
-static bool s_is_readable (const char *kind, const char *path, bool *are_plain)
+static bool s_is_readable (service_caller_t *caller, const char *kind, const char *path,
+                           bool *are_plain)
 {
     struct stat status;
     if (!path || strncasecmp (path, "pkcs11:", 7) == 0) {
@@ -62,10 +64,10 @@ static bool s_is_readable (const char *kind, const char *path, bool *are_plain)
         return true;
     }
     if (stat (path, &status) != 0 || access (path, R_OK) != 0) {
-        return s_refuse (kind, path, strerror (errno));
+        return s_refuse (caller, kind, path, strerror (errno));
     }
     *are_plain &= S_ISREG (status.st_mode);
-    return !S_ISDIR (status.st_mode) || s_refuse (kind, path, "it is a directory");
+    return !S_ISDIR (status.st_mode) || s_refuse (caller, kind, path, "it is a directory");
 }
 
 // Asking for the password is left to libcurl.
@@ -78,10 +80,11 @@ static int s_on_password (char *buffer, int bytes, int is_writing, void *is_encr
 }
 
 static bool s_check_contents (const s_openssl_t *ssl, void *context,
-                              const dtctl_etcd_options_t *options, const char *key)
+                              const etcd_remote_options_t *options, const char *key)
 {
     if (options->ca && ssl->SSL_CTX_load_verify_locations (context, options->ca, NULL) != 1) {
-        return s_refuse ("CA", options->ca, "it has no valid certificate in PEM format");
+        return s_refuse (options->caller, "CA", options->ca,
+                         "it has no valid certificate in PEM format");
     }
     if (!options->cert) {
         return true;
@@ -93,27 +96,28 @@ static bool s_check_contents (const s_openssl_t *ssl, void *context,
     const bool has_key = ssl->SSL_CTX_use_PrivateKey_file (context, key, S_FILETYPE_PEM) == 1;
     ssl->ERR_clear_error ();
     if (ssl->SSL_CTX_use_certificate_chain_file (context, options->cert) != 1) {
-        return s_refuse ("certificate", options->cert,
+        return s_refuse (options->caller, "certificate", options->cert,
                          "it has no certificate in PEM format, or one that is too weak");
     }
     if (!has_key) {
-        return is_encrypted || s_refuse ("private key", key, "it has no private key in PEM format");
+        return is_encrypted || s_refuse (options->caller, "private key", key,
+                                         "it has no private key in PEM format");
     }
     if (ssl->SSL_CTX_check_private_key (context) != 1) {
-        dtctl_complain ("import-etcd: the private key in %s does not match the certificate in %s",
-                        key, options->cert);
+        service_note (options->caller, "the private key in %s does not match the certificate in %s",
+                      key, options->cert);
         return false;
     }
     return true;
 }
 
-bool dtctl_etcd_check_tls (const dtctl_etcd_options_t *options)
+bool etcd_remote_check_tls (const etcd_remote_options_t *options)
 {
     const char *key = options->cert && options->cert_key ? options->cert_key : options->cert;
     bool are_plain = true;
-    if (!s_is_readable ("CA", options->ca, &are_plain) ||
-        !s_is_readable ("certificate", options->cert, &are_plain) ||
-        !s_is_readable ("private key", key, &are_plain)) {
+    if (!s_is_readable (options->caller, "CA", options->ca, &are_plain) ||
+        !s_is_readable (options->caller, "certificate", options->cert, &are_plain) ||
+        !s_is_readable (options->caller, "private key", key, &are_plain)) {
         return false;
     }
     s_openssl_t ssl;

@@ -1,12 +1,12 @@
-// dtctl_mirror_revision - keeps the destination's revisions above all that the source has given out.
+// mirror_revision - keeps the destination's revisions above all that the source has given out.
 //
 // A client that switches over resumes its watches at a revision of the source. Unless the destination
 // answers that this revision is compacted, the client misses changes without noticing (ADR 0060).
 
-#ifndef DTCTL_MIRROR_REVISION_H
-#define DTCTL_MIRROR_REVISION_H
+#ifndef MIRROR_REVISION_H
+#define MIRROR_REVISION_H
 
-#include "dtkv/cli/etcd/dtctl_etcd.h"
+#include "dtkv/service/etcd/etcd_remote.h"
 
 enum {
     MIRROR_MARGIN = 1000000000,            // A raise puts the destination this far ahead,
@@ -34,6 +34,7 @@ static inline bool mirror_revisions_is_low (const mirror_revisions_t *self, int6
 
 // Raise the destination's revision, unless it is far enough ahead already. A destination that cannot
 // do so causes a warning, and is not a failure. Returns gRPC's code.
-int mirror_revisions_secure (mirror_revisions_t *self, dtctl_etcd_t *to, int64_t source);
+int mirror_revisions_secure (mirror_revisions_t *self, service_caller_t *caller, etcd_remote_t *to,
+                             int64_t source);
 
-#endif // DTCTL_MIRROR_REVISION_H
+#endif // MIRROR_REVISION_H

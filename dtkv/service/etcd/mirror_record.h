@@ -1,16 +1,12 @@
-// dtctl_mirror_record - remembers what the mirror has last written to each key of the destination.
+// mirror_record - remembers what the mirror has last written to each key of the destination.
 //
 // When the two sides differ in a key, this tells which of them has changed it. The record holds hashes
 // instead of keys and values, so every key takes the same small amount of memory.
 
-#ifndef DTCTL_MIRROR_RECORD_H
-#define DTCTL_MIRROR_RECORD_H
+#ifndef MIRROR_RECORD_H
+#define MIRROR_RECORD_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <protobuf-c/protobuf-c.h>
+#include "dtkv/service/etcd/mirror_lease.h"
 
 typedef enum {
     MIRROR_ENTRY_FREE,    // An unused place in the table.
@@ -46,15 +42,12 @@ uint64_t mirror_record_count (const mirror_record_t *self);
 
 uint64_t mirror_record_hash (mirror_record_t *self, ProtobufCBinaryData value);
 
-// The end of a sweep forgets all keys that were not asked for since its beginning.
-void mirror_record_begin_sweep (mirror_record_t *self);
+// Forget all keys that were not asked for since the caller last raised `sweeps`.
 void mirror_record_end_sweep (mirror_record_t *self);
 
-// Forget the keys that were left to a lease, unless `may_live` is true of that lease.
-typedef bool (mirror_record_lease_fn) (const void *context, int64_t lease);
-void mirror_record_forget_left (mirror_record_t *self, mirror_record_lease_fn *may_live,
-                                const void *context);
+// Forget the keys that were left to a lease which has now ended on both sides.
+void mirror_record_forget_left (mirror_record_t *self, const mirror_leases_t *leases);
 
 void mirror_record_deinit (mirror_record_t *self);
 
-#endif // DTCTL_MIRROR_RECORD_H
+#endif // MIRROR_RECORD_H
