@@ -30,12 +30,9 @@ dt_library (dt_storage
             node/data_dir_identity.c
             node/group_catalog.c
             node/group_steps.c
-            node/address_file.c
-            node/catalog_file.c
             node/hidden_groups.c
             node/record_file.c
             node/time_file.c
-            node/rules_file.c node/seed_file.c
             node/data_dir_mark.c
             snapshot/snapshot_check.c
             snapshot/snapshot_file.c
@@ -57,7 +54,6 @@ dt_library (dt_storage_sim
     SOURCES vfs/vfs_sim.c vfs/vfs_sim_call.c vfs/vfs_sim_content.c vfs/vfs_sim_disk.c vfs/vfs_sim_file.c vfs/vfs_sim_names.c
     LINK dt_base)
 set_target_properties (dt_storage_sim PROPERTIES INTERFACE_DT_SIMULATED ON COMPATIBLE_INTERFACE_BOOL DT_SIMULATED)
-
 
 # The actor that owns a group's log and hard state.
 dt_library (dt_storage_actor

@@ -13,7 +13,7 @@
 #include "dtkv/node/node_keys.h"
 #include "raft/hosting/raft_seeds.h"
 #include "storage/node/data_dir.h"
-#include "storage/node/seed_file.h"
+#include "storage/node/record_file.h"
 #include "storage/vfs/vfs_posix.h"
 #include "transport/peer/peer_seed_zmq.h"
 #include "transport/protocol/msgpack_cursor.h"
@@ -74,7 +74,7 @@ static int s_load (s_work_t *self)
     }
     self->cluster_id = self->identity.cluster_id;
     dt_buffer_t record = {0};
-    rc = seed_file_load (vfs_posix_vfs (vfs), self->cluster_id, &record);
+    rc = record_file_load (&seed_file, vfs_posix_vfs (vfs), self->cluster_id, &record);
     rc = rc ? rc : s_read_record (self, &record);
     dt_buffer_deinit (&record);
     vfs_posix_destroy (&vfs);
@@ -111,7 +111,7 @@ static int s_save (const s_work_t *self)
         };
         rc = data_dir_open (&options, &data_dir);
     }
-    rc = rc ? rc : seed_file_save (vfs_posix_vfs (vfs), self->cluster_id, &record);
+    rc = rc ? rc : record_file_save (&seed_file, vfs_posix_vfs (vfs), self->cluster_id, &record);
     if (rc != 0) {
         node_complain (self->why, "cannot store the cluster's members in %s: %s", config->data_dir,
                        dt_error_text (rc));

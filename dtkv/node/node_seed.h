@@ -1,7 +1,7 @@
 // node_seed - turns the setting `seed` into the settings of a node that joins a cluster.
 //
 // The first start asks the seed for the cluster's id and members, and stores them in the data
-// directory (storage/node/seed_file.h). Later starts use that file, with or without the setting. They
+// directory (storage/node/record_file.h). Later starts use that file, with or without the setting. They
 // ask again only if the setting names another seed than before, or if the file is damaged. If the
 // file is missing, a start without the setting is refused, unless `join` is yes.
 

@@ -6,7 +6,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/reconciler/reconciler.h"
-#include "storage/node/address_file.h"
+#include "storage/node/record_file.h"
 
 #define SAVE_RETRY_NS CLUSTER_MS (10000)
 
@@ -40,7 +40,7 @@ peer_book_t *cluster_actor_new_book (const cluster_actor_t *self,
 void cluster_actor_load_book (cluster_actor_t *self)
 {
     dt_buffer_t *stored = &self->stored_book;
-    int rc = address_file_load (self->vfs, self->options.cluster_id, stored);
+    int rc = record_file_load (&address_file, self->vfs, self->options.cluster_id, stored);
     const int opened = peer_book_open (self->options.book, stored->data, stored->bytes);
     rc = rc ? rc : opened;
     if (rc != 0 && rc != DT_ERR_NOT_FOUND) {
@@ -58,7 +58,7 @@ static int s_save (cluster_actor_t *self)
     peer_book_write (self->options.book, &record);
     int rc = 0;
     if (record.bytes != stored->bytes || memcmp (record.data, stored->data, record.bytes) != 0) {
-        rc = address_file_save (self->vfs, self->options.cluster_id, &record);
+        rc = record_file_save (&address_file, self->vfs, self->options.cluster_id, &record);
     }
     dt_buffer_deinit (stored);
     *stored = record;

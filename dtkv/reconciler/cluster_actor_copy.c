@@ -7,7 +7,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/reconciler/reconciler.h"
-#include "storage/node/catalog_file.h"
+#include "storage/node/record_file.h"
 
 #define SAVE_PAUSE_NS   CLUSTER_MS (250)
 #define SAVE_RETRY_NS   CLUSTER_MS (10000)
@@ -262,7 +262,7 @@ static void s_load (cluster_actor_t *self)
 {
     dt_buffer_t stored = {0};
     cluster_catalog_t catalog = {0};
-    int rc = catalog_file_load (self->vfs, self->options.cluster_id, &stored);
+    int rc = record_file_load (&catalog_file, self->vfs, self->options.cluster_id, &stored);
     rc = rc ? rc : cluster_wire_read (&catalog, stored.data, stored.bytes);
     if (rc == 0) {
         cluster_actor_adopt (self, &catalog);
@@ -283,7 +283,7 @@ static int s_save (cluster_actor_t *self)
     dt_buffer_t stored = {0};
     cluster_wire_write (&self->copy, CLUSTER_WIRE_PRIVATE, &stored);
     self->is_unsaved = false;
-    int rc = catalog_file_save (self->vfs, self->options.cluster_id, &stored);
+    int rc = record_file_save (&catalog_file, self->vfs, self->options.cluster_id, &stored);
     self->is_unsaved = self->is_unsaved || rc != 0;
     dt_buffer_deinit (&stored);
     return rc;

@@ -10,7 +10,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/reconciler/reconciler.h"
-#include "storage/node/catalog_file.h"
+#include "storage/node/record_file.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"
 

@@ -17,7 +17,7 @@
 #include "base/dt_error.h"
 #include "base/dt_planted.h"
 #include "raft/hosting/raft_keeper_internal.h"
-#include "storage/node/rules_file.h"
+#include "storage/node/record_file.h"
 #include "transport/protocol/msgpack_writer.h"
 
 #define MS(n) (INT64_C (1000000) * (n))
@@ -97,7 +97,7 @@ void raft_keeper_recall_rules (raft_keeper_t *self)
     if (!guard->recall) {
         return;
     }
-    int rc = rules_file_load (self->vfs, self->options->cluster_id, &rules->saved);
+    int rc = record_file_load (&rules_file, self->vfs, self->options->cluster_id, &rules->saved);
     msgpack_slice_t record = {0};
     rc = rc ? rc : s_read_file (self, &record);
     if (rc != 0 && rc != DT_ERR_NOT_FOUND) {
@@ -123,7 +123,7 @@ static void s_save (void *argument)
                               memcmp (record.data, rules->saved.data, record.bytes) == 0);
     if (!is_saved) {
         dt_buffer_clear (&rules->saved);
-        int rc = rules_file_save (self->vfs, self->options->cluster_id, &record);
+        int rc = record_file_save (&rules_file, self->vfs, self->options->cluster_id, &record);
         if (rc == 0) {
             dt_buffer_append (&rules->saved, record.data, record.bytes);
         } else {

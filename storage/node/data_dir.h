@@ -8,7 +8,7 @@
 //     groups.catalog               group_catalog.h
 //     groups/removed-<group id>/   what a removed group has left; log_return.h
 //     cluster/                     hidden_groups.h
-//     cluster_catalog              catalog_file.h
+//     cluster_catalog              record_file.h
 //     group_times*                 time_file.h
 //
 // A node that lost its disk must not start as if it had never voted [DISK-13]: an empty directory

@@ -24,6 +24,30 @@ typedef struct {
     size_t bytes_max;  // Of the whole file.
 } record_file_t;
 
+#define ADDRESS_FILE_NAME "addresses"
+#define CATALOG_FILE_NAME "cluster_catalog"
+#define RULES_FILE_NAME   "access_rules"
+#define SEED_FILE_NAME    "joined"
+
+enum {
+    ADDRESS_FILE_VERSION = 1,
+    CATALOG_FILE_VERSION = 1,
+    RULES_FILE_VERSION = 1,
+    SEED_FILE_VERSION = 1,
+};
+
+// The node's address book. Versions up to 0.3.0 ignore it, and those before 0.3.0 ignore all four.
+extern const record_file_t address_file;
+
+// Its copy of the cluster's catalog. The list of its own groups is group_catalog.h.
+extern const record_file_t catalog_file;
+
+// The access rules. This is a cache: a node that has none asks its groups or other nodes.
+extern const record_file_t rules_file;
+
+// The members that it has learned from a seed. A node that has this file never founds a cluster.
+extern const record_file_t seed_file;
+
 // Append the file's record. DT_ERR_NOT_FOUND, DT_ERR_CORRUPT, DT_ERR_NEWER_FORMAT, DT_ERR_FOREIGN
 // (it is another cluster's), or an error of the disk; nothing is appended then.
 int record_file_load (const record_file_t *self, vfs_t *vfs, uint64_t cluster_id,

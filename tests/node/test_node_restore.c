@@ -21,7 +21,7 @@
 #include "storage/node/data_dir.h"
 #include "storage/node/data_dir_restore.h"
 #include "storage/node/hard_state.h"
-#include "storage/node/rules_file.h"
+#include "storage/node/record_file.h"
 #include "storage/snapshot/snapshot_store.h"
 #include "storage/vfs/vfs_posix.h"
 #include "storage/vfs/vfs_sim.h"
@@ -607,7 +607,7 @@ static void s_save_rules (void)
     dt_buffer_clear (&content);
     msgpack_write_array (&content, 1);
     msgpack_write_bin (&content, record.data, (uint32_t) record.bytes);
-    ck_assert_int_eq (rules_file_save (s_vfs, OLD_CLUSTER, &content), 0);
+    ck_assert_int_eq (record_file_save (&rules_file, s_vfs, OLD_CLUSTER, &content), 0);
     rules_edition_release (&rules);
     machine->ops->destroy (machine);
     dt_buffer_deinit (&record);

@@ -2,8 +2,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "storage/node/catalog_file.h"
-#include "storage/node/rules_file.h"
+#include "storage/node/record_file.h"
 #include "storage/vfs/vfs_sim.h"
 #include "tests/run_suite.h"
 
@@ -23,7 +22,7 @@ static int s_save (vfs_sim_disk_t *disk, const char *text)
     vfs_sim_t *mount = vfs_sim_mount (disk, "", NULL, NULL);
     dt_buffer_t record = {0};
     dt_buffer_append (&record, text, strlen (text));
-    int rc = rules_file_save (vfs_sim_vfs (mount), CLUSTER, &record);
+    int rc = record_file_save (&rules_file, vfs_sim_vfs (mount), CLUSTER, &record);
     dt_buffer_deinit (&record);
     vfs_sim_unmount (&mount);
     return rc;
@@ -34,7 +33,7 @@ static int s_holds (vfs_sim_disk_t *disk, uint64_t cluster_id, const char *text)
 {
     vfs_sim_t *mount = vfs_sim_mount (disk, "", NULL, NULL);
     dt_buffer_t record = {0};
-    int rc = rules_file_load (vfs_sim_vfs (mount), cluster_id, &record);
+    int rc = record_file_load (&rules_file, vfs_sim_vfs (mount), cluster_id, &record);
     ck_assert ((rc == 0) == (record.bytes > 0));
     if (rc == 0) {
         rc = record.bytes == strlen (text) && memcmp (record.data, text, record.bytes) == 0;
@@ -80,7 +79,7 @@ END_TEST
 static bool s_holds_catalog (vfs_t *vfs, const dt_buffer_t *wanted)
 {
     dt_buffer_t record = {0};
-    ck_assert_int_eq (catalog_file_load (vfs, CLUSTER, &record), 0);
+    ck_assert_int_eq (record_file_load (&catalog_file, vfs, CLUSTER, &record), 0);
     bool is_same =
         record.bytes == wanted->bytes && memcmp (record.data, wanted->data, record.bytes) == 0;
     dt_buffer_deinit (&record);
@@ -99,9 +98,9 @@ START_TEST (a_power_cut_leaves_the_old_catalog_or_the_new_one)
         vfs_sim_disk_t *disk = vfs_sim_disk_new (step, &s_env);
         ck_assert_int_eq (s_save (disk, "rules"), 0);
         vfs_sim_t *mount = vfs_sim_mount (disk, "", NULL, NULL);
-        ck_assert_int_eq (catalog_file_save (vfs_sim_vfs (mount), CLUSTER, &old), 0);
+        ck_assert_int_eq (record_file_save (&catalog_file, vfs_sim_vfs (mount), CLUSTER, &old), 0);
         vfs_sim_crash_at (disk, step);
-        rc = catalog_file_save (vfs_sim_vfs (mount), CLUSTER, &large);
+        rc = record_file_save (&catalog_file, vfs_sim_vfs (mount), CLUSTER, &large);
         vfs_sim_crash (disk);
         vfs_sim_unmount (&mount);
         mount = vfs_sim_mount (disk, "", NULL, NULL);
@@ -109,7 +108,7 @@ START_TEST (a_power_cut_leaves_the_old_catalog_or_the_new_one)
         ck_assert (s_holds_catalog (vfs, &large) || (rc != 0 && s_holds_catalog (vfs, &old)));
         ck_assert_int_eq (s_holds (disk, CLUSTER, "rules"), 1);
         ck_assert_int_eq (vfs->ops->rename (vfs, RULES_FILE_NAME, CATALOG_FILE_NAME), 0);
-        ck_assert_int_eq (catalog_file_load (vfs, CLUSTER, &old), DT_ERR_CORRUPT);
+        ck_assert_int_eq (record_file_load (&catalog_file, vfs, CLUSTER, &old), DT_ERR_CORRUPT);
         vfs_sim_unmount (&mount);
         vfs_sim_disk_destroy (&disk);
     }

@@ -3,7 +3,7 @@
 #include "base/dt_error.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "storage/node/data_dir.h"
-#include "storage/node/rules_file.h"
+#include "storage/node/record_file.h"
 #include "storage/vfs/vfs_posix.h"
 
 // The file holds [ record, seeds ] (raft/hosting/raft_keeper_rules.c). The seeds name nodes of the
@@ -24,7 +24,7 @@ static int s_load (vfs_t *vfs, dt_buffer_t *content)
     const char *why = NULL;
     // Without an identity, a file that exists counts as another cluster's.
     bool has_identity = data_dir_read_identity (vfs, &identity, &why) == 0;
-    return rules_file_load (vfs, has_identity ? identity.cluster_id : 0, content);
+    return record_file_load (&rules_file, vfs, has_identity ? identity.cluster_id : 0, content);
 }
 
 rules_edition_t *node_backup_rules_load (const char *path, const dt_env_t *env)

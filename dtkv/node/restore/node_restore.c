@@ -29,7 +29,7 @@
 #include "storage/node/data_dir.h"
 #include "storage/node/data_dir_restore.h"
 #include "storage/node/hard_state.h"
-#include "storage/node/rules_file.h"
+#include "storage/node/record_file.h"
 #include "storage/node/time_file.h"
 #include "storage/snapshot/snapshot_store.h"
 #include "storage/vfs/vfs_posix.h"
