@@ -39,7 +39,7 @@ typedef struct {
 
 // All zero is empty.
 typedef struct {
-    uint32_t id;
+    uint32_t id; // First, for dt_sorted.h.
     uint64_t cluster_id;
     uint64_t index;           // The last log entry that the snapshot contains.
     uint64_t index_offset;    // What the group adds to log positions to get the indexes of keys.

@@ -5,7 +5,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_escape.h"
-#include "base/dt_memory.h"
+#include "base/dt_sorted.h"
 
 void backup_manifest_deinit (backup_manifest_t *self)
 {
@@ -17,26 +17,9 @@ void backup_manifest_deinit (backup_manifest_t *self)
     *self = (backup_manifest_t){0};
 }
 
-// Where a group is in the array, or belongs.
-static size_t s_position (const backup_manifest_t *self, uint32_t id)
-{
-    size_t low = 0;
-    size_t high = self->groups_count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (self->groups[middle].id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
 backup_group_t *backup_manifest_group (const backup_manifest_t *self, uint32_t id)
 {
-    size_t at = s_position (self, id);
-    return at < self->groups_count && self->groups[at].id == id ? &self->groups[at] : NULL;
+    return dt_sorted_find (self->groups, self->groups_count, sizeof *self->groups, id);
 }
 
 void backup_manifest_drop (backup_manifest_t *self, uint32_t id)
@@ -51,11 +34,10 @@ void backup_manifest_drop (backup_manifest_t *self, uint32_t id)
 
 void backup_manifest_put (backup_manifest_t *self, backup_group_t *group)
 {
-    backup_manifest_drop (self, group->id);
-    size_t at = s_position (self, group->id);
-    self->groups = dt_realloc (self->groups, (self->groups_count + 1) * sizeof *group);
-    memmove (self->groups + at + 1, self->groups + at, (self->groups_count++ - at) * sizeof *group);
-    self->groups[at] = *group;
+    backup_group_t *listed =
+        dt_sorted_put (&self->groups, &self->groups_count, sizeof *group, group->id);
+    backup_group_deinit (listed);
+    *listed = *group;
     *group = (backup_group_t){0};
 }
 

@@ -8,6 +8,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "base/dt_sorted.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "transport/protocol/protocol_operation.h"
@@ -16,11 +17,11 @@
 
 // What a group's own state says.
 typedef struct {
-    uint32_t group_id;
-    uint32_t source; // a copy of this group's; 0: none, or its own
-    uint64_t index;  // of the copy
-    bool own;        // rules that were made here
-    uint64_t offset; // As dtkv_store_rules_offset says.
+    uint32_t group_id; // first, for dt_sorted.h
+    uint32_t source;   // a copy of this group's; 0: none, or its own
+    uint64_t index;    // of the copy
+    bool own;          // rules that were made here
+    uint64_t offset;   // As dtkv_store_rules_offset says.
 } s_group_t;
 
 struct rules_board {
@@ -34,7 +35,7 @@ struct rules_board {
     bool has_caught_up;             // Some group has, though perhaps not the one with the rules.
     bool is_confirmed;              // By a group or by another node; implies NET_RULES_SURE.
     s_group_t *groups;              // owned, ascending by id
-    uint32_t groups_count;
+    size_t groups_count;
     rules_board_fn *news;
     void *argument;
 };
@@ -115,18 +116,7 @@ static void s_unlock (rules_board_t *self, bool has_news)
 // The lock is held.
 static s_group_t *s_group (rules_board_t *self, uint32_t group_id)
 {
-    uint32_t i = 0;
-    while (i < self->groups_count && self->groups[i].group_id < group_id) {
-        i++;
-    }
-    if (i == self->groups_count || self->groups[i].group_id != group_id) {
-        self->groups = dt_realloc (self->groups, (self->groups_count + 1) * sizeof *self->groups);
-        memmove (&self->groups[i + 1], &self->groups[i],
-                 (self->groups_count - i) * sizeof *self->groups);
-        self->groups[i] = (s_group_t){.group_id = group_id};
-        self->groups_count++;
-    }
-    return &self->groups[i];
+    return dt_sorted_put (&self->groups, &self->groups_count, sizeof *self->groups, group_id);
 }
 
 void rules_board_note (rules_board_t *self, uint32_t group_id, const dtkv_store_t *store)

@@ -15,6 +15,7 @@
 
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
+#include "base/dt_sorted.h"
 #include "dtkv/node/audit/node_audit.h"
 #include "dtkv/node/audit/node_audit_progress.h"
 #include "tests/run_suite.h"
@@ -76,6 +77,14 @@ static void s_expect (uint64_t directory_id, uint64_t one, uint64_t two)
     node_audit_close (&audit);
 }
 
+// The last entry of a group that has its line; 0: none has.
+static uint64_t s_index (const node_audit_progress_t *progress, uint32_t group_id)
+{
+    const node_audit_place_t *place =
+        dt_sorted_find (progress->places, progress->count, sizeof *place, group_id);
+    return place ? place->index : 0;
+}
+
 START_TEST (a_file_is_read_the_same_in_pieces_of_any_size)
 {
     static const char text[] = FIRST "\"after\":[[2,7],[5,9]]}\n" LINE (1, 3) LINE (2, 8) "{\"time";
@@ -87,10 +96,10 @@ START_TEST (a_file_is_read_the_same_in_pieces_of_any_size)
                                       left < piece ? left : piece);
         }
         ck_assert_uint_eq (progress.directory_id, 0xaa);
-        ck_assert_uint_eq (node_audit_progress_index (&progress, 1), 3);
-        ck_assert_uint_eq (node_audit_progress_index (&progress, 2), 8);
-        ck_assert_uint_eq (node_audit_progress_index (&progress, 5), 9);
-        ck_assert_uint_eq (node_audit_progress_index (&progress, 6), 0);
+        ck_assert_uint_eq (s_index (&progress, 1), 3);
+        ck_assert_uint_eq (s_index (&progress, 2), 8);
+        ck_assert_uint_eq (s_index (&progress, 5), 9);
+        ck_assert_uint_eq (s_index (&progress, 6), 0);
         ck_assert_uint_eq (progress.sound, strlen (text) - 6);
         node_audit_progress_deinit (&progress);
     }
@@ -114,8 +123,8 @@ START_TEST (a_first_line_with_many_groups_is_read_back)
     ck_assert (!next.newer);
     ck_assert_uint_eq (next.directory_id, 0xaa);
     ck_assert_uint_eq (next.count, 2001);
-    ck_assert_uint_eq (node_audit_progress_index (&next, 2), 9);
-    ck_assert_uint_eq (node_audit_progress_index (&next, UINT32_MAX), INT64_MAX);
+    ck_assert_uint_eq (s_index (&next, 2), 9);
+    ck_assert_uint_eq (s_index (&next, UINT32_MAX), INT64_MAX);
     dt_buffer_deinit (&text);
     node_audit_progress_deinit (&old);
     node_audit_progress_deinit (&next);

@@ -13,6 +13,7 @@
 #include "base/dt_error.h"
 #include "base/dt_file_watch_posix.h"
 #include "base/dt_memory.h"
+#include "base/dt_sorted.h"
 #include "dtkv/node/audit/node_audit_file.h"
 
 enum {
@@ -39,6 +40,11 @@ typedef struct {
     uint64_t lost_last;  //
 } s_group_t;
 
+typedef struct {
+    uint32_t group_id; // first, for dt_sorted.h
+    s_group_t *group;  // owned; it never moves
+} s_listed_t;
+
 struct node_audit {
     char *path; // owned
     const dt_env_t *env;
@@ -49,7 +55,7 @@ struct node_audit {
     pthread_cond_t changed; // the thread has something to do
     dt_buffer_t waiting;    // whole lines
     uint64_t taken;         // bytes that ever waited
-    s_group_t **groups;     // owned, one by one; ascending by id
+    s_listed_t *groups;     // owned; ascending by id
     size_t groups_count;
     bool reopens;
     bool syncs;
@@ -145,39 +151,16 @@ static void s_skip (dtkv_audit_t *audit, uint64_t index)
                  audit->group_id, self->path);
 }
 
-// Where a group stands, or would.
-static size_t s_find (const node_audit_t *self, uint32_t group_id)
-{
-    size_t from = 0;
-    size_t to = self->groups_count;
-    while (from < to) {
-        size_t middle = (from + to) / 2;
-        if (self->groups[middle]->audit.group_id < group_id) {
-            from = middle + 1;
-        } else {
-            to = middle;
-        }
-    }
-    return from;
-}
-
 static s_group_t *s_group (node_audit_t *self, uint32_t group_id)
 {
-    size_t at = s_find (self, group_id);
-    if (at < self->groups_count && self->groups[at]->audit.group_id == group_id) {
-        return self->groups[at];
+    s_listed_t *listed =
+        dt_sorted_put (&self->groups, &self->groups_count, sizeof *listed, group_id);
+    if (!listed->group) {
+        listed->group = dt_zalloc (1, sizeof *listed->group);
+        listed->group->owner = self;
+        listed->group->audit = (dtkv_audit_t){.group_id = group_id, .take = s_take, .skip = s_skip};
     }
-    s_group_t *group = dt_zalloc (1, sizeof *group);
-    group->owner = self;
-    group->audit.group_id = group_id;
-    group->audit.take = s_take;
-    group->audit.skip = s_skip;
-    self->groups = dt_realloc (self->groups, (self->groups_count + 1) * sizeof *self->groups);
-    memmove (&self->groups[at + 1], &self->groups[at],
-             (self->groups_count - at) * sizeof *self->groups);
-    self->groups[at] = group;
-    self->groups_count++;
-    return group;
+    return listed->group;
 }
 
 dtkv_audit_t *node_audit_of_group (node_audit_t *self, uint32_t group_id)
@@ -333,7 +316,7 @@ static void s_recover (node_audit_t *self)
     dt_log_info (self->env, s_part, "writing to %s works again", self->path);
     pthread_mutex_lock (&self->lock);
     for (size_t i = 0; i < self->groups_count; i++) {
-        s_group_t *group = self->groups[i];
+        s_group_t *group = self->groups[i].group;
         if (group->lost_first) {
             s_append_missing (self, group->audit.group_id, group->lost_first, group->lost_last);
             group->lost_first = 0;
@@ -555,8 +538,8 @@ node_audit_state_t node_audit_state (node_audit_t *self)
 static void s_free (node_audit_t *self)
 {
     for (size_t i = 0; i < self->groups_count; i++) {
-        dtkv_audit_deinit (&self->groups[i]->audit);
-        free (self->groups[i]);
+        dtkv_audit_deinit (&self->groups[i].group->audit);
+        free (self->groups[i].group);
     }
     free (self->groups);
     if (self->fd >= 0) {

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/dt_calendar.h"
-#include "base/dt_memory.h"
+#include "base/dt_sorted.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 
 void node_audit_progress_deinit (node_audit_progress_t *self)
@@ -24,44 +24,11 @@ void node_audit_progress_drop_partial (node_audit_progress_t *self)
     self->unpaired = 0;
 }
 
-// The position of a group in `places`, or where it would be inserted.
-static size_t s_find (const node_audit_progress_t *self, uint32_t group_id)
-{
-    size_t from = 0;
-    size_t to = self->count;
-    while (from < to) {
-        size_t middle = (from + to) / 2;
-        if (self->places[middle].group_id < group_id) {
-            from = middle + 1;
-        } else {
-            to = middle;
-        }
-    }
-    return from;
-}
-
 static void s_note (node_audit_progress_t *self, uint32_t group_id, uint64_t index)
 {
-    size_t at = s_find (self, group_id);
-    if (at == self->count || self->places[at].group_id != group_id) {
-        if (self->count == self->capacity) {
-            self->capacity = self->capacity ? 2 * self->capacity : 8;
-            self->places = dt_realloc (self->places, self->capacity * sizeof *self->places);
-        }
-        memmove (&self->places[at + 1], &self->places[at],
-                 (self->count - at) * sizeof *self->places);
-        self->places[at] = (node_audit_place_t){group_id, 0};
-        self->count++;
-    }
-    if (index > self->places[at].index) {
-        self->places[at].index = index;
-    }
-}
-
-uint64_t node_audit_progress_index (const node_audit_progress_t *self, uint32_t group_id)
-{
-    size_t at = s_find (self, group_id);
-    return at < self->count && self->places[at].group_id == group_id ? self->places[at].index : 0;
+    node_audit_place_t *place =
+        dt_sorted_put (&self->places, &self->count, sizeof *place, group_id);
+    place->index = index > place->index ? index : place->index;
 }
 
 // --- the first line ------------------------------------------------------------------------------

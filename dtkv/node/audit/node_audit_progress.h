@@ -25,15 +25,14 @@ enum { NODE_AUDIT_VERSION = 1 };
 #define NODE_AUDIT_FIRST "{\"audit\":" // what a file begins with
 
 typedef struct {
-    uint32_t group_id;
-    uint64_t index; // last entry that has its line
+    uint32_t group_id; // first, for dt_sorted.h
+    uint64_t index;    // last entry that has its line
 } node_audit_place_t;
 
 // A zeroed one has read nothing.
 typedef struct {
     node_audit_place_t *places; // owned; ascending by group
     size_t count;
-    size_t capacity;
     uint64_t directory_id; // 0: not known
     uint64_t lines;        // of this format
     uint64_t sound;        // bytes up to the end of the last whole line
@@ -50,9 +49,6 @@ void node_audit_progress_feed (node_audit_progress_t *self, const uint8_t *data,
 
 // Forget an incomplete or damaged end. The next line follows the last complete one.
 void node_audit_progress_drop_partial (node_audit_progress_t *self);
-
-// The last entry of a group that has its line; 0: none has.
-uint64_t node_audit_progress_index (const node_audit_progress_t *self, uint32_t group_id);
 
 // Append the first line for a new file that continues this one.
 void node_audit_progress_begin (const node_audit_progress_t *self, uint32_t node_id,

@@ -6,44 +6,21 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_sorted.h"
 #include "dtkv/backup/backup_dir.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/group_catalog.h"
 #include "storage/vfs/vfs_posix.h"
 
-// Where a group is in the set, or belongs.
-static size_t s_position (const node_backup_groups_t *self, uint32_t group_id)
-{
-    size_t low = 0;
-    size_t high = self->count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (self->items[middle].group_id < group_id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
 const node_backup_group_t *node_backup_groups_find (const node_backup_groups_t *self,
                                                     uint32_t group_id)
 {
-    size_t at = s_position (self, group_id);
-    return at < self->count && self->items[at].group_id == group_id ? &self->items[at] : NULL;
+    return dt_sorted_find (self->items, self->count, sizeof *self->items, group_id);
 }
 
 node_backup_group_t *node_backup_groups_add (node_backup_groups_t *self, uint32_t group_id)
 {
-    size_t at = s_position (self, group_id);
-    if (at == self->count || self->items[at].group_id != group_id) {
-        self->items = dt_realloc (self->items, (self->count + 1) * sizeof *self->items);
-        memmove (self->items + at + 1, self->items + at, (self->count - at) * sizeof *self->items);
-        self->items[at] = (node_backup_group_t){.group_id = group_id};
-        self->count++;
-    }
-    return &self->items[at];
+    return dt_sorted_put (&self->items, &self->count, sizeof *self->items, group_id);
 }
 
 void node_backup_groups_name (node_backup_groups_t *self, const node_config_t *config)

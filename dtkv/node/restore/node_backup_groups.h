@@ -11,10 +11,10 @@
 #include "dtkv/node/node_config.h"
 
 typedef struct {
-    uint32_t group_id;
-    bool named;       // The setting `groups` of the new node names it.
-    bool restored;    // The caller sets this once the group is in the new data directory.
-    uint64_t machine; // The state machine it was added with; 0: that of its id, or not known.
+    uint32_t group_id; // First, for dt_sorted.h.
+    bool named;        // The setting `groups` of the new node names it.
+    bool restored;     // The caller sets this once the group is in the new data directory.
+    uint64_t machine;  // The state machine it was added with; 0: that of its id, or not known.
 } node_backup_group_t;
 
 // A set of groups. All zero is the empty set.

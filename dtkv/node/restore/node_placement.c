@@ -4,10 +4,11 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "base/dt_sorted.h"
 
 typedef struct {
-    uint32_t id;
-    bool votes; // In some group.
+    uint32_t id; // First, for dt_sorted.h.
+    bool votes;  // In some group.
 } s_old_t;
 
 typedef struct {
@@ -33,15 +34,8 @@ bool node_placed_has (const node_placed_t *self, uint32_t node_id)
 static void s_note_old (s_match_t *self, const raft_node_list_t *list, bool votes)
 {
     for (uint32_t i = 0; i < list->count; i++) {
-        size_t at = 0;
-        while (at < self->old_count && self->old[at].id != list->ids[i]) {
-            at++;
-        }
-        if (at == self->old_count) {
-            self->old = dt_realloc (self->old, ++self->old_count * sizeof *self->old);
-            self->old[at] = (s_old_t){.id = list->ids[i]};
-        }
-        self->old[at].votes |= votes;
+        s_old_t *old = dt_sorted_put (&self->old, &self->old_count, sizeof *old, list->ids[i]);
+        old->votes |= votes;
     }
 }
 
