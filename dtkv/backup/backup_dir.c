@@ -338,17 +338,22 @@ int backup_dir_read_manifest (const backup_dir_t *self, backup_manifest_t *manif
 
 // --- writing -------------------------------------------------------------------------------------
 
-int backup_dir_create_file (const backup_dir_t *self, const char *name)
+int backup_dir_create_file (const backup_dir_t *self, const char *name, const backup_key_t *key,
+                            backup_why_t *why, backup_file_t **file_p)
 {
     dt_assert (self->is_draft);
     struct stat old;
     int fd = openat (self->inner_fd, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return backup_why (why, backup_file_error (errno), "%s", strerror (errno));
+    }
     // The rights of the old file's Unix group must not pass to another group.
-    if (fd >= 0 && fstatat (self->fd, BACKUP_MANIFEST_NAME, &old, 0) == 0 &&
+    if (fstatat (self->fd, BACKUP_MANIFEST_NAME, &old, 0) == 0 &&
         (fchown (fd, old.st_uid, old.st_gid) == 0 || fchown (fd, (uid_t) -1, old.st_gid) == 0)) {
         (void) fchmod (fd, 0600 | (old.st_mode & 0060)); // Otherwise the file stays private.
     }
-    return fd;
+    *file_p = backup_file_new (fd, name, key, why);
+    return 0;
 }
 
 int backup_dir_remove_file (const backup_dir_t *self, const char *name)

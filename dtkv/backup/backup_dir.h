@@ -91,8 +91,9 @@ int backup_dir_read_manifest (const backup_dir_t *self, backup_manifest_t *manif
                               backup_why_t *why);
 
 // Create or empty a file of the draft. Only its owner can read it, unless the old backup's manifest
-// gave rights to its Unix group. Returns a descriptor, or -1 with errno; it logs nothing.
-int backup_dir_create_file (const backup_dir_t *self, const char *name);
+// gave rights to its Unix group. `key` and `why` are as for backup_file_new. This logs nothing.
+int backup_dir_create_file (const backup_dir_t *self, const char *name, const backup_key_t *key,
+                            backup_why_t *why, backup_file_t **file_p);
 
 // Remove a file of the draft if it is there.
 int backup_dir_remove_file (const backup_dir_t *self, const char *name);

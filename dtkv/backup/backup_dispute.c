@@ -43,21 +43,12 @@ void backup_outlines_deinit (backup_outlines_t *self)
 {
     for (size_t i = 0; i < self->count; i++) {
         dtkv_mounts_deinit (&self->groups[i].mounts);
+        backup_directories_deinit (&self->groups[i].directories);
     }
     free (self->groups);
     backup_directories_deinit (&self->disputed);
     dt_buffer_deinit (&self->copies);
     *self = (backup_outlines_t){0};
-}
-
-static size_t s_count (const dt_buffer_t *directories)
-{
-    return directories->bytes / sizeof (backup_directory_t);
-}
-
-static backup_directory_t *s_at (const dt_buffer_t *directories, size_t i)
-{
-    return (backup_directory_t *) directories->data + i;
 }
 
 void backup_directories_add (dt_buffer_t *self, const backup_directory_t *directory)
@@ -70,8 +61,8 @@ void backup_directories_add (dt_buffer_t *self, const backup_directory_t *direct
 
 void backup_directories_deinit (dt_buffer_t *self)
 {
-    for (size_t i = 0; i < s_count (self); i++) {
-        dt_buffer_deinit (&s_at (self, i)->path);
+    for (size_t i = 0; backup_directory_at (self, i); i++) {
+        dt_buffer_deinit (&backup_directory_at (self, i)->path);
     }
     dt_buffer_deinit (self);
 }
@@ -87,7 +78,7 @@ static s_presence_t s_find (s_search_t *self, const backup_outline_t *group,
     const s_presence_t presence = !is_known ? S_UNKNOWN : found.bytes > 0 ? S_PRESENT : S_ABSENT;
     self->all->groups[at].is_cut_short |= !is_known;
     if (presence == S_PRESENT) {
-        *directory = *s_at (&found, 0);
+        *directory = *backup_directory_at (&found, 0);
         directory->path = (dt_buffer_t){0};
     }
     backup_directories_deinit (&found);
@@ -368,8 +359,8 @@ static void s_check_children (s_search_t *self, backup_outline_t *group, dt_buff
             self->reader->list (self->reader->context, at, &parent, &cursor, &page);
         group->is_cut_short |= !is_read;
         has_more = is_read && cursor.bytes > 0;
-        for (size_t i = 0; i < s_count (&page); i++) {
-            const backup_directory_t *directory = s_at (&page, i);
+        for (size_t i = 0; backup_directory_at (&page, i); i++) {
+            const backup_directory_t *directory = backup_directory_at (&page, i);
             // Each group has its own paths that begin with @.
             if (*directory->path.data != '@' &&
                 s_check_directory (self, group, directory, is_forgotten)) {
@@ -387,8 +378,8 @@ static void s_check_tree (s_search_t *self, backup_outline_t *group)
     const bool is_forgotten = s_is_forgotten_target (self->all, group);
     self->reads_left = READS_MIN + self->reader->reads / self->all->count;
     s_check_children (self, group, (dt_buffer_t){0}, is_forgotten);
-    for (size_t i = 0; i < s_count (&self->queue); i++) {
-        s_check_children (self, group, s_at (&self->queue, i)->path, is_forgotten);
+    for (size_t i = 0; backup_directory_at (&self->queue, i); i++) {
+        s_check_children (self, group, backup_directory_at (&self->queue, i)->path, is_forgotten);
     }
     backup_directories_deinit (&self->queue);
 }

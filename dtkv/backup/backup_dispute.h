@@ -31,12 +31,13 @@ typedef struct {
 // What is known of a group before its tree is searched.
 typedef struct {
     uint32_t id;
-    bool is_known;         // False if the group could not be read, or is switching a subtree.
-    bool is_revived;       // It has been revived, or is about to be.
-    bool has_sent;         // It has been the source of a move.
-    bool is_cut_short;     // Set by the search if it has left out a part of the tree.
-    uint64_t switch_index; // Of the last entry by which a move changed who serves a path; or 0.
-    dtkv_mounts_t mounts;  // Owned. Group 0 marks a subtree that has left the group.
+    bool is_known;           // False if the group could not be read, or is switching a subtree.
+    bool is_revived;         // It has been revived, or is about to be.
+    bool has_sent;           // It has been the source of a move.
+    bool is_cut_short;       // Set by the search if it has left out a part of the tree.
+    uint64_t switch_index;   // Of the last entry by which a move changed who serves a path; or 0.
+    dtkv_mounts_t mounts;    // Owned. Group 0 marks a subtree that has left the group.
+    dt_buffer_t directories; // Owned. A reader may keep the group's here, in the order of paths.
 } backup_outline_t;
 
 // A path at which two groups have a directory.
@@ -68,6 +69,13 @@ void backup_outlines_deinit (backup_outlines_t *self);
 void backup_directories_add (dt_buffer_t *self, const backup_directory_t *directory);
 
 void backup_directories_deinit (dt_buffer_t *self);
+
+// The directory at a position of such an array; NULL past its end.
+static inline backup_directory_t *backup_directory_at (const dt_buffer_t *self, size_t at)
+{
+    return at < self->bytes / sizeof (backup_directory_t) ? (backup_directory_t *) self->data + at
+                                                          : NULL;
+}
 
 // Reads the trees. `group` is a position in `groups`, and no path is at or below one of its mount
 // points. Both functions add to an array of directories, and return false if they cannot tell.

@@ -5,14 +5,8 @@
 #include <stdio.h>
 
 #include "base/dt_error.h"
-#include "dtkv/backup/backup_topic.h"
-#include "dtkv/core/dtkv_snapshot_check.h"
 
-enum {
-    ATTEMPTS_MAX = 5, // At one replica whose snapshots keep disappearing.
-    BUSY_PAUSE_MS = 100,
-    BUSY_WAIT_MS = 10 * 60 * 1000,
-};
+enum { ATTEMPTS_MAX = 5 }; // At one replica whose snapshots keep disappearing.
 
 // The attempts at one group.
 typedef struct {
@@ -32,32 +26,19 @@ int backup_why (backup_why_t *self, int rc, const char *format, ...)
     return rc;
 }
 
-static int s_pause (s_attempts_t *self, uint32_t duration_ms)
+static int s_interruption (s_attempts_t *self)
 {
     const backup_source_t *source = self->fetch->source;
-    return source->pause (source->context, duration_ms)
+    return source->pause (source->context, 0)
                ? 0
                : backup_why (&self->why, DT_ERR_INTERRUPTED, "interrupted");
-}
-
-static int s_take (s_attempts_t *self)
-{
-    const backup_source_t *source = self->fetch->source;
-    int rc = DT_ERR_SNAPSHOT_BUSY;
-    for (uint32_t waited_ms = 0; rc == DT_ERR_SNAPSHOT_BUSY && waited_ms < BUSY_WAIT_MS;
-         waited_ms += BUSY_PAUSE_MS) {
-        rc = s_pause (self, waited_ms ? BUSY_PAUSE_MS : 0);
-        rc = rc ? rc
-                : source->take (source->context, self->replica, &self->fetch->taken, &self->why);
-    }
-    return rc;
 }
 
 static int s_copy_piece (s_attempts_t *self, dt_buffer_t *piece)
 {
     const backup_fetch_t *fetch = self->fetch;
     dt_buffer_clear (piece);
-    int rc = s_pause (self, 0);
+    int rc = s_interruption (self);
     rc = rc ? rc
             : fetch->source->read (fetch->source->context, self->replica, &fetch->taken,
                                    self->offset, piece, &self->why);
@@ -70,18 +51,6 @@ static int s_copy_piece (s_attempts_t *self, dt_buffer_t *piece)
     self->offset += piece->bytes;
     self->sink_rc = fetch->sink->write (fetch->sink->context, piece->data, piece->bytes);
     return self->sink_rc;
-}
-
-static void s_note_unfinished (const s_attempts_t *self, const backup_scan_t *scan,
-                               backup_group_t *found)
-{
-    const dtkv_topics_t *topics = dtkv_snapshot_check_topics (backup_scan_check (scan));
-    for (size_t i = 0; i < topics->count; i++) {
-        if (dtkv_topic_is_unfinished (topics->items[i])) {
-            dt_buffer_append (&found->unfinished, &topics->items[i]->file_index, sizeof (uint64_t));
-        }
-    }
-    (void) backup_topic_warn_unfinished (topics, found->id, self->fetch->env);
 }
 
 // Whether the file is intact, and is the snapshot that was asked for. A caller that asks nothing
@@ -106,7 +75,7 @@ static int s_judge (s_attempts_t *self, backup_scan_t *scan, backup_group_t *fou
                          found->id, found->cluster_id, found->index);
         backup_group_deinit (found);
     } else {
-        s_note_unfinished (self, scan, found);
+        (void) backup_scan_note_unfinished (scan, found, fetch->env);
     }
     return rc;
 }
@@ -125,8 +94,8 @@ static int s_copy_messages (s_attempts_t *self)
 static int s_copy (s_attempts_t *self)
 {
     const backup_fetch_t *fetch = self->fetch;
-    backup_scan_t *scan = backup_scan_new (fetch->taken.bytes, NULL);
-    backup_scan_check_state (scan);
+    backup_scan_t *scan =
+        backup_scan_new (fetch->taken.bytes, &(backup_consumer_t){.checks_state = true});
     dt_buffer_t piece = {0};
     self->offset = 0;
     self->sink_rc = fetch->sink->begin ? fetch->sink->begin (fetch->sink->context) : 0;
@@ -157,11 +126,14 @@ static bool s_may_start_over (const s_attempts_t *self, int rc)
 
 static int s_try_replica (s_attempts_t *self)
 {
+    const backup_source_t *source = self->fetch->source;
     int rc;
     unsigned attempts = 0;
     do {
-        rc = s_take (self);
-        rc = rc || !self->fetch->sink ? rc : s_copy (self);
+        rc = s_interruption (self);
+        rc = rc ? rc
+                : source->take (source->context, self->replica, &self->fetch->taken, &self->why);
+        rc = rc ? rc : s_copy (self);
     } while (rc == DT_ERR_AGAIN && ++attempts < ATTEMPTS_MAX && s_may_start_over (self, rc));
     return rc;
 }

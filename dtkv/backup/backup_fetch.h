@@ -20,9 +20,9 @@ typedef struct {
     const backup_source_t *source;
     const cluster_catalog_t *catalog; // Names the members. NULL: only the nearest node is asked.
     uint32_t group;                   // May be 0 without a catalog: the nearest node's first group.
-    const backup_sink_t *sink;        // NULL: only find out whether a snapshot can be taken.
-    backup_group_t *found;            // Filled on success; the caller deinits it. May be NULL.
-    backup_messages_t *messages;      // Gets the message files, and needs `found`. May be NULL.
+    const backup_sink_t *sink;
+    backup_group_t *found;       // Filled on success; the caller deinits it. May be NULL.
+    backup_messages_t *messages; // Gets the message files, and needs `found`. May be NULL.
     bool is_keys_only;   // A snapshot that names message files is accepted without `messages`.
     const dt_env_t *env; // Takes warnings about topics that cannot be restored.
 

@@ -77,19 +77,23 @@ void backup_file_destroy (backup_file_t **self_p)
 
 // --- writing -------------------------------------------------------------------------------------
 
+bool backup_file_write_all (int fd, const void *data, size_t bytes)
+{
+    for (size_t done = 0; done < bytes;) {
+        const ssize_t count = write (fd, (const char *) data + done, bytes - done);
+        if (count < 0 && errno != EINTR) {
+            return false;
+        }
+        done += count > 0 ? (size_t) count : 0;
+    }
+    return true;
+}
+
 static int s_put (backup_file_t *self, const uint8_t *data, size_t bytes)
 {
     (void) crypto_generichash_update (&self->hash, data, bytes);
     self->bytes += bytes;
-    while (bytes > 0) {
-        ssize_t count = write (self->fd, data, bytes);
-        if (count < 0 && errno != EINTR) {
-            return s_fail (self);
-        }
-        data += count > 0 ? count : 0;
-        bytes -= count > 0 ? (size_t) count : 0;
-    }
-    return 0;
+    return backup_file_write_all (self->fd, data, bytes) ? 0 : s_fail (self);
 }
 
 static int s_put_block (backup_file_t *self, uint8_t tag)
@@ -265,4 +269,42 @@ int backup_file_peek_at (const char *path, backup_group_t *group)
     const int rc = backup_file_peek (fd, group);
     (void) close (fd); // It was only read.
     return rc;
+}
+
+// --- files of other kinds ------------------------------------------------------------------------
+
+static const char s_etcd[] =
+    "this is a snapshot of etcd, not of Dongting; to import it, start a cluster "
+    "and the gateway dtetcd, and run: dtctl import-etcd FILE --to GATEWAY";
+static const char s_compressed[] = "it is compressed; decompress it first, or give - as the file "
+                                   "and pipe the decompressed data in";
+
+static const struct {
+    size_t offset;
+    const char *magic;
+    const char *advice;
+} s_formats[] = {
+    {16, "\xed\xda\x0c\xed", s_etcd},      // After the header of the database's first page.
+    {0, "\x1f\x8b", s_compressed},         // gzip
+    {0, "\x28\xb5\x2f\xfd", s_compressed}, // zstd
+    {0, "\3757zXZ", s_compressed},         // xz
+    {0, "BZh", s_compressed},              // bzip2
+};
+
+const char *backup_file_advice (const char *path)
+{
+    const int fd = open (path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0) {
+        return NULL;
+    }
+    char head[32] = "";
+    const ssize_t bytes = pread (fd, head, sizeof head, 0);
+    close (fd);
+    for (size_t i = 0; bytes > 0 && i < sizeof s_formats / sizeof *s_formats; i++) {
+        const char *magic = s_formats[i].magic;
+        if (memcmp (head + s_formats[i].offset, magic, strlen (magic)) == 0) {
+            return s_formats[i].advice;
+        }
+    }
+    return NULL;
 }

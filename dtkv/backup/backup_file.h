@@ -41,6 +41,13 @@ int backup_file_peek (int fd, backup_group_t *group);
 // The same for a path, which may also give DT_ERR_NOT_FOUND.
 int backup_file_peek_at (const char *path, backup_group_t *group);
 
+// A file that is compressed, or is a backup of another store, must not be called corrupt. Returns a
+// static text that says so and what to do; or NULL, also if the file cannot be read.
+const char *backup_file_advice (const char *path);
+
+// Write to any descriptor. False: errno says why not all bytes were written.
+bool backup_file_write_all (int fd, const void *data, size_t bytes);
+
 // The DT_ERR_* code for an errno value.
 int backup_file_error (int error);
 

@@ -1,6 +1,5 @@
 #include "dtkv/backup/backup_messages.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <unistd.h>
@@ -117,13 +116,9 @@ static int s_write_file (s_copy_t *self, backup_message_file_t *file, bool uses_
     const backup_messages_t *owner = self->owner;
     self->name = backup_message_name (self->group->id, file->extent.id, owner->key != NULL);
     self->check = (topic_check_t){.file = file->extent};
-    const int fd = backup_dir_create_file (owner->dir, self->name.text);
-    if (fd < 0) {
-        return s_note_disk (
-            self, backup_why (&self->why, backup_file_error (errno), "%s", strerror (errno)));
-    }
-    self->file = backup_file_new (fd, self->name.text, owner->key, &self->why);
-    int rc = uses_earlier ? s_copy_earlier (self) : 0;
+    int rc = s_note_disk (self, backup_dir_create_file (owner->dir, self->name.text, owner->key,
+                                                        &self->why, &self->file));
+    rc = rc || !uses_earlier ? rc : s_copy_earlier (self);
     while (rc == 0 && self->check.blocks < file->extent.blocks) {
         rc = s_fetch_piece (self);
     }
@@ -171,8 +166,8 @@ int backup_messages_save (backup_messages_t *self, backup_replica_t replica, bac
         rc = group->files[i].stored.bytes > 0 ? 0 : s_save_file (&copy, &group->files[i], why);
     }
     if (rc == 0 && group->files_count > 0) {
-        (void) s_ask (&copy,
-                      0); // The node notes the time of the backup. The backup is good without that.
+        // The node notes the time of the backup. The backup is good without that.
+        (void) s_ask (&copy, 0);
     }
     if (group->files_count > 0) {
         backup_group_t drafted = {.id = group->id, .files_count = group->files_count};

@@ -14,13 +14,10 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_dir.h"
-#include "dtkv/backup/backup_foreign.h"
 #include "dtkv/backup/backup_spool.h"
-#include "dtkv/backup/backup_topic.h"
 #include "dtkv/backup/backup_trees.h"
 #include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/core/dtkv_snapshot.h"
-#include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "storage/topic/topic_check.h"
 #include "transport/security/key_file_posix.h"
@@ -63,7 +60,7 @@ static int s_fail (const backup_reader_t *self, int rc, const char *name, const 
         dt_log_error (env, BACKUP_LOG_PART, "%s/%s: %s", self->dir.path, name, why);
         return rc;
     }
-    const char *advice = rc == DT_ERR_CORRUPT ? backup_foreign_advice (s_file_path (self)) : NULL;
+    const char *advice = rc == DT_ERR_CORRUPT ? backup_file_advice (s_file_path (self)) : NULL;
     dt_log_error (env, BACKUP_LOG_PART, "%s: %s%s%s",
                   self->spool.fd < 0 ? self->options.file : "standard input",
                   advice ? advice : dt_error_text (rc), advice ? "" : ": ", advice ? "" : why);
@@ -142,11 +139,12 @@ static int s_measure (const backup_reader_t *self, int fd, const char *name, uin
                : 0;
 }
 
-// `group` needs only its id while a manifest is being made up. With `unfinished`, the state is checked
-// too, and its topics that cannot be restored are logged and added to that number.
-static int s_scan (const backup_reader_t *self, const backup_group_t *group,
-                   const backup_consumer_t *consumer, size_t *unfinished, backup_group_t *found)
+// `group` needs only its id while a manifest is being made up. If the state is checked, its topics
+// that cannot be restored are logged and counted.
+static int s_scan (void *reader, const backup_group_t *group, const backup_consumer_t *consumer,
+                   backup_group_t *found)
 {
+    backup_reader_t *self = reader;
     const backup_name_t name = s_name (self, group->id);
     uint64_t bytes = group->bytes;
     int fd = -1;
@@ -159,16 +157,12 @@ static int s_scan (const backup_reader_t *self, const backup_group_t *group,
     }
     backup_scan_t *scan = backup_scan_new (bytes, consumer);
     s_scanning_t scanning = {scan, self->has_manifest ? UINT64_MAX : bytes};
-    if (unfinished) {
-        backup_scan_check_state (scan);
-    }
     rc = s_read_file (self, fd, &name, &group->stored, (s_pass_t){self, s_feed_scan, &scanning});
     rc = rc ? rc : backup_scan_finish (scan, found);
     if (backup_scan_why (scan)) {
         (void) s_fail (self, rc, name.text, backup_scan_why (scan));
-    } else if (rc == 0 && unfinished) {
-        *unfinished += backup_topic_warn_unfinished (
-            dtkv_snapshot_check_topics (backup_scan_check (scan)), found->id, self->options.env);
+    } else if (rc == 0 && consumer && consumer->checks_state) {
+        self->unfinished += backup_scan_note_unfinished (scan, found, self->options.env);
     }
     backup_scan_destroy (&scan);
     return rc;
@@ -185,7 +179,7 @@ static int s_adopt_file (void *context, const char *file, const backup_name_t *n
     }
     backup_manifest_t *manifest = &self->manifest;
     backup_group_t group = {0};
-    int rc = s_scan (self, &(backup_group_t){.id = name->group}, NULL, NULL, &group);
+    int rc = s_scan (self, &(backup_group_t){.id = name->group}, NULL, &group);
     if (rc == 0 && ((name->group && group.id != name->group) ||
                     (manifest->groups_count > 0 && group.cluster_id != manifest->cluster_id))) {
         backup_why_t why;
@@ -462,24 +456,18 @@ static bool s_is_as_listed (const backup_group_t *found, const backup_group_t *l
     return is_same;
 }
 
-static int s_read_group (backup_reader_t *self, const backup_group_t *group,
-                         const backup_consumer_t *consumer, size_t *unfinished)
+int backup_reader_read (backup_reader_t *self, const backup_group_t *group,
+                        const backup_consumer_t *consumer)
 {
     backup_group_t found = {0};
     int rc = backup_reader_require_key (self);
-    rc = rc ? rc : s_scan (self, group, consumer, unfinished, &found);
+    rc = rc ? rc : s_scan (self, group, consumer, &found);
     if (rc == 0 && !s_is_as_listed (&found, group)) {
         rc = s_fail (self, DT_ERR_CORRUPT, s_name (self, group->id).text,
                      "it is not the snapshot that the manifest describes");
     }
     backup_group_deinit (&found);
     return rc;
-}
-
-int backup_reader_read (backup_reader_t *self, const backup_group_t *group,
-                        const backup_consumer_t *consumer)
-{
-    return s_read_group (self, group, consumer, NULL);
 }
 
 // The restore remembers its first error, and the file's checksum gives the better explanation.
@@ -513,17 +501,12 @@ int backup_reader_load (backup_reader_t *self, const backup_group_t *group, dtkv
 
 int backup_reader_verify (backup_reader_t *self, const backup_group_t *group)
 {
+    const backup_consumer_t checker = {.checks_state = true};
     return backup_reader_is_locked (self) ? backup_reader_check_file (self, group)
-                                          : s_read_group (self, group, NULL, &self->unfinished);
+                                          : backup_reader_read (self, group, &checker);
 }
 
 // --- defects -------------------------------------------------------------------------------------
-
-static int s_scan_listed (void *self, const backup_group_t *group,
-                          const backup_consumer_t *consumer, backup_group_t *found)
-{
-    return s_scan (self, group, consumer, NULL, found);
-}
 
 size_t backup_reader_find_disputes (backup_reader_t *self)
 {
@@ -534,7 +517,7 @@ size_t backup_reader_find_disputes (backup_reader_t *self)
     size_t found = 0;
     // The groups that can be read are compared, even if others cannot.
     if (may_have_any && !backup_reader_is_locked (self) &&
-        backup_trees_load (&trees, manifest, s_scan_listed, self) != DT_ERR_INTERRUPTED) {
+        backup_trees_load (&trees, manifest, s_scan, self) != DT_ERR_INTERRUPTED) {
         found = backup_trees_tell (&trees, self->options.env, BACKUP_LOG_PART);
     }
     backup_directories_deinit (&self->disputed);
@@ -547,9 +530,8 @@ size_t backup_reader_find_disputes (backup_reader_t *self)
 
 bool backup_reader_is_disputed (const backup_reader_t *self, const void *path, size_t bytes)
 {
-    const backup_directory_t *items = (const backup_directory_t *) self->disputed.data;
-    for (size_t i = 0; i < self->disputed.bytes / sizeof *items; i++) {
-        const dt_buffer_t *other = &items[i].path;
+    for (size_t i = 0; backup_directory_at (&self->disputed, i); i++) {
+        const dt_buffer_t *other = &backup_directory_at (&self->disputed, i)->path;
         if (dtkv_path_is_below (path, bytes, other->data, other->bytes) ||
             dtkv_path_is_below (other->data, other->bytes, path, bytes)) {
             return true;

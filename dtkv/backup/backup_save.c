@@ -61,15 +61,10 @@ static int s_report_file (const s_save_t *self, int rc)
 static int s_begin_file (void *context)
 {
     s_save_t *self = context;
+    const backup_key_t *key = self->name.is_encrypted ? &self->key : NULL;
     backup_file_destroy (&self->file);
-    int fd = backup_dir_create_file (&self->dir, self->name.text);
-    if (fd < 0) {
-        return s_report_file (
-            self, backup_why (&self->file_why, backup_file_error (errno), "%s", strerror (errno)));
-    }
-    self->file = backup_file_new (fd, self->name.text, self->name.is_encrypted ? &self->key : NULL,
-                                  &self->file_why);
-    return 0;
+    return s_report_file (self, backup_dir_create_file (&self->dir, self->name.text, key,
+                                                        &self->file_why, &self->file));
 }
 
 static int s_write_file (void *context, const void *data, size_t bytes)

@@ -9,6 +9,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/backup/backup_topic.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_migration.h"
@@ -35,8 +36,7 @@ struct backup_scan {
     int rc;               // The first error.
     const char *why;      // Explains rc, unless the consumer caused it.
 
-    bool checks_state;       // See backup_scan_check_state.
-    snapshot_check_t *check; // Owned. NULL without that, and before the header.
+    snapshot_check_t *check; // Owned. NULL unless the consumer wants it, and before the header.
 
     s_parser_t file;
     snapshot_header_t header; // Its configuration is not kept.
@@ -296,7 +296,7 @@ static int s_on_header (backup_scan_t *self, s_parser_t *parser)
         return rc;
     }
     backup_group_read_header (&self->group, &self->header);
-    if (self->checks_state) {
+    if (self->consumer.checks_state) {
         self->check = dtkv_snapshot_check_new (self->header.salt);
         self->check->passes_foreign = true;
     }
@@ -318,14 +318,11 @@ backup_scan_t *backup_scan_new (uint64_t file_bytes, const backup_consumer_t *co
     return self;
 }
 
-void backup_scan_check_state (backup_scan_t *self)
+size_t backup_scan_note_unfinished (const backup_scan_t *self, backup_group_t *group,
+                                    const dt_env_t *env)
 {
-    self->checks_state = true;
-}
-
-const snapshot_check_t *backup_scan_check (const backup_scan_t *self)
-{
-    return self->check;
+    return backup_topic_warn_unfinished (dtkv_snapshot_check_topics (self->check), group->id, env,
+                                         &group->unfinished);
 }
 
 void backup_scan_destroy (backup_scan_t **self_p)

@@ -7,6 +7,7 @@
 #ifndef BACKUP_SCAN_H
 #define BACKUP_SCAN_H
 
+#include "base/dt_env.h"
 #include "dtkv/backup/backup_group.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "storage/snapshot/snapshot_check.h"
@@ -21,19 +22,14 @@ typedef struct {
     backup_bytes_fn *on_state; // The state machine's own stream.
     // Each directory or topic that is not hidden, in the order of paths.
     void (*on_directory) (void *context, const dt_buffer_t *path, const dtkv_node_record_t *record);
+    // Also require that the store's own reader accepts the state, if it is a tree.
+    bool checks_state;
 } backup_consumer_t;
 
 typedef struct backup_scan backup_scan_t;
 
 // Begin with a file of this size. The consumer is copied, and may be NULL.
 backup_scan_t *backup_scan_new (uint64_t file_bytes, const backup_consumer_t *consumer);
-
-// Also require that the store's own reader accepts the state, if it is a tree. Call this before the
-// first byte is fed.
-void backup_scan_check_state (backup_scan_t *self);
-
-// The check that this has begun, which the scan owns. NULL until the header has been fed.
-const snapshot_check_t *backup_scan_check (const backup_scan_t *self);
 
 void backup_scan_destroy (backup_scan_t **self_p);
 
@@ -43,6 +39,11 @@ int backup_scan_feed (void *scan, const void *data, size_t bytes);
 
 // Call this at the end of the file. On success, *group is filled, and the caller deinits it.
 int backup_scan_finish (backup_scan_t *self, backup_group_t *group);
+
+// After that, with `checks_state`: log the topics that cannot be restored, list them in
+// group->unfinished, and return their number.
+size_t backup_scan_note_unfinished (const backup_scan_t *self, backup_group_t *group,
+                                    const dt_env_t *env);
 
 // Whether the part that has been fed names any message file.
 bool backup_scan_names_files (const backup_scan_t *self);

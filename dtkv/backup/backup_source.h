@@ -45,7 +45,7 @@ typedef struct {
 
     // Have the replica take a snapshot that contains every write acknowledged before this call. If
     // the group holds a copy of the access rules, first send it a write that changes nothing, so
-    // that its leader renews the copy. DT_ERR_SNAPSHOT_BUSY: the call is repeated after a pause.
+    // that its leader renews the copy. If the node is writing another snapshot, wait for it.
     int (*take) (void *context, backup_replica_t replica, backup_taken_t *taken, backup_why_t *why);
 
     // Append the piece of the snapshot's file that starts at `offset` to `piece`. DT_ERR_AGAIN: the

@@ -42,19 +42,6 @@ static int s_make_nameless (const char *directory)
     return fd;
 }
 
-static bool s_write_all (int fd, const char *piece, size_t bytes)
-{
-    while (bytes > 0) {
-        ssize_t count = write (fd, piece, bytes);
-        if (count < 0 && errno != EINTR) {
-            return false;
-        }
-        piece += count > 0 ? count : 0;
-        bytes -= count > 0 ? (size_t) count : 0;
-    }
-    return true;
-}
-
 static int s_copy (int source, const char *backup, int fd, const char *directory,
                    const dt_env_t *env, bool (*is_interrupted) (void))
 {
@@ -67,7 +54,7 @@ static int s_copy (int source, const char *backup, int fd, const char *directory
             rc = DT_ERR_INTERRUPTED;
         } else if (count < 0 && errno != EINTR) {
             rc = s_complain (env, "cannot read", backup);
-        } else if (count > 0 && !s_write_all (fd, piece, (size_t) count)) {
+        } else if (count > 0 && !backup_file_write_all (fd, piece, (size_t) count)) {
             rc = s_complain (env, "cannot store a temporary copy of the backup in", directory);
         }
     }

@@ -367,7 +367,7 @@ int backup_topic_send (const backup_topic_t *self)
 }
 
 size_t backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group,
-                                     const dt_env_t *env)
+                                     const dt_env_t *env, dt_buffer_t *ids)
 {
     size_t count = 0;
     for (size_t i = 0; i < topics->count; i++) {
@@ -378,6 +378,9 @@ size_t backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group
                          ", because its own restore was not finished. Keep the backup that it was "
                          "being restored from",
                          (int) topic->path_bytes, (const char *) topic->path, group);
+            if (ids) {
+                dt_buffer_append (ids, &topic->file_index, sizeof topic->file_index);
+            }
             count++;
         }
     }

@@ -1,11 +1,9 @@
 #include "dtkv/backup/backup_trees.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
@@ -13,11 +11,6 @@ enum {
     DIRECTORIES_MAX = 100000, // That are kept of one group.
     SHARED_MAX = 300000,      // The groups of a backup share so many.
 };
-
-static size_t s_count (const dt_buffer_t *directories)
-{
-    return directories->bytes / sizeof (backup_directory_t);
-}
 
 static size_t s_most (const backup_trees_t *self)
 {
@@ -27,11 +20,6 @@ static size_t s_most (const backup_trees_t *self)
 
 void backup_trees_deinit (backup_trees_t *self)
 {
-    for (size_t i = 0; i < self->all.count; i++) {
-        backup_directories_deinit (&self->directories[i]);
-    }
-    free (self->directories);
-    self->directories = NULL;
     backup_outlines_deinit (&self->all);
 }
 
@@ -44,16 +32,14 @@ static backup_outline_t *s_add_group (backup_trees_t *self, uint32_t id,
         const dtkv_mount_t *mount = &mounts->items[i];
         dtkv_mounts_add (&outline->mounts, mount->path, mount->path_bytes, mount->group);
     }
-    self->directories = dt_realloc (self->directories, self->all.count * sizeof (dt_buffer_t));
-    self->directories[self->all.count - 1] = (dt_buffer_t){0};
     return outline;
 }
 
 // Add the next directory of the group that was added last. False if no more are kept.
 static bool s_add_directory (backup_trees_t *self, const backup_directory_t *directory)
 {
-    dt_buffer_t *directories = &self->directories[self->all.count - 1];
-    if (s_count (directories) == s_most (self)) {
+    dt_buffer_t *directories = &self->all.groups[self->all.count - 1].directories;
+    if (backup_directory_at (directories, s_most (self) - 1)) {
         return false;
     }
     backup_directories_add (directories, directory);
@@ -139,7 +125,7 @@ int backup_trees_load (backup_trees_t *self, const backup_manifest_t *manifest,
 static size_t s_seek (const dt_buffer_t *directories, const dt_buffer_t *path)
 {
     const backup_directory_t *items = (const backup_directory_t *) directories->data;
-    size_t low = 0, high = s_count (directories);
+    size_t low = 0, high = directories->bytes / sizeof *items;
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
         const dt_buffer_t *other = &items[middle].path;
@@ -155,12 +141,12 @@ static size_t s_seek (const dt_buffer_t *directories, const dt_buffer_t *path)
 static bool s_find (void *context, size_t group, const dt_buffer_t *path, dt_buffer_t *found)
 {
     const backup_trees_t *self = context;
-    const dt_buffer_t *directories = &self->directories[group];
+    const dt_buffer_t *directories = &self->all.groups[group].directories;
     const size_t at = s_seek (directories, path);
-    if (at == s_count (directories)) {
+    const backup_directory_t *item = backup_directory_at (directories, at);
+    if (!item) {
         return at < s_most (self);
     }
-    const backup_directory_t *item = (const backup_directory_t *) directories->data + at;
     if (dtkv_path_compare (item->path.data, item->path.bytes, path->data, path->bytes) == 0) {
         backup_directories_add (found, item);
     }
@@ -172,11 +158,10 @@ static bool s_list (void *context, size_t group, const dt_buffer_t *parent, dt_b
 {
     (void) cursor; // There is only one page.
     const backup_trees_t *self = context;
-    const dt_buffer_t *directories = &self->directories[group];
+    const dt_buffer_t *directories = &self->all.groups[group].directories;
     const size_t skipped = parent->bytes > 0 ? parent->bytes + 1 : 0;
     size_t at = s_seek (directories, parent);
-    for (; at < s_count (directories); at++) {
-        const backup_directory_t *item = (const backup_directory_t *) directories->data + at;
+    for (const backup_directory_t *item; (item = backup_directory_at (directories, at)); at++) {
         const dt_buffer_t *path = &item->path;
         if (!dtkv_path_is_below (path->data, path->bytes, parent->data, parent->bytes)) {
             break;

@@ -14,8 +14,7 @@
 // All zero is empty. The caller sets all.first_group.
 typedef struct {
     backup_outlines_t all;
-    dt_buffer_t *directories; // Owned. For each group, an array in the order of paths.
-    size_t directories_max;   // That are kept of one group; 0 means the default.
+    size_t directories_max; // That are kept of one group; 0 means the default.
 } backup_trees_t;
 
 void backup_trees_deinit (backup_trees_t *self);

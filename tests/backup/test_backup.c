@@ -244,7 +244,6 @@ START_TEST (other_members_stand_in_for_those_that_fail)
 {
     fake_cluster_deinit (&cluster);
     fake_cluster_init (&cluster, 1);
-    cluster.take_rc[1] = DT_ERR_SNAPSHOT_BUSY;
     cluster.read_rc[1] = DT_ERR_TIMEOUT;
     cluster.damages[2] = true;
     cluster.read_rc[3] = DT_ERR_AGAIN;

@@ -10,7 +10,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/backup/backup_foreign.h"
+#include "dtkv/backup/backup_file.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/restore/node_backup_messages.h"
@@ -202,7 +202,7 @@ int node_backup_load_listed (node_backup_t *self, const node_config_t *config,
         backup_manifest_group (backup_reader_manifest (reader), group->group_id);
     s_feeding_t feeding = {self, config, env, 0};
     dt_assert (listed);
-    const backup_consumer_t consumer = {&feeding, s_on_header, s_on_state, NULL};
+    const backup_consumer_t consumer = {&feeding, s_on_header, s_on_state, NULL, false};
     int rc = backup_reader_read (reader, listed, &consumer);
     rc = rc ? rc : s_end_feeding (self, feeding.refused, listed->digest, env);
     if (rc != 0 && rc != DT_ERR_INVALID) {
@@ -624,7 +624,7 @@ int node_backup_load (node_backup_t *self, const node_config_t *config, const ch
                  ? s_load_directory (self, config, group_id, salvage, env, vfs_posix_vfs (vfs))
                  : s_load_file (self, config, path, env, vfs_posix_vfs (vfs));
     }
-    const char *advice = rc == DT_ERR_CORRUPT ? backup_foreign_advice (path) : NULL;
+    const char *advice = rc == DT_ERR_CORRUPT ? backup_file_advice (path) : NULL;
     if (advice) {
         dt_log_error (env, s_part, "%s cannot be used: %s", path, advice);
     } else if (rc != 0 && rc != DT_ERR_INVALID) {

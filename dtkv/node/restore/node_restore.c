@@ -399,7 +399,7 @@ static void s_note_restored (restore_t *self)
     }
     self->share.memory_bytes += dtkv_store_memory (dtkv_machine_store (backup->machine));
     const dtkv_tree_t *tree = dtkv_store_tree (dtkv_machine_store (backup->machine));
-    self->unfinished += backup_topic_warn_unfinished (tree->topics, backup->group_id, self->env);
+    self->unfinished += backup_topic_warn_unfinished (tree->topics, backup->group_id, self->env, NULL);
     if (!self->reader) {
         backup_trees_add_tree (&self->outlines, backup->group_id, tree);
     }
