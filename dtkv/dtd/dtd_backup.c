@@ -43,25 +43,22 @@ static int s_add_recipient (dtd_backup_recipients_t *self, const char *text, nod
     return 0;
 }
 
-static int s_read_recipients (dtd_backup_recipients_t *self, const char *text,
-                              node_complaint_t *why)
-{
-    backup_cipher_init ();
-    char *list = dt_strdup (text);
-    int rc = 0;
-    for (char *rest = *text ? list : NULL; rc == 0 && rest;) {
-        rc = s_add_recipient (self, strsep (&rest, ","), why);
-        rest = rest ? rest + strspn (rest, " ") : NULL;
-    }
-    free (list);
-    return rc;
-}
-
 int dtd_backup_config_read_keys (const node_config_t *config, dtd_backup_recipients_t *recipients,
                                  node_complaint_t *why)
 {
     *recipients = (dtd_backup_recipients_t){0};
-    return *config->backup_dir ? s_read_recipients (recipients, config->backup_encrypt_to, why) : 0;
+    if (!*config->backup_dir) {
+        return 0;
+    }
+    backup_cipher_init ();
+    char *list = dt_strdup (config->backup_encrypt_to);
+    int rc = 0;
+    for (char *rest = *list ? list : NULL; rc == 0 && rest;) {
+        rc = s_add_recipient (recipients, strsep (&rest, ","), why);
+        rest = rest ? rest + strspn (rest, " ") : NULL;
+    }
+    free (list);
+    return rc;
 }
 
 int dtd_backup_config_check_directory (const node_config_t *config, node_complaint_t *why)
@@ -114,29 +111,22 @@ static bool s_has_settled (void *context)
     return has_settled;
 }
 
-static void s_note (const dtd_backup_t *self, dtd_backup_source_t *source)
-{
-    backup_why_t why;
-    if (dtd_backup_source_note (source, &why) != 0 && !self->is_stopping) {
-        dt_log_warn (self->env, BACKUP_LOG_PART,
-                     "the backup is complete, but the catalog could not record it: %s", why.text);
-    }
-}
-
 static const backup_source_t *s_begin (void *context)
 {
     dtd_backup_t *self = context;
     dtd_backup_source_init (&self->source, &self->port);
     s_hold_links (self, true);
-    return &self->source.source;
+    return &self->source.save.source;
 }
 
 static void s_end (void *context, bool is_complete)
 {
     dtd_backup_t *self = context;
     s_hold_links (self, false);
-    if (is_complete) {
-        s_note (self, &self->source);
+    backup_why_t why;
+    if (is_complete && save_source_record (&self->source.save, &why) != 0 && !self->is_stopping) {
+        dt_log_warn (self->env, BACKUP_LOG_PART,
+                     "the backup is complete, but the catalog could not record it: %s", why.text);
     }
     dtd_backup_source_deinit (&self->source);
 }

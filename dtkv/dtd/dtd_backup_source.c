@@ -107,12 +107,6 @@ static void s_send (void *context, uint32_t node_id, uint32_t operation, dt_byte
                             .body = dt_bytes (reply->body.data, reply->body.bytes)};
 }
 
-static uint64_t s_now_ms (void *context)
-{
-    const dt_env_t *env = ((const dtd_backup_source_t *) context)->port.env;
-    return (uint64_t) (env->now_ns (env) / 1000000);
-}
-
 static bool s_pause (void *context, uint32_t duration_ms)
 {
     const dtd_backup_source_t *self = context;
@@ -132,13 +126,11 @@ void dtd_backup_source_init (dtd_backup_source_t *self, const dtd_backup_port_t 
                     .node_id = port->node_id,
                     .cluster_id = port->cluster_id,
                     .context = self},
-        .source = &self->source,
-        .view = &self->view,
+        .env = port->env,
         .options.timeout_ms = REQUEST_MS,
         .busy_wait_ms = SNAPSHOT_WAIT_MS,
         .first_group = port->first_group,
         .context = self,
-        .now_ms = s_now_ms,
         .pause = s_pause,
         .note = s_note,
     };
@@ -151,9 +143,4 @@ void dtd_backup_source_deinit (dtd_backup_source_t *self)
     dt_buffer_deinit (&self->reply.body);
     backup_queue_deinit (&self->reached);
     backup_queue_deinit (&self->silent);
-}
-
-int dtd_backup_source_note (dtd_backup_source_t *self, backup_why_t *why)
-{
-    return save_source_record (&self->save, why);
 }

@@ -22,20 +22,15 @@ typedef struct {
 } dtd_backup_port_t;
 
 typedef struct {
-    backup_source_t source;
     dtd_backup_port_t port;
     raft_call_reply_t reply; // To the last request.
     backup_queue_t reached;  // The ids of the nodes that have answered.
     backup_queue_t silent;   // Those of the nodes that have not. They are not waited for again.
-    admin_cluster_t view;
     save_source_t save;
 } dtd_backup_source_t;
 
 // The source must not be moved afterwards.
 void dtd_backup_source_init (dtd_backup_source_t *self, const dtd_backup_port_t *port);
 void dtd_backup_source_deinit (dtd_backup_source_t *self);
-
-// Record in the catalog that this node has taken a complete backup. Without a catalog, do nothing.
-int dtd_backup_source_note (dtd_backup_source_t *self, backup_why_t *why);
 
 #endif // DTD_BACKUP_SOURCE_H

@@ -114,9 +114,10 @@ bool sim_all_backup_save (sim_all_t *self)
     dtd_backup_source_init (&source, &(dtd_backup_port_t){&job, &job.env, node_id,
                                                           SIM_NODE_CLUSTER_ID, 1, s_ask, s_pause});
     backup_manifest_t manifest;
-    const int rc = backup_save (
-        &(backup_save_options_t){.directory = job.path, .source = &source.source, .env = &job.env},
-        &manifest);
+    const int rc = backup_save (&(backup_save_options_t){.directory = job.path,
+                                                         .source = &source.save.source,
+                                                         .env = &job.env},
+                                &manifest);
     if (rc == 0) {
         backup_manifest_deinit (&manifest);
         self->totals->backups++;

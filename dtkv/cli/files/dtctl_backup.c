@@ -159,7 +159,7 @@ static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *mani
     const bool has_defects = backup_defects_explain (backup_manifest_defects (manifest), &why);
     s_show_whole (source->ctl, manifest, !has_defects);
     save_source_note_gaps (&source->save);
-    s_note_older_cluster (&source->view.catalog);
+    s_note_older_cluster (&source->save.view.catalog);
     if (has_defects) {
         dtctl_complain ("%s: the backup is saved, but %s. Keep your earlier backups, repair the "
                         "cluster, and save again",
@@ -178,9 +178,9 @@ static int s_save_to (dtctl_t *self, const char *directory)
 {
     curve_key_t recipients[BACKUP_RECIPIENTS_MAX];
     dtctl_source_t source;
-    dt_env_t env;
     backup_manifest_t manifest = {0};
-    backup_save_options_t options = {directory, &source.source, &env, recipients, 0, NULL};
+    backup_save_options_t options = {directory, &source.save.source, &source.env, recipients, 0,
+                                     NULL};
     if (self->read_mode == DT_READ_STALE || self->min_index ||
         dtctl_args_has (&self->args, "group")) {
         return dtctl_usage (self, "a backup is always current and has all groups; for --group, "
@@ -192,7 +192,6 @@ static int s_save_to (dtctl_t *self, const char *directory)
         return rc;
     }
     dtctl_catch_signals ();
-    dtctl_backup_env (&env, s_save);
     dtctl_source_init (&source, self, s_save);
     rc = dtctl_backup_exit_of (backup_save (&options, &manifest));
     dtctl_progress_clear (&source.progress);

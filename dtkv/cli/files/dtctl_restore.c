@@ -203,7 +203,7 @@ static int s_plan (s_command_t *self)
     dtctl_source_t source;
     dtctl_source_init (&source, self->ctl, self->caller.base.action);
     int rc = is_file || restore->is_root_named ? 0 : dtctl_source_survey (&source);
-    restore->catalog = &source.view.catalog;
+    restore->catalog = &source.save.view.catalog;
     restore->root = is_file || restore->is_root_named ? dtctl_group_id (self->ctl)
                                                       : restore->catalog->first_group;
     if (is_file && restore->root == 0) {

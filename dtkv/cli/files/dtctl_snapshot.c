@@ -66,16 +66,13 @@ static int s_fill (dtctl_source_t *source, backup_fetch_t *fetch, s_backup_t *ba
                    const char *name)
 {
     const backup_sink_t sink = {backup, backup->target.draft ? s_start_over : NULL, s_write};
-    dt_env_t env;
-    dtctl_backup_env (&env, s_save);
-    fetch->source = &source->source;
+    fetch->source = &source->save.source;
     fetch->sink = &sink;
-    fetch->env = &env;
+    fetch->env = &source->env;
     fetch->is_keys_only = dtctl_args_has (&source->ctl->args, "keys-only");
     source->exit_code = 0;
     int rc = backup_fetch (fetch);
     fetch->sink = NULL;
-    fetch->env = NULL;
     dtctl_progress_clear (&source->progress);
     if (backup->error || (dtctl_interrupted () && source->exit_code != DTCTL_EXIT_SIGNAL)) {
         return s_fail (name, backup->error);
@@ -113,12 +110,10 @@ static int s_save_as (dtctl_source_t *source, backup_fetch_t *fetch, const char 
                                       "save it in a file, or send it through a pipe")
                  : s_fill (source, fetch, &backup, name);
     if (rc == 0 && backup.target.draft) { // A pipe or a device replaces nothing.
-        dt_env_t env;
-        dtctl_backup_env (&env, s_save);
         const dtctl_target_t *target = &backup.target;
         rc = dtctl_backup_exit_of (backup_replace_prepare_file (&(backup_replaced_t){
             target->path, name, target->draft, target->replaces ? &target->before : NULL,
-            self->read_mode == DT_READ_STALE, &env}));
+            self->read_mode == DT_READ_STALE, &source->env}));
     }
     if (rc != 0) {
         dtctl_target_abandon (&backup.target);
@@ -200,12 +195,10 @@ static int s_save_group (void *source, backup_fetch_t *fetch, const char *file)
 
 static int s_save_groups (dtctl_source_t *source, const char *folder)
 {
-    dt_env_t env;
-    dtctl_backup_env (&env, s_save);
     backup_loose_t loose = {.directory = folder,
-                            .source = &source->source,
-                            .catalog = &source->view.catalog,
-                            .env = &env,
+                            .source = &source->save.source,
+                            .catalog = &source->save.view.catalog,
+                            .env = &source->env,
                             .is_stale = source->ctl->read_mode == DT_READ_STALE,
                             .is_interrupted = dtctl_interrupted,
                             .save = s_save_group,
@@ -248,26 +241,19 @@ static int s_save_all (dtctl_source_t *source, const char *folder)
 
 // --- the command ---------------------------------------------------------------------------------
 
-static int s_save_one_or_all (dtctl_t *self, const char *name, bool all)
-{
-    dtctl_source_t source;
-    dtctl_source_init (&source, self, s_save);
-    int rc = all ? s_save_all (&source, name) : s_save_one (&source, name);
-    dtctl_source_deinit (&source);
-    return rc;
-}
-
 static bool s_is_directory (const char *name)
 {
     struct stat status;
     return name && strcmp (name, "-") != 0 && stat (name, &status) == 0 && S_ISDIR (status.st_mode);
 }
 
-static int s_take_only (dtctl_t *self)
+static int s_take_only (dtctl_source_t *source)
 {
     backup_taken_t taken = {0};
-    int rc = dtctl_snapshot_take (self, &taken);
-    return rc ? rc : s_show (self, "taken", taken.index, taken.bytes);
+    backup_why_t why;
+    (void) save_source_snapshot (&source->save, source->ctl->group, &taken, &why);
+    return source->exit_code ? source->exit_code
+                             : s_show (source->ctl, "taken", taken.index, taken.bytes);
 }
 
 static int dtctl_snapshot (dtctl_t *self)
@@ -300,7 +286,11 @@ static int dtctl_snapshot (dtctl_t *self)
         return rc;
     }
     dtctl_catch_signals ();
-    return save ? s_save_one_or_all (self, name, all) : s_take_only (self);
+    dtctl_source_t source;
+    dtctl_source_init (&source, self, save ? s_save : "snapshot take");
+    rc = !save ? s_take_only (&source) : all ? s_save_all (&source, name) : s_save_one (&source, name);
+    dtctl_source_deinit (&source);
+    return rc;
 }
 
 // clang-format off

@@ -3,15 +3,10 @@
 #include <inttypes.h>
 
 #include "dtkv/cli/dtctl_reach.h"
+#include "dtkv/cli/files/dtctl_backup.h"
 #include "dtkv/service/service_retry.h"
 
 enum { USUAL_FIRST_GROUP = 1, BUSY_WAIT_MS = 10 * 60 * 1000 };
-
-static uint64_t s_now_ms (void *context)
-{
-    (void) context;
-    return service_now_ms ();
-}
 
 static bool s_pause (void *context, uint32_t duration_ms)
 {
@@ -72,7 +67,7 @@ static bool s_fail (void *context, save_fault_t fault, const admin_link_t *link,
     const int code = link->result.code;
     const bool is_request = fault == SAVE_REQUEST_FAILED && code != DT_DENIED;
     const bool prints =
-        self->view.catalog.groups_count == 0 || !(is_request || fault == SAVE_NOT_CURRENT);
+        self->save.view.catalog.groups_count == 0 || !(is_request || fault == SAVE_NOT_CURRENT);
     dtctl_progress_clear (&self->progress);
     int rc = DTCTL_EXIT_UNAVAILABLE;
     if (prints) {
@@ -89,11 +84,11 @@ static bool s_fail (void *context, save_fault_t fault, const admin_link_t *link,
 void dtctl_source_init (dtctl_source_t *self, dtctl_t *ctl, const char *action)
 {
     *self = (dtctl_source_t){.ctl = ctl, .action = action};
+    dtctl_backup_env (&self->env, action);
     dtctl_progress_init (&self->progress, "saved");
     const save_port_t port = {
         .cluster = dtctl_view_source (ctl, 0),
-        .source = &self->source,
-        .view = &self->view,
+        .env = &self->env,
         .options = {.timeout_ms = ctl->timeout_ms,
                     .read_mode = ctl->read_mode,
                     .max_age_ms = ctl->max_age_ms,
@@ -101,7 +96,6 @@ void dtctl_source_init (dtctl_source_t *self, dtctl_t *ctl, const char *action)
         .busy_wait_ms = dtctl_args_has (&ctl->args, "timeout") ? ctl->timeout_ms : BUSY_WAIT_MS,
         .first_group = USUAL_FIRST_GROUP,
         .context = self,
-        .now_ms = s_now_ms,
         .pause = s_pause,
         .note = s_note,
         .count = s_count,
@@ -123,14 +117,4 @@ int dtctl_source_survey (dtctl_source_t *self)
         return DTCTL_EXIT_UNAVAILABLE;
     }
     return 0;
-}
-
-int dtctl_snapshot_take (dtctl_t *self, backup_taken_t *taken)
-{
-    dtctl_source_t source;
-    backup_why_t why;
-    dtctl_source_init (&source, self, "snapshot take");
-    (void) save_source_snapshot (&source.save, self->group, taken, &why);
-    dtctl_source_deinit (&source);
-    return source.exit_code;
 }

@@ -8,25 +8,21 @@
 #include "dtkv/service/backup/save_source.h"
 
 typedef struct {
-    backup_source_t source;
     dtctl_t *ctl;
-    const char *action;   // For messages.
-    admin_cluster_t view; // From the last survey. Before the first, failures are printed at once.
-    int exit_code;        // For a failed request: the first since the caller last set this to 0.
+    const char *action; // For messages.
+    dt_env_t env;       // Prints errors and warnings as such messages.
+    int exit_code;      // For a failed request: the first since the caller last set this to 0.
     dtctl_progress_t progress;
-    uint64_t bytes; // Read so far.
-    save_source_t save;
+    uint64_t bytes;     // Read so far.
+    save_source_t save; // Before its first survey, failures are printed at once.
 } dtctl_source_t;
 
-// `ctl` is connected. The source must not be moved afterwards.
+// `ctl` is connected. The source must not be moved afterwards. It waits for a node that is writing
+// another snapshot for --timeout if that is given, and for ten minutes otherwise.
 void dtctl_source_init (dtctl_source_t *self, dtctl_t *ctl, const char *action);
 void dtctl_source_deinit (dtctl_source_t *self);
 
-// Fill `view`. Returns 0, or an exit code after complaining.
+// Fill save.view. Returns 0, or an exit code after complaining.
 int dtctl_source_survey (dtctl_source_t *self);
-
-// Take a snapshot of whatever state the node has. While it is writing another, wait for --timeout
-// if that is given, and for ten minutes otherwise. Returns 0, or an exit code after complaining.
-int dtctl_snapshot_take (dtctl_t *self, backup_taken_t *taken);
 
 #endif // DTCTL_SOURCE_H

@@ -50,9 +50,15 @@ void restore_keys_count (restore_t *self, restore_quotas_t *quotas);
 // Let a change feed come back as an ordinary topic, and tell the user why.
 void restore_topics_drop_source (restore_t *self, restore_topic_t *item, const char *reason);
 
-// As backup_topic_t.read, for a file of this group.
-int restore_topics_read_file (backup_reader_t *reader, const backup_group_t *saved,
-                              const topic_extent_t *extent, backup_bytes_fn *take, void *taker);
+// The message files of a saved group.
+typedef struct {
+    backup_reader_t *reader;
+    const backup_group_t *saved;
+} restore_files_t;
+
+// As backup_topic_t.read, with those as its context.
+int restore_files_read (void *context, const topic_extent_t *extent, backup_bytes_fn *take,
+                        void *taker);
 
 void restore_topic_deinit (restore_topic_t *item);
 

@@ -98,24 +98,13 @@ static void s_note_saved (const restore_t *self, restore_topic_t *item,
     }
 }
 
-int restore_topics_read_file (backup_reader_t *reader, const backup_group_t *saved,
-                              const topic_extent_t *extent, backup_bytes_fn *take, void *taker)
-{
-    const backup_message_file_t *file = backup_group_file (saved, extent->id);
-    dt_assert (file); // The reader has compared the snapshot with the manifest.
-    return backup_reader_read_blocks (reader, saved, file, take, taker);
-}
-
-typedef struct {
-    backup_reader_t *reader;
-    const backup_group_t *saved;
-} s_files_t;
-
-static int s_read_file (void *context, const topic_extent_t *extent, backup_bytes_fn *take,
+int restore_files_read (void *context, const topic_extent_t *extent, backup_bytes_fn *take,
                         void *taker)
 {
-    const s_files_t *files = context;
-    return restore_topics_read_file (files->reader, files->saved, extent, take, taker);
+    const restore_files_t *self = context;
+    const backup_message_file_t *file = backup_group_file (self->saved, extent->id);
+    dt_assert (file); // The reader has compared the snapshot with the manifest.
+    return backup_reader_read_blocks (self->reader, self->saved, file, take, taker);
 }
 
 static int s_measure (const restore_t *self, restore_topic_t *item, const dtkv_store_t *store,
@@ -124,9 +113,9 @@ static int s_measure (const restore_t *self, restore_topic_t *item, const dtkv_s
     if (!backup_reader_has_manifest (self->reader) && item->saved->files_count > 0) {
         return 0; // There are no files to read, which the check of the files reports.
     }
-    s_files_t files = {self->reader, item->saved};
-    const int rc = backup_topic_measure (&(backup_topic_t){store, topic, s_read_file, NULL, &files},
-                                         &item->below);
+    restore_files_t files = {self->reader, item->saved};
+    const int rc = backup_topic_measure (
+        &(backup_topic_t){store, topic, restore_files_read, NULL, &files}, &item->below);
     const dtkv_node_t *source = dtkv_topic_child (
         dtkv_topic_directory (topic, dtkv_store_tree (store)), PROTOCOL_TOPIC_SOURCE_KEY);
     if (rc == 0 && source) {

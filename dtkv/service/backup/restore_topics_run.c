@@ -9,19 +9,17 @@
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_partition.h"
 #include "dtkv/service/backup/restore_internal.h"
-#include "dtkv/service/cluster/admin_cluster.h"
+#include "dtkv/service/cluster/admin_mounts.h"
 #include "transport/protocol/protocol_fill.h"
 
-enum { CATALOG_WAIT_MS = 1000 };
-
 typedef struct {
+    restore_files_t files; // First, because backup_topic_t has one context. Its group is in hand.
     restore_t *plan;
     service_caller_t *caller;
-    restore_topic_t *item; // The one that is being worked on.
-    dt_buffer_t body;      // Of the next request, without the path.
-    dt_result_t *result;   // Of the last one.
-    dtkv_store_t *store;   // Loaded from `loaded`, or NULL.
-    const backup_group_t *loaded;
+    restore_topic_t *item;    // The one that is being worked on.
+    dt_buffer_t body;         // Of the next request, without the path.
+    dt_result_t *result;      // Of the last one.
+    dtkv_store_t *store;      // Loaded from that group, or NULL.
     int page_rc;              // What the caller made of a page that has failed.
     uint64_t bytes;           // Of the pages so far.
     restore_quotas_t *quotas; // Only while the groups are asked.
@@ -36,7 +34,7 @@ static void s_deinit (s_run_t *self)
 
 static dt_bytes_t s_path (const s_run_t *self)
 {
-    return dt_bytes (self->item->to.data, self->item->to.bytes);
+    return restore_bytes (&self->item->to);
 }
 
 static int s_wait (s_run_t *self, dt_operation_t operation, uint32_t elements, uint32_t group)
@@ -183,11 +181,7 @@ static int s_mount (s_run_t *self)
     dt_result_free (&self->result);
     const int rc = s_judge (self, dt_client_mount (self->caller->client, s_path (self),
                                                    self->item->group, &options, &self->result));
-    // Asking for a fresh catalog makes it learn of the mount point.
-    admin_cluster_call_t call = {.client = self->caller->client, .timeout_ms = CATALOG_WAIT_MS};
-    cluster_catalog_t catalog = {0};
-    (void) admin_cluster_get (&call, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_PLANS, &catalog);
-    cluster_catalog_deinit (&catalog);
+    admin_mounts_update_catalog (self->caller->client);
     return rc;
 }
 
@@ -219,13 +213,6 @@ static int s_count_partitions (s_run_t *self)
 
 // --- filling -------------------------------------------------------------------------------------
 
-static int s_read_file (void *context, const topic_extent_t *extent, backup_bytes_fn *take,
-                        void *taker)
-{
-    const s_run_t *self = context;
-    return restore_topics_read_file (self->plan->reader, self->loaded, extent, take, taker);
-}
-
 static int s_send_page (void *context, msgpack_slice_t page)
 {
     s_run_t *self = context;
@@ -241,7 +228,7 @@ static int s_send_page (void *context, msgpack_slice_t page)
 static int s_fill (s_run_t *self)
 {
     const restore_topic_t *item = self->item;
-    if (item->partitions || item->saved != self->loaded) {
+    if (item->partitions || item->saved != self->files.saved) {
         return 0;
     }
     int rc = self->store ? 0 : backup_reader_load (self->plan->reader, item->saved, &self->store);
@@ -249,7 +236,7 @@ static int s_fill (s_run_t *self)
         const dtkv_topic_t *topic = dtkv_topics_find (dtkv_store_tree (self->store)->topics,
                                                       item->from.data, item->from.bytes);
         rc = backup_topic_send (
-            &(backup_topic_t){self->store, topic, s_read_file, s_send_page, self});
+            &(backup_topic_t){self->store, topic, restore_files_read, s_send_page, self});
     }
     return self->page_rc ? self->page_rc : rc;
 }
@@ -259,7 +246,7 @@ static int s_fill_all (s_run_t *self)
     const backup_manifest_t *manifest = backup_reader_manifest (self->plan->reader);
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < manifest->groups_count; i++) {
-        self->loaded = &manifest->groups[i];
+        self->files = (restore_files_t){self->plan->reader, &manifest->groups[i]};
         rc = s_for_each (self, s_fill);
         dtkv_store_destroy (&self->store);
     }

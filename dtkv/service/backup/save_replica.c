@@ -34,7 +34,7 @@ static admin_link_t *s_link (save_source_t *self, uint32_t node_id)
             return &links[i];
         }
     }
-    const cluster_node_t *node = cluster_catalog_node (&self->port.view->catalog, node_id);
+    const cluster_node_t *node = cluster_catalog_node (&self->view.catalog, node_id);
     if (self->home.client && !(node && node->is_up)) {
         return NULL;
     }
@@ -88,7 +88,7 @@ static bool s_pause (const s_visit_t *self, uint32_t duration_ms)
 
 static uint64_t s_now_ms (const s_visit_t *self)
 {
-    return self->port->now_ms (self->port->context);
+    return (uint64_t) (self->port->env->now_ns (self->port->env) / 1000000);
 }
 
 // --- failures ------------------------------------------------------------------------------------

@@ -23,7 +23,7 @@ void save_note (const save_source_t *self, const char *format, ...)
 // it. So a client takes it to exist unless every node answers and the nearest one denies it.
 static void s_suspect_first_group (save_source_t *self)
 {
-    cluster_catalog_t *catalog = &self->port.view->catalog;
+    cluster_catalog_t *catalog = &self->view.catalog;
     const uint32_t first = self->port.first_group;
     const dt_call_options_t options = {.group = first, .timeout_ms = self->port.options.timeout_ms};
     if (catalog->generation != 0 || catalog->first_group == first) {
@@ -31,7 +31,7 @@ static void s_suspect_first_group (save_source_t *self)
     }
     if (cluster_catalog_group (catalog, first) ||
         (self->home.client &&
-         (self->port.view->nodes_silent > 0 ||
+         (self->view.nodes_silent > 0 ||
           dt_client_group_get (self->home.client, &options, NULL) != DT_UNKNOWN_GROUP))) {
         (void) cluster_catalog_put_group (catalog, first);
         catalog->first_group = first;
@@ -42,8 +42,8 @@ static bool s_seek_member (save_source_t *self)
 {
     if (!self->has_sought) {
         self->has_sought = true;
-        (void) admin_cluster_find_member (&self->member, &self->port.cluster,
-                                          &self->port.view->catalog, ADMIN_HAS_RECONCILER);
+        (void) admin_cluster_find_member (&self->member, &self->port.cluster, &self->view.catalog,
+                                          ADMIN_HAS_RECONCILER);
     }
     return self->member.client != NULL;
 }
@@ -52,7 +52,7 @@ static bool s_seek_member (save_source_t *self)
 // not a member or is cut off.
 static int s_take_view (save_source_t *self)
 {
-    admin_cluster_t *view = self->port.view;
+    admin_cluster_t *view = &self->view;
     admin_cluster_source_t cluster = self->port.cluster;
     cluster.flags =
         cluster.send ? ADMIN_CLUSTER_FRESH : ADMIN_CLUSTER_SURVEY | ADMIN_CLUSTER_MOUNTS;
@@ -64,14 +64,14 @@ static int s_take_view (save_source_t *self)
             return code;
         }
     }
-    self->port.source->nearest = 0; // If that node is cut off, it has no fresh snapshots.
+    self->source.nearest = 0; // If that node is cut off, it has no fresh snapshots.
     cluster.client = self->member.client;
     return admin_cluster_view (view, &cluster);
 }
 
 int save_source_survey (save_source_t *self, backup_why_t *why)
 {
-    const admin_cluster_t *view = self->port.view;
+    const admin_cluster_t *view = &self->view;
     const int code = s_take_view (self);
     if (code == DT_DENIED) {
         return backup_why (why, DT_ERR_DENIED, "a backup needs the permission `admin` on `.`");
@@ -90,7 +90,7 @@ int save_source_survey (save_source_t *self, backup_why_t *why)
 
 bool save_source_lacks_groups (const save_source_t *self, backup_why_t *why)
 {
-    const cluster_catalog_t *catalog = &self->port.view->catalog;
+    const cluster_catalog_t *catalog = &self->view.catalog;
     char rivalry[CLUSTER_TEXT_BYTES];
     if (cluster_lineage_has_rivals (catalog, rivalry)) {
         (void) backup_why (why, 0, "%s", rivalry);
@@ -120,7 +120,7 @@ bool save_source_lacks_groups (const save_source_t *self, backup_why_t *why)
 
 void save_source_note_gaps (const save_source_t *self)
 {
-    const admin_cluster_t *view = self->port.view;
+    const admin_cluster_t *view = &self->view;
     const cluster_catalog_t *catalog = &view->catalog;
     if (view->removed_node != 0) {
         save_note (self,
@@ -152,7 +152,7 @@ void save_source_note_gaps (const save_source_t *self)
 // Node calls cannot turn to another member, and older nodes ignore them.
 static int s_check_node_calls (save_source_t *self, backup_why_t *why)
 {
-    admin_cluster_t *view = self->port.view;
+    admin_cluster_t *view = &self->view;
     cluster_catalog_t *catalog = &view->catalog;
     // A node without a peer endpoint does not know the request.
     if (view->code != DT_SUCCESS && view->code != DT_UNKNOWN_OPERATION) {
@@ -198,7 +198,7 @@ static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *wh
         rc = DT_ERR_NOT_READY;
     }
     if (rc == 0) {
-        cluster_catalog_copy (catalog, &self->port.view->catalog);
+        cluster_catalog_copy (catalog, &self->view.catalog);
     }
     return rc == 0 || s_pause (self, 0) ? rc : backup_why (why, DT_ERR_INTERRUPTED, "interrupted");
 }
@@ -214,7 +214,7 @@ static int s_record_at (const save_source_t *self, admin_link_t *link)
 
 int save_source_record (save_source_t *self, backup_why_t *why)
 {
-    const cluster_catalog_t *catalog = &self->port.view->catalog;
+    const cluster_catalog_t *catalog = &self->view.catalog;
     if (catalog->generation == 0 && (catalog->nodes_count <= 1 || !self->home.client)) {
         return 0; // The node would log the refusal as a warning.
     }
@@ -236,11 +236,11 @@ void save_source_init (save_source_t *self, const save_port_t *port)
 {
     *self = (save_source_t){.port = *port};
     (void) admin_link_home (&self->home, &self->port.cluster);
-    *port->source = (backup_source_t){.context = self,
-                                      .nearest = self->home.limits.node_id,
-                                      .survey = s_survey,
-                                      .pause = s_pause};
-    save_replica_connect (port->source);
+    self->source = (backup_source_t){.context = self,
+                                     .nearest = self->home.limits.node_id,
+                                     .survey = s_survey,
+                                     .pause = s_pause};
+    save_replica_connect (&self->source);
 }
 
 void save_source_deinit (save_source_t *self)
@@ -252,5 +252,5 @@ void save_source_deinit (save_source_t *self)
     dt_buffer_deinit (&self->links);
     admin_link_close (&self->member);
     admin_link_close (&self->home);
-    admin_cluster_deinit (self->port.view);
+    admin_cluster_deinit (&self->view);
 }

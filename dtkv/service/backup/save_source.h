@@ -7,6 +7,7 @@
 #ifndef SAVE_SOURCE_H
 #define SAVE_SOURCE_H
 
+#include "base/dt_env.h"
 #include "dtkv/backup/backup_source.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 
@@ -22,14 +23,12 @@ typedef enum {
 // What a source needs from its owner.
 typedef struct {
     admin_cluster_source_t cluster;
-    backup_source_t *source;   // It is filled in, and has the source as its context.
-    admin_cluster_t *view;     // Empty at first. Each survey replaces it.
+    const dt_env_t *env;       // Borrowed, for its clock.
     dt_call_options_t options; // The timeout of a request, and how current a snapshot must be.
     uint64_t busy_wait_ms;     // How long to wait for a node that is writing another snapshot.
     uint32_t first_group;      // Which group holds the root if there is no catalog to say so.
 
-    void *context; // The first argument of the functions.
-    uint64_t (*now_ms) (void *context);
+    void *context;                                       // The first argument of the functions.
     bool (*pause) (void *context, uint32_t duration_ms); // As in backup_source_t.
     void (*note) (void *context, const char *text);      // Tell what does not stop the backup.
     void (*count) (void *context, size_t bytes);         // More data has arrived. May be NULL.
@@ -38,6 +37,8 @@ typedef struct {
 } save_port_t;
 
 typedef struct {
+    backup_source_t source; // For dtkv/backup.
+    admin_cluster_t view;   // Empty at first. Each survey replaces it.
     save_port_t port;
     admin_link_t home;
     dt_buffer_t links;   // An admin_link_t for each other node that was needed.
@@ -45,7 +46,7 @@ typedef struct {
     bool has_sought;     // It is looked for only once.
 } save_source_t;
 
-// The source must not be moved afterwards. Deinit also empties the view.
+// The source must not be moved afterwards.
 void save_source_init (save_source_t *self, const save_port_t *port);
 void save_source_deinit (save_source_t *self);
 
