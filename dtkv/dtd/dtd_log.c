@@ -127,6 +127,17 @@ static int s_open_file (const char *name)
                        : open (name, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOCTTY, 0644);
 }
 
+static void s_continue_in (dtd_log_t *self, int fd)
+{
+    if (self->fd > STDERR_FILENO) {
+        close (self->fd);
+    }
+    self->fd = fd;
+    self->torn = false;
+    self->lacks_file = false;
+    self->watch = (dt_file_watch_t){0};
+}
+
 static void s_open (dtd_log_t *self)
 {
     int fd = s_open_file (self->config->log_file);
@@ -134,13 +145,7 @@ static void s_open (dtd_log_t *self)
     bool first = self->fd < 0;
     bool has_file = self->fd > STDERR_FILENO;
     if (fd >= 0) {
-        if (has_file) {
-            close (self->fd);
-        }
-        self->fd = fd;
-        self->torn = false;
-        self->lacks_file = false;
-        self->watch = (dt_file_watch_t){0};
+        s_continue_in (self, fd);
     } else if (first || has_file) {
         self->fd = first ? STDERR_FILENO : self->fd;
         char text[1000];
@@ -171,11 +176,7 @@ static bool s_follow_file (dtd_log_t *self)
     char text[1000];
     int fd = s_open_file (name);
     if (fd >= 0) {
-        close (self->fd);
-        self->fd = fd;
-        self->torn = false;
-        self->lacks_file = false;
-        self->watch = (dt_file_watch_t){0};
+        s_continue_in (self, fd);
         snprintf (text, sizeof text,
                   "dtd: log file %.800s was %s; the log continues here, in a new file", name,
                   dt_file_fate_text (fate));

@@ -7,11 +7,8 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/dtd/dtd_http.h"
-#include "dtkv/dtd/dtd_metrics_cluster.h"
-#include "dtkv/dtd/dtd_metrics_groups.h"
 #include "dtkv/dtd/dtd_metrics_names.h"
-#include "dtkv/dtd/dtd_metrics_process.h"
-#include "dtkv/dtd/dtd_metrics_topics.h"
+#include "dtkv/dtd/dtd_metrics_parts.h"
 #include "dtkv/dtd/dtd_reach.h"
 #include "transport/http/http_metrics.h"
 
@@ -44,11 +41,6 @@ static bool s_connect (dtd_metrics_t *self)
 
 // --- pages ---------------------------------------------------------------------------------------
 
-static void s_add (dtd_metrics_t *self, const char *name, double value)
-{
-    metrics_text_add (&self->text, name, strlen (name), "", value);
-}
-
 // Ask the node for everything. Topics come last, so that they cannot make a group late.
 static void s_gather (dtd_metrics_t *self, uint32_t topic_series_max)
 {
@@ -56,7 +48,7 @@ static void s_gather (dtd_metrics_t *self, uint32_t topic_series_max)
     dt_buffer_clear (&self->complaints);
     metrics_add_process (&self->text, &self->process);
     bool up = s_connect (self);
-    s_add (self, "up", up);
+    metrics_add (&self->text, "up", up);
     metrics_cluster_t cluster = {self->process.config, self->process.node, self->backup, {0}};
     if (up) {
         dt_buffer_t topic_groups = {0};
@@ -65,14 +57,14 @@ static void s_gather (dtd_metrics_t *self, uint32_t topic_series_max)
         cluster.hosted = metrics_add_groups (&self->text, &groups);
         if (topic_series_max > 0) {
             const bool is_complete = metrics_add_topics (&self->text, &groups, topic_series_max);
-            s_add (self, "topic_series_complete", is_complete && cluster.hosted.is_listed && cluster.hosted.silent == 0);
+            metrics_add (&self->text, "topic_series_complete", is_complete && cluster.hosted.is_listed && cluster.hosted.silent == 0);
         }
         dt_buffer_deinit (&topic_groups);
     } else {
         dt_buffer_printf (&self->complaints, "node: the node does not answer its clients\n");
     }
     metrics_add_cluster (&self->text, &cluster);
-    s_add (self, "ready", self->complaints.bytes == 0);
+    metrics_add (&self->text, "ready", self->complaints.bytes == 0);
 }
 
 static int s_say_ready (dtd_metrics_t *self, dt_buffer_t *body)

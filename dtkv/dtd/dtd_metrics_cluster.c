@@ -1,15 +1,8 @@
-#include "dtkv/dtd/dtd_metrics_cluster.h"
-
-#include <string.h>
-
-static void s_add (metrics_text_t *text, const char *name, double value)
-{
-    metrics_text_add (text, name, strlen (name), "", value);
-}
+#include "dtkv/dtd/dtd_metrics_parts.h"
 
 static void s_add_seconds (metrics_text_t *text, const char *name, uint64_t ms)
 {
-    s_add (text, name, (double) ms / 1000);
+    metrics_add (text, name, (double) ms / 1000);
 }
 
 // Without a catalog, a node can speak for the cluster only if there are no other nodes.
@@ -26,21 +19,21 @@ static bool s_is_alone (const metrics_cluster_t *self, const cluster_summary_t *
 static void s_add_health (metrics_text_t *text, const cluster_summary_t *summary)
 {
     const cluster_health_t *health = &summary->health;
-    s_add (text, "cluster_nodes", summary->nodes);
-    s_add (text, "cluster_groups", summary->groups);
-    s_add (text, "cluster_failures_tolerated", health->tolerates);
-    s_add (text, "cluster_groups_unavailable", health->groups_unavailable);
-    s_add (text, "cluster_groups_degraded", health->groups_degraded);
-    s_add (text, "cluster_groups_at_zone_risk", health->groups_at_zone_risk);
-    s_add (text, "cluster_nodes_down", health->nodes_down);
+    metrics_add (text, "cluster_nodes", summary->nodes);
+    metrics_add (text, "cluster_groups", summary->groups);
+    metrics_add (text, "cluster_failures_tolerated", health->tolerates);
+    metrics_add (text, "cluster_groups_unavailable", health->groups_unavailable);
+    metrics_add (text, "cluster_groups_degraded", health->groups_degraded);
+    metrics_add (text, "cluster_groups_at_zone_risk", health->groups_at_zone_risk);
+    metrics_add (text, "cluster_nodes_down", health->nodes_down);
 }
 
 // Only the reconciler reports these, because the copy on a node that is cut off may be old.
 static void s_add_catalog (metrics_text_t *text, const cluster_summary_t *summary)
 {
-    s_add (text, "cluster_catalog_failures_tolerated", summary->catalog_tolerates);
-    s_add (text, "cluster_plans_running", summary->plans_running);
-    s_add (text, "cluster_plan_steps_done", (double) summary->plan_steps_done);
+    metrics_add (text, "cluster_catalog_failures_tolerated", summary->catalog_tolerates);
+    metrics_add (text, "cluster_plans_running", summary->plans_running);
+    metrics_add (text, "cluster_plan_steps_done", (double) summary->plan_steps_done);
     s_add_seconds (text, "cluster_plan_failed_timestamp_seconds",
                    summary->has_failed_plan ? summary->plan_ended_ms : 0);
 }
@@ -50,11 +43,11 @@ static void s_add_schedule (metrics_text_t *text, const backup_schedule_state_t 
     s_add_seconds (text, "scheduled_backup_timestamp_seconds", state->newest_ms);
     s_add_seconds (text, "scheduled_backup_duration_seconds", state->duration_ms);
     s_add_seconds (text, "scheduled_backup_overdue_seconds", state->overdue_ms);
-    s_add (text, "scheduled_backup_failing", state->is_failing);
-    s_add (text, "scheduled_backup_failures_total", (double) state->failures);
-    s_add (text, "scheduled_backups_total", (double) state->completed);
-    s_add (text, "scheduled_backups_stored", state->count + state->count_kept);
-    s_add (text, "scheduled_backups_kept", state->count_kept);
+    metrics_add (text, "scheduled_backup_failing", state->is_failing);
+    metrics_add (text, "scheduled_backup_failures_total", (double) state->failures);
+    metrics_add (text, "scheduled_backups_total", (double) state->completed);
+    metrics_add (text, "scheduled_backups_stored", state->count + state->count_kept);
+    metrics_add (text, "scheduled_backups_kept", state->count_kept);
 }
 
 static void s_add_backups (metrics_text_t *text, const metrics_cluster_t *self,
@@ -80,9 +73,9 @@ void metrics_add_cluster (metrics_text_t *text, const metrics_cluster_t *cluster
     const cluster_summary_t summary = node_cluster_summary (cluster->node);
     const bool is_alone = s_is_alone (cluster, &summary);
     const bool sees_all = summary.is_reconciler && summary.health.groups_unlisted == 0;
-    s_add (text, "cluster_health_known", sees_all || is_alone);
+    metrics_add (text, "cluster_health_known", sees_all || is_alone);
     if (summary.generation != 0) {
-        s_add (text, "cluster_has_reconciler", summary.reconciler != 0);
+        metrics_add (text, "cluster_has_reconciler", summary.reconciler != 0);
     }
     if (summary.is_reconciler) {
         s_add_health (text, &summary);

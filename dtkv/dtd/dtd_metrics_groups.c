@@ -1,22 +1,15 @@
-#include "dtkv/dtd/dtd_metrics_groups.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/dtd/dtd_metrics_names.h"
+#include "dtkv/dtd/dtd_metrics_parts.h"
 
 static bool s_is (dt_bytes_t text, const char *other)
 {
     return text.bytes == strlen (other) && memcmp (text.data, other, text.bytes) == 0;
-}
-
-static void s_add (metrics_text_t *text, const char *name, const char *labels, double value)
-{
-    metrics_text_add (text, name, strlen (name), labels, value);
 }
 
 // --- status --------------------------------------------------------------------------------------
@@ -54,13 +47,13 @@ static void s_add_item (metrics_text_t *text, const char *labels, const dt_statu
     }
     const metrics_item_t *known = metrics_item (item->name.data, item->name.bytes);
     if (known && (value != 0 || !known->may_lack)) {
-        s_add (text, known->metric, labels, value * known->scale);
+        metrics_add_labelled (text, known->metric, labels, value * known->scale);
     }
     if (!known || known->plainly) {
         char name[METRICS_NAME_BYTES];
         snprintf (name, sizeof name, "group_%.*s%s", (int) item->name.bytes,
                   (const char *) item->name.data, suffix);
-        s_add (text, name, labels, value);
+        metrics_add_labelled (text, name, labels, value);
     }
 }
 
@@ -129,9 +122,9 @@ static void s_add_members (metrics_text_t *text, uint32_t group_id, uint64_t com
             char labels[64];
             snprintf (labels, sizeof labels, "group=\"%" PRIu32 "\",member=\"%" PRIu32 "\"",
                       group_id, member->id);
-            s_add (text, "group_member_active", labels, member->active);
-            s_add (text, "group_member_behind_entries", labels,
-                   commit > member->match ? (double) (commit - member->match) : 0);
+            metrics_add_labelled (text, "group_member_active", labels, member->active);
+            metrics_add_labelled (text, "group_member_behind_entries", labels,
+                                  commit > member->match ? (double) (commit - member->match) : 0);
         }
     }
 }
@@ -166,7 +159,7 @@ static bool s_add_group (metrics_text_t *text, const metrics_groups_t *groups, u
     bool late = groups->env->now_ns (groups->env) >= groups->deadline_ns;
     int code = late ? DT_TIMEOUT : dt_client_status (groups->client, &options, &result);
     bool good = dt_code_is_success (code);
-    s_add (text, "group_up", labels, good);
+    metrics_add_labelled (text, "group_up", labels, good);
     if (!good) {
         sum->silent++;
         dt_buffer_printf (groups->complaints, "group %" PRIu32 ": %s\n", group,
@@ -209,7 +202,7 @@ metrics_hosted_t metrics_add_groups (metrics_text_t *text, const metrics_groups_
         dt_buffer_append (groups->complaints, excused.data, excused.bytes);
     }
     dt_buffer_deinit (&excused);
-    s_add (text, "groups", "", sum.count);
+    metrics_add (text, "groups", sum.count);
     dt_result_free (&result);
     return sum;
 }

@@ -1,10 +1,8 @@
-#include "dtkv/dtd/dtd_metrics_topics.h"
-
 #include <inttypes.h>
-#include <string.h>
 
 #include "base/dt_escape.h"
 #include "dtkv/client/dt_client_queue.h"
+#include "dtkv/dtd/dtd_metrics_parts.h"
 
 enum { LABELS_BYTES_MAX = 16 * 1024 * 1024 }; // Of all series. One path may have 32 KiB.
 
@@ -38,7 +36,7 @@ static void s_add (s_listing_t *self, const char *name, uint64_t value)
     self->series_left--;
     self->bytes_left -= self->labels.bytes;
     dt_buffer_append (&self->labels, "", 1);
-    metrics_text_add (self->text, name, strlen (name), (char *) self->labels.data, (double) value);
+    metrics_add_labelled (self->text, name, (char *) self->labels.data, (double) value);
     self->labels.bytes--;
 }
 

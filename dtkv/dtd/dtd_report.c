@@ -7,7 +7,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/dtd/dtd_metrics_names.h"
-#include "dtkv/dtd/dtd_metrics_process.h"
+#include "dtkv/dtd/dtd_metrics_parts.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { SECTIONS = 3 };
