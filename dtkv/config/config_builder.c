@@ -23,16 +23,6 @@ config_builder_t *config_builder_new (void)
     return self;
 }
 
-void config_builder_destroy (config_builder_t **self_p)
-{
-    if (*self_p) {
-        config_value_destroy (&(*self_p)->stored);
-        dt_buffer_deinit (&(*self_p)->scratch);
-        free (*self_p);
-        *self_p = NULL;
-    }
-}
-
 static int s_add (config_builder_t *self, const config_key_t *key)
 {
     config_value_t *value = self->stored;
@@ -186,6 +176,9 @@ int config_builder_finish (config_builder_t **self_p, config_value_t **document,
         *error = self->error;
         config_value_destroy (&root);
     }
-    config_builder_destroy (self_p);
+    config_value_destroy (&self->stored);
+    dt_buffer_deinit (&self->scratch);
+    free (self);
+    *self_p = NULL;
     return rc;
 }

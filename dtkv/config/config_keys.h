@@ -30,9 +30,6 @@ typedef struct config_builder config_builder_t;
 
 config_builder_t *config_builder_new (void);
 
-// Accepts NULL.
-void config_builder_destroy (config_builder_t **self_p);
-
 // Add a directory or key, also a `%types` key. Any order will do, and parents are implied.
 // A key with the empty path makes the whole document one text. Errors are reported at the end.
 void config_builder_add (config_builder_t *self, const config_key_t *key);

@@ -171,18 +171,6 @@ config_value_t *config_without_types (const config_value_t *document)
     return s_copy (document, false);
 }
 
-bool config_value_equals (const config_value_t *self, const config_value_t *other)
-{
-    bool is_equal = other && self->type == other->type && self->count == other->count &&
-                    config_span_compare (config_text (self), config_text (other)) == 0;
-    for (size_t i = 0; is_equal && i < self->count; i++) {
-        const config_value_t *child = self->children[i];
-        is_equal =
-            config_value_equals (child, config_value_find (other, child->name, child->name_bytes));
-    }
-    return is_equal;
-}
-
 void config_value_segment (const config_value_t *self, dt_buffer_t *out)
 {
     if (self->segment) {

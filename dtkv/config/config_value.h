@@ -79,9 +79,6 @@ static inline bool config_value_is_container (const config_value_t *self)
     return self->type == CONFIG_MAP || self->type == CONFIG_LIST;
 }
 
-// True if types, texts and names are the same. The order within a map does not count.
-bool config_value_equals (const config_value_t *self, const config_value_t *other);
-
 // Append the path from the root to the value, in the stored form.
 void config_value_path (const config_value_t *self, dt_buffer_t *out);
 

@@ -386,18 +386,6 @@ int rules_board_judge (rules_board_t *self, uint64_t who, uint32_t right, dt_buf
     return code ? DT_ERR_DENIED : 0;
 }
 
-uint64_t rules_board_number (rules_board_t *self, uint64_t who)
-{
-    rules_edition_t *latest = NULL;
-    rules_board_take (self, &latest);
-    uint64_t number = who; // without rules a key's own
-    if (latest && latest->access.in_force) {
-        number = dtkv_access_who (&latest->access, who)->number;
-    }
-    rules_edition_release (&latest);
-    return number;
-}
-
 bool rules_board_each_key (rules_board_t *self, dtkv_access_key_fn *fn, void *context)
 {
     const dtkv_limits_t limits = DTKV_LIMITS_DEFAULT;
@@ -419,9 +407,17 @@ static int s_judge (void *argument, uint64_t who, uint32_t operation, dt_buffer_
     return rules_board_judge (argument, who, protocol_row (operation)->right, why);
 }
 
+// The number that somebody has as a writer; 0: none.
 static uint64_t s_number (void *argument, uint64_t who)
 {
-    return rules_board_number (argument, who);
+    rules_edition_t *latest = NULL;
+    rules_board_take (argument, &latest);
+    uint64_t number = who; // without rules a key's own
+    if (latest && latest->access.in_force) {
+        number = dtkv_access_who (&latest->access, who)->number;
+    }
+    rules_edition_release (&latest);
+    return number;
 }
 
 static void s_name (void *argument, uint64_t who, dt_buffer_t *name)

@@ -59,9 +59,6 @@ net_guard_t rules_board_guard (rules_board_t *self);
 // permission is enough. 0 or DT_ERR_DENIED, with a text in *why.
 int rules_board_judge (rules_board_t *self, uint64_t who, uint32_t right, dt_buffer_t *why);
 
-// The number that somebody has as a writer; 0: none.
-uint64_t rules_board_number (rules_board_t *self, uint64_t who);
-
 // Tell of all keys that principals have. Returns whether others are let in, too: there are no rules,
 // or rules for anyone.
 bool rules_board_each_key (rules_board_t *self, dtkv_access_key_fn *fn, void *context);

@@ -1,5 +1,7 @@
 #include "dtkv/node/node_ports.h"
 
+#include <net/if.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -8,9 +10,10 @@
 #include <zmq.h>
 
 #include "base/dt_error.h"
-#include "dtkv/node/node_address.h"
 #include "dtkv/node/node_keys.h"
+#include "dtkv/node/node_listen.h"
 #include "transport/peer/peer_port_zmq.h"
+#include "transport/protocol/protocol_endpoint.h"
 #include "transport/security/curve_zmq.h"
 #include "transport/transport_context.h"
 #include "transport/zmtp/port_zmtp.h"
@@ -263,6 +266,57 @@ static int s_open (node_ports_t *self, const node_config_t *config, const node_p
     return rc;
 }
 
+static bool s_is_host_name (const char *host)
+{
+    return strcmp (host, "*") != 0 && !strchr (host, ':') &&
+           strspn (host, "0123456789.") != strlen (host) && if_nametoindex (host) == 0;
+}
+
+// Returns 0 or a code of getaddrinfo.
+static int s_look_up (const char *host, int family, char address[INET6_ADDRSTRLEN])
+{
+    const struct addrinfo hints = {.ai_family = family, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *found = NULL;
+    int rc = getaddrinfo (host, NULL, &hints, &found);
+    if (rc == 0) {
+        rc = getnameinfo (found->ai_addr, found->ai_addrlen, address, INET6_ADDRSTRLEN, NULL, 0,
+                          NI_NUMERICHOST);
+        freeaddrinfo (found);
+    }
+    return rc;
+}
+
+// Copy an endpoint, and replace a host name in it by its first address, IPv4 before IPv6. Returns
+// whether it did. The name of a network interface stays, and so does a name that has no address,
+// which is logged. Waits for DNS.
+static bool s_resolve (const char *endpoint, const dt_env_t *env, char resolved[NODE_LISTEN_BYTES])
+{
+    char host[PROTOCOL_HOST_BYTES];
+    char address[INET6_ADDRSTRLEN];
+    snprintf (resolved, NODE_LISTEN_BYTES, "%s", endpoint);
+    if (!*endpoint || !protocol_endpoint_host (endpoint, host) || !s_is_host_name (host)) {
+        return false;
+    }
+    const char *port = strrchr (endpoint, ':');
+    if (s_look_up (host, AF_INET, address) == 0) {
+        snprintf (resolved, NODE_LISTEN_BYTES, "tcp://%s%s", address, port);
+    } else {
+        int rc = s_look_up (host, AF_INET6, address);
+        if (rc != 0) {
+            dt_log_warn (env, s_part, "cannot resolve the host name %s: %s", host,
+                         gai_strerror (rc));
+            return false;
+        }
+        snprintf (resolved, NODE_LISTEN_BYTES, "tcp://[%s]%s", address, port);
+    }
+    if (node_listen_is_near (resolved)) {
+        dt_log_warn (env, s_part,
+                     "%s resolves to %s here, which other machines cannot reach; check /etc/hosts",
+                     host, address);
+    }
+    return true;
+}
+
 int node_ports_open (node_ports_t *self, const node_config_t *config, const node_pairs_t *pairs,
                      const node_threads_t *threads, const dt_env_t *env,
                      client_accounts_t *accounts)
@@ -271,8 +325,8 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
     node_config_t resolved = *config;
     resolved.service = self->listens[0];
     resolved.replicate = self->listens[1];
-    bool is_named = node_address_resolve (config->service, env, resolved.service);
-    (void) node_address_resolve (config->replicate, env, resolved.replicate);
+    bool is_named = s_resolve (config->service, env, resolved.service);
+    (void) s_resolve (config->replicate, env, resolved.replicate);
     int rc = s_open (self, &resolved, pairs, threads, env, accounts);
     if (rc == 0 && is_named) {
         int host_end = (int) (strrchr (config->service, ':') - config->service);

@@ -19,6 +19,20 @@ static inline config_value_t *document_of (const char *yaml)
     return document;
 }
 
+// True if types, texts and names are the same. The order within a map does not count.
+static inline bool documents_equal (const config_value_t *self, const config_value_t *other)
+{
+    bool is_equal = other && self->type == other->type && self->count == other->count &&
+                    self->bytes == other->bytes &&
+                    memcmp (self->text, other->text, self->bytes) == 0;
+    for (size_t i = 0; is_equal && i < self->count; i++) {
+        const config_value_t *child = self->children[i];
+        is_equal =
+            documents_equal (child, config_value_find (other, child->name, child->name_bytes));
+    }
+    return is_equal;
+}
+
 // The content of a buffer, ended with a zero.
 static inline const char *text_of (dt_buffer_t *buffer)
 {
@@ -36,7 +50,7 @@ static inline bool survives_format (const config_value_t *document, config_forma
         config_value_t *again = NULL;
         int rc = config_read (format, "f", out.data, out.bytes, &again, &error);
         dt_assert (rc == 0);
-        dt_assert (config_value_equals (document, again));
+        dt_assert (documents_equal (document, again));
         config_value_destroy (&again);
     }
     dt_buffer_deinit (&out);
@@ -63,7 +77,7 @@ static inline void assert_round_trips (const config_value_t *document)
         int rc = config_flatten (document, NULL, add_to_builder, builder);
         rc = rc ? rc : config_builder_finish (&builder, &again, &error);
         dt_assert (rc == 0);
-        dt_assert (config_value_equals (document, again));
+        dt_assert (documents_equal (document, again));
         config_value_destroy (&again);
     }
 }

@@ -26,7 +26,7 @@ static void s_assert_read (config_format_t format, const char *data, size_t byte
     config_error_t error = {0};
     ck_assert_msg (config_read (format, "f", data, bytes, &document, &error) == 0, "%s",
                    error.text);
-    ck_assert (config_value_equals (expected, document));
+    ck_assert (documents_equal (expected, document));
     ck_assert (survives_format (document, format));
     assert_round_trips (document);
     config_value_destroy (&expected);

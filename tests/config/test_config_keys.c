@@ -71,7 +71,7 @@ START_TEST (keys_edited_by_hand_give_a_document_or_an_error)
         return;
     }
     config_value_t *expected = document_of (EDITED[_i].document);
-    ck_assert (config_value_equals (expected, document));
+    ck_assert (documents_equal (expected, document));
     config_value_destroy (&expected);
     config_value_destroy (&document);
 }

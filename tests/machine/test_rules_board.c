@@ -79,7 +79,7 @@ START_TEST (without_rules_everybody_may_and_nobody_lacks_any)
 {
     ck_assert_int_eq (s_judge (0, PROTOCOL_RIGHT_ADMIN), 0);
     ck_assert (!s_bring (false));
-    ck_assert_uint_eq (rules_board_number (s_board, ALICE), ALICE);
+    ck_assert_uint_eq (rules_board_guard (s_board).number (s_board, ALICE), ALICE);
     rules_board_note (s_board, 1, s_source.store);
     ck_assert_uint_eq (s_news, 0);
 }
@@ -107,7 +107,7 @@ START_TEST (another_group_takes_the_rules_over_with_their_numbers)
 {
     s_rule ("@access.roles.r", "read a");
     s_rule ("@access.who.alice", KEY_ALICE "role r\nwrite b");
-    uint64_t number = rules_board_number (s_board, ALICE);
+    uint64_t number = rules_board_guard (s_board).number (s_board, ALICE);
     ck_assert_uint_eq (number, s_source.context.index);
     ck_assert (s_bring (true));
     ck_assert (!s_bring (true));
@@ -290,7 +290,7 @@ END_TEST
 START_TEST (a_copy_guards_the_node_until_the_local_administrator_removes_it)
 {
     s_be_sure_of_rules ();
-    uint64_t number = rules_board_number (s_board, ALICE);
+    uint64_t number = rules_board_guard (s_board).number (s_board, ALICE);
     ck_assert (s_bring (true));
     const net_guard_t guard = s_restart (&s_founder, false);
     rules_reader_t reader = {.board = s_board, .group_id = 5};
@@ -298,7 +298,7 @@ START_TEST (a_copy_guards_the_node_until_the_local_administrator_removes_it)
     guard.caught_up (s_board, 1, 1000); // A new group 1 says nothing about the old one's rules.
     ck_assert_int_eq (s_judge (0, PROTOCOL_RIGHT_OPERATE), DT_ERR_DENIED);
     ck_assert_int_eq (s_judge (ALICE, PROTOCOL_RIGHT_OPERATE), 0);
-    ck_assert_uint_eq (rules_board_number (s_board, ALICE), number);
+    ck_assert_uint_eq (rules_board_guard (s_board).number (s_board, ALICE), number);
     ck_assert_int_eq (kv_remove (&s_other, "@access", PROTOCOL_FLAG_RECURSIVE), DTKV_SUCCESS);
     rules_reader_note (&reader, s_other.store,
                        &(dt_entry_t){.operation = PROTOCOL_REMOVE, .index = s_other.context.index});

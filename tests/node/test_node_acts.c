@@ -6,7 +6,6 @@
 
 #include "base/dt_escape.h"
 #include "dtkv/node/audit/node_acts.h"
-#include "dtkv/node/audit/node_acts_limit.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_catalog.h"
 

@@ -10,7 +10,6 @@
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
 #include "dtkv/cluster/cluster_wire.h"
-#include "dtkv/node/audit/node_acts_limit.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_code.h"
 
@@ -27,13 +26,23 @@ typedef struct {
     uint32_t group_id;
 } s_download_t;
 
+// The refusals of one period. A zeroed one has seen none.
+typedef struct {
+    int64_t from_ns; // when the period began: with its first refusal
+    uint32_t count;  // allowances in use; number NODE_ACTS_KEYS_MAX is the shared one
+    struct {
+        uint64_t key;     // what the connection proved; means nothing in the shared allowance
+        uint64_t refused; // requests, with a line or without
+    } allowances[NODE_ACTS_KEYS_MAX + 1];
+} s_limit_t;
+
 struct node_acts {
-    const dt_env_t *env;     // borrowed
-    node_audit_t *audit;     // borrowed; NULL: acts go to the log
-    rules_board_t *rules;    // borrowed
-    uint64_t started_ms;     // wall clock
-    pthread_mutex_t lock;    // of what follows
-    node_acts_limit_t limit; // of refusals
+    const dt_env_t *env;  // borrowed
+    node_audit_t *audit;  // borrowed; NULL: acts go to the log
+    rules_board_t *rules; // borrowed
+    uint64_t started_ms;  // wall clock
+    pthread_mutex_t lock; // of what follows
+    s_limit_t limit;      // of refusals
     s_download_t downloads[DOWNLOADS];
     uint32_t next_download; // the one to be replaced next
 };
@@ -137,18 +146,18 @@ static void s_record_by_key (const node_acts_t *self, dtkv_act_t *act)
 
 // --- floods of refusals --------------------------------------------------------------------------
 
-static void s_record_left_out (const node_acts_t *self, const node_acts_limit_t *limit)
+static void s_record_left_out (const node_acts_t *self, const s_limit_t *limit)
 {
     for (uint32_t i = 0; i < limit->count; i++) {
-        uint64_t count = node_acts_limit_left_out (limit, i);
-        if (count == 0) {
+        const uint64_t refused = limit->allowances[i].refused;
+        if (refused <= NODE_ACTS_LINES_MAX) {
             continue;
         }
         bool shared = i == NODE_ACTS_KEYS_MAX;
         dt_buffer_t details = {0};
         dt_buffer_printf (&details,
                           "%" PRIu64 " more refused requests%s were not recorded individually",
-                          count, shared ? " from various client keys" : "");
+                          refused - NODE_ACTS_LINES_MAX, shared ? " from various client keys" : "");
         dtkv_act_t act = {
             .operation = "refusals_left_out",
             .key = shared ? DTKV_ACCESS_NOBODY : limit->allowances[i].key,
@@ -161,12 +170,13 @@ static void s_record_left_out (const node_acts_t *self, const node_acts_limit_t 
 
 void node_acts_watch (node_acts_t *self)
 {
-    node_acts_limit_t ended;
+    s_limit_t ended;
     pthread_mutex_lock (&self->lock);
-    bool is_over = node_acts_limit_is_over (&self->limit, self->env->now_ns (self->env));
+    const int64_t now_ns = self->env->now_ns (self->env);
+    bool is_over = self->limit.count > 0 && now_ns - self->limit.from_ns >= NODE_ACTS_PERIOD_NS;
     if (is_over) {
         ended = self->limit;
-        self->limit = (node_acts_limit_t){0};
+        self->limit = (s_limit_t){0};
     }
     pthread_mutex_unlock (&self->lock);
     if (is_over) {
@@ -181,14 +191,25 @@ static bool s_is_within_limit (node_acts_t *self, uint64_t key, uint32_t code)
     }
     node_acts_watch (self);
     pthread_mutex_lock (&self->lock);
-    bool within = node_acts_limit_take (&self->limit, key, self->env->now_ns (self->env));
+    s_limit_t *limit = &self->limit;
+    limit->from_ns = limit->count > 0 ? limit->from_ns : self->env->now_ns (self->env);
+    uint32_t at = 0;
+    while (at < limit->count && at < NODE_ACTS_KEYS_MAX && limit->allowances[at].key != key) {
+        at++;
+    }
+    if (at == limit->count) {
+        limit->allowances[limit->count++].key = key;
+    }
+    const bool within = ++limit->allowances[at].refused <= NODE_ACTS_LINES_MAX;
     pthread_mutex_unlock (&self->lock);
     return within;
 }
 
 // --- which requests are acts ---------------------------------------------------------------------
 
-bool node_acts_records (uint32_t operation, uint32_t code)
+// Whether a request that was answered with this code gets a line. All administrative operations do,
+// except for those that only look at the node: they get a line only when they are denied.
+static bool s_is_act (uint32_t operation, uint32_t code)
 {
     // After NOT_LEADER the client asks the leader, which records the outcome.
     return net_is_administrative (operation) && code != (uint32_t) -DT_ERR_NOT_LEADER &&
@@ -270,8 +291,8 @@ void node_acts_take_request (void *argument, const net_act_t *request)
 {
     node_acts_t *self = argument;
     bool was_entry = protocol_is (request->operation, PROTOCOL_KIND_WRITE) && request->index > 0;
-    if (!node_acts_records (request->operation, request->code) || was_entry ||
-        s_is_passed_check (request) || s_continues_download (self, request) ||
+    if (!s_is_act (request->operation, request->code) || was_entry || s_is_passed_check (request) ||
+        s_continues_download (self, request) ||
         !s_is_within_limit (self, request->who, request->code)) {
         return;
     }

@@ -5,7 +5,10 @@
 // Administrative log entries come from the state machines, which write them to an audit file
 // themselves.
 //
-// Any client can cause refusals, so their lines are limited (node_acts_limit.h).
+// Any client can cause refusals, so their lines are limited. Each client key has its own allowance, so
+// a flood from one key does not hide the refusals of another. What is over the allowance is counted,
+// and the count gets one line at the period's end.
+//
 // All functions may be called from any thread, and none waits for a disk.
 
 #ifndef NODE_ACTS_H
@@ -17,6 +20,13 @@
 #include "dtkv/node/audit/node_audit.h"
 #include "transport/net/net_witness.h"
 
+enum {
+    NODE_ACTS_LINES_MAX = 60, // for one key in one period
+    NODE_ACTS_KEYS_MAX = 32,  // with an allowance of their own; all further keys share one
+};
+
+#define NODE_ACTS_PERIOD_NS (60 * INT64_C (1000000000))
+
 typedef struct node_acts node_acts_t;
 
 // All arguments are borrowed. audit NULL: acts go to the log. The rules give principals their names.
@@ -24,10 +34,6 @@ node_acts_t *node_acts_new (const dt_env_t *env, node_audit_t *audit, rules_boar
 
 // Record how many refusals were left out, and free it. Accepts NULL.
 void node_acts_destroy (node_acts_t **self_p);
-
-// Whether a request that was answered with this code gets a line. All administrative operations do,
-// except for those that only look at the node: they get a line only when they are denied.
-bool node_acts_records (uint32_t operation, uint32_t code);
 
 // Take a request that was answered. Fits net_witness_t.tell.
 void node_acts_take_request (void *self, const net_act_t *request);

@@ -21,7 +21,6 @@
 #include "dtkv/node/restore/node_backup.h"
 #include "dtkv/node/node_machine.h"
 #include "dtkv/node/restore/node_backup_messages.h"
-#include "dtkv/node/restore/node_backup_rules.h"
 #include "dtkv/node/restore/node_restore_share.h"
 #include "dtkv/node/restore/node_survivors.h"
 #include "raft/core/raft_core.h"
@@ -151,7 +150,7 @@ static int s_raise_index (restore_t *self)
         .term = backup->term,
         .cluster_time_ms = backup->cluster_time_ms,
     };
-    if (self->rules && node_backup_rules_are_newer (self->rules, backup)) {
+    if (self->rules && node_survivors_rules_are_newer (self->rules, backup)) {
         s_renew_rules (self, &entry);
     }
     dt_buffer_t reply = {0};

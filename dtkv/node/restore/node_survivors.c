@@ -8,7 +8,9 @@
 #include "base/dt_env_muted.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/machine/dtkv_machine.h"
 #include "storage/node/data_dir.h"
+#include "storage/node/record_file.h"
 #include "storage/vfs/vfs_posix.h"
 
 static const char s_part[] = "restore"; // In log lines.
@@ -55,22 +57,22 @@ static void s_add_children (node_survivors_t *self, const char *path)
 }
 
 // 0 if the identity is damaged, which the restore of the directory's groups then reports.
-static uint64_t s_cluster_id (const node_survivors_t *self, const char *path)
+static uint64_t s_cluster_id (vfs_posix_t *vfs)
 {
-    vfs_posix_t *vfs = NULL;
-    data_dir_identity_t identity = {0};
+    data_dir_identity_t identity;
     const char *why = NULL;
-    const bool is_read = vfs_posix_new (path, self->env, &vfs) == 0 &&
-                         data_dir_read_identity (vfs_posix_vfs (vfs), &identity, &why) == 0;
-    vfs_posix_destroy (&vfs);
-    return is_read ? identity.cluster_id : 0;
+    return data_dir_read_identity (vfs_posix_vfs (vfs), &identity, &why) == 0 ? identity.cluster_id
+                                                                              : 0;
 }
 
 static int s_check_one_cluster (const node_survivors_t *self)
 {
     uint64_t first = 0;
     for (size_t i = 0; i < self->count; i++) {
-        const uint64_t id = s_cluster_id (self, self->items[i].path);
+        vfs_posix_t *vfs = NULL;
+        const uint64_t id =
+            vfs_posix_new (self->items[i].path, self->env, &vfs) ? 0 : s_cluster_id (vfs);
+        vfs_posix_destroy (&vfs);
         if (first != 0 && id != 0 && id != first) {
             dt_log_error (self->env, s_part,
                           "%s is from cluster %" PRIu64 ", but another directory next to it is "
@@ -116,11 +118,49 @@ int node_survivors_find (node_survivors_t *self, const char *path, node_backup_g
     return rc;
 }
 
+// The file holds [ record, seeds ] (raft/hosting/raft_keeper_rules.c). The seeds name nodes of the
+// old cluster, so only the record is of use.
+static rules_edition_t *s_read_rules (const dt_buffer_t *content)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, content->data, content->bytes);
+    uint32_t elements = msgpack_cursor_array (&cursor);
+    msgpack_slice_t record = msgpack_cursor_bytes (&cursor);
+    return elements > 0 && cursor.rc == 0 ? rules_edition_read_record (record.data, record.bytes)
+                                          : NULL;
+}
+
+// NULL: there is no such file, there have never been any rules, or the file cannot be used.
+static rules_edition_t *s_load_rules (const char *path, const dt_env_t *env)
+{
+    vfs_posix_t *vfs = NULL;
+    dt_buffer_t content = {0};
+    int rc = vfs_posix_new (path, env, &vfs);
+    // Without an identity, a file that exists counts as another cluster's.
+    rc =
+        rc ? rc : record_file_load (&rules_file, vfs_posix_vfs (vfs), s_cluster_id (vfs), &content);
+    rules_edition_t *rules = rc == 0 ? s_read_rules (&content) : NULL;
+    if (!rules && rc != DT_ERR_NOT_FOUND) {
+        dt_log_warn (env, "backup",
+                     "%s/" RULES_FILE_NAME
+                     " cannot be used (%s). Unless you also restore the group that stores the "
+                     "access rules, each group keeps the rules that were in force at its last "
+                     "write. Check the rules with dtctl access show",
+                     path, dt_error_text (rc ? rc : DT_ERR_CORRUPT));
+    }
+    if (rules && rules->version.index == 0) {
+        rules_edition_release (&rules);
+    }
+    dt_buffer_deinit (&content);
+    vfs_posix_destroy (&vfs);
+    return rules;
+}
+
 rules_edition_t *node_survivors_rules (const node_survivors_t *self)
 {
     rules_edition_t *newest = NULL;
     for (size_t i = 0; i < self->count; i++) {
-        rules_edition_t *rules = node_backup_rules_load (self->items[i].path, self->env);
+        rules_edition_t *rules = s_load_rules (self->items[i].path, self->env);
         if (rules && (!newest || rules_version_outranks (&rules->version, &newest->version))) {
             rules_edition_release (&newest);
             newest = rules;
@@ -129,6 +169,23 @@ rules_edition_t *node_survivors_rules (const node_survivors_t *self)
         }
     }
     return newest;
+}
+
+bool node_survivors_rules_are_newer (const rules_edition_t *rules, const node_backup_t *backup)
+{
+    if (!dtkv_machine_is (backup->machine) || rules->version.group == backup->group_id) {
+        return false;
+    }
+    const rules_version_t held =
+        rules_version_of_store (backup->group_id, dtkv_machine_store (backup->machine));
+    if (!held.in_force) {
+        return rules->version.in_force;
+    }
+    if (!held.is_copy) {
+        return false; // Rules that were made in the group are never replaced by a copy.
+    }
+    return held.group == rules->version.group ? rules->version.index > held.index
+                                              : rules_version_outranks (&rules->version, &held);
 }
 
 // What loading one node's replica of a group has shown.

@@ -6,7 +6,8 @@
 #ifndef NODE_SURVIVORS_H
 #define NODE_SURVIVORS_H
 
-#include "dtkv/node/restore/node_backup_rules.h"
+#include "dtkv/machine/rules_edition.h"
+#include "dtkv/node/restore/node_backup.h"
 
 typedef struct {
     char *path;                  // Owned.
@@ -25,8 +26,14 @@ typedef struct {
 // name. Errors are logged. DT_ERR_INVALID: the nodes are of different clusters.
 int node_survivors_find (node_survivors_t *self, const char *path, node_backup_groups_t *groups);
 
-// The newest access rules that any of them has, as node_backup_rules_load returns them.
+// The newest access rules that any of them has in its file `access_rules`, or NULL. The caller releases
+// them. A file that cannot be used is logged as a warning.
 rules_edition_t *node_survivors_rules (const node_survivors_t *self);
+
+// Whether a group's state should take over these rules as its copy. That copy is only as recent as the
+// group's last write, while the file follows every change. A restore that lacks the rules group therefore
+// renews it, as the group's leader would have done before its next write.
+bool node_survivors_rules_are_newer (const rules_edition_t *rules, const node_backup_t *backup);
 
 // Set *path to the directory that a group is to be restored from. Errors as for node_backup_load.
 // A damaged replica may be the most recent one, so only a salvage passes over it.
