@@ -49,6 +49,6 @@ dt_library (dt_etcd_net SOURCES etcd_connection.c etcd_gateway.c etcd_health_che
 
 dt_program (dtetcd
     SOURCES dtetcd.c dtetcd_listen.c dtetcd_options.c dtetcd_url.c
-    LINK dt_etcd_pages dt_etcd_live dt_etcd_kv dt_etcd_net dt_etcd_store dt_tcp dt_base_posix)
+    LINK dt_etcd_api dt_etcd_net dt_etcd_store dt_tcp dt_base_posix)
 dt_install_program (dtetcd 8 "the gateway for programs that were written for etcd")
 install (FILES dongting-etcd.service COMPONENT programs DESTINATION lib/systemd/system)

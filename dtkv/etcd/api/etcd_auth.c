@@ -13,6 +13,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/etcd/api/etcd_methods.h"
+#include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/auth/etcd_guard.h"
 #include "dtkv/etcd/auth/etcd_token.h"
 #include "dtkv/etcd/rpc/etcd_message.h"
@@ -67,17 +68,10 @@ static void s_fail_with (s_auth_t *self, etcd_code_t code, const char *text)
     s_free (self);
 }
 
-// Every response of the service begins with its header, as this one does.
-typedef Etcdserverpb__AuthEnableResponse s_response_t;
-
+// `response` is NULL if it has only a header.
 static void s_reply (s_auth_t *self, ProtobufCMessage *response)
 {
-    Etcdserverpb__ResponseHeader header;
-    const void *pointer = &header;
-    etcd_store_header (self->store, &header, 0);
-    memcpy ((uint8_t *) response + offsetof (s_response_t, header), (const void *) &pointer,
-            sizeof pointer);
-    etcd_call_reply (self->call, response);
+    etcd_unary_reply (&(etcd_unary_t){self->call, self->store}, response, 0);
     s_free (self);
 }
 
@@ -125,16 +119,6 @@ static s_auth_t *s_new (etcd_call_t *call, const ProtobufCMessage *request, s_st
     etcd_call_set_context (call, self);
     etcd_call_charge (call, (ptrdiff_t) protobuf_c_message_get_packed_size (request));
     return self;
-}
-
-// NULL: the caller may not make the request. The call has ended then, and self is freed.
-static const etcd_users_t *s_admit (s_auth_t *self)
-{
-    const etcd_users_t *users = etcd_guard_admit (self->guard, self->call, self->request);
-    if (!users) {
-        s_free (self);
-    }
-    return users;
 }
 
 static void s_hash (s_auth_t *self, const char *password, const char *hash,
@@ -251,14 +235,9 @@ static void s_authenticate (etcd_call_t *call, const ProtobufCMessage *request)
 
 // --- changes -------------------------------------------------------------------------------------
 
-static void s_reply_empty (void *auth)
+static void s_on_spread (void *auth)
 {
-    s_auth_t *self = auth;
-    const ProtobufCMessageDescriptor *type = self->call->route->method->answer;
-    ProtobufCMessage *response = dt_malloc (type->sizeof_message);
-    protobuf_c_message_init (type, response);
-    s_reply (self, response);
-    free (response);
+    s_reply (auth, NULL);
 }
 
 static void s_on_written (void *user, const dt_result_t *result)
@@ -285,10 +264,9 @@ static void s_on_written (void *user, const dt_result_t *result)
     } else if (!succeeded) {
         s_read_table (self);
     } else if (self->restricts) {
-        tcp_timer_start (etcd_call_loop (self->call), &self->timer, S_SPREAD_MS, s_reply_empty,
-                         self);
+        tcp_timer_start (etcd_call_loop (self->call), &self->timer, S_SPREAD_MS, s_on_spread, self);
     } else {
-        s_reply_empty (self);
+        s_reply (self, NULL);
     }
 }
 
@@ -351,10 +329,9 @@ static bool s_is_prepared (s_auth_t *self)
     return true;
 }
 
-static void s_change (s_auth_t *self)
+static void s_change (s_auth_t *self, const etcd_users_t *before)
 {
-    const etcd_users_t *before = s_admit (self);
-    if (!before || !s_is_prepared (self)) {
+    if (!s_is_prepared (self)) {
         return;
     }
     etcd_users_input_t input = {.hash = self->hash};
@@ -365,7 +342,7 @@ static void s_change (s_auth_t *self)
         s_fail (self, error);
     } else if (after->revision == before->revision &&
                etcd_users_are_enabled (after) == etcd_users_are_enabled (before)) {
-        s_reply_empty (self);
+        s_reply (self, NULL);
     } else {
         etcd_guard_describe_caller (self->guard, self->call, &self->who);
         self->env = etcd_guard_audit (self->guard)->env;
@@ -378,33 +355,29 @@ static void s_change (s_auth_t *self)
 
 // --- queries -------------------------------------------------------------------------------------
 
-static void s_status (s_auth_t *self)
+static void s_status (s_auth_t *self, const etcd_users_t *users)
 {
     Etcdserverpb__AuthStatusResponse response = ETCDSERVERPB__AUTH_STATUS_RESPONSE__INIT;
-    const etcd_users_t *users = s_admit (self);
-    if (users) {
-        response.enabled = etcd_users_are_enabled (users);
-        response.authrevision = users->revision;
-        s_reply (self, &response.base);
-    }
+    response.enabled = etcd_users_are_enabled (users);
+    response.authrevision = users->revision;
+    s_reply (self, &response.base);
 }
 
-static void s_get_user (s_auth_t *self)
+static void s_get_user (s_auth_t *self, const etcd_users_t *users)
 {
     const Etcdserverpb__AuthUserGetRequest *request = (const void *) self->request;
     Etcdserverpb__AuthUserGetResponse response = ETCDSERVERPB__AUTH_USER_GET_RESPONSE__INIT;
-    const etcd_users_t *users = s_admit (self);
-    const etcd_user_t *user = users ? etcd_users_user (users, request->name) : NULL;
+    const etcd_user_t *user = etcd_users_user (users, request->name);
     if (user) {
         response.roles = user->roles;
         response.n_roles = user->n_roles;
         s_reply (self, &response.base);
-    } else if (users) {
+    } else {
         s_fail (self, ETCD_ERROR_USER_NOT_FOUND);
     }
 }
 
-static void s_get_role (s_auth_t *self)
+static void s_get_role (s_auth_t *self, const etcd_users_t *users)
 {
     const Etcdserverpb__AuthRoleGetRequest *request = (const void *) self->request;
     Etcdserverpb__AuthRoleGetResponse response = ETCDSERVERPB__AUTH_ROLE_GET_RESPONSE__INIT;
@@ -412,86 +385,91 @@ static void s_get_role (s_auth_t *self)
     Authpb__Permission *of_root = &everything;
     everything.permtype = AUTHPB__PERMISSION__TYPE__READWRITE;
     everything.range_end = (ProtobufCBinaryData){1, (uint8_t *) ""};
-    const etcd_users_t *users = s_admit (self);
-    const etcd_role_t *role = users ? etcd_users_role (users, request->role) : NULL;
+    const etcd_role_t *role = etcd_users_role (users, request->role);
     if (role) {
         const bool is_root = strcmp (role->name, ETCD_ROOT) == 0;
         response.perm = is_root ? &of_root : role->permissions;
         response.n_perm = is_root ? 1 : role->n_permissions;
         s_reply (self, &response.base);
-    } else if (users) {
+    } else {
         s_fail (self, ETCD_ERROR_ROLE_NOT_FOUND);
     }
 }
 
-static void s_list_users (s_auth_t *self)
+static void s_list_users (s_auth_t *self, const etcd_users_t *users)
 {
     Etcdserverpb__AuthUserListResponse response = ETCDSERVERPB__AUTH_USER_LIST_RESPONSE__INIT;
-    const etcd_users_t *users = s_admit (self);
-    if (users) {
-        response.users = dt_zalloc (users->n_users + 1, sizeof *response.users);
-        for (; response.n_users < users->n_users; response.n_users++) {
-            response.users[response.n_users] = users->users[response.n_users]->name;
-        }
-        s_reply (self, &response.base);
-        free (response.users);
+    response.users = dt_zalloc (users->n_users + 1, sizeof *response.users);
+    for (; response.n_users < users->n_users; response.n_users++) {
+        response.users[response.n_users] = users->users[response.n_users]->name;
     }
+    s_reply (self, &response.base);
+    free (response.users);
 }
 
-static void s_list_roles (s_auth_t *self)
+static void s_list_roles (s_auth_t *self, const etcd_users_t *users)
 {
     Etcdserverpb__AuthRoleListResponse response = ETCDSERVERPB__AUTH_ROLE_LIST_RESPONSE__INIT;
-    const etcd_users_t *users = s_admit (self);
-    if (users) {
-        response.roles = dt_zalloc (users->n_roles + 1, sizeof *response.roles);
-        for (; response.n_roles < users->n_roles; response.n_roles++) {
-            response.roles[response.n_roles] = users->roles[response.n_roles]->name;
-        }
-        s_reply (self, &response.base);
-        free (response.roles);
+    response.roles = dt_zalloc (users->n_roles + 1, sizeof *response.roles);
+    for (; response.n_roles < users->n_roles; response.n_roles++) {
+        response.roles[response.n_roles] = users->roles[response.n_roles]->name;
     }
+    s_reply (self, &response.base);
+    free (response.roles);
 }
 
 // --- the service ---------------------------------------------------------------------------------
 
-#define S_BEGIN(function, step)                                                                    \
-    static void function (etcd_call_t *call, const ProtobufCMessage *request)                      \
-    {                                                                                              \
-        s_read_table (s_new (call, request, step));                                                \
+static void s_serve (s_auth_t *self)
+{
+    const ProtobufCMessageDescriptor *type = self->request->descriptor;
+    const etcd_users_t *users = etcd_guard_admit (self->guard, self->call, self->request);
+    if (!users) { // The caller may not make the request, and the call has ended.
+        s_free (self);
+    } else if (type == &etcdserverpb__auth_status_request__descriptor) {
+        s_status (self, users);
+    } else if (type == &etcdserverpb__auth_user_get_request__descriptor) {
+        s_get_user (self, users);
+    } else if (type == &etcdserverpb__auth_role_get_request__descriptor) {
+        s_get_role (self, users);
+    } else if (type == &etcdserverpb__auth_user_list_request__descriptor) {
+        s_list_users (self, users);
+    } else if (type == &etcdserverpb__auth_role_list_request__descriptor) {
+        s_list_roles (self, users);
+    } else {
+        s_change (self, users);
     }
+}
 
-S_BEGIN (s_on_change, s_change)
-S_BEGIN (s_on_status, s_status)
-S_BEGIN (s_on_get_user, s_get_user)
-S_BEGIN (s_on_get_role, s_get_role)
-S_BEGIN (s_on_list_users, s_list_users)
-S_BEGIN (s_on_list_roles, s_list_roles)
+static void s_manage (etcd_call_t *call, const ProtobufCMessage *request)
+{
+    s_read_table (s_new (call, request, s_serve));
+}
 
 #define S_METHOD(name, json, type, function)                                                       \
     {                                                                                              \
-        .path = "/etcdserverpb.Auth/" name, .json_path = "/v3/auth/" json,                         \
-        .request = &etcdserverpb__##type##_request__descriptor,                                    \
-        .answer = &etcdserverpb__##type##_response__descriptor, .on_message = (function),          \
-        .on_gone = s_on_gone,                                                                      \
+        ETCD_METHOD ("/etcdserverpb.Auth/" name, "/v3/auth/" json, etcdserverpb__##type,           \
+                     function),                                                                    \
+            .on_gone = s_on_gone                                                                   \
     }
 
 const etcd_method_t etcd_auth_methods[] = {
     S_METHOD ("Authenticate", "authenticate", authenticate, s_authenticate),
-    S_METHOD ("AuthEnable", "enable", auth_enable, s_on_change),
-    S_METHOD ("AuthDisable", "disable", auth_disable, s_on_change),
-    S_METHOD ("AuthStatus", "status", auth_status, s_on_status),
-    S_METHOD ("UserAdd", "user/add", auth_user_add, s_on_change),
-    S_METHOD ("UserGet", "user/get", auth_user_get, s_on_get_user),
-    S_METHOD ("UserList", "user/list", auth_user_list, s_on_list_users),
-    S_METHOD ("UserDelete", "user/delete", auth_user_delete, s_on_change),
-    S_METHOD ("UserChangePassword", "user/changepw", auth_user_change_password, s_on_change),
-    S_METHOD ("UserGrantRole", "user/grant", auth_user_grant_role, s_on_change),
-    S_METHOD ("UserRevokeRole", "user/revoke", auth_user_revoke_role, s_on_change),
-    S_METHOD ("RoleAdd", "role/add", auth_role_add, s_on_change),
-    S_METHOD ("RoleGet", "role/get", auth_role_get, s_on_get_role),
-    S_METHOD ("RoleList", "role/list", auth_role_list, s_on_list_roles),
-    S_METHOD ("RoleDelete", "role/delete", auth_role_delete, s_on_change),
-    S_METHOD ("RoleGrantPermission", "role/grant", auth_role_grant_permission, s_on_change),
-    S_METHOD ("RoleRevokePermission", "role/revoke", auth_role_revoke_permission, s_on_change),
+    S_METHOD ("AuthEnable", "enable", auth_enable, s_manage),
+    S_METHOD ("AuthDisable", "disable", auth_disable, s_manage),
+    S_METHOD ("AuthStatus", "status", auth_status, s_manage),
+    S_METHOD ("UserAdd", "user/add", auth_user_add, s_manage),
+    S_METHOD ("UserGet", "user/get", auth_user_get, s_manage),
+    S_METHOD ("UserList", "user/list", auth_user_list, s_manage),
+    S_METHOD ("UserDelete", "user/delete", auth_user_delete, s_manage),
+    S_METHOD ("UserChangePassword", "user/changepw", auth_user_change_password, s_manage),
+    S_METHOD ("UserGrantRole", "user/grant", auth_user_grant_role, s_manage),
+    S_METHOD ("UserRevokeRole", "user/revoke", auth_user_revoke_role, s_manage),
+    S_METHOD ("RoleAdd", "role/add", auth_role_add, s_manage),
+    S_METHOD ("RoleGet", "role/get", auth_role_get, s_manage),
+    S_METHOD ("RoleList", "role/list", auth_role_list, s_manage),
+    S_METHOD ("RoleDelete", "role/delete", auth_role_delete, s_manage),
+    S_METHOD ("RoleGrantPermission", "role/grant", auth_role_grant_permission, s_manage),
+    S_METHOD ("RoleRevokePermission", "role/revoke", auth_role_revoke_permission, s_manage),
     {0},
 };

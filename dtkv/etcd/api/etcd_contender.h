@@ -3,33 +3,30 @@
 // first has it. So whoever asks here and whoever uses the Go client's concurrency package meet in one queue.
 //
 //     begin --> queue: make the key, or find it --> wait for the key before it to go, again and again --> done
-//
-// Ends with `done`, once, or with etcd_contender_leave.
 
 #ifndef ETCD_CONTENDER_H
 #define ETCD_CONTENDER_H
 
-#include "dtkv/etcd/rpc/etcd_error.h"
-#include "dtkv/etcd/store/etcd_store.h"
+#include "dtkv/etcd/api/etcd_unary.h"
+#include "dtkv/etcd/proto/v3electionpb.pb-c.h"
 
-typedef struct etcd_contender etcd_contender_t;
+// A request for the whole queue of this name, sorted by creation, but in no direction yet. It points into
+// `keys`, which is the caller's and empty.
+Etcdserverpb__RangeRequest etcd_contender_queue (ProtobufCBinaryData name, dt_buffer_t *keys);
 
-typedef struct {
-    dt_bytes_t key;
-    int64_t lease;
-    int64_t created;  // the revision that made the key
-    int64_t revision; // at which it was the first
-} etcd_place_t;
+// Answer the call: its key was the first of the queue at `revision`.
+typedef void (etcd_contender_reply_t) (const etcd_unary_t *unary, V3electionpb__LeaderKey *first,
+                                       uint64_t revision);
 
-// `place` NULL: it was not to be; `error` says why. The contender is no more when this is called.
-typedef void (etcd_contender_done_t) (void *user, const etcd_place_t *place, etcd_error_t error);
+// Take over a call, until it is answered by `reply` or ended with an error. Lease 0: a new one of 60 seconds
+// that nobody keeps alive, as etcd's own servers take. The value is put into the key, also if it was there.
+void etcd_contender_begin (etcd_call_t *call, const V3electionpb__CampaignRequest *request,
+                           etcd_contender_reply_t *reply);
 
-// lease 0: a new one of 60 seconds that nobody keeps alive, as etcd's own servers take. `value` is put into the
-// key, also if it was there.
-etcd_contender_t *etcd_contender_new (etcd_store_t *store, dt_bytes_t name, int64_t lease,
-                                      dt_bytes_t value, etcd_contender_done_t *done, void *user);
+// The call's on_gone. It gives up the place, and removes the key.
+void etcd_contender_gone (etcd_call_t *call);
 
-// Give up the place, and remove the key. `done` is not called. Frees the contender, in time.
-void etcd_contender_leave (etcd_contender_t **self_p);
+// End any call for a lock or an election. etcd gives all their errors the code UNKNOWN.
+void etcd_contender_fail (etcd_call_t *call, etcd_error_t error);
 
 #endif // ETCD_CONTENDER_H

@@ -4,15 +4,14 @@
 #include "dtkv/etcd/api/etcd_feed.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
-#include "dtkv/client/dt_client_range.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/etcd/api/etcd_revision.h"
-#include "dtkv/etcd/store/etcd_key.h"
+#include "dtkv/etcd/rpc/etcd_bytes.h"
+#include "dtkv/etcd/store/etcd_range.h"
 
 enum {
     S_QUEUE_BYTES_MAX = 8 * 1024 * 1024, // waiting for the loop; beyond that the watch begins anew
@@ -32,7 +31,7 @@ struct etcd_feed {
     etcd_store_t *store;
     tcp_loop_t *loop;
     etcd_feed_t *next, **at; // in the table; at is NULL: not there
-    dt_buffer_t packed;      // the watched range, as s_write_range packs it
+    etcd_feed_range_t range; // Its keys are owned.
     uint64_t hash;           // of it
     uint64_t filed;          // the hash under which it is in the table
     int64_t position;        // everything up to it was handed out
@@ -158,67 +157,28 @@ static void s_on_event (void *user, dt_watch_t *watch, const dt_watch_event_t *e
 
 // --- lifecycle -----------------------------------------------------------------------------------
 
-static void s_write_bytes (dt_buffer_t *out, dt_bytes_t bytes)
-{
-    dt_buffer_append (out, &bytes.bytes, sizeof bytes.bytes);
-    dt_buffer_append (out, bytes.data, bytes.bytes);
-}
-
-static dt_bytes_t s_read_bytes (const uint8_t **place)
-{
-    dt_bytes_t bytes;
-    memcpy (&bytes.bytes, *place, sizeof bytes.bytes);
-    bytes.data = *place + sizeof bytes.bytes;
-    *place += sizeof bytes.bytes + bytes.bytes;
-    return bytes;
-}
-
-static void s_write_range (dt_buffer_t *out, const etcd_feed_range_t *range)
-{
-    dt_buffer_append (out, &range->filters, sizeof range->filters);
-    s_write_bytes (out, range->key);
-    s_write_bytes (out, range->range_end);
-}
-
-static etcd_feed_range_t s_read_range (const dt_buffer_t *packed)
-{
-    etcd_feed_range_t range;
-    const uint8_t *place = packed->data + sizeof range.filters;
-    memcpy (&range.filters, packed->data, sizeof range.filters);
-    range.key = s_read_bytes (&place);
-    range.range_end = s_read_bytes (&place);
-    return range;
-}
-
 // Watch one key by its path, several by the range of their names.
 static int s_watch (etcd_feed_t *self, dt_client_t *client, dt_watch_options_t *options)
 {
-    etcd_feed_range_t watched = s_read_range (&self->packed);
-    etcd_key_span_t span = etcd_key_span (watched.range_end.data, watched.range_end.bytes);
-    options->filters = watched.filters;
-    if (span == ETCD_KEY_ONE) {
+    const etcd_feed_range_t *watched = &self->range;
+    if (watched->range_end.len == 0) {
         options->depth = DT_WATCH_NODE;
-        options->path = etcd_store_path (self->store, watched.key.data, watched.key.bytes);
+        options->path = etcd_store_path (self->store, watched->key.data, watched->key.len);
         return dt_watch_new (&self->watch, client, options);
     }
-    dt_buffer_t from = {0};
-    dt_buffer_t to = {0};
-    etcd_key_encode (&from, watched.key.data, watched.key.bytes);
-    etcd_key_encode (&to, watched.range_end.data, watched.range_end.bytes);
-    dt_range_t range = {.from = dt_bytes (from.data, from.bytes),
-                        .to = dt_bytes (to.data, to.bytes),
-                        .to_end = span == ETCD_KEY_TO_END};
+    dt_buffer_t names = {0};
+    const dt_range_t range = etcd_range_of (&watched->key, &watched->range_end, &names);
     options->depth = DT_WATCH_CHILDREN;
     options->path = etcd_store_root (self->store);
     int rc = dt_watch_range_new (&self->watch, client, options, &range);
-    dt_buffer_deinit (&from);
-    dt_buffer_deinit (&to);
+    dt_buffer_deinit (&names);
     return rc;
 }
 
 static void s_begin (etcd_feed_t *self)
 {
     dt_watch_options_t options = {
+        .filters = self->range.filters,
         .resume = true,
         .after_index = (uint64_t) self->position,
         .progress = true,
@@ -268,12 +228,13 @@ static void s_exit (etcd_feed_t *self)
     }
 }
 
-static etcd_feed_t *s_find (etcd_store_t *store, const dt_buffer_t *packed, uint64_t hash)
+static etcd_feed_t *s_find (etcd_store_t *store, const etcd_feed_range_t *range, uint64_t hash)
 {
     const etcd_feeds_t *feeds = *etcd_store_feeds (store);
     etcd_feed_t *feed = feeds ? feeds->buckets[hash % S_BUCKETS] : NULL;
-    while (feed && (feed->filed != hash || feed->packed.bytes != packed->bytes ||
-                    memcmp (feed->packed.data, packed->data, packed->bytes) != 0)) {
+    while (feed && (feed->filed != hash || feed->range.filters != range->filters ||
+                    etcd_binary_compare (feed->range.key, range->key) != 0 ||
+                    etcd_binary_compare (feed->range.range_end, range->range_end) != 0)) {
         feed = feed->next;
     }
     return feed;
@@ -287,7 +248,8 @@ static void s_free (etcd_feed_t *self)
         s_free_told (told);
     }
     dt_assert (!self->backlog);
-    dt_buffer_deinit (&self->packed);
+    free (self->range.key.data);
+    free (self->range.range_end.data);
     free (self);
 }
 
@@ -302,18 +264,18 @@ static void s_end (etcd_feed_t *self)
     }
 }
 
-static etcd_feed_t *s_new (etcd_store_t *store, dt_buffer_t *packed, uint64_t hash,
+static etcd_feed_t *s_new (etcd_store_t *store, const etcd_feed_range_t *range, uint64_t hash,
                            int64_t position)
 {
     etcd_feed_t *self = dt_zalloc (1, sizeof *self);
     self->store = store;
     self->loop = etcd_store_loop (store);
-    self->packed = *packed;
+    self->range = (etcd_feed_range_t){etcd_binary_copy (range->key),
+                                      etcd_binary_copy (range->range_end), range->filters};
     self->hash = hash;
     self->position = position;
     self->end = &self->first;
     self->backlog_end = &self->backlog;
-    *packed = (dt_buffer_t){0};
     s_begin (self);
     return self;
 }
@@ -437,9 +399,8 @@ static void s_give_end (etcd_feed_t *self, const dt_watch_event_t *event)
     bool compacted = event->kind == DT_WATCH_GAP && event->code != DT_MOVED;
     int64_t oldest = (int64_t) event->oldest_index;
     if (event->code == DT_LAGGED) { // who goes on from there is not to meet that revision again
-        Etcdserverpb__ResponseHeader header;
-        etcd_store_header (self->store, &header, 0);
-        oldest = header.revision > oldest ? header.revision : oldest;
+        const int64_t present = (int64_t) etcd_head_revision (etcd_store_head (self->store), 0);
+        oldest = present > oldest ? present : oldest;
     }
     char limit[DT_WATCH_MESSAGE_BYTES] = "";
     if (event->code == DT_TOO_MANY_WATCHES && self->watch) {
@@ -454,8 +415,7 @@ static void s_give_end (etcd_feed_t *self, const dt_watch_event_t *event)
             continue;
         }
         if (compacted && reader->first > self->position + 1) { // it does not need what is gone
-            etcd_feed_range_t range = s_read_range (&self->packed);
-            etcd_feed_join (self->store, reader, &range, reader->first);
+            etcd_feed_join (self->store, reader, &self->range, reader->first);
             etcd_feed_ask (reader); // it may have asked here
         } else {
             reader->calls->lost (reader, compacted ? oldest + 1 : 0, event->code, limit);
@@ -467,7 +427,7 @@ static void s_give_passed (etcd_feed_t *self)
 {
     self->coming = self->readers;
     for (etcd_reader_t *reader; (reader = s_next_reader (self));) {
-        if (!reader->held) {
+        if (!reader->held && reader->calls->passed) {
             reader->calls->passed (reader, self->position);
         }
     }
@@ -479,7 +439,7 @@ static void s_merge (etcd_feed_t *self)
     if (self->at) {
         return;
     }
-    etcd_feed_t *shared = s_find (self->store, &self->packed, self->hash);
+    etcd_feed_t *shared = s_find (self->store, &self->range, self->hash);
     if (!shared) {
         s_enter (self, self->hash);
     } else if (shared->position <= self->position) {
@@ -495,18 +455,6 @@ static void s_merge (etcd_feed_t *self)
     }
 }
 
-static s_told_t *s_take (etcd_feed_t *self, int64_t *heard, bool *overrun)
-{
-    s_told_t *first = self->first;
-    *heard = self->heard;
-    *overrun = self->overrun;
-    self->first = NULL;
-    self->end = &self->first;
-    self->bytes = 0;
-    self->posted = self->asked = false;
-    return first;
-}
-
 static void s_look (void *argument)
 {
     etcd_feed_t *self = argument;
@@ -514,9 +462,13 @@ static void s_look (void *argument)
         s_free (self);
         return;
     }
-    int64_t heard;
-    bool overrun;
-    s_told_t *told = s_take (self, &heard, &overrun);
+    s_told_t *told = self->first;
+    const int64_t heard = self->heard;
+    const bool overrun = self->overrun;
+    self->first = NULL;
+    self->end = &self->first;
+    self->bytes = 0;
+    self->posted = self->asked = false;
     if (self->late) { // it moves on from its first revision
         self->late = false;
         s_exit (self);
@@ -554,22 +506,20 @@ void etcd_feed_join (etcd_store_t *store, etcd_reader_t *reader, const etcd_feed
 {
     dt_assert (!reader->feed);
     dt_assert (revision > 0);
-    dt_buffer_t packed = {0};
-    s_write_range (&packed, range);
-    uint64_t hash = dt_hash64 (packed.data, packed.bytes, 0);
-    etcd_feed_t *feed = s_find (store, &packed, hash);
+    uint64_t hash = dt_hash64 (range->key.data, range->key.len, range->filters);
+    hash = dt_hash64 (range->range_end.data, range->range_end.len, hash);
+    etcd_feed_t *feed = s_find (store, range, hash);
     bool late = feed && feed->position >= revision;
     uint64_t filed = late ? hash + (uint64_t) revision : hash;
     if (late) {
-        feed = s_find (store, &packed, filed);
+        feed = s_find (store, range, filed);
         dt_assert (!feed || feed->position == revision - 1);
     }
     if (!feed) {
-        feed = s_new (store, &packed, hash, revision - 1);
+        feed = s_new (store, range, hash, revision - 1);
         feed->late = late;
         s_enter (feed, filed);
     }
-    dt_buffer_deinit (&packed);
     reader->first = revision;
     s_link (feed, reader);
 }
@@ -617,7 +567,7 @@ void etcd_feed_resume (etcd_reader_t *reader)
     for (; told && feed->resumed && !reader->held; told = told->next) {
         s_give (feed, reader, told);
     }
-    if (feed->resumed && !reader->held) {
+    if (feed->resumed && !reader->held && reader->calls->passed) {
         reader->calls->passed (reader, feed->position);
     }
     feed->resumed = NULL;

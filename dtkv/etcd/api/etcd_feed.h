@@ -31,7 +31,7 @@ typedef struct etcd_reader etcd_reader_t;
 typedef struct {
     // What one revision did. The events are borrowed.
     void (*changed) (etcd_reader_t *reader, int64_t revision, Mvccpb__Event **events, size_t count);
-    // Everything up to `revision` was given. Called after changes, and when a reader has asked.
+    // Everything up to `revision` was given. Called after changes, and when a reader has asked. May be NULL.
     void (*passed) (etcd_reader_t *reader, int64_t revision);
     // The feed cannot go on. `compacted`: what is wanted is gone, and this is the oldest revision from which
     // one can read; 0: `code`, of the client library, says why. `limit` is the node's message if it has
@@ -50,8 +50,8 @@ struct etcd_reader {
 
 // What is to be read.
 typedef struct {
-    dt_bytes_t key, range_end; // as in requests of etcd
-    uint32_t filters;          // DT_WATCH_NO_PUTS, DT_WATCH_NO_REMOVES, DT_WATCH_PREVIOUS
+    ProtobufCBinaryData key, range_end; // as in requests of etcd
+    uint32_t filters;                   // DT_WATCH_NO_PUTS, DT_WATCH_NO_REMOVES, DT_WATCH_PREVIOUS
 } etcd_feed_range_t;
 
 // Read changes of `revision` and later, which may be yet to come.

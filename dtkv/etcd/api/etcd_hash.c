@@ -6,14 +6,11 @@
 #include "base/dt_hash.h"
 #include "dtkv/client/dt_client_range.h"
 #include "dtkv/etcd/api/etcd_unary.h"
-#include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/store/etcd_monitor.h"
 #include "dtkv/etcd/store/etcd_rows.h"
-#include "dtkv/etcd/store/etcd_store.h"
 
 typedef struct {
     etcd_unary_t unary;   // first
-    etcd_store_t *store;  // as the caller sees it
     etcd_store_t *source; // of the pages
     uint64_t revision;    // that is hashed
     uint64_t present;     // The current revision when the call began.
@@ -61,7 +58,7 @@ static bool s_is_over (s_hash_t *self, int code)
 // The same, after a request to the own node.
 static bool s_is_over_at_node (s_hash_t *self, const dt_result_t *result)
 {
-    if (etcd_hash_end_without_node (self->unary.call, self->store, result)) {
+    if (etcd_hash_end_without_node (self->unary.call, self->unary.store, result)) {
         free (self);
         return true;
     }
@@ -75,13 +72,10 @@ static void s_on_status (void *user, const dt_result_t *result)
         return;
     }
     Etcdserverpb__HashKVResponse answer = ETCDSERVERPB__HASH_KVRESPONSE__INIT;
-    Etcdserverpb__ResponseHeader header;
-    etcd_store_header (self->store, &header, self->present);
-    answer.header = &header;
     answer.hash = (uint32_t) (self->hash ^ self->hash >> 32);
     answer.hash_revision = (int64_t) self->revision;
     answer.compact_revision = (int64_t) etcd_store_status_number (result, "history_from");
-    etcd_call_reply (self->unary.call, &answer.base);
+    etcd_unary_reply (&self->unary, &answer.base, self->present);
     free (self);
 }
 
@@ -100,9 +94,9 @@ static void s_ask_page (s_hash_t *self, dt_bytes_t from);
 static void s_on_page (void *user, const dt_result_t *result)
 {
     s_hash_t *self = user;
-    if (result->code == DT_DENIED && self->source != self->store) {
+    if (result->code == DT_DENIED && self->source != self->unary.store) {
         // The gateway's key may not read, a login may. That one asks whichever node it likes.
-        self->source = self->store;
+        self->source = self->unary.store;
         self->hash = 1;
         s_ask_page (self, dt_bytes (NULL, 0));
         return;
@@ -122,8 +116,9 @@ static void s_on_page (void *user, const dt_result_t *result)
     if (more) {
         s_ask_page (self, next);
     } else {
-        ETCD_STORE_ASK (etcd_store_home (self->store), s_on_status, self, dt_client_status_async,
-                        &(dt_call_options_t){.timeout_ms = etcd_hash_timeout_ms (self->store)});
+        ETCD_STORE_ASK (
+            etcd_store_home (self->unary.store), s_on_status, self, dt_client_status_async,
+            &(dt_call_options_t){.timeout_ms = etcd_hash_timeout_ms (self->unary.store)});
     }
 }
 
@@ -133,9 +128,9 @@ static void s_ask_page (s_hash_t *self, dt_bytes_t from)
     dt_call_options_t options = {.flags = DT_ABSENT_OK | DT_META,
                                  .read_mode = DT_READ_STALE,
                                  .min_index = self->present,
-                                 .timeout_ms = etcd_hash_timeout_ms (self->store)};
+                                 .timeout_ms = etcd_hash_timeout_ms (self->unary.store)};
     ETCD_STORE_ASK (self->source, s_on_page, self, dt_client_range_list_async,
-                    etcd_store_root (self->store), &range, &options);
+                    etcd_store_root (self->unary.store), &range, &options);
 }
 
 static void s_on_present (void *user, const dt_result_t *result)
@@ -144,12 +139,12 @@ static void s_on_present (void *user, const dt_result_t *result)
     if (s_is_over (self, result->code == DT_NOT_FOUND ? DT_SUCCESS : result->code)) {
         return;
     }
-    if (etcd_store_is_future (self->store, result, (int64_t) self->revision)) {
+    if (etcd_store_is_future (self->unary.store, result, (int64_t) self->revision)) {
         etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
         free (self);
         return;
     }
-    self->present = etcd_head_revision (etcd_store_head (self->store), result->index);
+    self->present = etcd_head_revision (etcd_store_head (self->unary.store), result->index);
     self->revision = self->revision ? self->revision : self->present;
     s_ask_page (self, dt_bytes (NULL, 0));
 }
@@ -157,12 +152,11 @@ static void s_on_present (void *user, const dt_result_t *result)
 void etcd_hash_kv (etcd_call_t *call, const ProtobufCMessage *message)
 {
     int64_t revision = ((const Etcdserverpb__HashKVRequest *) message)->revision;
-    etcd_store_t *store = etcd_store_of (call);
-    if (!store) {
+    s_hash_t *self = etcd_unary_begin (call, sizeof *self);
+    if (!self) {
         return;
     }
-    s_hash_t *self = etcd_unary_new (call, sizeof *self);
-    self->store = store;
+    etcd_store_t *store = self->unary.store;
     self->source = etcd_store_home (store);
     self->revision = revision > 0 ? (uint64_t) revision : 0;
     self->hash = 1;

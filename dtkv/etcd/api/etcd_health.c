@@ -14,8 +14,7 @@ static bool s_is_known (const char *service)
 
 static void s_check (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    const Grpc__Health__V1__HealthCheckRequest *request =
-        (const Grpc__Health__V1__HealthCheckRequest *) message;
+    const Grpc__Health__V1__HealthCheckRequest *request = (const void *) message;
     if (!s_is_known (request->service)) {
         etcd_call_end (call, ETCD_NOT_FOUND, "unknown service");
         return;
@@ -28,8 +27,7 @@ static void s_check (etcd_call_t *call, const ProtobufCMessage *message)
 // Says it once, and again if it changed: which it does only when the gateway ends, and the call with it.
 static void s_watch (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    const Grpc__Health__V1__HealthCheckRequest *request =
-        (const Grpc__Health__V1__HealthCheckRequest *) message;
+    const Grpc__Health__V1__HealthCheckRequest *request = (const void *) message;
     Grpc__Health__V1__HealthCheckResponse answer = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__INIT;
     answer.status = !s_is_known (request->service)
                         ? GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVICE_UNKNOWN
@@ -38,18 +36,8 @@ static void s_watch (etcd_call_t *call, const ProtobufCMessage *message)
 }
 
 const etcd_method_t etcd_health_methods[] = {
-    {
-        .path = "/grpc.health.v1.Health/Check",
-        .request = &grpc__health__v1__health_check_request__descriptor,
-        .answer = &grpc__health__v1__health_check_response__descriptor,
-        .on_message = s_check,
-    },
-    {
-        .path = "/grpc.health.v1.Health/Watch",
-        .request = &grpc__health__v1__health_check_request__descriptor,
-        .answer = &grpc__health__v1__health_check_response__descriptor,
-        .streams = true,
-        .on_message = s_watch,
-    },
+    {ETCD_METHOD ("/grpc.health.v1.Health/Check", NULL, grpc__health__v1__health_check, s_check)},
+    {ETCD_METHOD ("/grpc.health.v1.Health/Watch", NULL, grpc__health__v1__health_check, s_watch),
+     .streams = true},
     {0},
 };

@@ -1,19 +1,16 @@
 // KV but for its transactions.
 
-#include "dtkv/etcd/api/etcd_kv.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/etcd/api/etcd_download.h"
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/store/etcd_compactor.h"
-#include "dtkv/etcd/store/etcd_key.h"
 #include "dtkv/etcd/store/etcd_range.h"
 #include "dtkv/etcd/store/etcd_txn_check.h"
 
 typedef struct {
     etcd_unary_t unary;
-    etcd_store_t *store;
     Etcdserverpb__RangeRequest request; // but for its keys
     dt_buffer_t key;                    // of one key alone
     bool omits_value;                   // of that key: the store is asked to leave it out
@@ -23,9 +20,7 @@ typedef struct {
 static void s_range_destroy (s_range_t *self)
 {
     dt_buffer_deinit (&self->key);
-    if (self->range.store) {
-        etcd_range_deinit (&self->range);
-    }
+    etcd_range_deinit (&self->range);
     free (self);
 }
 
@@ -34,7 +29,7 @@ static void s_range_destroy (s_range_t *self)
 static void s_answer_range (s_range_t *self, Etcdserverpb__RangeResponse *answer, uint64_t revision)
 {
     Etcdserverpb__ResponseHeader header;
-    etcd_store_header (self->store, &header, revision);
+    etcd_store_header (self->unary.store, &header, revision);
     header.raft_term = self->range.term ? self->range.term : header.raft_term;
     answer->header = &header;
     etcd_call_reply (self->unary.call, &answer->base);
@@ -43,34 +38,12 @@ static void s_answer_range (s_range_t *self, Etcdserverpb__RangeResponse *answer
 
 static void s_get (s_range_t *self);
 
-static void s_on_got (void *user, const dt_result_t *result)
+static void s_answer_key (s_range_t *self, const dt_result_t *result)
 {
-    s_range_t *self = user;
     Etcdserverpb__RangeResponse answer = ETCDSERVERPB__RANGE_RESPONSE__INIT;
     Mvccpb__KeyValue row;
     Mvccpb__KeyValue *rows = &row;
     dt_node_t node;
-    if (!self->unary.call) {
-        goto out;
-    }
-    // Nodes of release 0.2.0 do not know DT_NO_VALUES.
-    if (self->omits_value && result->code == DT_CLIENT_REQ_ERROR) {
-        self->omits_value = false;
-        s_get (self);
-        return;
-    }
-    if (result->code == DT_CLIENT_REQ_ERROR && self->request.revision > 0) {
-        etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
-        goto out;
-    }
-    if (!dt_code_is_success (result->code) && result->code != DT_NOT_FOUND) {
-        etcd_error_end (self->unary.call, etcd_error_of_result (result));
-        goto out;
-    }
-    if (etcd_store_is_future (self->store, result, self->request.revision)) {
-        etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
-        goto out;
-    }
     if (dt_result_node (result, &node) && !(node.flags & DT_NODE_DIRECTORY)) {
         answer.count = 1;
         etcd_store_key_value (&row, dt_bytes (self->key.data, self->key.bytes), &node);
@@ -81,19 +54,38 @@ static void s_on_got (void *user, const dt_result_t *result)
         }
     }
     s_answer_range (self, &answer, result->index);
-out:
+}
+
+static void s_on_got (void *user, const dt_result_t *result)
+{
+    s_range_t *self = user;
+    etcd_call_t *call = self->unary.call;
+    const bool is_read = dt_code_is_success (result->code) || result->code == DT_NOT_FOUND;
+    // Nodes of release 0.2.0 do not know DT_NO_VALUES.
+    if (call && self->omits_value && result->code == DT_CLIENT_REQ_ERROR) {
+        self->omits_value = false;
+        s_get (self);
+        return;
+    }
+    if (!is_read) {
+        etcd_unary_fail (&self->unary, etcd_range_error (&self->request, result));
+    } else if (call && etcd_store_is_future (self->unary.store, result, self->request.revision)) {
+        etcd_error_end (call, ETCD_ERROR_FUTURE_REVISION);
+    } else if (call) {
+        s_answer_key (self, result);
+    }
     s_range_destroy (self);
 }
 
 static void s_on_ranged (void *user, bool done, etcd_error_t error)
 {
     s_range_t *self = user;
-    if (self->unary.call && done) {
+    if (!done) {
+        etcd_unary_fail (&self->unary, error);
+    } else if (self->unary.call) {
         Etcdserverpb__RangeResponse answer = ETCDSERVERPB__RANGE_RESPONSE__INIT;
         etcd_range_answer (&self->range, &answer);
         s_answer_range (self, &answer, self->range.revision);
-    } else if (self->unary.call) {
-        etcd_error_end (self->unary.call, error);
     }
     s_range_destroy (self);
 }
@@ -103,11 +95,11 @@ static void s_get (s_range_t *self)
     dt_call_options_t options = {
         .flags = DT_META | (self->omits_value ? DT_NO_VALUES : 0),
     };
-    dt_bytes_t path = etcd_store_path (self->store, self->key.data, self->key.bytes);
-    etcd_store_t *source = self->store;
+    dt_bytes_t path = etcd_store_path (self->unary.store, self->key.data, self->key.bytes);
+    etcd_store_t *source = self->unary.store;
     if (self->request.serializable) {
-        source = etcd_store_serializable (self->store, &options);
-        self->range.term = etcd_store_term (self->store);
+        source = etcd_store_serializable (self->unary.store, &options);
+        self->range.term = etcd_store_term (self->unary.store);
     }
     if (self->request.revision > 0) {
         ETCD_STORE_ASK (source, s_on_got, self, dt_client_get_at_async, path,
@@ -119,25 +111,23 @@ static void s_get (s_range_t *self)
 
 static void s_range (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    const Etcdserverpb__RangeRequest *request = (const Etcdserverpb__RangeRequest *) message;
+    const Etcdserverpb__RangeRequest *request = (const void *) message;
     etcd_error_t error;
     if (!etcd_range_check (request, &error)) {
         etcd_error_end (call, error);
         return;
     }
-    etcd_store_t *store = etcd_store_of (call);
-    if (!store) {
+    s_range_t *self = etcd_unary_begin (call, sizeof *self);
+    if (!self) {
         return;
     }
-    s_range_t *self = etcd_unary_new (call, sizeof *self);
-    self->store = store;
     self->request = *request;
     if (request->range_end.len == 0) {
         dt_buffer_append (&self->key, request->key.data, request->key.len);
         self->omits_value = request->keys_only || request->count_only;
         s_get (self);
     } else {
-        etcd_range_init (&self->range, store, request);
+        etcd_range_init (&self->range, self->unary.store, request);
         etcd_range_fetch (&self->range, s_on_ranged, self);
     }
 }
@@ -146,56 +136,29 @@ static void s_range (etcd_call_t *call, const ProtobufCMessage *message)
 
 typedef struct {
     etcd_unary_t unary;
-    etcd_store_t *store;
-    dt_buffer_t key;  // of a put that tells what was there
-    int64_t revision; // of a compaction
-} s_write_t;
-
-static s_write_t *s_write_new (etcd_call_t *call, etcd_store_t *store)
-{
-    s_write_t *self = etcd_unary_new (call, sizeof *self);
-    self->store = store;
-    return self;
-}
-
-static void s_write_destroy (s_write_t *self)
-{
-    dt_buffer_deinit (&self->key);
-    free (self);
-}
-
-// Is there somebody to hear that it was done? Whoever is to hear that it failed does.
-static bool s_was_done (s_write_t *self, const dt_result_t *result)
-{
-    if (self->unary.call && !dt_code_is_success (result->code)) {
-        etcd_error_end (self->unary.call, etcd_error_of_result (result));
-        return false;
-    }
-    return self->unary.call != NULL;
-}
+    dt_buffer_t key; // if the put tells what was there
+} s_put_t;
 
 static void s_on_put (void *user, const dt_result_t *result)
 {
-    s_write_t *self = user;
-    if (s_was_done (self, result)) {
+    s_put_t *self = user;
+    if (etcd_unary_check (&self->unary, result)) {
         Etcdserverpb__PutResponse answer = ETCDSERVERPB__PUT_RESPONSE__INIT;
-        Etcdserverpb__ResponseHeader header;
         Mvccpb__KeyValue before;
         dt_node_t node;
-        etcd_store_header (self->store, &header, result->index);
-        answer.header = &header;
         if (self->key.bytes > 0 && dt_result_node (result, &node)) {
             etcd_store_key_value (&before, dt_bytes (self->key.data, self->key.bytes), &node);
             answer.prev_kv = &before;
         }
-        etcd_call_reply (self->unary.call, &answer.base);
+        etcd_unary_reply (&self->unary, &answer.base, result->index);
     }
-    s_write_destroy (self);
+    dt_buffer_deinit (&self->key);
+    free (self);
 }
 
 static void s_put (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    const Etcdserverpb__PutRequest *request = (const Etcdserverpb__PutRequest *) message;
+    const Etcdserverpb__PutRequest *request = (const void *) message;
     etcd_error_t error;
     if (!etcd_put_check (request, &error)) {
         etcd_error_end (call, error);
@@ -205,11 +168,11 @@ static void s_put (etcd_call_t *call, const ProtobufCMessage *message)
         etcd_txn_put (call, message);
         return;
     }
-    etcd_store_t *store = etcd_store_of (call);
-    if (!store) {
+    s_put_t *self = etcd_unary_begin (call, sizeof *self);
+    if (!self) {
         return;
     }
-    s_write_t *self = s_write_new (call, store);
+    etcd_store_t *store = self->unary.store;
     dt_call_options_t options = {.flags = DT_PARENTS};
     if (request->prev_kv) {
         options.flags |= DT_PREVIOUS | DT_META;
@@ -225,104 +188,93 @@ static void s_put (etcd_call_t *call, const ProtobufCMessage *message)
     }
 }
 
-static void s_on_deleted (void *user, const dt_result_t *result)
+static void s_on_deleted (void *unary, const dt_result_t *result)
 {
-    s_write_t *self = user;
-    if (s_was_done (self, result)) {
+    if (etcd_unary_check (unary, result)) {
         Etcdserverpb__DeleteRangeResponse answer = ETCDSERVERPB__DELETE_RANGE_RESPONSE__INIT;
-        Etcdserverpb__ResponseHeader header;
         etcd_rows_t rows;
         etcd_rows_init (&rows, NULL);
-        etcd_store_header (self->store, &header, result->index);
-        answer.header = &header;
         etcd_rows_answer_deleted (&rows, result, &answer);
-        etcd_call_reply (self->unary.call, &answer.base);
+        etcd_unary_reply (unary, &answer.base, result->index);
         etcd_rows_deinit (&rows);
     }
-    s_write_destroy (self);
+    free (unary);
 }
 
 static void s_delete (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    const Etcdserverpb__DeleteRangeRequest *request =
-        (const Etcdserverpb__DeleteRangeRequest *) message;
+    const Etcdserverpb__DeleteRangeRequest *request = (const void *) message;
     if (request->key.len == 0) {
         etcd_error_end (call, ETCD_ERROR_EMPTY_KEY);
         return;
     }
-    etcd_store_t *store = etcd_store_of (call);
-    if (!store) {
+    etcd_unary_t *self = etcd_unary_begin (call, sizeof *self);
+    if (!self) {
         return;
     }
     dt_buffer_t names = {0};
     dt_range_t range = etcd_range_of (&request->key, &request->range_end, &names);
     dt_call_options_t options = {.flags =
                                      DT_ABSENT_OK | (request->prev_kv ? DT_PREVIOUS | DT_META : 0)};
-    ETCD_STORE_ASK (store, s_on_deleted, s_write_new (call, store), dt_client_range_remove_async,
-                    etcd_store_root (store), &range, &options);
+    ETCD_STORE_ASK (self->store, s_on_deleted, self, dt_client_range_remove_async,
+                    etcd_store_root (self->store), &range, &options);
     dt_buffer_deinit (&names);
 }
 
+typedef struct {
+    etcd_unary_t unary;
+    int64_t revision;
+} s_compact_t;
+
 static void s_on_compacted (void *user, const dt_result_t *result)
 {
-    s_write_t *self = user;
-    if (self->unary.call && result->code == DT_CLIENT_REQ_ERROR) {
-        etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
-    } else if (s_was_done (self, result)) {
+    s_compact_t *self = user;
+    if (result->code == DT_CLIENT_REQ_ERROR) {
+        etcd_unary_fail (&self->unary, ETCD_ERROR_FUTURE_REVISION);
+    } else if (etcd_unary_check (&self->unary, result)) {
         etcd_compactor_note_request (etcd_call_compactor (self->unary.call),
                                      (uint64_t) self->revision);
-        Etcdserverpb__CompactionResponse answer = ETCDSERVERPB__COMPACTION_RESPONSE__INIT;
-        Etcdserverpb__ResponseHeader header;
-        etcd_store_header (self->store, &header, result->index);
-        answer.header = &header;
-        etcd_call_reply (self->unary.call, &answer.base);
+        etcd_unary_reply (&self->unary, NULL, result->index);
     }
-    s_write_destroy (self);
+    free (self);
 }
 
 // The store would also accept an index between the current revision and its own.
 static void s_on_present (void *user, const dt_result_t *result)
 {
-    s_write_t *self = user;
-    if (self->unary.call && result->index == 0) {
-        etcd_error_end (self->unary.call, etcd_error_of_result (result));
-    } else if (self->unary.call && etcd_store_is_future (self->store, result, self->revision)) {
+    s_compact_t *self = user;
+    if (result->index == 0) {
+        etcd_unary_fail (&self->unary, etcd_error_of_result (result));
+    } else if (self->unary.call &&
+               etcd_store_is_future (self->unary.store, result, self->revision)) {
         etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
     } else if (self->unary.call) {
-        ETCD_STORE_ASK (self->store, s_on_compacted, self, dt_client_forget_async,
+        ETCD_STORE_ASK (self->unary.store, s_on_compacted, self, dt_client_forget_async,
                         (uint64_t) self->revision, NULL);
         return;
     }
-    s_write_destroy (self);
+    free (self);
 }
 
 static void s_compact (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    const Etcdserverpb__CompactionRequest *request =
-        (const Etcdserverpb__CompactionRequest *) message;
-    etcd_store_t *store = etcd_store_of (call);
-    if (!store) {
+    s_compact_t *self = etcd_unary_begin (call, sizeof *self);
+    if (!self) {
         return;
     }
+    self->revision = ((const Etcdserverpb__CompactionRequest *) message)->revision;
     // etcd has begun at revision 1: what is not above 0 was compacted before.
-    if (request->revision <= 0) {
+    if (self->revision <= 0) {
         etcd_error_end (call, ETCD_ERROR_COMPACTED);
+        free (self);
         return;
     }
-    s_write_t *self = s_write_new (call, store);
-    self->revision = request->revision;
-    ETCD_STORE_ASK (store, s_on_present, self, dt_client_get_async, etcd_store_root (store), NULL);
+    ETCD_STORE_ASK (self->unary.store, s_on_present, self, dt_client_get_async,
+                    etcd_store_root (self->unary.store), NULL);
 }
 
 const etcd_method_t etcd_kv_methods[] = {
-    {
-        .path = "/etcdserverpb.KV/Range",
-        .json_path = "/v3/kv/range",
-        .request = &etcdserverpb__range_request__descriptor,
-        .answer = &etcdserverpb__range_response__descriptor,
-        .on_message = s_range,
-        .on_gone = etcd_unary_gone,
-    },
+    {ETCD_UNARY ("/etcdserverpb.KV/Range", "/v3/kv/range", etcdserverpb__range, s_range)},
     {
         .path = "/etcdserverpb.KV/RangeStream", // etcd has no JSON form of it either.
         .request = &etcdserverpb__range_request__descriptor,
@@ -332,37 +284,11 @@ const etcd_method_t etcd_kv_methods[] = {
         .on_gone = etcd_download_gone,
         .on_room = etcd_download_room,
     },
-    {
-        .path = "/etcdserverpb.KV/Put",
-        .json_path = "/v3/kv/put",
-        .request = &etcdserverpb__put_request__descriptor,
-        .answer = &etcdserverpb__put_response__descriptor,
-        .on_message = s_put,
-        .on_gone = etcd_unary_gone,
-    },
-    {
-        .path = "/etcdserverpb.KV/DeleteRange",
-        .json_path = "/v3/kv/deleterange",
-        .request = &etcdserverpb__delete_range_request__descriptor,
-        .answer = &etcdserverpb__delete_range_response__descriptor,
-        .on_message = s_delete,
-        .on_gone = etcd_unary_gone,
-    },
-    {
-        .path = "/etcdserverpb.KV/Txn",
-        .json_path = "/v3/kv/txn",
-        .request = &etcdserverpb__txn_request__descriptor,
-        .answer = &etcdserverpb__txn_response__descriptor,
-        .on_message = etcd_txn,
-        .on_gone = etcd_unary_gone,
-    },
-    {
-        .path = "/etcdserverpb.KV/Compact",
-        .json_path = "/v3/kv/compaction",
-        .request = &etcdserverpb__compaction_request__descriptor,
-        .answer = &etcdserverpb__compaction_response__descriptor,
-        .on_message = s_compact,
-        .on_gone = etcd_unary_gone,
-    },
+    {ETCD_UNARY ("/etcdserverpb.KV/Put", "/v3/kv/put", etcdserverpb__put, s_put)},
+    {ETCD_UNARY ("/etcdserverpb.KV/DeleteRange", "/v3/kv/deleterange", etcdserverpb__delete_range,
+                 s_delete)},
+    {ETCD_UNARY ("/etcdserverpb.KV/Txn", "/v3/kv/txn", etcdserverpb__txn, etcd_txn)},
+    {ETCD_UNARY ("/etcdserverpb.KV/Compact", "/v3/kv/compaction", etcdserverpb__compaction,
+                 s_compact)},
     {0},
 };

@@ -1,33 +1,19 @@
 #include "dtkv/etcd/api/etcd_lease.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <sys/random.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_memory.h"
 #include "dtkv/client/calls/client_lease.h"
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/api/etcd_unary.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
-#include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/store/etcd_leases.h"
 
 #define S_TTL_MAX       INT64_C (9000000000) // seconds; etcd refuses more
 #define S_STORE_TTL_MAX INT64_C (3153600000) // what the store takes: 100 years
 
 enum { S_TTL_MIN = 2 }; // what etcd makes of less
-
-etcd_error_t etcd_lease_error (const dt_result_t *result)
-{
-    switch (result->code) {
-    case DT_SESSION_UNKNOWN:
-        return ETCD_ERROR_LEASE_NOT_FOUND;
-    case DT_SESSION_EXISTS:
-        return ETCD_ERROR_LEASE_EXISTS;
-    default:
-        return etcd_error_of_result (result);
-    }
-}
 
 // --- grant ---------------------------------------------------------------------------------------
 
@@ -96,85 +82,60 @@ void etcd_lease_open (etcd_store_t *store, int64_t id, int64_t ttl, etcd_lease_o
 
 typedef struct {
     etcd_unary_t unary; // first
-    etcd_store_t *store;
     int64_t ttl;
 } s_grant_t;
 
 static void s_on_granted (void *user, const dt_result_t *result, int64_t id)
 {
     s_grant_t *self = user;
-    etcd_call_t *call = self->unary.call;
-    if (call && !dt_code_is_success (result->code)) {
-        etcd_error_end (call, etcd_lease_error (result));
-    } else if (call) {
+    if (result->code == DT_SESSION_EXISTS) {
+        etcd_unary_fail (&self->unary, ETCD_ERROR_LEASE_EXISTS);
+    } else if (etcd_unary_check (&self->unary, result)) {
         Etcdserverpb__LeaseGrantResponse answer = ETCDSERVERPB__LEASE_GRANT_RESPONSE__INIT;
-        Etcdserverpb__ResponseHeader header;
-        etcd_store_header (self->store, &header, result->index);
-        answer.header = &header;
         answer.id = id;
         answer.ttl = self->ttl;
-        etcd_call_reply (call, &answer.base);
+        etcd_unary_reply (&self->unary, &answer.base, result->index);
     }
     free (self);
 }
 
 static void s_grant (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    const Etcdserverpb__LeaseGrantRequest *request =
-        (const Etcdserverpb__LeaseGrantRequest *) message;
-    etcd_store_t *store = etcd_store_of (call);
-    if (!store) {
+    const Etcdserverpb__LeaseGrantRequest *request = (const void *) message;
+    s_grant_t *self = etcd_unary_begin (call, sizeof *self);
+    if (!self) {
         return;
     }
     if (request->ttl > S_TTL_MAX) {
         etcd_error_end (call, ETCD_ERROR_LEASE_TTL_TOO_LARGE);
-        return;
-    }
-    if (request->id < 0) { // a session has no sign; etcd's own ids are positive
+        free (self);
+    } else if (request->id < 0) { // a session has no sign; etcd's own ids are positive
         etcd_call_end (call, ETCD_INVALID_ARGUMENT, "etcdserver: a lease ID must not be negative");
-        return;
+        free (self);
+    } else {
+        self->ttl = request->ttl > S_TTL_MIN ? request->ttl : S_TTL_MIN;
+        etcd_lease_open (self->unary.store, request->id, self->ttl, s_on_granted, self);
     }
-    s_grant_t *self = etcd_unary_new (call, sizeof *self);
-    self->store = store;
-    self->ttl = request->ttl > S_TTL_MIN ? request->ttl : S_TTL_MIN;
-    etcd_lease_open (store, request->id, self->ttl, s_on_granted, self);
 }
 
 // --- revoke --------------------------------------------------------------------------------------
 
-typedef struct {
-    etcd_unary_t unary; // first
-    etcd_store_t *store;
-} s_revoke_t;
-
-static void s_on_revoked (void *user, const dt_result_t *result)
+static void s_on_revoked (void *unary, const dt_result_t *result)
 {
-    s_revoke_t *self = user;
-    etcd_call_t *call = self->unary.call;
-    if (call && !dt_code_is_success (result->code)) {
-        etcd_error_end (call, etcd_lease_error (result));
-    } else if (call) {
-        Etcdserverpb__LeaseRevokeResponse answer = ETCDSERVERPB__LEASE_REVOKE_RESPONSE__INIT;
-        Etcdserverpb__ResponseHeader header;
-        etcd_store_header (self->store, &header, result->index);
-        answer.header = &header;
-        etcd_call_reply (call, &answer.base);
+    if (etcd_unary_check (unary, result)) {
+        etcd_unary_reply (unary, NULL, result->index);
     }
-    free (self);
+    free (unary);
 }
 
 static void s_revoke (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    const Etcdserverpb__LeaseRevokeRequest *request =
-        (const Etcdserverpb__LeaseRevokeRequest *) message;
-    etcd_store_t *store = etcd_store_of (call);
-    if (!store) {
-        return;
+    const Etcdserverpb__LeaseRevokeRequest *request = (const void *) message;
+    etcd_unary_t *self = etcd_unary_begin (call, sizeof *self);
+    if (self) {
+        ETCD_STORE_ASK (self->store, s_on_revoked, self, dt_client_session_close_async,
+                        etcd_lease_session (request->id), NULL);
     }
-    s_revoke_t *self = etcd_unary_new (call, sizeof *self);
-    self->store = store;
-    ETCD_STORE_ASK (store, s_on_revoked, self, dt_client_session_close_async,
-                    etcd_lease_session (request->id), NULL);
 }
 
 // --- keep alive ----------------------------------------------------------------------------------
@@ -182,26 +143,25 @@ static void s_revoke (etcd_call_t *call, const ProtobufCMessage *message)
 // A stream of them. Each request is a write of the store; the client library sends those of one turn
 // together, of however many streams.
 typedef struct {
-    etcd_call_t *call; // NULL: the client has gone
-    etcd_store_t *store;
-    size_t asked; // not answered yet
-    bool ended;   // the client has said everything
+    etcd_unary_t unary; // first
+    size_t asked;       // not answered yet
+    bool ended;         // the client has said everything
 } s_alive_t;
 
 typedef struct {
     s_alive_t *stream;
     int64_t id;
-    int64_t revision; // when it was asked for: what the lease's end has done is not below it
+    uint64_t revision; // when it was asked for: what the lease's end has done is not below it
 } s_renewal_t;
 
 // `result` is the answer that ends the stream, or NULL.
 static void s_end_alive (s_alive_t *self, const dt_result_t *result)
 {
-    etcd_call_t *call = self->call;
-    self->call = NULL;
+    etcd_call_t *call = self->unary.call;
+    self->unary.call = NULL;
     etcd_call_set_context (call, NULL);
     if (result && result->code) {
-        etcd_error_end (call, etcd_lease_error (result));
+        etcd_error_end (call, etcd_error_of_result (result));
     } else {
         etcd_call_end (call, ETCD_OK, NULL);
     }
@@ -215,21 +175,21 @@ static void s_on_renewed (void *user, const dt_result_t *result)
     uint64_t id;
     uint64_t ttl_ms = 0;
     self->asked--;
-    if (self->call && !gone && !dt_result_session (result, &id, &ttl_ms)) {
+    if (self->unary.call && !gone && !dt_result_session (result, &id, &ttl_ms)) {
         s_end_alive (self, result);
-    } else if (self->call) {
+    } else if (self->unary.call) {
         Etcdserverpb__LeaseKeepAliveResponse answer = ETCDSERVERPB__LEASE_KEEP_ALIVE_RESPONSE__INIT;
         Etcdserverpb__ResponseHeader header;
-        etcd_store_header (self->store, &header, (uint64_t) renewal->revision);
+        etcd_store_header (self->unary.store, &header, renewal->revision);
         answer.header = &header;
         answer.id = renewal->id;
         answer.ttl = (int64_t) (ttl_ms / 1000);
-        etcd_call_answer (self->call, &answer.base);
+        etcd_call_answer (self->unary.call, &answer.base);
         if (self->ended && self->asked == 0) {
             s_end_alive (self, NULL);
         }
     }
-    if (!self->call && self->asked == 0) {
+    if (!self->unary.call && self->asked == 0) {
         free (self);
     }
     free (renewal);
@@ -237,25 +197,17 @@ static void s_on_renewed (void *user, const dt_result_t *result)
 
 static void s_keep_alive (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    const Etcdserverpb__LeaseKeepAliveRequest *request =
-        (const Etcdserverpb__LeaseKeepAliveRequest *) message;
+    const Etcdserverpb__LeaseKeepAliveRequest *request = (const void *) message;
     s_alive_t *self = etcd_call_context (call);
+    self = self ? self : etcd_unary_begin (call, sizeof *self);
     if (!self) {
-        etcd_store_t *store = etcd_store_of (call);
-        if (!store) {
-            return;
-        }
-        self = dt_zalloc (1, sizeof *self);
-        self->call = call;
-        self->store = store;
-        etcd_call_set_context (call, self);
+        return;
     }
     s_renewal_t *renewal = dt_malloc (sizeof *renewal);
-    Etcdserverpb__ResponseHeader header;
-    etcd_store_header (self->store, &header, 0);
-    *renewal = (s_renewal_t){.stream = self, .id = request->id, .revision = header.revision};
+    *renewal = (s_renewal_t){self, request->id,
+                             etcd_head_revision (etcd_store_head (self->unary.store), 0)};
     self->asked++;
-    ETCD_STORE_ASK (self->store, s_on_renewed, renewal, dt_client_session_keepalive_async,
+    ETCD_STORE_ASK (self->unary.store, s_on_renewed, renewal, dt_client_session_keepalive_async,
                     etcd_lease_session (request->id), NULL);
 }
 
@@ -277,7 +229,7 @@ static void s_keep_alive_gone (etcd_call_t *call)
 {
     s_alive_t *self = etcd_call_context (call);
     if (self) {
-        self->call = NULL;
+        self->unary.call = NULL;
         if (self->asked == 0) {
             free (self);
         }
@@ -288,34 +240,20 @@ static void s_keep_alive_gone (etcd_call_t *call)
 
 typedef struct {
     etcd_unary_t unary; // first
-    etcd_store_t *store;
     int64_t id;
     bool wants_keys;
     dt_buffer_t keys; // one after the other
-    size_t *ends;     // of each
-    size_t count, capacity;
-    dt_buffer_t after; // where the next page begins
+    dt_buffer_t list; // ProtobufCBinaryData, of each; only its length is set until all have come
 } s_left_t;
-
-static void s_free_left (s_left_t *self)
-{
-    dt_buffer_deinit (&self->keys);
-    dt_buffer_deinit (&self->after);
-    free (self->ends);
-    free (self);
-}
 
 static void s_take_keys (s_left_t *self, dt_iterator_t *paths)
 {
     for (dt_bytes_t path; dt_session_path_next (paths, &path);) {
-        if (!etcd_store_key (self->store, path, &self->keys)) {
-            continue; // something else that the session owns
+        const size_t start = self->keys.bytes;
+        if (etcd_store_key (self->unary.store, path, &self->keys)) { // It may own other paths, too.
+            const ProtobufCBinaryData key = {.len = self->keys.bytes - start};
+            dt_buffer_append (&self->list, &key, sizeof key);
         }
-        if (self->count == self->capacity) {
-            self->capacity = self->capacity ? 2 * self->capacity : 16;
-            self->ends = dt_realloc (self->ends, self->capacity * sizeof *self->ends);
-        }
-        self->ends[self->count++] = self->keys.bytes;
     }
 }
 
@@ -323,85 +261,64 @@ static void s_take_keys (s_left_t *self, dt_iterator_t *paths)
 static void s_tell_left (s_left_t *self, const dt_session_t *session, uint64_t index)
 {
     Etcdserverpb__LeaseTimeToLiveResponse answer = ETCDSERVERPB__LEASE_TIME_TO_LIVE_RESPONSE__INIT;
-    Etcdserverpb__ResponseHeader header;
-    ProtobufCBinaryData *keys = dt_malloc (self->count * sizeof *keys);
-    for (size_t i = 0, start = 0; i < self->count; start = self->ends[i++]) {
-        keys[i] = (ProtobufCBinaryData){self->ends[i] - start, self->keys.data + start};
-    }
-    etcd_store_header (self->store, &header, index);
-    answer.header = &header;
     answer.id = self->id;
     answer.ttl = session ? (int64_t) (session->left_ms / 1000) : -1;
     answer.grantedttl = session ? (int64_t) (session->ttl_ms / 1000) : 0;
-    answer.keys = keys;
-    answer.n_keys = self->count;
-    etcd_call_reply (self->unary.call, &answer.base);
-    free (keys);
+    answer.keys = (ProtobufCBinaryData *) self->list.data;
+    answer.n_keys = self->list.bytes / sizeof *answer.keys;
+    for (size_t i = 0, start = 0; i < answer.n_keys; start += answer.keys[i++].len) {
+        answer.keys[i].data = self->keys.data + start;
+    }
+    etcd_unary_reply (&self->unary, &answer.base, index);
 }
 
-static void s_ask_left (s_left_t *self);
+static void s_ask_left (s_left_t *self, dt_bytes_t after);
 
 static void s_on_left (void *user, const dt_result_t *result)
 {
     s_left_t *self = user;
     dt_session_t session;
     dt_iterator_t paths;
-    bool known = dt_result_session_get (result, &session, &paths);
-    if (!self->unary.call) {
-        s_free_left (self);
-        return;
-    }
-    if (!known && result->code != DT_SESSION_UNKNOWN) {
-        etcd_error_end (self->unary.call, etcd_lease_error (result));
-        s_free_left (self);
-        return;
-    }
-    if (known && self->wants_keys) {
+    const bool known = dt_result_session_get (result, &session, &paths);
+    if (self->unary.call && known && self->wants_keys) {
         s_take_keys (self, &paths);
         if (session.next.bytes) {
-            dt_buffer_clear (&self->after);
-            dt_buffer_append (&self->after, session.next.data, session.next.bytes);
-            s_ask_left (self);
+            s_ask_left (self, session.next);
             return;
         }
     }
-    s_tell_left (self, known ? &session : NULL, result->index);
-    s_free_left (self);
+    if (!known && result->code != DT_SESSION_UNKNOWN) {
+        etcd_unary_fail (&self->unary, etcd_error_of_result (result));
+    } else if (self->unary.call) {
+        s_tell_left (self, known ? &session : NULL, result->index);
+    }
+    dt_buffer_deinit (&self->keys);
+    dt_buffer_deinit (&self->list);
+    free (self);
 }
 
-static void s_ask_left (s_left_t *self)
+static void s_ask_left (s_left_t *self, dt_bytes_t after)
 {
-    ETCD_STORE_ASK (self->store, s_on_left, self, dt_client_session_get_async,
-                    etcd_lease_session (self->id), dt_bytes (self->after.data, self->after.bytes),
-                    self->wants_keys ? 0 : 1, NULL);
+    ETCD_STORE_ASK (self->unary.store, s_on_left, self, dt_client_session_get_async,
+                    etcd_lease_session (self->id), after, self->wants_keys ? 0 : 1, NULL);
 }
 
 static void s_time_to_live (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    const Etcdserverpb__LeaseTimeToLiveRequest *request =
-        (const Etcdserverpb__LeaseTimeToLiveRequest *) message;
-    etcd_store_t *store = etcd_store_of (call);
-    if (!store) {
-        return;
+    const Etcdserverpb__LeaseTimeToLiveRequest *request = (const void *) message;
+    s_left_t *self = etcd_unary_begin (call, sizeof *self);
+    if (self) {
+        self->id = request->id;
+        self->wants_keys = request->keys;
+        s_ask_left (self, dt_bytes (NULL, 0));
     }
-    s_left_t *self = etcd_unary_new (call, sizeof *self);
-    self->store = store;
-    self->id = request->id;
-    self->wants_keys = request->keys;
-    s_ask_left (self);
 }
 
 // --- list ----------------------------------------------------------------------------------------
 
-typedef struct {
-    etcd_unary_t unary; // first
-    etcd_store_t *store;
-} s_list_t;
-
-static void s_tell_list (s_list_t *self, const etcd_leases_t *found, uint64_t index)
+static void s_tell_list (const etcd_unary_t *self, const etcd_leases_t *found, uint64_t index)
 {
     Etcdserverpb__LeaseLeasesResponse answer = ETCDSERVERPB__LEASE_LEASES_RESPONSE__INIT;
-    Etcdserverpb__ResponseHeader header;
     Etcdserverpb__LeaseStatus *leases = dt_malloc (found->count * sizeof *leases);
     Etcdserverpb__LeaseStatus **pointers = dt_malloc (found->count * sizeof (void *));
     for (size_t i = 0; i < found->count; i++) {
@@ -409,62 +326,46 @@ static void s_tell_list (s_list_t *self, const etcd_leases_t *found, uint64_t in
         leases[i].id = found->ids[i];
         pointers[i] = &leases[i];
     }
-    etcd_store_header (self->store, &header, index);
-    answer.header = &header;
     answer.leases = pointers;
     answer.n_leases = found->count;
-    etcd_call_reply (self->unary.call, &answer.base);
+    etcd_unary_reply (self, &answer.base, index);
     free (pointers);
     free (leases);
 }
 
 static void s_on_list (void *user, const dt_result_t *result, etcd_leases_t *found)
 {
-    s_list_t *self = user;
-    if (self->unary.call && found) {
+    etcd_unary_t *self = user;
+    if (!found) {
+        etcd_unary_fail (self, etcd_error_of_result (result));
+    } else if (self->call) {
         s_tell_list (self, found, result->index);
-    } else if (self->unary.call) {
-        etcd_error_end (self->unary.call, etcd_lease_error (result));
     }
     free (self);
 }
 
 static void s_leases (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    etcd_store_t *store = etcd_store_of (call);
     (void) message;
-    if (!store) {
-        return;
+    etcd_unary_t *self = etcd_unary_begin (call, sizeof *self);
+    if (self) {
+        etcd_leases_list (self->store, s_on_list, self);
     }
-    s_list_t *self = etcd_unary_new (call, sizeof *self);
-    self->store = store;
-    etcd_leases_list (store, s_on_list, self);
 }
 
 // --- the service ---------------------------------------------------------------------------------
 
-#define S_UNARY(name, json, type, function)                                                        \
-    {                                                                                              \
-        .path = "/etcdserverpb.Lease/" name, .json_path = (json),                                  \
-        .request = &etcdserverpb__##type##_request__descriptor,                                    \
-        .answer = &etcdserverpb__##type##_response__descriptor, .on_message = (function),          \
-        .on_gone = etcd_unary_gone,                                                                \
-    }
-
 const etcd_method_t etcd_lease_methods[] = {
-    S_UNARY ("LeaseGrant", "/v3/lease/grant", lease_grant, s_grant),
-    S_UNARY ("LeaseRevoke", "/v3/lease/revoke", lease_revoke, s_revoke),
-    S_UNARY ("LeaseTimeToLive", "/v3/lease/timetolive", lease_time_to_live, s_time_to_live),
-    S_UNARY ("LeaseLeases", "/v3/lease/leases", lease_leases, s_leases),
-    {
-        .path = "/etcdserverpb.Lease/LeaseKeepAlive",
-        .json_path = "/v3/lease/keepalive",
-        .request = &etcdserverpb__lease_keep_alive_request__descriptor,
-        .answer = &etcdserverpb__lease_keep_alive_response__descriptor,
-        .streams = true,
-        .on_message = s_keep_alive,
-        .on_end = s_keep_alive_ended,
-        .on_gone = s_keep_alive_gone,
-    },
+    {ETCD_UNARY ("/etcdserverpb.Lease/LeaseGrant", "/v3/lease/grant", etcdserverpb__lease_grant,
+                 s_grant)},
+    {ETCD_UNARY ("/etcdserverpb.Lease/LeaseRevoke", "/v3/lease/revoke", etcdserverpb__lease_revoke,
+                 s_revoke)},
+    {ETCD_UNARY ("/etcdserverpb.Lease/LeaseTimeToLive", "/v3/lease/timetolive",
+                 etcdserverpb__lease_time_to_live, s_time_to_live)},
+    {ETCD_UNARY ("/etcdserverpb.Lease/LeaseLeases", "/v3/lease/leases", etcdserverpb__lease_leases,
+                 s_leases)},
+    {ETCD_METHOD ("/etcdserverpb.Lease/LeaseKeepAlive", "/v3/lease/keepalive",
+                  etcdserverpb__lease_keep_alive, s_keep_alive),
+     .streams = true, .on_end = s_keep_alive_ended, .on_gone = s_keep_alive_gone},
     {0},
 };

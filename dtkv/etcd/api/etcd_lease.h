@@ -7,26 +7,17 @@
 
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/etcd/rpc/etcd_call.h"
-#include "dtkv/etcd/rpc/etcd_error.h"
 
-// The session of a lease, and the lease of a session that owns a key. A negative id is nobody's, as 0
-// is: with its sign lost it would name another lease.
+// The session of a lease. A negative id is nobody's, as 0 is: with its sign lost it would name another
+// lease.
 static inline uint64_t etcd_lease_session (int64_t lease)
 {
     return DT_SESSION_WISHED | (uint64_t) (lease > 0 ? lease : 0);
-}
-
-static inline int64_t etcd_lease_of (uint64_t session)
-{
-    return (int64_t) (session & ~DT_SESSION_WISHED);
 }
 
 // Open a lease; id 0: one that nobody has. `done` gets the store's answer and the id.
 typedef void (etcd_lease_opened_t) (void *user, const dt_result_t *result, int64_t id);
 void etcd_lease_open (etcd_store_t *store, int64_t id, int64_t ttl, etcd_lease_opened_t *done,
                       void *user);
-
-// What an answer of the store that is no success means to who named a lease.
-etcd_error_t etcd_lease_error (const dt_result_t *result);
 
 #endif // ETCD_LEASE_H

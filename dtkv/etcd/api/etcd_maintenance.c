@@ -1,49 +1,20 @@
-// Maintenance: what the gateway's own node says of itself, and who leads.
+// Maintenance: what the gateway's own node says of itself, the alarms, and who leads.
 
-#include "dtkv/etcd/api/etcd_alarm.h"
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "dtkv/etcd/api/etcd_download.h"
 #include "dtkv/etcd/api/etcd_hash.h"
 #include "dtkv/etcd/api/etcd_methods.h"
-#include "dtkv/etcd/api/etcd_snapshot.h"
 #include "dtkv/etcd/api/etcd_unary.h"
-#include "dtkv/etcd/rpc/etcd_error.h"
-#include "dtkv/etcd/rpc/etcd_version.h"
 #include "dtkv/etcd/store/etcd_monitor.h"
 #include "dtkv/service/cluster/admin_node.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { S_PAGE_BYTES = 4096, S_STATUS_MS = 5000 };
 
-typedef struct {
-    etcd_unary_t unary;
-    etcd_store_t *store;
-} s_ask_t;
-
-// NULL: the call was ended.
-static s_ask_t *s_new (etcd_call_t *call)
-{
-    etcd_store_t *store = etcd_store_of (call);
-    s_ask_t *self = store ? etcd_unary_new (call, sizeof *self) : NULL;
-    if (self) {
-        self->store = store;
-    }
-    return self;
-}
-
-// What it said, and who is to be told. NULL: nobody, or it was an error.
-static etcd_call_t *s_read (s_ask_t *self, const dt_result_t *result, admin_node_t *node)
-{
-    *node = (admin_node_t){0};
-    if (self->unary.call && !dt_code_is_success (result->code)) {
-        etcd_error_end (self->unary.call, etcd_error_of_result (result));
-        return NULL;
-    }
-    admin_node_read (node, result);
-    return self->unary.call;
-}
-
 // The header of a response that describes one node, which may be behind.
-static void s_header (const s_ask_t *self, Etcdserverpb__ResponseHeader *header,
+static void s_header (const etcd_unary_t *self, Etcdserverpb__ResponseHeader *header,
                       const admin_node_t *node, const dt_result_t *result)
 {
     // In a group that has received a subtree, revisions are higher than positions in the log.
@@ -56,19 +27,143 @@ static void s_header (const s_ask_t *self, Etcdserverpb__ResponseHeader *header,
     header->raft_term = node->term < term ? node->term : term;
 }
 
+// --- Alarm ---------------------------------------------------------------------------------------
+
+typedef struct {
+    etcd_unary_t unary;
+    bool disarms;                 // The action is DEACTIVATE.
+    Etcdserverpb__AlarmType type; // that is to be disarmed
+    bool has_waited;              // A survey has timed out.
+} s_alarm_t;
+
+static etcd_survey_t *s_survey (etcd_call_t *call)
+{
+    return etcd_monitor_survey (etcd_store_monitor (etcd_call_store (call)));
+}
+
+// Fill `alarms` with the active ones, and return their number.
+static size_t s_list_alarms (etcd_call_t *call, Etcdserverpb__AlarmMember alarms[2])
+{
+    const etcd_findings_t *findings = etcd_survey_findings (s_survey (call));
+    const bool active[] = {findings->no_space, findings->corrupt};
+    const Etcdserverpb__AlarmType types[] = {ETCDSERVERPB__ALARM_TYPE__NOSPACE,
+                                             ETCDSERVERPB__ALARM_TYPE__CORRUPT};
+    size_t count = 0;
+    for (size_t i = 0; i < 2; i++) {
+        if (active[i]) {
+            etcdserverpb__alarm_member__init (&alarms[count]);
+            alarms[count].memberid = findings->node.answers
+                                         ? findings->node_id
+                                         : etcd_store_member (etcd_call_store (call));
+            alarms[count++].alarm = types[i];
+        }
+    }
+    return count;
+}
+
+static void s_reply_alarms (const s_alarm_t *self, etcd_call_t *call)
+{
+    Etcdserverpb__AlarmResponse answer = ETCDSERVERPB__ALARM_RESPONSE__INIT;
+    Etcdserverpb__AlarmMember alarms[2], *order[2];
+    const size_t count = s_list_alarms (call, alarms);
+    for (size_t i = 0; i < count; i++) {
+        if (!self->disarms || alarms[i].alarm == self->type) {
+            order[answer.n_alarms++] = &alarms[i];
+        }
+    }
+    if (self->disarms && self->type == ETCDSERVERPB__ALARM_TYPE__NOSPACE) {
+        etcd_survey_disarm (s_survey (call));
+    }
+    answer.alarms = order;
+    etcd_unary_reply (&(etcd_unary_t){call, etcd_call_store (call)}, &answer.base, 0);
+}
+
+static void s_on_surveyed (void *user)
+{
+    s_alarm_t *self = user;
+    etcd_call_t *call = self->unary.call;
+    if (call) {
+        // A gateway whose key has no permissions still knows of the writes that were refused.
+        const int code = etcd_survey_findings (s_survey (call))->code;
+        if (code == DT_TIMEOUT && !self->has_waited) { // The own node may have failed just now.
+            self->has_waited = true;
+            etcd_survey_refresh (s_survey (call), s_on_surveyed, self);
+            return;
+        }
+        if (code == DT_SUCCESS || code == DT_DENIED) {
+            s_reply_alarms (self, call);
+        } else {
+            etcd_error_end (call, etcd_error_of (code));
+        }
+    }
+    free (self);
+}
+
+static void s_alarm (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    const Etcdserverpb__AlarmRequest *request = (const void *) message;
+    if (request->action == ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__ACTIVATE) {
+        etcd_call_end (call, ETCD_UNIMPLEMENTED,
+                       "etcdserver: alarms are raised automatically and cannot be activated");
+        return;
+    }
+    s_alarm_t *self = etcd_unary_begin (call, sizeof *self);
+    if (self) {
+        self->disarms = request->action == ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__DEACTIVATE;
+        self->type = request->alarm;
+        etcd_survey_refresh (s_survey (call), s_on_surveyed, self);
+    }
+}
+
 // --- Status --------------------------------------------------------------------------------------
+
+typedef struct {
+    char *list[5];
+    size_t count;
+    char texts[3][96]; // for the two alarms, and for a node that stands in
+} s_errors_t;
+
+// What is wrong with a node that has sent its status, and with the cluster.
+static void s_list_errors (s_errors_t *self, etcd_call_t *call, const admin_node_t *node,
+                           uint32_t node_id)
+{
+    if (node->leader == 0) {
+        self->list[self->count++] = "etcdserver: no leader";
+    }
+    if (strcmp (admin_node_health (node), "ok") != 0) {
+        self->list[self->count++] = (char *) admin_node_health (node);
+    }
+    Etcdserverpb__AlarmMember alarms[2];
+    const size_t count = s_list_alarms (call, alarms);
+    for (size_t i = 0; i < count; i++) {
+        snprintf (self->texts[i], sizeof self->texts[i], "memberID:%" PRIu64 " alarm:%s ",
+                  alarms[i].memberid,
+                  alarms[i].alarm == ETCDSERVERPB__ALARM_TYPE__NOSPACE ? "NOSPACE" : "CORRUPT");
+        self->list[self->count++] = self->texts[i];
+    }
+    const etcd_monitor_state_t *state =
+        etcd_monitor_state (etcd_store_monitor (etcd_call_store (call)));
+    if (!state->own_node_serves || (state->own_node != 0 && node_id != state->own_node)) {
+        snprintf (self->texts[2], sizeof self->texts[2],
+                  "the gateway's own node does not serve; this is the status of node %" PRIu32,
+                  node_id);
+        self->list[self->count++] = self->texts[2];
+    }
+}
 
 static void s_on_status (void *user, const dt_result_t *result)
 {
-    s_ask_t *self = user;
-    admin_node_t node;
-    etcd_call_t *call = s_read (self, result, &node);
-    if (call) {
+    etcd_unary_t *self = user;
+    if (etcd_unary_check (self, result)) {
+        etcd_call_t *call = self->call;
         Etcdserverpb__StatusResponse answer = ETCDSERVERPB__STATUS_RESPONSE__INIT;
         Etcdserverpb__DowngradeInfo downgrade = ETCDSERVERPB__DOWNGRADE_INFO__INIT;
         Etcdserverpb__ResponseHeader header;
-        etcd_status_errors_t errors;
+        s_errors_t errors = {0};
+        admin_node_t node = {0};
+        admin_node_read (&node, result);
         s_header (self, &header, &node, result);
+        s_list_errors (&errors, call, &node, result->node_id);
         answer.header = &header;
         answer.version = (char *) etcd_call_version (call)->server;
         answer.storageversion = (char *) etcd_call_version (call)->cluster;
@@ -77,19 +172,14 @@ static void s_on_status (void *user, const dt_result_t *result)
         answer.dbsizeinuse = (int64_t) (etcd_store_status_number (result, "bytes") +
                                         etcd_store_status_number (result, "history_bytes"));
         answer.dbsize = (answer.dbsizeinuse / S_PAGE_BYTES + 1) * S_PAGE_BYTES;
+        answer.dbsizequota = (int64_t) etcd_survey_findings (s_survey (call))->usage.bytes_max;
         answer.leader = node.leader;
         answer.raftindex = node.commit_index;
         answer.raftterm = node.term;
         answer.raftappliedindex = node.applied_index;
         answer.islearner = etcd_monitor_state (etcd_store_monitor (self->store))->is_learner;
         answer.errors = errors.list;
-        if (node.leader == 0) {
-            errors.list[answer.n_errors++] = "etcdserver: no leader";
-        }
-        if (strcmp (admin_node_health (&node), "ok") != 0) {
-            errors.list[answer.n_errors++] = (char *) admin_node_health (&node);
-        }
-        etcd_alarm_add_to_status (call, result->node_id, &answer, &errors);
+        answer.n_errors = errors.count;
         etcd_call_reply (call, &answer.base);
     }
     free (self);
@@ -98,7 +188,7 @@ static void s_on_status (void *user, const dt_result_t *result)
 static void s_status (etcd_call_t *call, const ProtobufCMessage *message)
 {
     (void) message;
-    s_ask_t *self = s_new (call);
+    etcd_unary_t *self = etcd_unary_begin (call, sizeof *self);
     if (self) {
         etcd_monitor_ask_status (etcd_store_monitor (self->store), self->store, S_STATUS_MS,
                                  s_on_status, self);
@@ -107,25 +197,19 @@ static void s_status (etcd_call_t *call, const ProtobufCMessage *message)
 
 // --- Hash ----------------------------------------------------------------------------------------
 
-static uint32_t s_fold (uint64_t digest)
-{
-    return (uint32_t) (digest ^ digest >> 32);
-}
-
 static void s_on_hash (void *user, const dt_result_t *result)
 {
-    s_ask_t *self = user;
-    admin_node_t node;
-    etcd_call_t *call = etcd_hash_end_without_node (self->unary.call, self->store, result)
-                            ? NULL
-                            : s_read (self, result, &node);
-    if (call) {
+    etcd_unary_t *self = user;
+    if (!etcd_hash_end_without_node (self->call, self->store, result) &&
+        etcd_unary_check (self, result)) {
+        admin_node_t node = {0};
+        admin_node_read (&node, result);
         Etcdserverpb__HashResponse answer = ETCDSERVERPB__HASH_RESPONSE__INIT;
         Etcdserverpb__ResponseHeader header;
         s_header (self, &header, &node, result);
         answer.header = &header;
-        answer.hash = s_fold (node.digest);
-        etcd_call_reply (call, &answer.base);
+        answer.hash = (uint32_t) (node.digest ^ node.digest >> 32);
+        etcd_call_reply (self->call, &answer.base);
     }
     free (self);
 }
@@ -133,7 +217,7 @@ static void s_on_hash (void *user, const dt_result_t *result)
 static void s_hash (etcd_call_t *call, const ProtobufCMessage *message)
 {
     (void) message;
-    s_ask_t *self = s_new (call);
+    etcd_unary_t *self = etcd_unary_begin (call, sizeof *self);
     if (self) {
         ETCD_STORE_ASK (etcd_store_home (self->store), s_on_hash, self, dt_client_status_async,
                         &(dt_call_options_t){.timeout_ms = etcd_hash_timeout_ms (self->store)});
@@ -147,11 +231,7 @@ static void s_defragment (etcd_call_t *call, const ProtobufCMessage *message)
     (void) message;
     etcd_store_t *store = etcd_store_of (call);
     if (store) {
-        Etcdserverpb__DefragmentResponse answer = ETCDSERVERPB__DEFRAGMENT_RESPONSE__INIT;
-        Etcdserverpb__ResponseHeader header;
-        etcd_store_header (store, &header, 0);
-        answer.header = &header;
-        etcd_call_reply (call, &answer.base);
+        etcd_unary_reply (&(etcd_unary_t){call, store}, NULL, 0);
     }
 }
 
@@ -159,8 +239,7 @@ static void s_defragment (etcd_call_t *call, const ProtobufCMessage *message)
 // in progress, and one that etcd would start is refused.
 static void s_downgrade (etcd_call_t *call, const ProtobufCMessage *message)
 {
-    const Etcdserverpb__DowngradeRequest *request =
-        (const Etcdserverpb__DowngradeRequest *) message;
+    const Etcdserverpb__DowngradeRequest *request = (const void *) message;
     const etcd_version_t *version = etcd_call_version (call);
     etcd_store_t *store = etcd_store_of (call);
     unsigned major, minor;
@@ -169,11 +248,8 @@ static void s_downgrade (etcd_call_t *call, const ProtobufCMessage *message)
     }
     if (request->action == ETCDSERVERPB__DOWNGRADE_REQUEST__DOWNGRADE_ACTION__CANCEL) {
         Etcdserverpb__DowngradeResponse answer = ETCDSERVERPB__DOWNGRADE_RESPONSE__INIT;
-        Etcdserverpb__ResponseHeader header;
-        etcd_store_header (store, &header, 0);
-        answer.header = &header;
         answer.version = (char *) version->cluster;
-        etcd_call_reply (call, &answer.base);
+        etcd_unary_reply (&(etcd_unary_t){call, store}, &answer.base, 0);
     } else if (!etcd_version_parse_target (request->version, &major, &minor)) {
         etcd_call_end (call, ETCD_INVALID_ARGUMENT,
                        "etcdserver: wrong downgrade target version format");
@@ -188,23 +264,15 @@ static void s_downgrade (etcd_call_t *call, const ProtobufCMessage *message)
 
 // --- MoveLeader ----------------------------------------------------------------------------------
 
-static void s_on_moved (void *user, const dt_result_t *result)
+static void s_on_moved (void *unary, const dt_result_t *result)
 {
-    s_ask_t *self = user;
-    etcd_call_t *call = self->unary.call;
-    if (call && dt_code_is_success (result->code)) {
-        Etcdserverpb__MoveLeaderResponse answer = ETCDSERVERPB__MOVE_LEADER_RESPONSE__INIT;
-        Etcdserverpb__ResponseHeader header;
-        etcd_store_header (self->store, &header, 0);
-        answer.header = &header;
-        etcd_call_reply (call, &answer.base);
-    } else if (call) {
-        bool bad = result->code == DT_BAD_CHANGE || result->code == DT_NOT_CAUGHT_UP ||
-                   result->code == DT_CLIENT_REQ_ERROR || result->code == DT_MALFORMED;
-        etcd_error_end (call,
-                        bad ? ETCD_ERROR_BAD_LEADER_TRANSFEREE : etcd_error_of_result (result));
+    if (result->code == DT_BAD_CHANGE || result->code == DT_NOT_CAUGHT_UP ||
+        result->code == DT_CLIENT_REQ_ERROR || result->code == DT_MALFORMED) {
+        etcd_unary_fail (unary, ETCD_ERROR_BAD_LEADER_TRANSFEREE);
+    } else if (etcd_unary_check (unary, result)) {
+        etcd_unary_reply (unary, NULL, 0);
     }
-    free (self);
+    free (unary);
 }
 
 static void s_move_leader (etcd_call_t *call, const ProtobufCMessage *message)
@@ -214,7 +282,7 @@ static void s_move_leader (etcd_call_t *call, const ProtobufCMessage *message)
         etcd_error_end (call, ETCD_ERROR_BAD_LEADER_TRANSFEREE);
         return;
     }
-    s_ask_t *self = s_new (call);
+    etcd_unary_t *self = etcd_unary_begin (call, sizeof *self);
     if (!self) {
         return;
     }
@@ -226,31 +294,29 @@ static void s_move_leader (etcd_call_t *call, const ProtobufCMessage *message)
     dt_buffer_deinit (&body);
 }
 
-#define S_METHOD(name, json, type, function)                                                       \
-    {                                                                                              \
-        .path = "/etcdserverpb.Maintenance/" name, .json_path = (json),                            \
-        .request = &etcdserverpb__##type##request__descriptor,                                     \
-        .answer = &etcdserverpb__##type##response__descriptor, .on_message = (function),           \
-        .on_gone = etcd_unary_gone,                                                                \
-    }
-
 const etcd_method_t etcd_maintenance_methods[] = {
-    S_METHOD ("Alarm", "/v3/maintenance/alarm", alarm_, etcd_alarm),
-    S_METHOD ("Status", "/v3/maintenance/status", status_, s_status),
-    S_METHOD ("Defragment", "/v3/maintenance/defragment", defragment_, s_defragment),
-    S_METHOD ("Hash", "/v3/maintenance/hash", hash_, s_hash),
-    S_METHOD ("Downgrade", "/v3/maintenance/downgrade", downgrade_, s_downgrade),
-    S_METHOD ("HashKV", "/v3/maintenance/hashkv", hash_kv, etcd_hash_kv),
+    {ETCD_UNARY ("/etcdserverpb.Maintenance/Alarm", "/v3/maintenance/alarm", etcdserverpb__alarm,
+                 s_alarm)},
+    {ETCD_UNARY ("/etcdserverpb.Maintenance/Status", "/v3/maintenance/status", etcdserverpb__status,
+                 s_status)},
+    {ETCD_UNARY ("/etcdserverpb.Maintenance/Defragment", "/v3/maintenance/defragment",
+                 etcdserverpb__defragment, s_defragment)},
+    {ETCD_UNARY ("/etcdserverpb.Maintenance/Hash", "/v3/maintenance/hash", etcdserverpb__hash,
+                 s_hash)},
+    {ETCD_UNARY ("/etcdserverpb.Maintenance/Downgrade", "/v3/maintenance/downgrade",
+                 etcdserverpb__downgrade, s_downgrade)},
     {
-        .path = "/etcdserverpb.Maintenance/Snapshot",
-        .json_path = "/v3/maintenance/snapshot",
-        .request = &etcdserverpb__snapshot_request__descriptor,
-        .answer = &etcdserverpb__snapshot_response__descriptor,
-        .streams = true,
-        .on_message = etcd_snapshot,
-        .on_gone = etcd_download_gone,
-        .on_room = etcd_download_room,
+        .path = "/etcdserverpb.Maintenance/HashKV",
+        .json_path = "/v3/maintenance/hashkv",
+        .request = &etcdserverpb__hash_kvrequest__descriptor,
+        .answer = &etcdserverpb__hash_kvresponse__descriptor,
+        .on_message = etcd_hash_kv,
+        .on_gone = etcd_unary_gone,
     },
-    S_METHOD ("MoveLeader", "/v3/maintenance/transfer-leadership", move_leader_, s_move_leader),
+    {ETCD_METHOD ("/etcdserverpb.Maintenance/Snapshot", "/v3/maintenance/snapshot",
+                  etcdserverpb__snapshot, etcd_snapshot),
+     .streams = true, .on_gone = etcd_download_gone, .on_room = etcd_download_room},
+    {ETCD_UNARY ("/etcdserverpb.Maintenance/MoveLeader", "/v3/maintenance/transfer-leadership",
+                 etcdserverpb__move_leader, s_move_leader)},
     {0},
 };

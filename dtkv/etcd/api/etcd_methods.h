@@ -24,4 +24,20 @@ extern const etcd_method_t etcd_watch_methods[];
         etcd_kv_methods, etcd_lease_methods, etcd_lock_methods, etcd_maintenance_methods,          \
         etcd_metrics_methods, etcd_move_methods, etcd_probe_methods, etcd_watch_methods
 
+// The usual fields of a row. `type` begins the names of both descriptors, as etcdserverpb__put does.
+#define ETCD_METHOD(grpc, json, type, function)                                                    \
+    .path = (grpc), .json_path = (json), .request = &type##_request__descriptor,                   \
+    .answer = &type##_response__descriptor, .on_message = (function)
+
+// The same for a method whose context is that of etcd_unary.h.
+#define ETCD_UNARY(...) ETCD_METHOD (__VA_ARGS__), .on_gone = etcd_unary_gone
+
+// The on_message of methods that have a file of their own. The first two are downloads (etcd_download.h).
+void etcd_range_stream (etcd_call_t *call, const ProtobufCMessage *message);
+void etcd_snapshot (etcd_call_t *call, const ProtobufCMessage *message);
+void etcd_txn (etcd_call_t *call, const ProtobufCMessage *message);
+
+// A put that depends on what is there: the same as a transaction of nothing else, and answered as a put.
+void etcd_txn_put (etcd_call_t *call, const ProtobufCMessage *message);
+
 #endif // ETCD_METHODS_H

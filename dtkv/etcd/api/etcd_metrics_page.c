@@ -164,7 +164,7 @@ static void s_on_surveyed (void *user)
     static const uint8_t with_latencies[] = {0x91, 1}; // [ 1 ]
     etcd_unary_t *self = user;
     if (self->call) {
-        etcd_store_t *store = etcd_call_store (self->call);
+        etcd_store_t *store = self->store;
         etcd_monitor_t *monitor = etcd_store_monitor (store);
         const etcd_findings_t *findings = etcd_survey_findings (etcd_monitor_survey (monitor));
         // Older nodes refuse the request, and count it as malformed.
@@ -185,7 +185,7 @@ static void s_on_surveyed (void *user)
 static void s_metrics (etcd_call_t *call, const char *query)
 {
     (void) query;
-    etcd_unary_t *self = etcd_unary_new (call, sizeof *self);
+    etcd_unary_t *self = etcd_unary_begin_page (call, sizeof *self);
     etcd_survey_refresh_quickly (etcd_monitor_survey (etcd_store_monitor (etcd_call_store (call))),
                                  s_on_surveyed, self);
 }

@@ -4,17 +4,14 @@
 #include <string.h>
 
 #include "dtkv/client/calls/client_txn.h"
+#include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_txn.h"
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/proto/dongtingpb.pb-c.h"
-#include "dtkv/etcd/rpc/etcd_call_internal.h"
-#include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/store/etcd_range.h"
-#include "dtkv/etcd/store/etcd_store.h"
 #include "dtkv/service/cluster/admin_page.h"
-#include "transport/protocol/protocol_hello.h"
 
 // --- RaiseRevision -------------------------------------------------------------------------------
 
@@ -43,10 +40,10 @@ static void s_on_raised (void *user, const dt_result_t *result)
 static void s_raise (etcd_call_t *call, const ProtobufCMessage *message)
 {
     const Dongtingpb__RaiseRevisionRequest *request = (const void *) message;
-    etcd_store_t *store = etcd_store_of (call);
-    if (store) {
-        ETCD_STORE_ASK (store, s_on_raised, etcd_unary_new (call, sizeof (etcd_unary_t)),
-                        dt_client_raise_index_async, (uint64_t) request->revision, NULL);
+    etcd_unary_t *self = etcd_unary_begin (call, sizeof *self);
+    if (self) {
+        ETCD_STORE_ASK (self->store, s_on_raised, self, dt_client_raise_index_async,
+                        (uint64_t) request->revision, NULL);
     }
 }
 
@@ -54,46 +51,21 @@ static void s_raise (etcd_call_t *call, const ProtobufCMessage *message)
 
 typedef struct {
     etcd_unary_t unary;
-    etcd_store_t *store;
     Dongtingpb__LimitsResponse answer;
 } s_limits_t;
 
-static bool s_is (msgpack_slice_t name, const char *text)
-{
-    return name.bytes == strlen (text) && memcmp (name.data, text, name.bytes) == 0;
-}
-
 // The client library knows the limits as they were when it connected. The group's settings may have
 // changed since.
-static void s_take_settings (dt_limits_t *limits, msgpack_slice_t list)
+static void s_take_settings (dt_limits_t *limits, const dt_result_t *result)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, list.data, list.bytes);
-    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0; left--) {
-        const uint32_t elements = msgpack_cursor_array (&cursor);
-        const msgpack_slice_t name = msgpack_cursor_bytes (&cursor);
-        const uint64_t value = msgpack_cursor_uint (&cursor);
-        (void) msgpack_cursor_bool (&cursor);
-        if (elements != 3 || cursor.rc != 0) {
-            return;
-        }
-        if (value > 0 && s_is (name, "key-bytes-max")) {
-            limits->key_bytes_max = value;
-        } else if (value > 0 && s_is (name, "value-bytes-max")) {
-            limits->value_bytes_max = value;
-        }
-    }
-}
-
-static void s_take_config (dt_limits_t *limits, const dt_result_t *result)
-{
-    msgpack_cursor_t cursor;
-    protocol_status_item_t item;
-    const msgpack_slice_t body = {result->body.data, result->body.bytes};
-    for (int left = protocol_status_read_open (&cursor, body);
-         left > 0 && protocol_status_read_next (&cursor, &item) == 0; left--) {
-        if (s_is (item.name, "settings")) {
-            s_take_settings (limits, item.raw);
+    dt_group_t group;
+    const uint32_t count = dt_result_group (result, &group) ? group.settings_count : 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const dt_group_setting_t *setting = &group.settings[i];
+        if (setting->value > 0 && strcmp (setting->name, "key-bytes-max") == 0) {
+            limits->key_bytes_max = setting->value;
+        } else if (setting->value > 0 && strcmp (setting->name, "value-bytes-max") == 0) {
+            limits->value_bytes_max = setting->value;
         }
     }
 }
@@ -107,7 +79,7 @@ static void s_on_quotas (void *user, const dt_result_t *result)
         admin_quota_t quota;
         admin_page_open (&page, result);
         if (admin_page_next_quota (&page, &quota) &&
-            quota.path.bytes == etcd_store_root (self->store).bytes) {
+            quota.path.bytes == etcd_store_root (self->unary.store).bytes) {
             self->answer.quota_keys_max = quota.limits.keys_max;
             self->answer.quota_bytes_max = quota.limits.bytes_max;
         }
@@ -121,20 +93,19 @@ static void s_on_quotas (void *user, const dt_result_t *result)
 static void s_on_config (void *user, const dt_result_t *result)
 {
     s_limits_t *self = user;
-    dt_client_t *client = etcd_store_client (self->store);
+    dt_client_t *client = etcd_store_client (self->unary.store);
     dt_limits_t limits;
-    if (!self->unary.call || !dt_code_is_success (result->code) || !client ||
-        dt_client_limits (client, &limits) != 0) {
-        if (self->unary.call) {
-            etcd_error_end (self->unary.call, dt_code_is_success (result->code)
-                                                  ? ETCD_ERROR_NO_LEADER
-                                                  : etcd_error_of_result (result));
-        }
+    if (!etcd_unary_check (&self->unary, result)) {
         free (self);
         return;
     }
-    s_take_config (&limits, result);
-    const dt_bytes_t root = etcd_store_root (self->store);
+    if (!client || dt_client_limits (client, &limits) != 0) {
+        etcd_error_end (self->unary.call, ETCD_ERROR_NO_LEADER);
+        free (self);
+        return;
+    }
+    s_take_settings (&limits, result);
+    const dt_bytes_t root = etcd_store_root (self->unary.store);
     const uint64_t prefix_bytes = root.bytes + 1; // With the dot after it.
     Dongtingpb__LimitsResponse *answer = &self->answer;
     dongtingpb__limits_response__init (answer);
@@ -148,20 +119,18 @@ static void s_on_config (void *user, const dt_result_t *result)
     answer->quota_keys_max = answer->quota_bytes_max = PROTOCOL_QUOTA_NONE;
     dt_buffer_t body = {0};
     admin_page_ask_quotas (&body, root, 1, NULL);
-    ETCD_STORE_ASK (self->store, s_on_quotas, self, dt_client_admin_async, DT_ADMIN_QUOTA_LIST,
-                    dt_bytes (body.data, body.bytes), NULL);
+    ETCD_STORE_ASK (self->unary.store, s_on_quotas, self, dt_client_admin_async,
+                    DT_ADMIN_QUOTA_LIST, dt_bytes (body.data, body.bytes), NULL);
     dt_buffer_deinit (&body);
 }
 
 static void s_limits (etcd_call_t *call, const ProtobufCMessage *message)
 {
     (void) message;
-    etcd_store_t *store = etcd_store_of (call);
-    if (store) {
-        s_limits_t *self = etcd_unary_new (call, sizeof *self);
-        self->store = store;
-        ETCD_STORE_ASK (store, s_on_config, self, dt_client_admin_async, DT_ADMIN_CONFIG_GET,
-                        dt_bytes (NULL, 0), NULL);
+    s_limits_t *self = etcd_unary_begin (call, sizeof *self);
+    if (self) {
+        ETCD_STORE_ASK (self->unary.store, s_on_config, self, dt_client_admin_async,
+                        DT_ADMIN_CONFIG_GET, dt_bytes (NULL, 0), NULL);
     }
 }
 
@@ -189,9 +158,8 @@ static void s_on_imported (void *user, const dt_result_t *result)
         etcd_error_end (self->call, etcd_error_of_result (result));
     } else {
         Dongtingpb__ImportResponse answer = DONGTINGPB__IMPORT_RESPONSE__INIT;
-        Etcdserverpb__ResponseHeader header;
-        etcd_store_header (etcd_call_store (self->call), &header, result->index);
-        answer.revision = header.revision;
+        answer.revision =
+            (int64_t) etcd_head_revision (etcd_store_head (self->store), result->index);
         etcd_call_reply (self->call, &answer.base);
     }
     free (self);
@@ -227,10 +195,11 @@ static void s_import (etcd_call_t *call, const ProtobufCMessage *message)
             return;
         }
     }
-    etcd_store_t *store = etcd_store_of (call);
-    if (!store) {
+    etcd_unary_t *self = etcd_unary_begin (call, sizeof *self);
+    if (!self) {
         return;
     }
+    etcd_store_t *store = self->store;
     dt_txn_t *txn = dt_txn_new ();
     for (size_t i = 0; i < request->n_changes; i++) {
         s_add_change (txn, store, request->changes[i]);
@@ -239,32 +208,13 @@ static void s_import (etcd_call_t *call, const ProtobufCMessage *message)
         dt_txn_else (txn);
         s_add_change (txn, store, &(Dongtingpb__Change){.key = {1, (uint8_t *) "k"}, .version = 1});
     }
-    ETCD_STORE_ASK (store, s_on_imported, etcd_unary_new (call, sizeof (etcd_unary_t)),
-                    dt_client_transaction_async, txn, NULL);
+    ETCD_STORE_ASK (store, s_on_imported, self, dt_client_transaction_async, txn, NULL);
     dt_txn_destroy (&txn);
 }
 
 const etcd_method_t etcd_move_methods[] = {
-    {
-        .path = "/dongtingpb.Move/Import",
-        .request = &dongtingpb__import_request__descriptor,
-        .answer = &dongtingpb__import_response__descriptor,
-        .on_message = s_import,
-        .on_gone = etcd_unary_gone,
-    },
-    {
-        .path = "/dongtingpb.Move/RaiseRevision",
-        .request = &dongtingpb__raise_revision_request__descriptor,
-        .answer = &dongtingpb__raise_revision_response__descriptor,
-        .on_message = s_raise,
-        .on_gone = etcd_unary_gone,
-    },
-    {
-        .path = "/dongtingpb.Move/Limits",
-        .request = &dongtingpb__limits_request__descriptor,
-        .answer = &dongtingpb__limits_response__descriptor,
-        .on_message = s_limits,
-        .on_gone = etcd_unary_gone,
-    },
+    {ETCD_UNARY ("/dongtingpb.Move/Import", NULL, dongtingpb__import, s_import)},
+    {ETCD_UNARY ("/dongtingpb.Move/RaiseRevision", NULL, dongtingpb__raise_revision, s_raise)},
+    {ETCD_UNARY ("/dongtingpb.Move/Limits", NULL, dongtingpb__limits, s_limits)},
     {0},
 };

@@ -128,13 +128,13 @@ static void s_on_surveyed (void *user)
 
 static void s_run (s_probe_t *self)
 {
-    self->monitor = etcd_store_monitor (etcd_call_store (self->unary.call));
+    self->monitor = etcd_store_monitor (self->unary.store);
     self->pending = 1;
     if (self->wanted[ETCD_CHECK_SERIALIZABLE_READ]) {
         dt_call_options_t options = {.timeout_ms = READ_MS, .read_mode = DT_READ_STALE};
         // A node that is behind does not fail /livez, because restarting the gateway would not help.
         if (!self->is_livez) {
-            (void) etcd_store_serializable (etcd_call_store (self->unary.call), &options);
+            (void) etcd_store_serializable (self->unary.store, &options);
         }
         self->pending++;
         etcd_monitor_read (self->monitor, &options, s_on_serializable, self);
@@ -158,7 +158,7 @@ static void s_run (s_probe_t *self)
 
 static void s_health (etcd_call_t *call, const char *query)
 {
-    s_probe_t *self = etcd_unary_new (call, sizeof *self);
+    s_probe_t *self = etcd_unary_begin_page (call, sizeof *self);
     const bool serializable = etcd_query_has (query, "serializable", "true");
     self->is_health = true;
     self->minds_space = !etcd_query_has (query, "exclude", "NOSPACE");
@@ -171,8 +171,8 @@ static void s_health (etcd_call_t *call, const char *query)
 
 static void s_checks (etcd_call_t *call, const char *query)
 {
-    s_probe_t *self = etcd_unary_new (call, sizeof *self);
-    const char *path = etcd_call_path (call);
+    s_probe_t *self = etcd_unary_begin_page (call, sizeof *self);
+    const char *path = etcd_call_method (call)->path;
     const char *only = strchr (path + 1, '/');
     self->is_livez = strncmp (path, "/livez", strlen ("/livez")) == 0;
     self->is_verbose = etcd_query_has (query, "verbose", NULL);

@@ -5,7 +5,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/etcd/api/etcd_download.h"
-#include "dtkv/etcd/api/etcd_kv.h"
+#include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/store/etcd_range.h"
 #include "dtkv/etcd/store/etcd_txn_check.h"
 

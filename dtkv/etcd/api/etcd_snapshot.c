@@ -1,3 +1,9 @@
+// Snapshot: a backup of the gateway's group that etcd's clients accept.
+//
+// The stream is a snapshot file of Dongting, followed by the padding and the SHA-256 that
+// storage/snapshot/snapshot_file.h describes. The nodes check the caller's permission, and that the
+// snapshot has every write that was acknowledged before the call.
+//
 // The steps, each of which is one request to a node:
 //
 //     probe -> take -> read -> read ...
@@ -7,8 +13,6 @@
 //
 // The checksum is sent last, and only if the file can restore the keys. Without the checksum,
 // etcdctl fails and keeps no file.
-
-#include "dtkv/etcd/api/etcd_snapshot.h"
 
 #include <openssl/evp.h>
 #include <stdio.h>
@@ -21,6 +25,7 @@
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/etcd/api/etcd_download.h"
+#include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/auth/etcd_guard.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_reason.h"

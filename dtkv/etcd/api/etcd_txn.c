@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "dtkv/etcd/api/etcd_kv.h"
+#include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_txn_check.h"
@@ -16,7 +16,6 @@ enum {
 
 typedef struct {
     etcd_unary_t unary;
-    etcd_store_t *store;
     Etcdserverpb__TxnRequest *request; // owned
     Etcdserverpb__TxnRequest *pruned;  // owned; is tried instead if the request has failed; or NULL
     bool is_put;                       // of one put, and answered as that
@@ -39,9 +38,7 @@ static void s_destroy (s_txn_t *self)
 
 static void s_fail (s_txn_t *self, etcd_error_t error)
 {
-    if (self->unary.call) {
-        etcd_error_end (self->unary.call, error);
-    }
+    etcd_unary_fail (&self->unary, error);
     s_destroy (self);
 }
 
@@ -49,7 +46,7 @@ static void s_answer (s_txn_t *self)
 {
     Etcdserverpb__ResponseHeader header;
     Etcdserverpb__TxnResponse *answer = etcd_txn_plan_answer (&self->plan);
-    etcd_store_header (self->store, &header, self->result->index);
+    etcd_store_header (self->unary.store, &header, self->result->index);
     header.revision = answer->header->revision; // As it was known when the reply came.
     if (self->unary.call && self->is_put) {
         Etcdserverpb__PutResponse *put = answer->responses[0]->response_put;
@@ -77,7 +74,7 @@ static void s_fail_applied (s_txn_t *self, etcd_error_t error)
                      error == ETCD_ERROR_COMPACTED
                          ? "the old values are no longer in the history; raise history-bytes-max"
                          : etcd_error_text (error));
-    etcd_store_log_error (self->store, text);
+    etcd_store_log_error (self->unary.store, text);
     if (self->unary.call) {
         etcd_call_end (self->unary.call, ETCD_INTERNAL, text);
     }
@@ -128,7 +125,7 @@ static void s_prune (s_txn_t *self)
     etcd_txn_plan_deinit (&self->plan);
     protobuf_c_message_free_unpacked ((ProtobufCMessage *) self->pruned, NULL);
     self->pruned = etcd_message_copy (&self->request->base);
-    etcd_txn_prune (self->store, self->pruned, s_on_pruned, self);
+    etcd_txn_prune (self->unary.store, self->pruned, s_on_pruned, self);
 }
 
 // Nothing was changed. These errors may come from a branch that is not taken.
@@ -219,13 +216,14 @@ static void s_prepare (s_txn_t *self)
         return;
     }
     dt_txn_t *txn = etcd_txn_plan_build (&self->plan);
-    ETCD_STORE_ASK (self->store, s_on_done, self, dt_client_transaction_async, txn, NULL);
+    ETCD_STORE_ASK (self->unary.store, s_on_done, self, dt_client_transaction_async, txn, NULL);
     dt_txn_destroy (&txn);
 }
 
 static void s_begin (s_txn_t *self)
 {
-    etcd_txn_plan_init (&self->plan, self->store, self->pruned ? self->pruned : self->request);
+    etcd_txn_plan_init (&self->plan, self->unary.store,
+                        self->pruned ? self->pruned : self->request);
     s_prepare (self);
 }
 
@@ -233,12 +231,10 @@ static void s_begin (s_txn_t *self)
 
 static void s_start (etcd_call_t *call, const Etcdserverpb__TxnRequest *request, bool is_put)
 {
-    etcd_store_t *store = etcd_store_of (call);
-    if (!store) {
+    s_txn_t *self = etcd_unary_begin (call, sizeof *self);
+    if (!self) {
         return;
     }
-    s_txn_t *self = etcd_unary_new (call, sizeof *self);
-    self->store = store;
     self->is_put = is_put;
     // The message is gone when this returns, and the answer has the request's shape.
     self->request = etcd_message_copy (&request->base);

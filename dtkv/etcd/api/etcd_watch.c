@@ -12,13 +12,13 @@
 #include "dtkv/etcd/api/etcd_methods.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/etcd/api/etcd_feed.h"
 #include "dtkv/etcd/api/etcd_watch_state.h"
+#include "dtkv/etcd/rpc/etcd_bytes.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_store.h"
@@ -49,8 +49,7 @@ typedef struct s_reader {
     etcd_reader_t reader; // first
     s_stream_t *stream;
     etcd_watch_t *watch;
-    dt_buffer_t key, range_end;
-    uint32_t filters;
+    etcd_feed_range_t range; // Its keys are owned.
     // Its place among the paused readers of the stream; paused_at is NULL if it is not paused.
     struct s_reader *paused_next, **paused_at;
 } s_reader_t;
@@ -87,12 +86,7 @@ static bool s_is_behind (const s_stream_t *self, const etcd_watch_t *watch)
 
 static void s_join (s_reader_t *self)
 {
-    etcd_feed_range_t range = {
-        .key = dt_bytes (self->key.data, self->key.bytes),
-        .range_end = dt_bytes (self->range_end.data, self->range_end.bytes),
-        .filters = self->filters,
-    };
-    etcd_feed_join (self->stream->store, &self->reader, &range, self->watch->next);
+    etcd_feed_join (self->stream->store, &self->reader, &self->range, self->watch->next);
     if (s_is_behind (self->stream, self->watch)) {
         etcd_feed_ask (&self->reader);
     }
@@ -122,7 +116,8 @@ static void s_unpause (s_reader_t *self)
 // With its watch, and a feed that has its range once more.
 static size_t s_reader_bytes (const s_reader_t *self)
 {
-    return sizeof *self + sizeof *self->watch + 2 * (self->key.bytes + self->range_end.bytes);
+    return sizeof *self + sizeof *self->watch +
+           2 * (self->range.key.len + self->range.range_end.len);
 }
 
 static void s_free_reader (s_reader_t *self)
@@ -132,8 +127,8 @@ static void s_free_reader (s_reader_t *self)
     if (self->paused_at) {
         s_unpause (self);
     }
-    dt_buffer_deinit (&self->key);
-    dt_buffer_deinit (&self->range_end);
+    free (self->range.key.data);
+    free (self->range.range_end.data);
     free (self);
 }
 
@@ -329,11 +324,10 @@ static void s_create (s_stream_t *self, int64_t revision, Etcdserverpb__WatchCre
     reader->reader.calls = &s_calls;
     reader->stream = self;
     reader->watch = watch;
-    reader->filters = s_filters (request);
+    reader->range.filters = s_filters (request);
     // No key stands for the first one there can be.
-    dt_buffer_append (&reader->key, request->key.len ? (const char *) request->key.data : "",
-                      request->key.len ? request->key.len : 1);
-    dt_buffer_append (&reader->range_end, request->range_end.data, request->range_end.len);
+    reader->range.key = etcd_binary_copy (request->key.len ? request->key : ETCD_LOWEST_KEY);
+    reader->range.range_end = etcd_binary_copy (request->range_end);
     watch->user = reader;
     s_charge (self, 1, s_reader_bytes (reader));
     if (s_is_behind (self, watch)) {
@@ -564,16 +558,7 @@ static void s_on_room (etcd_call_t *call)
 }
 
 const etcd_method_t etcd_watch_methods[] = {
-    {
-        .path = "/etcdserverpb.Watch/Watch",
-        .json_path = "/v3/watch",
-        .request = &etcdserverpb__watch_request__descriptor,
-        .answer = &etcdserverpb__watch_response__descriptor,
-        .streams = true,
-        .on_message = s_on_message,
-        .on_end = s_on_end,
-        .on_gone = s_on_gone,
-        .on_room = s_on_room,
-    },
+    {ETCD_METHOD ("/etcdserverpb.Watch/Watch", "/v3/watch", etcdserverpb__watch, s_on_message),
+     .streams = true, .on_end = s_on_end, .on_gone = s_on_gone, .on_room = s_on_room},
     {0},
 };

@@ -479,9 +479,9 @@ size_t *etcd_call_backlogs_bytes (const etcd_call_t *self)
     return &self->link->service->backlogs_bytes;
 }
 
-const char *etcd_call_path (const etcd_call_t *self)
+const etcd_method_t *etcd_call_method (const etcd_call_t *self)
 {
-    return self->route->method->path;
+    return self->route->method;
 }
 
 void *etcd_call_context (const etcd_call_t *self)

@@ -99,8 +99,7 @@ typedef enum { ETCD_PAGE_TEXT, ETCD_PAGE_JSON, ETCD_PAGE_METRICS } etcd_page_typ
 // Answer the request for a page with an HTTP status and a body, and end the call.
 void etcd_call_show (etcd_call_t *call, int status, etcd_page_type_t type, const dt_buffer_t *body);
 
-// The `path` of the call's method.
-const char *etcd_call_path (const etcd_call_t *call);
+const etcd_method_t *etcd_call_method (const etcd_call_t *call);
 
 // Bytes of answers that the client has not taken yet.
 size_t etcd_call_waiting (const etcd_call_t *call);

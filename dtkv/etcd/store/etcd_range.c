@@ -154,9 +154,9 @@ static void s_restart (etcd_range_t *self)
     s_ask (self);
 }
 
-static etcd_error_t s_error (const etcd_range_t *self, const dt_result_t *result)
+etcd_error_t etcd_range_error (const Etcdserverpb__RangeRequest *request, const dt_result_t *result)
 {
-    return result->code == DT_CLIENT_REQ_ERROR && self->rows.request.revision > 0
+    return result->code == DT_CLIENT_REQ_ERROR && request->revision > 0
                ? ETCD_ERROR_FUTURE_REVISION
                : etcd_error_of_result (result);
 }
@@ -176,7 +176,7 @@ static void s_on_page (void *user, const dt_result_t *result)
         return;
     }
     if (!dt_code_is_success (result->code)) {
-        self->done (self->user, false, s_error (self, result));
+        self->done (self->user, false, etcd_range_error (&self->rows.request, result));
         return;
     }
     if (etcd_store_is_future (self->store, result, self->rows.request.revision)) {

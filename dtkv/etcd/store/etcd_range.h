@@ -20,6 +20,10 @@
 dt_range_t etcd_range_of (const ProtobufCBinaryData *key, const ProtobufCBinaryData *range_end,
                           dt_buffer_t *names);
 
+// What a failed read means to the client that made this request.
+etcd_error_t etcd_range_error (const Etcdserverpb__RangeRequest *request,
+                               const dt_result_t *result);
+
 // Everything is there, or not: then it says why.
 typedef void (etcd_range_done_t) (void *user, bool done, etcd_error_t error);
 

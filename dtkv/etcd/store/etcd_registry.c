@@ -140,7 +140,7 @@ static void s_add_url (Etcdserverpb__Member *member, const char *url)
     }
     member->clienturls =
         dt_realloc (member->clienturls, (member->n_clienturls + 1) * sizeof (char *));
-    member->clienturls[member->n_clienturls++] = dt_strdup (url);
+    member->clienturls[member->n_clienturls++] = (char *) url;
 }
 
 void etcd_registry_fill (const etcd_registry_t *self, Etcdserverpb__Member *member)

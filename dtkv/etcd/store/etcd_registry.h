@@ -32,7 +32,8 @@ void etcd_registry_maintain (etcd_registry_t *self, bool is_single_node);
 void etcd_registry_refresh (etcd_registry_t *self, etcd_store_t *store, bool linearizable,
                             tcp_loop_function_t done, void *user);
 
-// Set the client URLs of a member. They belong to the member then.
+// Set the client URLs of a member. The caller frees their array. The texts are valid until the entries
+// are read again.
 void etcd_registry_fill (const etcd_registry_t *self, Etcdserverpb__Member *member);
 
 #endif // ETCD_REGISTRY_H

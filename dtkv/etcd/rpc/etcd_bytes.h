@@ -1,0 +1,34 @@
+// etcd_bytes - the byte strings of protobuf's messages: their order, and their form in the client library.
+
+#ifndef ETCD_BYTES_H
+#define ETCD_BYTES_H
+
+#include <protobuf-c/protobuf-c.h>
+#include <string.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/client/dt_client.h"
+
+// One zero byte. As a range_end, it means that the range has no end.
+#define ETCD_LOWEST_KEY ((ProtobufCBinaryData){1, (uint8_t *) ""})
+
+static inline ProtobufCBinaryData etcd_binary (dt_bytes_t bytes)
+{
+    return (ProtobufCBinaryData){.len = bytes.bytes, .data = (uint8_t *) bytes.data};
+}
+
+// The caller frees the copy's data.
+static inline ProtobufCBinaryData etcd_binary_copy (ProtobufCBinaryData self)
+{
+    return (ProtobufCBinaryData){self.len, self.len ? dt_memdup (self.data, self.len) : NULL};
+}
+
+// As memcmp. A prefix comes before what is longer.
+static inline int etcd_binary_compare (ProtobufCBinaryData a, ProtobufCBinaryData b)
+{
+    const size_t common = a.len < b.len ? a.len : b.len;
+    const int order = common > 0 ? memcmp (a.data, b.data, common) : 0;
+    return order ? order : (a.len > b.len) - (a.len < b.len);
+}
+
+#endif // ETCD_BYTES_H
