@@ -96,9 +96,9 @@ static int s_read_certificates (dtetcd_t *self)
 }
 
 // The first request may already need the limits. Clients that connect meanwhile wait in the backlog.
-static void s_raise_limits (dtetcd_t *self, const etcd_store_options_t *options)
+static void s_raise_limits (dtetcd_t *self)
 {
-    etcd_limits_start (&self->limits, self->store, options, &self->options.limits);
+    etcd_limits_start (&self->limits, self->store, &self->options.limits);
     const int64_t end_ms = tcp_loop_now_ms (self->loop) + LIMITS_MS;
     while (!self->limits.is_settled && !self->signal && tcp_loop_now_ms (self->loop) < end_ms) {
         tcp_loop_turn (self->loop, 10);
@@ -122,7 +122,6 @@ static int s_open (dtetcd_t *self)
         .group = self->options.group_id,
         .client_url = listen.url,
         .is_advertised = *self->options.advertise,
-        .is_monitored = true,
         .env = &self->env,
     };
     rc = etcd_store_open (&self->store, self->loop, &store_options, why, sizeof why);
@@ -130,16 +129,18 @@ static int s_open (dtetcd_t *self)
         dt_log_error (&self->env, s_part, "cannot connect to the cluster: %s", why);
         return DT_ERR_INVALID;
     }
-    self->gateway = etcd_gateway_new (&self->env, self->loop, self->store, s_tables);
-    etcd_gateway_set_version (self->gateway, &self->options.reported);
-    etcd_gateway_set_limits (self->gateway, &self->options.limits);
-    etcd_gateway_set_compactor (self->gateway, &self->compactor);
     self->guard =
         etcd_guard_new (&self->env, self->store, strcmp (self->options.auth, "required") == 0);
-    etcd_gateway_set_gate (self->gateway, etcd_guard_gate (self->guard));
+    const etcd_service_t service = {.loop = self->loop,
+                                    .store = self->store,
+                                    .gate = etcd_guard_gate (self->guard),
+                                    .compactor = &self->compactor,
+                                    .version = self->options.reported,
+                                    .limits = self->options.limits};
+    self->gateway = etcd_gateway_new (&self->env, &service, s_tables);
     rc = s_read_certificates (self);
     if (rc == 0) {
-        s_raise_limits (self, &store_options);
+        s_raise_limits (self);
         etcd_compactor_start (&self->compactor, self->store, &self->options.retention, &self->env);
     }
     for (size_t i = 0; rc == 0 && i < listen.count; i++) {

@@ -17,20 +17,6 @@ static const char s_part[] = "dtetcd"; // in log lines
 
 enum { BACKLOG = 4096 }; // after a failure, all clients reconnect at once
 
-// Whether only this machine reaches it.
-static bool s_is_near (int fd)
-{
-    struct sockaddr_storage address = {0};
-    socklen_t bytes = sizeof address;
-    (void) getsockname (fd, (struct sockaddr *) &address, &bytes);
-    if (address.ss_family == AF_INET) {
-        const struct sockaddr_in *v4 = (const struct sockaddr_in *) &address;
-        return ntohl (v4->sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
-    }
-    const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *) &address;
-    return address.ss_family == AF_INET6 && IN6_IS_ADDR_LOOPBACK (&v6->sin6_addr);
-}
-
 // Clients are told to go there: an address that means everywhere means this machine's name.
 static void s_name (dtetcd_listen_t *self, const char *address)
 {
@@ -119,7 +105,7 @@ static int s_check_exposed (const dtetcd_listen_t *self, const dtetcd_options_t 
     bool exposed = false;
     for (size_t i = 0; i < self->count; i++) {
         bool guarded = self->secure[i] && *options->client_ca;
-        exposed = exposed || (!guarded && !s_is_near (self->sockets[i]));
+        exposed = exposed || (!guarded && !dtetcd_url_is_near (self->sockets[i]));
     }
     if (!exposed || strcmp (options->auth, "required") == 0) {
         return 0;

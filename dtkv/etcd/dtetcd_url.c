@@ -106,19 +106,24 @@ static bool s_begins (const char *text, const char *start)
     return strncmp (text, start, strlen (start)) == 0;
 }
 
-void dtetcd_url_choose (dtetcd_listen_t *listen, const dtetcd_options_t *options)
+bool dtetcd_url_is_near (int socket)
 {
     char address[TCP_ADDRESS_BYTES];
+    tcp_listen_name (socket, false, address);
+    return s_begins (address, "127.") || s_begins (address, "[::1]");
+}
+
+void dtetcd_url_choose (dtetcd_listen_t *listen, const dtetcd_options_t *options)
+{
     size_t chosen = 0;
-    for (; chosen < listen->count; chosen++) {
-        tcp_listen_name (listen->sockets[chosen], false, address);
-        if (!s_begins (address, "127.") && !s_begins (address, "[::1]")) {
-            break;
-        }
+    while (chosen < listen->count && dtetcd_url_is_near (listen->sockets[chosen])) {
+        chosen++;
     }
     if (chosen == listen->count) {
         return;
     }
+    char address[TCP_ADDRESS_BYTES];
+    tcp_listen_name (listen->sockets[chosen], false, address);
     const char *scheme = listen->secure[chosen] ? "https" : "http";
     if (!s_begins (address, "0.0.0.0:") && !s_begins (address, "[::]:")) {
         if (chosen > 0) {

@@ -5,6 +5,9 @@
 
 #include "dtkv/etcd/dtetcd_listen.h"
 
+// Whether only this machine reaches a socket.
+bool dtetcd_url_is_near (int socket);
+
 // Improve listen->url, which names the first socket. The first socket that other machines can reach is
 // preferred. If that listens on all addresses, the URL has the address of the interface with the default
 // route, as in etcd. With https, it has an address or the host's name for which the certificate is valid.

@@ -264,11 +264,6 @@ etcd_connection_t *etcd_connection_new (etcd_service_t *service, etcd_buffers_t 
     return self;
 }
 
-static void s_free (void *argument)
-{
-    free (argument);
-}
-
 void etcd_connection_close (etcd_connection_t *self)
 {
     tcp_loop_close (self->service->loop, &self->source);
@@ -281,7 +276,7 @@ void etcd_connection_close (etcd_connection_t *self)
     dt_buffer_deinit (&self->begun);
     dt_buffer_deinit (&self->unsent);
     self->on_closed (self->owner, self);
-    tcp_loop_finish (self->service->loop, s_free, self);
+    tcp_loop_finish (self->service->loop, free, self);
 }
 
 void etcd_connection_look (etcd_connection_t *self)

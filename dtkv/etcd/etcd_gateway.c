@@ -14,6 +14,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/etcd/etcd_connection.h"
 #include "dtkv/etcd/etcd_health_check.h"
+#include "dtkv/etcd/rpc/etcd_list.h"
 #include "dtkv/etcd/store/etcd_store.h"
 
 static const char s_part[] = "gateway"; // in log lines
@@ -90,10 +91,7 @@ static void s_on_bad_tls (void *owner, const etcd_connection_t *connection, cons
 static void s_on_closed (void *owner, etcd_connection_t *connection)
 {
     etcd_gateway_t *self = owner;
-    *connection->at = connection->next;
-    if (connection->next) {
-        connection->next->at = connection->at;
-    }
+    ETCD_LIST_REMOVE (connection);
     self->service.connections--;
 }
 
@@ -108,12 +106,7 @@ static void s_add (etcd_gateway_t *self, int fd, const s_listener_t *listener)
     connection->on_closed = s_on_closed;
     connection->on_bad_tls = s_on_bad_tls;
     connection->owner = self;
-    connection->next = self->connections;
-    connection->at = &self->connections;
-    if (connection->next) {
-        connection->next->at = &connection->next;
-    }
-    self->connections = connection;
+    ETCD_LIST_PUSH (&self->connections, connection);
     self->service.connections++;
 }
 
@@ -185,37 +178,21 @@ static size_t s_connections_max (void)
     return limit.rlim_cur > 2 * OTHER_FILES ? limit.rlim_cur - OTHER_FILES : OTHER_FILES;
 }
 
-etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_store_t *store,
+etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, const etcd_service_t *service,
                                   const etcd_method_t *const *tables)
 {
     etcd_gateway_t *self = dt_zalloc (1, sizeof *self);
     self->env = env;
-    self->service =
-        (etcd_service_t){.loop = loop, .store = store, .router = etcd_router_new (tables)};
-    self->service.limits = ETCD_REQUEST_LIMITS_DEFAULT;
+    self->service = *service;
+    self->service.router = etcd_router_new (tables);
     self->service.start_ms = env->wall_ms (env);
-    self->service.refusals = store ? etcd_store_refusals (store) : NULL;
+    self->service.refusals = etcd_store_refusals (service->store);
     etcd_arena_init (&self->service.arena);
     self->buffers.in = dt_malloc (ETCD_GATEWAY_IN_BYTES);
     self->connections_max = s_connections_max ();
     self->health_check = etcd_health_check_new (env, &self->service);
-    tcp_timer_start (loop, &self->look, LOOK_MS, s_on_look, self);
+    tcp_timer_start (service->loop, &self->look, LOOK_MS, s_on_look, self);
     return self;
-}
-
-void etcd_gateway_set_version (etcd_gateway_t *self, const etcd_version_t *version)
-{
-    self->service.version = *version;
-}
-
-void etcd_gateway_set_limits (etcd_gateway_t *self, const etcd_request_limits_t *limits)
-{
-    self->service.limits = *limits;
-}
-
-void etcd_gateway_set_compactor (etcd_gateway_t *self, struct etcd_compactor *compactor)
-{
-    self->service.compactor = compactor;
 }
 
 int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure, bool pages_only)
@@ -241,11 +218,6 @@ void etcd_gateway_set_tls (etcd_gateway_t *self, tcp_tls_t **tls_p)
     tcp_tls_destroy (&self->tls);
     self->tls = *tls_p;
     *tls_p = NULL;
-}
-
-void etcd_gateway_set_gate (etcd_gateway_t *self, struct etcd_gate *gate)
-{
-    self->service.gate = gate;
 }
 
 static void s_close_listeners (etcd_gateway_t *self)

@@ -4,25 +4,17 @@
 #define ETCD_GATEWAY_H
 
 #include "base/dt_env.h"
-#include "dtkv/etcd/rpc/etcd_call.h"
+#include "dtkv/etcd/rpc/etcd_call_internal.h"
 #include "transport/tcp/tcp_tls.h"
 
 enum { ETCD_GATEWAY_IN_BYTES = 128 * 1024 }; // read at once
 
 typedef struct etcd_gateway etcd_gateway_t;
 
-// Serve the methods of these tables, which end with NULL and must stay.
-etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_store_t *store,
+// Serve the methods of these tables, which end with NULL and must stay. `service` has the loop, the store,
+// the gate, the compactor, the version and the limits, and is otherwise zero. It is copied.
+etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, const etcd_service_t *service,
                                   const etcd_method_t *const *tables);
-
-// Set the version of etcd that it reports. Call this before it listens.
-void etcd_gateway_set_version (etcd_gateway_t *self, const etcd_version_t *version);
-
-// Set the limits on requests, instead of etcd's defaults. Call this before it listens.
-void etcd_gateway_set_limits (etcd_gateway_t *self, const etcd_request_limits_t *limits);
-
-// Report the clients' compactions to a compactor, which must outlive the gateway's calls.
-void etcd_gateway_set_compactor (etcd_gateway_t *self, struct etcd_compactor *compactor);
 
 // Take clients from a socket that listens, which is the gateway's from then on. `secure`: they speak TLS.
 // `pages_only`: they get probes and metrics, and cannot call any method.
@@ -30,10 +22,6 @@ int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure, bool pag
 
 // The certificates for TLS from now on; *tls_p is the gateway's then.
 void etcd_gateway_set_tls (etcd_gateway_t *self, tcp_tls_t **tls_p);
-
-// Pass all requests through a gate, which must outlive the gateway.
-struct etcd_gate;
-void etcd_gateway_set_gate (etcd_gateway_t *self, struct etcd_gate *gate);
 
 // Take no more clients and no more calls. Calls that could last for ever end; others may finish.
 void etcd_gateway_stop (etcd_gateway_t *self);

@@ -5,7 +5,7 @@
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/etcd/api/etcd_feed.h"
 #include "dtkv/etcd/api/etcd_lease.h"
-#include "dtkv/etcd/rpc/etcd_bytes.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_range.h"
 
 enum { S_TTL = 60 }; // seconds

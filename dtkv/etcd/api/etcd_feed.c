@@ -10,7 +10,8 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/etcd/api/etcd_revision.h"
-#include "dtkv/etcd/rpc/etcd_bytes.h"
+#include "dtkv/etcd/rpc/etcd_list.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_range.h"
 
 enum {
@@ -127,7 +128,8 @@ static void s_on_event (void *user, dt_watch_t *watch, const dt_watch_event_t *e
     bool changes = event->kind == DT_WATCH_CHANGES;
     if (event->code == DT_TOO_MANY_WATCHES && watch) {
         char limit[DT_WATCH_MESSAGE_BYTES];
-        etcd_store_log_refused_watch (self->store, dt_watch_message (watch, limit, sizeof limit));
+        etcd_store_log_refused (self->store, ETCD_REFUSED_WATCH,
+                                dt_text (dt_watch_message (watch, limit, sizeof limit)));
     }
     const dt_watch_event_t refused = {.kind = DT_WATCH_ENDED, .code = DT_TOO_MANY_WATCHES};
     if (event->code == DT_TOO_MANY_WATCHES && !self->has_begun) {
@@ -200,14 +202,8 @@ static void s_enter (etcd_feed_t *self, uint64_t hash)
     if (!*feeds) {
         *feeds = dt_zalloc (1, sizeof **feeds);
     }
-    etcd_feed_t **at = &(*feeds)->buckets[hash % S_BUCKETS];
     self->filed = hash;
-    self->next = *at;
-    self->at = at;
-    if (self->next) {
-        self->next->at = &self->next;
-    }
-    *at = self;
+    ETCD_LIST_PUSH (&(*feeds)->buckets[hash % S_BUCKETS], self);
     (*feeds)->count++;
 }
 
@@ -217,11 +213,7 @@ static void s_exit (etcd_feed_t *self)
     if (!self->at) {
         return;
     }
-    *self->at = self->next;
-    if (self->next) {
-        self->next->at = self->at;
-    }
-    self->at = NULL;
+    ETCD_LIST_REMOVE (self);
     if (--(*feeds)->count == 0) {
         free (*feeds);
         *feeds = NULL;
@@ -285,12 +277,7 @@ static etcd_feed_t *s_new (etcd_store_t *store, const etcd_feed_range_t *range, 
 static void s_link (etcd_feed_t *self, etcd_reader_t *reader)
 {
     reader->feed = self;
-    reader->next = self->readers;
-    reader->at = &self->readers;
-    if (reader->next) {
-        reader->next->at = &reader->next;
-    }
-    self->readers = reader;
+    ETCD_LIST_PUSH (&self->readers, reader);
 }
 
 static void s_unlink (etcd_reader_t *reader)
@@ -306,10 +293,7 @@ static void s_unlink (etcd_reader_t *reader)
         reader->held->waiting--;
         reader->held = NULL;
     }
-    *reader->at = reader->next;
-    if (reader->next) {
-        reader->next->at = reader->at;
-    }
+    ETCD_LIST_REMOVE (reader);
     reader->feed = NULL;
 }
 

@@ -8,8 +8,6 @@
 
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/auth/etcd_guard.h"
-#include "dtkv/etcd/rpc/etcd_error.h"
-#include "dtkv/etcd/rpc/etcd_metrics.h"
 #include "dtkv/etcd/rpc/etcd_query.h"
 #include "dtkv/etcd/store/etcd_monitor.h"
 
@@ -31,6 +29,13 @@ typedef struct {
     int pending;                       // steps that have not finished
 } s_probe_t;
 
+static void s_count (etcd_probe_count_t *count, bool passed)
+{
+    count->passed += passed;
+    count->failed += !passed;
+    count->passed_last = passed;
+}
+
 static void s_show_health (const s_probe_t *self, etcd_call_t *call)
 {
     const char *serializable = self->failures[ETCD_CHECK_SERIALIZABLE_READ];
@@ -50,7 +55,7 @@ static void s_show_health (const s_probe_t *self, etcd_call_t *call)
     dt_buffer_t body = {0};
     dt_buffer_printf (&body, "{\"health\":\"%s\",\"reason\":\"%s%s\"}", passes ? "true" : "false",
                       reason ? reason : "", detail);
-    etcd_metrics_count_health (call, passes);
+    s_count (&call->link->service->probes.health, passes);
     etcd_call_show (call, passes ? 200 : 503, ETCD_PAGE_JSON, &body);
     dt_buffer_deinit (&body);
 }
@@ -64,7 +69,7 @@ static void s_show_checks (const s_probe_t *self, etcd_call_t *call)
         if (self->wanted[check]) {
             dt_buffer_printf (&body, "[%c]%s %s%s\n", failure ? '-' : '+', etcd_check_names[check],
                               failure ? "failed: " : "ok", failure ? failure : "");
-            etcd_metrics_count_check (call, self->is_livez, (etcd_check_t) check, !failure);
+            s_count (&call->link->service->probes.checks[self->is_livez][check], !failure);
             passes = passes && !failure;
         }
     }

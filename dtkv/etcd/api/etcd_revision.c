@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 
 static void s_add_event (etcd_revision_t *self, int64_t revision, const dt_watch_change_t *change,
                          dt_bytes_t key)
@@ -15,7 +16,7 @@ static void s_add_event (etcd_revision_t *self, int64_t revision, const dt_watch
     if (change->removed) {
         event->type = MVCCPB__EVENT__EVENT_TYPE__DELETE;
         mvccpb__key_value__init (&values[0]);
-        values[0].key = (ProtobufCBinaryData){.len = key.bytes, .data = (uint8_t *) key.data};
+        values[0].key = etcd_binary (key);
         values[0].mod_revision = revision;
     } else {
         etcd_store_key_value (&values[0], key, &change->node);

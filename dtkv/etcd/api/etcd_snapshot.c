@@ -28,7 +28,6 @@
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/auth/etcd_guard.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
-#include "dtkv/etcd/rpc/etcd_reason.h"
 #include "dtkv/etcd/store/etcd_store.h"
 #include "transport/protocol/protocol_admin.h"
 

@@ -18,7 +18,6 @@
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/etcd/api/etcd_feed.h"
 #include "dtkv/etcd/api/etcd_watch_state.h"
-#include "dtkv/etcd/rpc/etcd_bytes.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_store.h"

@@ -5,6 +5,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_key.h"
 
 void etcd_watch_state_init (etcd_watch_state_t *self, size_t bytes_max,
@@ -73,14 +74,8 @@ static void s_remove (etcd_watch_state_t *self, etcd_watch_t *watch)
 
 static bool s_is_empty (const Etcdserverpb__WatchCreateRequest *request)
 {
-    const ProtobufCBinaryData *from = &request->key;
-    const ProtobufCBinaryData *to = &request->range_end;
-    if (etcd_key_span (to->data, to->len) != ETCD_KEY_BOUNDS) {
-        return false;
-    }
-    size_t shorter = from->len < to->len ? from->len : to->len;
-    int order = shorter ? memcmp (from->data, to->data, shorter) : 0;
-    return order > 0 || (order == 0 && from->len >= to->len);
+    return etcd_key_span (request->range_end.data, request->range_end.len) == ETCD_KEY_BOUNDS &&
+           etcd_binary_compare (request->key, request->range_end) >= 0;
 }
 
 // The texts are those of etcd, which clients may compare.

@@ -30,9 +30,9 @@ static void s_add_bytes (dt_buffer_t *out, const char *words, const void *data, 
     dt_buffer_printf (out, "\"%s", shown < bytes ? "..." : "");
 }
 
-static void s_add (dt_buffer_t *out, const char *words, const char *name)
+void etcd_audit_add_name (dt_buffer_t *out, const char *kind, const char *name)
 {
-    s_add_bytes (out, words, name, strlen (name));
+    s_add_bytes (out, kind, name, strlen (name));
 }
 
 static void s_add_range (dt_buffer_t *out, ProtobufCBinaryData key, ProtobufCBinaryData end)
@@ -46,7 +46,7 @@ static void s_add_range (dt_buffer_t *out, ProtobufCBinaryData key, ProtobufCBin
 static void s_add_grant (dt_buffer_t *out,
                          const Etcdserverpb__AuthRoleGrantPermissionRequest *grant)
 {
-    s_add (out, "granted role", grant->name);
+    etcd_audit_add_name (out, "granted role", grant->name);
     if (grant->perm) {
         const ProtobufCEnumValue *type = protobuf_c_enum_descriptor_get_value (
             &authpb__permission__type__descriptor, (int) grant->perm->permtype);
@@ -63,39 +63,30 @@ static void s_add_change (dt_buffer_t *out, const ProtobufCMessage *request)
     if (S_IS (enable) || S_IS (disable)) {
         dt_buffer_printf (out, "%s authentication", S_IS (enable) ? "enabled" : "disabled");
     } else if (S_IS (user_add)) {
-        s_add (out, "added user", S_AS (UserAdd)->name);
+        etcd_audit_add_name (out, "added user", S_AS (UserAdd)->name);
     } else if (S_IS (user_delete)) {
-        s_add (out, "deleted user", S_AS (UserDelete)->name);
+        etcd_audit_add_name (out, "deleted user", S_AS (UserDelete)->name);
     } else if (S_IS (user_change_password)) {
-        s_add (out, "changed the password of user", S_AS (UserChangePassword)->name);
+        etcd_audit_add_name (out, "changed the password of user", S_AS (UserChangePassword)->name);
     } else if (S_IS (user_grant_role)) {
-        s_add (out, "granted role", S_AS (UserGrantRole)->role);
-        s_add (out, " to user", S_AS (UserGrantRole)->user);
+        etcd_audit_add_name (out, "granted role", S_AS (UserGrantRole)->role);
+        etcd_audit_add_name (out, " to user", S_AS (UserGrantRole)->user);
     } else if (S_IS (user_revoke_role)) {
-        s_add (out, "revoked role", S_AS (UserRevokeRole)->role);
-        s_add (out, " from user", S_AS (UserRevokeRole)->name);
+        etcd_audit_add_name (out, "revoked role", S_AS (UserRevokeRole)->role);
+        etcd_audit_add_name (out, " from user", S_AS (UserRevokeRole)->name);
     } else if (S_IS (role_add)) {
-        s_add (out, "added role", S_AS (RoleAdd)->name);
+        etcd_audit_add_name (out, "added role", S_AS (RoleAdd)->name);
     } else if (S_IS (role_delete)) {
-        s_add (out, "deleted role", S_AS (RoleDelete)->role);
+        etcd_audit_add_name (out, "deleted role", S_AS (RoleDelete)->role);
     } else if (S_IS (role_grant_permission)) {
         s_add_grant (out, S_AS (RoleGrantPermission));
     } else if (S_IS (role_revoke_permission)) {
-        s_add (out, "revoked the permission of role", S_AS (RoleRevokePermission)->role);
+        etcd_audit_add_name (out, "revoked the permission of role",
+                             S_AS (RoleRevokePermission)->role);
         s_add_range (out, S_AS (RoleRevokePermission)->key, S_AS (RoleRevokePermission)->range_end);
     } else {
         dt_buffer_printf (out, "made an %s", request->descriptor->short_name);
     }
-}
-
-void etcd_audit_add_user (dt_buffer_t *out, const char *name)
-{
-    s_add (out, "user", name);
-}
-
-void etcd_audit_add_name (dt_buffer_t *out, const char *kind, const char *name)
-{
-    s_add (out, kind, name);
 }
 
 void etcd_audit_log (const dt_env_t *env, const dt_buffer_t *who, const char *deed)
@@ -127,7 +118,7 @@ void etcd_audit_log_failed_login (etcd_audit_t *self, const char *user, int64_t 
     self->logged++;
     dt_buffer_t line = {0};
     if (user) {
-        s_add (&line, "a login has failed for user", user);
+        etcd_audit_add_name (&line, "a login has failed for user", user);
     } else {
         dt_buffer_printf (&line, "a login has failed for a principal or an unknown user");
     }

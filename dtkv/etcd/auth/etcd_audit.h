@@ -18,10 +18,7 @@ typedef struct {
     uint64_t omitted;      // failed logins since the last one that was logged
 } etcd_audit_t;
 
-// Append the words for a user, such as: user "ann".
-void etcd_audit_add_user (dt_buffer_t *out, const char *name);
-
-// The same for any kind of name, such as: role "app".
+// Append a kind of name and the name, such as: user "ann".
 void etcd_audit_add_name (dt_buffer_t *out, const char *kind, const char *name);
 
 // Log that `who` has done something. `who` comes from etcd_guard_describe_caller.

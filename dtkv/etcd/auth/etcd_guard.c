@@ -65,8 +65,7 @@ static int64_t s_token_time (const etcd_call_t *call)
     return time (NULL) - (age_ms + 999) / 1000;
 }
 
-// Whether all clients are served alike, as far as the cache knows.
-static bool s_is_off (const etcd_guard_t *self)
+bool etcd_guard_is_off (const etcd_guard_t *self)
 {
     const etcd_users_t *users = etcd_users_cache_table (self->cache);
     return !self->requires_auth &&
@@ -118,7 +117,7 @@ static s_verdict_t s_judge (const etcd_guard_t *self, const etcd_call_t *call,
     if (s_is_principal (self, call)) {
         return (s_verdict_t){.kind = S_PRINCIPAL};
     }
-    if (s_is_off (self) || etcd_permit_is_open (request)) {
+    if (etcd_guard_is_off (self) || etcd_permit_is_open (request)) {
         return (s_verdict_t){.kind = S_PERMITTED};
     }
     if (!users) {
@@ -353,7 +352,7 @@ static void s_on_message (etcd_gate_t *gate, etcd_call_t *call, const ProtobufCM
     const bool is_final = etcd_call_is_leaderless (call) && s_outlasts_quorum (self, request);
     const bool uses_cache = etcd_users_cache_is_fresh (self->cache) || is_final ||
                             etcd_permit_copy (request) == ETCD_COPY_LAST_KNOWN;
-    if ((uses_cache && s_is_off (self)) || etcd_permit_is_open (request) ||
+    if ((uses_cache && etcd_guard_is_off (self)) || etcd_permit_is_open (request) ||
         s_is_of (call, "/etcdserverpb.Auth/")) {
         etcd_call_deliver (call, request, NULL);
         return;
@@ -438,15 +437,10 @@ void etcd_guard_describe_caller (const etcd_guard_t *self, const etcd_call_t *ca
     }
     dt_buffer_clear (who);
     if (name) {
-        etcd_audit_add_user (who, name);
+        etcd_audit_add_name (who, "user", name);
     } else {
         dt_buffer_printf (who, "a client without an etcd user");
     }
-}
-
-bool etcd_guard_is_off (const etcd_guard_t *self)
-{
-    return s_is_off (self);
 }
 
 const etcd_users_t *etcd_guard_admit (etcd_guard_t *self, etcd_call_t *call,

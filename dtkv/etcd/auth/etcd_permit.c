@@ -10,6 +10,7 @@
 #include "dtkv/etcd/proto/v3electionpb.pb-c.h"
 #include "dtkv/etcd/proto/v3lockpb.pb-c.h"
 #include "dtkv/etcd/store/etcd_key.h"
+#include "dtkv/etcd/store/etcd_txn_check.h"
 
 static const ProtobufCBinaryData s_one_key = {0}; // as a range_end
 
@@ -186,14 +187,20 @@ static bool s_delete (s_check_t *self, const void *message)
                   &request->range_end);
 }
 
-static bool s_txn (s_check_t *self, const void *message);
-
-// The depth of the recursion is limited, because rpc/etcd_shape.h has checked the request.
-static bool s_operations (s_check_t *self, Etcdserverpb__RequestOp *const *operations, size_t count)
+// Both branches count, whichever of them would run. The depth of the recursion is limited, because
+// rpc/etcd_shape.h has checked the request.
+static bool s_txn (s_check_t *self, const void *message)
 {
+    const Etcdserverpb__TxnRequest *request = message;
+    for (size_t i = 0; i < request->n_compare; i++) {
+        const Etcdserverpb__Compare *compare = request->compare[i];
+        if (!s_may (self, ETCD_MAY_READ, &compare->key, &compare->range_end)) {
+            return false;
+        }
+    }
     bool may = true;
-    for (size_t i = 0; may && i < count; i++) {
-        const Etcdserverpb__RequestOp *operation = operations[i];
+    const Etcdserverpb__RequestOp *operation;
+    for (size_t i = 0; may && (operation = etcd_txn_operation (request, i)); i++) {
         switch (operation->request_case) {
         case ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE:
             may = s_range (self, operation->request_range);
@@ -212,20 +219,6 @@ static bool s_operations (s_check_t *self, Etcdserverpb__RequestOp *const *opera
         }
     }
     return may;
-}
-
-// Both branches count, whichever of them would run.
-static bool s_txn (s_check_t *self, const void *message)
-{
-    const Etcdserverpb__TxnRequest *request = message;
-    for (size_t i = 0; i < request->n_compare; i++) {
-        const Etcdserverpb__Compare *compare = request->compare[i];
-        if (!s_may (self, ETCD_MAY_READ, &compare->key, &compare->range_end)) {
-            return false;
-        }
-    }
-    return s_operations (self, request->success, request->n_success) &&
-           s_operations (self, request->failure, request->n_failure);
 }
 
 static bool s_watch (s_check_t *self, const void *message)

@@ -6,6 +6,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_key.h"
 
 // --- sorted lists --------------------------------------------------------------------------------
@@ -136,11 +137,8 @@ void etcd_users_write (const etcd_users_t *self, dt_buffer_t *out)
 
 etcd_users_t *etcd_users_copy (const etcd_users_t *self)
 {
-    dt_buffer_t stored = {0};
-    etcd_users_write (self, &stored);
-    etcd_users_t *copy = etcd_users_read (stored.data, stored.bytes);
-    dt_assert (copy);
-    dt_buffer_deinit (&stored);
+    etcd_users_t *copy = etcd_message_copy (&self->base);
+    dt_assert (s_is_valid (copy));
     return copy;
 }
 
@@ -200,11 +198,6 @@ static bool s_is_needed (const s_change_t *self, const char *name)
     return etcd_users_are_enabled (self->table) && strcmp (name, ETCD_ROOT) == 0;
 }
 
-static ProtobufCBinaryData s_duplicate (const void *data, size_t bytes)
-{
-    return (ProtobufCBinaryData){bytes, bytes ? dt_memdup (data, bytes) : NULL};
-}
-
 // As in etcd, enabling does not raise the revision.
 static bool s_enable (s_change_t *self)
 {
@@ -216,7 +209,8 @@ static bool s_enable (s_change_t *self)
         return s_refuse (self, ETCD_ERROR_ROOT_ROLE_NOT_EXIST);
     }
     if (!etcd_users_are_enabled (self->table)) {
-        self->table->token_key = s_duplicate (self->input->token_key, ETCD_TOKEN_KEY_BYTES);
+        self->table->token_key = etcd_binary_copy (
+            etcd_binary (dt_bytes (self->input->token_key, ETCD_TOKEN_KEY_BYTES)));
     }
     return true;
 }
@@ -363,23 +357,17 @@ static bool s_delete_role (s_change_t *self)
     return s_commit (self);
 }
 
-static int s_compare (const ProtobufCBinaryData *a, const ProtobufCBinaryData *b)
-{
-    size_t shorter = a->len < b->len ? a->len : b->len;
-    int order = shorter ? memcmp (a->data, b->data, shorter) : 0;
-    return order ? order : (a->len > b->len) - (a->len < b->len);
-}
-
 // Set *at to the index that the permission on a range has, or would have. False: the role has none.
 static bool s_find_permission (const etcd_role_t *role, const ProtobufCBinaryData *key,
                                const ProtobufCBinaryData *range_end, size_t *at)
 {
     for (*at = 0; *at < role->n_permissions; ++*at) {
-        int order = s_compare (&role->permissions[*at]->key, key);
+        int order = etcd_binary_compare (role->permissions[*at]->key, *key);
         if (order > 0) {
             return false;
         }
-        if (order == 0 && s_compare (&role->permissions[*at]->range_end, range_end) == 0) {
+        if (order == 0 &&
+            etcd_binary_compare (role->permissions[*at]->range_end, *range_end) == 0) {
             return true;
         }
     }
@@ -390,7 +378,7 @@ static bool s_is_valid_permission (const Authpb__Permission *self)
 {
     return self->key.len > 0 && (unsigned) self->permtype <= AUTHPB__PERMISSION__TYPE__READWRITE &&
            (etcd_key_span (self->range_end.data, self->range_end.len) != ETCD_KEY_BOUNDS ||
-            s_compare (&self->key, &self->range_end) < 0);
+            etcd_binary_compare (self->key, self->range_end) < 0);
 }
 
 static bool s_grant_permission (s_change_t *self)
@@ -411,8 +399,8 @@ static bool s_grant_permission (s_change_t *self)
     if (!s_find_permission (role, &given->key, &given->range_end, &at)) {
         Authpb__Permission *added = dt_malloc (sizeof *added);
         authpb__permission__init (added);
-        added->key = s_duplicate (given->key.data, given->key.len);
-        added->range_end = s_duplicate (given->range_end.data, given->range_end.len);
+        added->key = etcd_binary_copy (given->key);
+        added->range_end = etcd_binary_copy (given->range_end);
         role->permissions = s_insert (role->permissions, &role->n_permissions, at, added);
     }
     role->permissions[at]->permtype = given->permtype;

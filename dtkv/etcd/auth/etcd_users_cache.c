@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/etcd/auth/etcd_users_loss.h"
+#include "dtkv/etcd/rpc/etcd_list.h"
 
 static const char s_part[] = "auth"; // in log lines
 
@@ -100,7 +101,7 @@ const char *etcd_users_cache_obstacle (const etcd_users_cache_t *self)
 
 static void s_set_state (etcd_users_cache_t *self, etcd_users_state_t state)
 {
-    const char *path = etcd_users_cache_path (self);
+    const char *path = (const char *) self->path.data;
     const etcd_users_state_t before = self->state;
     self->state = state;
     const char *obstacle = etcd_users_cache_obstacle (self);
@@ -285,12 +286,7 @@ static void s_on_time (void *argument);
 static void s_push (etcd_users_waiter_t **list, etcd_users_waiter_t *waiter)
 {
     dt_assert (!waiter->at);
-    waiter->next = *list;
-    waiter->at = list;
-    if (waiter->next) {
-        waiter->next->at = &waiter->next;
-    }
-    *list = waiter;
+    ETCD_LIST_PUSH (list, waiter);
 }
 
 // This reverses the list, so that the oldest waiter is served first.
@@ -424,13 +420,7 @@ void etcd_users_cache_wait_locally (etcd_users_cache_t *self, etcd_users_waiter_
 
 void etcd_users_waiter_cancel (etcd_users_waiter_t *waiter)
 {
-    if (waiter->at) {
-        *waiter->at = waiter->next;
-        if (waiter->next) {
-            waiter->next->at = waiter->at;
-        }
-        waiter->at = NULL;
-    }
+    ETCD_LIST_REMOVE (waiter);
 }
 
 // --- the cache -----------------------------------------------------------------------------------
@@ -449,7 +439,7 @@ etcd_users_cache_t *etcd_users_cache_new (const dt_env_t *env, etcd_store_t *sto
     dt_buffer_printf (&self->clash,
                       "etcd's users and roles cannot be used, because the gateway stores them in "
                       "%s, which holds other data; to use them, rename it with dtctl mv%c",
-                      etcd_users_cache_path (self), 0);
+                      (const char *) self->path.data, 0);
     s_on_time (self);
     return self;
 }
@@ -492,11 +482,6 @@ const char *etcd_users_cache_clash (const etcd_users_cache_t *self)
 {
     return self->state == ETCD_USERS_KNOWN && self->is_foreign ? (const char *) self->clash.data
                                                                : NULL;
-}
-
-const char *etcd_users_cache_path (const etcd_users_cache_t *self)
-{
-    return (const char *) self->path.data;
 }
 
 void etcd_users_cache_replace (etcd_users_cache_t *self, const etcd_users_t *table,

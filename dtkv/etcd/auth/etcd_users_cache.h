@@ -56,9 +56,6 @@ bool etcd_users_cache_is_suspended (const etcd_users_cache_t *self, const char *
 // not be replaced. The text is valid as long as the cache.
 const char *etcd_users_cache_clash (const etcd_users_cache_t *self);
 
-// The path of the key.
-const char *etcd_users_cache_path (const etcd_users_cache_t *self);
-
 // Embedded in whatever waits for a read. Zeroed: it does not wait.
 typedef struct etcd_users_waiter {
     struct etcd_users_waiter *next, **at;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "dtkv/etcd/auth/etcd_audit.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 
 static const char s_part[] = "auth"; // in log lines
 
@@ -12,7 +13,7 @@ enum { S_READ = 1, S_WRITE = 2 };
 
 static bool s_equals (ProtobufCBinaryData a, ProtobufCBinaryData b)
 {
-    return a.len == b.len && (a.len == 0 || memcmp (a.data, b.data, a.len) == 0);
+    return etcd_binary_compare (a, b) == 0;
 }
 
 static unsigned s_rights (const Authpb__Permission *permission)
@@ -235,7 +236,7 @@ bool etcd_regained_refuses (const etcd_regained_t *self, const etcd_user_t *user
 static void s_log_refusal (const dt_env_t *env, const char *name, s_cause_t cause)
 {
     dt_buffer_t line = {0};
-    etcd_audit_add_user (&line, name);
+    etcd_audit_add_name (&line, "user", name);
     dt_buffer_printf (&line, " is refused, because it has regained ");
     if (cause.role) {
         etcd_audit_add_name (&line, cause.what, cause.role);

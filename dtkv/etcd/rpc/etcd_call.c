@@ -8,6 +8,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/rpc/etcd_list.h"
 #include "dtkv/etcd/rpc/etcd_shape.h"
 
 enum {
@@ -31,16 +32,10 @@ static bool s_is_full (const etcd_link_t *link)
            link->service->held_bytes > ETCD_GATEWAY_BYTES_MAX;
 }
 
-static void s_refuse_full (etcd_call_t *self)
-{
-    etcd_call_refuse (self, ETCD_RESOURCE_EXHAUSTED, "%s",
-                      etcd_error_text (ETCD_ERROR_TOO_MANY_REQUESTS));
-}
-
 bool etcd_call_keep (etcd_call_t *self, const void *data, size_t bytes)
 {
     if (s_is_full (self->link)) {
-        s_refuse_full (self);
+        etcd_error_refuse (self, ETCD_ERROR_TOO_MANY_REQUESTS);
         return false;
     }
     dt_buffer_append (&self->in, data, bytes);
@@ -95,53 +90,27 @@ void etcd_call_take (etcd_call_t *self, size_t bytes)
 
 // --- lifecycle -----------------------------------------------------------------------------------
 
-void etcd_call_init (etcd_call_t *self, etcd_link_t *link, const etcd_carrier_t *carrier)
+void etcd_call_init (etcd_call_t *self, etcd_link_t *link, etcd_carrier_t *send)
 {
     self->link = link;
-    self->carrier = carrier;
+    self->send = send;
+    self->in_need_leader.call = self->in_group.call = self;
     link->calls++;
-}
-
-static void s_need_no_leader (etcd_call_t *self)
-{
-    if (self->at) {
-        *self->at = self->next;
-        if (self->next) {
-            self->next->at = self->at;
-        }
-        self->at = NULL;
-    }
 }
 
 void etcd_call_join (etcd_call_t *self, etcd_call_group_t *group)
 {
-    if (!self->group_at) {
-        self->group_next = group->first;
-        self->group_at = &group->first;
-        if (self->group_next) {
-            self->group_next->group_at = &self->group_next;
-        }
-        group->first = self;
-    }
-}
-
-static void s_leave_group (etcd_call_t *self)
-{
-    if (self->group_at) {
-        *self->group_at = self->group_next;
-        if (self->group_next) {
-            self->group_next->group_at = self->group_at;
-        }
-        self->group_at = NULL;
+    if (!self->in_group.at) {
+        ETCD_LIST_PUSH (&group->first, &self->in_group);
     }
 }
 
 void etcd_call_group_end (etcd_call_group_t *group, etcd_code_t code, const char *text)
 {
     while (group->first) {
-        etcd_call_t *call = group->first;
-        s_leave_group (call);
-        etcd_call_refuse (call, code, "%s", text);
+        etcd_call_member_t *member = group->first;
+        ETCD_LIST_REMOVE (member);
+        etcd_call_refuse (member->call, code, "%s", text);
     }
 }
 
@@ -151,7 +120,7 @@ static void s_forget (etcd_call_t *self, etcd_code_t code)
         if (self->hold) {
             self->link->service->gate->on_gone (self);
         }
-        s_leave_group (self);
+        ETCD_LIST_REMOVE (&self->in_group);
         self->known = false;
         self->link->known--;
         etcd_tally_end (self->route->tally, code,
@@ -183,8 +152,8 @@ void etcd_call_deinit (etcd_call_t *self)
 {
     s_tell_gone (self, ETCD_CANCELLED);
     tcp_timer_stop (&self->limit);
-    s_need_no_leader (self);
-    s_leave_group (self);
+    ETCD_LIST_REMOVE (&self->in_need_leader);
+    ETCD_LIST_REMOVE (&self->in_group);
     s_keep_buffer (&self->in);
     s_keep_buffer (&self->out);
     self->taken = 0;
@@ -212,11 +181,11 @@ bool etcd_call_admit (etcd_call_t *self, const etcd_route_t *route)
     }
     self->route = route;
     if (self->link->service->stops) {
-        etcd_call_refuse (self, ETCD_UNAVAILABLE, "%s", etcd_error_text (ETCD_ERROR_STOPPED));
+        etcd_error_refuse (self, ETCD_ERROR_STOPPED);
         return false;
     }
     if (self->link->calls > ETCD_LINK_CALLS_MAX || s_is_full (self->link)) {
-        s_refuse_full (self);
+        etcd_error_refuse (self, ETCD_ERROR_TOO_MANY_REQUESTS);
         return false;
     }
     return true;
@@ -232,32 +201,22 @@ void etcd_call_set_limit (etcd_call_t *self, int64_t limit_ms)
     tcp_timer_start (self->link->service->loop, &self->limit, limit_ms, s_on_limit, self);
 }
 
-static void s_refuse_unled (etcd_call_t *self)
-{
-    s_need_no_leader (self);
-    etcd_call_refuse (self, ETCD_UNAVAILABLE, "%s", etcd_error_text (ETCD_ERROR_NO_LEADER));
-}
-
 void etcd_call_need_leader (etcd_call_t *self)
 {
     etcd_service_t *service = self->link->service;
     if (service->leaderless) {
-        s_refuse_unled (self);
+        etcd_error_refuse (self, ETCD_ERROR_NO_LEADER);
     } else if (self->route->method->streams) {
-        self->next = service->need_leader;
-        self->at = &service->need_leader;
-        if (self->next) {
-            self->next->at = &self->next;
-        }
-        service->need_leader = self;
+        ETCD_LIST_PUSH (&service->need_leader.first, &self->in_need_leader);
     }
 }
 
 void etcd_service_set_led (etcd_service_t *self, bool led)
 {
     self->leaderless = !led;
-    while (!led && self->need_leader) {
-        s_refuse_unled (self->need_leader);
+    if (!led) {
+        etcd_call_group_end (&self->need_leader, ETCD_UNAVAILABLE,
+                             etcd_error_text (ETCD_ERROR_NO_LEADER));
     }
 }
 
@@ -278,18 +237,15 @@ void etcd_call_hear_page (etcd_call_t *self, const char *query)
     self->route->method->on_page (self, query);
 }
 
-void etcd_call_hear_message (etcd_call_t *self, const ProtobufCMessage *message)
+static void s_hear_message (etcd_call_t *self, const ProtobufCMessage *message)
 {
-    if (self->ended) {
-        return;
-    }
     if (self->heard && !self->route->method->on_end) {
         etcd_call_refuse (self, ETCD_INTERNAL, "this method takes only one request message");
         return;
     }
     // Who goes on asking takes no answers, or asks faster than the cluster answers.
     if (self->heard && (self->full || self->charged > 0) && s_is_full (self->link)) {
-        s_refuse_full (self);
+        etcd_error_refuse (self, ETCD_ERROR_TOO_MANY_REQUESTS);
         return;
     }
     self->heard = true;
@@ -316,8 +272,7 @@ void etcd_call_hear (etcd_call_t *self, const void *data, size_t bytes)
         return;
     }
     if (bytes > etcd_call_limits (self)->bytes) {
-        etcd_call_refuse (self, ETCD_INVALID_ARGUMENT, "%s",
-                          etcd_error_text (ETCD_ERROR_REQUEST_TOO_LARGE));
+        etcd_error_refuse (self, ETCD_ERROR_REQUEST_TOO_LARGE);
         return;
     }
     const ProtobufCMessageDescriptor *type = self->route->method->request;
@@ -334,7 +289,7 @@ void etcd_call_hear (etcd_call_t *self, const void *data, size_t bytes)
         message = protobuf_c_message_unpack (type, &arena->allocator, bytes, data);
     }
     if (message) {
-        etcd_call_hear_message (self, message);
+        s_hear_message (self, message);
     } else {
         etcd_call_refuse (self, ETCD_INTERNAL, "grpc: error unmarshalling request: not a valid %s",
                           type->name);
@@ -401,7 +356,7 @@ void etcd_call_stop (etcd_call_t *self)
 {
     const etcd_method_t *method = self->route ? self->route->method : NULL;
     if (method && (method->streams || method->on_end)) {
-        etcd_call_refuse (self, ETCD_UNAVAILABLE, "%s", etcd_error_text (ETCD_ERROR_STOPPED));
+        etcd_error_refuse (self, ETCD_ERROR_STOPPED);
     }
 }
 

@@ -115,7 +115,7 @@ size_t *etcd_call_backlogs_bytes (const etcd_call_t *call);
 
 // Calls that depend on one thing, such as a login, and must end with it. All zero: it is empty.
 typedef struct {
-    etcd_call_t *first;
+    struct etcd_call_member *first;
 } etcd_call_group_t;
 
 // The call belongs to the group until it ends. A call joins at most one group; later ones are ignored.

@@ -12,7 +12,6 @@
 #include "base/dt_buffer.h"
 #include "dtkv/etcd/rpc/etcd_arena.h"
 #include "dtkv/etcd/rpc/etcd_call.h"
-#include "dtkv/etcd/rpc/etcd_metrics.h"
 #include "dtkv/etcd/rpc/etcd_router.h"
 
 enum {
@@ -49,7 +48,7 @@ typedef struct {
     etcd_probe_counts_t probes;
     int64_t start_ms;                              // of the wall clock, when the counting began
     uint64_t grpc_received_bytes, grpc_sent_bytes; // of all messages
-    etcd_call_t *need_leader;                      // streams that end when there is none
+    etcd_call_group_t need_leader;                 // streams that end when there is none
     bool leaderless;                               // calls that need one are refused
     bool stops;                                    // no new calls
 } etcd_service_t;
@@ -79,35 +78,39 @@ typedef struct {
     void (*end) (etcd_call_t *call);
 } etcd_form_t;
 
-typedef struct {
-    // `out` has grown, or the answer has ended.
-    void (*send) (etcd_call_t *call);
-} etcd_carrier_t;
+// `out` has grown, or the answer has ended.
+typedef void (etcd_carrier_t) (etcd_call_t *call);
+
+// A call's place in an etcd_call_group_t (etcd_list.h).
+typedef struct etcd_call_member {
+    struct etcd_call_member *next, **at;
+    etcd_call_t *call;
+} etcd_call_member_t;
 
 struct etcd_call {
     etcd_link_t *link;
-    const etcd_carrier_t *carrier;
-    const etcd_form_t *form;   // NULL: not known yet
-    const etcd_route_t *route; // NULL: it has no method
-    void *context;             // the method's
-    void *hold;                // the gate's, while it keeps requests back; else NULL
-    bool holds_end;            // the end of the client's stream waits behind those requests
-    const char *denial;        // see etcd_call_denial
-    bool delivered;            // the method knows of the call
-    char *token;               // owned; NULL: none
-    int64_t begun_ms;          // when the method got the call
-    tcp_timer_t limit;         // of time
-    dt_buffer_t in;            // of the request, not understood yet
-    dt_buffer_t out;           // of the answer
-    size_t taken;              // of `out`, by the carrier
-    size_t charged;            // by the method
-    size_t held;               // bytes of these three that the link counts
-    etcd_call_t *next, **at;   // among those that need a leader; at is NULL: it is none of them
-    etcd_call_t *group_next, **group_at; // in its etcd_call_group_t; group_at is NULL: in none
-    char *text;                          // owned; why it ended, NULL: no reason
-    etcd_code_t code;                    // how it ended
-    uint16_t status;                     // of HTTP
-    bool heard;                          // the method has had a message
+    etcd_carrier_t *send;
+    const etcd_form_t *form;           // NULL: not known yet
+    const etcd_route_t *route;         // NULL: it has no method
+    void *context;                     // the method's
+    void *hold;                        // the gate's, while it keeps requests back; else NULL
+    bool holds_end;                    // the end of the client's stream waits behind those requests
+    const char *denial;                // see etcd_call_denial
+    bool delivered;                    // the method knows of the call
+    char *token;                       // owned; NULL: none
+    int64_t begun_ms;                  // when the method got the call
+    tcp_timer_t limit;                 // of time
+    dt_buffer_t in;                    // of the request, not understood yet
+    dt_buffer_t out;                   // of the answer
+    size_t taken;                      // of `out`, by the carrier
+    size_t charged;                    // by the method
+    size_t held;                       // bytes of these three that the link counts
+    etcd_call_member_t in_need_leader; // of the service
+    etcd_call_member_t in_group;       // see etcd_call_join
+    char *text;                        // owned; why it ended, NULL: no reason
+    etcd_code_t code;                  // how it ended
+    uint16_t status;                   // of HTTP
+    bool heard;                        // the method has had a message
     bool known;     // the method has the call: on_gone or etcd_call_end is to come
     bool ended;     // nothing is added to `out`
     bool head_only; // HEAD: the carrier sends nothing of `out`
@@ -117,7 +120,10 @@ struct etcd_call {
 // --- for carriers --------------------------------------------------------------------------------
 
 // Begin a call; its memory is all zero, or as etcd_call_deinit left it.
-void etcd_call_init (etcd_call_t *self, etcd_link_t *link, const etcd_carrier_t *carrier);
+void etcd_call_init (etcd_call_t *self, etcd_link_t *link, etcd_carrier_t *send);
+
+// The call is for this path, in gRPC's form (etcd_grpc_form.c). etcd_web.h has the other forms.
+void etcd_grpc_begin (etcd_call_t *call, const char *path, size_t bytes);
 
 // The carrier has sent so much more of `out`. May call on_room.
 void etcd_call_take (etcd_call_t *self, size_t bytes);
@@ -142,10 +148,8 @@ void etcd_call_set_limit (etcd_call_t *self, int64_t limit_ms);
 // End the call if the cluster has no leader; a stream also once that is so.
 void etcd_call_need_leader (etcd_call_t *self);
 
-// A message of the client: as protobuf, or in the service's arena, which is cleared. Nothing if the
-// call has ended.
+// A message of the client, as protobuf. Nothing happens if the call has ended.
 void etcd_call_hear (etcd_call_t *self, const void *data, size_t bytes);
-void etcd_call_hear_message (etcd_call_t *self, const ProtobufCMessage *message);
 
 // Give the method a request that has passed the gate. `denial`: see etcd_call_denial.
 void etcd_call_deliver (etcd_call_t *self, const ProtobufCMessage *message, const char *denial);

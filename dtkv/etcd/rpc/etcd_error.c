@@ -1,10 +1,10 @@
 #include "dtkv/etcd/rpc/etcd_error.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/dt_assert.h"
 #include "dtkv/etcd/rpc/etcd_call_internal.h"
-#include "dtkv/etcd/rpc/etcd_reason.h"
 #include "transport/protocol/protocol_code.h"
 
 #define S_REFUSED "etcdserver: the store refused the request: "
@@ -27,6 +27,17 @@ static const char *const s_refusals[S_CODES] = {
     DT_CODE_TABLE (S_REFUSAL)
 #undef S_REFUSAL
 };
+
+etcd_reason_t etcd_reason (int code, dt_bytes_t message)
+{
+    etcd_reason_t reason;
+    const char *text = dt_code_text (code);
+    const char *more = message.bytes > 0 ? (const char *) message.data : "";
+    const bool repeats = message.bytes >= strlen (text) && strncmp (more, text, strlen (text)) == 0;
+    (void) snprintf (reason.text, sizeof reason.text, "%s%s%.*s", repeats ? "" : text,
+                     repeats || message.bytes == 0 ? "" : ": ", (int) message.bytes, more);
+    return reason;
+}
 
 const char *etcd_error_text (etcd_error_t error)
 {

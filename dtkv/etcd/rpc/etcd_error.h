@@ -104,6 +104,14 @@ typedef struct etcd_refusals {
     int64_t log_ms[256]; // For each code of the store, the time before which it is not logged.
 } etcd_refusals_t;
 
+typedef struct {
+    char text[512];
+} etcd_reason_t;
+
+// Why a request to the cluster has failed, without saying anything twice: the text of a code, and then the
+// node's message, which may be empty or may begin with that text.
+etcd_reason_t etcd_reason (int code, dt_bytes_t message);
+
 // The fixed text of an error.
 const char *etcd_error_text (etcd_error_t error);
 

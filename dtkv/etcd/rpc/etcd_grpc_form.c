@@ -1,7 +1,8 @@
-#include "dtkv/etcd/rpc/etcd_grpc_form.h"
+// A call in gRPC's form: messages with a prefix, and how it ended in trailers.
 
 #include <string.h>
 
+#include "dtkv/etcd/rpc/etcd_call_internal.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_grpc.h"
 
@@ -16,13 +17,13 @@ static void s_answer (etcd_call_t *call, const ProtobufCMessage *answer)
     call->out.bytes += ETCD_GRPC_PREFIX_BYTES + bytes;
     call->link->service->grpc_sent_bytes += bytes;
     if (call->route->method->streams) { // else it leaves with the end
-        call->carrier->send (call);
+        call->send (call);
     }
 }
 
 static void s_end (etcd_call_t *call)
 {
-    call->carrier->send (call);
+    call->send (call);
 }
 
 // --- requests ------------------------------------------------------------------------------------

@@ -64,7 +64,7 @@ static void s_write_head (s_http1_t *self)
     char line[64];
     snprintf (line, sizeof line, "HTTP/1.1 %d ", status);
     s_add (head, line);
-    s_add (head, etcd_web_status_text (status));
+    s_add (head, http_status_str (status));
     s_add (head, "\r\nContent-Type: ");
     s_add (head, call->form->type);
     self->streams = !call->ended;
@@ -121,13 +121,11 @@ static void s_send (etcd_call_t *call)
     self->session.on_more (self->session.owner);
 }
 
-static const etcd_carrier_t s_carrier = {s_send};
-
 // --- requests ------------------------------------------------------------------------------------
 
 static void s_begin_call (s_http1_t *self)
 {
-    etcd_call_init (&self->call, &self->session.link, &s_carrier);
+    etcd_call_init (&self->call, &self->session.link, s_send);
     self->busy = true;
     self->begun = self->streams = self->finished = false;
     self->framed = 0;
@@ -142,7 +140,7 @@ static void s_fail (s_http1_t *self, int status)
         s_begin_call (self);
         etcd_web_fail (&self->call, status);
     } else {
-        etcd_call_refuse (&self->call, ETCD_INVALID_ARGUMENT, "%s", etcd_web_status_text (status));
+        etcd_call_refuse (&self->call, ETCD_INVALID_ARGUMENT, "%s", http_status_str (status));
     }
 }
 

@@ -9,7 +9,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/etcd/rpc/etcd_grpc.h"
-#include "dtkv/etcd/rpc/etcd_grpc_form.h"
+#include "dtkv/etcd/rpc/etcd_list.h"
 #include "dtkv/etcd/rpc/etcd_ping.h"
 #include "dtkv/etcd/rpc/etcd_session.h"
 #include "dtkv/etcd/rpc/etcd_web.h"
@@ -223,8 +223,6 @@ static void s_send (etcd_call_t *call)
     self->session.on_more (self->session.owner);
 }
 
-static const etcd_carrier_t s_carrier = {s_send};
-
 // A client that goes on with its request after the answer's end is told to stop.
 static int s_on_frame_sent (nghttp2_session *frames, const nghttp2_frame *frame, void *user)
 {
@@ -252,24 +250,6 @@ static void s_clear_head (s_head_t *head)
     *head = (s_head_t){.path = head->path, .limit_ms = -1};
 }
 
-static void s_link (etcd_http2_t *self, s_stream_t *stream)
-{
-    stream->next = self->open;
-    stream->at = &self->open;
-    if (stream->next) {
-        stream->next->at = &stream->next;
-    }
-    self->open = stream;
-}
-
-static void s_unlink (s_stream_t *stream)
-{
-    *stream->at = stream->next;
-    if (stream->next) {
-        stream->next->at = stream->at;
-    }
-}
-
 static int s_on_begin_headers (nghttp2_session *frames, const nghttp2_frame *frame, void *user)
 {
     etcd_http2_t *self = user;
@@ -285,10 +265,10 @@ static int s_on_begin_headers (nghttp2_session *frames, const nghttp2_frame *fra
         stream = dt_zalloc (1, sizeof *stream);
     }
     stream->session = self;
-    s_link (self, stream);
+    ETCD_LIST_PUSH (&self->open, stream);
     stream->id = frame->hd.stream_id;
     stream->answered = false;
-    etcd_call_init (&stream->call, &self->session.link, &s_carrier);
+    etcd_call_init (&stream->call, &self->session.link, s_send);
     nghttp2_session_set_stream_user_data (frames, stream->id, stream);
     return 0;
 }
@@ -424,7 +404,7 @@ static int s_on_close (nghttp2_session *frames, int32_t id, uint32_t error, void
     if (!stream) {
         return 0;
     }
-    s_unlink (stream);
+    ETCD_LIST_REMOVE (stream);
     etcd_call_deinit (&stream->call);
     if (self->spare_count < SPARE_STREAMS_MAX) {
         stream->next = self->spare;

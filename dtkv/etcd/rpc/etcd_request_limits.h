@@ -21,10 +21,6 @@ typedef struct {
     size_t txn_operations;
 } etcd_request_limits_t;
 
-#define ETCD_REQUEST_LIMITS_DEFAULT                                                                \
-    ((etcd_request_limits_t){ETCD_REQUEST_BYTES_DEFAULT, ETCD_REQUEST_BYTES_DEFAULT,               \
-                             ETCD_REQUEST_BYTES_DEFAULT, ETCD_TXN_OPERATIONS_DEFAULT})
-
 // The largest gRPC message that is read at all.
 static inline size_t etcd_request_limits_message_bytes (const etcd_request_limits_t *self)
 {

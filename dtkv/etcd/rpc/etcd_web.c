@@ -9,39 +9,6 @@
 #include "dtkv/etcd/rpc/etcd_json.h"
 #include "dtkv/etcd/rpc/etcd_version.h"
 
-const char *etcd_web_status_text (int status)
-{
-    static const struct {
-        int status;
-        const char *text;
-    } rows[] = {
-        {200, "OK"},
-        {400, "Bad Request"},
-        {401, "Unauthorized"},
-        {403, "Forbidden"},
-        {404, "Not Found"},
-        {405, "Method Not Allowed"},
-        {408, "Request Timeout"},
-        {409, "Conflict"},
-        {412, "Precondition Failed"},
-        {413, "Content Too Large"},
-        {417, "Expectation Failed"},
-        {429, "Too Many Requests"},
-        {431, "Request Header Fields Too Large"},
-        {500, "Internal Server Error"},
-        {501, "Not Implemented"},
-        {503, "Service Unavailable"},
-        {504, "Gateway Timeout"},
-        {505, "HTTP Version Not Supported"},
-    };
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        if (rows[i].status == status) {
-            return rows[i].text;
-        }
-    }
-    return "Unknown";
-}
-
 static uint16_t s_status (etcd_code_t code)
 {
     static const uint16_t statuses[] = {
@@ -77,7 +44,7 @@ static void s_answer (etcd_call_t *call, const ProtobufCMessage *answer)
     dt_buffer_printf (&call->out, "{\"result\":");
     etcd_json_write (&call->out, answer);
     dt_buffer_append (&call->out, "}\n", 2);
-    call->carrier->send (call);
+    call->send (call);
 }
 
 static void s_write_error (etcd_call_t *call)
@@ -89,7 +56,7 @@ static void s_write_error (etcd_call_t *call)
                           s_status (call->code));
         etcd_json_write_text (&call->out, text, strlen (text));
         dt_buffer_printf (&call->out, ",\"http_status\":\"%s\"}}\n",
-                          etcd_web_status_text (s_status (call->code)));
+                          http_status_str (s_status (call->code)));
         return;
     }
     dt_buffer_printf (&call->out, "{\"error\":");
@@ -105,7 +72,7 @@ static void s_end (etcd_call_t *call)
         call->status = s_status (call->code);
         s_write_error (call);
     }
-    call->carrier->send (call);
+    call->send (call);
 }
 
 static void s_hear (etcd_call_t *call, const uint8_t *data, size_t bytes)
@@ -113,8 +80,7 @@ static void s_hear (etcd_call_t *call, const uint8_t *data, size_t bytes)
     // The largest message in base64, and the JSON around it.
     const size_t bytes_max = 2 * etcd_request_limits_message_bytes (etcd_call_limits (call));
     if (bytes > bytes_max - call->in.bytes) {
-        etcd_call_refuse (call, ETCD_INVALID_ARGUMENT, "%s",
-                          etcd_error_text (ETCD_ERROR_REQUEST_TOO_LARGE));
+        etcd_error_refuse (call, ETCD_ERROR_REQUEST_TOO_LARGE);
     } else {
         (void) etcd_call_keep (call, data, bytes);
     }
@@ -170,7 +136,7 @@ static void s_end_page (etcd_call_t *call)
         call->status = s_status (call->code);
         dt_buffer_printf (&call->out, "%s\n", call->text);
     }
-    call->carrier->send (call);
+    call->send (call);
 }
 
 #define S_PAGE(content)                                                                            \
@@ -211,34 +177,19 @@ static void s_show (etcd_call_t *call, int status, const etcd_form_t *form, cons
     call->status = (uint16_t) status;
     dt_buffer_append (&call->out, text, strlen (text));
     call->ended = true;
-    call->carrier->send (call);
+    call->send (call);
 }
 
 void etcd_web_fail (etcd_call_t *call, int status)
 {
     char text[64];
-    snprintf (text, sizeof text, "%s\n", etcd_web_status_text (status));
+    snprintf (text, sizeof text, "%s\n", http_status_str (status));
     s_show (call, status, &s_pages[ETCD_PAGE_TEXT], text);
 }
 
 static bool s_is (etcd_http_text_t text, const char *wanted)
 {
     return text.bytes == strlen (wanted) && memcmp (text.data, wanted, text.bytes) == 0;
-}
-
-// Answer one of the pages that are no methods. False: there is none of this name.
-static bool s_show_page (etcd_call_t *call, etcd_http_text_t path)
-{
-    if (s_is (path, "/version")) {
-        const etcd_version_t *version = etcd_call_version (call);
-        dt_buffer_printf (&call->out,
-                          "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%s\",\"storage\":\"%s\"}",
-                          version->server, version->cluster, version->cluster);
-        s_show (call, 200, &s_pages[ETCD_PAGE_JSON], "");
-    } else {
-        return false;
-    }
-    return true;
 }
 
 void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t path,
@@ -254,8 +205,12 @@ void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t 
         s_show (call, 403, &s_pages[ETCD_PAGE_TEXT],
                 "requests from browsers (with an Origin header) are refused, because any website "
                 "could otherwise read and write keys\n");
-    } else if (!route && get && !call->link->pages_only && s_show_page (call, path)) {
-        return;
+    } else if (!route && get && !call->link->pages_only && s_is (path, "/version")) {
+        const etcd_version_t *version = etcd_call_version (call);
+        dt_buffer_printf (&call->out,
+                          "{\"etcdserver\":\"%s\",\"etcdcluster\":\"%s\",\"storage\":\"%s\"}",
+                          version->server, version->cluster, version->cluster);
+        s_show (call, 200, &s_pages[ETCD_PAGE_JSON], "");
     } else if (!route || (!page && call->link->pages_only)) {
         etcd_web_fail (call, 404);
     } else if (page ? !get : !s_is (verb, "POST")) {

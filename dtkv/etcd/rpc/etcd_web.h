@@ -13,7 +13,4 @@ void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t 
 // Answer with a status and its name: the request cannot be understood.
 void etcd_web_fail (etcd_call_t *call, int status);
 
-// The name of a status: "Not Found".
-const char *etcd_web_status_text (int status);
-
 #endif // ETCD_WEB_H

@@ -7,6 +7,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_group.h"
+#include "dtkv/service/cluster/admin_node.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -198,11 +199,6 @@ static void s_set (etcd_limits_t *self, const char *name, uint64_t value,
 
 static void s_ask_next_node (void *user);
 
-static bool s_equals (msgpack_slice_t bytes, const char *text)
-{
-    return bytes.bytes == strlen (text) && memcmp (bytes.data, text, bytes.bytes) == 0;
-}
-
 // Whether a node's settings have a limit for the history that is not a default. A limit for the group
 // would override both. True also if the settings cannot be read.
 static bool s_has_chosen_history (const dt_result_t *result)
@@ -217,8 +213,9 @@ static bool s_has_chosen_history (const dt_result_t *result)
         for (; elements > 3 && cursor.rc == 0; elements--) {
             msgpack_cursor_skip (&cursor, 1);
         }
-        if ((s_equals (name, s_history_name) || s_equals (name, "history-bytes-total")) &&
-            !s_equals (source, "default")) {
+        if ((admin_says (dt_bytes (name.data, name.bytes), s_history_name) ||
+             admin_says (dt_bytes (name.data, name.bytes), "history-bytes-total")) &&
+            !admin_says (dt_bytes (source.data, source.bytes), "default")) {
             return true;
         }
     }
@@ -277,8 +274,6 @@ static bool s_open_node (etcd_limits_t *self, const char *start, size_t bytes)
     endpoint[bytes] = 0;
     etcd_store_options_t options = self->options;
     options.endpoints = endpoint;
-    options.is_monitored = false;
-    options.home = etcd_store_home (self->store);
     char why[256];
     const int rc = etcd_store_open (&self->survey.store, etcd_store_loop (self->store), &options,
                                     why, sizeof why);
@@ -315,7 +310,6 @@ static void s_ask_next_node (void *user)
 static void s_raise_history (etcd_limits_t *self, const dt_group_setting_t *history)
 {
     const uint64_t bytes = s_history_bytes (self->survey.memory_max);
-    self->name = s_history_name;
     if (!self->survey.is_done) {
         s_ask_next_node (self);
     } else if (self->survey.is_denied) {
@@ -447,14 +441,14 @@ static void s_begin_round (void *user)
 }
 
 void etcd_limits_start (etcd_limits_t *self, etcd_store_t *store,
-                        const etcd_store_options_t *options, const etcd_request_limits_t *requests)
+                        const etcd_request_limits_t *requests)
 {
-    *self = (etcd_limits_t){.store = store, .options = *options, .retry_ms = S_RETRY_MS_MIN};
+    *self = (etcd_limits_t){
+        .store = store, .options = etcd_store_options (store), .retry_ms = S_RETRY_MS_MIN};
     self->value_bytes = (requests->value_bytes + S_KIB - 1) / S_KIB * S_KIB;
     self->items = ETCD_TXN_LISTS * (uint64_t) requests->txn_operations;
     self->has_bytes_flag = requests->asked_bytes != ETCD_REQUEST_BYTES_DEFAULT;
     self->has_operations_flag = requests->txn_operations != ETCD_TXN_OPERATIONS_DEFAULT;
-    self->options.client_url = etcd_store_client_url (store);
     s_begin_round (self);
 }
 

@@ -54,7 +54,7 @@ typedef struct {
 
 // Begin the first round. `self` must stay in place until the store has been closed.
 void etcd_limits_start (etcd_limits_t *self, etcd_store_t *store,
-                        const etcd_store_options_t *options, const etcd_request_limits_t *requests);
+                        const etcd_request_limits_t *requests);
 
 // Call this before the store is closed. Accepts a zeroed struct.
 void etcd_limits_stop (etcd_limits_t *self);

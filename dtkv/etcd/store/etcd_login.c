@@ -10,6 +10,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/etcd/store/etcd_login_pool.h"
+#include "dtkv/service/cluster/admin_node.h"
 #include "transport/security/curve_key_read.h"
 #include "transport/security/key_file_posix.h"
 
@@ -65,17 +66,17 @@ static void s_finish (s_login_t *self, const char *token, etcd_error_t error)
     free (self);
 }
 
-etcd_logins_t *etcd_logins_new (etcd_store_t *store, const etcd_store_options_t *options)
+etcd_logins_t *etcd_logins_new (etcd_store_t *store)
 {
+    const char *file = etcd_store_options (store).key_file;
     key_file_complaint_t why;
     key_file_t keys;
-    if (!options->key_file ||
-        key_file_load (&keys, options->key_file, KEY_FILE_CLIENT, &why) != 0) {
+    if (!file || key_file_load (&keys, file, KEY_FILE_CLIENT, &why) != 0) {
         return NULL;
     }
     etcd_logins_t *self = dt_zalloc (1, sizeof *self);
     self->loop = etcd_store_loop (store);
-    self->pool = etcd_login_pool_new (store, options, &keys);
+    self->pool = etcd_login_pool_new (store, &keys);
     self->waiting_end = &self->waiting;
     // Not the key itself: it is for something else.
     static const char purpose[] = "tokens of dtetcd";
@@ -206,8 +207,7 @@ static void s_on_name (void *user, const dt_result_t *result)
     }
     etcd_login_connection_hear (self->connection, result);
     dt_node_t node;
-    if (dt_result_node (result, &node) && node.value.bytes == strlen (self->name) &&
-        memcmp (node.value.data, self->name, node.value.bytes) == 0) {
+    if (dt_result_node (result, &node) && admin_says (node.value, self->name)) {
         char token[ETCD_LOGIN_TOKEN_BYTES];
         etcd_login_connection_accept (self->connection, self->name);
         s_seal (self->logins, &self->secret, token);

@@ -16,8 +16,8 @@ enum {
     ETCD_LOGIN_HOURS = 24,        // that a token is good for
 };
 
-// For a store that was opened with these options. NULL: they name no key file, so there are no logins.
-etcd_logins_t *etcd_logins_new (etcd_store_t *store, const etcd_store_options_t *options);
+// For the main store. NULL: it has no key file, so there are no logins.
+etcd_logins_t *etcd_logins_new (etcd_store_t *store);
 
 // Closes the stores of all who are logged in. Accepts NULL.
 void etcd_logins_destroy (etcd_logins_t **self_p);

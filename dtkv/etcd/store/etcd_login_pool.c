@@ -44,10 +44,6 @@ struct etcd_login_connection {
 struct etcd_login_pool {
     etcd_store_t *store; // The gateway's own.
     tcp_loop_t *loop;
-    char *endpoints; // Owned, like the other texts. NULL: those in the key file.
-    char *root;
-    char *client_url;
-    char *key_file;                  // The gateway's, where connections find new cluster keys.
     key_file_t keys;                 // The gateway's, as they were at the start.
     client_open_threads_t *threads;  // Owned. NULL until the first connection.
     etcd_login_connection_t *open;   // The most recently used one is first.
@@ -290,16 +286,10 @@ static etcd_store_t *s_connect (etcd_login_pool_t *self, const curve_key_t *secr
         dt_buffer_t text = {0};
         dt_buffer_reserve (&text, KEY_FILE_BYTES_MAX);
         key_file_format (&file, &text);
-        const etcd_store_options_t options = {
-            .endpoints = self->endpoints,
-            .key_file = self->key_file,
-            .key = dt_bytes (text.data, text.bytes),
-            .threads = self->threads,
-            .root = self->root,
-            .client_url = self->client_url,
-            .is_small = self->count >= S_LARGE_CONNECTIONS_MAX,
-            .home = etcd_store_home (self->store),
-        };
+        etcd_store_options_t options = etcd_store_options (self->store);
+        options.key = dt_bytes (text.data, text.bytes);
+        options.threads = self->threads;
+        options.is_small = self->count >= S_LARGE_CONNECTIONS_MAX;
         (void) etcd_store_open (&store, self->loop, &options, why, why_bytes);
         curve_wipe (text.data, text.bytes);
         dt_buffer_deinit (&text);
@@ -316,7 +306,7 @@ static etcd_login_connection_t *s_open (etcd_login_pool_t *self, const curve_key
               ETCD_LOGIN_CONNECTIONS_MAX);
     etcd_store_t *store = s_make_room (self) ? s_connect (self, secret, why, sizeof why) : NULL;
     if (!store) {
-        etcd_store_log_refused_login (self->store, why);
+        etcd_store_log_refused (self->store, ETCD_REFUSED_LOGIN, dt_text (why));
         return NULL;
     }
     etcd_login_connection_t *connection = dt_zalloc (1, sizeof *connection);
@@ -388,16 +378,11 @@ bool etcd_login_connection_was_refused (const etcd_login_connection_t *self)
 
 // --- lifecycle -------------------------------------------------------------------------------------
 
-etcd_login_pool_t *etcd_login_pool_new (etcd_store_t *store, const etcd_store_options_t *options,
-                                        const key_file_t *keys)
+etcd_login_pool_t *etcd_login_pool_new (etcd_store_t *store, const key_file_t *keys)
 {
     etcd_login_pool_t *self = dt_zalloc (1, sizeof *self);
     self->store = store;
     self->loop = etcd_store_loop (store);
-    self->endpoints = options->endpoints ? dt_strdup (options->endpoints) : NULL;
-    self->root = dt_strdup (options->root);
-    self->client_url = dt_strdup (options->client_url);
-    self->key_file = dt_strdup (options->key_file);
     self->keys = *keys;
     return self;
 }
@@ -413,9 +398,5 @@ void etcd_login_pool_destroy (etcd_login_pool_t **self_p)
     tcp_timer_stop (&self->look);
     client_open_threads_destroy (&self->threads);
     key_file_wipe (&self->keys);
-    free (self->endpoints);
-    free (self->key_file);
-    free (self->root);
-    free (self->client_url);
     free (self);
 }

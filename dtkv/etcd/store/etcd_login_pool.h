@@ -24,9 +24,8 @@ enum { ETCD_LOGIN_CONNECTIONS_MAX = 256 }; // keys with calls in progress at one
 typedef struct etcd_login_pool etcd_login_pool_t;
 typedef struct etcd_login_connection etcd_login_connection_t;
 
-// For a store that was opened with these options and keys, which are copied.
-etcd_login_pool_t *etcd_login_pool_new (etcd_store_t *store, const etcd_store_options_t *options,
-                                        const key_file_t *keys);
+// For the main store and its keys, which are copied.
+etcd_login_pool_t *etcd_login_pool_new (etcd_store_t *store, const key_file_t *keys);
 
 // Close all connections. Their open requests are answered within this call.
 void etcd_login_pool_destroy (etcd_login_pool_t **self_p);

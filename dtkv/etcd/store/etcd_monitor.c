@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/client/dt_client_group.h"
+#include "dtkv/service/cluster/admin_change.h"
 #include "transport/protocol/protocol_operation.h"
 
 static const char s_part[] = "gateway"; // in log lines
@@ -22,8 +22,6 @@ enum {
 struct etcd_monitor {
     etcd_store_t *store;
     const dt_env_t *env;
-    char *key_file; // owned; NULL if there is none
-    char *root;     // owned
     etcd_survey_t *survey;
     etcd_registry_t *registry;
     etcd_monitor_state_t state;
@@ -195,16 +193,6 @@ static bool s_is_member (const etcd_monitor_t *self, uint32_t node)
     return node != 0 && self->group.members_count == 0;
 }
 
-static bool s_is_voter (const etcd_monitor_t *self, uint32_t node)
-{
-    for (uint32_t i = 0; i < self->group.voters.count; i++) {
-        if (self->group.voters.ids[i] == node) {
-            return true;
-        }
-    }
-    return self->group.members_count == 0;
-}
-
 static void s_close_substitute (etcd_monitor_t *self)
 {
     etcd_store_t *store = self->substitute;
@@ -231,14 +219,9 @@ static void s_update_substitute (etcd_monitor_t *self)
     if (strcmp (endpoints, self->substitute_nodes ? self->substitute_nodes : "") != 0) {
         s_close_substitute (self);
         self->substitute_nodes = dt_strdup (endpoints);
-        const etcd_store_options_t options = {
-            .endpoints = endpoints,
-            .key_file = self->key_file,
-            .root = self->root,
-            .client_url = etcd_store_client_url (self->store),
-            .is_small = true,
-            .home = etcd_store_home (self->store),
-        };
+        etcd_store_options_t options = etcd_store_options (self->store);
+        options.endpoints = endpoints;
+        options.is_small = true;
         char why[256] = "";
         if (count > 0 && etcd_store_open (&self->substitute, etcd_store_loop (self->store),
                                           &options, why, sizeof why) != 0) {
@@ -274,7 +257,8 @@ static void s_finish_check (etcd_monitor_t *self)
         dt_log_info (self->env, s_part, "the node at the first endpoint serves again");
     }
     self->state.own_node_serves = serves;
-    self->state.is_learner = serves && !s_is_voter (self, self->state.own_node);
+    self->state.is_learner = serves && self->group.members_count > 0 &&
+                             !admin_change_has (&self->group.voters, self->state.own_node);
     self->is_checking = false;
     s_choose_member (self);
     s_update_substitute (self);
@@ -380,15 +364,14 @@ static void s_on_time (void *argument)
 
 // --- lifecycle -----------------------------------------------------------------------------------
 
-etcd_monitor_t *etcd_monitor_new (etcd_store_t *store, const etcd_store_options_t *options)
+etcd_monitor_t *etcd_monitor_new (etcd_store_t *store)
 {
+    const etcd_store_options_t options = etcd_store_options (store);
     etcd_monitor_t *self = dt_zalloc (1, sizeof *self);
     self->store = store;
-    self->env = options->env;
-    self->key_file = options->key_file ? dt_strdup (options->key_file) : NULL;
-    self->root = dt_strdup (options->root);
-    self->survey = etcd_survey_new (self, store, options->env);
-    self->registry = etcd_registry_new (store, options->is_advertised, options->env);
+    self->env = options.env;
+    self->survey = etcd_survey_new (self, store, options.env);
+    self->registry = etcd_registry_new (store, options.is_advertised, options.env);
     self->state.own_node_serves = true;
     s_on_time (self);
     etcd_monitor_read (self, &(dt_call_options_t){.timeout_ms = ANSWER_MS}, NULL, NULL);
@@ -411,8 +394,6 @@ void etcd_monitor_destroy (etcd_monitor_t **self_p)
     if (self) {
         etcd_survey_destroy (&self->survey);
         etcd_registry_destroy (&self->registry);
-        free (self->key_file);
-        free (self->root);
         free (self);
     }
 }

@@ -27,8 +27,8 @@ typedef struct {
     bool is_replaced;
 } etcd_monitor_state_t;
 
-// The store creates the monitor from its own options, and owns it.
-etcd_monitor_t *etcd_monitor_new (etcd_store_t *store, const etcd_store_options_t *options);
+// The store creates the monitor, and owns it.
+etcd_monitor_t *etcd_monitor_new (etcd_store_t *store);
 
 // Stop it before its store is closed, and destroy it afterwards. Both accept a NULL monitor.
 void etcd_monitor_stop (etcd_monitor_t *self);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_store.h"
 
 #define S_KEY     ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__KEY
@@ -99,13 +100,6 @@ static int s_compare_numbers (int64_t a, int64_t b)
     return (a > b) - (a < b);
 }
 
-static int s_compare_values (const ProtobufCBinaryData *a, const ProtobufCBinaryData *b)
-{
-    size_t common = a->len < b->len ? a->len : b->len;
-    int order = common > 0 ? memcmp (a->data, b->data, common) : 0;
-    return order ? order : s_compare_numbers ((int64_t) a->len, (int64_t) b->len);
-}
-
 static int s_compare (const void *left, const void *right, void *argument)
 {
     const Mvccpb__KeyValue *a = *(Mvccpb__KeyValue *const *) left;
@@ -123,7 +117,7 @@ static int s_compare (const void *left, const void *right, void *argument)
         order = s_compare_numbers (a->mod_revision, b->mod_revision);
         break;
     case ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VALUE:
-        order = s_compare_values (&a->value, &b->value);
+        order = etcd_binary_compare (a->value, b->value);
         break;
     default:
         break;

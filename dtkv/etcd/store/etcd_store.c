@@ -13,6 +13,7 @@
 #include "dtkv/etcd/store/etcd_login.h"
 #include "dtkv/etcd/store/etcd_monitor.h"
 #include "dtkv/etcd/store/etcd_store_internal.h"
+#include "dtkv/service/cluster/admin_node.h"
 #include "transport/tcp/tcp_loop_run.h"
 
 enum {
@@ -94,8 +95,7 @@ uint64_t etcd_store_status_number (const dt_result_t *result, const char *name)
     dt_status_item_t item;
     if (dt_result_status (result, &items)) {
         while (dt_status_item_next (&items, &item)) {
-            if (item.name.bytes == strlen (name) &&
-                memcmp (item.name.data, name, strlen (name)) == 0) {
+            if (admin_says (item.name, name)) {
                 return item.number;
             }
         }
@@ -112,18 +112,21 @@ static void s_on_root (void *user, const dt_result_t *result)
     (void) result;
 }
 
-static etcd_store_t *s_new (tcp_loop_t *loop, dt_client_t *client, const char *root)
+static etcd_store_t *s_new (tcp_loop_t *loop, dt_client_t *client,
+                            const etcd_store_options_t *options)
 {
     etcd_store_t *self = dt_zalloc (1, sizeof *self);
     self->loop = loop;
     self->client = client;
     self->source = (tcp_source_t){.fd = dt_client_fd (client), .on_ready = etcd_store_on_ready};
     self->answered_end = &self->answered;
-    self->root_bytes = strlen (root);
-    dt_buffer_append (&self->path, root, self->root_bytes);
+    self->env = options->env;
+    self->group = options->group;
+    self->root_bytes = strlen (options->root);
+    dt_buffer_append (&self->path, options->root, self->root_bytes);
     dt_buffer_append (&self->path, ".", 1);
     self->home = self;
-    client_track_ask (client, dt_text (root));
+    client_track_ask (client, dt_text (options->root));
     return self;
 }
 
@@ -143,7 +146,7 @@ static int s_connect (dt_client_t **client_p, const dt_client_options_t *client_
                                   key.file || key.text.bytes > 0 ? &key : NULL, error, error_bytes);
 }
 
-// A client of the first endpoint alone, if there are more. It waits for nobody.
+// A client of the first endpoint alone, if there are more.
 static int s_connect_home (dt_client_t **client_p, dt_client_options_t client_options,
                            const etcd_store_options_t *options, char *error, size_t error_bytes)
 {
@@ -155,7 +158,6 @@ static int s_connect_home (dt_client_t **client_p, dt_client_options_t client_op
     char *first = dt_memdup (options->endpoints, bytes + 1);
     first[bytes] = 0;
     client_options.endpoints = first;
-    client_options.connect_timeout_ms = 0;
     client_options.session = false;
     int rc = s_connect (client_p, &client_options, options, error, error_bytes);
     free (first);
@@ -170,8 +172,8 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
     dt_client_options_init (&client_options);
     client_options.endpoints = options->endpoints;
     client_options.name = "dtetcd";
-    client_options.group = options->home ? options->home->group : options->group;
-    client_options.connect_timeout_ms = options->connect_timeout_ms;
+    client_options.group = options->group;
+    client_options.connect_timeout_ms = 0;
     client_options.session = true;
     client_options.nonblocking = true;
     client_options.in_flight_max = options->is_small ? S_SMALL_IN_FLIGHT_MAX : S_IN_FLIGHT_MAX;
@@ -187,14 +189,8 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
         dt_client_close (&client);
         return rc;
     }
-    etcd_store_t *self = s_new (loop, client, options->root);
-    self->group = client_options.group;
-    self->own_home = home ? s_new (loop, home, options->root) : NULL;
-    self->env = options->home ? options->home->env : options->env;
-    if (self->own_home) {
-        self->own_home->env = self->env;
-        self->own_home->group = self->group;
-    }
+    etcd_store_t *self = s_new (loop, client, options);
+    self->own_home = home ? s_new (loop, home, options) : NULL;
     self->home = options->home ? options->home : self->own_home ? self->own_home : self;
     if (!options->home) {
         self->home->refusals = dt_zalloc (1, sizeof (etcd_refusals_t));
@@ -206,22 +202,27 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
         etcd_store_close (&self);
         return DT_INVALID;
     }
-    self->client_url = dt_strdup (options->client_url);
     etcd_store_ask_term (self);
     if (self->own_home) {
         self->own_home->track_ms = INT64_MAX; // It has no session, and may not reach the leader.
     }
     if (!options->home) {
+        self->options = *options;
+        self->options.client_url = dt_strdup (options->client_url);
+        self->options.home = self->home;
         self->verifies_root = true;
         ETCD_STORE_ASK (self, s_on_root, self, dt_client_get_async, etcd_store_root (self), NULL);
-    }
-    if (options->is_monitored) {
-        self->monitor = self->home->monitor = etcd_monitor_new (self, options);
+        self->monitor = self->home->monitor = etcd_monitor_new (self);
         self->owns_monitor = true;
+        self->logins = etcd_logins_new (self);
     }
-    self->logins = etcd_logins_new (self, options);
     *self_p = self;
     return 0;
+}
+
+etcd_store_options_t etcd_store_options (const etcd_store_t *self)
+{
+    return self->options;
 }
 
 void etcd_store_disconnect (etcd_store_t *self)
@@ -256,7 +257,7 @@ void etcd_store_close (etcd_store_t **self_p)
     self->is_closed = true;
     free (self->refusals);
     dt_buffer_deinit (&self->path);
-    free (self->client_url);
+    free ((char *) self->options.client_url);
     etcd_store_attend_soon (self); // to be freed
     *self_p = NULL;
 }
@@ -283,7 +284,7 @@ etcd_feeds_t **etcd_store_feeds (etcd_store_t *self)
 
 const char *etcd_store_client_url (const etcd_store_t *self)
 {
-    return self->client_url;
+    return self->options.client_url;
 }
 
 etcd_store_t *etcd_store_of (etcd_call_t *call)
@@ -299,7 +300,7 @@ etcd_store_t *etcd_store_of (etcd_call_t *call)
     // Most clients would give up before the request times out, and so never see the reason.
     const char *limit = self->client ? client_open_connection_limit (self->client) : NULL;
     if (limit) {
-        etcd_store_log_refused_connection (self, dt_text (limit));
+        etcd_store_log_refused (self, ETCD_REFUSED_CONNECTION, dt_text (limit));
         etcd_error_end (call, ETCD_ERROR_TOO_MANY_CONNECTIONS);
         return NULL;
     }

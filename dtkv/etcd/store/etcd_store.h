@@ -29,20 +29,23 @@ typedef struct {
     dt_bytes_t key;       // of a login: its key as text; key_file then only gives the cluster keys
     struct client_open_threads *threads; // of a login: shared with others; borrowed; may be NULL
     const char *root;                    // path of the directory that has the keys: "etcd"
-    // The group that has the keys and leases; 0: the first. A store with a `home` uses that one's.
+    // The group that has the keys and leases; 0: the first.
     uint32_t group;
     const char *client_url; // where clients reach this gateway: "http://db1:2379"
     bool is_advertised;     // The operator has chosen client_url.
-    bool is_monitored;  // This is the gateway's main store, which has the monitor. It needs `env`.
-    bool is_small;      // Allocate for fewer requests, because many stores are open.
-    etcd_store_t *home; // of another store that has the same node; NULL: it gets its own
-    uint32_t connect_timeout_ms; // etcd_store_open waits this long for a node; 0: it does not
-    const dt_env_t *env;         // for the log; borrowed. NULL: that of `home`, or there is no log
+    bool is_small;          // Allocate for fewer requests, because many stores are open.
+    // That of the gateway's main store. NULL: this is the main store, which has the monitor and the logins.
+    // Its endpoints, key file and root must outlive it.
+    etcd_store_t *home;
+    const dt_env_t *env; // for the log; borrowed
 } etcd_store_options_t;
 
 // Connect. Otherwise a code as dt_client_open gives, and `error` says what is wrong.
 int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_options_t *options,
                      char *error, size_t error_bytes);
+
+// The options for another store beside the main store.
+etcd_store_options_t etcd_store_options (const etcd_store_t *self);
 
 // All that was asked and is not answered yet is answered within this call. Before the loop is destroyed.
 // Accepts a NULL store.
@@ -98,11 +101,16 @@ uint64_t etcd_store_kept_bytes (const etcd_store_t *self);
 dt_client_t *etcd_store_client (etcd_store_t *self);
 tcp_loop_t *etcd_store_loop (etcd_store_t *self);
 
-// Log a node's message about a limit for watches, at most once in ten seconds.
-void etcd_store_log_refused_watch (etcd_store_t *self, const char *message);
+typedef enum {
+    ETCD_REFUSED_CONNECTION,
+    ETCD_REFUSED_REQUEST, // for its size
+    ETCD_REFUSED_WATCH,
+    ETCD_REFUSED_LOGIN, // No connection can be opened for it.
+    ETCD_REFUSED_KINDS,
+} etcd_refused_t;
 
-// Log why no connection can be opened for a login, at most once in ten seconds.
-void etcd_store_log_refused_login (etcd_store_t *self, const char *why);
+// Log why something was refused for a limit, each kind at most once in ten seconds.
+void etcd_store_log_refused (etcd_store_t *self, etcd_refused_t kind, dt_bytes_t why);
 
 // Where this store and those of its logins leave the nodes' refusals, for etcd_error.h.
 struct etcd_refusals *etcd_store_refusals (etcd_store_t *self);
@@ -155,9 +163,8 @@ bool etcd_store_key (const etcd_store_t *self, dt_bytes_t path, dt_buffer_t *key
 // to ETCD_STORE_ASK, or the caller's own. False: no key's.
 bool etcd_store_key_of_name (dt_bytes_t name, dt_bytes_t *key);
 
-// A lease's session, and the lease of a node that is attached to one; 0: none.
+// A lease's session; 0: none.
 uint64_t etcd_store_session (int64_t lease);
-int64_t etcd_store_lease (const dt_node_t *node);
 
 // What is at a key, pointing into both. The node has meta.
 void etcd_store_key_value (Mvccpb__KeyValue *to, dt_bytes_t key, const dt_node_t *node);

@@ -157,9 +157,9 @@ void etcd_store_hand_out (etcd_store_t *self)
         etcd_store_ask_t *next = ask->next;
         etcd_store_hear (self, &ask->result, &ask->changed);
         if (etcd_error_is_connection_limit (&ask->result)) {
-            etcd_store_log_refused_connection (self, ask->result.message);
-        } else if (ask->result.code == DT_BATCH_TOO_LARGE) {
-            etcd_store_log_too_large (self, ask->result.message);
+            etcd_store_log_refused (self, ETCD_REFUSED_CONNECTION, ask->result.message);
+        } else if (ask->result.code == DT_BATCH_TOO_LARGE && ask->result.message.bytes > 0) {
+            etcd_store_log_refused (self, ETCD_REFUSED_REQUEST, ask->result.message);
         }
         if (!dt_code_is_success (ask->result.code) && self->client && self->home->monitor) {
             etcd_monitor_note_failure (self->home->monitor, &ask->result);

@@ -120,7 +120,7 @@ static void s_on_tracked (void *user, const dt_result_t *result)
         client_track_ask (self->client, dt_bytes (NULL, 0));
         is_tracked = false;
     }
-    if (self->env && !is_tracked && result->code != self->track_code) {
+    if (!is_tracked && result->code != self->track_code) {
         const dt_bytes_t why =
             result->message.bytes > 0 ? result->message : dt_text (dt_code_text (result->code));
         self->track_code = result->code;

@@ -16,11 +16,11 @@
 struct etcd_store {
     tcp_source_t source; // first; the client's descriptor
     tcp_loop_t *loop;
-    dt_client_t *client;                        // NULL once it is closed
-    etcd_store_t *home;                         // asks the gateway's own node only; may be this one
-    etcd_store_t *own_home;                     // owned; NULL: it is this one, or another store's
-    etcd_logins_t *logins;                      // owned; NULL: there are none
-    char *client_url;                           // owned
+    dt_client_t *client;          // NULL once it is closed
+    etcd_store_t *home;           // asks the gateway's own node only; may be this one
+    etcd_store_t *own_home;       // owned; NULL: it is this one, or another store's
+    etcd_logins_t *logins;        // owned; NULL: there are none
+    etcd_store_options_t options; // Of the main store, which owns their client_url; else zero.
     etcd_store_ask_t *answered, **answered_end; // and not handed out yet
     bool has_asked;                             // since the client ran
     bool attends;                               // the loop will, at the end of its turn
@@ -44,10 +44,8 @@ struct etcd_store {
     etcd_monitor_t *monitor; // In the main store, which owns it, and in its home. Otherwise NULL.
     bool owns_monitor;
     etcd_feeds_t *feeds;
-    const dt_env_t *env; // borrowed; NULL: nothing is logged
-    // No warning of each kind is logged before these times.
-    int64_t watch_log_ms, login_log_ms, size_log_ms;
-    int64_t connection_log_ms; // Only that of a home is used.
+    const dt_env_t *env;                // borrowed
+    int64_t log_ms[ETCD_REFUSED_KINDS]; // No warning of each kind is logged before this time.
 };
 
 // The loop's callback for the client's descriptor.
@@ -65,9 +63,5 @@ void etcd_store_hear (etcd_store_t *self, const dt_result_t *result,
 
 // Ask a node for its term, unless that question is under way.
 void etcd_store_ask_term (etcd_store_t *self);
-
-// Log a node's message about these limits, each at most once in ten seconds.
-void etcd_store_log_refused_connection (etcd_store_t *self, dt_bytes_t message);
-void etcd_store_log_too_large (etcd_store_t *self, dt_bytes_t message);
 
 #endif // ETCD_STORE_INTERNAL_H

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "dtkv/client/dt_client_lease.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_key.h"
 #include "dtkv/etcd/store/etcd_store_internal.h"
 
@@ -46,25 +47,21 @@ uint64_t etcd_store_session (int64_t lease)
     return lease == 0 ? 0 : DT_SESSION_WISHED | (uint64_t) (lease > 0 ? lease : 0);
 }
 
-int64_t etcd_store_lease (const dt_node_t *node)
+// The lease to which a node is attached; 0: none.
+static int64_t s_lease (const dt_node_t *node)
 {
     uint64_t session = node->meta.owner_session;
     bool is_lease = (node->flags & DT_NODE_ATTACHED) && (session & DT_SESSION_WISHED);
     return is_lease ? (int64_t) (session & ~DT_SESSION_WISHED) : 0;
 }
 
-static ProtobufCBinaryData s_binary (dt_bytes_t bytes)
-{
-    return (ProtobufCBinaryData){.len = bytes.bytes, .data = (uint8_t *) bytes.data};
-}
-
 void etcd_store_key_value (Mvccpb__KeyValue *to, dt_bytes_t key, const dt_node_t *node)
 {
     mvccpb__key_value__init (to);
-    to->key = s_binary (key);
-    to->value = s_binary (node->value);
+    to->key = etcd_binary (key);
+    to->value = etcd_binary (node->value);
     to->create_revision = (int64_t) node->meta.create_index;
     to->mod_revision = (int64_t) node->meta.modify_index;
     to->version = (int64_t) node->meta.version;
-    to->lease = etcd_store_lease (node);
+    to->lease = s_lease (node);
 }

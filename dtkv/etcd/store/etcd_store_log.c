@@ -4,45 +4,28 @@
 
 enum { S_PAUSE_MS = 10000 }; // between two warnings of one kind
 
-static void s_warn (const etcd_store_t *self, int64_t *next_ms, const char *what, dt_bytes_t why)
+void etcd_store_log_refused (etcd_store_t *self, etcd_refused_t kind, dt_bytes_t why)
 {
+    static const char *const texts[ETCD_REFUSED_KINDS] = {
+        [ETCD_REFUSED_CONNECTION] = "the cluster has refused a connection",
+        [ETCD_REFUSED_REQUEST] = "the cluster has refused a request",
+        [ETCD_REFUSED_WATCH] = "the cluster has refused a watch",
+        [ETCD_REFUSED_LOGIN] = "cannot open a connection for a login",
+    };
+    if (kind == ETCD_REFUSED_CONNECTION && !self->client) {
+        return; // The home of a store that is being closed may be gone.
+    }
+    // For connections the time is kept in the home, because each refused login has a store of its own.
+    int64_t *next_ms = &(kind == ETCD_REFUSED_CONNECTION ? self->home : self)->log_ms[kind];
     const int64_t now_ms = tcp_loop_now_ms (self->loop);
-    if (self->env && now_ms >= *next_ms) {
+    if (now_ms >= *next_ms) {
         *next_ms = now_ms + S_PAUSE_MS;
-        dt_log_warn (self->env, "dtetcd", "%s: %.*s", what, (int) why.bytes,
+        dt_log_warn (self->env, "dtetcd", "%s: %.*s", texts[kind], (int) why.bytes,
                      (const char *) why.data);
     }
 }
 
-// The time is kept in the home, because each refused login has a store of its own.
-void etcd_store_log_refused_connection (etcd_store_t *self, dt_bytes_t message)
-{
-    if (self->client) { // The home of a store that is being closed may be gone.
-        s_warn (self, &self->home->connection_log_ms, "the cluster has refused a connection",
-                message);
-    }
-}
-
-void etcd_store_log_too_large (etcd_store_t *self, dt_bytes_t message)
-{
-    if (message.bytes > 0) {
-        s_warn (self, &self->size_log_ms, "the cluster has refused a request", message);
-    }
-}
-
-void etcd_store_log_refused_watch (etcd_store_t *self, const char *message)
-{
-    s_warn (self, &self->watch_log_ms, "the cluster has refused a watch", dt_text (message));
-}
-
-void etcd_store_log_refused_login (etcd_store_t *self, const char *why)
-{
-    s_warn (self, &self->login_log_ms, "cannot open a connection for a login", dt_text (why));
-}
-
 void etcd_store_log_error (etcd_store_t *self, const char *message)
 {
-    if (self->env) {
-        dt_log_error (self->env, "dtetcd", "%s", message);
-    }
+    dt_log_error (self->env, "dtetcd", "%s", message);
 }

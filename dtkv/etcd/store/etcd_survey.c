@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/etcd/rpc/etcd_reason.h"
+#include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/store/etcd_monitor.h"
 
 static const char s_part[] = "gateway"; // in log lines

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_buffer.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 
 typedef ProtobufCBinaryData s_key_t;
 
@@ -103,13 +104,9 @@ static bool s_check_txn (const Etcdserverpb__TxnRequest *request, size_t operati
             return s_refuse (error, ETCD_ERROR_UNKNOWN_COMPARISON);
         }
     }
-    for (size_t i = 0; i < request->n_success; i++) {
-        if (!s_check_operation (request->success[i], operations_max - most, error)) {
-            return false;
-        }
-    }
-    for (size_t i = 0; i < request->n_failure; i++) {
-        if (!s_check_operation (request->failure[i], operations_max - most, error)) {
+    const Etcdserverpb__RequestOp *operation;
+    for (size_t i = 0; (operation = etcd_txn_operation (request, i)); i++) {
+        if (!s_check_operation (operation, operations_max - most, error)) {
             return false;
         }
     }
@@ -118,27 +115,20 @@ static bool s_check_txn (const Etcdserverpb__TxnRequest *request, size_t operati
 
 // --- keys written twice ----------------------------------------------------------------------------
 
-static int s_compare (s_key_t a, s_key_t b)
-{
-    size_t common = a.len < b.len ? a.len : b.len;
-    int order = common > 0 ? memcmp (a.data, b.data, common) : 0;
-    return order ? order : (a.len > b.len) - (a.len < b.len);
-}
-
 static bool s_is_farther (s_end_t a, s_end_t b)
 {
-    int order = s_compare (a.key, b.key);
+    int order = etcd_binary_compare (a.key, b.key);
     return order > 0 || (order == 0 && a.behind && !b.behind);
 }
 
 static int s_compare_keys (const void *a, const void *b)
 {
-    return s_compare (*(const s_key_t *) a, *(const s_key_t *) b);
+    return etcd_binary_compare (*(const s_key_t *) a, *(const s_key_t *) b);
 }
 
 static int s_compare_cuts (const void *a, const void *b)
 {
-    return s_compare (((const s_cut_t *) a)->begin, ((const s_cut_t *) b)->begin);
+    return etcd_binary_compare (((const s_cut_t *) a)->begin, ((const s_cut_t *) b)->begin);
 }
 
 static void s_sort (dt_buffer_t *items, size_t size, int (*compare) (const void *, const void *))
@@ -174,7 +164,7 @@ static bool s_is_cut (const dt_buffer_t *cuts, s_key_t key)
     size_t high = cuts->bytes / sizeof *cut;
     while (low < high) {
         size_t middle = (low + high) / 2;
-        if (s_compare (cut[middle].begin, key) <= 0) {
+        if (etcd_binary_compare (cut[middle].begin, key) <= 0) {
             low = middle + 1;
         } else {
             high = middle;
@@ -211,7 +201,7 @@ static void s_add_cut (dt_buffer_t *cuts, const Etcdserverpb__DeleteRangeRequest
         .begin = request->key,
         .end = {.key = alone ? request->key : request->range_end, .behind = alone},
     };
-    if (alone || s_compare (cut.begin, cut.end.key) < 0) {
+    if (alone || etcd_binary_compare (cut.begin, cut.end.key) < 0) {
         dt_buffer_append (cuts, &cut, sizeof cut);
     }
 }
@@ -262,7 +252,7 @@ static bool s_collect (s_writes_t *self, Etcdserverpb__RequestOp *const *operati
     s_sort (&puts, sizeof (s_key_t), s_compare_keys);
     const s_key_t *key = (const s_key_t *) puts.data;
     for (size_t i = 1; good && i < puts.bytes / sizeof *key; i++) {
-        good = s_compare (key[i - 1], key[i]) != 0;
+        good = etcd_binary_compare (key[i - 1], key[i]) != 0;
     }
     good = good && s_add_puts (self, &puts, NULL);
     dt_buffer_deinit (&puts);

@@ -11,6 +11,17 @@
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 
+// The operations of both branches, those for success first. NULL: there are no more.
+static inline const Etcdserverpb__RequestOp *
+etcd_txn_operation (const Etcdserverpb__TxnRequest *request, size_t index)
+{
+    if (index < request->n_success) {
+        return request->success[index];
+    }
+    index -= request->n_success;
+    return index < request->n_failure ? request->failure[index] : NULL;
+}
+
 // False: *error says what is wrong. The same for the requests that a transaction is made of.
 bool etcd_txn_check (const Etcdserverpb__TxnRequest *request, size_t operations_max,
                      etcd_error_t *error);

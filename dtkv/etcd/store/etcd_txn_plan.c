@@ -1,11 +1,12 @@
 #include "dtkv/etcd/store/etcd_txn_plan.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_txn.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
+#include "dtkv/etcd/store/etcd_txn_check.h"
 
 #define S_IS(operation, NAME)                                                                      \
     ((operation)->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_##NAME)
@@ -20,12 +21,7 @@ enum {
 
 static bool s_is_before_end (dt_bytes_t name, const dt_range_t *range)
 {
-    if (range->to_end) {
-        return true;
-    }
-    const size_t common = name.bytes < range->to.bytes ? name.bytes : range->to.bytes;
-    const int order = common ? memcmp (name.data, range->to.data, common) : 0;
-    return order < 0 || (order == 0 && name.bytes < range->to.bytes);
+    return range->to_end || etcd_binary_compare (etcd_binary (name), etcd_binary (range->to)) < 0;
 }
 
 static bool s_overlap (const dt_range_t *one, const dt_range_t *other)
@@ -113,74 +109,48 @@ static void s_use_copy (etcd_txn_read_t *read)
 
 // --- reads -----------------------------------------------------------------------------------------
 
-static void s_add_read (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *operation)
+static etcd_txn_read_t *s_add_read (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *operation,
+                                    const Etcdserverpb__RangeRequest *request)
 {
-    if (S_IS (operation, PUT)) {
-        s_want_copies (self, &operation->request_put->key, &(ProtobufCBinaryData){0});
-    } else if (S_IS (operation, DELETE_RANGE)) {
-        s_want_copies (self, &operation->request_delete_range->key,
-                       &operation->request_delete_range->range_end);
+    if (self->count == self->capacity) {
+        self->capacity = self->capacity ? 2 * self->capacity : 2;
+        self->reads = dt_realloc (self->reads, self->capacity * sizeof *self->reads);
     }
-    etcd_txn_read_t *read = &self->reads[self->count];
-    read->operation = operation;
-    if (S_IS (operation, RANGE)) {
-        read->first = operation->request_range->revision > 0;
-        etcd_range_init (&read->range, self->store, operation->request_range);
-        // Below feature level 10, the flag would raise the level or have the transaction refused.
-        read->range.omits_values &= etcd_store_head (self->store)->changed.is_told;
-    } else if (S_IS (operation, PUT) && operation->request_put->ignore_value) {
-        Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
-        request.key = operation->request_put->key;
-        read->first = true;
-        etcd_range_init (&read->range, self->store, &request);
-    } else {
-        return;
-    }
-    self->count++;
-}
-
-static size_t s_count (const Etcdserverpb__TxnRequest *request);
-
-static size_t s_count_branch (Etcdserverpb__RequestOp *const *operations, size_t count)
-{
-    size_t sum = count;
-    for (size_t i = 0; i < count; i++) {
-        sum += S_IS (operations[i], TXN) ? s_count (operations[i]->request_txn) : 0;
-    }
-    return sum;
-}
-
-static size_t s_count (const Etcdserverpb__TxnRequest *request)
-{
-    return s_count_branch (request->success, request->n_success) +
-           s_count_branch (request->failure, request->n_failure);
-}
-
-static void s_add_reads (etcd_txn_plan_t *self, const Etcdserverpb__TxnRequest *request);
-
-static void s_add_branch_reads (etcd_txn_plan_t *self, Etcdserverpb__RequestOp *const *operations,
-                                size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (S_IS (operations[i], TXN)) {
-            s_add_reads (self, operations[i]->request_txn);
-        } else {
-            s_add_read (self, operations[i]);
-        }
-    }
+    etcd_txn_read_t *read = &self->reads[self->count++];
+    *read = (etcd_txn_read_t){.operation = operation,
+                              .first = S_IS (operation, PUT) || request->revision > 0};
+    etcd_range_init (&read->range, self->store, request);
+    return read;
 }
 
 static void s_add_reads (etcd_txn_plan_t *self, const Etcdserverpb__TxnRequest *request)
 {
-    s_add_branch_reads (self, request->success, request->n_success);
-    s_add_branch_reads (self, request->failure, request->n_failure);
+    const Etcdserverpb__RequestOp *operation;
+    for (size_t i = 0; (operation = etcd_txn_operation (request, i)); i++) {
+        if (S_IS (operation, TXN)) {
+            s_add_reads (self, operation->request_txn);
+        } else if (S_IS (operation, RANGE)) {
+            etcd_txn_read_t *read = s_add_read (self, operation, operation->request_range);
+            // Below feature level 10, the flag would raise the level or have the transaction refused.
+            read->range.omits_values &= etcd_store_head (self->store)->changed.is_told;
+        } else if (S_IS (operation, DELETE_RANGE)) {
+            s_want_copies (self, &operation->request_delete_range->key,
+                           &operation->request_delete_range->range_end);
+        } else if (S_IS (operation, PUT)) {
+            s_want_copies (self, &operation->request_put->key, &(ProtobufCBinaryData){0});
+            if (operation->request_put->ignore_value) {
+                Etcdserverpb__RangeRequest kept = ETCDSERVERPB__RANGE_REQUEST__INIT;
+                kept.key = operation->request_put->key;
+                (void) s_add_read (self, operation, &kept);
+            }
+        }
+    }
 }
 
 void etcd_txn_plan_init (etcd_txn_plan_t *self, etcd_store_t *store,
                          const Etcdserverpb__TxnRequest *request)
 {
     *self = (etcd_txn_plan_t){.store = store, .request = request};
-    self->reads = dt_zalloc (s_count (request) + 1, sizeof *self->reads);
     s_add_reads (self, request);
 }
 
@@ -221,18 +191,13 @@ etcd_txn_read_t *etcd_txn_plan_next (etcd_txn_plan_t *self, bool first)
     return NULL;
 }
 
-static bool s_keeps (const Etcdserverpb__RequestOp *operation)
-{
-    return S_IS (operation, PUT) && operation->request_put->ignore_value;
-}
-
 bool etcd_txn_plan_keeps (const etcd_txn_plan_t *self, uint64_t *revisions)
 {
     bool keeps = false;
     *revisions = 0;
     for (size_t i = 0; i < self->count; i++) {
         const etcd_rows_t *rows = &self->reads[i].range.rows;
-        if (s_keeps (self->reads[i].operation)) {
+        if (S_IS (self->reads[i].operation, PUT)) {
             keeps = true;
             *revisions =
                 *revisions * 31 + (rows->count ? (uint64_t) rows->rows[0].mod_revision : 0);

@@ -37,7 +37,7 @@ typedef struct {
     etcd_store_t *store;
     const Etcdserverpb__TxnRequest *request; // borrowed
     etcd_txn_read_t *reads;                  // in the order of their operations; owned
-    size_t count;
+    size_t count, capacity;
     size_t recent;        // that was looked for
     etcd_writes_t writes; // in the branches that were taken, if there are reads
     Etcdserverpb__TxnResponse *answer;

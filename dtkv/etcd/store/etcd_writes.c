@@ -1,6 +1,6 @@
 #include "dtkv/etcd/store/etcd_writes.h"
 
-#include <string.h>
+#include "dtkv/etcd/rpc/etcd_message.h"
 
 // Its bounds stand one behind the other in `names`.
 typedef struct {
@@ -19,9 +19,7 @@ static int s_compare (s_edge_t a, s_edge_t b)
     if (a.end || b.end) {
         return a.end - b.end;
     }
-    size_t common = a.name.bytes < b.name.bytes ? a.name.bytes : b.name.bytes;
-    int order = common > 0 ? memcmp (a.name.data, b.name.data, common) : 0;
-    return order ? order : (a.name.bytes > b.name.bytes) - (a.name.bytes < b.name.bytes);
+    return etcd_binary_compare (etcd_binary (a.name), etcd_binary (b.name));
 }
 
 void etcd_writes_deinit (etcd_writes_t *self)
