@@ -22,7 +22,6 @@ enum {
 };
 
 struct http_server {
-    const dt_env_t *env;
     http_options_t options;
     char address[TCP_ADDRESS_BYTES];
     struct MHD_Daemon *daemon;
@@ -410,7 +409,6 @@ static void s_on_connection (void *argument, struct MHD_Connection *connection, 
 int http_server_start (http_server_t **self_p, const http_options_t *options, const dt_env_t *env)
 {
     http_server_t *self = dt_zalloc (1, sizeof *self);
-    self->env = env;
     self->options = *options;
     int listener;
     int rc = tcp_listen (env, options->what, options->endpoint, 128, &listener, self->address);

@@ -13,7 +13,6 @@
 
 #include <stdlib.h>
 
-#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/etcd/api/etcd_feed.h"

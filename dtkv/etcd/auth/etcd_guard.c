@@ -86,7 +86,7 @@ static s_verdict_t s_judge_user (const etcd_guard_t *self, const etcd_call_t *ca
                                  const ProtobufCMessage *request)
 {
     const etcd_users_t *users = etcd_users_cache_table (self->cache);
-    s_verdict_t verdict = {.kind = S_PERMITTED, .name = etcd_call_common_name (call)};
+    s_verdict_t verdict = {.kind = S_PERMITTED, .name = call->link->common_name};
     const char *token = etcd_call_user_token (call);
     if (token || etcd_call_token (call)) {
         const etcd_user_t *user =
@@ -433,7 +433,7 @@ void etcd_guard_describe_caller (const etcd_guard_t *self, const etcd_call_t *ca
     const char *name = NULL;
     if (users && etcd_users_are_enabled (users) && !s_is_principal (self, call)) {
         const etcd_user_t *user = token ? etcd_token_user (users, token, time (NULL)) : NULL;
-        name = user ? user->name : token ? NULL : etcd_call_common_name (call);
+        name = user ? user->name : token ? NULL : call->link->common_name;
     }
     dt_buffer_clear (who);
     if (name) {

@@ -1,44 +1,29 @@
 #include "dtkv/etcd/auth/etcd_token.h"
 
+#include <endian.h>
 #include <sodium.h>
 #include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_base64.h"
 
-enum {
-    S_SIGNATURE_BYTES = 32,
-    S_NUMBER_BYTES = 8,
-    S_NAME_AT = S_SIGNATURE_BYTES + S_NUMBER_BYTES,
-};
+enum { S_SIGNATURE_BYTES = 32 };
 
-static void s_put_number (uint8_t *to, uint64_t number)
-{
-    for (int i = 0; i < S_NUMBER_BYTES; i++) {
-        to[i] = (uint8_t) (number >> (8 * i));
-    }
-}
-
-static uint64_t s_number (const uint8_t *from)
-{
-    uint64_t number = 0;
-    for (int i = 0; i < S_NUMBER_BYTES; i++) {
-        number |= (uint64_t) from[i] << (8 * i);
-    }
-    return number;
-}
+// What precedes the name.
+typedef struct {
+    uint8_t signature[S_SIGNATURE_BYTES];
+    uint64_t issued_s; // little-endian
+} s_head_t;
 
 static void s_sign (const etcd_users_t *users, const etcd_user_t *user, uint64_t issued_s,
                     uint8_t signature[S_SIGNATURE_BYTES])
 {
     dt_assert (etcd_users_are_enabled (users));
-    uint8_t numbers[2 * S_NUMBER_BYTES];
-    s_put_number (numbers, issued_s);
-    s_put_number (numbers + S_NUMBER_BYTES, user->password_revision);
+    const uint64_t numbers[] = {htole64 (issued_s), htole64 (user->password_revision)};
     crypto_generichash_state state;
     crypto_generichash_init (&state, users->token_key.data, users->token_key.len,
                              S_SIGNATURE_BYTES);
-    crypto_generichash_update (&state, numbers, sizeof numbers);
+    crypto_generichash_update (&state, (const uint8_t *) numbers, sizeof numbers);
     crypto_generichash_update (&state, (const uint8_t *) user->name, strlen (user->name));
     crypto_generichash_final (&state, signature, S_SIGNATURE_BYTES);
 }
@@ -46,11 +31,10 @@ static void s_sign (const etcd_users_t *users, const etcd_user_t *user, uint64_t
 void etcd_token_write (const etcd_users_t *users, const etcd_user_t *user, int64_t now_s,
                        dt_buffer_t *out)
 {
-    uint8_t head[S_NAME_AT];
-    s_sign (users, user, (uint64_t) now_s, head);
-    s_put_number (head + S_SIGNATURE_BYTES, (uint64_t) now_s);
+    s_head_t head = {.issued_s = htole64 ((uint64_t) now_s)};
+    s_sign (users, user, (uint64_t) now_s, head.signature);
     dt_buffer_t plain = {0};
-    dt_buffer_append (&plain, head, sizeof head);
+    dt_buffer_append (&plain, &head, sizeof head);
     dt_buffer_append (&plain, user->name, strlen (user->name));
     dt_buffer_append (out, ETCD_USER_TOKEN_PREFIX, strlen (ETCD_USER_TOKEN_PREFIX));
     dt_base64_write (out, plain.data, plain.bytes);
@@ -60,8 +44,8 @@ void etcd_token_write (const etcd_users_t *users, const etcd_user_t *user, int64
 
 static const etcd_user_t *s_verify (const etcd_users_t *users, const uint8_t *plain, int64_t now_s)
 {
-    const etcd_user_t *user = etcd_users_user (users, (const char *) plain + S_NAME_AT);
-    const uint64_t issued_s = s_number (plain + S_SIGNATURE_BYTES);
+    const etcd_user_t *user = etcd_users_user (users, (const char *) plain + sizeof (s_head_t));
+    const uint64_t issued_s = le64toh (((const s_head_t *) plain)->issued_s);
     uint8_t signature[S_SIGNATURE_BYTES];
     // The clock of the gateway that issued the token may be ahead of this one's.
     if (!user || (int64_t) issued_s <= now_s - ETCD_TOKEN_SECONDS) {
@@ -76,7 +60,7 @@ const etcd_user_t *etcd_token_user (const etcd_users_t *users, const char *token
     const char *text = token + strlen (ETCD_USER_TOKEN_PREFIX);
     const etcd_user_t *user = NULL;
     dt_buffer_t plain = {0};
-    if (dt_base64_read (&plain, text, strlen (text)) == 0 && plain.bytes > S_NAME_AT) {
+    if (dt_base64_read (&plain, text, strlen (text)) == 0 && plain.bytes > sizeof (s_head_t)) {
         dt_buffer_append (&plain, "", 1);
         user = s_verify (users, plain.data, now_s);
     }

@@ -461,11 +461,6 @@ const char *etcd_call_token (const etcd_call_t *self)
     return etcd_call_user_token (self) ? NULL : self->token;
 }
 
-const char *etcd_call_common_name (const etcd_call_t *self)
-{
-    return self->link->common_name;
-}
-
 const char *etcd_call_denial (const etcd_call_t *self)
 {
     return self->denial;

@@ -144,9 +144,6 @@ struct etcd_compactor *etcd_call_compactor (const etcd_call_t *call);
 const char *etcd_call_token (const etcd_call_t *call);
 const char *etcd_call_user_token (const etcd_call_t *call);
 
-// The common name in the client's verified certificate, or NULL. Valid as long as the call.
-const char *etcd_call_common_name (const etcd_call_t *call);
-
 // Within on_message of a method that takes many requests: NULL, or the reason why the method must
 // refuse this one. Other methods never see a request that is not permitted.
 const char *etcd_call_denial (const etcd_call_t *call);

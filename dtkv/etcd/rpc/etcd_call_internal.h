@@ -62,7 +62,7 @@ typedef struct {
     size_t held_bytes;       // see ETCD_LINK_BYTES_MAX
     size_t calls;            // that exist
     size_t known;            // that methods have
-    const char *common_name; // the connection's; see etcd_call_common_name
+    const char *common_name; // in the client's verified certificate, or NULL; the connection's
     bool pages_only;         // the client may fetch pages, but call no method
 } etcd_link_t;
 

@@ -49,7 +49,6 @@
     X (AUTH_NOT_ENABLED, FAILED_PRECONDITION, "etcdserver: authentication is not enabled")         \
     X (INVALID_AUTH_TOKEN, UNAUTHENTICATED, "etcdserver: invalid auth token")                      \
     X (NO_LEADER, UNAVAILABLE, "etcdserver: no leader")                                            \
-    X (NOT_LEADER, FAILED_PRECONDITION, "etcdserver: not leader")                                  \
     X (STOPPED, UNAVAILABLE, "etcdserver: server stopped")                                         \
     X (TIMEOUT, UNAVAILABLE, "etcdserver: request timed out")                                      \
     X (UNHEALTHY, UNAVAILABLE, "etcdserver: unhealthy cluster")                                    \

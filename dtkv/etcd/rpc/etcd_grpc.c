@@ -18,24 +18,13 @@ uint32_t etcd_grpc_read_prefix (const uint8_t prefix[ETCD_GRPC_PREFIX_BYTES], bo
            prefix[4];
 }
 
+// 0: it is no unit.
 static int64_t s_unit_ns (char unit)
 {
-    switch (unit) {
-    case 'H':
-        return INT64_C (3600000000000);
-    case 'M':
-        return INT64_C (60000000000);
-    case 'S':
-        return 1000000000;
-    case 'm':
-        return 1000000;
-    case 'u':
-        return 1000;
-    case 'n':
-        return 1;
-    default:
-        return 0;
-    }
+    static const char units[] = {'H', 'M', 'S', 'm', 'u', 'n'};
+    static const int64_t ns[] = {3600000000000, 60000000000, 1000000000, 1000000, 1000, 1};
+    const char *found = memchr (units, unit, sizeof units);
+    return found ? ns[found - units] : 0;
 }
 
 int64_t etcd_grpc_timeout_ms (const char *text, size_t bytes)

@@ -10,7 +10,6 @@
 #include "base/dt_memory.h"
 #include "dtkv/etcd/rpc/etcd_grpc.h"
 #include "dtkv/etcd/rpc/etcd_list.h"
-#include "dtkv/etcd/rpc/etcd_ping.h"
 #include "dtkv/etcd/rpc/etcd_session.h"
 #include "dtkv/etcd/rpc/etcd_web.h"
 
@@ -23,6 +22,8 @@ enum {
     // Go's client cancels a stream whenever a caller gives up.
     RESETS_BURST = 20000,
     RESETS_PER_SECOND = 5000,
+    PING_PERIOD_MS = 100,
+    PING_BYTES = 32 * 1024, // half of HTTP/2's initial window
 };
 
 typedef struct s_stream {
@@ -54,9 +55,10 @@ typedef struct etcd_http2 {
     s_stream_t *open;
     s_stream_t *spare; // with their buffers, for the next ones
     int spare_count;
-    dt_buffer_t *out; // where frames go, during give
-    size_t most;      // that it is to have
-    etcd_ping_t pings;
+    dt_buffer_t *out;       // where frames go, during give
+    size_t most;            // that it is to have
+    int64_t ping_due_ms;    // The next ping waits until this time,
+    size_t ping_bytes;      // unless these bytes, sent since the last acknowledgement, are many.
     tcp_timer_t ping_timer; // It runs while a ping waits.
     uint8_t ping[8];        // The data of that ping.
     bool stops;
@@ -70,11 +72,17 @@ static etcd_http2_t *s_cast (etcd_session_t *session)
 
 // --- pings ---------------------------------------------------------------------------------------
 
+// Go's gRPC client measures the connection's bandwidth with pings. It sends one whenever it receives
+// data and has no ping outstanding. If every ping were acknowledged at once, each small response would
+// cost the gateway another read and another write. So a ping waits if it closely follows the last
+// acknowledgement. It stops waiting when much is sent, because the client's window must then grow.
+
 // False: the client has sent too many pings without reading the acknowledgements.
 static bool s_acknowledge_ping (etcd_http2_t *self)
 {
     tcp_timer_stop (&self->ping_timer);
-    etcd_ping_note_acknowledged (&self->pings, tcp_loop_now_ms (self->session.link.service->loop));
+    self->ping_due_ms = tcp_loop_now_ms (self->session.link.service->loop) + PING_PERIOD_MS;
+    self->ping_bytes = 0;
     return nghttp2_submit_ping (self->frames, NGHTTP2_FLAG_ACK, self->ping) == 0;
 }
 
@@ -93,8 +101,8 @@ static bool s_take_ping (etcd_http2_t *self, const nghttp2_ping *ping)
     }
     memcpy (self->ping, ping->opaque_data, sizeof self->ping);
     tcp_loop_t *loop = self->session.link.service->loop;
-    const int64_t delay_ms = etcd_ping_delay_ms (&self->pings, tcp_loop_now_ms (loop));
-    if (delay_ms == 0) {
+    const int64_t delay_ms = self->ping_due_ms - tcp_loop_now_ms (loop);
+    if (delay_ms <= 0 || self->ping_bytes >= PING_BYTES) {
         return s_acknowledge_ping (self);
     }
     tcp_timer_start (loop, &self->ping_timer, delay_ms, s_on_ping_due, self);
@@ -179,8 +187,8 @@ static int s_on_send_data (nghttp2_session *frames, nghttp2_frame *frame, const 
         dt_buffer_append (self->out, call->out.data + call->taken, length);
         etcd_call_take (call, length);
     }
-    self->pings.sent_bytes += length;
-    if (self->pings.sent_bytes >= ETCD_PING_BYTES && tcp_timer_runs (&self->ping_timer)) {
+    self->ping_bytes += length;
+    if (self->ping_bytes >= PING_BYTES && tcp_timer_runs (&self->ping_timer)) {
         (void) s_acknowledge_ping (self);
     }
     return 0;

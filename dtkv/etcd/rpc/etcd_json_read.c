@@ -1,4 +1,3 @@
-#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -82,28 +81,16 @@ static bool s_read_hex (s_reader_t *self, uint32_t *number)
     return true;
 }
 
+// Append a character as UTF-8 [RFC 3629 3].
 static void s_add_character (dt_buffer_t *text, uint32_t code)
 {
-    uint8_t *to = dt_buffer_reserve (text, 4);
-    if (code < 0x80) {
-        to[0] = (uint8_t) code;
-        text->bytes += 1;
-    } else if (code < 0x800) {
-        to[0] = (uint8_t) (0xc0 | code >> 6);
-        to[1] = (uint8_t) (0x80 | (code & 63));
-        text->bytes += 2;
-    } else if (code < 0x10000) {
-        to[0] = (uint8_t) (0xe0 | code >> 12);
-        to[1] = (uint8_t) (0x80 | (code >> 6 & 63));
-        to[2] = (uint8_t) (0x80 | (code & 63));
-        text->bytes += 3;
-    } else {
-        to[0] = (uint8_t) (0xf0 | code >> 18);
-        to[1] = (uint8_t) (0x80 | (code >> 12 & 63));
-        to[2] = (uint8_t) (0x80 | (code >> 6 & 63));
-        to[3] = (uint8_t) (0x80 | (code & 63));
-        text->bytes += 4;
+    static const uint8_t marks[] = {0, 0xc0, 0xe0, 0xf0}; // of the first byte
+    const int following = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
+    uint8_t bytes[4] = {(uint8_t) (marks[following] | code >> (6 * following))};
+    for (int i = 1; i <= following; i++) {
+        bytes[i] = (uint8_t) (0x80 | (code >> (6 * (following - i)) & 63));
     }
+    dt_buffer_append (text, bytes, (size_t) following + 1);
 }
 
 // \u and what is behind it: a character, or half of one whose other half follows.
@@ -206,15 +193,20 @@ static bool s_is_word (const s_reader_t *self)
 
 // --- values that nobody wants --------------------------------------------------------------------
 
+// Leave an object or a list if its end comes next.
+static bool s_leave (s_reader_t *self, char end)
+{
+    const bool ends = s_peek (self) == end;
+    self->json->at += ends;
+    self->level -= ends;
+    return ends;
+}
+
 // Go on to the next member: over a comma, or the end. *ends says which.
 static bool s_read_comma (s_reader_t *self, char end, bool *ends)
 {
-    *ends = s_peek (self) == end;
-    if (*ends) {
-        self->json->at++;
-        return true;
-    }
-    return s_skip (self, ',', end == '}' ? "',' or '}'" : "',' or ']'");
+    *ends = s_leave (self, end);
+    return *ends || s_skip (self, ',', end == '}' ? "',' or '}'" : "',' or ']'");
 }
 
 static bool s_deepen (s_reader_t *self)
@@ -237,15 +229,12 @@ static bool s_pass_over (s_reader_t *self)
     if (!s_deepen (self)) {
         return false;
     }
-    bool ends = s_peek (self) == end;
-    self->json->at += ends;
-    while (!ends) {
+    for (bool ends = s_leave (self, end); !ends;) {
         if ((first == '{' && (!s_read_string (self) || !s_skip (self, ':', "':'"))) ||
             !s_pass_over (self) || !s_read_comma (self, end, &ends)) {
             return false;
         }
     }
-    self->level--;
     return true;
 }
 
@@ -441,14 +430,11 @@ static bool s_read_list (s_reader_t *self, const ProtobufCFieldDescriptor *field
     if (!s_skip (self, '[', "beginning of a list") || !s_deepen (self)) {
         return false;
     }
-    bool ends = s_peek (self) == ']';
-    self->json->at += ends;
-    while (!ends) {
+    for (bool ends = s_leave (self, ']'); !ends;) {
         if (!s_read_value (self, field, out) || !s_read_comma (self, ']', &ends)) {
             return false;
         }
     }
-    self->level--;
     return true;
 }
 
@@ -505,14 +491,11 @@ static bool s_read_object (s_reader_t *self, const ProtobufCMessageDescriptor *t
     if (!s_skip (self, '{', "beginning of an object") || !s_deepen (self)) {
         return false;
     }
-    bool ends = s_peek (self) == '}';
-    self->json->at += ends;
-    while (!ends) {
+    for (bool ends = s_leave (self, '}'); !ends;) {
         if (!s_read_member (self, type, out) || !s_read_comma (self, '}', &ends)) {
             return false;
         }
     }
-    self->level--;
     return true;
 }
 

@@ -110,15 +110,10 @@ void etcd_logins_destroy (etcd_logins_t **self_p)
 
 // --- tokens ----------------------------------------------------------------------------------------
 
-static int64_t s_now_s (void)
-{
-    return (int64_t) time (NULL);
-}
-
 static void s_seal (const etcd_logins_t *self, const curve_key_t *secret,
                     char text[ETCD_LOGIN_TOKEN_BYTES])
 {
-    s_pass_t pass = {.issued_s = s_now_s (), .secret = *secret};
+    s_pass_t pass = {.issued_s = time (NULL), .secret = *secret};
     s_token_t token;
     int bytes;
     ssize_t drawn = getrandom (token.nonce, sizeof token.nonce, 0);
@@ -165,7 +160,7 @@ static bool s_unseal (const etcd_logins_t *self, const char *text, curve_key_t *
            EVP_DecryptFinal_ex (cipher, (uint8_t *) &pass + bytes, &bytes) == 1;
     EVP_CIPHER_CTX_free (cipher);
     // Clocks of other gateways may be ahead of this one's.
-    good = good && s_now_s () - pass.issued_s < ETCD_LOGIN_HOURS * 3600;
+    good = good && time (NULL) - pass.issued_s < ETCD_LOGIN_HOURS * 3600;
     *secret = pass.secret;
     curve_wipe (&pass, sizeof pass);
     return good;

@@ -1,6 +1,5 @@
 #include "dtkv/etcd/store/etcd_monitor.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -366,12 +365,11 @@ static void s_on_time (void *argument)
 
 etcd_monitor_t *etcd_monitor_new (etcd_store_t *store)
 {
-    const etcd_store_options_t options = etcd_store_options (store);
     etcd_monitor_t *self = dt_zalloc (1, sizeof *self);
     self->store = store;
-    self->env = options.env;
-    self->survey = etcd_survey_new (self, store, options.env);
-    self->registry = etcd_registry_new (store, options.is_advertised, options.env);
+    self->env = etcd_store_options (store).env;
+    self->survey = etcd_survey_new (self, store, self->env);
+    self->registry = etcd_registry_new (store);
     self->state.own_node_serves = true;
     s_on_time (self);
     etcd_monitor_read (self, &(dt_call_options_t){.timeout_ms = ANSWER_MS}, NULL, NULL);

@@ -41,6 +41,7 @@ void etcd_range_init (etcd_range_t *self, etcd_store_t *store,
     self->omits_values = !request->count_only && !etcd_rows_need_values (request);
 }
 
+// The rows go with the pages into which they point.
 static void s_drop_pages (etcd_range_t *self)
 {
     const dt_result_t *const *pages = (const dt_result_t *const *) self->pages.data;
@@ -49,6 +50,8 @@ static void s_drop_pages (etcd_range_t *self)
     }
     dt_buffer_clear (&self->pages);
     self->bytes = 0;
+    self->rows.count = 0;
+    self->rows.cut = false;
 }
 
 void etcd_range_deinit (etcd_range_t *self)
@@ -143,9 +146,6 @@ static void s_ask (etcd_range_t *self)
 // Writes went on, and the store has forgotten the first page's moment: begin anew.
 static void s_restart (etcd_range_t *self)
 {
-    Etcdserverpb__RangeRequest request = self->rows.request;
-    etcd_rows_deinit (&self->rows);
-    etcd_rows_init (&self->rows, &request);
     s_drop_pages (self);
     dt_buffer_clear (&self->next);
     self->index = 0;
@@ -207,10 +207,8 @@ void etcd_range_fetch (etcd_range_t *self, etcd_range_done_t *done, void *user)
 
 void etcd_range_drop_rows (etcd_range_t *self)
 {
-    Etcdserverpb__RangeRequest request = self->rows.request;
-    request.limit -= request.limit > 0 ? (int64_t) self->rows.count : 0;
-    etcd_rows_deinit (&self->rows);
-    etcd_rows_init (&self->rows, &request);
+    Etcdserverpb__RangeRequest *request = &self->rows.request;
+    request->limit -= request->limit > 0 ? (int64_t) self->rows.count : 0;
     s_drop_pages (self);
 }
 

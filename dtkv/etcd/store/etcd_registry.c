@@ -28,6 +28,7 @@ typedef struct {
 struct etcd_registry {
     etcd_store_t *store;
     const dt_env_t *env;
+    const char *url;    // the gateway's; borrowed
     char *directory;    // owned
     s_entry_t *entries; // owned
     size_t count;
@@ -62,8 +63,7 @@ static bool s_is_entry (const etcd_registry_t *self, const s_entry_t *entry)
     if (*rest) {
         return *rest == '-' && strspn (rest + 1, "0123456789abcdef") == 16 && !rest[17];
     }
-    return strchr (entry->url, ':') ||
-           strcmp (entry->url, etcd_store_client_url (self->store)) == 0;
+    return strchr (entry->url, ':') || strcmp (entry->url, self->url) == 0;
 }
 
 // False: the result has no entries, because the request failed.
@@ -145,10 +145,9 @@ static void s_add_url (Etcdserverpb__Member *member, const char *url)
 
 void etcd_registry_fill (const etcd_registry_t *self, Etcdserverpb__Member *member)
 {
-    const char *own = etcd_store_client_url (self->store);
     const char *permanent = NULL;
     if (member->id == etcd_store_member (self->store)) {
-        s_add_url (member, own);
+        s_add_url (member, self->url);
     }
     for (size_t i = 0; i < self->count; i++) {
         const s_entry_t *entry = &self->entries[i];
@@ -158,7 +157,7 @@ void etcd_registry_fill (const etcd_registry_t *self, Etcdserverpb__Member *memb
         }
         if (!*end) {
             permanent = entry->url;
-        } else if (s_is_loopback (own) || !s_is_loopback (entry->url)) {
+        } else if (s_is_loopback (self->url) || !s_is_loopback (entry->url)) {
             // This gateway's clients may be on other machines, where a loopback address is useless.
             s_add_url (member, entry->url);
         }
@@ -172,8 +171,8 @@ void etcd_registry_fill (const etcd_registry_t *self, Etcdserverpb__Member *memb
 
 static void s_name (const etcd_registry_t *self, uint32_t node, char name[NAME_BYTES])
 {
-    const char *url = etcd_store_client_url (self->store);
-    snprintf (name, NAME_BYTES, "%" PRIu32 "-%016" PRIx64, node, dt_hash64 (url, strlen (url), 0));
+    snprintf (name, NAME_BYTES, "%" PRIu32 "-%016" PRIx64, node,
+              dt_hash64 (self->url, strlen (self->url), 0));
 }
 
 static const s_entry_t *s_find (const etcd_registry_t *self, const char *name)
@@ -233,7 +232,7 @@ static void s_write (etcd_registry_t *self, const char *name, s_write_t kind)
     dt_buffer_t text = {0};
     dt_buffer_printf (&text, "%s.%s", self->directory, name);
     const dt_bytes_t path = dt_bytes (text.data, text.bytes);
-    const dt_bytes_t url = dt_text (etcd_store_client_url (self->store));
+    const dt_bytes_t url = dt_text (self->url);
     if (kind == WRITE_REMOVAL) {
         ETCD_STORE_ASK (self->store, s_on_written, self, dt_client_remove_async, path,
                         &(dt_call_options_t){.flags = DT_ABSENT_OK});
@@ -268,7 +267,7 @@ static bool s_repair (etcd_registry_t *self)
         etcd_store_reporter (self->store) == etcd_store_home (self->store)) {
         snprintf (name, sizeof name, "%" PRIu32, node);
         const s_entry_t *entry = s_find (self, name);
-        if (!entry || strcmp (entry->url, etcd_store_client_url (self->store)) != 0) {
+        if (!entry || strcmp (entry->url, self->url) != 0) {
             s_write (self, name, WRITE_PERMANENT);
             return true;
         }
@@ -296,8 +295,7 @@ static void s_on_listed (void *user, const dt_result_t *result)
 
 void etcd_registry_maintain (etcd_registry_t *self, bool is_single_node)
 {
-    if (is_single_node && !self->is_advertised &&
-        s_is_loopback (etcd_store_client_url (self->store))) {
+    if (is_single_node && !self->is_advertised && s_is_loopback (self->url)) {
         return;
     }
     if (!self->is_busy && etcd_store_member (self->store) != 0 &&
@@ -307,14 +305,16 @@ void etcd_registry_maintain (etcd_registry_t *self, bool is_single_node)
     }
 }
 
-etcd_registry_t *etcd_registry_new (etcd_store_t *store, bool is_advertised, const dt_env_t *env)
+etcd_registry_t *etcd_registry_new (etcd_store_t *store)
 {
     etcd_registry_t *self = dt_zalloc (1, sizeof *self);
+    const etcd_store_options_t options = etcd_store_options (store);
     const dt_bytes_t root = etcd_store_root (store);
     const size_t bytes = root.bytes + sizeof "-members";
     self->store = store;
-    self->env = env;
-    self->is_advertised = is_advertised;
+    self->env = options.env;
+    self->url = options.client_url;
+    self->is_advertised = options.is_advertised;
     self->directory = dt_malloc (bytes);
     snprintf (self->directory, bytes, "%.*s-members", (int) root.bytes, (const char *) root.data);
     return self;

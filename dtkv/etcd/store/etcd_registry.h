@@ -16,8 +16,8 @@
 
 typedef struct etcd_registry etcd_registry_t;
 
-// `store` and `env` are borrowed. `is_advertised`: the operator has chosen the store's client URL.
-etcd_registry_t *etcd_registry_new (etcd_store_t *store, bool is_advertised, const dt_env_t *env);
+// The main store is borrowed.
+etcd_registry_t *etcd_registry_new (etcd_store_t *store);
 
 // Call it after the store has been closed, when no request is pending. Accepts a NULL registry.
 void etcd_registry_destroy (etcd_registry_t **self_p);

@@ -129,7 +129,8 @@ static int s_compare (const void *left, const void *right, void *argument)
     return order ? order : (a > b) - (a < b);
 }
 
-Mvccpb__KeyValue **etcd_rows_order (etcd_rows_t *self)
+// The rows as answers want them.
+static Mvccpb__KeyValue **s_order (etcd_rows_t *self)
 {
     self->order = dt_realloc (self->order, (self->count + 1) * sizeof *self->order);
     for (size_t i = 0; i < self->count; i++) {
@@ -140,7 +141,7 @@ Mvccpb__KeyValue **etcd_rows_order (etcd_rows_t *self)
 
 void etcd_rows_answer (etcd_rows_t *self, Etcdserverpb__RangeResponse *answer)
 {
-    answer->kvs = etcd_rows_order (self);
+    answer->kvs = s_order (self);
     if (self->request.sort_target != S_KEY) {
         qsort_r (self->order, self->count, sizeof *self->order, s_compare, &self->request);
     }
@@ -162,7 +163,7 @@ void etcd_rows_answer_deleted (etcd_rows_t *self, const dt_result_t *removal,
     uint64_t count;
     if (etcd_rows_take (self, removal, &next, &count)) {
         answer->deleted = (int64_t) count;
-        answer->prev_kvs = etcd_rows_order (self);
+        answer->prev_kvs = s_order (self);
         answer->n_prev_kvs = self->count;
     }
 }

@@ -38,9 +38,6 @@ bool etcd_rows_passes (const Etcdserverpb__RangeRequest *request, const Mvccpb__
 // that are no keys, are left out. False: it is no such page.
 bool etcd_rows_take (etcd_rows_t *self, const dt_result_t *page, dt_bytes_t *next, uint64_t *count);
 
-// The rows as answers want them, self->count of them, until the next one is taken.
-Mvccpb__KeyValue **etcd_rows_order (etcd_rows_t *self);
-
 // Put the rows into an answer. They are pointed at: it is valid until deinit.
 void etcd_rows_answer (etcd_rows_t *self, Etcdserverpb__RangeResponse *answer);
 

@@ -282,11 +282,6 @@ etcd_feeds_t **etcd_store_feeds (etcd_store_t *self)
     return &self->feeds;
 }
 
-const char *etcd_store_client_url (const etcd_store_t *self)
-{
-    return self->options.client_url;
-}
-
 etcd_store_t *etcd_store_of (etcd_call_t *call)
 {
     etcd_store_t *self = etcd_call_store (call);

@@ -44,7 +44,7 @@ typedef struct {
 int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_options_t *options,
                      char *error, size_t error_bytes);
 
-// The options for another store beside the main store.
+// The options of the main store, with `home` set for opening another store beside it.
 etcd_store_options_t etcd_store_options (const etcd_store_t *self);
 
 // All that was asked and is not answered yet is answered within this call. Before the loop is destroyed.
@@ -144,9 +144,6 @@ uint64_t etcd_store_status_number (const dt_result_t *result, const char *name);
 // The node that the gateway stands for; 0 if it is not known yet. The monitor sets it.
 uint32_t etcd_store_member (const etcd_store_t *self);
 void etcd_store_set_member (etcd_store_t *self, uint32_t node);
-
-// Where clients reach this gateway.
-const char *etcd_store_client_url (const etcd_store_t *self);
 
 // --- keys and values -----------------------------------------------------------------------------
 

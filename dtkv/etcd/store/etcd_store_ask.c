@@ -139,15 +139,6 @@ void etcd_store_let_go (const dt_result_t *result)
     }
 }
 
-// While a method handles a failure, etcd_error_end can find the node's message.
-static void s_hand_out_failure (etcd_store_t *self, etcd_store_ask_t *ask)
-{
-    etcd_refusals_t *refusals = self->home->refusals;
-    refusals->result = &ask->result;
-    ask->done (ask->user, &ask->result);
-    refusals->result = NULL;
-}
-
 void etcd_store_hand_out (etcd_store_t *self)
 {
     etcd_store_ask_t *ask = self->answered;
@@ -161,12 +152,16 @@ void etcd_store_hand_out (etcd_store_t *self)
         } else if (ask->result.code == DT_BATCH_TOO_LARGE && ask->result.message.bytes > 0) {
             etcd_store_log_refused (self, ETCD_REFUSED_REQUEST, ask->result.message);
         }
-        if (!dt_code_is_success (ask->result.code) && self->client && self->home->monitor) {
-            etcd_monitor_note_failure (self->home->monitor, &ask->result);
-        }
         ask->handed_out = true;
         if (!dt_code_is_success (ask->result.code) && self->client) {
-            s_hand_out_failure (self, ask);
+            if (self->home->monitor) {
+                etcd_monitor_note_failure (self->home->monitor, &ask->result);
+            }
+            // While a method handles a failure, etcd_error_end can find the node's message.
+            etcd_refusals_t *refusals = self->home->refusals;
+            refusals->result = &ask->result;
+            ask->done (ask->user, &ask->result);
+            refusals->result = NULL;
         } else {
             ask->done (ask->user, &ask->result);
         }

@@ -1,7 +1,6 @@
 #include "dtkv/etcd/store/etcd_survey.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
