@@ -43,7 +43,7 @@ config_format_t config_format_of_file (const char *path);
 // CONFIG_FORMAT_NONE.
 config_format_t config_format_of_dump (const config_value_t *document);
 
-// Read the bytes of a file, in UTF-8 or UTF-16. `file` is its name in errors. The caller owns the
+// Read the bytes of a file, in UTF-8 or UTF-16. `file` is its name in errors, or NULL. The caller owns the
 // document, which in JSON and YAML can be a single scalar. DT_ERR_INVALID: see `error`.
 // DT_ERR_TOO_BIG: the file exceeds one of the limits, which `error` names.
 int config_read_within (const config_limits_t *limits, config_format_t format, const char *file,

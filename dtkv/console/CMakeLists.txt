@@ -2,7 +2,7 @@ include (page_files.cmake)
 
 # The pure parts, which are tested by themselves.
 file (GLOB pure CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} api/console_*json.c)
-list (APPEND pure api/console_condition.c api/console_guard.c api/console_path.c api/console_status.c)
+list (APPEND pure api/console_condition.c api/console_guard.c api/console_path.c)
 dt_library (dt_console_pure SOURCES ${pure} LINK dt_service dt_cluster dt_client dt_base PkgConfig::JANSSON)
 
 file (GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} console.c api/*.c)

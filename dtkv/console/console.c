@@ -7,7 +7,6 @@
 #include "dtkv/console/api/console_guard.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_routes.h"
-#include "dtkv/console/api/console_write_headers.h"
 #include "dtkv/console/console_page.h"
 #include "dtkv/service/service_json.h"
 
@@ -37,9 +36,6 @@ struct console {
 
 // --- routes --------------------------------------------------------------------------------------
 
-static const console_route_t *const s_tables[] = {console_routes_keys, console_routes_documents,
-                                                  console_routes_topics, console_routes_cluster};
-
 // Whether a route is at an address; then *rest is what follows. What nothing follows may end with a
 // slash or not, as people type it.
 static bool s_leads (const console_route_t *route, const char *target, const char **rest)
@@ -60,17 +56,15 @@ static const console_route_t *s_find_route (console_call_t *call, const char **r
     const char *target = call->request->target;
     dt_buffer_t allowed = {0};
     method = strcmp (method, "HEAD") == 0 ? "GET" : method;
-    for (size_t i = 0; i < sizeof s_tables / sizeof *s_tables; i++) {
-        for (const console_route_t *route = s_tables[i]; route->method; route++) {
-            if (!s_leads (route, target, rest)) {
-                continue;
-            }
-            if (strcmp (route->method, method) == 0) {
-                dt_buffer_deinit (&allowed);
-                return route;
-            }
-            dt_buffer_printf (&allowed, "%s%s", allowed.bytes ? ", " : "", route->method);
+    for (const console_route_t *route = console_routes; route->method; route++) {
+        if (!s_leads (route, target, rest)) {
+            continue;
         }
+        if (strcmp (route->method, method) == 0) {
+            dt_buffer_deinit (&allowed);
+            return route;
+        }
+        dt_buffer_printf (&allowed, "%s%s", allowed.bytes ? ", " : "", route->method);
     }
     if (allowed.bytes > 0) {
         dt_buffer_append (&allowed, "", 1);
@@ -120,7 +114,7 @@ static void s_run_in_turn (console_call_t *call, const console_route_t *route)
         return;
     }
     if (!needs_turn || console_call_take_turn (call)) {
-        route->run (call);
+        console_route_run (route, call);
         console_call_leave_turn (call);
     }
     if (call->answer->status == 403 && s_is_revoked (call)) { // It was revoked in the meantime.

@@ -7,7 +7,6 @@
 #include "dtkv/console/api/console_guard.h"
 #include "dtkv/console/api/console_json.h"
 #include "dtkv/console/api/console_path.h"
-#include "dtkv/console/api/console_status.h"
 #include "dtkv/service/service_json.h"
 #include "tests/run_suite.h"
 

@@ -299,6 +299,11 @@ def test_the_log_shows_types_and_an_undo_loses_nothing_unasked(workspace: Worksp
     answer = api.back("revert", first, skip_lost=True)
     check(not answer["complete"] and "s.busy" in answer["notes"][0], str(answer))
     api.holds("s", {"a": 1, "busy": "c"})
+    moved = node.ctl("mv", "s.busy", "away", "-o", "json").record()["index"]
+    check("move_note" not in api.back("undo", moved, dry_run=True), "the history has the move")
+    node.ctl("forget", str(api.put("s", {"a": 2})["index"]))
+    plan = api.back("undo", moved, dry_run=True)
+    check("the other end of the move" in plan["notes"][plan["move_note"]], str(plan))
 
 
 def test_mount_points_are_read_but_not_written(workspace: Workspace) -> None:

@@ -267,8 +267,8 @@ def test_the_node_serves_the_description(workspace: Workspace) -> None:
 
 
 def test_the_routes_in_the_source_are_the_described_ones(_workspace: Workspace) -> None:
-    tables = "".join(path.read_text() for path in CONSOLE.rglob("console_routes_*.c"))
-    routes = set(re.findall(r'\{"([A-Z]+)",\s*"([^"]+?)/?"', tables))
+    table = (CONSOLE / "api/console_routes.c").read_text()
+    routes = set(re.findall(r'\{"([A-Z]+)",\s*"([^"]+?)/?"', table))
     check_equal(routes ^ Description(DOCUMENT).routes(), set(), "routes on one side only")
 
 

@@ -45,18 +45,19 @@ void dtctl_show_change_in (dtctl_t *self, const char *mark, const char *action, 
 
 static void s_show (void *user, const document_step_t *step)
 {
-    const char *mark = !step->has_after ? "-" : step->has_before ? "~" : "+";
-    const char *action = !step->has_after ? "remove" : step->has_before ? "set" : "create";
+    const bool removes = step->after.kind == DT_STATE_ABSENT;
+    const bool creates = step->before.kind == DT_STATE_ABSENT;
+    const bool directory = (removes ? step->before : step->after).kind == DT_STATE_DIRECTORY;
     dtctl_output_t *out = ((dtctl_t *) user)->out;
     if (!step->retype.is_shown_on_keys) {
-        s_show_line (out, mark, step->path, step->is_directory);
+        s_show_line (out, removes ? "-" : creates ? "+" : "~", step->path, directory);
         if (step->retype.before) {
             dtctl_output_simple (out, "\t(%s -> %s)", step->retype.before, step->retype.after);
         }
         dtctl_output_simple (out, "\n");
     }
     if (!step->is_type_only) {
-        s_begin_record (out, action, step->path, step->is_directory);
+        s_begin_record (out, removes ? "remove" : creates ? "create" : "set", step->path, directory);
         dtctl_output_end (out);
     }
 }

@@ -10,10 +10,29 @@
 
 #include "dtkv/console/api/console_guard.h"
 #include "dtkv/console/api/console_path.h"
-#include "dtkv/console/api/console_status.h"
 #include "dtkv/service/cluster/admin_mounts.h"
+#include "dtkv/service/cluster/admin_node.h"
 #include "dtkv/service/topic/topic_rules.h"
 #include "transport/protocol/protocol_code.h"
+
+#define REPEATED     "%s is given more than once, with different values"
+#define BAD_ENCODING "the parameter %s has invalid percent-encoding; write a percent sign as %%25"
+
+void console_call_release (console_call_t *self)
+{
+    topic_batch_deinit (&self->batch);
+    dt_result_free (&self->result);
+    json_decref (self->body);
+    json_decref (self->kept);
+}
+
+dt_bytes_t console_call_keep (console_call_t *self, dt_bytes_t bytes)
+{
+    json_t *copy = json_stringn_nocheck (bytes.data, bytes.bytes);
+    self->kept = self->kept ? self->kept : json_array ();
+    json_array_append_new (self->kept, copy);
+    return dt_bytes (json_string_value (copy), bytes.bytes);
+}
 
 bool console_call_has (const console_call_t *self, const char *name)
 {
@@ -23,17 +42,7 @@ bool console_call_has (const console_call_t *self, const char *name)
 bool console_call_allows (console_call_t *self, const char *const *names)
 {
     const char *foreign = http_request_foreign (self->request, names);
-    if (foreign) {
-        console_refuse (self, 400, DT_INVALID, "unknown parameter '%.60s' for this route", foreign);
-    }
-    return !foreign;
-}
-
-static bool s_refuse_repeated (console_call_t *self, const char *name)
-{
-    console_refuse (self, 400, DT_INVALID, "%s is given more than once, with different values",
-                    name);
-    return false;
+    return !foreign || console_invalid (self, "unknown parameter '%.60s' for this route", foreign);
 }
 
 // False: the text means neither on nor off. Some libraries write a bare flag as `name=`.
@@ -64,11 +73,9 @@ bool console_call_flag (console_call_t *self, const char *name, bool *flag)
         bool before = *flag;
         console_word_t word;
         if (!s_read_flag (console_path_word (&word, value), flag)) {
-            console_refuse (self, 400, DT_INVALID, "%s must be true or false, not '%.60s'", name,
-                            value);
-            good = false;
+            good = console_invalid (self, "%s must be true or false, not '%.60s'", name, value);
         } else if (at > 0 && *flag != before) {
-            good = s_refuse_repeated (self, name);
+            good = console_invalid (self, REPEATED, name);
         }
     }
     dt_buffer_deinit (&values);
@@ -88,7 +95,7 @@ bool console_call_parameter (console_call_t *self, const char *name, const char 
         same = strcmp ((char *) values.data + at, *text) == 0;
     }
     dt_buffer_deinit (&values);
-    return same || s_refuse_repeated (self, name);
+    return same || console_invalid (self, REPEATED, name);
 }
 
 bool console_call_number (console_call_t *self, const char *name, uint64_t max, uint64_t *number)
@@ -106,43 +113,32 @@ bool console_call_number (console_call_t *self, const char *name, uint64_t max, 
     char *end;
     uint64_t found = strtoull (text, &end, 10);
     if (*text < '0' || *text > '9' || *end || errno || found > max) {
-        console_refuse (self, 400, DT_INVALID, "%s must be a number no greater than %" PRIu64, name,
-                        max);
-        return false;
+        return console_invalid (self, "%s must be a number no greater than %" PRIu64, name, max);
     }
     *number = found;
     return true;
 }
 
-bool console_call_text (console_call_t *self, const char *name, dt_buffer_t *text)
+bool console_call_text (console_call_t *self, const char *name, dt_bytes_t *text)
 {
     const char *raw;
     if (!console_call_parameter (self, name, &raw)) {
         return false;
     }
-    if (raw && !service_path_decode (text, raw)) {
-        console_refuse (
-            self, 400, DT_INVALID,
-            "the parameter %s has invalid percent-encoding; write a percent sign as %%25", name);
-        return false;
-    }
-    return true;
+    dt_buffer_t decoded = {0};
+    const bool is_valid = !raw || service_path_decode (&decoded, raw);
+    *text = console_call_keep (self, dt_bytes (decoded.data, decoded.bytes));
+    dt_buffer_deinit (&decoded);
+    return is_valid || console_invalid (self, BAD_ENCODING, name);
 }
 
 bool console_call_place (console_call_t *self, const char *name, dt_buffer_t *path)
 {
     const char *raw;
     bool directory;
-    if (!console_call_parameter (self, name, &raw)) {
-        return false;
-    }
-    if (raw && !service_path_read (path, raw, &directory)) {
-        console_refuse (
-            self, 400, DT_INVALID,
-            "the parameter %s has invalid percent-encoding; write a percent sign as %%25", name);
-        return false;
-    }
-    return true;
+    return console_call_parameter (self, name, &raw) &&
+           (!raw || service_path_read (path, raw, &directory) ||
+            console_invalid (self, BAD_ENCODING, name));
 }
 
 bool console_call_limit (console_call_t *self, uint64_t *limit)
@@ -158,33 +154,24 @@ bool console_call_json (console_call_t *self, size_t flags, json_t **body)
     const dt_buffer_t *text = &self->request->body;
     json_error_t error;
     if (!console_guard_is_json (http_request_header (self->request, "Content-Type"))) {
-        console_refuse (self, 415, DT_INVALID, "send JSON, with Content-Type: application/json");
-        return false;
+        return console_refuse (self, 415, DT_INVALID,
+                               "send JSON, with Content-Type: application/json");
     }
     *body = json_loadb (text->bytes ? (char *) text->data : "", text->bytes,
                         JSON_REJECT_DUPLICATES | flags, &error);
-    if (!*body) {
-        console_refuse (self, 400, DT_INVALID, "line %d: %s", error.line, error.text);
-    }
-    return *body != NULL;
+    return *body || console_invalid (self, "line %d: %s", error.line, error.text);
 }
 
 bool console_call_has_path (console_call_t *self)
 {
-    if (self->path.bytes == 0) {
-        console_refuse (self, 400, DT_INVALID_KEY, "the URL must name a path other than the root");
-    }
-    return self->path.bytes > 0;
+    return self->path.bytes > 0 || console_refuse (self, 400, DT_INVALID_KEY,
+                                                   "the URL must name a path other than the root");
 }
 
 bool console_call_is_unconditional (console_call_t *self)
 {
-    const bool has_condition = self->condition.match || self->condition.none_match;
-    if (has_condition) {
-        console_refuse (self, 400, DT_INVALID,
-                        "this route supports neither If-Match nor If-None-Match");
-    }
-    return !has_condition;
+    return (!self->condition.match && !self->condition.none_match) ||
+           console_invalid (self, "this route supports neither If-Match nor If-None-Match");
 }
 
 bool console_call_has_no_tag (console_call_t *self)
@@ -192,22 +179,10 @@ bool console_call_has_no_tag (console_call_t *self)
     const char *match = self->condition.match, *none_match = self->condition.none_match;
     const char *condition = match ? match : none_match;
     if ((match && none_match) || (condition && strcmp (condition, "*") != 0)) {
-        console_refuse (
-            self, 400, DT_INVALID,
-            "a topic or queue has no ETag; send either If-Match: * or If-None-Match: *");
-        return false;
+        return console_invalid (
+            self, "a topic or queue has no ETag; send either If-Match: * or If-None-Match: *");
     }
     return true;
-}
-
-bool console_call_is_removal (console_call_t *self, const char *const *parameters)
-{
-    if (self->request->body.bytes > 0) {
-        console_refuse (self, 400, DT_INVALID,
-                        "this request takes its parameters in the URL, and no body");
-        return false;
-    }
-    return console_call_allows (self, parameters) && console_call_is_unconditional (self);
 }
 
 bool console_call_take_turn (console_call_t *self)
@@ -218,11 +193,11 @@ bool console_call_take_turn (console_call_t *self)
     deadline.tv_sec += TURN_WAIT_S;
     while (!self->has_turn && sem_timedwait (self->turns, &deadline) != 0) {
         if (errno != EINTR) {
-            console_refuse (self, 503, DT_BUSY,
-                            "the console runs at most %d reads or large writes at a time, and this "
-                            "request has waited for %d seconds; try again",
-                            CONSOLE_TURNS, TURN_WAIT_S);
-            return false;
+            return console_refuse (
+                self, 503, DT_BUSY,
+                "the console runs at most %d reads or large writes at a time, and this "
+                "request has waited for %d seconds; try again",
+                CONSOLE_TURNS, TURN_WAIT_S);
         }
     }
     self->has_turn = true;
@@ -237,43 +212,25 @@ void console_call_leave_turn (console_call_t *self)
     }
 }
 
-bool console_call_consumer (console_call_t *self, dt_bytes_t *topic, dt_bytes_t *name)
-{
-    return console_call_child (self, NULL, topic, name);
-}
-
-bool console_call_child (console_call_t *self, const char *directory, dt_bytes_t *topic,
-                         dt_bytes_t *name)
+bool console_call_split (console_call_t *self, const char *directory)
 {
     const dt_bytes_t path = self->directory ? dt_bytes (NULL, 0) : console_call_path (self);
     service_problem_t problem;
-    return topic_split (path, directory, topic, name, &problem) ||
+    return topic_split (path, directory, &self->queue.topic, &self->queue.consumer, &problem) ||
            console_refuse_input (self, &problem);
 }
 
 bool console_call_id (console_call_t *self, const char *name, uint64_t *id)
 {
-    *id = 0;
-    if (!console_call_number (self, name, UINT64_MAX, id)) {
-        return false;
-    }
-    if (*id == 0 && console_call_has (self, name)) { // The node would accept any id.
-        console_refuse (self, 400, DT_INVALID, "%s must not be 0", name);
-        return false;
-    }
-    return true;
-}
-
-bool console_call_check_consumer (console_call_t *self, dt_bytes_t name)
-{
-    service_problem_t problem;
-    return topic_check_name (name, &problem) || console_refuse_input (self, &problem);
+    *id = 0; // With that, the node would accept any id.
+    return console_call_number (self, name, UINT64_MAX, id) &&
+           (*id != 0 || !console_call_has (self, name) ||
+            console_invalid (self, "%s must not be 0", name));
 }
 
 bool console_refuse_input (console_call_t *self, const service_problem_t *problem)
 {
-    console_refuse (self, 400, problem->code, "%s", problem->text);
-    return false;
+    return console_refuse (self, 400, problem->code, "%s", problem->text);
 }
 
 static int s_append (const char *text, size_t bytes, void *buffer)
@@ -318,7 +275,7 @@ void console_answer_index (console_call_t *self, uint64_t index)
     }
 }
 
-static void s_fail (console_call_t *self, int status, int code, dt_outcome_t outcome,
+static bool s_fail (console_call_t *self, int status, int code, dt_outcome_t outcome,
                     dt_bytes_t detail)
 {
     if (status == 503) {
@@ -329,6 +286,7 @@ static void s_fail (console_call_t *self, int status, int code, dt_outcome_t out
     json_t *error = console_json_error (code, outcome, detail);
     json_object_update (error, self->error_fields);
     console_answer_json (self, status, error);
+    return false;
 }
 
 void console_error_field (console_call_t *self, const char *name, json_t *value)
@@ -352,7 +310,7 @@ static void s_hint_quorum (console_call_t *self)
                                       "which nodes are down"));
 }
 
-void console_fail (console_call_t *self, int code, const dt_result_t *result)
+bool console_fail (console_call_t *self, int code, const dt_result_t *result)
 {
     dt_outcome_t outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
     s_name_reason (self, dt_result_reason (result));
@@ -366,43 +324,55 @@ void console_fail (console_call_t *self, int code, const dt_result_t *result)
     if (code == DT_UNKNOWN_GROUP && outcome == DT_OUTCOME_NOT_DONE &&
         strncmp (target, "/v1/cluster", 11) != 0 && strncmp (target, "/v1/sessions", 12) != 0) {
         s_hint_quorum (self);
-        s_fail (self, 503, code, outcome,
-                dt_text ("no node that hosts the path's group has served the request; the group "
-                         "may have lost its quorum"));
-        return;
+        return s_fail (
+            self, 503, code, outcome,
+            dt_text ("no node that hosts the path's group has served the request; the group "
+                     "may have lost its quorum"));
     }
-    s_fail (self, console_status (code, outcome), code, outcome,
-            result ? result->message : dt_bytes (NULL, 0));
+    return s_fail (self, console_status (code, outcome), code, outcome,
+                   result ? result->message : dt_bytes (NULL, 0));
 }
 
-void console_fail_free (console_call_t *self, int code, dt_result_t **result_p)
+bool console_fail_free (console_call_t *self, int code, dt_result_t **result_p)
 {
     console_fail (self, code, *result_p);
     dt_result_free (result_p);
+    return false;
 }
 
-void console_finish (console_call_t *self, int code, dt_result_t **result_p, int status)
+bool console_fail_reply (console_call_t *self, int code)
+{
+    return console_fail (self, dt_code_is_success (code) ? DT_MALFORMED : code, self->result);
+}
+
+void console_finish (console_call_t *self, int code, int status)
 {
     if (dt_code_is_success (code)) {
         console_answer_empty (self, status);
     } else {
-        console_fail (self, code, *result_p);
+        console_fail_reply (self, code);
     }
-    dt_result_free (result_p);
 }
 
-void console_finish_json (console_call_t *self, int code, dt_result_t **result_p, int status,
-                          json_t *json)
+void console_finish_json (console_call_t *self, int code, int status, json_t *json)
 {
     if (json) {
         console_answer_json (self, status, json);
     } else {
-        console_fail (self, dt_code_is_success (code) ? DT_MALFORMED : code, *result_p);
+        console_fail_reply (self, code);
     }
-    dt_result_free (result_p);
 }
 
-void console_refuse (console_call_t *self, int status, int code, const char *format, ...)
+void console_finish_number (console_call_t *self, int code, const char *name,
+                            bool (*read) (const dt_result_t *result, uint64_t *number))
+{
+    uint64_t number;
+    const bool is_read = dt_code_is_success (code) && read (self->result, &number);
+    console_finish_json (self, code, 200,
+                         is_read ? json_pack ("{s:o}", name, console_json_number (number)) : NULL);
+}
+
+bool console_refuse (console_call_t *self, int status, int code, const char *format, ...)
 {
     char text[CONSOLE_ERROR_BYTES];
     va_list arguments;
@@ -410,7 +380,7 @@ void console_refuse (console_call_t *self, int status, int code, const char *for
     vsnprintf (text, sizeof text, format, arguments);
     va_end (arguments);
     s_name_reason (self, protocol_take_reason (&code));
-    s_fail (self, status, code, DT_OUTCOME_NOT_DONE, dt_text (text));
+    return s_fail (self, status, code, DT_OUTCOME_NOT_DONE, dt_text (text));
 }
 
 // The group that requests without a group reach. The last hello is only a fallback, because it may be
@@ -418,7 +388,6 @@ void console_refuse (console_call_t *self, int status, int code, const char *for
 static uint32_t s_default_group (dt_client_t *client)
 {
     enum { STATUS_MS = 2000 };
-    static const char name[] = "group";
     uint32_t group = 0;
     (void) dt_client_groups (client, &group, 1);
     dt_result_t *result = NULL;
@@ -427,10 +396,7 @@ static uint32_t s_default_group (dt_client_t *client)
             DT_SUCCESS &&
         dt_result_status (result, &items)) {
         for (dt_status_item_t item; dt_status_item_next (&items, &item);) {
-            if (item.name.bytes == strlen (name) &&
-                memcmp (item.name.data, name, item.name.bytes) == 0) {
-                group = (uint32_t) item.number;
-            }
+            group = admin_says (item.name, "group") ? (uint32_t) item.number : group;
         }
     }
     dt_result_free (&result);

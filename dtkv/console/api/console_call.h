@@ -9,11 +9,12 @@
 
 #include "base/dt_env.h"
 #include "dtkv/client/dt_client.h"
+#include "dtkv/client/dt_client_work.h"
 #include "dtkv/console/api/console_clients.h"
 #include "dtkv/console/api/console_condition.h"
 #include "dtkv/console/api/console_json.h"
 #include "dtkv/console/api/console_view.h"
-#include "dtkv/service/service_json.h"
+#include "dtkv/service/topic/topic_batch.h"
 #include "transport/http/http_server.h"
 
 enum { CONSOLE_TURNS = 8 }; // Requests that may work with large values at the same time.
@@ -46,7 +47,35 @@ typedef struct {
     console_condition_t condition; // All lines of If-Match and If-None-Match.
     dt_call_options_t reading;     // How to read. Only console_stale_run sets it.
     json_t *error_fields;          // What console_error_field has collected, or NULL. Owned.
+    dt_queue_name_t queue;         // Or the timer or producer. console_call_split sets it.
+    int variant;                   // Of the action that the body names; see console_action_t.
+    // The call owns what follows, so a handler can return at any point. See console_call_release.
+    json_t *body;        // The request's body, or NULL until the handler has read it.
+    topic_batch_t batch; // The messages in that body.
+    dt_result_t *result; // The last reply, or NULL; see console_reply.
+    json_t *kept;        // The copies of console_call_keep, or NULL.
 } console_call_t;
+
+// A list of names that ends with NULL. CONSOLE_NAMES (NULL) is empty.
+#define CONSOLE_NAMES(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+// Free what the call owns for its handler, which has returned.
+void console_call_release (console_call_t *self);
+
+// A copy that lasts until the handler returns. Its data is NULL if that of `bytes` is.
+dt_bytes_t console_call_keep (console_call_t *self, dt_bytes_t bytes);
+
+// Free the last reply, and return the place for the next one.
+static inline dt_result_t **console_reply (console_call_t *self)
+{
+    dt_result_free (&self->result);
+    return &self->result;
+}
+
+static inline int64_t console_call_now_ms (const console_call_t *self)
+{
+    return self->env->now_ns (self->env) / 1000000;
+}
 
 static inline dt_bytes_t console_call_path (const console_call_t *self)
 {
@@ -88,15 +117,15 @@ bool console_call_flag (console_call_t *self, const char *name, bool *flag);
 bool console_call_parameter (console_call_t *self, const char *name, const char **text);
 // A parameter that is a number; *number stays as it is if there is none.
 bool console_call_number (console_call_t *self, const char *name, uint64_t max, uint64_t *number);
-// A parameter's bytes, decoded.
-bool console_call_text (console_call_t *self, const char *name, dt_buffer_t *text);
+// A parameter's bytes, decoded and kept.
+bool console_call_text (console_call_t *self, const char *name, dt_bytes_t *text);
 // A parameter that is a path as addresses have it.
 bool console_call_place (console_call_t *self, const char *name, dt_buffer_t *path);
 
 // How many items a list is to have, 1 to 1000; 100 if the address does not say.
 bool console_call_limit (console_call_t *self, uint64_t *limit);
 
-// The body as JSON, which the caller owns. `flags` are added to those for json_loadb.
+// The body as JSON, which *body owns. `flags` are added to those for json_loadb.
 bool console_call_json (console_call_t *self, size_t flags, json_t **body);
 
 // The path is not the root.
@@ -108,27 +137,17 @@ bool console_call_is_unconditional (console_call_t *self);
 // The request has no condition other than either If-Match: * or If-None-Match: *.
 bool console_call_has_no_tag (console_call_t *self);
 
-// The request has only these parameters, no condition and no body. A body is refused because it may
-// hold a condition that was meant to limit a removal.
-bool console_call_is_removal (console_call_t *self, const char *const *parameters);
-
 // Wait for one of the turns, unless the request has one or the wait gets too long.
 bool console_call_take_turn (console_call_t *self);
 // Give up the request's turn, if it has one.
 void console_call_leave_turn (console_call_t *self);
 
-// Split the path into that of a topic and the name of its consumer, timer or producer.
-bool console_call_consumer (console_call_t *self, dt_bytes_t *topic, dt_bytes_t *name);
-
-// The same for a timer or producer, whose path is TOPIC/DIRECTORY/NAME or only TOPIC/NAME.
-bool console_call_child (console_call_t *self, const char *directory, dt_bytes_t *topic,
-                         dt_bytes_t *name);
+// Split the path into that of a topic and the name of its consumer, as self->queue. The path of a
+// timer or producer may also have `directory` between the two.
+bool console_call_split (console_call_t *self, const char *directory);
 
 // A parameter that is the id of a topic or queue; *id is 0 if there is none.
 bool console_call_id (console_call_t *self, const char *name, uint64_t *id);
-
-// A consumer may have this name.
-bool console_call_check_consumer (console_call_t *self, dt_bytes_t name);
 
 // Answer with the status 400. Returns false.
 bool console_refuse_input (console_call_t *self, const service_problem_t *problem);
@@ -152,22 +171,28 @@ void console_answer_index (console_call_t *self, uint64_t index);
 void console_answer_seen (console_call_t *self, console_seen_t *seen, uint64_t question,
                           void (*look) (console_call_t *self, uint64_t question));
 
-// Answer a write with `status` if it has succeeded, and free its result.
-void console_finish (console_call_t *self, int code, dt_result_t **result_p, int status);
+// Answer with `status` if the request to the node has succeeded, and otherwise with its failure.
+void console_finish (console_call_t *self, int code, int status);
 
 // The same with a body. `json` is NULL if the request has failed or its reply is malformed.
-void console_finish_json (console_call_t *self, int code, dt_result_t **result_p, int status,
-                          json_t *json);
+void console_finish_json (console_call_t *self, int code, int status, json_t *json);
+
+// The same with the body {name: the number that `read` finds in the last reply}.
+void console_finish_number (console_call_t *self, int code, const char *name,
+                            bool (*read) (const dt_result_t *result, uint64_t *number));
 
 // Set a field of the error that the request may get later. Takes ownership of `value`.
 void console_error_field (console_call_t *self, const char *name, json_t *value);
 
-// Answer why something was not done. result may be NULL.
-void console_fail (console_call_t *self, int code, const dt_result_t *result);
+// Answer why something was not done. result may be NULL. Returns false, as do those below.
+bool console_fail (console_call_t *self, int code, const dt_result_t *result);
 // The same, and free the result.
-void console_fail_free (console_call_t *self, int code, dt_result_t **result_p);
+bool console_fail_free (console_call_t *self, int code, dt_result_t **result_p);
+// The same for the last reply. A code of success means that the reply is malformed.
+bool console_fail_reply (console_call_t *self, int code);
 // The same in words of our own. `code` may be a reason.
-void console_refuse (console_call_t *self, int status, int code, const char *format, ...)
+bool console_refuse (console_call_t *self, int status, int code, const char *format, ...)
     __attribute__ ((format (printf, 4, 5)));
+#define console_invalid(self, ...) console_refuse (self, 400, DT_INVALID, __VA_ARGS__)
 
 #endif // CONSOLE_CALL_H

@@ -30,12 +30,4 @@ void console_changes_move (console_changes_t *self, json_t *object);
 // The answer to an apply or a revert, which takes the list. An index of 0 means that nothing was written.
 json_t *console_changes_answer (console_changes_t *self, uint64_t index);
 
-// The state of a path that may be missing.
-static inline dt_state_t console_state (bool exists, bool is_directory, dt_bytes_t value)
-{
-    return !exists        ? (dt_state_t){.kind = DT_STATE_ABSENT}
-           : is_directory ? (dt_state_t){.kind = DT_STATE_DIRECTORY}
-                          : (dt_state_t){DT_STATE_KEY, value};
-}
-
 #endif // CONSOLE_CHANGES_JSON_H

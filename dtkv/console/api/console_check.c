@@ -1,8 +1,7 @@
 // console_check - says whether a text is valid in a format.
 
-#include "dtkv/console/api/console_documents.h"
-#include "dtkv/console/api/console_fields.h"
 #include "dtkv/console/api/console_file.h"
+#include "dtkv/console/api/console_routes.h"
 
 static void s_check (console_call_t *call, config_format_t format, dt_bytes_t text)
 {
@@ -25,20 +24,16 @@ static void s_check (console_call_t *call, config_format_t format, dt_bytes_t te
 
 void console_check (console_call_t *call)
 {
-    static const char *const parameters[] = {NULL};
-    static const char *const names[] = {"format", "text", NULL};
-    console_fields_t fields = {.call = call};
     dt_bytes_t name = {0}, text = {0};
     config_format_t format;
-    if (console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
-        console_call_json (call, JSON_ALLOW_NUL, &fields.body) &&
-        console_fields_allow (&fields, names) && console_fields_text (&fields, "format", &name) &&
-        console_fields_text (&fields, "text", &text)) {
-        if (!name.data || !text.data) {
-            console_refuse (call, 400, DT_INVALID, "give the fields format and text");
-        } else if (console_file_format (call, name, &format)) {
-            s_check (call, format, text);
-        }
+    if (!console_fields_read (call, JSON_ALLOW_NUL, CONSOLE_NAMES ("format", "text")) ||
+        !console_fields_text (call, "format", &name) ||
+        !console_fields_text (call, "text", &text)) {
+        return;
     }
-    json_decref (fields.body);
+    if (!name.data || !text.data) {
+        console_invalid (call, "give the fields format and text");
+    } else if (console_file_format (call, name, &format)) {
+        s_check (call, format, text);
+    }
 }

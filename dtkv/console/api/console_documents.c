@@ -1,12 +1,10 @@
 // console_documents - reads and writes a subtree as one document.
 
-#include "dtkv/console/api/console_documents.h"
-
 #include <inttypes.h>
 
 #include "dtkv/console/api/console_changes_json.h"
 #include "dtkv/console/api/console_file.h"
-#include "dtkv/console/api/console_stale.h"
+#include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/tree/document_apply.h"
 #include "dtkv/service/tree/document_types.h"
 
@@ -15,7 +13,7 @@ typedef struct {
     console_caller_t caller;
     document_apply_t apply;
     config_format_t format;
-    dt_buffer_t message;
+    dt_bytes_t message;
     const char *token; // The parameter `expect`, or NULL.
     bool is_dry_run;
     bool allows_empty;
@@ -24,12 +22,9 @@ typedef struct {
 // *format stays as it is if there is no such parameter.
 static bool s_take_format (console_call_t *call, config_format_t *format)
 {
-    dt_buffer_t name = {0};
-    const bool is_valid = !console_call_has (call, "format") ||
-                          (console_call_text (call, "format", &name) &&
-                           console_file_format (call, dt_bytes (name.data, name.bytes), format));
-    dt_buffer_deinit (&name);
-    return is_valid;
+    dt_bytes_t name;
+    return !console_call_has (call, "format") ||
+           (console_call_text (call, "format", &name) && console_file_format (call, name, format));
 }
 
 // The entity tag, which is 0 only if the subtree does not exist. It is the same in all formats.
@@ -128,10 +123,9 @@ void console_documents_get_types (console_call_t *call)
     dt_buffer_append (&prefix, ".", call->path.bytes > 0);
     document_types_t types = {.prefix = dt_bytes (prefix.data, prefix.bytes)};
     if (console_call_allows (call, parameters) && console_caller_init (&caller, call)) {
-        dt_result_t *result = NULL;
-        const int code = document_types_read (&types, &caller.base, &result);
-        console_answer_index (call, result ? result->index : 0);
-        console_finish_json (call, code, &result, 200,
+        const int code = document_types_read (&types, &caller.base, &call->result);
+        console_answer_index (call, call->result ? call->result->index : 0);
+        console_finish_json (call, code, 200,
                              code ? NULL : json_pack ("{s:o}", "types", s_types_json (&types)));
     }
     document_types_deinit (&types);
@@ -141,24 +135,17 @@ void console_documents_get_types (console_call_t *call)
 
 static bool s_take_parameters (s_put_t *self, console_call_t *call)
 {
-    static const char *const parameters[] = {"format",  "prune",  "allow_empty", "dry_run",
-                                             "message", "expect", NULL};
     self->format =
         console_file_format_of_type (http_request_header (call->request, "Content-Type"));
-    if (!console_call_allows (call, parameters) || !s_take_format (call, &self->format) ||
-        !console_call_flag (call, "prune", &self->apply.prune) ||
-        !console_call_flag (call, "allow_empty", &self->allows_empty) ||
-        !console_call_flag (call, "dry_run", &self->is_dry_run) ||
-        !console_call_text (call, "message", &self->message) ||
-        !console_check_message (call, dt_bytes (self->message.data, self->message.bytes)) ||
-        !console_call_parameter (call, "expect", &self->token)) {
-        return false;
-    }
-    if (self->token && !document_is_token (self->token)) {
-        console_refuse (call, 400, DT_INVALID, "expect must be the token that a dry run returned");
-        return false;
-    }
-    return true;
+    return s_take_format (call, &self->format) &&
+           console_call_flag (call, "prune", &self->apply.prune) &&
+           console_call_flag (call, "allow_empty", &self->allows_empty) &&
+           console_call_flag (call, "dry_run", &self->is_dry_run) &&
+           console_call_text (call, "message", &self->message) &&
+           console_check_message (call, self->message) &&
+           console_call_parameter (call, "expect", &self->token) &&
+           (!self->token || document_is_token (self->token) ||
+            console_invalid (call, "expect must be the token that a dry run returned"));
 }
 
 static bool s_load (s_put_t *self, console_call_t *call)
@@ -221,7 +208,9 @@ static int s_check_entry (void *user, dt_bytes_t path, const document_entry_t *e
 
 static dt_state_t s_state (const document_entry_t *entry)
 {
-    return entry ? console_state (true, entry->is_directory, entry->value) : (dt_state_t){0};
+    return !entry                ? (dt_state_t){.kind = DT_STATE_ABSENT}
+           : entry->is_directory ? (dt_state_t){.kind = DT_STATE_DIRECTORY}
+                                 : (dt_state_t){DT_STATE_KEY, entry->value};
 }
 
 static const char *s_type (const document_entry_t *entry)
@@ -251,8 +240,7 @@ static void s_apply (s_put_t *self, console_call_t *call)
         return;
     }
     uint64_t index = 0;
-    const dt_bytes_t message = dt_bytes (self->message.data, self->message.bytes);
-    if (!self->is_dry_run && document_apply_send (apply, message, &index) != 0) {
+    if (!self->is_dry_run && document_apply_send (apply, self->message, &index) != 0) {
         return;
     }
     console_changes_t changes = {0};
@@ -271,5 +259,4 @@ void console_documents_put (console_call_t *call)
     }
     document_apply_deinit (&self.apply);
     console_caller_deinit (&self.caller);
-    dt_buffer_deinit (&self.message);
 }

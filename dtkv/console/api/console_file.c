@@ -8,8 +8,6 @@
 
 enum { FILE_MIB_MAX = 2 };
 
-#define FILE_NAME "body"
-
 // These are above what a document may have, because a dump of Consul or etcd has several values for
 // each key, and because the expansion includes 128 bytes for each value.
 static const config_limits_t s_limits = {.values_max = 250000, .expansion_mib_max = 24};
@@ -24,11 +22,8 @@ bool console_file_format (console_call_t *call, dt_bytes_t name, config_format_t
     (void) snprintf (word, sizeof word, "%.*s", (int) name.bytes,
                      name.bytes ? (const char *) name.data : "");
     *format = strlen (word) == name.bytes ? config_format_named (word) : CONFIG_FORMAT_NONE;
-    if (*format == CONFIG_FORMAT_NONE) {
-        console_refuse (call, 400, DT_INVALID,
-                        "unknown format '%s'; give one of " CONFIG_FORMAT_NAMES, word);
-    }
-    return *format != CONFIG_FORMAT_NONE;
+    return *format != CONFIG_FORMAT_NONE ||
+           console_invalid (call, "unknown format '%s'; give one of " CONFIG_FORMAT_NAMES, word);
 }
 
 const char *console_file_type (config_format_t format)
@@ -69,15 +64,6 @@ static void s_measure (const config_value_t *value, size_t *count, size_t *bytes
     }
 }
 
-// The text begins with "FILE: " or "FILE:LINE: ".
-static void s_keep_cause (config_error_t *error)
-{
-    const char *space = strchr (error->text, ' ');
-    if (space && strncmp (error->text, FILE_NAME ":", strlen (FILE_NAME ":")) == 0) {
-        memmove (error->text, space + 1, strlen (space));
-    }
-}
-
 // Whether an invalid file may have taken much memory. YAML's aliases begin with a star.
 static bool s_may_be_large (config_format_t format, dt_bytes_t text)
 {
@@ -92,18 +78,16 @@ bool console_file_read (console_caller_t *caller, config_format_t format, dt_byt
     const service_room_t *room = caller->base.room;
     *document = NULL;
     if (text.bytes > (size_t) FILE_MIB_MAX << 20) {
-        console_refuse (caller->call, 413, DT_TOO_BIG,
-                        "the file is larger than %d MiB; use dtctl apply", FILE_MIB_MAX);
-        return false;
+        return console_refuse (caller->call, 413, DT_TOO_BIG,
+                               "the file is larger than %d MiB; use dtctl apply", FILE_MIB_MAX);
     }
     size_t count = 0, bytes = 0;
     pthread_mutex_lock (&s_parsing);
+    // Without the name of a file, the text of an error is only the cause.
     const int rc =
-        config_read_within (&s_limits, format, FILE_NAME, text.data, text.bytes, document, error);
+        config_read_within (&s_limits, format, NULL, text.data, text.bytes, document, error);
     if (rc == 0) {
         s_measure (*document, &count, &bytes);
-    } else {
-        s_keep_cause (error);
     }
     const bool fits = rc != DT_ERR_TOO_BIG && count <= room->count_max && bytes <= room->bytes_max;
     if (rc == DT_ERR_TOO_BIG) {

@@ -1,10 +1,14 @@
-#include "dtkv/console/api/console_hold.h"
-
-#include <time.h>
+// console_hold - acquires, renews and releases locks for callers that have no session.
+//
+// Each acquisition opens a session of its own with a random id, which the caller gets together with
+// the fencing token. The store accepts a renewal or release only with both, so the console keeps no
+// state, and two callers with the same client key are different holders.
 
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
-#include "dtkv/console/api/console_fields.h"
+#include "dtkv/console/api/console_routes.h"
+#include "dtkv/service/service_retry.h"
+#include "dtkv/service/tree/document_stored.h"
 
 enum {
     WAITERS_MAX = 32,
@@ -16,7 +20,6 @@ enum {
     REPEAT_MS = 1000,         // A waiter renews its place this often.
     LOOK_MS = 25,             // A waiter checks this often for its grant, and for its caller.
     GROUPS_MAX = 8,           // That a request may pass on its way to the lock.
-    MS_NS = 1000000,
 };
 
 typedef enum { S_ACQUIRE, S_RENEW, S_RELEASE } s_step_t;
@@ -27,24 +30,17 @@ typedef struct {
     uint64_t session;          // Has the bit DT_SESSION_WISHED.
     uint64_t token;            // Of a renewal or release.
     uint32_t group;            // That has the lock and the session.
-    dt_result_t *result;       // The last reply. Owned.
 } s_hold_t;
 
 static atomic_uint s_waiters;
-
-static int64_t s_now_ms (const s_hold_t *self)
-{
-    return self->call->env->now_ns (self->call->env) / MS_NS;
-}
 
 // A renewal does not know its lease, so it must allow for the longest one.
 static int s_open (s_hold_t *self)
 {
     const uint64_t lease_ms = self->request.lease_ms ? self->request.lease_ms : LEASE_MS_MAX;
-    dt_result_free (&self->result);
-    return dt_client_session_open_as (self->call->client, self->session & ~DT_SESSION_WISHED,
-                                      lease_ms + SESSION_EXTRA_MS,
-                                      &(dt_call_options_t){.group = self->group}, &self->result);
+    return dt_client_session_open_as (
+        self->call->client, self->session & ~DT_SESSION_WISHED, lease_ms + SESSION_EXTRA_MS,
+        &(dt_call_options_t){.group = self->group}, console_reply (self->call));
 }
 
 // This also ends a grant or a wait. If it fails, the session expires by itself.
@@ -68,14 +64,13 @@ static int s_send (s_hold_t *self, s_step_t step)
     const dt_call_options_t options = {.flags = step == S_ACQUIRE ? DT_PARENTS : 0U,
                                        .session = self->session,
                                        .principal = self->session};
-    dt_result_free (&self->result);
+    dt_result_t **result_p = console_reply (self->call);
     const int code =
-        step == S_ACQUIRE ? dt_client_lock (client, path, &self->request, &options, &self->result)
-        : step == S_RENEW
-            ? dt_client_lock_renew (client, path, self->token, 0, &options, &self->result)
-            : dt_client_unlock (client, path, self->token, &options, &self->result);
-    if (self->result && self->result->code < DT_MALFORMED) {
-        self->group = self->result->group;
+        step == S_ACQUIRE ? dt_client_lock (client, path, &self->request, &options, result_p)
+        : step == S_RENEW ? dt_client_lock_renew (client, path, self->token, 0, &options, result_p)
+                          : dt_client_unlock (client, path, self->token, &options, result_p);
+    if (*result_p && (*result_p)->code < DT_MALFORMED) {
+        self->group = (*result_p)->group;
     }
     return code;
 }
@@ -127,19 +122,18 @@ static bool s_still_waits (const s_hold_t *self, dt_bytes_t contender_path)
 // Returns when the lock request is worth repeating, or the caller has left.
 static void s_pause (const s_hold_t *self, int64_t deadline_ms)
 {
-    const int64_t repeat_ms = s_now_ms (self) + REPEAT_MS;
+    const int64_t repeat_ms = console_call_now_ms (self->call) + REPEAT_MS;
     dt_lock_answer_t place = {0};
-    (void) dt_result_lock (self->result, &place);
-    dt_buffer_t path = {0};
-    dt_buffer_append (&path, self->call->path.data, self->call->path.bytes);
-    dt_buffer_append (&path, ".", 1);
-    dt_buffer_append (&path, place.contender.data, place.contender.bytes);
+    (void) dt_result_lock (self->call->result, &place);
+    dt_buffer_t buffer = {0};
+    const dt_bytes_t path =
+        document_whole_path (&buffer, console_call_path (self->call), place.contender);
     do {
-        nanosleep (&(struct timespec){.tv_nsec = (long) LOOK_MS * MS_NS}, NULL);
-    } while (s_now_ms (self) < repeat_ms && s_now_ms (self) < deadline_ms &&
-             !http_request_is_abandoned (self->call->request) &&
-             s_still_waits (self, dt_bytes (path.data, path.bytes)));
-    dt_buffer_deinit (&path);
+        service_sleep (LOOK_MS);
+    } while (console_call_now_ms (self->call) < repeat_ms &&
+             console_call_now_ms (self->call) < deadline_ms &&
+             !http_request_is_abandoned (self->call->request) && s_still_waits (self, path));
+    dt_buffer_deinit (&buffer);
 }
 
 // Wait in the queue. DT_TOO_MANY_WATCHES: the console has too many waiters.
@@ -147,7 +141,7 @@ static int s_wait (s_hold_t *self, int64_t deadline_ms)
 {
     int code =
         atomic_fetch_add (&s_waiters, 1) < WAITERS_MAX ? DT_LOCK_BY_OTHER : DT_TOO_MANY_WATCHES;
-    while (code == DT_LOCK_BY_OTHER && s_now_ms (self) < deadline_ms) {
+    while (code == DT_LOCK_BY_OTHER && console_call_now_ms (self->call) < deadline_ms) {
         s_pause (self, deadline_ms);
         code =
             http_request_is_abandoned (self->call->request) ? DT_STOPPING : s_ask (self, S_ACQUIRE);
@@ -159,9 +153,8 @@ static int s_wait (s_hold_t *self, int64_t deadline_ms)
 static bool s_answer_grant (s_hold_t *self)
 {
     dt_lock_answer_t grant;
-    if (!dt_result_lock (self->result, &grant)) {
-        console_fail (self->call, DT_MALFORMED, self->result);
-        return false;
+    if (!dt_result_lock (self->call->result, &grant)) {
+        return console_fail_reply (self->call, DT_MALFORMED);
     }
     console_answer_json (self->call, 200,
                          json_pack ("{s:o, s:o, s:o}", "token", console_json_number (grant.token),
@@ -170,16 +163,15 @@ static bool s_answer_grant (s_hold_t *self)
     return true;
 }
 
-static bool s_read_mode (const console_fields_t *fields, dt_lock_request_t *request)
+static bool s_read_mode (console_call_t *call, dt_lock_request_t *request)
 {
     uint64_t is_shared = 0, permits = 0;
-    if (!console_fields_flag (fields, "shared", &is_shared) ||
-        !console_fields_number (fields, "permits", 1, UINT32_MAX, &permits)) {
+    if (!console_fields_flag (call, "shared", &is_shared) ||
+        !console_fields_number (call, "permits", 1, UINT32_MAX, &permits)) {
         return false;
     }
     if (is_shared && permits) {
-        console_refuse (fields->call, 400, DT_INVALID, "shared cannot be combined with permits");
-        return false;
+        return console_invalid (call, "shared cannot be combined with permits");
     }
     request->mode = permits ? DT_LOCK_SEMAPHORE : is_shared ? DT_LOCK_SHARED : DT_LOCK_EXCLUSIVE;
     request->permits = (uint32_t) permits;
@@ -190,11 +182,12 @@ static bool s_read_mode (const console_fields_t *fields, dt_lock_request_t *requ
 static int s_locate (s_hold_t *self)
 {
     console_call_t *call = self->call;
-    const int code = dt_client_get (call->client, console_call_path (call), NULL, &self->result);
-    if (!self->result || (code >= DT_MALFORMED && code != DT_DENIED)) {
+    const int code =
+        dt_client_get (call->client, console_call_path (call), NULL, console_reply (call));
+    if (!call->result || (code >= DT_MALFORMED && code != DT_DENIED)) {
         return code;
     }
-    self->group = self->result->group;
+    self->group = call->result->group;
     return DT_SUCCESS;
 }
 
@@ -202,7 +195,7 @@ static int s_locate (s_hold_t *self)
 static bool s_contend (s_hold_t *self, uint64_t wait_ms)
 {
     console_call_t *call = self->call;
-    const int64_t deadline_ms = s_now_ms (self) + (int64_t) wait_ms;
+    const int64_t deadline_ms = console_call_now_ms (self->call) + (int64_t) wait_ms;
     self->request.wait_ms = wait_ms ? PLACE_MS : 0;
     self->session = DT_SESSION_WISHED | call->env->entropy (call->env);
     int code = s_open_and_send (self, S_ACQUIRE);
@@ -213,26 +206,22 @@ static bool s_contend (s_hold_t *self, uint64_t wait_ms)
         return s_answer_grant (self);
     }
     if (code == DT_TOO_MANY_WATCHES) {
-        console_refuse (call, 503, DT_BUSY,
-                        "%d requests are already waiting for locks, which is the console's limit",
-                        WAITERS_MAX);
-    } else {
-        console_fail (call, code, self->result);
+        return console_refuse (
+            call, 503, DT_BUSY,
+            "%d requests are already waiting for locks, which is the console's limit", WAITERS_MAX);
     }
-    return false;
+    return console_fail_reply (call, code);
 }
 
-static void s_acquire (const console_fields_t *fields, int variant)
+static void s_acquire (console_call_t *call)
 {
-    (void) variant;
-    console_call_t *call = fields->call;
     s_hold_t self = {.call = call};
     uint64_t wait_ms = 0;
-    if (!console_fields_number (fields, "lease_ms", LEASE_MS_MIN, LEASE_MS_MAX,
+    if (!console_fields_number (call, "lease_ms", LEASE_MS_MIN, LEASE_MS_MAX,
                                 &self.request.lease_ms) ||
-        !console_fields_number (fields, "wait_ms", 0, WAIT_MS_MAX, &wait_ms) ||
-        !console_fields_bytes (fields, "value", &self.request.value) ||
-        !s_read_mode (fields, &self.request)) {
+        !console_fields_number (call, "wait_ms", 0, WAIT_MS_MAX, &wait_ms) ||
+        !console_fields_bytes (call, "value", &self.request.value) ||
+        !s_read_mode (call, &self.request)) {
         return;
     }
     if (call->has_turn && wait_ms > 0) { // It would delay reads, or hold memory beyond the limit.
@@ -242,38 +231,35 @@ static void s_acquire (const console_fields_t *fields, int variant)
     }
     const int code = s_locate (&self);
     if (code != DT_SUCCESS) {
-        console_fail (call, code, self.result);
+        console_fail_reply (call, code);
     } else if (!s_contend (&self, wait_ms)) {
         s_close (&self, self.group);
     } else if (http_request_is_abandoned (call->request)) {
         s_close (&self, self.group);
         console_fail (call, DT_STOPPING, NULL);
     }
-    dt_result_free (&self.result);
 }
 
-static void s_continue (const console_fields_t *fields, int step)
+static void s_continue (console_call_t *call)
 {
-    console_call_t *call = fields->call;
     s_hold_t self = {.call = call};
-    if (!console_fields_number (fields, "session", DT_SESSION_WISHED, UINT64_MAX, &self.session) ||
-        !console_fields_number (fields, "token", 1, UINT64_MAX, &self.token)) {
+    if (!console_fields_number (call, "session", DT_SESSION_WISHED, UINT64_MAX, &self.session) ||
+        !console_fields_number (call, "token", 1, UINT64_MAX, &self.token)) {
         return;
     }
-    const int code = s_ask (&self, (s_step_t) step);
+    const int code = s_ask (&self, (s_step_t) call->variant);
     if (code == DT_FENCED || code == DT_NOT_FOUND || code == DT_SESSION_EXISTS) {
         console_refuse (call, 409, DT_FENCED,
                         "this session and token do not hold the lock: it was released, its lease "
                         "has ended, or another principal acquired it");
     } else if (code != DT_SUCCESS) {
-        console_fail (call, code, self.result);
-    } else if (step == S_RENEW) {
+        console_fail_reply (call, code);
+    } else if (call->variant == S_RENEW) {
         (void) s_answer_grant (&self);
     } else {
         s_close (&self, self.group);
         console_answer_empty (call, 204);
     }
-    dt_result_free (&self.result);
 }
 
 void console_hold (console_call_t *call)
@@ -283,7 +269,7 @@ void console_hold (console_call_t *call)
         {"renew", s_continue, S_RENEW, 3, {"do", "session", "token"}},
         {"release", s_continue, S_RELEASE, 3, {"do", "session", "token"}},
         {0}};
-    if (console_call_is_unconditional (call) && console_call_has_path (call)) {
-        console_fields_run (&(console_fields_t){.call = call}, actions);
+    if (console_call_has_path (call)) {
+        console_fields_run (call, actions);
     }
 }

@@ -1,6 +1,5 @@
 // console_jobs - lists a queue's jobs, shows their messages, and extends and settles them.
 
-#include "dtkv/console/api/console_fields.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
@@ -21,10 +20,8 @@ static bool s_read_states (console_call_t *call, uint32_t *states)
             state++;
         }
         if (state > DT_JOB_DEAD) {
-            console_refuse (
-                call, 400, DT_INVALID,
-                "state must be held, delayed, ready or dead, or several of them with commas");
-            return false;
+            return console_invalid (
+                call, "state must be held, delayed, ready or dead, or several of them with commas");
         }
         *states |= 1U << state;
         text = text[bytes] ? text + bytes + 1 : NULL;
@@ -48,101 +45,88 @@ static json_t *s_show_jobs (const dt_result_t *result)
     return console_json_page (items, &jobs, has_more ? console_json_number (next) : json_null ());
 }
 
-static void s_list (console_call_t *call, const dt_queue_name_t *queue)
+static void s_list (console_call_t *call)
 {
-    static const char *const parameters[] = {"state", "from", "limit", NULL};
     dt_job_list_t list = {0};
     uint64_t limit;
-    if (!console_call_allows (call, parameters) || !s_read_states (call, &list.states) ||
+    if (!console_call_allows (call, CONSOLE_NAMES ("state", "from", "limit")) ||
+        !s_read_states (call, &list.states) ||
         !console_call_number (call, "from", INT64_MAX, &list.offset) ||
         !console_call_limit (call, &limit)) {
         return;
     }
     list.items_max = (uint32_t) limit;
-    dt_result_t *result = NULL;
-    const int code = dt_client_job_list (call->client, queue, &list, NULL, &result);
-    json_t *page = code == DT_SUCCESS ? s_show_jobs (result) : NULL;
+    const int code =
+        dt_client_job_list (call->client, &call->queue, &list, NULL, console_reply (call));
+    json_t *page = code == DT_SUCCESS ? s_show_jobs (call->result) : NULL;
     if (page) {
-        const uint32_t group =
-            result->group ? result->group : console_group_of (call->client, queue->topic);
-        json_object_set_new (page, "group", json_integer (group));
+        const uint32_t group = call->result->group;
+        json_object_set_new (
+            page, "group",
+            json_integer (group ? group : console_group_of (call->client, call->queue.topic)));
     }
-    console_finish_json (call, code, &result, 200, page);
+    console_finish_json (call, code, 200, page);
 }
 
-static void s_show_message (console_call_t *call, const dt_queue_name_t *queue)
+static void s_show_message (console_call_t *call)
 {
-    static const char *const parameters[] = {"message", NULL};
     uint64_t offset = 0;
-    if (!console_call_allows (call, parameters) ||
+    if (!console_call_allows (call, CONSOLE_NAMES ("message")) ||
         !console_call_number (call, "message", INT64_MAX, &offset)) {
         return;
     }
-    dt_result_t *result = NULL;
     dt_topic_page_t page;
     dt_message_t message;
-    const int code = dt_client_job_read (call->client, queue, offset, NULL, &result);
-    const bool is_read = code == DT_SUCCESS && dt_result_take_page (result, &page, NULL) &&
+    const int code =
+        dt_client_job_read (call->client, &call->queue, offset, NULL, console_reply (call));
+    const bool is_read = code == DT_SUCCESS && dt_result_take_page (call->result, &page, NULL) &&
                          dt_message_next (&page, &message);
-    console_finish_json (call, code, &result, 200,
-                         is_read ? console_json_message (&message) : NULL);
+    console_finish_json (call, code, 200, is_read ? console_json_message (&message) : NULL);
 }
 
 void console_jobs_get (console_call_t *call)
 {
-    dt_queue_name_t queue;
-    if (!console_call_is_unconditional (call) ||
-        !console_call_consumer (call, &queue.topic, &queue.consumer)) {
-        return;
-    }
-    if (console_call_has (call, "message")) {
-        s_show_message (call, &queue);
-    } else {
-        s_list (call, &queue);
+    if (console_call_split (call, NULL)) {
+        (console_call_has (call, "message") ? s_show_message : s_list) (call);
     }
 }
 
-static void s_settle (const console_fields_t *fields, int action)
+static void s_settle (console_call_t *call)
 {
-    dt_settle_t settle = {.action = (dt_settle_action_t) action,
-                          .delay_ms = action == DT_SETTLE_FAIL ? DT_BACKOFF : 0};
+    dt_settle_t settle = {.action = (dt_settle_action_t) call->variant,
+                          .delay_ms = call->variant == DT_SETTLE_FAIL ? DT_BACKOFF : 0};
     uint64_t count = 1;
-    if (console_fields_number (fields, "token", 1, UINT64_MAX, &settle.token) &&
-        console_fields_number (fields, "offset", 0, INT64_MAX, &settle.offset) &&
-        console_fields_number (fields, "count", 1, DT_TAKE_MAX, &count) &&
-        console_fields_number (fields, "delay_ms", 0, PROTOCOL_QUEUE_MS_MAX, &settle.delay_ms) &&
-        console_fields_text (fields, "reason", &settle.reason)) {
+    if (console_fields_number (call, "token", 1, UINT64_MAX, &settle.token) &&
+        console_fields_number (call, "offset", 0, INT64_MAX, &settle.offset) &&
+        console_fields_number (call, "count", 1, DT_TAKE_MAX, &count) &&
+        console_fields_number (call, "delay_ms", 0, PROTOCOL_QUEUE_MS_MAX, &settle.delay_ms) &&
+        console_fields_text (call, "reason", &settle.reason)) {
         settle.count = (uint32_t) count;
-        dt_result_t *result = NULL;
         const int code =
-            dt_client_settle (fields->call->client, &fields->queue, &settle, NULL, &result);
-        console_answer_count (fields->call, "dead", code, &result);
+            dt_client_settle (call->client, &call->queue, &settle, NULL, console_reply (call));
+        console_finish_number (call, code, "dead", dt_result_count);
     }
 }
 
-static void s_extend (const console_fields_t *fields, int variant)
+static void s_extend (console_call_t *call)
 {
-    (void) variant;
     uint64_t token = 0, lease_ms = 0;
-    if (console_fields_number (fields, "token", 1, UINT64_MAX, &token) &&
-        console_fields_number (fields, "lease_ms", PROTOCOL_LEASE_MS_MIN, PROTOCOL_QUEUE_MS_MAX,
+    if (console_fields_number (call, "token", 1, UINT64_MAX, &token) &&
+        console_fields_number (call, "lease_ms", PROTOCOL_LEASE_MS_MIN, PROTOCOL_QUEUE_MS_MAX,
                                &lease_ms)) {
-        dt_result_t *result = NULL;
-        const int code = dt_client_take_extend (fields->call->client, &fields->queue, token,
-                                                (uint32_t) lease_ms, NULL, &result);
-        console_answer_count (fields->call, "count", code, &result);
+        const int code = dt_client_take_extend (call->client, &call->queue, token,
+                                                (uint32_t) lease_ms, NULL, console_reply (call));
+        console_finish_number (call, code, "count", dt_result_count);
     }
 }
 
-static void s_end (const console_fields_t *fields, int variant)
+static void s_end (console_call_t *call)
 {
-    (void) variant;
     uint64_t token = 0;
-    if (console_fields_number (fields, "token", 1, UINT64_MAX, &token)) {
-        dt_result_t *result = NULL;
+    if (console_fields_number (call, "token", 1, UINT64_MAX, &token)) {
         const int code =
-            dt_client_take_end (fields->call->client, &fields->queue, token, NULL, &result);
-        console_answer_count (fields->call, "count", code, &result);
+            dt_client_take_end (call->client, &call->queue, token, NULL, console_reply (call));
+        console_finish_number (call, code, "count", dt_result_count);
     }
 }
 
@@ -162,5 +146,7 @@ void console_jobs_post (console_call_t *call)
         {"end", s_end, 0, 2, {"do", "token"}},
         {0},
     };
-    console_fields_dispatch (call, actions);
+    if (console_call_split (call, NULL)) {
+        console_fields_run (call, actions);
+    }
 }

@@ -9,18 +9,18 @@
 #include "dtkv/client/dt_client.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/service/topic/topic_rules.h"
+#include "dtkv/service/tree/document_types.h"
+#include "transport/protocol/protocol_code.h"
 
 json_t *console_json_bytes (dt_bytes_t bytes)
 {
-    json_t *self = json_object ();
     json_t *text = json_stringn (bytes.bytes ? bytes.data : "", bytes.bytes); // NULL: no UTF-8
     if (text) {
-        json_object_set_new (self, "text", text);
-        return self;
+        return json_pack ("{s:o}", "text", text);
     }
     dt_buffer_t digits = {0};
     dt_base64_write (&digits, bytes.data, bytes.bytes);
-    json_object_set_new (self, "base64", json_stringn ((char *) digits.data, digits.bytes));
+    json_t *self = json_pack ("{s:s%}", "base64", (char *) digits.data, digits.bytes);
     dt_buffer_deinit (&digits);
     return self;
 }
@@ -68,14 +68,8 @@ json_t *console_json_path (dt_bytes_t path, bool directory)
 
 json_t *console_json_key (dt_bytes_t path, bool directory)
 {
-    json_t *self = json_object ();
-    const char *dot = path.bytes ? memrchr (path.data, '.', path.bytes) : NULL;
-    size_t skipped = dot ? (size_t) (dot - (const char *) path.data) + 1 : 0;
-    json_object_set_new (
-        self, "name",
-        console_json_text (dt_bytes ((const char *) path.data + skipped, path.bytes - skipped)));
-    json_object_set_new (self, "path", console_json_path (path, directory));
-    return self;
+    return json_pack ("{s:o, s:o}", "name", console_json_text (document_segment (path)), "path",
+                      console_json_path (path, directory));
 }
 
 // As dtctl calls them.
@@ -158,4 +152,10 @@ json_t *console_json_error (int code, dt_outcome_t outcome, dt_bytes_t detail)
     json_object_set_new (self, "outcome",
                          json_string (outcome == DT_OUTCOME_UNCERTAIN ? "unknown" : "not done"));
     return self;
+}
+
+int console_status (int code, dt_outcome_t outcome)
+{
+    const int status = protocol_code (code)->status;
+    return outcome == DT_OUTCOME_UNCERTAIN ? 504 : status >= 400 ? status : 500;
 }

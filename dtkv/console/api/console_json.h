@@ -37,6 +37,9 @@ void console_json_name_writer (json_t *node, const json_t *names);
 // Why something was not done. detail: what the node added; may be empty.
 json_t *console_json_error (int code, dt_outcome_t outcome, dt_bytes_t detail);
 
+// The HTTP status for a code that is no success.
+int console_status (int code, dt_outcome_t outcome);
+
 // Whether what is below a node is asked for with a slash at the end.
 static inline bool console_is_directory (const dt_node_t *node)
 {

@@ -1,21 +1,15 @@
 // console_keys - one key: read, written, removed, on conditions.
 
-#include "dtkv/console/api/console_keys.h"
-
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/dt_client_past.h"
-#include "dtkv/console/api/console_condition.h"
-#include "dtkv/console/api/console_documents.h"
-#include "dtkv/console/api/console_move.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_rewrite.h"
 #include "dtkv/console/api/console_routes.h"
-#include "dtkv/console/api/console_stale.h"
-#include "dtkv/console/api/console_ttl.h"
 #include "dtkv/service/access/access_rule.h"
+#include "dtkv/service/txn/txn_json.h"
 
 // --- reading -------------------------------------------------------------------------------------
 
@@ -111,19 +105,17 @@ static void s_get (console_call_t *self)
     }
     bool past = console_call_has (self, "at");
     const dt_call_options_t options = console_call_reading (self, DT_META);
-    dt_result_t *result = NULL;
-    int code =
-        past ? dt_client_get_at (self->client, console_call_path (self), at, &options, &result)
-             : dt_client_get (self->client, console_call_path (self), &options, &result);
-    console_answer_index (self, result ? result->index : 0);
+    const dt_bytes_t path = console_call_path (self);
+    int code = past ? dt_client_get_at (self->client, path, at, &options, console_reply (self))
+                    : dt_client_get (self->client, path, &options, console_reply (self));
+    console_answer_index (self, self->result ? self->result->index : 0);
     if (dt_code_is_success (code)) {
-        s_show (self, result, meta);
+        s_show (self, self->result, meta);
     } else if (code == DT_CLIENT_REQ_ERROR && past) {
         console_refuse (self, 400, code, "the requested index is in the future");
     } else {
-        console_fail (self, code, result);
+        console_fail_reply (self, code);
     }
-    dt_result_free (&result);
 }
 
 void console_keys_get (console_call_t *self)
@@ -162,10 +154,8 @@ static bool s_plan (console_call_t *self, const dt_node_t *node, const void *wan
     const dt_bytes_t path = console_call_path (self);
     if (node->has_value && !console_is_directory (node) && self->directory &&
         write->what == S_REMOVE) {
-        console_fail (self, DT_PARENT_NOT_DIR, NULL);
-        return false;
+        return console_fail (self, DT_PARENT_NOT_DIR, NULL);
     }
-    console_expect (txn, path, node->meta.modify_index);
     if (write->ttl_ms > 0) {
         dt_txn_put_temp (txn, path, write->value, write->ttl_ms, write->flags);
     } else if (write->what == S_PUT) {
@@ -200,41 +190,38 @@ static void s_carry_out (console_call_t *self, const s_write_t *write)
         }
         return;
     }
-    dt_result_t *result = NULL;
-    const int code = s_write (self, write, &result);
+    const int code = s_write (self, write, console_reply (self));
     if (dt_code_is_success (code) || (write->what == S_MKDIR && code == DT_DIR_EXISTS)) {
-        s_answer_written (self, write, result);
+        s_answer_written (self, write, self->result);
     } else {
-        console_fail (self, code, result);
+        console_fail_reply (self, code);
     }
-    dt_result_free (&result);
 }
 
 void console_keys_put (console_call_t *self)
 {
-    static const char *const of_keys[] = {"keep_ttl", "ttl_ms", NULL};
-    static const char *const of_directories[] = {NULL};
     const dt_buffer_t *body = &self->request->body;
     s_write_t write = {.what = self->directory ? S_MKDIR : S_PUT,
                        .value = dt_bytes (body->data, body->bytes)};
     bool keep_ttl;
-    if (!console_call_allows (self, self->directory ? of_directories : of_keys) ||
+    if (!console_call_allows (self, self->directory ? CONSOLE_NAMES (NULL)
+                                                    : CONSOLE_NAMES ("keep_ttl", "ttl_ms")) ||
         !console_call_flag (self, "keep_ttl", &keep_ttl) ||
-        !console_call_number (self, "ttl_ms", CONSOLE_TTL_MS_MAX, &write.ttl_ms) ||
-        !console_ttl_put_flags (self, write.ttl_ms, keep_ttl, &write.flags)) {
+        !console_call_number (self, "ttl_ms", TXN_TTL_MS_MAX, &write.ttl_ms)) {
         return;
     }
-    if (write.ttl_ms == 0 && console_call_has (self, "ttl_ms")) {
+    if (write.ttl_ms > 0 && keep_ttl) {
+        console_invalid (self, TXN_TTL_CONFLICT);
+    } else if (write.ttl_ms == 0 && console_call_has (self, "ttl_ms")) {
         console_refuse (self, 400, DT_INVALID_TTL,
                         "ttl_ms must not be 0; leave it out to write a permanent key");
-        return;
+    } else if (self->directory && body->bytes > 0) {
+        console_invalid (self,
+                         "a directory has no value; remove the slash at the end to write a key");
+    } else {
+        write.flags = DT_PARENTS | (keep_ttl ? DT_KEEP_TTL : 0U);
+        s_carry_out (self, &write);
     }
-    if (self->directory && body->bytes > 0) {
-        console_refuse (self, 400, DT_INVALID,
-                        "a directory has no value; remove the slash at the end to write a key");
-        return;
-    }
-    s_carry_out (self, &write);
 }
 
 void console_keys_post (console_call_t *self)
@@ -246,16 +233,14 @@ void console_keys_post (console_call_t *self)
         {"copy", console_move, CONSOLE_COPY, 2, {"do", "to"}},
         {0}};
     if (console_call_has_path (self)) {
-        console_fields_run (&(console_fields_t){.call = self}, actions);
+        console_fields_run (self, actions);
     }
 }
 
 void console_keys_delete (console_call_t *self)
 {
-    static const char *const parameters[] = {"recursive", NULL};
     bool recursive;
-    if (console_call_allows (self, parameters) &&
-        console_call_flag (self, "recursive", &recursive)) {
+    if (console_call_flag (self, "recursive", &recursive)) {
         s_carry_out (self, &(s_write_t){.what = S_REMOVE, .flags = recursive ? DT_RECURSIVE : 0U});
     }
 }

@@ -2,7 +2,7 @@
 
 #include "dtkv/console/api/console_caller.h"
 #include "dtkv/console/api/console_changes_json.h"
-#include "dtkv/console/api/console_documents.h"
+#include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/tree/document_typed_log.h"
 
 // A page takes no further write once it has this many changes, or CONSOLE_CHANGES_BYTES.
@@ -95,10 +95,9 @@ static void s_answer (s_page_t *self, console_caller_t *caller)
 
 void console_log_get (console_call_t *call)
 {
-    static const char *const parameters[] = {"limit", "before", NULL};
     s_page_t self = {.before = UINT64_MAX, .items = json_array ()};
     console_caller_t caller = {0};
-    if (console_call_allows (call, parameters) && console_call_limit (call, &self.limit) &&
+    if (console_call_limit (call, &self.limit) &&
         console_call_number (call, "before", UINT64_MAX, &self.before) &&
         console_caller_init (&caller, call)) {
         s_answer (&self, &caller);

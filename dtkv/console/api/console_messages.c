@@ -1,10 +1,9 @@
-// console_messages - reads one page of a topic's messages, and waits for one if there are none.
+// console_messages - publishes messages, all or none; and reads one page of them, waiting if there are none.
 
 #include <errno.h>
 
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_routes.h"
-#include "dtkv/console/api/console_status.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_topic.h"
 
@@ -15,7 +14,6 @@ enum {
     LOOK_MS = 1000, // A wait checks this often whether its client has left or the node is stopping.
     PAGE_BYTES = 256 * 1024,
     PAGE_HEADERS = 4096, // A page ends after so many, because each takes about 1 KiB as a json_t.
-    MS_NS = 1000000,
 };
 
 static bool s_read_from (console_call_t *call, dt_topic_read_t *read)
@@ -35,8 +33,7 @@ static bool s_read_from (console_call_t *call, dt_topic_read_t *read)
         return true;
     }
     if (*text < '0' || *text > '9') {
-        console_refuse (call, 400, DT_INVALID, "from must be first, last, end or an offset");
-        return false;
+        return console_invalid (call, "from must be first, last, end or an offset");
     }
     read->from = DT_FROM_OFFSET;
     return console_call_number (call, "from", INT64_MAX, &read->number);
@@ -45,16 +42,19 @@ static bool s_read_from (console_call_t *call, dt_topic_read_t *read)
 // The read gets the topic's id, so that the position is not used in a topic that replaces this one.
 static bool s_find_position (console_call_t *call, dt_bytes_t name, dt_topic_read_t *read)
 {
-    if (*(const char *) name.data == '@') {
-        console_refuse (call, 400, DT_INVALID_KEY, "the name of a consumer cannot begin with @");
-        return false;
+    service_problem_t problem;
+    if (!topic_check_name (name, &problem)) {
+        return console_refuse_input (call, &problem);
     }
-    dt_result_t *result = NULL;
+    if (*(const char *) name.data == '@') {
+        return console_refuse (call, 400, DT_INVALID_KEY,
+                               "the name of a consumer cannot begin with @");
+    }
     dt_topic_t topic;
-    const int code = dt_client_topic_get (call->client, console_call_path (call), NULL, &result);
-    if (code != DT_SUCCESS || !dt_result_topic (result, &topic)) {
-        console_fail_free (call, code ? code : DT_MALFORMED, &result);
-        return false;
+    const int code =
+        dt_client_topic_get (call->client, console_call_path (call), NULL, console_reply (call));
+    if (code != DT_SUCCESS || !dt_result_topic (call->result, &topic)) {
+        return console_fail_reply (call, code);
     }
     read->topic_id = read->topic_id ? read->topic_id : topic.id;
     bool is_queue = false;
@@ -66,12 +66,9 @@ static bool s_find_position (console_call_t *call, dt_bytes_t name, dt_topic_rea
             is_queue = consumer.is_queue;
         }
     }
-    dt_result_free (&result);
-    if (is_queue) {
-        console_refuse (call, 409, DT_WRONG_CONSUMER,
-                        "this consumer is a work queue; take its jobs with POST /v1/jobs/");
-    }
-    return !is_queue;
+    return !is_queue ||
+           console_refuse (call, 409, DT_WRONG_CONSUMER,
+                           "this consumer is a work queue; take its jobs with POST /v1/jobs/");
 }
 
 static bool s_read_start (console_call_t *call, dt_topic_read_t *read)
@@ -80,8 +77,7 @@ static bool s_read_start (console_call_t *call, dt_topic_read_t *read)
     const bool has_time = console_call_has (call, "time_ms");
     const bool has_consumer = console_call_has (call, "consumer");
     if (console_call_has (call, "from") + has_last + has_time + has_consumer > 1) {
-        console_refuse (call, 400, DT_INVALID, "give only one of from, last, time_ms and consumer");
-        return false;
+        return console_invalid (call, "give only one of from, last, time_ms and consumer");
     }
     if (has_last || has_time) {
         read->from = has_last ? DT_FROM_END : DT_FROM_TIME;
@@ -90,17 +86,12 @@ static bool s_read_start (console_call_t *call, dt_topic_read_t *read)
     if (!has_consumer) {
         return s_read_from (call, read);
     }
-    dt_buffer_t name = {0};
-    const bool is_found = console_call_text (call, "consumer", &name) &&
-                          console_call_check_consumer (call, dt_bytes (name.data, name.bytes)) &&
-                          s_find_position (call, dt_bytes (name.data, name.bytes), read);
-    dt_buffer_deinit (&name);
-    return is_found;
+    dt_bytes_t name;
+    return console_call_text (call, "consumer", &name) && s_find_position (call, name, read);
 }
 
 typedef struct {
     dt_topic_read_t read; // The next request.
-    dt_result_t *result;  // The last reply. Owned.
     dt_topic_page_t page; // Valid if has_page is true.
     int code;
     bool has_page;
@@ -109,10 +100,9 @@ typedef struct {
 // Returns true if the read is at the end of the topic. The next one then starts at the same offset.
 static bool s_fetch_is_empty (console_call_t *call, s_reading_t *self)
 {
-    dt_result_free (&self->result);
     self->code = dt_client_topic_read (call->client, console_call_path (call), &self->read, NULL,
-                                       &self->result);
-    self->has_page = self->result && dt_result_topic_page (self->result, &self->page);
+                                       console_reply (call));
+    self->has_page = call->result && dt_result_topic_page (call->result, &self->page);
     if (self->code != DT_SUCCESS || !self->has_page || self->page.messages.left > 0) {
         return false;
     }
@@ -127,18 +117,16 @@ static bool s_wait (console_call_t *call, s_reading_t *self, uint64_t wait_ms)
 {
     if (atomic_fetch_add (call->waiting, 1) >= WAITING_MAX) {
         atomic_fetch_sub (call->waiting, 1);
-        console_refuse (call, 503, DT_BUSY,
-                        "%d reads are already waiting for messages, which is the console's limit",
-                        WAITING_MAX);
-        return false;
+        return console_refuse (
+            call, 503, DT_BUSY,
+            "%d reads are already waiting for messages, which is the console's limit", WAITING_MAX);
     }
     sem_post (call->turns);
-    const dt_env_t *env = call->env;
     int64_t left_ms = (int64_t) wait_ms;
-    const int64_t deadline_ms = env->now_ns (env) / MS_NS + left_ms;
+    const int64_t deadline_ms = console_call_now_ms (call) + left_ms;
     while (left_ms > 0 && !http_request_is_abandoned (call->request)) {
         self->read.wait_ms = (uint32_t) (left_ms < LOOK_MS ? left_ms : LOOK_MS);
-        left_ms = s_fetch_is_empty (call, self) ? deadline_ms - env->now_ns (env) / MS_NS : 0;
+        left_ms = s_fetch_is_empty (call, self) ? deadline_ms - console_call_now_ms (call) : 0;
     }
     while (sem_wait (call->turns) != 0 && errno == EINTR) {
     }
@@ -162,12 +150,12 @@ static void s_answer (console_call_t *call, s_reading_t *self)
     dt_topic_page_t *page = &self->page;
     const int code = self->code;
     if (!self->has_page) {
-        console_fail (call, code ? code : DT_MALFORMED, self->result);
+        console_fail_reply (call, code);
         return;
     }
     json_t *shown = code == DT_SUCCESS
                         ? s_show_messages (page)
-                        : console_json_error (code, DT_OUTCOME_NOT_DONE, self->result->message);
+                        : console_json_error (code, DT_OUTCOME_NOT_DONE, call->result->message);
     if (page->messages.malformed) {
         json_decref (shown);
         console_fail (call, DT_MALFORMED, NULL);
@@ -184,24 +172,37 @@ static void s_answer (console_call_t *call, s_reading_t *self)
 
 void console_messages_get (console_call_t *call)
 {
-    static const char *const parameters[] = {"from",  "last",    "time_ms",  "consumer",
-                                             "limit", "wait_ms", "topic_id", NULL};
     s_reading_t self = {.read.bytes_max = PAGE_BYTES};
     uint64_t limit = PAGE_ITEMS, wait_ms = 0;
-    if (!console_call_allows (call, parameters) || !console_call_is_unconditional (call) ||
-        !console_call_number (call, "limit", PAGE_ITEMS_MAX, &limit) ||
+    if (!console_call_number (call, "limit", PAGE_ITEMS_MAX, &limit) ||
         !console_call_number (call, "wait_ms", PROTOCOL_TOPIC_WAIT_MS_MAX, &wait_ms) ||
         !console_call_id (call, "topic_id", &self.read.topic_id) ||
         !s_read_start (call, &self.read)) {
         return;
     }
     if (limit == 0) {
-        console_refuse (call, 400, DT_INVALID, "limit must be at least 1");
+        console_invalid (call, "limit must be at least 1");
         return;
     }
     self.read.items_max = (uint32_t) limit;
     if (!s_fetch_is_empty (call, &self) || wait_ms == 0 || s_wait (call, &self, wait_ms)) {
         s_answer (call, &self);
     }
-    dt_result_free (&self.result);
+}
+
+void console_messages_post (console_call_t *call)
+{
+    if (!console_call_json (call, JSON_ALLOW_NUL, &call->body) ||
+        !console_fields_messages (call, call->body)) {
+        return;
+    }
+    const topic_batch_t *batch = &call->batch;
+    uint64_t offset;
+    const int code =
+        dt_client_publish_many (call->client, console_call_path (call), batch->messages,
+                                batch->count, NULL, &offset, console_reply (call));
+    console_finish_json (call, code, 201,
+                         code ? NULL
+                              : json_pack ("{s:o, s:I}", "offset", console_json_number (offset),
+                                           "count", (json_int_t) batch->count));
 }

@@ -11,61 +11,49 @@
 static dt_partitioned_t *s_open (console_call_t *call)
 {
     dt_partitioned_t *topic = NULL;
-    dt_result_t *result = NULL;
-    const int code =
-        dt_partitioned_open (call->client, console_call_path (call), NULL, &topic, &result);
+    const int code = dt_partitioned_open (call->client, console_call_path (call), NULL, &topic,
+                                          console_reply (call));
     if (code == DT_NOT_FOUND || code == DT_INVALID_VALUE) {
         console_refuse (call, 404, DT_NOT_FOUND, "there is no partitioned topic at this path");
     } else if (code != DT_SUCCESS) {
-        console_fail (call, code, result);
+        console_fail_reply (call, code);
     }
-    dt_result_free (&result);
     return topic;
 }
 
 void console_partitions_get (console_call_t *call)
 {
-    static const char *const parameters[] = {"key", NULL};
-    dt_buffer_t key = {0};
-    const bool is_valid = console_call_allows (call, parameters) &&
-                          console_call_is_unconditional (call) &&
-                          console_call_text (call, "key", &key);
-    dt_partitioned_t *topic = is_valid ? s_open (call) : NULL;
+    dt_bytes_t key;
+    dt_partitioned_t *topic = console_call_text (call, "key", &key) ? s_open (call) : NULL;
     if (topic) {
         const uint32_t count = dt_partitioned_count (topic);
         json_t *answer = json_pack ("{s:I}", "count", (json_int_t) count);
         if (console_call_has (call, "key")) {
-            json_object_set_new (
-                answer, "partition",
-                json_integer (dt_partition_of (dt_bytes (key.data, key.bytes), count)));
+            json_object_set_new (answer, "partition", json_integer (dt_partition_of (key, count)));
         }
         console_answer_json (call, 200, answer);
     }
     dt_partitioned_close (&topic);
-    dt_buffer_deinit (&key);
 }
 
 void console_partitions_put (console_call_t *call)
 {
-    static const char *const parameters[] = {"count", NULL};
     dt_topic_settings_t settings = DT_TOPIC_UNCHANGED;
     uint64_t count = 0;
-    if (!console_call_allows (call, parameters) || !console_call_is_unconditional (call) ||
-        !console_call_number (call, "count", DT_PARTITIONS_MAX, &count) ||
-        (call->request->body.bytes > 0 && !console_topic_settings (call, &settings))) {
+    if (!console_call_number (call, "count", DT_PARTITIONS_MAX, &count) ||
+        !console_topic_settings (call, &settings)) {
         return;
     }
     if (count == 0) {
-        console_refuse (call, 400, DT_INVALID,
-                        "add ?count=N, the number of partitions from 1 to %d", DT_PARTITIONS_MAX);
+        console_invalid (call, "add ?count=N, the number of partitions from 1 to %d",
+                         DT_PARTITIONS_MAX);
         return;
     }
     topic_layout_t layout = {.client = call->client,
                              .path = console_call_path (call),
                              .settings = &settings,
                              .count = (uint32_t) count};
-    dt_result_t *result;
-    const int code = topic_layout_add (&layout, &result);
+    const int code = topic_layout_add (&layout, console_reply (call));
     if (layout.existing == count) {
         console_refuse (
             call, 409, code,
@@ -74,9 +62,8 @@ void console_partitions_put (console_call_t *call)
         console_refuse (call, 409, code, "the number of partitions is %u, and cannot change",
                         layout.existing);
     } else {
-        console_finish (call, code, &result, 201);
+        console_finish (call, code, 201);
     }
-    dt_result_free (&result);
     dt_buffer_deinit (&layout.partition);
 }
 
@@ -92,8 +79,7 @@ static json_t *s_show_published (const dt_published_t *published)
                       published->outcome == DT_OUTCOME_UNCERTAIN ? "unknown" : "not done");
 }
 
-static void s_answer (console_call_t *call, const dt_published_t *published, size_t count, int code,
-                      const dt_result_t *result)
+static void s_answer (console_call_t *call, const dt_published_t *published, size_t count, int code)
 {
     json_t *items = json_array ();
     bool has_done = false, has_unknown = false;
@@ -108,7 +94,7 @@ static void s_answer (console_call_t *call, const dt_published_t *published, siz
     }
     console_error_field (call, "items", items);
     if (!has_done && !has_unknown) {
-        console_fail (call, code, result);
+        console_fail_reply (call, code);
         return;
     }
     // HTTP libraries repeat a request after a status such as 503, which would publish a part twice.
@@ -117,23 +103,20 @@ static void s_answer (console_call_t *call, const dt_published_t *published, siz
                     "a partition has failed; items has the result of each message");
 }
 
-static void s_send (console_call_t *call, const dt_message_t *messages, size_t count)
+void console_partitions_post (console_call_t *call)
 {
-    dt_assert (count > 0);
-    dt_partitioned_t *topic = s_open (call);
+    const bool is_valid = console_call_json (call, JSON_ALLOW_NUL, &call->body) &&
+                          console_fields_messages (call, call->body);
+    dt_partitioned_t *topic = is_valid ? s_open (call) : NULL;
     if (!topic) {
         return;
     }
+    const size_t count = call->batch.count;
+    dt_assert (count > 0);
     dt_published_t *published = dt_zalloc (count, sizeof *published);
-    dt_result_t *result = NULL;
-    const int code = dt_partitioned_publish (topic, messages, count, NULL, published, &result);
-    s_answer (call, published, count, code, result);
-    dt_result_free (&result);
+    const int code = dt_partitioned_publish (topic, call->batch.messages, count, NULL, published,
+                                             console_reply (call));
+    s_answer (call, published, count, code);
     free (published);
     dt_partitioned_close (&topic);
-}
-
-void console_partitions_post (console_call_t *call)
-{
-    console_publish (call, s_send);
 }

@@ -1,22 +1,19 @@
 // console_queues - shows, adds, changes, moves and removes a work queue, and settles its dead letters.
 
-#include "dtkv/console/api/console_fields.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_queue.h"
 
 void console_queues_get (console_call_t *call)
 {
-    static const char *const parameters[] = {NULL};
-    dt_queue_name_t queue;
-    if (!console_call_allows (call, parameters) || !console_call_is_unconditional (call) ||
-        !console_call_consumer (call, &queue.topic, &queue.consumer)) {
+    if (!console_call_split (call, NULL)) {
         return;
     }
-    dt_result_t *result = NULL;
     dt_consumer_t consumer;
     dt_topic_t topic;
-    const int code = dt_client_queue_get (call->client, &queue, NULL, &consumer, &result);
+    const int code =
+        dt_client_queue_get (call->client, &call->queue, NULL, &consumer, console_reply (call));
+    const dt_result_t *result = call->result;
     if (code == DT_SUCCESS && dt_result_topic (result, &topic)) {
         console_answer_json (call, 200,
                              console_json_consumer (console_call_path (call), &topic, &consumer));
@@ -24,41 +21,37 @@ void console_queues_get (console_call_t *call)
         // The result may be that of a successful topic_get.
         console_fail (call, code ? code : DT_MALFORMED, result && result->code ? result : NULL);
     }
-    dt_result_free (&result);
 }
 
-static bool s_read_start (const console_fields_t *fields, dt_queue_start_t *start)
+static bool s_read_start (console_call_t *call, dt_queue_start_t *start)
 {
-    const json_t *from = json_object_get (fields->body, "from");
-    const json_t *time_ms = json_object_get (fields->body, "time_ms");
+    const json_t *from = json_object_get (call->body, "from");
+    const json_t *time_ms = json_object_get (call->body, "time_ms");
     const char *word = json_string_value (from);
     if (from && time_ms) {
-        console_refuse (fields->call, 400, DT_INVALID, "give only one of from and time_ms");
-        return false;
+        return console_invalid (call, "give only one of from and time_ms");
     }
     *start = (dt_queue_start_t){.from = time_ms ? DT_FROM_TIME
                                         : from  ? DT_FROM_OFFSET
                                                 : DT_FROM_FIRST};
     if (!word || (*word >= '0' && *word <= '9')) {
-        return console_fields_number (fields, from ? "from" : "time_ms", 0, INT64_MAX,
+        return console_fields_number (call, from ? "from" : "time_ms", 0, INT64_MAX,
                                       &start->number);
     }
     const bool is_end = strcmp (word, "end") == 0;
     if ((!is_end && strcmp (word, "first") != 0) || strlen (word) != json_string_length (from)) {
-        console_refuse (fields->call, 400, DT_INVALID,
-                        "from must be \"first\", \"end\" or an offset");
-        return false;
+        return console_invalid (call, "from must be \"first\", \"end\" or an offset");
     }
     start->from = is_end ? DT_FROM_END : DT_FROM_FIRST;
     return true;
 }
 
-static bool s_has_start (const console_fields_t *fields)
+static bool s_has_start (console_call_t *call)
 {
-    return json_object_get (fields->body, "from") || json_object_get (fields->body, "time_ms");
+    return json_object_get (call->body, "from") || json_object_get (call->body, "time_ms");
 }
 
-static bool s_read_settings (const console_fields_t *fields, dt_queue_settings_t *settings)
+static bool s_read_settings (console_call_t *call, dt_queue_settings_t *settings)
 {
     // Both lists begin in the order of protocol_queue_setting_t.
     static const char *const names[] = {
@@ -66,119 +59,102 @@ static bool s_read_settings (const console_fields_t *fields, dt_queue_settings_t
         "paused",   "order_by_key", "from",       "time_ms",        NULL};
     uint64_t *const places[] = {&settings->lease_ms, &settings->max_attempts, &settings->backoff_ms,
                                 &settings->max_backoff_ms, &settings->max_open};
-    bool is_valid = console_fields_allow (fields, names);
+    bool is_valid = console_fields_read (call, 0, names);
     for (unsigned i = 0; is_valid && i < sizeof places / sizeof *places; i++) {
         const protocol_queue_range_t range = protocol_queue_range ((protocol_queue_setting_t) i);
         if (i == PROTOCOL_QUEUE_ATTEMPTS_MAX &&
-            json_is_null (json_object_get (fields->body, names[i]))) {
+            json_is_null (json_object_get (call->body, names[i]))) {
             *places[i] = 0;
         } else {
-            is_valid = console_fields_number (fields, names[i], range.min, range.max, places[i]);
+            is_valid = console_fields_number (call, names[i], range.min, range.max, places[i]);
         }
     }
-    return is_valid && console_fields_flag (fields, "paused", &settings->paused) &&
-           console_fields_flag (fields, "order_by_key", &settings->order_by_key);
+    return is_valid && console_fields_flag (call, "paused", &settings->paused) &&
+           console_fields_flag (call, "order_by_key", &settings->order_by_key);
 }
 
 // The start applies only to a new queue, so that repeating the request forgets no jobs.
-static void s_put (const console_fields_t *fields, const dt_queue_settings_t *settings,
+static void s_put (console_call_t *call, const dt_queue_settings_t *settings,
                    const dt_queue_start_t *start)
 {
-    console_call_t *call = fields->call;
     const bool must_exist = call->condition.match, must_be_new = call->condition.none_match;
-    if (must_exist && s_has_start (fields)) {
-        console_refuse (
-            call, 400, DT_INVALID,
+    if (must_exist && s_has_start (call)) {
+        console_invalid (
+            call,
             "from and time_ms apply only to a new queue; to move one, POST {\"do\": \"seek\"}");
         return;
     }
-    dt_result_t *result = NULL;
     if (!must_exist) {
         // The node refuses to keep an unordered queue if order is asked for.
         const bool keeps = !must_be_new && settings->order_by_key != 1;
-        const int code = dt_client_queue_add (call->client, &fields->queue, settings, start, keeps,
-                                              NULL, &result);
+        const int code = dt_client_queue_add (call->client, &call->queue, settings, start, keeps,
+                                              NULL, console_reply (call));
         if (must_be_new || code != (keeps ? DT_SUCCESS_OVERWRITE : DT_IS_TOPIC)) {
-            console_finish (call, must_be_new && code == DT_IS_TOPIC ? DT_CAS_MISMATCH : code,
-                            &result, 201);
+            console_finish (call, must_be_new && code == DT_IS_TOPIC ? DT_CAS_MISMATCH : code, 201);
             return;
         }
-        dt_result_free (&result);
     }
-    const int code = dt_client_queue_set (call->client, &fields->queue, settings, NULL, &result);
-    console_finish (call, must_exist && code == DT_NOT_FOUND ? DT_CAS_MISMATCH : code, &result,
-                    204);
+    const int code =
+        dt_client_queue_set (call->client, &call->queue, settings, NULL, console_reply (call));
+    console_finish (call, must_exist && code == DT_NOT_FOUND ? DT_CAS_MISMATCH : code, 204);
 }
 
 void console_queues_put (console_call_t *call)
 {
-    static const char *const parameters[] = {NULL};
-    console_fields_t fields = {.call = call};
     dt_queue_settings_t settings = DT_QUEUE_UNCHANGED;
     dt_queue_start_t start;
-    if (console_call_allows (call, parameters) && console_call_has_no_tag (call) &&
-        console_call_consumer (call, &fields.queue.topic, &fields.queue.consumer) &&
-        (call->request->body.bytes == 0 ||
-         (console_call_json (call, 0, &fields.body) && s_read_settings (&fields, &settings))) &&
-        s_read_start (&fields, &start)) {
-        s_put (&fields, &settings, &start);
+    if (console_call_has_no_tag (call) && console_call_split (call, NULL) &&
+        (call->request->body.bytes == 0 || s_read_settings (call, &settings)) &&
+        s_read_start (call, &start)) {
+        s_put (call, &settings, &start);
     }
-    json_decref (fields.body);
 }
 
 void console_queues_delete (console_call_t *call)
 {
-    static const char *const parameters[] = {"queue_id", NULL};
-    dt_queue_name_t queue;
     uint64_t id;
-    if (console_call_is_removal (call, parameters) && console_call_id (call, "queue_id", &id) &&
-        console_call_consumer (call, &queue.topic, &queue.consumer)) {
-        dt_result_t *result = NULL;
-        const int code = dt_client_queue_remove (call->client, &queue, id, NULL, &result);
-        console_finish (call, code, &result, 204);
-    }
-}
-
-static void s_seek (const console_fields_t *fields, int variant)
-{
-    (void) variant;
-    dt_queue_start_t start;
-    if (!s_has_start (fields)) {
-        console_refuse (fields->call, 400, DT_INVALID, "seek needs the field from or time_ms");
-    } else if (s_read_start (fields, &start)) {
-        dt_result_t *result = NULL;
+    if (console_call_id (call, "queue_id", &id) && console_call_split (call, NULL)) {
         const int code =
-            dt_client_queue_seek (fields->call->client, &fields->queue, &start, NULL, &result);
-        console_finish (fields->call, code, &result, 204);
+            dt_client_queue_remove (call->client, &call->queue, id, NULL, console_reply (call));
+        console_finish (call, code, 204);
     }
 }
 
-static void s_settle_dead (const console_fields_t *fields, int action)
+static void s_seek (console_call_t *call)
 {
-    console_call_t *call = fields->call;
-    dt_dead_settle_t settle = {.action = (dt_dead_action_t) action, .count = 1};
+    dt_queue_start_t start;
+    if (!s_has_start (call)) {
+        console_invalid (call, "seek needs the field from or time_ms");
+    } else if (s_read_start (call, &start)) {
+        const int code =
+            dt_client_queue_seek (call->client, &call->queue, &start, NULL, console_reply (call));
+        console_finish (call, code, 204);
+    }
+}
+
+static void s_settle_dead (console_call_t *call)
+{
+    dt_dead_settle_t settle = {.action = (dt_dead_action_t) call->variant, .count = 1};
     uint64_t is_all = 0;
-    if (!console_fields_flag (fields, "all", &is_all) ||
-        !console_fields_number (fields, "offset", 0, INT64_MAX, &settle.offset) ||
-        !console_fields_number (fields, "count", 1, INT64_MAX, &settle.count)) {
+    if (!console_fields_flag (call, "all", &is_all) ||
+        !console_fields_number (call, "offset", 0, INT64_MAX, &settle.offset) ||
+        !console_fields_number (call, "count", 1, INT64_MAX, &settle.count)) {
         return;
     }
-    const bool has_offset = json_object_get (fields->body, "offset");
-    if (is_all ? has_offset || json_object_get (fields->body, "count") : !has_offset) {
-        console_refuse (call, 400, DT_INVALID,
-                        "give either \"all\": true, or an offset with an optional count");
+    const bool has_offset = json_object_get (call->body, "offset");
+    if (is_all ? has_offset || json_object_get (call->body, "count") : !has_offset) {
+        console_invalid (call, "give either \"all\": true, or an offset with an optional count");
         return;
     }
     settle.count = is_all ? DT_ALL_OFFSETS : settle.count;
-    dt_result_t *result = NULL;
-    const int code = dt_client_dead_settle (call->client, &fields->queue, &settle, NULL, &result);
+    const int code =
+        dt_client_dead_settle (call->client, &call->queue, &settle, NULL, console_reply (call));
     uint64_t count;
-    if (!is_all && code == DT_SUCCESS && dt_result_count (result, &count) && count == 0) {
+    if (!is_all && code == DT_SUCCESS && dt_result_count (call->result, &count) && count == 0) {
         console_refuse (call, 404, DT_NOT_FOUND, "the queue has no such dead letter");
-        dt_result_free (&result);
         return;
     }
-    console_answer_count (call, "count", code, &result);
+    console_finish_number (call, code, "count", dt_result_count);
 }
 
 void console_queues_post (console_call_t *call)
@@ -189,5 +165,7 @@ void console_queues_post (console_call_t *call)
         {"discard", s_settle_dead, DT_DEAD_DISCARD, 1, {"do", "offset", "count", "all"}},
         {0},
     };
-    console_fields_dispatch (call, actions);
+    if (console_call_split (call, NULL)) {
+        console_fields_run (call, actions);
+    }
 }

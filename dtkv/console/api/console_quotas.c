@@ -60,12 +60,11 @@ static json_t *s_show_page (const admin_quotas_t *found, bool near_only, json_t 
 
 void console_quotas (console_call_t *call)
 {
-    static const char *const parameters[] = {"limit", "after", "near", NULL};
     uint64_t limit;
     dt_buffer_t after = {0};
     bool near_only;
-    if (!console_call_allows (call, parameters) || !console_call_flag (call, "near", &near_only) ||
-        !console_call_limit (call, &limit) || !console_call_place (call, "after", &after)) {
+    if (!console_call_flag (call, "near", &near_only) || !console_call_limit (call, &limit) ||
+        !console_call_place (call, "after", &after)) {
         dt_buffer_deinit (&after);
         return;
     }

@@ -2,18 +2,14 @@
 
 #include "dtkv/console/api/console_caller.h"
 #include "dtkv/console/api/console_changes_json.h"
-#include "dtkv/console/api/console_documents.h"
-#include "dtkv/console/api/console_fields.h"
+#include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/tree/document_revert.h"
 
 static void s_add_change (void *user, const document_step_t *step)
 {
     if (!step->is_type_only) {
-        console_changes_set_types (
-            console_changes_add (user, step->path,
-                                 console_state (step->has_before, step->is_directory, step->before),
-                                 console_state (step->has_after, step->is_directory, step->after)),
-            step->retype.before, step->retype.after);
+        json_t *item = console_changes_add (user, step->path, step->before, step->after);
+        console_changes_set_types (item, step->retype.before, step->retype.after);
     }
 }
 
@@ -36,22 +32,28 @@ static void s_carry_out (console_caller_t *caller, document_revert_t *revert, bo
     json_object_set_new (answer, "complete", json_boolean (is_complete));
     json_object_set_new (answer, "notes",
                          caller->notes ? json_incref (caller->notes) : json_array ());
+    for (size_t i = 0; i < json_array_size (caller->notes); i++) {
+        if (strcmp (json_string_value (json_array_get (caller->notes, i)), DOCUMENT_MOVE_NOTE) ==
+            0) {
+            json_object_set_new (answer, "move_note", console_json_number (i));
+        }
+    }
     console_answer_json (caller->call, 200, answer);
 }
 
-static void s_revert (const console_fields_t *fields, int is_undo)
+static void s_revert (console_call_t *call)
 {
-    console_call_t *call = fields->call;
+    const bool is_undo = call->variant;
     document_revert_options_t options = {
         .path = console_call_path (call), .is_undo = is_undo, .keeps_values = true};
     uint64_t is_dry_run = 0, skips_lost = 0, removes_moved = 0;
     console_caller_t caller = {0};
-    if (console_fields_number (fields, "index", is_undo ? 1 : 0, UINT64_MAX, &options.index) &&
-        console_fields_text (fields, "message", &options.message) &&
+    if (console_fields_number (call, "index", is_undo ? 1 : 0, UINT64_MAX, &options.index) &&
+        console_fields_text (call, "message", &options.message) &&
         console_check_message (call, options.message) &&
-        console_fields_flag (fields, "dry_run", &is_dry_run) &&
-        console_fields_flag (fields, "skip_lost", &skips_lost) &&
-        console_fields_flag (fields, "remove_moved", &removes_moved) &&
+        console_fields_flag (call, "dry_run", &is_dry_run) &&
+        console_fields_flag (call, "skip_lost", &skips_lost) &&
+        console_fields_flag (call, "remove_moved", &removes_moved) &&
         console_caller_init (&caller, call)) {
         options.skips_lost = skips_lost;
         options.removes_moved = removes_moved;
@@ -64,7 +66,6 @@ static void s_revert (const console_fields_t *fields, int is_undo)
 
 void console_log_post (console_call_t *call)
 {
-    static const char *const parameters[] = {NULL};
     static const console_action_t actions[] = {
         {"revert", s_revert, false, 2, {"do", "index", "message", "dry_run", "skip_lost"}},
         {"undo",
@@ -74,13 +75,5 @@ void console_log_post (console_call_t *call)
          {"do", "index", "message", "dry_run", "skip_lost", "remove_moved"}},
         {0},
     };
-    console_fields_t fields = {.call = call};
-    if (console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
-        console_call_json (call, JSON_ALLOW_NUL, &fields.body)) {
-        const console_action_t *action = console_fields_choose (&fields, actions);
-        if (action) {
-            action->run (&fields, action->variant);
-        }
-    }
-    json_decref (fields.body);
+    console_fields_run (call, actions);
 }

@@ -5,18 +5,9 @@
 
 #include "dtkv/console/api/console_call.h"
 
-// A key or directory as it was read.
-typedef struct {
-    dt_result_t *result; // Owned. The node points into it.
-    dt_node_t node;      // All zero if the path does not exist; then so is its modify index.
-} console_found_t;
-
-// Read a path with its metadata. Returns a code; a missing path is a success. In any case the
-// caller frees found->result.
-int console_find (console_call_t *call, dt_bytes_t path, console_found_t *found);
-
-// Add the condition that a path has this modify index, or does not exist if the index is 0.
-void console_expect (dt_txn_t *txn, dt_bytes_t path, uint64_t index);
+// Read a path with its metadata. The node points into the last reply. It is all zero if the path does
+// not exist, and so is its modify index. Returns false after answering the request.
+bool console_find (console_call_t *call, dt_bytes_t path, dt_node_t *node);
 
 // If-Match and If-None-Match hold for `node`. Returns false after answering the request.
 bool console_check_condition (console_call_t *call, const dt_node_t *node);
@@ -25,8 +16,8 @@ bool console_check_condition (console_call_t *call, const dt_node_t *node);
 // answering the request.
 bool console_check_target (console_call_t *call, const dt_node_t *node);
 
-// Fill an empty transaction, including its conditions. `node` is what console_find gave for the
-// call's path. Returns false after answering the request.
+// Add the operations to a transaction, whose condition is that the call's path is still `node`, as
+// console_find gave it. Returns false after answering the request.
 typedef bool (console_plan_fn) (console_call_t *call, const dt_node_t *node, const void *wanted,
                                 dt_txn_t *txn);
 

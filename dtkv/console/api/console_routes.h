@@ -1,38 +1,55 @@
-// console_routes - what each route does with a request (docs/HTTP.md). The address was read, and who
-// asks has a client.
+// console_routes - the routes of the HTTP API (docs/HTTP.md), their handlers, and what those share.
 
 #ifndef CONSOLE_ROUTES_H
 #define CONSOLE_ROUTES_H
 
 #include "dtkv/client/dt_client_queue.h"
-#include "dtkv/console/api/console_call.h"
+#include "dtkv/console/api/console_fields.h"
 #include "dtkv/service/cluster/admin_cluster.h"
+
+// Answers a request. Its path has been read, and the caller has a client.
+typedef void (console_handler_fn) (console_call_t *call);
+
+typedef enum {
+    CONSOLE_ANY,           // The handler decides.
+    CONSOLE_UNCONDITIONAL, // If-Match and If-None-Match are refused.
+    CONSOLE_REMOVAL, // So is a body, which may hold a condition that was meant to limit the removal.
+} console_form_t;
 
 typedef struct {
     const char *method;
     const char *address; // If it ends with a slash, the path of a key follows.
-    void (*run) (console_call_t *call);
+    console_handler_fn *run;
+    console_form_t form;
+    const char *const *parameters; // All that are allowed. NULL: the handler checks them.
 } console_route_t;
 
-// The routes, by subject. Each table ends with a row of zeros.
-extern const console_route_t console_routes_keys[];
-extern const console_route_t console_routes_documents[];
-extern const console_route_t console_routes_topics[];
-extern const console_route_t console_routes_cluster[];
+// It ends with a row of zeros.
+extern const console_route_t console_routes[];
 
-// /v1/keys/
-void console_keys_get (console_call_t *self);
-void console_keys_put (console_call_t *self);
-void console_keys_delete (console_call_t *self);
+// Check the form and the parameters of a request, and let the route's handler answer.
+void console_route_run (const console_route_t *route, console_call_t *call);
 
-// /v1/history/
-void console_history (console_call_t *self);
+// Check a PUT, POST or DELETE. False: the answer names the header that is refused.
+bool console_write_headers_check (console_call_t *call);
 
-// /v1/watch/
-void console_watch (console_call_t *self);
+// Answer a request with `read`, which must take its options from console_call_reading and allow the
+// parameters stale and max_age_ms. If the request has one of them, the call's client is connected
+// to this node until `read` returns, and `read` must not write.
+void console_stale_run (console_call_t *call, console_handler_fn *read);
 
-// A page of a directory, when the address ends with a slash.
-void console_list (console_call_t *self);
+// Keys, locks and documents.
+console_handler_fn console_keys_get, console_keys_put, console_keys_post, console_keys_delete;
+console_handler_fn console_watch, console_history, console_transaction, console_locks, console_hold;
+console_handler_fn console_documents_get, console_documents_put, console_check;
+console_handler_fn console_log_get, console_log_post;
+
+// For GET /v1/keys/: a page of a directory, and the types in it.
+console_handler_fn console_list, console_documents_get_types;
+
+// For POST /v1/keys/: the actions, and their variants.
+console_handler_fn console_ttl, console_move;
+enum { CONSOLE_RENEW, CONSOLE_SET_TTL, CONSOLE_COPY, CONSOLE_MOVE };
 
 // The paths of the mount points below the call's directory, where a search does not look. The caller
 // owns the array, which is NULL if there are none. Returns false after answering with an error.
@@ -40,36 +57,31 @@ bool console_list_mounts (console_call_t *self, json_t **mounts_p);
 // An entry of `left_out`: a mounted subtree whose group could not be asked.
 json_t *console_json_left_out (dt_bytes_t path, uint32_t group, int code);
 
-// /v1/cluster
-void console_cluster (console_call_t *self);
-
-// /v1/cluster/overview
-void console_overview (console_call_t *self);
+// The cluster.
+console_handler_fn console_cluster, console_overview, console_figures, console_lead,
+    console_members;
+console_handler_fn console_sessions, console_quotas, console_slow, console_usage;
 
 // Get a view of the whole cluster, which the caller frees. Returns false after answering with an error.
 bool console_overview_view (console_call_t *self, admin_cluster_t *view);
 
-// /v1/cluster/figures
-void console_figures (console_call_t *self);
+// Topics and work queues.
+console_handler_fn console_topics_get, console_topics_put, console_topics_delete;
+console_handler_fn console_messages_get, console_messages_post, console_messages_delete;
+console_handler_fn console_positions_put, console_positions_delete;
+console_handler_fn console_queues_get, console_queues_put, console_queues_post,
+    console_queues_delete;
+console_handler_fn console_jobs_get, console_jobs_post;
+console_handler_fn console_timers_get, console_timers_put, console_timers_post,
+    console_timers_delete;
+console_handler_fn console_producers_get, console_producers_post, console_producers_delete;
+console_handler_fn console_sources_put, console_sources_delete;
+console_handler_fn console_partitions_get, console_partitions_put, console_partitions_post;
 
-// /v1/cluster/leader, /v1/cluster/members
-void console_lead (console_call_t *self);
-void console_members (console_call_t *self);
+// A page of topics, for GET /v1/topics/; and the action "take" of /v1/jobs/.
+console_handler_fn console_topic_list, console_take;
 
-// /v1/locks/, /v1/sessions and /v1/sessions/NUMBER, /v1/quotas/
-void console_locks (console_call_t *self);
-void console_sessions (console_call_t *self);
-void console_quotas (console_call_t *self);
-
-// /v1/topics/
-void console_topics_get (console_call_t *self);
-void console_topics_put (console_call_t *self);
-void console_topics_delete (console_call_t *self);
-
-// A page of topics, when the address ends with a slash.
-void console_topic_list (console_call_t *self);
-
-// Read a topic's settings from the body. Returns false after answering with an error.
+// Read a topic's settings from the body, if there is one. Returns false after answering with an error.
 bool console_topic_settings (console_call_t *self, dt_topic_settings_t *settings);
 
 // Answer with a page of a topic's timers or producers, which `ask` requests and `show` formats.
@@ -78,55 +90,5 @@ typedef int (console_page_fn) (dt_client_t *client, dt_bytes_t topic, dt_bytes_t
                                dt_result_t **result_p);
 void console_topic_children (console_call_t *self, console_page_fn *ask,
                              json_t *(*show) (dt_bytes_t topic, const dt_result_t *result));
-
-// Read the messages in the body. If they are valid, `send` publishes them and answers.
-typedef void (console_send_fn) (console_call_t *self, const dt_message_t *messages, size_t count);
-void console_publish (console_call_t *self, console_send_fn *send);
-
-// /v1/messages/
-void console_messages_get (console_call_t *self);
-void console_messages_post (console_call_t *self);
-void console_messages_delete (console_call_t *self);
-
-// /v1/positions/
-void console_positions_put (console_call_t *self);
-void console_positions_delete (console_call_t *self);
-
-// /v1/queues/
-void console_queues_get (console_call_t *self);
-void console_queues_put (console_call_t *self);
-void console_queues_post (console_call_t *self);
-void console_queues_delete (console_call_t *self);
-
-// /v1/jobs/
-void console_jobs_get (console_call_t *self);
-void console_jobs_post (console_call_t *self);
-
-// /v1/timers/
-void console_timers_get (console_call_t *self);
-void console_timers_put (console_call_t *self);
-void console_timers_post (console_call_t *self);
-void console_timers_delete (console_call_t *self);
-
-// /v1/producers/
-void console_producers_get (console_call_t *self);
-void console_producers_post (console_call_t *self);
-void console_producers_delete (console_call_t *self);
-
-// /v1/sources/
-void console_sources_put (console_call_t *self);
-void console_sources_delete (console_call_t *self);
-
-// /v1/partitions/
-void console_partitions_get (console_call_t *self);
-void console_partitions_put (console_call_t *self);
-void console_partitions_post (console_call_t *self);
-
-// /v1/transaction
-void console_transaction (console_call_t *self);
-
-// /v1/slow
-void console_slow (console_call_t *self);
-void console_usage (console_call_t *self);
 
 #endif // CONSOLE_ROUTES_H

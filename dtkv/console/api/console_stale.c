@@ -1,4 +1,6 @@
-#include "dtkv/console/api/console_stale.h"
+// console_stale - reads that the console's own node answers without a quorum.
+
+#include "dtkv/console/api/console_routes.h"
 
 // The client library retries a read that is refused as too old until its time limit.
 enum { TOO_OLD_MS = 1000 };
@@ -13,13 +15,11 @@ static bool s_read_parameters (console_call_t *call)
         return false;
     }
     if (has_age && age_ms == 0) { // The node would accept any age.
-        console_refuse (call, 400, DT_INVALID,
-                        "max_age_ms must not be 0; leave it out to read the current state");
-        return false;
+        return console_invalid (call,
+                                "max_age_ms must not be 0; leave it out to read the current state");
     }
     if (has_age && !is_stale && console_call_has (call, "stale")) {
-        console_refuse (call, 400, DT_INVALID, "max_age_ms cannot be combined with stale=false");
-        return false;
+        return console_invalid (call, "max_age_ms cannot be combined with stale=false");
     }
     if (is_stale || has_age) {
         call->reading = (dt_call_options_t){.read_mode = DT_READ_STALE,
@@ -42,7 +42,7 @@ static uint32_t s_own_node (dt_client_t *client)
     return atomic_load (&own);
 }
 
-void console_stale_run (console_call_t *call, void (*read) (console_call_t *call))
+void console_stale_run (console_call_t *call, console_handler_fn *read)
 {
     if (!s_read_parameters (call)) {
         return;

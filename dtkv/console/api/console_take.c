@@ -3,7 +3,7 @@
 // The take has no session, so its jobs outlive this console. When the request ends, the token holds
 // exactly the jobs in the answer, and is not waiting.
 
-#include "dtkv/console/api/console_fields.h"
+#include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_queue.h"
 #include "transport/protocol/protocol_topic.h"
@@ -13,7 +13,6 @@ enum {
     LOOK_MS = 1000, // A wait checks this often whether its client has left or the node is stopping.
     REGISTER_MS = 10000,      // If this node dies, its takes can get jobs for no longer than this.
     PAGE_BYTES = 1024 * 1024, // An answer ends after so many bytes of messages.
-    MS_NS = 1000000,
 };
 
 typedef struct {
@@ -22,19 +21,13 @@ typedef struct {
     dt_take_t take;
     int64_t deadline_ms;
     dt_taken_t taken;     // The last take. Its token is 0 once it has been ended.
-    dt_result_t *result;  // The last reply. Owned.
-    dt_topic_page_t page; // The unread messages of that reply.
+    dt_topic_page_t page; // The unread messages of the last reply.
     uint64_t attempt;
 } s_poll_t;
 
-static int64_t s_now_ms (const console_call_t *call)
-{
-    return call->env->now_ns (call->env) / MS_NS;
-}
-
 static uint32_t s_wait_ms (const s_poll_t *self, uint32_t most_ms)
 {
-    const int64_t left_ms = self->deadline_ms - s_now_ms (self->call);
+    const int64_t left_ms = self->deadline_ms - console_call_now_ms (self->call);
     if (left_ms <= 0 || http_request_is_abandoned (self->call->request)) {
         return 0;
     }
@@ -60,27 +53,26 @@ static void s_end (s_poll_t *self)
 
 static int s_take (s_poll_t *self)
 {
-    dt_result_free (&self->result);
     self->take.wait_ms = s_wait_ms (self, REGISTER_MS);
     const dt_call_options_t options = {.no_session = true};
-    const int code =
-        dt_client_take (self->call->client, self->queue, &self->take, &options, &self->result);
-    if (code != DT_SUCCESS || !dt_result_taken (self->result, &self->taken)) {
+    const int code = dt_client_take (self->call->client, self->queue, &self->take, &options,
+                                     console_reply (self->call));
+    if (code != DT_SUCCESS || !dt_result_taken (self->call->result, &self->taken)) {
         return code ? code : DT_MALFORMED;
     }
-    self->take.queue_id =
-        self->taken.queue_id; // A queue that is removed must not be created again.
+    // A queue that is removed must not be created again.
+    self->take.queue_id = self->taken.queue_id;
     return DT_SUCCESS;
 }
 
 // DT_NO_MESSAGE: the take is still waiting.
 static int s_read (s_poll_t *self, dt_take_read_t read)
 {
-    dt_result_free (&self->result);
     read.token = self->taken.token;
-    const int code =
-        dt_client_take_read (self->call->client, self->queue, &read, NULL, &self->result);
-    if (code != DT_SUCCESS || !dt_result_take_page (self->result, &self->page, &self->attempt)) {
+    const int code = dt_client_take_read (self->call->client, self->queue, &read, NULL,
+                                          console_reply (self->call));
+    if (code != DT_SUCCESS ||
+        !dt_result_take_page (self->call->result, &self->page, &self->attempt)) {
         return code ? code : DT_MALFORMED;
     }
     return self->page.messages.left > 0 ? DT_SUCCESS : DT_NO_MESSAGE;
@@ -128,8 +120,8 @@ static int s_collect (s_poll_t *self, json_t *items)
                               .offset = page->offset,
                               .count = (uint32_t) (page->end - page->offset),
                               .action = DT_SETTLE_RELEASE};
-    dt_result_free (&self->result);
-    return dt_client_settle (self->call->client, self->queue, &rest, NULL, &self->result);
+    return dt_client_settle (self->call->client, self->queue, &rest, NULL,
+                             console_reply (self->call));
 }
 
 // Answer with the jobs, and return DT_SUCCESS if the worker gets them.
@@ -142,7 +134,7 @@ static int s_deliver (s_poll_t *self)
         json_decref (items);
         return code;
     }
-    dt_result_free (&self->result);
+    dt_result_free (&call->result);
     console_answer_json (call, 200, console_json_taken (&self->taken, items));
     if (!http_request_has_space (call->request, call->answer->body.bytes)) {
         return DT_BUSY;
@@ -172,26 +164,24 @@ static void s_answer (s_poll_t *self)
     if (code == DT_NO_MESSAGE || code == DT_NOT_HELD) {
         console_answer_json (call, 200, console_json_taken (&self->taken, json_array ()));
     } else {
-        console_fail (call, code, self->result);
+        console_fail_reply (call, code);
     }
 }
 
-void console_take (const console_fields_t *fields, int variant)
+void console_take (console_call_t *call)
 {
-    (void) variant;
-    console_call_t *call = fields->call;
-    s_poll_t self = {.call = call, .queue = &fields->queue};
+    s_poll_t self = {.call = call, .queue = &call->queue};
     uint64_t count = 1, wait_ms = 0, lease_ms = 0;
-    if (!console_fields_number (fields, "count", 1, DT_TAKE_MAX, &count) ||
-        !console_fields_number (fields, "wait_ms", 0, PROTOCOL_TOPIC_WAIT_MS_MAX, &wait_ms) ||
-        !console_fields_number (fields, "lease_ms", PROTOCOL_LEASE_MS_MIN, PROTOCOL_QUEUE_MS_MAX,
+    if (!console_fields_number (call, "count", 1, DT_TAKE_MAX, &count) ||
+        !console_fields_number (call, "wait_ms", 0, PROTOCOL_TOPIC_WAIT_MS_MAX, &wait_ms) ||
+        !console_fields_number (call, "lease_ms", PROTOCOL_LEASE_MS_MIN, PROTOCOL_QUEUE_MS_MAX,
                                 &lease_ms) ||
-        !console_fields_number (fields, "queue_id", 1, UINT64_MAX, &self.take.queue_id)) {
+        !console_fields_number (call, "queue_id", 1, UINT64_MAX, &self.take.queue_id)) {
         return;
     }
     self.take.count = (uint32_t) count;
     self.take.lease_ms = (uint32_t) lease_ms;
-    self.deadline_ms = s_now_ms (call) + (int64_t) wait_ms;
+    self.deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;
     const unsigned places = wait_ms > 0;
     if (atomic_fetch_add (call->takes, places) < TAKES_MAX || places == 0) {
         s_answer (&self);
@@ -201,5 +191,4 @@ void console_take (const console_fields_t *fields, int variant)
                         TAKES_MAX);
     }
     atomic_fetch_sub (call->takes, places);
-    dt_result_free (&self.result);
 }

@@ -1,13 +1,10 @@
 // console_timers - lists, shows, sets, moves and cancels the timers of a topic.
 
-#include "dtkv/console/api/console_fields.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_topic.h"
 
 enum { PAGE_BYTES = 1024 * 1024 }; // An answer ends after so many bytes of messages.
-
-static const char *const s_no_parameters[] = {NULL};
 
 // Returns NULL if the reply is malformed.
 static json_t *s_show_timer (dt_bytes_t topic, const dt_result_t *result, uint64_t from)
@@ -42,105 +39,89 @@ static json_t *s_show_timer (dt_bytes_t topic, const dt_result_t *result, uint64
 
 void console_timers_get (console_call_t *call)
 {
-    static const char *const parameters[] = {"from", NULL};
-    dt_bytes_t topic, name;
     uint64_t from = 0;
     if (call->directory) {
         console_topic_children (call, dt_client_timer_page, console_json_timers);
-    } else if (console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
+    } else if (console_call_allows (call, CONSOLE_NAMES ("from")) &&
+               console_call_is_unconditional (call) &&
                console_call_number (call, "from", UINT32_MAX, &from) &&
-               console_call_child (call, PROTOCOL_TOPIC_TIMERS, &topic, &name)) {
-        dt_result_t *result = NULL;
-        const int code = dt_client_timer_get (call->client, topic, name, NULL, &result);
-        console_finish_json (call, code, &result, 200,
-                             code == DT_SUCCESS ? s_show_timer (topic, result, from) : NULL);
+               console_call_split (call, PROTOCOL_TOPIC_TIMERS)) {
+        const dt_bytes_t topic = call->queue.topic;
+        const int code = dt_client_timer_get (call->client, topic, call->queue.consumer, NULL,
+                                              console_reply (call));
+        console_finish_json (call, code, 200,
+                             code == DT_SUCCESS ? s_show_timer (topic, call->result, from) : NULL);
     }
 }
 
-// The timer's count stays 0 if it is only to be moved. Its messages belong to `batch`.
-static bool s_read (const console_fields_t *fields, topic_batch_t *batch, dt_timer_set_t *timer)
+// The timer's count stays 0 if it is only to be moved.
+static bool s_read (console_call_t *call, dt_timer_set_t *timer)
 {
-    json_t *messages = json_object_get (fields->body, "messages");
+    json_t *messages = json_object_get (call->body, "messages");
     service_problem_t problem;
-    if (!topic_batch_due (fields->body, timer->name.data && !timer->keep_existing, &timer->due,
+    if (!topic_batch_due (call->body, timer->name.data && !timer->keep_existing, &timer->due,
                           &problem) ||
-        (messages && !topic_batch_read (batch, messages, &problem))) {
-        return console_refuse_input (fields->call, &problem);
+        (messages && !topic_batch_read (&call->batch, messages, &problem))) {
+        return console_refuse_input (call, &problem);
     }
-    timer->messages = batch->messages;
-    timer->count = batch->count;
+    timer->messages = call->batch.messages;
+    timer->count = call->batch.count;
     return true;
-}
-
-static void s_send (console_call_t *call, dt_bytes_t topic, const dt_timer_set_t *timer)
-{
-    dt_result_t *result = NULL;
-    const int code =
-        timer->count > 0
-            ? dt_client_timer_set (call->client, topic, timer, NULL, &result)
-            : dt_client_timer_move (call->client, topic, timer->name, timer->due, NULL, &result);
-    dt_bytes_t name;
-    if (code == DT_SUCCESS) {
-        console_finish_json (call, code, &result, 201,
-                             dt_result_timer_name (result, &name)
-                                 ? console_json_child (topic, PROTOCOL_TOPIC_TIMERS, name)
-                                 : NULL);
-    } else if (code == DT_SUCCESS_OVERWRITE && timer->keep_existing) {
-        console_refuse (call, 412, DT_CAS_MISMATCH, "the timer already exists");
-        dt_result_free (&result);
-    } else {
-        console_finish (call, code, &result, 204);
-    }
 }
 
 static void s_set (console_call_t *call, dt_bytes_t topic, dt_timer_set_t timer)
 {
-    static const char *const names[] = {"messages", "delay_ms", "at_ms", NULL};
-    console_fields_t fields = {.call = call};
-    topic_batch_t batch = {0};
-    if (console_call_allows (call, s_no_parameters) &&
-        console_call_json (call, JSON_ALLOW_NUL, &fields.body) &&
-        console_fields_allow (&fields, names) && s_read (&fields, &batch, &timer)) {
-        s_send (call, topic, &timer);
+    if (!console_call_allows (call, CONSOLE_NAMES (NULL)) ||
+        !console_fields_read (call, JSON_ALLOW_NUL,
+                              CONSOLE_NAMES ("messages", "delay_ms", "at_ms")) ||
+        !s_read (call, &timer)) {
+        return;
     }
-    topic_batch_deinit (&batch);
-    json_decref (fields.body);
+    const int code = timer.count > 0 ? dt_client_timer_set (call->client, topic, &timer, NULL,
+                                                            console_reply (call))
+                                     : dt_client_timer_move (call->client, topic, timer.name,
+                                                             timer.due, NULL, console_reply (call));
+    dt_bytes_t name;
+    if (code == DT_SUCCESS) {
+        console_finish_json (call, code, 201,
+                             dt_result_timer_name (call->result, &name)
+                                 ? console_json_child (topic, PROTOCOL_TOPIC_TIMERS, name)
+                                 : NULL);
+    } else if (code == DT_SUCCESS_OVERWRITE && timer.keep_existing) {
+        console_refuse (call, 412, DT_CAS_MISMATCH, "the timer already exists");
+    } else {
+        console_finish (call, code, 204);
+    }
 }
 
 void console_timers_put (console_call_t *call)
 {
     const char *none_match = call->condition.none_match;
-    dt_bytes_t topic, name;
     if (call->condition.match || (none_match && strcmp (none_match, "*") != 0)) {
-        console_refuse (call, 400, DT_INVALID,
-                        "the only condition for a timer is If-None-Match: *");
-    } else if (console_call_child (call, PROTOCOL_TOPIC_TIMERS, &topic, &name)) {
-        s_set (call, topic, (dt_timer_set_t){.name = name, .keep_existing = none_match != NULL});
+        console_invalid (call, "the only condition for a timer is If-None-Match: *");
+    } else if (console_call_split (call, PROTOCOL_TOPIC_TIMERS)) {
+        s_set (call, call->queue.topic,
+               (dt_timer_set_t){.name = call->queue.consumer, .keep_existing = none_match != NULL});
     }
 }
 
 void console_timers_post (console_call_t *call)
 {
-    if (console_call_is_unconditional (call)) {
-        s_set (call, console_call_path (call), (dt_timer_set_t){0});
-    }
+    s_set (call, console_call_path (call), (dt_timer_set_t){0});
 }
 
 void console_timers_delete (console_call_t *call)
 {
-    dt_bytes_t topic, name;
-    if (!console_call_is_removal (call, s_no_parameters) ||
-        !console_call_child (call, PROTOCOL_TOPIC_TIMERS, &topic, &name)) {
+    if (!console_call_split (call, PROTOCOL_TOPIC_TIMERS)) {
         return;
     }
-    dt_result_t *result = NULL;
     bool existed = false;
-    const int code = dt_client_timer_cancel (call->client, topic, name, NULL, &existed, &result);
+    const int code = dt_client_timer_cancel (call->client, call->queue.topic, call->queue.consumer,
+                                             NULL, &existed, console_reply (call));
     if (code == DT_SUCCESS && !existed) {
         console_refuse (call, 404, DT_NOT_FOUND,
                         "there is no such timer; it may have fired or been cancelled");
-        dt_result_free (&result);
     } else {
-        console_finish (call, code, &result, 204);
+        console_finish (call, code, 204);
     }
 }

@@ -1,6 +1,6 @@
 #include "dtkv/console/api/console_topic_json.h"
 
-#include "base/dt_buffer.h"
+#include "dtkv/service/tree/document_stored.h"
 #include "transport/protocol/protocol_topic.h"
 
 enum { HEADER_BYTES = 256 }; // What a header counts in addition, because it is large as a json_t.
@@ -88,12 +88,8 @@ static json_t *s_show_consumers (dt_bytes_t path, const dt_topic_t *topic)
     dt_iterator_t consumers = topic->consumers;
     dt_buffer_t whole = {0};
     for (dt_consumer_t consumer; dt_consumer_next (&consumers, &consumer);) {
-        dt_buffer_clear (&whole);
-        dt_buffer_append (&whole, path.data, path.bytes);
-        dt_buffer_append (&whole, ".", 1);
-        dt_buffer_append (&whole, consumer.name.data, consumer.name.bytes);
-        json_array_append_new (
-            list, console_json_consumer (dt_bytes (whole.data, whole.bytes), topic, &consumer));
+        const dt_bytes_t own = document_whole_path (&whole, path, consumer.name);
+        json_array_append_new (list, console_json_consumer (own, topic, &consumer));
     }
     dt_buffer_deinit (&whole);
     return list;

@@ -91,9 +91,9 @@ static json_t *s_show_page (const s_listing_t *self)
 
 void console_topic_list (console_call_t *call)
 {
-    static const char *const parameters[] = {"limit", "after", NULL};
     s_listing_t self = {0};
-    if (!console_call_allows (call, parameters) || !console_call_limit (call, &self.limit) ||
+    if (!console_call_allows (call, CONSOLE_NAMES ("limit", "after")) ||
+        !console_call_limit (call, &self.limit) ||
         !console_call_place (call, "after", &self.after)) {
         dt_buffer_deinit (&self.after);
         return;
@@ -101,16 +101,11 @@ void console_topic_list (console_call_t *call)
     self.rows = dt_zalloc (self.limit + 1, sizeof *self.rows);
     const dt_bytes_t path = console_call_path (call);
     const dt_call_options_t options = {.group = console_group_of (call->client, path)};
-    dt_result_t *result = NULL;
     self.left_out = json_array ();
     const int code = options.group ? client_topic_walk (call->client, path, s_visit, s_leave_out,
-                                                        &self, &options, &result)
+                                                        &self, &options, console_reply (call))
                                    : DT_UNKNOWN_GROUP;
-    if (code == DT_SUCCESS) {
-        console_answer_json (call, 200, s_show_page (&self));
-    } else {
-        console_fail_free (call, code, &result);
-    }
+    console_finish_json (call, code, 200, code == DT_SUCCESS ? s_show_page (&self) : NULL);
     json_decref (self.left_out);
     while (self.count > 0) {
         s_drop_last (&self);

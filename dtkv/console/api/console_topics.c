@@ -6,45 +6,33 @@
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_topic.h"
 
-static const char *const s_no_parameters[] = {NULL};
-static const char *const s_id_parameter[] = {"topic_id", NULL};
-
 void console_topics_get (console_call_t *call)
 {
-    if (!console_call_is_unconditional (call)) {
-        return;
-    }
     if (call->directory) {
         console_topic_list (call);
-        return;
+    } else if (console_call_allows (call, CONSOLE_NAMES (NULL))) {
+        const dt_bytes_t path = console_call_path (call);
+        dt_topic_t topic;
+        const int code = dt_client_topic_get (call->client, path, NULL, console_reply (call));
+        const bool is_read = code == DT_SUCCESS && dt_result_topic (call->result, &topic);
+        console_finish_json (call, code, 200, is_read ? console_json_topic (path, &topic) : NULL);
     }
-    if (!console_call_allows (call, s_no_parameters)) {
-        return;
-    }
-    dt_result_t *result = NULL;
-    dt_topic_t topic;
-    const int code = dt_client_topic_get (call->client, console_call_path (call), NULL, &result);
-    const bool is_read = code == DT_SUCCESS && dt_result_topic (result, &topic);
-    console_finish_json (call, code, &result, 200,
-                         is_read ? console_json_topic (console_call_path (call), &topic) : NULL);
 }
 
 void console_topic_children (console_call_t *call, console_page_fn *ask,
                              json_t *(*show) (dt_bytes_t topic, const dt_result_t *result))
 {
-    static const char *const parameters[] = {"limit", "after", NULL};
-    dt_buffer_t after = {0};
+    dt_bytes_t after;
     uint64_t limit;
-    if (console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
-        console_call_limit (call, &limit) && console_call_text (call, "after", &after)) {
+    if (console_call_allows (call, CONSOLE_NAMES ("limit", "after")) &&
+        console_call_is_unconditional (call) && console_call_limit (call, &limit) &&
+        console_call_text (call, "after", &after)) {
         const dt_bytes_t topic = console_call_path (call);
-        dt_result_t *result = NULL;
-        const int code = ask (call->client, topic, dt_bytes (after.data, after.bytes),
-                              (uint32_t) limit, NULL, &result);
-        console_finish_json (call, code, &result, 200,
-                             code == DT_SUCCESS ? show (topic, result) : NULL);
+        const int code =
+            ask (call->client, topic, after, (uint32_t) limit, NULL, console_reply (call));
+        console_finish_json (call, code, 200,
+                             code == DT_SUCCESS ? show (topic, call->result) : NULL);
     }
-    dt_buffer_deinit (&after);
 }
 
 static bool s_read_limit (console_call_t *call, const char *name, const json_t *value,
@@ -53,10 +41,9 @@ static bool s_read_limit (console_call_t *call, const char *name, const json_t *
     const json_int_t number = json_integer_value (value); // 0 for null.
     if ((!json_is_integer (value) && !json_is_null (value)) ||
         (number != 0 && number < (json_int_t) least)) {
-        console_refuse (call, 400, DT_INVALID,
-                        "%s must be a whole number of at least %" PRIu64 ", or null for no limit",
-                        name, least);
-        return false;
+        return console_invalid (
+            call, "%s must be a whole number of at least %" PRIu64 ", or null for no limit", name,
+            least);
     }
     *limit = (uint64_t) number;
     return true;
@@ -84,35 +71,31 @@ static bool s_read_setting (console_call_t *call, const char *name, const json_t
             return s_read_limit (call, name, value, rows[i].least, rows[i].place);
         }
         if (!json_is_boolean (value)) {
-            console_refuse (call, 400, DT_INVALID, "%s must be true or false", name);
-            return false;
+            return console_invalid (call, "%s must be true or false", name);
         }
         *rows[i].place = json_is_true (value);
         return true;
     }
-    console_refuse (call, 400, DT_INVALID,
-                    "unknown setting '%.60s'; use keep_ms, max_bytes, max_messages, until_consumed "
-                    "or refuse_when_full",
-                    name);
-    return false;
+    return console_invalid (
+        call,
+        "unknown setting '%.60s'; use keep_ms, max_bytes, max_messages, until_consumed "
+        "or refuse_when_full",
+        name);
 }
 
 bool console_topic_settings (console_call_t *call, dt_topic_settings_t *settings)
 {
-    json_t *body;
-    if (!console_call_json (call, 0, &body)) {
-        return false;
+    if (call->request->body.bytes == 0) {
+        return true;
     }
-    bool is_valid = json_is_object (body);
-    if (!is_valid) {
-        console_refuse (call, 400, DT_INVALID, "the settings must be a JSON object");
-    }
-    for (void *at = json_object_iter (body); at && is_valid;
-         at = json_object_iter_next (body, at)) {
+    bool is_valid = console_call_json (call, 0, &call->body) &&
+                    (json_is_object (call->body) ||
+                     console_invalid (call, "the settings must be a JSON object"));
+    for (void *at = json_object_iter (call->body); at && is_valid;
+         at = json_object_iter_next (call->body, at)) {
         is_valid =
             s_read_setting (call, json_object_iter_key (at), json_object_iter_value (at), settings);
     }
-    json_decref (body);
     return is_valid;
 }
 
@@ -125,103 +108,85 @@ void console_topics_put (console_call_t *call)
 {
     const char *match = call->condition.match, *none_match = call->condition.none_match;
     dt_topic_settings_t settings = DT_TOPIC_UNCHANGED;
-    if (!console_call_has_no_tag (call) || !console_call_allows (call, s_no_parameters) ||
-        (call->request->body.bytes > 0 && !console_topic_settings (call, &settings))) {
+    if (!console_call_has_no_tag (call) || !console_call_allows (call, CONSOLE_NAMES (NULL)) ||
+        !console_topic_settings (call, &settings)) {
         return;
     }
     const dt_bytes_t path = console_call_path (call);
     const dt_call_options_t options = {.flags = DT_PARENTS};
-    dt_result_t *result = NULL;
     // Looking first keeps a failed attempt out of the audit file.
     if (none_match || (!match && !s_exists (call))) {
-        const int code = dt_client_topic_add (call->client, path, &settings, &options, &result);
+        const int code =
+            dt_client_topic_add (call->client, path, &settings, &options, console_reply (call));
         const bool exists = code == DT_IS_TOPIC && s_exists (call); // Or it is inside a topic.
         if (!exists || none_match) {
-            console_finish (call, exists ? DT_CAS_MISMATCH : code, &result, 201);
+            console_finish (call, exists ? DT_CAS_MISMATCH : code, 201);
             return;
         }
-        dt_result_free (&result);
     }
-    const int code = dt_client_topic_set (call->client, path, &settings, NULL, &result);
-    console_finish (call, match && code == DT_NOT_FOUND ? DT_CAS_MISMATCH : code, &result, 204);
-}
-
-static bool s_read_removal (console_call_t *call, const char *const *parameters, uint64_t *id)
-{
-    return console_call_is_removal (call, parameters) && console_call_id (call, "topic_id", id);
+    const int code =
+        dt_client_topic_set (call->client, path, &settings, NULL, console_reply (call));
+    console_finish (call, match && code == DT_NOT_FOUND ? DT_CAS_MISMATCH : code, 204);
 }
 
 void console_topics_delete (console_call_t *call)
 {
     uint64_t id;
-    if (s_read_removal (call, s_id_parameter, &id)) {
-        dt_result_t *result = NULL;
-        const int code =
-            dt_client_topic_remove (call->client, console_call_path (call), id, NULL, &result);
-        console_finish (call, code, &result, 204);
+    if (console_call_id (call, "topic_id", &id)) {
+        const int code = dt_client_topic_remove (call->client, console_call_path (call), id, NULL,
+                                                 console_reply (call));
+        console_finish (call, code, 204);
     }
 }
 
 void console_messages_delete (console_call_t *call)
 {
-    static const char *const parameters[] = {"before", "topic_id", NULL};
-    uint64_t id, before = 0, deleted;
-    if (!s_read_removal (call, parameters, &id) ||
+    uint64_t id, before = 0;
+    if (!console_call_id (call, "topic_id", &id) ||
         !console_call_number (call, "before", INT64_MAX, &before)) {
         return;
     }
     if (!console_call_has (call, "before")) {
-        console_refuse (call, 400, DT_INVALID,
-                        "add ?before=OFFSET, the offset of the first message to keep");
+        console_invalid (call, "add ?before=OFFSET, the offset of the first message to keep");
         return;
     }
-    dt_result_t *result = NULL;
-    const int code =
-        dt_client_topic_trim (call->client, console_call_path (call), before, id, NULL, &result);
-    const bool is_done = code == DT_SUCCESS && dt_result_offset (result, &deleted);
-    console_finish_json (call, code, &result, 200,
-                         is_done ? json_pack ("{s:o}", "deleted", console_json_number (deleted))
-                                 : NULL);
+    const int code = dt_client_topic_trim (call->client, console_call_path (call), before, id, NULL,
+                                           console_reply (call));
+    console_finish_number (call, code, "deleted", dt_result_offset);
 }
 
-static bool s_read_offset (console_call_t *call, uint64_t *offset)
+static bool s_read_position (console_call_t *call, dt_position_t *position)
 {
-    json_t *body;
-    if (!console_call_json (call, 0, &body)) {
-        return false;
-    }
-    json_int_t number = 0;
-    const bool is_valid = json_unpack (body, "{s:I !}", "offset", &number) == 0 && number >= 0;
-    if (!is_valid) {
-        console_refuse (
-            call, 400, DT_INVALID,
-            "the body must be {\"offset\": N}, with the offset of the next message to read");
-    }
-    *offset = (uint64_t) number;
-    json_decref (body);
+    const bool is_valid =
+        console_call_id (call, "topic_id", &position->topic_id) && console_call_split (call, NULL);
+    position->topic = call->queue.topic;
+    position->consumer = call->queue.consumer;
     return is_valid;
 }
 
 void console_positions_put (console_call_t *call)
 {
     dt_position_t position = {0};
-    if (console_call_allows (call, s_id_parameter) && console_call_is_unconditional (call) &&
-        console_call_id (call, "topic_id", &position.topic_id) &&
-        console_call_consumer (call, &position.topic, &position.consumer) &&
-        s_read_offset (call, &position.offset)) {
-        dt_result_t *result = NULL;
-        const int code = dt_client_position_set (call->client, &position, NULL, &result);
-        console_finish (call, code, &result, 204);
+    json_int_t offset = 0;
+    if (!s_read_position (call, &position) || !console_call_json (call, 0, &call->body)) {
+        return;
     }
+    if (json_unpack (call->body, "{s:I !}", "offset", &offset) != 0 || offset < 0) {
+        console_invalid (
+            call, "the body must be {\"offset\": N}, with the offset of the next message to read");
+        return;
+    }
+    position.offset = (uint64_t) offset;
+    const int code = dt_client_position_set (call->client, &position, NULL, console_reply (call));
+    console_finish (call, code, 204);
 }
 
 void console_positions_delete (console_call_t *call)
 {
     dt_position_t position = {0};
-    if (s_read_removal (call, s_id_parameter, &position.topic_id) &&
-        console_call_consumer (call, &position.topic, &position.consumer)) {
-        dt_result_t *result = NULL;
-        const int code = dt_client_position_remove (call->client, &position, NULL, &result);
-        console_finish (call, code, &result, 204);
+    if (s_read_position (call, &position)) {
+        const int code =
+            dt_client_position_remove (call->client, &position, NULL, console_reply (call));
+        console_finish (call, code, 204);
     }
 }

@@ -1,6 +1,7 @@
 // console_transaction - reads and writes keys, acknowledges jobs and publishes, all or nothing.
 
 #include "dtkv/console/api/console_routes.h"
+#include "dtkv/service/tree/document_stored.h"
 #include "dtkv/service/txn/txn_json.h"
 
 static json_t *s_show_sum (int64_t sum)
@@ -27,12 +28,9 @@ static json_t *s_show_items (dt_bytes_t path, const dt_result_t *result)
     }
     json_t *list = json_array ();
     dt_buffer_t child = {0};
-    for (dt_list_item_t item; dt_list_item_next (&items, &item); dt_buffer_clear (&child)) {
-        dt_buffer_append (&child, path.data, path.bytes);
-        dt_buffer_append (&child, ".", path.bytes > 0);
-        dt_buffer_append (&child, item.name.data, item.name.bytes);
-        json_array_append_new (list, console_json_node (dt_bytes (child.data, child.bytes),
-                                                        &item.node, true, DT_LEFT_UNKNOWN));
+    for (dt_list_item_t item; dt_list_item_next (&items, &item);) {
+        const dt_bytes_t whole = document_whole_path (&child, path, item.name);
+        json_array_append_new (list, console_json_node (whole, &item.node, true, DT_LEFT_UNKNOWN));
     }
     dt_buffer_deinit (&child);
     return json_pack ("{s:o, s:o}", "next",
@@ -94,11 +92,11 @@ static json_t *s_show_results (txn_results_t *results)
 
 static void s_commit (console_call_t *call, txn_t *txn)
 {
-    dt_result_t *result = NULL;
     txn_results_t results;
-    const int code = txn_send (txn, call->client, &(dt_call_options_t){0}, &result);
+    const int code = txn_send (txn, call->client, &(dt_call_options_t){0}, console_reply (call));
+    const dt_result_t *result = call->result;
     if (!txn_results (&results, txn, result)) {
-        console_fail (call, code ? code : DT_MALFORMED, result);
+        console_fail_reply (call, code);
     } else if (!dt_code_is_success (code)) {
         const txn_statement_t *culprit = txn_culprit (txn, result);
         if (culprit) {
@@ -117,7 +115,6 @@ static void s_commit (console_call_t *call, txn_t *txn)
     } else {
         console_refuse (call, 412, DT_CAS_MISMATCH, "a condition of the transaction is false");
     }
-    dt_result_free (&result);
 }
 
 // Returns false after answering the request.
@@ -145,11 +142,10 @@ static bool s_read (console_call_t *call, json_t *body, txn_t *txn)
 
 void console_transaction (console_call_t *call)
 {
-    static const char *const parameters[] = {NULL};
     txn_t txn = {.lists_meta = true};
     json_t *body = NULL;
     const bool is_valid =
-        console_call_allows (call, parameters) && console_call_is_unconditional (call) &&
+
         console_call_json (call, JSON_ALLOW_NUL, &body) && s_read (call, body, &txn);
     json_decref (body);
     if (is_valid) {

@@ -1,7 +1,12 @@
-#include "dtkv/console/api/console_write_headers.h"
+// console_write_headers - refuses a write whose headers ask for something the console cannot do.
+//
+// If such a header were ignored, a part of a value or its compressed form would be stored as the
+// value, or a conditional write would happen unconditionally.
 
 #include <string.h>
 #include <strings.h>
+
+#include "dtkv/console/api/console_routes.h"
 
 // Whether any line of a header names a coding other than the allowed one.
 static bool s_has_other_coding (const console_call_t *call, const char *name, const char *allowed)
@@ -19,41 +24,36 @@ static bool s_has_other_coding (const console_call_t *call, const char *name, co
     return other;
 }
 
-static bool s_refuse (console_call_t *call, int status, const char *why)
-{
-    console_refuse (call, status, DT_INVALID, "%s", why);
-    return false;
-}
-
 bool console_write_headers_check (console_call_t *call)
 {
     const http_request_t *request = call->request;
     bool uses_body = strcmp (request->method, "DELETE") != 0;
     if (http_request_header (request, "Content-Range")) { // [RFC 9110 14.5]
-        return s_refuse (call, 400,
-                         "Content-Range is not supported: a value cannot be written in parts");
+        return console_invalid (
+            call, "Content-Range is not supported: a value cannot be written in parts");
     }
     if (http_request_header (request, "Range")) {
-        return s_refuse (call, 400, "Range is not supported: a value cannot be written in parts");
+        return console_invalid (call, "Range is not supported: a value cannot be written in parts");
     }
     if (uses_body && s_has_other_coding (call, "Content-Encoding", "identity")) {
-        return s_refuse (
-            call, 415, "a value is stored exactly as it is sent: send it without Content-Encoding");
+        return console_refuse (
+            call, 415, DT_INVALID,
+            "a value is stored exactly as it is sent: send it without Content-Encoding");
     }
     if (uses_body && s_has_other_coding (call, "Transfer-Encoding", "chunked")) {
-        return s_refuse (call, 400, "the only supported Transfer-Encoding is chunked");
+        return console_invalid (call, "the only supported Transfer-Encoding is chunked");
     }
     // If-Match takes precedence over it [RFC 9110 13.1.4].
     if (!call->condition.match && http_request_header (request, "If-Unmodified-Since")) {
-        return s_refuse (call, 400,
-                         "If-Unmodified-Since is not supported: send If-Match with the key's ETag");
+        return console_invalid (
+            call, "If-Unmodified-Since is not supported: send If-Match with the key's ETag");
     }
     if (call->condition.match && console_condition_mixes_star (call->condition.match)) {
-        return s_refuse (call, 400, "If-Match must be either * or ETags, not both");
+        return console_invalid (call, "If-Match must be either * or ETags, not both");
     }
     // Any other malformed If-Match matches nothing, so it already stops the write.
     if (call->condition.none_match && !console_condition_is_list (call->condition.none_match)) {
-        return s_refuse (call, 400, "If-None-Match must be * or ETags in double quotes");
+        return console_invalid (call, "If-None-Match must be * or ETags in double quotes");
     }
     return true;
 }

@@ -1,6 +1,6 @@
 // The dialogs that create, rename, copy and remove, and that set a time to live.
 
-import { ask, get } from './api.js';
+import { ask, get, post } from './api.js';
 import { h, stored, tell } from './dom.js';
 import { form } from './form.js';
 import { count, parent, shown, typed } from './format.js';
@@ -10,15 +10,6 @@ import { canonical } from './listing.js';
 const PATH_ADVICE =
   'Separate names with slashes or dots, and write a dot in a name as %2E. Missing directories are created.';
 const UNITS = { seconds: 1000, minutes: 60000, hours: 3600000, days: 86400000 };
-
-/** @param {string} path @param {any} what @param {number} [index] that the item must still have */
-const act = async (path, what, index) =>
-  (
-    await ask('POST', `keys/${path}`, {
-      body: JSON.stringify(what),
-      headers: { 'Content-Type': 'application/json', ...(index && { 'If-Match': `"${index}"` }) },
-    })
-  ).json();
 
 /** A field for a time to live. `ms()` is null if it is empty. @param {number} [initialMs] */
 function ttlField(initialMs) {
@@ -100,7 +91,7 @@ export function moveOrCopy(what, path) {
   ];
   form(`${verb} ${shown(source)}`, fields, verb, async () => {
     const to = canonical(base + typed(where.value));
-    const { index } = await act(source, { do: what, to });
+    const { index } = await post(`keys/${source}`, { do: what, to });
     if (what === 'move') await moveDrafts(source, to, index);
     tell(what === 'move' ? 'Renamed.' : 'Copied.');
     location.hash = `#/keys/${to}${path.slice(source.length)}`;
@@ -137,7 +128,8 @@ export function setTtl(path, node, done) {
     'A key that expires is not exported and keeps no versions, so the log shows it as removed.',
   );
   form('Time to live', [ttl.element, advice, effect], 'Set', async () => {
-    await act(path.replace(/\/$/, ''), { do: 'set_ttl', ttl_ms: ttl.ms() }, node.index);
+    const change = { do: 'set_ttl', ttl_ms: ttl.ms() };
+    await post(`keys/${path.replace(/\/$/, '')}`, change, { 'If-Match': `"${node.index}"` });
     done();
   });
 }

@@ -1,6 +1,7 @@
 // The HTTP interface of the node that served this page (docs/HTTP.md).
 
 const KEY = 'dongting-key';
+const ANSWER_MS = 20000;
 
 /** What the node answered instead. */
 export class Refusal extends Error {
@@ -80,14 +81,18 @@ export async function ask(method, path, { body, headers, signal } = {}) {
 /** @param {string} path @param {AbortSignal} [signal] @returns {Promise<any>} */
 export const get = async (path, signal) => (await ask('GET', path, { signal })).json();
 
-/** @param {string} path @param {any} what @returns {Promise<any>} */
-export const post = async (path, what) =>
-  (
-    await ask('POST', path, {
-      body: JSON.stringify(what),
-      headers: { 'Content-Type': 'application/json' },
-    })
-  ).json();
+/** Send JSON. @param {string} method @param {string} path @param {any} what @param {Record<string, string>} [headers] */
+export const send = (method, path, what, headers) =>
+  ask(method, path, {
+    body: JSON.stringify(what),
+    headers: { 'Content-Type': 'application/json', ...headers },
+  });
+
+/** @param {string} path @param {any} what @param {Record<string, string>} [headers] @returns {Promise<any>} */
+export const post = async (path, what, headers) => (await send('POST', path, what, headers)).json();
+
+/** A signal that also ends if the node hangs. @param {AbortSignal} signal */
+export const limited = (signal) => AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]);
 
 /** Events that came whole, and what is left of the text. @param {string} text */
 export function cut(text) {

@@ -4,7 +4,7 @@ import { ask, key } from './api.js';
 import { showBanner } from './banner.js';
 import { showChanges } from './changes.js';
 import { showCluster } from './cluster.js';
-import { blank, h, icon, stored } from './dom.js';
+import { blank, button, h, icon, stored } from './dom.js';
 import { showKeys } from './keys.js';
 import { showLocks, showQuotas, showSessions, showUsage } from './lists.js';
 import { signIn } from './sign-in.js';
@@ -90,7 +90,7 @@ async function show() {
     content = blank(
       `${title} cannot be shown`,
       h('p.error', { role: 'alert' }, /** @type {Error} */ (error).message),
-      h('button', { type: 'button', onclick: show }, 'Try again'),
+      button('Try again', show),
     );
   }
   if (signal.aborted) return;

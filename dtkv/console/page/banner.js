@@ -1,10 +1,9 @@
 // The warning above every view when no further node may fail, or the cluster cannot be reached.
 
-import { get, isOutage } from './api.js';
+import { get, isOutage, limited } from './api.js';
 import { h, icon } from './dom.js';
 
 const EVERY_MS = 5000;
-const ANSWER_MS = 20000;
 const TRIANGLE = 'M8 2l6.5 12h-13zM8 6.5v3.5M8 12v.1';
 
 /** The headline, the explanation, and whether data is unavailable; or null. @param {any} overview */
@@ -24,8 +23,7 @@ function warning({ health, nodes }) {
 /** Keep the banner up to date until the signal ends it. @param {HTMLElement} place @param {AbortSignal} signal */
 export async function showBanner(place, signal) {
   if (signal.aborted) return;
-  const limit = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]);
-  const found = await get('cluster/overview', limit).then(warning, (error) =>
+  const found = await get('cluster/overview', limited(signal)).then(warning, (error) =>
     isOutage(error) ? ['No connection.', 'What you see may be out of date.', true] : null,
   );
   if (signal.aborted) return;

@@ -1,7 +1,7 @@
 // Changes as they happen, below a path.
 
 import { watch } from './api.js';
-import { h, stored } from './dom.js';
+import { button, h, stored, titled } from './dom.js';
 import { count, shown, typed } from './format.js';
 
 const KEPT = 500;
@@ -55,21 +55,14 @@ export async function showChanges(path, signal) {
     list.prepend(...items.reverse());
     while (list.children.length > KEPT) list.lastChild?.remove();
   };
-  const pause = h(
-    'button',
-    {
-      type: 'button',
-      'aria-pressed': 'false',
-      onclick() {
-        paused = !paused;
-        pause.setAttribute('aria-pressed', String(paused));
-        pause.textContent = paused ? 'Resume' : 'Pause';
-        add(kept);
-        kept = [];
-      },
-    },
-    'Pause',
-  );
+  const pause = button('Pause', () => {
+    paused = !paused;
+    pause.setAttribute('aria-pressed', String(paused));
+    pause.textContent = paused ? 'Resume' : 'Pause';
+    add(kept);
+    kept = [];
+  });
+  pause.setAttribute('aria-pressed', 'false');
 
   watch(`${path}?previous`, signal, (event, data) => {
     if (event === 'ready') state.textContent = 'Waiting for changes.';
@@ -96,25 +89,11 @@ export async function showChanges(path, signal) {
     placeholder: 'All keys',
     'aria-label': 'Path',
   });
-  return h(
-    'div',
-    {},
-    h('h1', {}, 'Changes'),
-    h(
-      'form.tools',
-      {
-        onsubmit(/** @type {Event} */ event) {
-          event.preventDefault();
-          // A slash in the path that is shown is part of a name.
-          location.hash = `#/watch/${where.value === shown(path) ? path : typed(where.value)}`;
-        },
-      },
-      where,
-      h('button', {}, 'Watch this path'),
-      pause,
-      wanted,
-    ),
-    state,
-    list,
-  );
+  const onsubmit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    // A slash in the path that is shown is part of a name.
+    location.hash = `#/watch/${where.value === shown(path) ? path : typed(where.value)}`;
+  };
+  const go = h('button', {}, 'Watch this path');
+  return titled('Changes', h('form.tools', { onsubmit }, where, go, pause, wanted), state, list);
 }

@@ -1,20 +1,15 @@
 // Nodes and groups, asked again and again; members and leaders changed, the dry run first.
 
-import { get, post } from './api.js';
-import { ask as dialog, h, row, table, tell } from './dom.js';
+import { get, limited, post } from './api.js';
+import { ask as dialog, button, closing, h, table, tell } from './dom.js';
 import { figures } from './figures.js';
 import { count } from './format.js';
 import { groupTable, nodeTable, planTable, unknownVerdict, verdict } from './overview.js';
 
 const EVERY_MS = 2000;
-const ANSWER_MS = 20000;
 
-/** @param {any} lists @param {string[]} names */
-const summary = (lists, names) =>
-  names.map((name) => [
-    name,
-    Array.isArray(lists[name]) ? lists[name].join(', ') || 'none' : String(lists[name]),
-  ]);
+/** @param {any} value a number, null, or a list of nodes */
+const summary = (value) => (Array.isArray(value) ? value.join(', ') || 'none' : String(value));
 
 /**
  * Show what a change would do, and do it when it is confirmed.
@@ -30,51 +25,31 @@ async function propose(title, route, change) {
     tell(/** @type {Error} */ (error).message);
     return;
   }
-  const names = ['leader', 'voters', 'observers', 'tolerates'];
-  const before = summary(plan.before, names);
-  const after = summary(plan.after, names);
-  const heads = ['', 'Before', 'After'];
+  const cells = (/** @type {string} */ name) => {
+    const [before, after] = [summary(plan.before[name]), summary(plan.after[name])];
+    const what = name === 'tolerates' ? 'failures tolerated' : name;
+    return [what, before, before === after ? after : h('strong', {}, after)];
+  };
   dialog(title, (close) => {
     const wrong = h('p.error', { role: 'alert' });
-    const go = h(
-      'button.main',
-      {
-        type: 'button',
-        async onclick() {
-          go.disabled = true;
-          wrong.textContent = '';
-          try {
-            const done = await post(route, change);
-            close();
-            tell(done.note ?? 'Done.');
-          } catch (error) {
-            wrong.textContent = /** @type {Error} */ (error).message;
-            go.disabled = false;
-          }
-        },
-      },
-      'Apply',
-    );
+    const apply = async () => {
+      go.disabled = true;
+      wrong.textContent = '';
+      try {
+        const done = await post(route, change);
+        close();
+        tell(done.note ?? 'Done.');
+      } catch (error) {
+        wrong.textContent = /** @type {Error} */ (error).message;
+        go.disabled = false;
+      }
+    };
+    const go = button('Apply', apply, '.main');
     return [
-      table(
-        heads,
-        names.map((name, place) => {
-          const changed = before[place][1] !== after[place][1];
-          return row(heads, [
-            name === 'tolerates' ? 'failures tolerated' : name,
-            before[place][1],
-            changed ? h('strong', {}, after[place][1]) : after[place][1],
-          ]);
-        }),
-      ),
+      table(['', 'Before', 'After'], ['leader', 'voters', 'observers', 'tolerates'], cells),
       plan.note && h('p.notice', {}, plan.note),
       wrong,
-      h(
-        'div.buttons',
-        {},
-        go,
-        h('button', { type: 'button', autofocus: true, onclick: close }, 'Cancel'),
-      ),
+      closing(close, 'Cancel', go),
     ];
   });
 }
@@ -89,39 +64,21 @@ function actions(group, member) {
     voter && { text: 'Demote to observer', route: 'cluster/members', change: { do: 'demote' } },
     { text: 'Remove from group', route: 'cluster/members', change: { do: 'remove' } },
   ].filter((choice) => choice !== false);
-  return h(
-    'button.quiet',
-    {
-      type: 'button',
-      'aria-label': `Change node ${member.id} in group ${group.group}`,
-      onclick: () =>
-        dialog(`Node ${member.id} in group ${group.group}`, (close) => [
-          h(
-            'div.choices',
-            {},
-            choices.map(({ text, route, change }) =>
-              h(
-                'button',
-                {
-                  type: 'button',
-                  onclick() {
-                    close();
-                    propose(`${text}: node ${member.id}`, route, {
-                      group: group.group,
-                      node: member.id,
-                      ...change,
-                    });
-                  },
-                },
-                text,
-              ),
-            ),
-          ),
-          h('div.buttons', {}, h('button', { type: 'button', onclick: close }, 'Cancel')),
-        ]),
-    },
-    'Change',
-  );
+  const choose = () =>
+    dialog(`Node ${member.id} in group ${group.group}`, (close) => {
+      const buttons = choices.map(({ text, route, change }) =>
+        button(text, () => {
+          close();
+          propose(`${text}: node ${member.id}`, route, {
+            group: group.group,
+            node: member.id,
+            ...change,
+          });
+        }),
+      );
+      return [h('div.choices', {}, buttons), h('div.buttons', {}, button('Cancel', close))];
+    });
+  return button('Change', choose, '.quiet', `Change node ${member.id} in group ${group.group}`);
 }
 
 /** @param {any} group */
@@ -157,12 +114,7 @@ function add(group) {
         id.label,
         peer.label,
         service.label,
-        h(
-          'div.buttons',
-          {},
-          h('button.main', {}, 'Continue'),
-          h('button', { type: 'button', onclick: close }, 'Cancel'),
-        ),
+        h('div.buttons', {}, h('button.main', {}, 'Continue'), button('Cancel', close)),
       ),
     ];
   });
@@ -220,7 +172,7 @@ function details(cluster) {
           outlook(group),
           group.changing && ' A membership change is in progress.',
           ' ',
-          h('button.quiet', { type: 'button', onclick: () => add(group) }, 'Add a node'),
+          button('Add a node', () => add(group), '.quiet'),
         ),
         differs(group) &&
           h(
@@ -228,21 +180,16 @@ function details(cluster) {
             { role: 'alert' },
             'Replicas have different data at the same index. The diverged replica is repaired from a snapshot. See docs/TROUBLESHOOTING.md.',
           ),
-        table(
-          members,
-          group.members.map((/** @type {any} */ member) =>
-            row(members, [
-              h('strong', {}, String(member.id)),
-              part(group, member),
-              member.health === 'ok' ? 'ok' : h('span.bad', {}, member.health),
-              member.answers ? count(member.lag) : '',
-              member.answers ? count(member.applied_index) : '',
-              member.answers ? count(member.term) : '',
-              member.disk ?? '',
-              actions(group, member),
-            ]),
-          ),
-        ),
+        table(members, group.members, (member) => [
+          h('strong', {}, String(member.id)),
+          part(group, member),
+          member.health === 'ok' ? 'ok' : h('span.bad', {}, member.health),
+          member.answers ? count(member.lag) : '',
+          member.answers ? count(member.applied_index) : '',
+          member.answers ? count(member.term) : '',
+          member.disk ?? '',
+          actions(group, member),
+        ]),
       ),
     ),
   ];
@@ -284,7 +231,7 @@ export async function showCluster(path, signal) {
   const refresh = async () => {
     asking = true;
     // A node that hangs must not leave an old verdict on the page.
-    const limit = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]);
+    const limit = limited(signal);
     const silence = new Error('This node is not responding. Open the console of another node.');
     const answers = await Promise.all(
       routes.map((route) => get(route, limit).catch((error) => (limit.aborted ? silence : error))),

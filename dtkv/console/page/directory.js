@@ -1,10 +1,10 @@
 // The panel of a directory: what it is, and what can be done with all of it.
 
 import { moveOrCopy, removeDirectory, setTtl } from './actions.js';
-import { blank, h } from './dom.js';
+import { blank, button, h } from './dom.js';
 import { count, topicOf } from './format.js';
 import { showHistory } from './history.js';
-import { button, facts, fill, follow, heading, staleNotice } from './panel.js';
+import { facts, fill, follow, heading, staleNotice } from './panel.js';
 import { read } from './stale.js';
 import { exportDirectory, importFile } from './transfer.js';
 import { loadTypes } from './types.js';

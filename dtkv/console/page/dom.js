@@ -47,6 +47,26 @@ export const badge = (text, tone = '') => h(`span.badge${tone && `.${tone}`}`, {
 /** A note that is shown instead of an empty list. @param {string} title @param {...any} advice */
 export const blank = (title, ...advice) => h('div.blank.empty', {}, h('strong', {}, title), advice);
 
+/** @param {string} text @param {() => unknown} onclick @param {string} [style] such as '.main' @param {string} [label] */
+export const button = (text, onclick, style = '', label) =>
+  h(`button${style}`, { type: 'button', onclick: () => onclick(), 'aria-label': label }, text);
+
+/** The last line of a dialog. The focus is on the button that closes it. @param {() => void} close @param {...any} others */
+export const closing = (close, text = 'Close', ...others) =>
+  h(
+    'div.buttons',
+    {},
+    others,
+    h('button', { type: 'button', autofocus: true, onclick: close }, text),
+  );
+
+/** A view with its heading. @param {any} title @param {...any} content */
+export const titled = (title, ...content) => h('div', {}, h('h1', {}, title), content);
+
+/** The content of a `dl`. @param {any[]} pairs each a term and its value, or false */
+export const terms = (pairs) =>
+  pairs.filter(Boolean).flatMap(([what, is]) => [h('dt', {}, what), h('dd', {}, is)]);
+
 /** A text of the store, kept apart from what stands around it whatever its direction. @param {string} text */
 export const stored = (text) => h('bdi', {}, visible(text));
 
@@ -82,27 +102,21 @@ export function download(name, data) {
   setTimeout(() => URL.revokeObjectURL(link.href), 10000);
 }
 
-/** A table. @param {string[]} heads those that begin with # are of numbers @param {any[]} rows */
-export function table(heads, rows) {
+/**
+ * A table with a row for each item.
+ * @param {string[]} heads those that begin with # are of numbers
+ * @param {any[]} items
+ * @param {(item: any, place: number) => any[]} [cells] by default, an item is its cells
+ */
+export function table(heads, items, cells = (item) => item) {
+  const names = heads.map((head) =>
+    h(head.startsWith('#') ? 'th.number' : 'th', { scope: 'col' }, head.replace('#', '')),
+  );
+  const rows = items.map((item, place) => row(heads, cells(item, place)));
   return h(
     'div.scroll',
     { tabIndex: 0, role: 'region', 'aria-label': 'Table' },
-    h(
-      'table',
-      {},
-      h(
-        'thead',
-        {},
-        h(
-          'tr',
-          {},
-          heads.map((head) =>
-            h(head.startsWith('#') ? 'th.number' : 'th', { scope: 'col' }, head.replace('#', '')),
-          ),
-        ),
-      ),
-      h('tbody', {}, rows),
-    ),
+    h('table', {}, h('thead', {}, h('tr', {}, names)), h('tbody', {}, rows)),
   );
 }
 

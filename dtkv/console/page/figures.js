@@ -1,13 +1,12 @@
 // The graphs of the whole cluster: requests, latency, memory and keys. The tab keeps their history.
 
-import { get } from './api.js';
+import { get, limited } from './api.js';
 import { chart } from './chart.js';
 import { h } from './dom.js';
 import { count, size } from './format.js';
 
 const HISTORY = 'dongting-figures';
 const EVERY_MS = 5000; // A node makes a new report no sooner.
-const ANSWER_MS = 20000;
 const KEEP_MS = 900000;
 
 /** @param {number} value */
@@ -95,10 +94,7 @@ export function figures(signal) {
   }
 
   async function refresh() {
-    const now = await get(
-      'cluster/figures',
-      AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]),
-    );
+    const now = await get('cluster/figures', limited(signal));
     const isRepeated = (/** @type {any} */ node) =>
       before?.nodes.some(
         (/** @type {any} */ old) => old.id === node.id && old.time_ms === node.time_ms,

@@ -1,6 +1,6 @@
 // Dialogs that ask before a write, and show why it failed.
 
-import { ask as dialog, h, stored } from './dom.js';
+import { ask as dialog, button, h, stored } from './dom.js';
 import { showDiff } from './diff.js';
 import { count, parent, shown } from './format.js';
 import { expireListings } from './listing.js';
@@ -35,7 +35,7 @@ export function form(
   const wrong = h('p.error', { role: 'alert' });
   const main = h(isDanger ? 'button.danger' : 'button.main', {}, verb);
   const box = dialog(title, (close) => {
-    const back = h('button', { type: 'button', onclick: close }, cancel);
+    const back = button(cancel, close);
     const onsubmit = async (/** @type {Event} */ event) => {
       event.preventDefault();
       main.disabled = true;

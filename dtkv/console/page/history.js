@@ -1,10 +1,9 @@
 // The past of a key or directory: its kept versions with undo and revert, or else the node's short history.
 
 import { get, post } from './api.js';
-import { ask as dialog, h, stored, tell } from './dom.js';
+import { ask as dialog, button, closing, h, stored, tell } from './dom.js';
 import { changeList, compare, form } from './form.js';
 import { count, moment, quoted, size, topicOf } from './format.js';
-import { button } from './panel.js';
 import { isTypesKey } from './types.js';
 
 /** @typedef {{ title: string, line: any, draw: () => any[] }} Version */
@@ -50,7 +49,7 @@ function browse(versions, footer) {
   const box = dialog('History', (close) => [
     versions.length > 0 && h('div.versions', {}, list, chosen),
     footer,
-    h('div.buttons', {}, h('button', { type: 'button', autofocus: true, onclick: close }, 'Close')),
+    closing(close),
   ]);
   box.classList.toggle('wide', versions.length > 0);
   return { add, close: () => box.close() };
@@ -81,9 +80,8 @@ function hasBothEnds(plan) {
  */
 async function dryRun(path, request) {
   const plan = await post(`log/${path}`, { ...request, dry_run: true });
-  if (!hasBothEnds(plan)) return plan;
-  const notes = plan.notes.filter((/** @type {string} */ note) => !note.includes('the other end'));
-  return { ...plan, notes };
+  if ('move_note' in plan && hasBothEnds(plan)) plan.notes.splice(plan.move_note, 1);
+  return plan;
 }
 
 /** What a plan that removes keys does to those that were moved here. @param {Request} request */
@@ -102,7 +100,7 @@ function report(said, answer) {
   if (answer.complete) return tell(said);
   return dialog('Not everything went back', (close) => [
     ...answer.notes.map((/** @type {string} */ note) => h('p.notice', {}, stored(note))),
-    h('div.buttons', {}, h('button', { type: 'button', autofocus: true, onclick: close }, 'Close')),
+    closing(close),
   ]);
 }
 

@@ -3,7 +3,7 @@
 import { watch } from './api.js';
 import { createKey } from './actions.js';
 import { showDirectory } from './directory.js';
-import { h, stored } from './dom.js';
+import { button, h, stored } from './dom.js';
 import { parent, shown, topicOf } from './format.js';
 import { drafts, place } from './kept.js';
 import { canonical, expireListings, listings } from './listing.js';
@@ -28,7 +28,7 @@ function searchField(tree, directory) {
     if (line.hidden) return;
     line.replaceChildren(
       h('span', {}, 'In ', stored(shown(scope.slice(0, -1)))),
-      h('button.quiet', { type: 'button', onclick: () => search('') }, 'Search everywhere'),
+      button('Search everywhere', () => search(''), '.quiet'),
     );
   };
   const search = (/** @type {string} */ scope) => {
@@ -108,7 +108,7 @@ export async function showKeys(address, signal) {
         field,
         topic
           ? h('a', { href: `#/topics/${topic}` }, 'Open topic')
-          : h('button.main', { type: 'button', onclick: () => createKey(directory) }, 'New key'),
+          : button('New key', () => createKey(directory), '.main'),
       ),
       line,
       tree.parts,

@@ -1,7 +1,7 @@
 // Locks, sessions, quotas and usage: a table each.
 
 import { get, pages } from './api.js';
-import { h, row, stored, table } from './dom.js';
+import { button, h, row, stored, table, titled } from './dom.js';
 import { count, shown, size, span } from './format.js';
 
 /** @param {string} path */
@@ -29,7 +29,7 @@ async function paged(route, heads, cells, none, signal) {
   const body = h('tbody');
   const gaps = h('div');
   const source = pages(...route, 'limit=200', signal);
-  const more = h('button', { type: 'button', onclick: () => load() }, 'More');
+  const more = button('More', () => load());
   const load = async () => {
     let page;
     do {
@@ -50,46 +50,33 @@ async function paged(route, heads, cells, none, signal) {
 /** @param {string} path @param {AbortSignal} signal */
 export async function showLocks(path, signal) {
   const heads = ['Lock', 'State', 'Mode', 'Session', '#Fencing token', '#Expires in', 'Value'];
-  return h(
-    'div',
-    {},
-    h('h1', {}, 'Locks'),
-    await paged(
-      ['locks/', path],
-      heads,
-      (lock) => {
-        const lines = (/** @type {(contender: any) => any} */ part) =>
-          h(
-            'div.stack',
-            {},
-            lock.contenders.map((/** @type {any} */ contender) => h('div', {}, part(contender))),
-          );
-        return [
-          link(`${lock.path}/`),
-          lines((who) => (who.holds ? h('strong', {}, 'holding') : 'waiting')),
-          lines((who) => who.mode),
-          lines((who) => h('a', { href: `#/sessions/${who.session}` }, String(who.session))),
-          lines((who) => (who.holds ? count(who.token) : '–')),
-          lines((who) =>
-            who.left_ms === undefined ? 'with its session' : span(Number(who.left_ms)),
-          ),
-          lines((who) => stored(who.value?.text ?? '')),
-        ];
-      },
-      'No client holds or waits for a lock.',
-      signal,
-    ),
-  );
+  const cells = (/** @type {any} */ lock) => {
+    const lines = (/** @type {(contender: any) => any} */ part) =>
+      h(
+        'div.stack',
+        {},
+        lock.contenders.map((/** @type {any} */ contender) => h('div', {}, part(contender))),
+      );
+    return [
+      link(`${lock.path}/`),
+      lines((who) => (who.holds ? h('strong', {}, 'holding') : 'waiting')),
+      lines((who) => who.mode),
+      lines((who) => h('a', { href: `#/sessions/${who.session}` }, String(who.session))),
+      lines((who) => (who.holds ? count(who.token) : '–')),
+      lines((who) => (who.left_ms === undefined ? 'with its session' : span(Number(who.left_ms)))),
+      lines((who) => stored(who.value?.text ?? '')),
+    ];
+  };
+  const none = 'No client holds or waits for a lock.';
+  return titled('Locks', await paged(['locks/', path], heads, cells, none, signal));
 }
 
 /** @param {string} id @param {AbortSignal} signal */
 export async function showSessions(id, signal) {
   if (id) {
     const session = await get(`sessions/${id}`, signal);
-    return h(
-      'div',
-      {},
-      h('h1', {}, `Session ${session.session}`),
+    return titled(
+      `Session ${session.session}`,
       h(
         'p',
         {},
@@ -106,23 +93,14 @@ export async function showSessions(id, signal) {
     );
   }
   const heads = ['Session', '#Expires in', '#Time to live', '#Owned keys'];
-  return h(
-    'div',
-    {},
-    h('h1', {}, 'Sessions'),
-    await paged(
-      ['sessions', ''],
-      heads,
-      (session) => [
-        h('a', { href: `#/sessions/${session.session}` }, String(session.session)),
-        span(Number(session.left_ms)),
-        span(Number(session.ttl_ms)),
-        count(session.owned),
-      ],
-      'No client has a session.',
-      signal,
-    ),
-  );
+  const cells = (/** @type {any} */ session) => [
+    h('a', { href: `#/sessions/${session.session}` }, String(session.session)),
+    span(Number(session.left_ms)),
+    span(Number(session.ttl_ms)),
+    count(session.owned),
+  ];
+  const none = 'No client has a session.';
+  return titled('Sessions', await paged(['sessions', ''], heads, cells, none, signal));
 }
 
 /** @param {number} used @param {number | null} max @param {(number: number) => string} text @param {string} what */
@@ -146,24 +124,15 @@ const used = (used, max, text, what) =>
 /** @param {string} path @param {AbortSignal} signal */
 export async function showQuotas(path, signal) {
   const heads = ['Directory', 'State', 'Keys', 'Bytes', 'Disk'];
-  return h(
-    'div',
-    {},
-    h('h1', {}, 'Quotas'),
-    await paged(
-      ['quotas/', path],
-      heads,
-      (quota) => [
-        link(quota.path),
-        quota.state === 'ok' ? 'ok' : h('strong.bad', {}, quota.state),
-        used(quota.keys, quota.keys_max, count, 'keys used'),
-        used(quota.bytes, quota.bytes_max, size, 'bytes used'),
-        'disk' in quota ? used(quota.disk, quota.disk_max, size, 'disk used') : 'no limit',
-      ],
-      'No quotas are set. Use "dtctl quota set" to add one.',
-      signal,
-    ),
-  );
+  const cells = (/** @type {any} */ quota) => [
+    link(quota.path),
+    quota.state === 'ok' ? 'ok' : h('strong.bad', {}, quota.state),
+    used(quota.keys, quota.keys_max, count, 'keys used'),
+    used(quota.bytes, quota.bytes_max, size, 'bytes used'),
+    'disk' in quota ? used(quota.disk, quota.disk_max, size, 'disk used') : 'no limit',
+  ];
+  const none = 'No quotas are set. Use "dtctl quota set" to add one.';
+  return titled('Quotas', await paged(['quotas/', path], heads, cells, none, signal));
 }
 
 /** @param {string} _path @param {AbortSignal} signal */
@@ -182,14 +151,9 @@ export async function showUsage(_path, signal) {
       item.own_limit ? 'own limit' : shared,
     ];
   };
-  return h(
-    'div',
-    {},
-    h('h1', {}, 'Usage'),
+  return titled(
+    'Usage',
     gaps.map((/** @type {any} */ gap) => h('p.bad', {}, gap.detail)),
-    table(
-      heads,
-      items.map((/** @type {any} */ item) => row(heads, cells(item))),
-    ),
+    table(heads, items, cells),
   );
 }

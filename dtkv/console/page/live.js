@@ -1,9 +1,9 @@
 // A part of a page that refreshes itself, below its graphs.
 
+import { limited } from './api.js';
 import { h } from './dom.js';
 
 const EVERY_MS = 2000;
-const ANSWER_MS = 20000;
 
 /** Replace the content, and keep the focus and how far tables are scrolled. @param {any} place @param {any[]} content */
 function redraw(place, content) {
@@ -35,7 +35,7 @@ export async function live(load, graphs, draw, signal) {
   let requests = 0;
   const show = async () => {
     const request = ++requests;
-    const answer = await load(AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]));
+    const answer = await load(limited(signal));
     if (request !== requests) return;
     graphs.add(answer);
     wrong.hidden = true;

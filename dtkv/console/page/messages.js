@@ -1,7 +1,7 @@
 // A topic's messages, a page at a time. Browsing moves no consumer.
 
 import { get } from './api.js';
-import { ask as dialog, download, h, row, stored, table } from './dom.js';
+import { ask as dialog, button, closing, download, h, stored, table, terms } from './dom.js';
 import { bytes, count, moment, size, visible } from './format.js';
 
 const PAGE = 20;
@@ -46,26 +46,13 @@ export function openMessage({ offset, time_ms: ms, key, value, headers }) {
     ]),
     ['Value', text ? size(bytes(value).length) : preview(value, 0)],
   ];
+  const save = () => download(`message-${offset}`, bytes(value));
   dialog(`Message ${offset}`, (close) => [
-    h(
-      'dl',
-      {},
-      facts.map(([what, is]) => [h('dt', {}, what), h('dd', {}, is)]),
-    ),
+    h('dl', {}, terms(facts)),
     text &&
       h('pre.message', { tabIndex: 0 }, text.slice(0, WHOLE_MAX).replace(/[^\n\t]+/g, visible)),
     text?.length > WHOLE_MAX && h('p.dim', {}, 'This is only the beginning of the value.'),
-    h(
-      'div.buttons',
-      {},
-      value &&
-        h(
-          'button',
-          { type: 'button', onclick: () => download(`message-${offset}`, bytes(value)) },
-          'Download value',
-        ),
-      h('button', { type: 'button', autofocus: true, onclick: close }, 'Close'),
-    ),
+    closing(close, 'Close', value && button('Download value', save)),
   ]);
 }
 
@@ -73,24 +60,18 @@ export function openMessage({ offset, time_ms: ms, key, value, headers }) {
 function draw(messages) {
   if (messages.length === 0) return h('p.empty', {}, 'There are no messages from here on.');
   const heads = ['#Offset', 'Published', 'Key', 'Value', 'Headers'];
-  const rows = messages.map((message) =>
-    row(heads, [
-      h(
-        'button.quiet',
-        {
-          type: 'button',
-          'aria-label': `Message ${message.offset}`,
-          onclick: () => openMessage(message),
-        },
-        count(message.offset),
-      ),
-      moment(message.time_ms),
-      preview(message.key, PREVIEW_MAX / 2),
-      preview(message.value, PREVIEW_MAX),
-      previewHeaders(message.headers),
-    ]),
-  );
-  return table(heads, rows);
+  return table(heads, messages, (message) => [
+    button(
+      count(message.offset),
+      () => openMessage(message),
+      '.quiet',
+      `Message ${message.offset}`,
+    ),
+    moment(message.time_ms),
+    preview(message.key, PREVIEW_MAX / 2),
+    preview(message.value, PREVIEW_MAX),
+    previewHeaders(message.headers),
+  ]);
 }
 
 /** The parameter for a typed offset or local time, or null if it is neither. @param {string} text */
@@ -143,8 +124,6 @@ export function messageBrowser(path, signal) {
     }
   }
 
-  /** @param {string} text @param {() => void} onclick */
-  const button = (text, onclick) => h('button', { type: 'button', onclick }, text);
   const older = button('Older', () => {
     const from = Math.max(page.first, page.offset - PAGE);
     load(`from=${from}&topic_id=${page.topic_id}`, page.offset - from);

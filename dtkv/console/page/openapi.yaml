@@ -1404,6 +1404,7 @@ components:
         more: {type: boolean, description: True if `changes` was cut short.}
         complete: {type: boolean, description: False if a revert could not take everything back; see `notes`.}
         notes: {type: array, items: {type: string}}
+        move_note: {type: integer, description: 'The position in `notes`, from 0, of the warning that the write may have moved keys out of the path.'}
     ChangeKind: {type: string, enum: [absent, key, directory, erased, unknown]}
     Change:
       type: object

@@ -1,6 +1,6 @@
 // The whole cluster: its verdict, and the tables of its nodes, plans and groups.
 
-import { h, row, stored, table } from './dom.js';
+import { h, stored, table } from './dom.js';
 import { count, moment, size } from './format.js';
 
 const PLANS_ENDED_MAX = 5;
@@ -100,27 +100,21 @@ export function nodeTable({ nodes }, insecure) {
     'Client endpoint',
     'Peer endpoint',
   ];
+  const present = nodes.filter((/** @type {any} */ node) => node.state !== 'removed');
   return [
     h('h2', {}, 'Nodes'),
-    table(
-      heads,
-      nodes
-        .filter((/** @type {any} */ node) => node.state !== 'removed')
-        .map((/** @type {any} */ node) =>
-          row(heads, [
-            h('strong', {}, String(node.id)),
-            [lamp(node), node.disk_full && h('span.bad', {}, ', disk full')],
-            node.state,
-            told(node.zone),
-            count(node.replicas),
-            count(node.leaders),
-            size(node.bytes),
-            told(node.version),
-            told(node.service),
-            [told(node.peer), insecure.has(node.id) && ' (not encrypted)'],
-          ]),
-        ),
-    ),
+    table(heads, present, (node) => [
+      h('strong', {}, String(node.id)),
+      [lamp(node), node.disk_full && h('span.bad', {}, ', disk full')],
+      node.state,
+      told(node.zone),
+      count(node.replicas),
+      count(node.leaders),
+      size(node.bytes),
+      told(node.version),
+      told(node.service),
+      [told(node.peer), insecure.has(node.id) && ' (not encrypted)'],
+    ]),
   ];
 }
 
@@ -148,20 +142,15 @@ export function planTable({ plans }) {
   const ended = plans.filter((/** @type {any} */ plan) => plan.ended_ms !== null);
   return [
     h('h2', {}, 'Plans'),
-    table(
-      heads,
-      [...active, ...ended.slice(0, PLANS_ENDED_MAX)].map((plan) =>
-        row(heads, [
-          h('strong', {}, String(plan.id)),
-          goal(plan),
-          plan.state === 'failed' ? h('span.bad', {}, plan.state) : plan.state,
-          progress(plan),
-          moment(plan.created_ms),
-          told(plan.asked_by),
-          h('div.wrapped', {}, told(plan.message)),
-        ]),
-      ),
-    ),
+    table(heads, [...active, ...ended.slice(0, PLANS_ENDED_MAX)], (plan) => [
+      h('strong', {}, String(plan.id)),
+      goal(plan),
+      plan.state === 'failed' ? h('span.bad', {}, plan.state) : plan.state,
+      progress(plan),
+      moment(plan.created_ms),
+      told(plan.asked_by),
+      h('div.wrapped', {}, told(plan.message)),
+    ]),
   ];
 }
 
@@ -177,23 +166,18 @@ export function groupTable({ groups, health }) {
   const heads = ['Group', 'Health', '#May still fail', 'Leader', 'Voters', 'Observers', '#Data'];
   return [
     h('h2', {}, 'Groups'),
-    table(
-      heads,
-      groups.map((/** @type {any} */ group) =>
-        row(heads, [
-          h('a', { href: `#/cluster/${group.group}` }, String(group.group)),
-          [
-            group.health === 'healthy' ? group.health : h('span.bad', {}, group.health),
-            group.changing && ', changing members',
-          ],
-          group.failures_tolerated === null ? '?' : String(Math.max(group.failures_tolerated, 0)),
-          String(group.leader ?? 'none'),
-          members(group, group.voters),
-          members(group, group.observers),
-          size(group.bytes),
-        ]),
-      ),
-    ),
+    table(heads, groups, (group) => [
+      h('a', { href: `#/cluster/${group.group}` }, String(group.group)),
+      [
+        group.health === 'healthy' ? group.health : h('span.bad', {}, group.health),
+        group.changing && ', changing members',
+      ],
+      group.failures_tolerated === null ? '?' : String(Math.max(group.failures_tolerated, 0)),
+      String(group.leader ?? 'none'),
+      members(group, group.voters),
+      members(group, group.observers),
+      size(group.bytes),
+    ]),
     health.groups > groups.length &&
       h(
         'p.dim',

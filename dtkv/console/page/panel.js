@@ -1,7 +1,7 @@
 // What the panels of a key and of a directory share.
 
 import { isOutage, key } from './api.js';
-import { badge, h, stored } from './dom.js';
+import { badge, h, stored, terms } from './dom.js';
 import { count, label, moment, parent, quoted, shown, span, topicOf } from './format.js';
 import { forgetOnSignIn, read } from './stale.js';
 
@@ -79,10 +79,6 @@ export function fill(element, ...children) {
   if (next.textContent !== element.textContent) element.replaceChildren(...next.childNodes);
 }
 
-/** @param {string} text @param {() => unknown} onclick @param {string} [style] such as '.main' */
-export const button = (text, onclick, style = '') =>
-  h(`button${style}`, { type: 'button', onclick: () => onclick() }, text);
-
 /** The directories above an item, and its name. @param {string} path @param {...any} badges */
 export function heading(path, ...badges) {
   const above = parent(path).split('/').filter(Boolean);
@@ -126,7 +122,7 @@ function writer(node) {
 export function facts(path, node, ...own) {
   const bare = path.replace(/\/$/, '');
   const session = node.owner_session;
-  return [
+  return terms([
     ['Path', stored(shown(bare))],
     quoted(bare) && quoted(bare) !== shown(bare) && ['In a shell', quoted(bare)],
     ['Kind', node.kind],
@@ -145,7 +141,5 @@ export function facts(path, node, ...own) {
       span(Number(node.left_ms)),
     ],
     session && ['Owned by', h('a', { href: `#/sessions/${session}` }, `session ${session}`)],
-  ]
-    .filter(Boolean)
-    .flatMap(([what, is]) => [h('dt', {}, what), h('dd', {}, is)]);
+  ]);
 }

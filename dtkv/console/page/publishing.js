@@ -1,10 +1,10 @@
 // A topic's timers and named producers.
 
 import { ask, get } from './api.js';
-import { ask as dialog, h, row, stored, table, tell } from './dom.js';
+import { ask as dialog, button, closing, h, stored, table, tell } from './dom.js';
 import { count, moment, size, span } from './format.js';
 import { preview, previewHeaders } from './messages.js';
-import { button, report } from './queue.js';
+import { report } from './queue.js';
 
 const PAGE = 20;
 const PREVIEW_MAX = 256; // characters
@@ -27,17 +27,17 @@ export async function loadTopic({ path, after }, signal) {
 /** @param {any} timer with its messages */
 function openTimer(timer) {
   const heads = ['Key', 'Value', 'Headers'];
-  const rows = timer.messages
-    .slice(0, PAGE)
-    .map((/** @type {any} */ { key, value, headers }) =>
-      row(heads, [preview(key, PREVIEW_MAX), preview(value, PREVIEW_MAX), previewHeaders(headers)]),
-    );
+  const messages = timer.messages.slice(0, PAGE);
   dialog('Messages of the timer', (close) => [
     h('p', {}, stored(timer.name)),
-    table(heads, rows),
-    rows.length < timer.count &&
+    table(heads, messages, ({ key, value, headers }) => [
+      preview(key, PREVIEW_MAX),
+      preview(value, PREVIEW_MAX),
+      previewHeaders(headers),
+    ]),
+    messages.length < timer.count &&
       h('p.dim', {}, `These are the first of ${count(timer.count)} messages.`),
-    h('div.buttons', {}, h('button', { type: 'button', autofocus: true, onclick: close }, 'Close')),
+    closing(close),
   ]);
 }
 
@@ -45,35 +45,26 @@ function openTimer(timer) {
 function timerCells(view, timer) {
   const route = `timers/${timer.path}`;
   const open = () => get(route).then(openTimer, (error) => tell(error.message));
+  const cancel = () => ask('DELETE', route).then(() => 'The timer is cancelled.');
   const confirm = () =>
-    dialog('Cancel this timer?', (close) => [
-      h(
-        'p',
-        {},
-        'The messages of ',
-        stored(timer.name),
-        ' will not be published. This cannot be undone.',
-      ),
-      h(
-        'div.buttons',
-        {},
-        button('button.danger', 'Cancel timer', () => {
-          close();
-          report(
-            view,
-            ask('DELETE', route).then(() => 'The timer is cancelled.'),
-          );
-        }),
-        h('button', { type: 'button', autofocus: true, onclick: close }, 'Keep timer'),
-      ),
-    ]);
+    dialog('Cancel this timer?', (close) => {
+      const go = () => {
+        close();
+        report(view, cancel());
+      };
+      const effect = ' will not be published. This cannot be undone.';
+      return [
+        h('p', {}, 'The messages of ', stored(timer.name), effect),
+        closing(close, 'Keep timer', button('Cancel timer', go, '.danger')),
+      ];
+    });
   return [
     stored(timer.name),
     timer.left_ms ? span(timer.left_ms) : 'now',
-    button('button.quiet', count(timer.count), open, `Messages of timer ${timer.name}`),
+    button(count(timer.count), open, '.quiet', `Messages of timer ${timer.name}`),
     size(timer.bytes),
     moment(timer.modify_time_ms),
-    button('button.quiet', 'Cancel', confirm, `Cancel timer ${timer.name}`),
+    button('Cancel', confirm, '.quiet', `Cancel timer ${timer.name}`),
   ];
 }
 
@@ -90,9 +81,9 @@ export function drawPublishing(view, topic) {
         view.after[kind] = after;
         view.refresh();
       };
-      return button('button', text, go, `${text} of ${kind}`);
+      return button(text, go, '', `${text} of ${kind}`);
     };
-    const rows = page.items.map((/** @type {any} */ item) => row(heads, cells(item)));
+    const rows = page.items.map(cells);
     return [
       h('h2', {}, `${title} (${count(topic[kind])})`),
       rows.length > 0 ? table(heads, rows) : h('p.dim', {}, `There are no further ${kind}.`),

@@ -1,7 +1,7 @@
 // One work queue: its progress, its jobs and its dead letters. Looking at a job does not take it.
 
-import { ask, get, post } from './api.js';
-import { ask as dialog, h, row, stored, table, tell } from './dom.js';
+import { get, post, send } from './api.js';
+import { ask as dialog, button, closing, h, stored, table, tell, terms, titled } from './dom.js';
 import { count, moment, name, shown, size, span } from './format.js';
 import { graph } from './graph.js';
 import { live } from './live.js';
@@ -38,10 +38,6 @@ export const alarming = (number) => h(number > 0 ? 'span.bad' : 'span', {}, coun
 /** @param {any} job */
 const failure = ({ cause, reason }) =>
   h('div.reason', {}, CAUSES[cause] ?? cause ?? '–', reason && [': ', stored(reason)]);
-
-/** @param {string} what @param {string} text @param {() => void} onclick @param {string} [label] */
-export const button = (what, text, onclick, label) =>
-  h(what, { type: 'button', onclick, 'aria-label': label }, text);
 
 function graphs() {
   const lag = graph('Unfinished', 'messages');
@@ -90,11 +86,7 @@ function drawFacts({ queue, lag, missed }) {
       `lease ${span(settings.lease_ms)}, max attempts ${count(settings.max_attempts ?? 'unlimited')}, ${backoff}, max open ${count(settings.max_open)}`,
     ],
   ];
-  return h(
-    'dl',
-    {},
-    facts.map(([what, is]) => [h('dt', {}, what), h('dd', {}, is)]),
-  );
+  return h('dl', {}, terms(facts));
 }
 
 /** @typedef {{ path: string, from: Record<string, number>, refresh: () => Promise<void> }} View */
@@ -111,10 +103,7 @@ export async function report(view, change) {
 
 /** @param {View} view @param {boolean} paused */
 async function setPaused(view, paused) {
-  await ask('PUT', `queues/${view.path}`, {
-    body: JSON.stringify({ paused }),
-    headers: { 'Content-Type': 'application/json', 'If-Match': '*' },
-  }).catch((error) => {
+  await send('PUT', `queues/${view.path}`, { paused }, { 'If-Match': '*' }).catch((error) => {
     throw error.status === 412 ? new Error('This queue has been removed.') : error;
   });
   return paused ? 'Paused. Workers can finish the jobs that they hold.' : 'Resumed.';
@@ -133,25 +122,22 @@ function deadButtons(view, queue, offset) {
     ],
     ['Discard', 'discarded', 'No worker will get a discarded job. This cannot be undone.'],
   ].map(([verb, done, effect]) => {
-    const send = async () => {
+    const settle = async () => {
       const answer = await post(`queues/${view.path}`, { do: verb.toLowerCase(), ...body });
       return `Dead letters ${done}: ${count(answer.count)}`;
     };
     const confirm = () =>
-      dialog(`${verb} ${which}?`, (close) => [
-        h('p', {}, isAll && `The queue has ${count(queue.dead)} at the moment. `, effect),
-        h(
-          'div.buttons',
-          {},
-          button(verb === 'Discard' ? 'button.danger' : 'button', verb, () => {
-            close();
-            report(view, send());
-          }),
-          h('button', { type: 'button', autofocus: true, onclick: close }, 'Cancel'),
-        ),
-      ]);
-    const text = isAll ? `${verb} all` : verb;
-    return button(isAll ? 'button' : 'button.quiet', text, confirm, `${verb} ${which}`);
+      dialog(`${verb} ${which}?`, (close) => {
+        const go = () => {
+          close();
+          report(view, settle());
+        };
+        return [
+          h('p', {}, isAll && `The queue has ${count(queue.dead)} at the moment. `, effect),
+          closing(close, 'Cancel', button(verb, go, verb === 'Discard' ? '.danger' : '')),
+        ];
+      });
+    return button(isAll ? `${verb} all` : verb, confirm, isAll ? '' : '.quiet', `${verb} ${which}`);
   });
 }
 
@@ -159,7 +145,7 @@ function deadButtons(view, queue, offset) {
 function messageButton(view, offset) {
   const open = () =>
     get(`jobs/${view.path}?message=${offset}`).then(openMessage, (error) => tell(error.message));
-  return button('button.quiet', count(offset), open, `Message ${offset}`);
+  return button(count(offset), open, '.quiet', `Message ${offset}`);
 }
 
 /**
@@ -168,16 +154,18 @@ function messageButton(view, offset) {
  */
 function drawJobs(view, kind, page, heads, cells) {
   const all = ['#Offset', '#Attempts', ...heads];
-  const rows = page.items.map((/** @type {any} */ job) =>
-    row(all, [messageButton(view, job.offset), count(job.attempts), ...cells(job)]),
-  );
+  const rows = page.items.map((/** @type {any} */ job) => [
+    messageButton(view, job.offset),
+    count(job.attempts),
+    ...cells(job),
+  ]);
   /** @param {string} text @param {number} offset */
   const turn = (text, offset) => {
     const go = () => {
       view.from[kind] = offset;
       view.refresh();
     };
-    return button('button', text, go, `${text} of ${kind}`);
+    return button(text, go, '', `${text} of ${kind}`);
   };
   return [
     rows.length > 0
@@ -205,7 +193,7 @@ function draw(view, { consumer, held, waiting, dead }) {
       : `token ${token} (no session)`;
   return [
     drawFacts(consumer),
-    h('div.tools', {}, button('button', verb, toggle, verb)),
+    h('div.tools', {}, button(verb, toggle, '', verb)),
     h('h2', {}, `Dead letters (${count(queue.dead)})`),
     queue.dead > 0 && h('div.tools', {}, deadButtons(view, queue)),
     ...drawJobs(view, 'dead letters', dead, ['Since', 'Cause', ''], (job) => [
@@ -260,5 +248,5 @@ export async function showQueue(path, signal) {
   );
   const [, topic, last] = /^(.*)[/.](.*)$/.exec(path) ?? [];
   const link = h('a', { href: `#/topics/${topic}` }, stored(shown(topic)));
-  return h('div', {}, h('h1', {}, 'Queue ', stored(name(last)), ' of ', link), details.parts);
+  return titled(['Queue ', stored(name(last)), ' of ', link], details.parts);
 }

@@ -1,7 +1,7 @@
 // The slowest requests, with the time that each spent in each stage.
 
 import { get } from './api.js';
-import { h, row, table } from './dom.js';
+import { h, table, titled } from './dom.js';
 import { count, moment, span } from './format.js';
 import { link } from './lists.js';
 
@@ -35,10 +35,8 @@ export async function showSlow(_path, signal) {
   const { items } = await get('slow?limit=100', signal);
   const heads = ['Time', 'Request', '#Latency', 'Time per stage', 'Node'];
   const longest = Math.max(...items.map((/** @type {any} */ item) => item.took_us));
-  return h(
-    'div',
-    {},
-    h('h1', {}, 'Slowest requests of the last hour'),
+  return titled(
+    'Slowest requests of the last hour',
     h(
       'p',
       {},
@@ -55,23 +53,18 @@ export async function showSlow(_path, signal) {
     ),
     items.length === 0
       ? h('p.empty', {}, 'No slow requests were recorded.')
-      : table(
-          heads,
-          items.map((/** @type {any} */ slow) =>
-            row(heads, [
-              moment(slow.time_ms),
-              h(
-                'span',
-                {},
-                `${slow.operation} `,
-                slow.path ? link(slow.path) : '',
-                slow.requests > 1 && ` and ${count(slow.requests - 1)} more`,
-              ),
-              span(slow.took_us / 1000),
-              bar(slow, longest),
-              String(slow.node),
-            ]),
+      : table(heads, items, (slow) => [
+          moment(slow.time_ms),
+          h(
+            'span',
+            {},
+            `${slow.operation} `,
+            slow.path ? link(slow.path) : '',
+            slow.requests > 1 && ` and ${count(slow.requests - 1)} more`,
           ),
-        ),
+          span(slow.took_us / 1000),
+          bar(slow, longest),
+          String(slow.node),
+        ]),
   );
 }

@@ -1,7 +1,7 @@
 // The topics below a directory, and one topic with its consumers. Both views refresh themselves.
 
 import { get } from './api.js';
-import { h, row, stored, table } from './dom.js';
+import { button, h, stored, table, terms, titled } from './dom.js';
 import { count, moment, shown, size, span } from './format.js';
 import { graph } from './graph.js';
 import { leftOut } from './lists.js';
@@ -97,7 +97,7 @@ function drawList(directory, page) {
     'Last publish',
   ];
   const single = (/** @type {any} */ topic) =>
-    row(heads, listCells(topic.path, [topic], topic.source && h('span.dim', {}, 'change feed')));
+    listCells(topic.path, [topic], topic.source && h('span.dim', {}, 'change feed'));
   const rows = groupPartitions(page.items, page.partitions).flatMap(([path, topics]) => {
     if (!path.endsWith('/')) return topics.map(single);
     const total = page.partitions[path];
@@ -105,10 +105,7 @@ function drawList(directory, page) {
       topics.length < total
         ? h('span.bad', {}, `only ${topics.length} of ${total} partitions listed`)
         : h('span.dim', {}, total === 1 ? '1 partition' : `${total} partitions`);
-    return [
-      row(heads, listCells(path, topics, note)),
-      ...(path === directory ? topics.map(single) : []),
-    ];
+    return [listCells(path, topics, note), ...(path === directory ? topics.map(single) : [])];
   });
   return [
     ...page.left_out.map(leftOut),
@@ -131,18 +128,16 @@ function drawQueues(queues) {
     '#Missed',
     'Order',
   ];
-  const rows = queues.map(({ name, path, lag, missed, queue }) =>
-    row(heads, [
-      h('a', { href: `#/topics/${path}?queue` }, stored(name)),
-      queueState(queue),
-      count(lag),
-      count(queue.held),
-      count(queue.waiting_takes),
-      alarming(queue.dead),
-      alarming(missed),
-      queueOrder(queue),
-    ]),
-  );
+  const rows = queues.map(({ name, path, lag, missed, queue }) => [
+    h('a', { href: `#/topics/${path}?queue` }, stored(name)),
+    queueState(queue),
+    count(lag),
+    count(queue.held),
+    count(queue.waiting_takes),
+    alarming(queue.dead),
+    alarming(missed),
+    queueOrder(queue),
+  ]);
   return rows.length > 0 && table(heads, rows);
 }
 
@@ -153,41 +148,25 @@ function drawTopic(topic, browse) {
     ? `offsets ${count(topic.first)} to ${count(topic.end - 1)}`
     : `the next offset is ${count(topic.end)}`;
   const positions = topic.consumers.filter((/** @type {any} */ each) => !each.queue);
-  const rows = positions.map((/** @type {any} */ consumer) =>
-    row(heads, [
-      stored(consumer.name),
-      count(consumer.offset),
-      count(consumer.lag),
-      moment(consumer.modify_time_ms),
-      consumer.missed > 0
-        ? h('span.bad', {}, `${count(consumer.missed)} deleted before it read them`)
-        : consumer.lag > 0 &&
-          h(
-            'button.quiet',
-            { type: 'button', onclick: () => browse(consumer.offset) },
-            'Show unread',
-          ),
-    ]),
-  );
+  const rows = positions.map((/** @type {any} */ consumer) => [
+    stored(consumer.name),
+    count(consumer.offset),
+    count(consumer.lag),
+    moment(consumer.modify_time_ms),
+    consumer.missed > 0
+      ? h('span.bad', {}, `${count(consumer.missed)} deleted before it read them`)
+      : consumer.lag > 0 && button('Show unread', () => browse(consumer.offset), '.quiet'),
+  ]);
+  const { source } = topic;
+  const facts = [
+    ['Messages', `${count(topic.messages)} (${offsets})`],
+    ['Size', size(topic.bytes)],
+    ['Retention', retention(topic.settings)],
+    source && ['Change feed of', h('a', { href: `#/watch/${source}` }, stored(shown(source)))],
+    ['Last publish', topic.time_ms ? moment(topic.time_ms) : 'never'],
+  ];
   return [
-    h(
-      'dl',
-      {},
-      [
-        ['Messages', `${count(topic.messages)} (${offsets})`],
-        ['Size', size(topic.bytes)],
-        ['Retention', retention(topic.settings)],
-        ...(topic.source
-          ? [
-              [
-                'Change feed of',
-                h('a', { href: `#/watch/${topic.source}` }, stored(shown(topic.source))),
-              ],
-            ]
-          : []),
-        ['Last publish', topic.time_ms ? moment(topic.time_ms) : 'never'],
-      ].map(([what, is]) => [h('dt', {}, what), h('dd', {}, is)]),
-    ),
+    h('dl', {}, terms(facts)),
     h('h2', {}, 'Consumers'),
     drawQueues(queuesOf(topic)),
     rows.length > 0 && table(heads, rows),
@@ -206,7 +185,7 @@ export async function showTopics(address, signal) {
       return { ...page, partitions: await countPartitions(page.items, stop) };
     };
     const list = await live(load, graphs(), (page) => drawList(path, page), signal);
-    return h('div', {}, h('h1', {}, 'Topics', path && [' in ', stored(shown(path))]), list.parts);
+    return titled(['Topics', path && [' in ', stored(shown(path))]], list.parts);
   }
   return showTopic(path, signal).catch(async (error) => {
     const isPartitioned =
@@ -227,5 +206,5 @@ async function showTopic(path, signal) {
     (topic) => [...drawTopic(topic, browser.show), ...drawPublishing(view, topic)],
     signal,
   );
-  return h('div', {}, h('h1', {}, 'Topic ', stored(shown(path))), details.parts, browser.box);
+  return titled(['Topic ', stored(shown(path))], details.parts, browser.box);
 }

@@ -2,14 +2,14 @@
 
 import { moveOrCopy, setTtl } from './actions.js';
 import { ask, get, isOutage } from './api.js';
-import { badge, blank, download, h, stored, tell } from './dom.js';
+import { badge, blank, button, download, h, stored, tell } from './dom.js';
 import { createEditor } from './editor.js';
 import { compare, form, reason } from './form.js';
 import { bytes, count, parent, shown, size, topicOf, unescaped } from './format.js';
 import { showHistory } from './history.js';
 import { drafts } from './kept.js';
 import { expireListings } from './listing.js';
-import { button, facts, fill, follow, heading, staleNotice } from './panel.js';
+import { facts, fill, follow, heading, staleNotice } from './panel.js';
 import { loadTypes, recordedType, typeName } from './types.js';
 
 const WHOLE_MAX = 256 * 1024; // bytes that can be edited
@@ -163,9 +163,7 @@ export async function showValue(panel, path, signal, onDraft) {
       [retyped, ...warnings, compare(old.value, draft)],
       retyped ? 'Save as text' : 'Save',
       () => save(draft.text, old),
-      {
-        cancel: 'Keep editing',
-      },
+      { cancel: 'Keep editing' },
     );
   }
 

@@ -1,4 +1,6 @@
-#include "dtkv/service/tree/document_census.h"
+// document_census - counts a subtree for the precondition of a patch.
+
+#include "dtkv/service/tree/document_revert_parts.h"
 
 // `skipped` is the last name that was not ordinary, with a dot. What is below it does not count either.
 static bool s_counts (const dt_list_item_t *item, bool is_in_root, dt_buffer_t *skipped)

@@ -2,10 +2,11 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_group.h"
+#include "dtkv/service/cluster/admin_node.h"
+#include "dtkv/service/service_retry.h"
 
 enum {
     ASK_MS = 2000,
@@ -21,21 +22,13 @@ typedef struct {
     int64_t least_ms, most_ms;
 } s_reading_t;
 
-static int64_t s_now_ms (void)
-{
-    struct timespec now;
-    clock_gettime (CLOCK_MONOTONIC, &now);
-    return (int64_t) now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 // Nodes up to 0.3.0 do not report it.
 static bool s_find_wall_ms (const dt_result_t *result, int64_t *wall_ms)
 {
-    static const char name[] = "wall_ms";
     dt_iterator_t items;
     const bool has_items = dt_result_status (result, &items);
     for (dt_status_item_t item; has_items && dt_status_item_next (&items, &item);) {
-        if (item.name.bytes == strlen (name) && memcmp (item.name.data, name, strlen (name)) == 0) {
+        if (admin_says (item.name, "wall_ms")) {
             *wall_ms = (int64_t) item.number;
             return item.number < INT64_MAX / 4;
         }
@@ -48,13 +41,14 @@ static s_reading_t s_sample (dt_client_t *client, uint32_t group, uint32_t node_
     const dt_call_options_t options = {.group = group, .timeout_ms = ASK_MS};
     dt_result_t *result = NULL;
     int64_t wall_ms = 0;
-    const int64_t before_ms = s_now_ms ();
+    const int64_t before_ms = (int64_t) service_now_ms ();
     const int code = dt_client_status (client, &options, &result);
     const bool is_known =
         code == DT_SUCCESS && result->node_id == node_id && s_find_wall_ms (result, &wall_ms);
     dt_result_free (&result);
     // Both clocks are rounded down.
-    return (s_reading_t){node_id, is_known, wall_ms - s_now_ms () - 1, wall_ms - before_ms + 1};
+    return (s_reading_t){node_id, is_known, wall_ms - (int64_t) service_now_ms () - 1,
+                         wall_ms - before_ms + 1};
 }
 
 static int64_t s_width_ms (s_reading_t reading)

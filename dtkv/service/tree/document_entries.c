@@ -7,6 +7,7 @@
 #include "dtkv/config/config_format.h"
 #include "dtkv/config/config_keys.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/tree/document_types.h"
 
 const service_room_t document_room_largest = {CONFIG_VALUES_MAX, CONFIG_FILE_BYTES_MAX,
                                               "4 million keys or 256 MiB"};
@@ -67,12 +68,9 @@ document_entry_t *document_entries_find (const document_entries_t *self, dt_byte
 
 document_entry_t *document_entries_parent (const document_entries_t *self, dt_bytes_t path)
 {
-    if (path.bytes == 0) {
-        return NULL;
-    }
-    const char *dot = memrchr (path.data, '.', path.bytes);
-    path.bytes = dot ? (size_t) (dot - (const char *) path.data) : 0;
-    return document_entries_find (self, path);
+    return path.bytes > 0
+               ? document_entries_find (self, document_directory (document_prefix (path)))
+               : NULL;
 }
 
 void document_entries_sort (document_entries_t *self)

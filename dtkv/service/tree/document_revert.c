@@ -7,51 +7,23 @@
 // The kept versions are asked first, and then the history. A patch takes the place of the transaction
 // if there is a message, or if the path keeps versions and the revert is too large for a transaction.
 
-#include "dtkv/service/tree/document_revert.h"
-
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/service/tree/document_census.h"
-#include "dtkv/service/tree/document_revert_mounts.h"
-#include "dtkv/service/tree/document_revert_moves.h"
-#include "dtkv/service/tree/document_revert_rest.h"
-#include "dtkv/service/tree/document_revert_types.h"
+#include "dtkv/service/tree/document_revert_parts.h"
 
-typedef struct {
-    size_t path_at, path_bytes;   // in the text
-    size_t value_at, value_bytes; // what it was
-    size_t present_bytes;         // The present value follows the earlier one, if it is kept.
-    bool was, was_directory;      // before; there was something, a directory
-    bool is, is_directory;        // now
-} s_change_t;
-
-struct document_revert {
-    service_caller_t *caller;
-    document_revert_options_t options;
-    dt_patch_t patch;              // Has a precondition if the changes are to be sent as a patch.
-    document_revert_types_t types; // The differences pass through it.
-    size_t seen, seen_bytes;       // The differences that were read, and their paths and values.
-    dt_buffer_t text;
-    s_change_t *changes;
-    size_t count, capacity;
-    document_skipped_t left;      // locks and temporary nodes, which stay as they are
-    document_skipped_t topics;    // topics and consumers that differ, which stay too
-    document_skipped_t unmounted; // Former mount points, which stay too.
-    dt_buffer_t mount;            // The last present or former mount point, with a final dot.
-    document_revert_lost_t lost;  // Keys without the needed version, which stay too.
-    json_t *sources;              // The paths outside to which an undo moves keys back.
-    dt_txn_t *txn;
-    size_t steps;        // conditions and operations of the transaction
-    bool is_kept;        // The changes come from kept versions.
-    bool keeps_versions; // The path does, even if the changes come from the history.
-    bool may_be_move;    // Something comes back, which may have been moved away.
-    dt_bytes_t top;      // All changes are at or below this path.
-};
+void document_map_set (json_t **map, dt_bytes_t name, json_t *value)
+{
+    *map = *map ? *map : json_object ();
+    const int rc =
+        json_object_setn_new_nocheck (*map, name.bytes ? name.data : "", name.bytes, value);
+    dt_assert (rc == 0);
+}
 
 static int s_refuse_changed (service_caller_t *caller)
 {
@@ -60,9 +32,24 @@ static int s_refuse_changed (service_caller_t *caller)
         "the subtree changed while revert was running, so nothing was done; try again");
 }
 
-static bool s_is_lasting (bool present, const dt_node_t *node)
+static dt_bytes_t s_copy (dt_bytes_t bytes)
 {
-    return !present || !(node->flags & (DT_NODE_LOCK | DT_NODE_TEMPORARY));
+    return dt_bytes (dt_memdup (bytes.data, bytes.bytes), bytes.bytes);
+}
+
+static dt_state_t s_copy_state (bool exists, const dt_node_t *node, bool with_value)
+{
+    return !exists ? (dt_state_t){.kind = DT_STATE_ABSENT}
+           : node->flags & DT_NODE_DIRECTORY
+               ? (dt_state_t){.kind = DT_STATE_DIRECTORY}
+               : (dt_state_t){DT_STATE_KEY, with_value ? s_copy (node->value) : dt_bytes (NULL, 0)};
+}
+
+static void s_free_change (document_revert_change_t *change)
+{
+    free ((void *) change->path.data);
+    free ((void *) change->present.value.data);
+    free ((void *) change->earlier.value.data);
 }
 
 // A topic or mount point stays, so the directories that were created above it must stay too.
@@ -70,76 +57,53 @@ static void s_keep_parents (document_revert_t *self, dt_bytes_t path)
 {
     size_t count = 0;
     for (size_t i = 0; i < self->count; i++) {
-        const s_change_t *change = &self->changes[i];
-        const size_t bytes = change->path_bytes;
-        if (change->was || bytes >= path.bytes || ((const char *) path.data)[bytes] != '.' ||
-            memcmp (self->text.data + change->path_at, path.data, bytes) != 0) {
+        document_revert_change_t *change = &self->changes[i];
+        if (change->earlier.kind == DT_STATE_ABSENT && change->path.bytes < path.bytes &&
+            dtkv_path_is_below (path.data, path.bytes, change->path.data, change->path.bytes)) {
+            s_free_change (change);
+        } else {
             self->changes[count++] = *change;
         }
     }
     self->count = count;
 }
 
-static int s_note (void *user, const dt_diff_item_t *item)
+void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
 {
-    document_revert_t *self = user;
-    const bool is_topic = item->has_after && item->after.flags & DT_NODE_TOPIC;
-    if (is_topic || (item->has_before && item->before.flags & DT_NODE_TOPIC)) {
-        document_skipped_add (&self->topics, item->path);
+    const dt_bytes_t path = item->path;
+    const uint32_t was = item->has_before ? item->before.flags : 0;
+    const uint32_t is = item->has_after ? item->after.flags : 0;
+    if ((was | is) & (DT_NODE_TOPIC | DT_NODE_LOCK | DT_NODE_TEMPORARY)) {
+        document_skipped_add ((was | is) & DT_NODE_TOPIC ? &self->topics : &self->left, path);
         if (item->has_after) {
-            s_keep_parents (self, item->path);
+            s_keep_parents (self, path);
         }
-        return 0;
+        return;
     }
-    if (!s_is_lasting (item->has_before, &item->before) ||
-        !s_is_lasting (item->has_after, &item->after)) {
-        document_skipped_add (&self->left, item->path);
-        if (item->has_after) {
-            s_keep_parents (self, item->path);
-        }
-        return 0;
+    if (was & is & DT_NODE_DIRECTORY) {
+        return; // what became of its children is told one by one
     }
-    s_change_t change = {
-        .path_at = self->text.bytes,
-        .path_bytes = item->path.bytes,
-        .value_at = self->text.bytes + item->path.bytes,
-        .value_bytes = item->has_before ? item->before.value.bytes : 0,
-        .present_bytes =
-            item->has_after && (self->options.keeps_values || document_is_types (item->path))
-                ? item->after.value.bytes
-                : 0,
-        .was = item->has_before,
-        .was_directory = item->has_before && item->before.flags & DT_NODE_DIRECTORY,
-        .is = item->has_after,
-        .is_directory = item->has_after && item->after.flags & DT_NODE_DIRECTORY,
-    };
-    if (change.was_directory && change.is_directory) {
-        return 0; // what became of its children is told one by one
-    }
-    dt_buffer_append (&self->text, item->path.data, item->path.bytes);
-    dt_buffer_append (&self->text, item->before.value.data, change.value_bytes);
-    dt_buffer_append (&self->text, item->after.value.data, change.present_bytes);
     if (self->count == self->capacity) {
         self->capacity = self->capacity ? 2 * self->capacity : 64;
         self->changes = dt_realloc (self->changes, self->capacity * sizeof *self->changes);
     }
-    self->changes[self->count++] = change;
-    self->may_be_move |= change.was && !change.is && !self->sources;
+    const bool keeps_value = self->options.keeps_values || document_is_types (path);
+    self->changes[self->count++] = (document_revert_change_t){
+        s_copy (path), s_copy_state (item->has_after, &item->after, keeps_value),
+        s_copy_state (item->has_before, &item->before, true)};
+    self->may_be_move |= item->has_before && !item->has_after && !self->sources;
     // A patch cannot remove its own directory, so it must begin above one that becomes a key.
-    const bool becomes_key = change.is_directory && change.was;
-    while (
-        !dtkv_path_is_below (item->path.data, item->path.bytes, self->top.data, self->top.bytes) ||
-        (becomes_key && self->top.bytes > 0 && self->top.bytes == item->path.bytes)) {
-        const size_t prefix_bytes = document_prefix (self->top).bytes;
-        self->top.bytes = prefix_bytes - (prefix_bytes > 0);
+    const bool becomes_key = is & DT_NODE_DIRECTORY && item->has_before;
+    while (!dtkv_path_is_below (path.data, path.bytes, self->top.data, self->top.bytes) ||
+           (becomes_key && self->top.bytes > 0 && self->top.bytes == path.bytes)) {
+        self->top = document_directory (document_prefix (self->top));
     }
     self->steps++;
-    if (change.is) {
-        dt_txn_if_modify_index (self->txn, item->path, item->after.meta.modify_index);
+    if (item->has_after) {
+        dt_txn_if_modify_index (self->txn, path, item->after.meta.modify_index);
     } else {
-        dt_txn_if_absent (self->txn, item->path);
+        dt_txn_if_absent (self->txn, path);
     }
-    return 0;
 }
 
 static bool s_is_mount (bool present, const dt_node_t *node)
@@ -176,8 +140,8 @@ static bool s_is_same (const dt_diff_item_t *item)
 {
     const dt_bytes_t before = item->before.value, after = item->after.value;
     return item->has_before && item->has_after && item->before.flags == 0 &&
-           item->after.flags == 0 && before.bytes == after.bytes &&
-           (before.bytes == 0 || memcmp (before.data, after.data, before.bytes) == 0);
+           item->after.flags == 0 &&
+           dtkv_bytes_compare (before.data, before.bytes, after.data, after.bytes) == 0;
 }
 
 static int s_admit (void *user, const dt_diff_item_t *item)
@@ -196,78 +160,68 @@ static int s_admit (void *user, const dt_diff_item_t *item)
             self->caller, SERVICE_TOO_BIG,
             "the differences have more than %s; revert smaller subtrees one by one", room->text);
     }
-    if (document_revert_lost_skips (&self->lost, item)) {
+    if (document_revert_skips_lost (self, item)) {
         return 0;
     }
     if (item->has_before && item->before.flags & DT_VERSION_LOST) { // It was lost just now.
         return s_refuse_changed (self->caller);
     }
-    return s_skip_mounted (self, item) ? 0 : document_revert_types_note (&self->types, item);
+    if (!s_skip_mounted (self, item)) {
+        document_revert_types_note (self, item);
+    }
+    return 0;
 }
 
-static dt_bytes_t s_path (const document_revert_t *self, const s_change_t *change)
+static bool s_removes (const document_revert_change_t *change)
 {
-    return dt_bytes (self->text.data + change->path_at, change->path_bytes);
+    return change->present.kind != DT_STATE_ABSENT && change->present.kind != change->earlier.kind;
 }
 
-static dt_bytes_t s_present (const document_revert_t *self, const s_change_t *change)
+// Get the next operation; *place begins at 0. The removals come first, and the deepest of them.
+static bool s_next_step (const document_revert_t *self, size_t *place, document_step_t *step)
 {
-    return dt_bytes (self->text.data + change->value_at + change->value_bytes,
-                     change->present_bytes);
-}
-
-static bool s_removes (const s_change_t *change)
-{
-    return change->is && (!change->was || change->was_directory != change->is_directory);
+    while (*place < 2 * self->count) {
+        const size_t at = (*place)++;
+        const bool removes = at < self->count;
+        const document_revert_change_t *change =
+            &self->changes[removes ? self->count - 1 - at : at - self->count];
+        const dt_state_t absent = {.kind = DT_STATE_ABSENT};
+        if (removes ? s_removes (change) : change->earlier.kind != DT_STATE_ABSENT) {
+            *step = (document_step_t){.path = change->path,
+                                      .before =
+                                          removes || !s_removes (change) ? change->present : absent,
+                                      .after = removes ? absent : change->earlier};
+            return true;
+        }
+    }
+    return false;
 }
 
 static void s_build (document_revert_t *self)
 {
     const uint32_t flags = self->is_kept ? DT_PARENTS : 0; // The parent of the path may be gone.
-    for (size_t i = self->count; i-- > 0;) {
-        const s_change_t *change = &self->changes[i];
-        if (s_removes (change)) {
-            dt_txn_remove (self->txn, s_path (self, change), 0);
-            self->steps++;
+    document_step_t step;
+    for (size_t place = 0; s_next_step (self, &place, &step); self->steps++) {
+        if (step.after.kind == DT_STATE_ABSENT) {
+            dt_txn_remove (self->txn, step.path, 0);
+        } else if (step.after.kind == DT_STATE_DIRECTORY) {
+            dt_txn_mkdir (self->txn, step.path, flags);
+        } else {
+            dt_txn_put (self->txn, step.path, step.after.value, flags);
         }
     }
-    for (size_t i = 0; i < self->count; i++) {
-        const s_change_t *change = &self->changes[i];
-        if (change->was_directory) {
-            dt_txn_mkdir (self->txn, s_path (self, change), flags);
-        } else if (change->was) {
-            dt_txn_put (self->txn, s_path (self, change),
-                        dt_bytes (self->text.data + change->value_at, change->value_bytes), flags);
-        }
-        self->steps += change->was;
-    }
-}
-
-static dt_bytes_t s_earlier (const document_revert_t *self, const s_change_t *change)
-{
-    return dt_bytes (self->text.data + change->value_at, change->value_bytes);
-}
-
-static dt_state_t s_state (bool exists, bool is_directory, dt_bytes_t value)
-{
-    return (dt_state_t){!exists        ? DT_STATE_ABSENT
-                        : is_directory ? DT_STATE_DIRECTORY
-                                       : DT_STATE_KEY,
-                        value};
 }
 
 // Returns whether people need not see the `%types` keys: all can be read, and something else changes.
 static bool s_find_retypes (const document_revert_t *self, document_retypes_t *retypes)
 {
     bool is_readable = !document_is_types (self->options.path), has_others = false;
-    for (const s_change_t *at = self->changes; is_readable && at < self->changes + self->count;
-         at++) {
-        const bool is_types = document_is_types (s_path (self, at));
+    for (size_t i = 0; is_readable && i < self->count; i++) {
+        const document_revert_change_t *change = &self->changes[i];
+        const bool is_types = document_is_types (change->path);
         has_others |= !is_types;
-        is_readable = !is_types || document_retypes_add (
-                                       retypes, s_path (self, at),
-                                       s_state (at->is, at->is_directory, s_present (self, at)),
-                                       s_state (at->was, at->was_directory, s_earlier (self, at)));
+        is_readable = !is_types || document_retypes_add (retypes, change->path, change->present,
+                                                         change->earlier);
     }
     dt_bytes_t path;
     return is_readable && (has_others || document_retypes_next (retypes, &path));
@@ -277,26 +231,16 @@ void document_revert_each (const document_revert_t *self,
                            void (*each) (void *user, const document_step_t *step), void *user)
 {
     document_retypes_t retypes = {0};
-    const bool hides_types = self->count > 0 && s_find_retypes (self, &retypes);
-    for (size_t i = 0; i < 2 * self->count; i++) {
-        const bool removes = i < self->count; // The removals come first, and the deepest of them.
-        const s_change_t *change = &self->changes[removes ? self->count - 1 - i : i - self->count];
-        if (removes ? !s_removes (change) : !change->was) {
-            continue;
-        }
-        document_step_t step = {.path = s_path (self, change),
-                                .is_directory =
-                                    removes ? change->is_directory : change->was_directory,
-                                .has_before = removes || (change->is && !s_removes (change)),
-                                .has_after = !removes,
-                                .before = s_present (self, change),
-                                .after = s_earlier (self, change)};
+    const bool hides_types = s_find_retypes (self, &retypes);
+    document_step_t step;
+    for (size_t place = 0; s_next_step (self, &place, &step);) {
         const document_retype_t retype = document_retypes_take (&retypes, step.path);
-        step.retype = step.has_before && step.has_after ? retype : step.retype;
+        step.retype = step.before.kind == step.after.kind ? retype : step.retype;
         step.retype.is_shown_on_keys = hides_types && document_is_types (step.path);
         each (user, &step);
     }
-    document_step_t step = {.has_before = true, .has_after = true, .is_type_only = true};
+    step = (document_step_t){
+        .before.kind = DT_STATE_KEY, .after.kind = DT_STATE_KEY, .is_type_only = true};
     while (document_retypes_next (&retypes, &step.path)) {
         step.retype = document_retypes_take (&retypes, step.path);
         each (user, &step);
@@ -325,35 +269,23 @@ static int s_send_transaction (const document_revert_t *self, uint64_t *index)
     return held ? 0 : s_refuse_changed (caller);
 }
 
-static dt_patch_item_t s_item (const document_revert_t *self, const s_change_t *change,
-                               dt_bytes_t top, dt_patch_action_t action)
-{
-    const size_t skipped = top.bytes + (top.bytes > 0 && change->path_bytes > top.bytes);
-    return (dt_patch_item_t){
-        action,
-        dt_bytes (self->text.data + change->path_at + skipped, change->path_bytes - skipped),
-        dt_bytes (self->text.data + change->value_at,
-                  action == DT_PATCH_PUT ? change->value_bytes : 0)};
-}
-
 static int s_send_patch (const document_revert_t *self, uint64_t *index)
 {
+    static const dt_patch_action_t actions[] = {[DT_STATE_ABSENT] = DT_PATCH_REMOVE,
+                                                [DT_STATE_KEY] = DT_PATCH_PUT,
+                                                [DT_STATE_DIRECTORY] = DT_PATCH_MKDIR};
     service_caller_t *caller = self->caller;
     dt_bytes_t path = self->top;
     dt_patch_t patch = self->patch;
     dt_patch_item_t *items = dt_malloc (2 * self->count * sizeof *items);
     patch.items = items;
-    for (size_t i = self->count; i-- > 0;) {
-        if (s_removes (&self->changes[i])) {
-            items[patch.count++] = s_item (self, &self->changes[i], path, DT_PATCH_REMOVE);
-        }
-    }
-    for (size_t i = 0; i < self->count; i++) {
-        const s_change_t *change = &self->changes[i];
-        if (change->was) {
-            items[patch.count++] =
-                s_item (self, change, path, change->was_directory ? DT_PATCH_MKDIR : DT_PATCH_PUT);
-        }
+    document_step_t step;
+    for (size_t place = 0; s_next_step (self, &place, &step);) {
+        const size_t skipped = path.bytes + (path.bytes > 0 && step.path.bytes > path.bytes);
+        items[patch.count++] = (dt_patch_item_t){
+            actions[step.after.kind],
+            dt_bytes ((const char *) step.path.data + skipped, step.path.bytes - skipped),
+            step.after.value};
     }
     const dt_call_options_t options = caller->write_options (caller);
     dt_result_t *result;
@@ -383,36 +315,34 @@ static int s_send_patch (const document_revert_t *self, uint64_t *index)
 
 static void s_clear (document_revert_t *self)
 {
+    json_t *maps[] = {self->sources,  self->lost_paths, self->lost_parents,
+                      self->untyped,  self->kinds,      self->directories,
+                      self->children, self->missing,    self->moved};
+    for (size_t i = 0; i < sizeof maps / sizeof (json_t *); i++) {
+        json_decref (maps[i]);
+    }
+    for (size_t i = 0; i < self->count; i++) {
+        s_free_change (&self->changes[i]);
+    }
+    free (self->changes);
     dt_txn_destroy (&self->txn);
-    dt_buffer_deinit (&self->text);
     dt_buffer_deinit (&self->left.names);
     dt_buffer_deinit (&self->topics.names);
     dt_buffer_deinit (&self->unmounted.names);
+    dt_buffer_deinit (&self->lost.names);
     dt_buffer_deinit (&self->mount);
-    document_revert_lost_deinit (&self->lost);
-    json_decref (self->sources);
-    free (self->changes);
-    document_revert_types_clear (&self->types);
 }
 
 // Forget the differences that were collected so far.
 static void s_restart (document_revert_t *self, bool is_kept)
 {
-    const document_revert_options_t options = self->options;
     s_clear (self);
     *self = (document_revert_t){.caller = self->caller,
-                                .options = options,
+                                .options = self->options,
                                 .patch = self->patch,
-                                .types = {.caller = self->caller,
-                                          .path = options.path,
-                                          .index = options.index,
-                                          .is_undo = options.is_undo,
-                                          .each = s_note,
-                                          .user = self,
-                                          .lost = &self->lost},
                                 .txn = dt_txn_new (),
                                 .is_kept = is_kept,
-                                .top = options.path};
+                                .top = self->options.path};
 }
 
 static int s_collect (document_revert_t *self)
@@ -428,7 +358,8 @@ static int s_collect (document_revert_t *self)
     if (rc == DOCUMENT_SKIP_LOST) {
         diff.reports_lost = true;
         s_restart (self, true);
-        rc = document_revert_lost_find (&self->lost, self->caller, path, diff);
+        rc = document_diff_each_kept (self->caller, path, diff, false, document_revert_note_lost,
+                                      self);
         rc = rc ? rc : document_diff_each_kept (self->caller, path, diff, false, s_admit, self);
     } else if (rc < 0) {
         dt_diff_range_t range = {.from_index = diff.index};
@@ -437,10 +368,9 @@ static int s_collect (document_revert_t *self)
     }
     self->keeps_versions = keeps_versions;
     if (rc == 0 && diff.is_undo && self->count > 0 && !self->options.removes_moved) {
-        rc = document_revert_moves_restore (&self->types, &self->sources);
+        rc = document_revert_moves_restore (self);
     }
-    rc = rc == 0 ? document_revert_types_finish (&self->types) : rc;
-    document_revert_types_clear (&self->types);
+    rc = rc == 0 ? document_revert_types_finish (self) : rc;
     s_build (self);
     return rc;
 }
@@ -486,11 +416,12 @@ int document_revert_plan (document_revert_t *self)
         self->top = parent;
         return rc;
     }
-    const s_change_t *top = self->changes;
-    if (rc == 0 && self->count > 0 && top->path_bytes == path.bytes && top->is_directory &&
-        !top->was) {
+    document_revert_change_t *top = self->changes;
+    if (rc == 0 && self->count > 0 && top->path.bytes == path.bytes &&
+        top->present.kind == DT_STATE_DIRECTORY && top->earlier.kind == DT_STATE_ABSENT) {
         caller->note (caller, "the directory itself did not exist then, but it stays");
-        memmove (self->changes, top + 1, --self->count * sizeof *top);
+        s_free_change (top);
+        memmove (top, top + 1, --self->count * sizeof *top);
     }
     return rc;
 }
@@ -500,16 +431,15 @@ static json_t *s_count_removals (const document_revert_t *self)
 {
     json_t *counts = json_object ();
     for (size_t i = 0; i < self->count; i++) {
-        const s_change_t *change = &self->changes[i];
-        const dt_bytes_t path = s_path (self, change);
+        const document_revert_change_t *change = &self->changes[i];
         json_t *count = NULL;
-        for (dt_bytes_t at = path; !count && (at = document_prefix (at)).bytes > 0;) {
+        for (dt_bytes_t at = change->path; !count && (at = document_prefix (at)).bytes > 0;) {
             count = json_object_getn (counts, at.data, --at.bytes);
         }
         if (count && s_removes (change)) {
             (void) json_integer_set (count, json_integer_value (count) + 1);
-        } else if (change->is_directory && s_removes (change)) {
-            document_revert_map_set (&counts, path, json_integer (1));
+        } else if (change->present.kind == DT_STATE_DIRECTORY && s_removes (change)) {
+            document_map_set (&counts, change->path, json_integer (1));
         }
     }
     return counts;
@@ -520,7 +450,7 @@ int document_revert_check_directories (const document_revert_t *self)
     json_t *counts = self->options.is_undo ? s_count_removals (self) : NULL;
     int rc = 0;
     for (void *at = json_object_iter (counts); at && !rc; at = json_object_iter_next (counts, at)) {
-        const dt_bytes_t path = dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at));
+        const dt_bytes_t path = document_map_name (at);
         dt_patch_t census = {0};
         rc = document_census (self->caller, path, &census);
         if (rc == 0 &&
@@ -534,35 +464,13 @@ int document_revert_check_directories (const document_revert_t *self)
     return rc;
 }
 
-bool document_revert_say_topics (const document_revert_t *self)
-{
-    document_skipped_say (&self->topics, self->caller,
-                          "topics, consumers, timers and producers are not rolled back");
-    return self->topics.count > 0;
-}
-
-void document_revert_say_temporary (const document_revert_t *self)
-{
-    document_skipped_say (&self->left, self->caller, "locks and temporary keys stay unchanged");
-}
-
-bool document_revert_say_lost (const document_revert_t *self)
-{
-    document_skipped_say (&self->lost.names, self->caller,
-                          "keys whose version is no longer kept stay unchanged");
-    return self->lost.names.count > 0;
-}
-
 int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *index)
 {
     service_caller_t *caller = self->caller;
     *index = 0;
-    if (self->seen == 0 && self->count == 0) {
-        const int rc =
-            document_revert_check_path (caller, self->options.path, self->keeps_versions);
-        if (rc != 0) {
-            return rc;
-        }
+    const int rc = self->seen == 0 && self->count == 0 ? document_revert_check_path (self) : 0;
+    if (rc != 0) {
+        return rc;
     }
     if (self->count == 0 && self->options.is_undo) {
         caller->note (caller, "there is nothing to undo at this path and index");
@@ -579,31 +487,4 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
         return 0;
     }
     return self->patch.if_unchanged ? s_send_patch (self, index) : s_send_transaction (self, index);
-}
-
-bool document_revert_say_rest (const document_revert_t *self)
-{
-    if (self->types.has_lost_type) {
-        service_note_at (
-            self->caller, self->options.path,
-            "keeps its present type, because its type at that index is no longer kept; "
-            "check it, and set it with apply");
-    }
-    if (self->lost.untyped) {
-        self->caller->note (self->caller,
-                            "where %types was skipped, keys keep their present types; "
-                            "check them, and set them with apply");
-    }
-    const bool has_types = !self->types.has_lost_type && !self->lost.untyped;
-    if (self->options.is_undo) {
-        document_revert_say_outside (self->caller, self->options.path, self->options.index,
-                                     self->sources, self->may_be_move);
-        return has_types;
-    }
-    document_skipped_say (&self->unmounted, self->caller,
-                          "subtrees that were in another group then are left out");
-    // A subtree that keeps versions is in one group.
-    return (self->is_kept ||
-            document_revert_say_mounts (self->caller, self->options.path, self->options.index)) &&
-           has_types && self->unmounted.count == 0;
 }

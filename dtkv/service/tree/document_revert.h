@@ -22,9 +22,8 @@ typedef struct {
 // One operation. A key that becomes a directory, or the reverse, is a removal and a creation.
 typedef struct {
     dt_bytes_t path;
-    bool is_directory;
-    bool has_before, has_after; // Whether it exists now, and after the revert.
-    dt_bytes_t before, after;   // The values of a key. `before` needs `keeps_values`.
+    dt_state_t before,
+        after; // Now, and after the revert. The value of `before` needs `keeps_values`.
     document_retype_t retype;
     bool is_type_only; // Not an operation: it says what that on a `%types` key means for this key.
 } document_step_t;
@@ -56,6 +55,10 @@ bool document_revert_say_lost (const document_revert_t *self);
 
 // Check that the operations fit one write, and make it unless this is a dry run. *index is set to the index of the write, or to 0 if there was none.
 int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *index);
+
+// One of the notes of document_revert_say_rest, which does not apply if the undo has both ends.
+#define DOCUMENT_MOVE_NOTE                                                                         \
+    "if that write moved keys out of this path, the other end of the move is not undone"
 
 // Note what lies outside the revert. Returns false if subtrees in other groups may have changed, or
 // if the earlier type of a key is lost.

@@ -1,6 +1,9 @@
-#include "dtkv/service/tree/document_revert_lists.h"
+// document_revert_lists - keeps a revert of a part of a directory from changing its kind, or from
+// breaking a list.
 
-#include "dtkv/service/tree/document_types.h"
+#include <stdio.h>
+
+#include "dtkv/service/tree/document_revert_parts.h"
 
 // The children of a list after the revert.
 typedef struct {
@@ -32,22 +35,17 @@ static void s_count (s_tally_t *tally, dt_bytes_t segment)
     tally->end = position < tally->end ? tally->end : position + 1;
 }
 
-static dt_bytes_t s_path (const document_revert_directory_t *directory)
-{
-    return dt_bytes (directory->prefix.data,
-                     directory->prefix.bytes - (directory->prefix.bytes > 0));
-}
-
 static int s_tally (service_caller_t *caller, const document_revert_directory_t *directory,
                     s_tally_t *tally)
 {
+    const dt_bytes_t path = document_directory (directory->prefix);
     json_t *children = directory->children;
     const dt_call_options_t options = caller->options (caller, 0);
-    dt_list_t *list = dt_list_open (caller->client, s_path (directory), 0, &options);
+    dt_list_t *list = dt_list_open (caller->client, path, 0, &options);
     dt_list_item_t item;
     int code;
     while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        const json_t *written = json_object_getn (children, item.name.data, item.name.bytes);
+        const json_t *written = document_map_get (children, item.name);
         tally->replaced += json_is_true (written);
         if (!written && !document_is_types (item.name) &&
             !(item.node.flags & (DT_NODE_LOCK | DT_NODE_TEMPORARY))) {
@@ -57,12 +55,12 @@ static int s_tally (service_caller_t *caller, const document_revert_directory_t 
     dt_list_close (&list);
     for (void *at = json_object_iter (children); at; at = json_object_iter_next (children, at)) {
         if (json_is_true (json_object_iter_value (at))) {
-            s_count (tally, dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at)));
+            s_count (tally, document_map_name (at));
         }
     }
     return code == DT_NOT_FOUND || code == DT_PARENT_NOT_DIR
                ? 0
-               : caller->fail (caller, s_path (directory), code, NULL);
+               : caller->fail (caller, path, code, NULL);
 }
 
 // The refusal names the first child that is written, or else `%types`.
@@ -70,22 +68,21 @@ static int s_refuse (service_caller_t *caller, const document_revert_directory_t
                      const char *cause)
 {
     void *first = json_object_iter (directory->children);
-    dt_buffer_t path = {0}, text = {0};
+    dt_buffer_t path = {0};
     dt_buffer_append (&path, directory->prefix.data, directory->prefix.bytes);
     if (first) {
         dt_buffer_append (&path, json_object_iter_key (first), json_object_iter_key_len (first));
     } else {
         protocol_types_append_segment (&path, 0);
     }
-    dt_buffer_printf (&text,
-                      "cannot go back alone, because %s; revert the whole directory to an index, "
-                      "or apply a new one",
-                      cause);
-    dt_buffer_append (&text, "", 1);
-    const int rc = service_refuse_at (caller, SERVICE_IN_THE_WAY, dt_bytes (path.data, path.bytes),
-                                      (const char *) text.data);
+    char text[256];
+    (void) snprintf (text, sizeof text,
+                     "cannot go back alone, because %s; revert the whole directory to an index, "
+                     "or apply a new one",
+                     cause);
+    const int rc =
+        service_refuse_at (caller, SERVICE_IN_THE_WAY, dt_bytes (path.data, path.bytes), text);
     dt_buffer_deinit (&path);
-    dt_buffer_deinit (&text);
     return rc;
 }
 

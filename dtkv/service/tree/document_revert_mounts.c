@@ -1,7 +1,10 @@
-#include "dtkv/service/tree/document_revert_mounts.h"
+// document_revert_mounts - finds out whether the subtrees that a revert cannot reach have changed.
+//
+// An index means nothing in another group. So the time of the index is compared with the times of
+// the changes in that group, less the measured difference of their clocks. What cannot be dated counts as
+// changed.
 
 #include <inttypes.h>
-#include <jansson.h>
 
 #include "dtkv/client/calls/client_seek.h"
 #include "dtkv/client/calls/client_walk.h"
@@ -9,6 +12,8 @@
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_clocks.h"
+#include "dtkv/service/tree/document_revert_parts.h"
+#include "dtkv/service/tree/document_stored.h"
 
 // A revert leaves these alone in any group.
 enum { NOT_REVERTED = DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_TOPIC };
@@ -69,24 +74,16 @@ static uint64_t s_time_of (service_caller_t *caller, dt_bytes_t path, uint64_t i
 // Add the path of an item that was listed below `path` to an array of strings.
 static void s_add_path (json_t *paths, dt_bytes_t path, dt_bytes_t name)
 {
-    dt_buffer_t whole = {0};
-    dt_buffer_append (&whole, path.data, path.bytes);
-    dt_buffer_append (&whole, ".", path.bytes > 0);
-    dt_buffer_append (&whole, name.data, name.bytes);
-    (void) json_array_append_new (paths, json_stringn_nocheck ((char *) whole.data, whole.bytes));
-    dt_buffer_deinit (&whole);
+    dt_buffer_t buffer = {0};
+    const dt_bytes_t whole = document_whole_path (&buffer, path, name);
+    (void) json_array_append_new (paths, json_stringn_nocheck (whole.data, whole.bytes));
+    dt_buffer_deinit (&buffer);
 }
 
 static dt_bytes_t s_path_at (const json_t *paths, size_t place)
 {
     const json_t *path = json_array_get (paths, place);
     return dt_bytes (json_string_value (path), json_string_length (path));
-}
-
-static bool s_leads_elsewhere (const dt_node_t *node)
-{
-    uint32_t group = 0;
-    return dt_node_group (node, &group) && group != 0;
 }
 
 // What one group has of a mounted subtree.
@@ -132,7 +129,8 @@ static bool s_scan (s_scan_t *self, service_caller_t *caller, dt_bytes_t path)
             continue;
         }
         s_count (self, &item.node);
-        if (s_leads_elsewhere (&item.node)) {
+        uint32_t group = 0;
+        if (dt_node_group (&item.node, &group) && group != 0) {
             s_add_path (self->mounts, path, item.name);
             dt_buffer_clear (&inner);
             dt_buffer_append (&inner, item.name.data, item.name.bytes);

@@ -1,12 +1,12 @@
-#include "dtkv/service/tree/document_revert_moves.h"
+// document_revert_moves - takes keys back to where a write moved them from, outside the undo's path.
 
 #include "base/dt_escape.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_log.h"
+#include "dtkv/service/tree/document_revert_parts.h"
 
 typedef struct {
-    document_revert_types_t *filter;
-    json_t **sources;
+    document_revert_t *revert;
     int rc; // The first failure.
 } s_moves_t;
 
@@ -26,15 +26,15 @@ static int s_refuse (service_caller_t *caller, const dt_version_t *version, cons
     return rc;
 }
 
-static bool s_is_outermost (const s_moves_t *self, dt_bytes_t source)
+static bool s_is_outermost (const document_revert_t *self, dt_bytes_t source)
 {
     const dt_bytes_t prefix = document_prefix (source);
-    return prefix.bytes == 0 || !json_object_getn (*self->sources, prefix.data, prefix.bytes - 1);
+    return prefix.bytes == 0 || !document_map_get (self->sources, document_directory (prefix));
 }
 
-static int s_check_source (const s_moves_t *self, const dt_version_t *version)
+static int s_check_source (const document_revert_t *self, const dt_version_t *version)
 {
-    service_caller_t *caller = self->filter->caller;
+    service_caller_t *caller = self->caller;
     if (version->after.kind != DT_STATE_KEY && version->after.kind != DT_STATE_DIRECTORY) {
         return s_refuse (caller, version, "cannot get a value that is no longer kept");
     }
@@ -53,48 +53,52 @@ static int s_check_source (const s_moves_t *self, const dt_version_t *version)
     return rc;
 }
 
-// The `%types` of a directory that stays are merged, so they are not among the filter's changes.
-static bool s_goes_back (const document_revert_types_t *filter, dt_bytes_t path)
+// The `%types` of a directory that stays are merged, so they are not among the `kinds`.
+static bool s_goes_back (const document_revert_t *self, dt_bytes_t path)
 {
-    const dt_bytes_t prefix = document_prefix (path);
-    return json_object_getn (filter->changes, path.data, path.bytes) ||
+    return document_map_get (self->kinds, path) ||
            (document_is_types (path) &&
-            json_is_true (json_object_getn (filter->directories, prefix.data, prefix.bytes)));
+            json_is_true (document_map_get (self->directories, document_prefix (path))));
+}
+
+static int s_move_back (document_revert_t *self, const dt_version_t *version)
+{
+    const dt_bytes_t source = version->moved_from, top = self->options.path;
+    if (source.bytes == 0 || !s_goes_back (self, version->path) ||
+        dtkv_path_is_below (source.data, source.bytes, top.data, top.bytes)) {
+        return 0;
+    }
+    int rc = s_check_source (self, version);
+    if (rc == 0 && s_is_outermost (self, source) && !document_is_types (source)) {
+        rc = document_revert_types_move_back (self, source, version->path);
+    }
+    if (rc == 0) {
+        dt_diff_item_t item = {.kind = DT_DIFF_REMOVED, .path = source, .has_before = true};
+        item.before.flags = version->after.kind == DT_STATE_DIRECTORY ? DT_NODE_DIRECTORY : 0;
+        item.before.value = version->after.value;
+        document_map_set (&self->sources, source, json_true ());
+        document_revert_add (self, &item);
+    }
+    return rc;
 }
 
 static bool s_take (void *user, const dt_version_t *version)
 {
     s_moves_t *self = user;
-    const document_revert_types_t *filter = self->filter;
-    const dt_bytes_t source = version->moved_from;
-    if (version->index != filter->index) {
-        return false;
-    }
-    if (source.bytes == 0 || !s_goes_back (filter, version->path) ||
-        dtkv_path_is_below (source.data, source.bytes, filter->path.data, filter->path.bytes)) {
-        return true;
-    }
-    self->rc = s_check_source (self, version);
-    if (self->rc == 0) {
-        dt_diff_item_t item = {.kind = DT_DIFF_REMOVED, .path = source, .has_before = true};
-        item.before.flags = version->after.kind == DT_STATE_DIRECTORY ? DT_NODE_DIRECTORY : 0;
-        item.before.value = version->after.value;
-        document_revert_map_set (self->sources, source, json_true ());
-        self->rc = document_revert_types_move_back (self->filter, &item, version->path,
-                                                    s_is_outermost (self, source));
-    }
-    return self->rc == 0;
+    const bool is_of_write = version->index == self->revert->options.index;
+    self->rc = is_of_write ? s_move_back (self->revert, version) : 0;
+    return is_of_write && self->rc == 0;
 }
 
-int document_revert_moves_restore (document_revert_types_t *filter, json_t **sources)
+int document_revert_moves_restore (document_revert_t *self)
 {
-    s_moves_t self = {.filter = filter, .sources = sources};
-    document_log_t log = {filter->caller, filter->path, s_take, &self,
-                          .cursor = {.index = filter->index}};
+    const uint64_t index = self->options.index;
+    s_moves_t moves = {.revert = self};
+    document_log_t log = {self->caller, self->options.path, s_take, &moves, .cursor.index = index};
     int rc;
     do {
         rc = document_log_page (&log);
-    } while (rc == 0 && log.has_more && log.cursor.index == filter->index);
+    } while (rc == 0 && log.has_more && log.cursor.index == index);
     dt_result_free (&log.result);
-    return rc ? rc : self.rc;
+    return rc ? rc : moves.rc;
 }

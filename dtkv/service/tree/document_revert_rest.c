@@ -1,10 +1,10 @@
-#include "dtkv/service/tree/document_revert_rest.h"
+// document_revert_rest - says what a revert leaves out.
 
 #include "base/dt_escape.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_log.h"
-#include "dtkv/service/tree/document_types.h"
+#include "dtkv/service/tree/document_revert_parts.h"
 
 enum { NAMES_MAX = 10 };
 
@@ -16,18 +16,32 @@ void document_skipped_add (document_skipped_t *self, dt_bytes_t path)
     }
 }
 
-void document_skipped_say (const document_skipped_t *self, service_caller_t *caller,
-                           const char *reason)
+// Note the reason and the names. Returns false if there are none.
+static bool s_say (const document_revert_t *self, const document_skipped_t *skipped,
+                   const char *reason)
 {
-    if (self->count > 0) {
-        dt_buffer_t text = {0};
-        dt_buffer_printf (&text, "%s (%zu skipped)%.*s%s", reason, self->count,
-                          (int) self->names.bytes, (const char *) self->names.data,
-                          self->count > NAMES_MAX ? ", ..." : "");
-        dt_buffer_append (&text, "", 1);
-        caller->note (caller, (const char *) text.data);
-        dt_buffer_deinit (&text);
+    if (skipped->count > 0) {
+        service_note (self->caller, "%s (%zu skipped)%.*s%s", reason, skipped->count,
+                      (int) skipped->names.bytes, (const char *) skipped->names.data,
+                      skipped->count > NAMES_MAX ? ", ..." : "");
     }
+    return skipped->count > 0;
+}
+
+bool document_revert_say_topics (const document_revert_t *self)
+{
+    return s_say (self, &self->topics,
+                  "topics, consumers, timers and producers are not rolled back");
+}
+
+void document_revert_say_temporary (const document_revert_t *self)
+{
+    (void) s_say (self, &self->left, "locks and temporary keys stay unchanged");
+}
+
+bool document_revert_say_lost (const document_revert_t *self)
+{
+    return s_say (self, &self->lost, "keys whose version is no longer kept stay unchanged");
 }
 
 static bool s_stop_at_first (void *user, const dt_version_t *version)
@@ -37,25 +51,24 @@ static bool s_stop_at_first (void *user, const dt_version_t *version)
     return false;
 }
 
-int document_revert_check_path (service_caller_t *caller, dt_bytes_t path, bool keeps_versions)
+int document_revert_check_path (const document_revert_t *self)
 {
+    service_caller_t *caller = self->caller;
+    const dt_bytes_t path = self->options.path;
     const dt_call_options_t options = caller->options (caller, 0);
     const int code = dt_client_get (caller->client, path, &options, NULL);
     if (code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR) {
         return 0;
     }
     bool has_versions = false;
-    document_log_t log = {.caller = caller,
-                          .path = path,
-                          .each = s_stop_at_first,
-                          .user = &has_versions,
-                          .has_more = keeps_versions};
+    document_log_t log = {caller, path, s_stop_at_first, &has_versions,
+                          .has_more = self->keeps_versions};
     int rc = 0;
     while (rc == 0 && log.has_more) {
         rc = document_log_page (&log);
     }
     dt_result_free (&log.result);
-    if (rc == 0 && keeps_versions && !has_versions) {
+    if (rc == 0 && self->keeps_versions && !has_versions) {
         return caller->fail (caller, path, DT_NOT_FOUND, NULL);
     }
     if (rc == 0) {
@@ -70,12 +83,15 @@ static bool s_overlap (dt_bytes_t one, dt_bytes_t other)
            dtkv_path_is_below (other.data, other.bytes, one.data, one.bytes);
 }
 
-// False if the history of the path's group cannot be read.
-static bool s_find_outside (service_caller_t *caller, dt_bytes_t path, uint64_t index,
-                            const json_t *undone, document_skipped_t *outside)
+// Find what the write to undo changed outside the path, and does not go back. False if the history of
+// the path's group cannot be read.
+static bool s_find_outside (const document_revert_t *self, document_skipped_t *outside)
 {
+    service_caller_t *caller = self->caller;
+    const dt_bytes_t path = self->options.path;
     dt_call_options_t options = caller->options (caller, DT_KEYS_ONLY);
-    dt_diff_range_t range = {.from_index = index - 1, .to_index = index};
+    dt_diff_range_t range = {.from_index = self->options.index - 1,
+                             .to_index = self->options.index};
     dt_result_t *result = NULL;
     bool is_known = dt_client_diff (caller->client, path, &range, &options, &result) == DT_SUCCESS;
     options.group = is_known ? result->group : 0;
@@ -88,7 +104,7 @@ static bool s_find_outside (service_caller_t *caller, dt_bytes_t path, uint64_t 
         dt_result_free (&previous);
         for (dt_diff_item_t item; is_known && dt_diff_item_next (&items, &item);) {
             if (!s_overlap (item.path, path) && !document_is_types (item.path) &&
-                !json_object_getn (undone, item.path.data, item.path.bytes)) {
+                !document_map_get (self->sources, item.path)) {
                 document_skipped_add (outside, item.path);
             }
         }
@@ -97,15 +113,33 @@ static bool s_find_outside (service_caller_t *caller, dt_bytes_t path, uint64_t 
     return is_known;
 }
 
-void document_revert_say_outside (service_caller_t *caller, dt_bytes_t path, uint64_t index,
-                                  const json_t *undone, bool may_be_move)
+bool document_revert_say_rest (const document_revert_t *self)
 {
-    document_skipped_t outside = {0};
-    if (!s_find_outside (caller, path, index, undone, &outside) && may_be_move) {
-        caller->note (caller, "if that write moved keys out of this path, the other end "
-                              "of the move is not undone");
+    service_caller_t *caller = self->caller;
+    if (self->has_lost_type) {
+        service_note_at (
+            caller, self->options.path,
+            "keeps its present type, because its type at that index is no longer kept; "
+            "check it, and set it with apply");
     }
-    document_skipped_say (&outside, caller,
-                          "what that write changed outside this path is not undone");
-    dt_buffer_deinit (&outside.names);
+    if (self->untyped) {
+        caller->note (caller, "where %types was skipped, keys keep their present types; "
+                              "check them, and set them with apply");
+    }
+    const bool has_types = !self->has_lost_type && !self->untyped;
+    if (self->options.is_undo) {
+        document_skipped_t outside = {0};
+        if (!s_find_outside (self, &outside) && self->may_be_move) {
+            caller->note (caller, DOCUMENT_MOVE_NOTE);
+        }
+        (void) s_say (self, &outside, "what that write changed outside this path is not undone");
+        dt_buffer_deinit (&outside.names);
+        return has_types;
+    }
+    const bool has_unmounted =
+        s_say (self, &self->unmounted, "subtrees that were in another group then are left out");
+    // A subtree that keeps versions is in one group.
+    return (self->is_kept ||
+            document_revert_say_mounts (caller, self->options.path, self->options.index)) &&
+           has_types && !has_unmounted;
 }

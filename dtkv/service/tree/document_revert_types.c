@@ -1,15 +1,17 @@
-#include "dtkv/service/tree/document_revert_types.h"
+// document_revert_types - makes revert treat a key's type as a part of that key, and keep lists whole.
+//
+// One `%types` key describes a whole directory. If only some keys of the directory go back, it must
+// be merged name by name.
 
-#include "base/dt_assert.h"
 #include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/service/tree/document_revert_lists.h"
+#include "dtkv/service/tree/document_revert_parts.h"
 
 #define NOW  UINT64_MAX
 #define LIST dt_text (PROTOCOL_TYPES_SELF)
 
 // The types of one directory.
 typedef struct {
-    document_revert_types_t *filter;
+    document_revert_t *revert;
     dt_bytes_t prefix;
     protocol_types_t before, after, now; // `after` is the state that the write to undo left.
     json_t *parts;                       // The modify index of each present `%types` key.
@@ -18,7 +20,6 @@ typedef struct {
     dt_result_t *result;                 // Of the last request.
     bool is_malformed;
     bool is_trimmed; // The versions no longer have the node that was last asked for.
-    int rc;          // The first failure in passing a key on.
 } s_merge_t;
 
 static protocol_type_t s_type (const protocol_types_t *types, dt_bytes_t name)
@@ -28,84 +29,56 @@ static protocol_type_t s_type (const protocol_types_t *types, dt_bytes_t name)
 
 static json_int_t s_find (const json_t *map, dt_bytes_t name)
 {
-    return json_integer_value (json_object_getn (map, name.data, name.bytes));
+    return json_integer_value (document_map_get (map, name));
 }
 
-void document_revert_map_set (json_t **map, dt_bytes_t name, json_t *value)
+static bool s_goes_back_whole (const document_revert_t *self, dt_bytes_t prefix)
 {
-    *map = *map ? *map : json_object ();
-    const int rc =
-        json_object_setn_new_nocheck (*map, name.bytes ? name.data : "", name.bytes, value);
-    dt_assert (rc == 0);
-}
-
-static dt_bytes_t s_name (void *at)
-{
-    return dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at));
-}
-
-static bool s_goes_back_whole (const document_revert_types_t *self, dt_bytes_t prefix)
-{
-    return prefix.bytes > 0 && s_find (self->changes, dt_bytes (prefix.data, prefix.bytes - 1));
-}
-
-static json_t *s_at (const json_t *map, dt_bytes_t name)
-{
-    return json_object_getn (map, name.bytes ? name.data : "", name.bytes);
+    return prefix.bytes > 0 && s_find (self->kinds, document_directory (prefix));
 }
 
 // Put a value, which is consumed, into the map that `maps` has for a directory.
 static void s_set_in (json_t **maps, dt_bytes_t prefix, dt_bytes_t name, json_t *value)
 {
-    json_t *map = json_incref (s_at (*maps, prefix));
-    document_revert_map_set (&map, name, value);
-    document_revert_map_set (maps, prefix, map);
+    json_t *map = json_incref (document_map_get (*maps, prefix));
+    document_map_set (&map, name, value);
+    document_map_set (maps, prefix, map);
 }
 
 // Note that a path is written although its directory does not go back as a whole. `is_named` says
 // that the user has asked for it, and so must be told if its type cannot be read.
-static void s_add_child (document_revert_types_t *self, dt_bytes_t path, bool will_exist,
-                         bool is_named)
+static void s_add_child (document_revert_t *self, dt_bytes_t path, bool will_exist, bool is_named)
 {
     const dt_bytes_t prefix = document_prefix (path);
-    const json_t *known = s_at (self->directories, prefix);
+    const json_t *known = document_map_get (self->directories, prefix);
     if (!known || (is_named && json_is_null (known))) {
-        document_revert_map_set (&self->directories, prefix,
-                                 is_named ? json_false () : json_null ());
+        document_map_set (&self->directories, prefix, is_named ? json_false () : json_null ());
     }
     s_set_in (&self->children, prefix, document_segment (path), json_boolean (will_exist));
 }
 
-int document_revert_types_note (void *user, const dt_diff_item_t *item)
+void document_revert_types_note (document_revert_t *self, const dt_diff_item_t *item)
 {
-    document_revert_types_t *self = user;
     const dt_bytes_t prefix = document_prefix (item->path);
-    const bool is_top = item->path.bytes == self->path.bytes;
-    if (!is_top && document_is_types (item->path) &&
-        document_revert_lost_is_in (self->lost, prefix)) {
-        document_revert_map_set (&self->directories, prefix, json_true ());
-        return 0;
-    }
-    if (self->is_undo && !is_top) {
-        const bool is_whole = s_goes_back_whole (self, prefix);
-        const bool is_newer = item->has_after && item->after.meta.modify_index > self->index;
-        if (document_is_types (item->path) && (!is_whole || is_newer)) {
-            document_revert_map_set (&self->directories, prefix, json_true ());
-            return 0;
-        }
+    const bool is_top = item->path.bytes == self->options.path.bytes;
+    const bool has_lost = document_map_get (self->lost_parents, prefix);
+    const bool is_partly_undone = self->options.is_undo && !s_goes_back_whole (self, prefix);
+    const bool is_newer = self->options.is_undo && item->has_after &&
+                          item->after.meta.modify_index > self->options.index;
+    if (!is_top && document_is_types (item->path) && (has_lost || is_partly_undone || is_newer)) {
+        document_map_set (&self->directories, prefix, json_true ());
+        return;
     }
     const bool stays_directory = item->has_before && item->has_after &&
                                  (item->before.flags & item->after.flags & DT_NODE_DIRECTORY);
-    const bool is_part = is_top || (self->is_undo && !s_goes_back_whole (self, prefix)) ||
-                         document_revert_lost_is_in (self->lost, prefix);
-    if (is_part && !stays_directory) {
+    if ((is_top || is_partly_undone || has_lost) && !stays_directory) {
         s_add_child (self, item->path, item->has_before, true);
     }
-    if ((self->is_undo || is_top || self->lost->paths) && !stays_directory) {
-        document_revert_map_set (&self->changes, item->path, json_integer (item->kind));
+    if ((self->options.is_undo || is_top || self->lost_paths) && !stays_directory) {
+        document_map_set (&self->kinds, item->path, json_integer (item->kind));
     }
     self->needs_no_type |= is_top && (!item->has_before || item->before.flags & DT_NODE_DIRECTORY);
-    return self->each (self->user, item);
+    document_revert_add (self, item);
 }
 
 static dt_bytes_t s_child (s_merge_t *self, dt_bytes_t segment)
@@ -124,8 +97,8 @@ static dt_bytes_t s_part (s_merge_t *self, size_t part)
 // Read a node at an index, from the versions or else the history. Returns a code of the client.
 static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *node)
 {
-    dt_client_t *client = self->filter->caller->client;
-    dt_call_options_t options = self->filter->caller->options (self->filter->caller, 0);
+    dt_client_t *client = self->revert->caller->client;
+    dt_call_options_t options = self->revert->caller->options (self->revert->caller, 0);
     dt_iterator_t items;
     dt_diff_item_t item;
     *node = (dt_node_t){0};
@@ -143,7 +116,7 @@ static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *n
         index = NOW;
     }
     dt_result_free (&self->result);
-    options = self->filter->caller->options (self->filter->caller, DT_META);
+    options = self->revert->caller->options (self->revert->caller, DT_META);
     const int code = index == NOW ? dt_client_get (client, path, &options, &self->result)
                                   : dt_client_get_at (client, path, index, &options, &self->result);
     self->is_malformed |= code == DT_SUCCESS && !dt_result_node (self->result, node);
@@ -161,9 +134,9 @@ static int s_read (s_merge_t *self, uint64_t index, protocol_types_t *types)
         }
         self->is_malformed |= !protocol_types_add_part (types, node.value.data, node.value.bytes);
         if (index == NOW) {
-            document_revert_map_set (&self->parts, path,
-                                     json_integer ((json_int_t) node.meta.modify_index));
-            document_revert_map_set (
+            document_map_set (&self->parts, path,
+                              json_integer ((json_int_t) node.meta.modify_index));
+            document_map_set (
                 &self->part_values, path,
                 json_stringn_nocheck (node.value.bytes ? node.value.data : "", node.value.bytes));
         }
@@ -177,44 +150,45 @@ static void s_pass (void *user, size_t part, const void *json, size_t bytes)
     dt_diff_item_t item = {.path = s_part (self, part), .has_before = bytes > 0};
     item.before.value = dt_bytes (json, bytes);
     item.after.meta.modify_index = (uint64_t) s_find (self->parts, item.path);
-    const json_t *now = json_object_getn (self->part_values, item.path.data, item.path.bytes);
+    const json_t *now = document_map_get (self->part_values, item.path);
     item.after.value = dt_bytes (json_string_value (now), json_string_length (now));
     item.has_after = item.after.meta.modify_index > 0;
-    self->rc = self->rc ? self->rc : self->filter->each (self->filter->user, &item);
+    document_revert_add (self->revert, &item);
 }
 
 // Give one name its earlier type, if it takes part in the revert.
 static int s_merge_name (s_merge_t *self, dt_bytes_t name)
 {
-    const document_revert_types_t *filter = self->filter;
+    const document_revert_t *revert = self->revert;
     const bool is_key = document_prefix (name).bytes == 0;
     const dt_bytes_t path = is_key ? s_child (self, name) : self->prefix;
     const protocol_type_t before = s_type (&self->before, name);
     const protocol_type_t after = s_type (&self->after, name);
     const protocol_type_t now = s_type (&self->now, name);
-    const json_int_t change = s_find (filter->changes, path);
-    const bool stays = is_key ? document_revert_lost_covers (filter->lost, path)
-                              : !before && document_revert_lost_is_in (filter->lost, path);
-    if (stays || before == now || (filter->is_undo && before == after && !change)) {
+    const json_int_t change = s_find (revert->kinds, path);
+    const bool stays = is_key ? document_revert_is_lost (revert, path)
+                              : !before && document_map_get (revert->lost_parents, path);
+    if (stays || before == now || (revert->options.is_undo && before == after && !change)) {
         return 0;
     }
     dt_node_t node = {0};
-    const int code = filter->is_undo && is_key && !change ? s_get (self, path, NOW, &node) : 0;
+    const int code =
+        revert->options.is_undo && is_key && !change ? s_get (self, path, NOW, &node) : 0;
     if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
-        return filter->caller->fail (filter->caller, path, code, self->result);
+        return revert->caller->fail (revert->caller, path, code, self->result);
     }
-    if (filter->is_undo &&
-        ((now != after && change != DT_DIFF_REMOVED) || node.meta.modify_index > filter->index)) {
-        return service_refuse_at (filter->caller, SERVICE_IN_THE_WAY, path,
+    if (revert->options.is_undo && ((now != after && change != DT_DIFF_REMOVED) ||
+                                    node.meta.modify_index > revert->options.index)) {
+        return service_refuse_at (revert->caller, SERVICE_IN_THE_WAY, path,
                                   "was changed again; undo the later changes first");
     }
     protocol_types_set (&self->now, name.data, name.bytes, before);
     return 0;
 }
 
-static bool s_is_parent (const document_revert_types_t *filter, dt_bytes_t prefix)
+static bool s_is_parent (const document_revert_t *revert, dt_bytes_t prefix)
 {
-    const dt_bytes_t parent = document_prefix (filter->path);
+    const dt_bytes_t parent = document_prefix (revert->options.path);
     return dtkv_bytes_compare (parent.data, parent.bytes, prefix.data, prefix.bytes) == 0;
 }
 
@@ -229,10 +203,10 @@ static int s_merge_listed (s_merge_t *self, const protocol_types_t *types)
 
 static int s_merge_names (s_merge_t *self)
 {
-    if (s_is_parent (self->filter, self->prefix)) {
-        return s_merge_name (self, document_segment (self->filter->path));
+    if (s_is_parent (self->revert, self->prefix)) {
+        return s_merge_name (self, document_segment (self->revert->options.path));
     }
-    const dt_bytes_t path = self->filter->path;
+    const dt_bytes_t path = self->revert->options.path;
     if (!dtkv_path_is_below (self->prefix.data, self->prefix.bytes, path.data, path.bytes)) {
         return 0;
     }
@@ -244,7 +218,8 @@ static int s_merge_names (s_merge_t *self)
 static protocol_type_t s_earlier (const s_merge_t *self, dt_bytes_t name, bool is_read)
 {
     return is_read ? s_type (&self->before, name)
-                   : (protocol_type_t) s_find (s_at (self->filter->moved, self->prefix), name);
+                   : (protocol_type_t) s_find (document_map_get (self->revert->moved, self->prefix),
+                                               name);
 }
 
 static void s_restore (s_merge_t *self, dt_bytes_t name, bool is_read)
@@ -258,13 +233,13 @@ static void s_restore (s_merge_t *self, dt_bytes_t name, bool is_read)
 // Restore the kind of a directory that is created on the way, and the types of keys that move back.
 static void s_restore_rest (s_merge_t *self, bool is_read)
 {
-    if (s_at (self->filter->missing, self->prefix)) {
+    if (document_map_get (self->revert->missing, self->prefix)) {
         s_restore (self, LIST, is_read);
     }
-    json_t *moved = s_at (self->filter->moved, self->prefix);
+    json_t *moved = document_map_get (self->revert->moved, self->prefix);
     for (void *at = json_object_iter (moved); at; at = json_object_iter_next (moved, at)) {
-        if (document_prefix (s_name (at)).bytes == 0) {
-            s_restore (self, s_name (at), is_read);
+        if (document_prefix (document_map_name (at)).bytes == 0) {
+            s_restore (self, document_map_name (at), is_read);
         }
     }
 }
@@ -272,23 +247,25 @@ static void s_restore_rest (s_merge_t *self, bool is_read)
 // Whether the directory existed at the target index.
 static bool s_existed (s_merge_t *self)
 {
-    json_t *map = s_at (self->filter->children, self->prefix);
+    json_t *map = document_map_get (self->revert->children, self->prefix);
     bool existed = self->prefix.bytes == 0;
     for (void *at = json_object_iter (map); at; at = json_object_iter_next (map, at)) {
         existed |= json_is_true (json_object_iter_value (at));
     }
     dt_node_t node;
-    return existed || (s_get (self, dt_bytes (self->prefix.data, self->prefix.bytes - 1),
-                              self->filter->index - self->filter->is_undo, &node) == DT_SUCCESS &&
+    return existed || (s_get (self, document_directory (self->prefix),
+                              self->revert->options.index - self->revert->options.is_undo,
+                              &node) == DT_SUCCESS &&
                        node.flags & DT_NODE_DIRECTORY);
 }
 
 // Merge the types, check the result, and pass it on. `is_read`: the earlier types are known.
 static int s_settle (s_merge_t *self, bool is_read)
 {
-    const document_revert_types_t *filter = self->filter;
+    const document_revert_t *revert = self->revert;
     document_revert_directory_t directory = {.prefix = self->prefix,
-                                             .children = s_at (filter->children, self->prefix),
+                                             .children =
+                                                 document_map_get (revert->children, self->prefix),
                                              .was_list = s_earlier (self, LIST, is_read) != 0,
                                              .is_list = s_type (&self->now, LIST) != 0};
     s_restore_rest (self, is_read);
@@ -299,11 +276,11 @@ static int s_settle (s_merge_t *self, bool is_read)
     directory.will_be_list = s_type (&self->now, LIST) != 0;
     directory.is_known =
         directory.was_list || (is_read && directory.will_be_list && s_existed (self));
-    rc = document_revert_lists_check (filter->caller, &directory);
+    rc = document_revert_lists_check (revert->caller, &directory);
     if (rc == 0 && self->now.has_changed) {
         protocol_types_write (&self->now, SIZE_MAX, true, s_pass, self);
     }
-    return rc ? rc : self->rc;
+    return rc;
 }
 
 static void s_deinit (s_merge_t *self)
@@ -323,33 +300,36 @@ static bool s_is_out_of_reach (int code)
     return code == DT_COMPACTED || code == DT_DENIED;
 }
 
-// `need` is the directory's value in the filter's `directories`.
-static int s_merge (document_revert_types_t *filter, dt_bytes_t prefix, const json_t *need)
+// `need` is the directory's value in the revert's `directories`.
+static int s_merge (document_revert_t *revert, dt_bytes_t prefix, const json_t *need)
 {
-    if (document_revert_lost_is_untyped (filter->lost, prefix)) {
+    if (document_map_get (revert->untyped, prefix)) {
         return 0;
     }
     const bool is_needed = json_is_true (need);
-    s_merge_t self = {.filter = filter, .prefix = prefix};
+    s_merge_t self = {.revert = revert, .prefix = prefix};
     int code = s_read (&self, NOW, &self.now);
     const bool has_present = code == DT_SUCCESS && !self.is_malformed;
-    code = code ? code : s_read (&self, filter->index - filter->is_undo, &self.before);
-    code = code || !filter->is_undo ? code : s_read (&self, filter->index, &self.after);
+    code =
+        code ? code : s_read (&self, revert->options.index - revert->options.is_undo, &self.before);
+    code = code || !revert->options.is_undo ? code
+                                            : s_read (&self, revert->options.index, &self.after);
     const bool is_read = code == DT_SUCCESS && !self.is_malformed;
     // A directory that is only on the way needs no earlier types, unless it is created.
     const bool is_missed =
-        !json_is_null (need) ||
-        (s_at (filter->moved, prefix) ? !has_present : s_at (filter->missing, prefix) != NULL);
+        !json_is_null (need) || (document_map_get (revert->moved, prefix)
+                                     ? !has_present
+                                     : document_map_get (revert->missing, prefix) != NULL);
     int rc = 0;
     if (code && (is_needed || !s_is_out_of_reach (code))) {
-        rc = filter->caller->fail (filter->caller, s_part (&self, 0), code, self.result);
+        rc = revert->caller->fail (revert->caller, s_part (&self, 0), code, self.result);
     } else if (self.is_malformed && is_needed) {
-        rc = service_refuse_at (filter->caller, SERVICE_BAD_TYPES, s_part (&self, 0),
+        rc = service_refuse_at (revert->caller, SERVICE_BAD_TYPES, s_part (&self, 0),
                                 "is or was malformed; revert that key by itself");
-    } else if (code && self.is_trimmed && s_is_parent (filter, prefix) && !filter->needs_no_type) {
-        filter->has_lost_type = true;
+    } else if (code && self.is_trimmed && s_is_parent (revert, prefix) && !revert->needs_no_type) {
+        revert->has_lost_type = true;
     } else if (!is_read && is_missed) {
-        service_note_at (filter->caller, s_part (&self, 0),
+        service_note_at (revert->caller, s_part (&self, 0),
                          "cannot be read, so any types stay as they are now");
     }
     rc = rc == 0 && has_present ? s_settle (&self, is_read) : rc;
@@ -359,107 +339,88 @@ static int s_merge (document_revert_types_t *filter, dt_bytes_t prefix, const js
 
 // Note the types that a move took from `source` to the directory of `target`, and likewise for the
 // directories above them. The source may have no versions, so this is all that is sure to be known.
-static int s_note_moved (document_revert_types_t *filter, dt_bytes_t source, dt_bytes_t target)
+int document_revert_types_move_back (document_revert_t *revert, dt_bytes_t source,
+                                     dt_bytes_t target)
 {
+    s_add_child (revert, source, true, false);
     const dt_bytes_t name = document_segment (source);
     int rc = 0;
     for (bool is_first = true; rc == 0 && source.bytes > 0 && target.bytes > 0; is_first = false) {
         const dt_bytes_t prefix = document_prefix (source);
-        s_merge_t self = {.filter = filter, .prefix = document_prefix (target)};
-        int code = s_read (&self, filter->index - 1, &self.before);
-        code = code ? code : s_read (&self, filter->index, &self.after);
+        s_merge_t self = {.revert = revert, .prefix = document_prefix (target)};
+        int code = s_read (&self, revert->options.index - 1, &self.before);
+        code = code ? code : s_read (&self, revert->options.index, &self.after);
         // What the write has added to the target's types came with the key.
         const bool is_read = code == DT_SUCCESS && !self.is_malformed;
         if (is_first) {
             const dt_bytes_t key = document_segment (target);
-            s_set_in (&filter->moved, prefix, name,
+            s_set_in (&revert->moved, prefix, name,
                       json_integer (
                           is_read && !s_type (&self.before, key) ? s_type (&self.after, key) : 0));
         }
-        s_set_in (&filter->moved, prefix, LIST,
+        s_set_in (&revert->moved, prefix, LIST,
                   json_integer (is_read && !self.before.count ? s_type (&self.after, LIST) : 0));
         if (code && !s_is_out_of_reach (code)) {
-            rc = filter->caller->fail (filter->caller, s_part (&self, 0), code, self.result);
+            rc = revert->caller->fail (revert->caller, s_part (&self, 0), code, self.result);
         }
-        source.bytes = prefix.bytes - (prefix.bytes > 0);
-        target.bytes = self.prefix.bytes - (self.prefix.bytes > 0);
+        source = document_directory (prefix);
+        target = document_directory (self.prefix);
         s_deinit (&self);
     }
     return rc;
 }
 
-int document_revert_types_move_back (document_revert_types_t *self, const dt_diff_item_t *item,
-                                     dt_bytes_t target, bool is_outermost)
-{
-    int rc = 0;
-    if (is_outermost && !document_is_types (item->path)) {
-        s_add_child (self, item->path, true, false);
-        rc = s_note_moved (self, item->path, target);
-    }
-    return rc ? rc : self->each (self->user, item);
-}
-
 // If a directory is gone, writing into it creates it, which is a write into the directory above.
-static int s_note_missing (document_revert_types_t *filter, dt_bytes_t prefix)
+static int s_note_missing (document_revert_t *revert, dt_bytes_t prefix)
 {
-    if (prefix.bytes == 0 || s_goes_back_whole (filter, prefix)) {
+    if (prefix.bytes == 0 || s_goes_back_whole (revert, prefix)) {
         return 0;
     }
-    const dt_bytes_t path = dt_bytes (prefix.data, prefix.bytes - 1);
-    s_merge_t self = {.filter = filter};
+    const dt_bytes_t path = document_directory (prefix);
+    s_merge_t self = {.revert = revert};
     dt_node_t node;
     const int code = s_get (&self, path, NOW, &node);
     int rc = 0;
     if (code == DT_NOT_FOUND) {
-        document_revert_map_set (&filter->missing, prefix, json_true ());
-        s_add_child (filter, path, true, false);
+        document_map_set (&revert->missing, prefix, json_true ());
+        s_add_child (revert, path, true, false);
     } else if (code != DT_SUCCESS && !s_is_out_of_reach (code)) {
-        rc = filter->caller->fail (filter->caller, path, code, self.result);
+        rc = revert->caller->fail (revert->caller, path, code, self.result);
     }
     s_deinit (&self);
     return rc;
 }
 
 // If the path is an ordinary key, its type in the directory above may differ although its value does not.
-static int s_note_top (document_revert_types_t *filter)
+static int s_note_top (document_revert_t *revert)
 {
-    s_merge_t self = {.filter = filter};
+    s_merge_t self = {.revert = revert};
     dt_node_t node;
-    const int code = s_get (&self, filter->path, NOW, &node);
+    const int code = s_get (&self, revert->options.path, NOW, &node);
     int rc = 0;
     if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
-        rc = filter->caller->fail (filter->caller, filter->path, code, self.result);
+        rc = revert->caller->fail (revert->caller, revert->options.path, code, self.result);
     } else if (code == DT_SUCCESS && node.flags == 0) {
-        document_revert_map_set (&filter->directories, document_prefix (filter->path),
-                                 json_false ());
+        document_map_set (&revert->directories, document_prefix (revert->options.path),
+                          json_false ());
     }
     s_deinit (&self);
     return rc;
 }
 
-int document_revert_types_finish (document_revert_types_t *self)
+int document_revert_types_finish (document_revert_t *self)
 {
-    if (self->path.bytes == 0 || document_is_types (self->path)) {
+    if (self->options.path.bytes == 0 || document_is_types (self->options.path)) {
         return 0;
     }
     int rc = s_note_top (self);
     json_t *map = self->children; // It grows at its end meanwhile, so the loop reaches each parent.
     for (void *at = json_object_iter (map); at && !rc; at = json_object_iter_next (map, at)) {
-        rc = s_note_missing (self, s_name (at));
+        rc = s_note_missing (self, document_map_name (at));
     }
     map = self->directories;
     for (void *at = json_object_iter (map); at && !rc; at = json_object_iter_next (map, at)) {
-        rc = s_merge (self, s_name (at), json_object_iter_value (at));
+        rc = s_merge (self, document_map_name (at), json_object_iter_value (at));
     }
     return rc;
-}
-
-void document_revert_types_clear (document_revert_types_t *self)
-{
-    json_decref (self->changes);
-    json_decref (self->directories);
-    json_decref (self->children);
-    json_decref (self->missing);
-    json_decref (self->moved);
-    self->changes = self->directories = self->children = self->missing = self->moved = NULL;
 }

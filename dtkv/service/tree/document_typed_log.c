@@ -6,7 +6,6 @@
 #include "dtkv/service/tree/document_typed_log.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
@@ -94,15 +93,9 @@ static bool s_show_retyped (document_typed_log_t *self, dt_version_t write, dt_b
     return goes_on;
 }
 
-typedef struct {
-    document_typed_log_t *log;
-    bool is_used; // The `%types` key that is being read exists, or has versions.
-} s_reading_t;
-
 static bool s_add_own (void *user, const dt_version_t *version)
 {
-    s_reading_t *reading = user;
-    document_typed_log_t *self = reading->log;
+    document_typed_log_t *self = user;
     const dt_bytes_t path = self->log.path;
     document_retypes_t retypes = {0};
     (void) document_retypes_add (&retypes, version->path, version->before, version->after);
@@ -115,7 +108,7 @@ static bool s_add_own (void *user, const dt_version_t *version)
         self->own = dt_realloc (self->own, (self->own_count + 1) * sizeof own);
         self->own[self->own_count++] = own;
     }
-    reading->is_used |= version->before.kind != DT_STATE_UNKNOWN;
+    self->has_part |= version->before.kind != DT_STATE_UNKNOWN;
     return true;
 }
 
@@ -138,20 +131,17 @@ static int s_read_own (document_typed_log_t *self)
     dt_node_t node = {0};
     dt_buffer_t path = {0};
     const int code = s_get (caller, self->log.path, &result, &node);
-    s_reading_t reading = {self, code == DT_SUCCESS ? node.flags == 0 : code == DT_NOT_FOUND};
+    self->has_part = code == DT_SUCCESS ? node.flags == 0 : code == DT_NOT_FOUND;
     int rc = 0;
-    for (size_t part = 0; rc == 0 && reading.is_used; part++) {
-        document_log_t log = {caller,
-                              document_types_path (&path, prefix, part),
-                              s_add_own,
-                              &reading,
-                              .may_be_hidden = true,
-                              .cursor.index = self->log.cursor.index};
-        reading.is_used = s_get (caller, log.path, &result, &node) == DT_SUCCESS;
+    for (size_t part = 0; rc == 0 && self->has_part; part++) {
+        document_log_t log = {caller, document_types_path (&path, prefix, part), s_add_own, self,
+                              .may_be_hidden = true};
+        log.cursor.index = self->log.cursor.index;
+        self->has_part = s_get (caller, log.path, &result, &node) == DT_SUCCESS;
         do {
             rc = document_log_page (&log);
         } while (rc == 0 && log.has_more);
-        reading.is_used &= log.is_kept;
+        self->has_part &= log.is_kept;
         dt_result_free (&log.result);
     }
     if (self->own_count > 0) {
@@ -189,11 +179,8 @@ static bool s_finish_write (document_typed_log_t *self)
     dt_bytes_t path;
     for (size_t count = 0; goes_on && document_retypes_next (&self->retypes, &path); count++) {
         if (count == DOCUMENT_RETYPED_MAX) {
-            char text[128];
-            (void) snprintf (text, sizeof text,
-                             "index %" PRIu64 " changed more types than are shown",
-                             self->write.index);
-            self->log.caller->note (self->log.caller, text);
+            service_note (self->log.caller, "index %" PRIu64 " changed more types than are shown",
+                          self->write.index);
             break;
         }
         goes_on =

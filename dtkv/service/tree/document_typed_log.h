@@ -22,6 +22,7 @@ typedef struct {
     void *user;
     document_own_type_t *own; // Owned. If the path is a key: the changes of its type, newest first.
     size_t own_count, own_next;
+    bool has_part; // The `%types` key that is being read for `own` exists, or has versions.
     document_retypes_t retypes; // Those of `write`.
     dt_version_t write;         // The last write that has changed a `%types` key.
     dt_buffer_t texts;          // Its writer's name and its message.

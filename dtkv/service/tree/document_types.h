@@ -11,6 +11,12 @@
 dt_bytes_t document_prefix (dt_bytes_t path);
 dt_bytes_t document_segment (dt_bytes_t path);
 
+// The path of the directory that has a prefix.
+static inline dt_bytes_t document_directory (dt_bytes_t prefix)
+{
+    return dt_bytes (prefix.data, prefix.bytes - (prefix.bytes > 0));
+}
+
 // Whether the path names a `%types` key.
 bool document_is_types (dt_bytes_t path);
 
@@ -21,10 +27,9 @@ dt_bytes_t document_types_path (dt_buffer_t *buffer, dt_bytes_t prefix, size_t p
 typedef struct {
     dt_bytes_t prefix;
     protocol_types_t table;
-    dt_buffer_t indexes; // The modify index of each part, as uint64_t.
-    dt_buffer_t
-        malformed;  // The path of the first part that is malformed, or one too many; or empty.
-    bool is_denied; // The caller may not read a part.
+    dt_buffer_t indexes;   // The modify index of each part, as uint64_t.
+    dt_buffer_t malformed; // The path of the first malformed or excess part, or empty.
+    bool is_denied;        // The caller may not read a part.
 } document_types_t;
 
 // Returns a code of the client. *result_p is replaced, and explains a failure.

@@ -1,0 +1,77 @@
+#include "dtkv/console/api/console_routes.h"
+
+#define NONE CONSOLE_NAMES (NULL)
+
+const console_route_t console_routes[] = {
+    {"GET", "/v1/keys/", console_keys_get, CONSOLE_ANY, NULL},
+    {"PUT", "/v1/keys/", console_keys_put, CONSOLE_ANY, NULL},
+    {"POST", "/v1/keys/", console_keys_post, CONSOLE_ANY, NULL},
+    {"DELETE", "/v1/keys/", console_keys_delete, CONSOLE_ANY, CONSOLE_NAMES ("recursive")},
+    {"GET", "/v1/watch/", console_watch, CONSOLE_ANY, NULL},
+    {"GET", "/v1/locks/", console_locks, CONSOLE_ANY, NULL},
+    {"POST", "/v1/locks/", console_hold, CONSOLE_UNCONDITIONAL, NULL},
+    {"POST", "/v1/transaction", console_transaction, CONSOLE_UNCONDITIONAL, NONE},
+
+    {"GET", "/v1/history/", console_history, CONSOLE_ANY, NULL},
+    {"GET", "/v1/documents/", console_documents_get, CONSOLE_ANY, NULL},
+    {"PUT", "/v1/documents/", console_documents_put, CONSOLE_ANY,
+     CONSOLE_NAMES ("format", "prune", "allow_empty", "dry_run", "message", "expect")},
+    {"POST", "/v1/check", console_check, CONSOLE_UNCONDITIONAL, NONE},
+    {"GET", "/v1/log/", console_log_get, CONSOLE_ANY, CONSOLE_NAMES ("limit", "before")},
+    {"POST", "/v1/log/", console_log_post, CONSOLE_UNCONDITIONAL, NONE},
+
+    {"GET", "/v1/topics/", console_topics_get, CONSOLE_UNCONDITIONAL, NULL},
+    {"PUT", "/v1/topics/", console_topics_put, CONSOLE_ANY, NULL},
+    {"DELETE", "/v1/topics/", console_topics_delete, CONSOLE_REMOVAL, CONSOLE_NAMES ("topic_id")},
+    {"GET", "/v1/messages/", console_messages_get, CONSOLE_UNCONDITIONAL,
+     CONSOLE_NAMES ("from", "last", "time_ms", "consumer", "limit", "wait_ms", "topic_id")},
+    {"POST", "/v1/messages/", console_messages_post, CONSOLE_UNCONDITIONAL, NONE},
+    {"DELETE", "/v1/messages/", console_messages_delete, CONSOLE_REMOVAL,
+     CONSOLE_NAMES ("before", "topic_id")},
+    {"PUT", "/v1/positions/", console_positions_put, CONSOLE_UNCONDITIONAL,
+     CONSOLE_NAMES ("topic_id")},
+    {"DELETE", "/v1/positions/", console_positions_delete, CONSOLE_REMOVAL,
+     CONSOLE_NAMES ("topic_id")},
+    {"GET", "/v1/queues/", console_queues_get, CONSOLE_UNCONDITIONAL, NONE},
+    {"PUT", "/v1/queues/", console_queues_put, CONSOLE_ANY, NONE},
+    {"POST", "/v1/queues/", console_queues_post, CONSOLE_UNCONDITIONAL, NULL},
+    {"DELETE", "/v1/queues/", console_queues_delete, CONSOLE_REMOVAL, CONSOLE_NAMES ("queue_id")},
+    {"GET", "/v1/jobs/", console_jobs_get, CONSOLE_UNCONDITIONAL, NULL},
+    {"POST", "/v1/jobs/", console_jobs_post, CONSOLE_UNCONDITIONAL, NULL},
+    {"GET", "/v1/timers/", console_timers_get, CONSOLE_ANY, NULL},
+    {"PUT", "/v1/timers/", console_timers_put, CONSOLE_ANY, NULL},
+    {"POST", "/v1/timers/", console_timers_post, CONSOLE_UNCONDITIONAL, NULL},
+    {"DELETE", "/v1/timers/", console_timers_delete, CONSOLE_REMOVAL, NONE},
+    {"GET", "/v1/producers/", console_producers_get, CONSOLE_ANY, NULL},
+    {"POST", "/v1/producers/", console_producers_post, CONSOLE_UNCONDITIONAL, NULL},
+    {"DELETE", "/v1/producers/", console_producers_delete, CONSOLE_REMOVAL, NONE},
+    {"PUT", "/v1/sources/", console_sources_put, CONSOLE_UNCONDITIONAL, NONE},
+    {"DELETE", "/v1/sources/", console_sources_delete, CONSOLE_REMOVAL, NONE},
+    {"GET", "/v1/partitions/", console_partitions_get, CONSOLE_UNCONDITIONAL,
+     CONSOLE_NAMES ("key")},
+    {"PUT", "/v1/partitions/", console_partitions_put, CONSOLE_UNCONDITIONAL,
+     CONSOLE_NAMES ("count")},
+    {"POST", "/v1/partitions/", console_partitions_post, CONSOLE_UNCONDITIONAL, NONE},
+
+    {"GET", "/v1/cluster", console_cluster, CONSOLE_ANY, NULL},
+    {"POST", "/v1/cluster/leader", console_lead, CONSOLE_ANY, NULL},
+    {"POST", "/v1/cluster/members", console_members, CONSOLE_ANY, NULL},
+    {"GET", "/v1/sessions/", console_sessions, CONSOLE_ANY, NULL},
+    {"GET", "/v1/quotas/", console_quotas, CONSOLE_ANY, CONSOLE_NAMES ("limit", "after", "near")},
+    {"GET", "/v1/slow", console_slow, CONSOLE_ANY, NULL},
+    {"GET", "/v1/usage", console_usage, CONSOLE_ANY, NULL},
+    {"GET", "/v1/cluster/overview", console_overview, CONSOLE_ANY, NULL},
+    {"GET", "/v1/cluster/figures", console_figures, CONSOLE_ANY, NULL},
+    {0},
+};
+
+void console_route_run (const console_route_t *route, console_call_t *call)
+{
+    if (route->form == CONSOLE_REMOVAL && call->request->body.bytes > 0) {
+        console_invalid (call, "this request takes its parameters in the URL, and no body");
+    } else if ((!route->parameters || console_call_allows (call, route->parameters)) &&
+               (route->form == CONSOLE_ANY || console_call_is_unconditional (call))) {
+        route->run (call);
+        console_call_release (call);
+    }
+}

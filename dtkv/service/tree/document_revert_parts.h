@@ -1,0 +1,135 @@
+// document_revert_parts - the state of a revert, and what its files do with it. Private to them.
+//
+// The differences pass through document_revert_lost.c and document_revert_types.c, and become changes
+// in document_revert.c. A prefix is the path of a directory with a final dot, and empty for the root.
+
+#ifndef DOCUMENT_REVERT_PARTS_H
+#define DOCUMENT_REVERT_PARTS_H
+
+#include <jansson.h>
+
+#include "dtkv/service/tree/document_diff.h"
+#include "dtkv/service/tree/document_revert.h"
+
+// Some paths, of which the first few are named. Start with all zero.
+typedef struct {
+    size_t count;
+    dt_buffer_t names;
+} document_skipped_t;
+
+// One path that goes back. It owns its bytes.
+typedef struct {
+    dt_bytes_t path;
+    dt_state_t present; // It has a value only with `keeps_values`, or for a `%types` key.
+    dt_state_t earlier;
+} document_revert_change_t;
+
+// Each json_t is an owned map, or NULL while it is empty.
+struct document_revert {
+    service_caller_t *caller;
+    document_revert_options_t options;
+    dt_patch_t patch;        // Has a precondition if the changes are to be sent as a patch.
+    size_t seen, seen_bytes; // The differences that were read, and their paths and values.
+    document_revert_change_t *changes;
+    size_t count, capacity;
+    dt_txn_t *txn;
+    size_t steps;        // conditions and operations of the transaction
+    bool is_kept;        // The changes come from kept versions.
+    bool keeps_versions; // The path does, even if the changes come from the history.
+    bool may_be_move;    // Something comes back, which may have been moved away.
+    dt_bytes_t top;      // All changes are at or below this path.
+    json_t *sources;     // The paths outside to which an undo moves keys back.
+
+    // What stays as it is.
+    document_skipped_t left;      // Locks and temporary nodes.
+    document_skipped_t topics;    // Topics and consumers that differ.
+    document_skipped_t unmounted; // Former mount points.
+    dt_buffer_t mount;            // The prefix of the last present or former mount point.
+    document_skipped_t lost;      // Keys without the needed version.
+    size_t lost_bytes;            // Of their paths.
+    json_t *lost_paths;           // Those keys. True if what is below one stays too.
+    json_t *lost_parents;         // The prefixes above them. True if one must stay for their sake.
+    json_t *untyped;              // The prefixes whose `%types` are lost.
+
+    // For merging types.
+    json_t *kinds; // The dt_diff_kind_t of each path that goes back.
+    // The prefixes to merge: true if the write changed their types, and null if they are only on the
+    // way to a key, or the source of a move.
+    json_t *directories;
+    json_t *children;   // For each of those, whether each child that is written exists afterwards.
+    json_t *missing;    // Those that the revert creates on the way to a key.
+    json_t *moved;      // For each source directory, the types that the move took out of it.
+    bool needs_no_type; // The path itself goes back to being a directory, or absent.
+    bool has_lost_type; // The path is a key whose earlier type is no longer kept.
+};
+
+// Put a value, which is consumed, into a map with any bytes as names. *map may be NULL.
+void document_map_set (json_t **map, dt_bytes_t name, json_t *value);
+
+static inline json_t *document_map_get (const json_t *map, dt_bytes_t name)
+{
+    return json_object_getn (map, name.bytes ? name.data : "", name.bytes);
+}
+
+// The name at an iterator of a map.
+static inline dt_bytes_t document_map_name (void *at)
+{
+    return dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at));
+}
+
+// Make a difference a change, unless it has to stay.
+void document_revert_add (document_revert_t *self, const dt_diff_item_t *item);
+
+// Make a patch fail if the subtree changes from now on.
+int document_census (service_caller_t *caller, dt_bytes_t path, dt_patch_t *patch);
+
+// Note a difference if its version is gone. `user` is the revert.
+document_diff_fn document_revert_note_lost;
+
+// Whether a path is lost, or is below a lost path that is not a directory now.
+bool document_revert_is_lost (const document_revert_t *self, dt_bytes_t path);
+
+// Whether a difference must not be taken back: its path is lost, it would remove a directory that has a
+// lost key, or it is a part of lost types.
+bool document_revert_skips_lost (document_revert_t *self, const dt_diff_item_t *item);
+
+// Take one difference, in path order, and add it unless it is a `%types` key that has to be merged.
+void document_revert_types_note (document_revert_t *self, const dt_diff_item_t *item);
+
+// Have the type of `source` merged into its directory. The write to undo moved it to `target`.
+int document_revert_types_move_back (document_revert_t *revert, dt_bytes_t source,
+                                     dt_bytes_t target);
+
+// Add the merged `%types` keys, which may be outside the path. Refuses as document_revert_lists_check does.
+int document_revert_types_finish (document_revert_t *self);
+
+// What a revert does to one directory.
+typedef struct {
+    dt_bytes_t prefix;
+    json_t *children;  // For each segment that is written, whether it exists afterwards; or NULL.
+    bool is_known;     // It existed at the target index, and `was_list` could be read.
+    bool was_list;     // At the target index.
+    bool is_list;      // Now.
+    bool will_be_list; // After the revert.
+} document_revert_directory_t;
+
+// Refuse unless the directory ends up with the kind that it had, and as a valid list if it is one.
+// A list that is not valid now may still have its values changed.
+int document_revert_lists_check (service_caller_t *caller,
+                                 const document_revert_directory_t *directory);
+
+// Add the creation of the source of each node that the undo removes, after all differences and before
+// the merged types. Refuses if a source is in use or cannot be read.
+int document_revert_moves_restore (document_revert_t *self);
+
+void document_skipped_add (document_skipped_t *self, dt_bytes_t path);
+
+// Call this if nothing differs. A path that does not exist is noted, as it may be misspelt. It is a
+// failure, DT_NOT_FOUND, if its subtree keeps versions and has none of it.
+int document_revert_check_path (const document_revert_t *self);
+
+// Name the mount points below a path. Returns false if one of their subtrees may have changed since
+// `index` of the path's group, or if the search has failed.
+bool document_revert_say_mounts (service_caller_t *caller, dt_bytes_t path, uint64_t index);
+
+#endif // DOCUMENT_REVERT_PARTS_H
