@@ -69,7 +69,7 @@ async def _read_count(engine: Engine, options: Options, path: Path) -> int:
 
 
 async def partitioned_add(
-    engine: Engine, options: Options, path: Path, count: int, **settings: Any
+    engine: Engine, options: Options, /, path: Path, count: int, **settings: Any
 ) -> bool:
     """Create a topic with `count` partitions, and return whether it is new. Each has the settings of `topic_add`.
 

@@ -55,7 +55,7 @@ class Take:
         self.read_all = False
         self.rest_until = 0.0  # its worker starts no job before this time
         self.options = options
-        self._working = lambda: working() and not (partitioned and self._ending.known)
+        self._worker_runs = working
         self._partitioned = partitioned
         self._engine = engine
         self._kernel = kernel = engine.kernel
@@ -72,6 +72,9 @@ class Take:
         self.asked = kernel.spawn(self._ask())
         self.ended = kernel.background(self._finish())
         engine.takes.add(self)
+
+    def _working(self) -> bool:
+        return self._worker_runs() and not (self._partitioned and self._ending.known)
 
     def is_over(self) -> bool:
         session = self._call.session
