@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import weakref
 from contextlib import suppress
-from types import TracebackType
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -23,11 +22,10 @@ from typing import (
     Generic,
     List,
     Optional,
-    Type,
     TypeVar,
 )
 
-from . import clock, conveniences, operations as do, queue_admin
+from . import clock, conveniences, operations as do, queue_admin, shell
 from .aio_mirror import Mirror as Mirror
 from .aio_runner import Interruption, Runner as Runner
 from .arguments import Duration, to_seconds
@@ -42,23 +40,7 @@ from .partitions import Partitions, partitioned_add
 from .producer import Producer as ProducerCore
 from .publisher import Publisher as PublisherCore
 from .reader import Reader as ReaderCore
-from .shell import (
-    BaseJob,
-    BasePartitioned,
-    BaseProducer,
-    BaseWorker,
-    Cursor,
-    Endpoints,
-    Guard,
-    Position,
-    Progress,
-    View,
-    check_publishers,
-    dressed,
-    keeping,
-    open_with,
-    release_timeout,
-)
+from .shell import Endpoints, Error, Kind, Trace, dressed, keeping, open_with, release_timeout
 from .take import Delivery
 from .topic_listing import list_topics, producer_list, timer_list
 from .topics import Message, Published, Topic
@@ -128,7 +110,7 @@ def _locking(
     return dressed(lock, make, 1)
 
 
-class Store(View):
+class Store(shell.View):
     """A connection to a cluster, made by `connect`. The tasks of one event loop may share it."""
 
     def __init__(self, runner: Runner, options: Options) -> None:
@@ -197,17 +179,12 @@ class Store(View):
         The rest takes a second at most. A cancellation is raised only afterwards.
         """
         await self._runner.stop()
-        check_publishers(self._runner.engine)
+        shell.check_publishers(self._runner.engine)
 
     async def __aenter__(self) -> Store:
         return self
 
-    async def __aexit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    async def __aexit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         with keeping(error):
             await self.close()
 
@@ -280,12 +257,8 @@ class Store(View):
     lock = _locking(LockCore)
 
 
-class Nodes:
+class Nodes(shell.Handle[Store, Listing]):
     """The iterator that `Store.list` returns. After an error or a cancellation it continues where it stopped."""
-
-    def __init__(self, store: Store, core: Listing) -> None:
-        self._store = store
-        self._core = core
 
     def __aiter__(self) -> Nodes:
         return self
@@ -297,12 +270,8 @@ class Nodes:
         self._core.close()
 
 
-class Reader(Cursor):
+class Reader(shell.Cursor[Store]):
     """The iterator that `Store.read` returns. After an error or a cancelled wait it continues where it stopped."""
-
-    def __init__(self, store: Store, core: ReaderCore) -> None:
-        super().__init__(core)
-        self._store = store
 
     async def next(self, timeout: Duration = FOREVER) -> Optional[Message]:
         """Return the next message, or None if none arrives within `timeout` seconds or the reader has `ended`."""
@@ -329,21 +298,12 @@ class Reader(Cursor):
         await self._store._runner.wait(self._core.begin())
         return self
 
-    async def __aexit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    async def __aexit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         self.close()
 
 
-class Publisher(Progress):
+class Publisher(shell.Progress[Store]):
     """Sends messages in order. It stops at the first failure, and every later call reports it."""
-
-    def __init__(self, store: Store, core: PublisherCore) -> None:
-        super().__init__(core)
-        self._store = store
 
     async def publish(
         self, value: Optional[do.Text], *, key: Optional[do.Text] = None, headers: do.Headers = ()
@@ -370,24 +330,15 @@ class Publisher(Progress):
     async def __aenter__(self) -> Publisher:
         return self
 
-    async def __aexit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    async def __aexit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         self._core.closed = True
         if error is None or isinstance(error, Exception):  # Ctrl-C and cancellations do not wait
             with keeping(error):
                 await self.flush()
 
 
-class Producer(BaseProducer):
+class Producer(shell.BaseProducer[Store]):
     """Publishes each message once, even across restarts of the program. Continue from `sequence` or `checkpoint`."""
-
-    def __init__(self, store: Store, core: ProducerCore) -> None:
-        super().__init__(core)
-        self._store = store
 
     async def publish(
         self, messages: do.Messages, checkpoint: Optional[do.Text] = None
@@ -401,12 +352,8 @@ class Producer(BaseProducer):
         return await self._store._runner.wait(sending, self._core.undo)
 
 
-class Partitioned(BasePartitioned):
+class Partitioned(shell.BasePartitioned[Store]):
     """A partitioned topic. Messages with the same key go to the same partition."""
-
-    def __init__(self, store: Store, core: Partitions) -> None:
-        super().__init__(core)
-        self._store = store
 
     async def publish(
         self, value: Optional[do.Text], *, key: Optional[do.Text] = None, headers: do.Headers = ()
@@ -437,7 +384,7 @@ class Partitioned(BasePartitioned):
         return Worker(self._store, self._core.work(consumer, options))
 
 
-class Job(BaseJob):
+class Job(shell.BaseJob):
     """One attempt at a message. Its methods raise NotHeld if the worker has lost it, or if it is settled already.
 
     Unless it is settled by then, leaving `async with job:` acknowledges it, or fails it with the exception as reason.
@@ -474,18 +421,13 @@ class Job(BaseJob):
     async def __aenter__(self) -> Job:
         return self
 
-    async def __aexit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    async def __aexit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         if not self.settled:
             with keeping(error):
                 await self._store._runner.wait(self._conclude(error, self._store._options))
 
 
-class Worker(BaseWorker):
+class Worker(shell.BaseWorker):
     """The jobs that `Store.work` yields. Leaving a loop over them closes the worker."""
 
     def __init__(self, store: Store, core: WorkerCore) -> None:
@@ -523,12 +465,7 @@ class Worker(BaseWorker):
     async def __aenter__(self) -> Worker:
         return self
 
-    async def __aexit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    async def __aexit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         runner, timeout = self._store._runner, release_timeout(self._store._options, error)
         try:
             with suppress(Closed):
@@ -537,10 +474,9 @@ class Worker(BaseWorker):
             self._abandon()
 
 
-class BaseWatch(Position, Generic[T]):
+class BaseWatch(shell.Position[Store], Generic[T]):
     def __init__(self, store: Store, core: WatchCore) -> None:
-        super().__init__(core)
-        self._store = store
+        super().__init__(store, core)
         self._items: Deque[T] = core.changes
         # Close the watch when nobody can read it any more.
         weakref.finalize(self, store._runner.post_from_any_thread, core.close)
@@ -572,12 +508,7 @@ class BaseWatch(Position, Generic[T]):
             self.close()
             raise
 
-    async def __aexit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    async def __aexit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         self.close()
 
 
@@ -591,7 +522,7 @@ class Writes(BaseWatch[Write]):
     """A watch whose items are whole writes."""
 
 
-class Lock(Guard):
+class Lock(shell.Guard):
     """A lock. Two lock objects for one path exclude each other, even within one program."""
 
     def __init__(self, store: Store, core: LockCore) -> None:
@@ -625,12 +556,7 @@ class Lock(Guard):
     async def __aenter__(self) -> Lock:
         return await self._store._runner.wait(self._enter(), self._give_back)
 
-    async def __aexit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    async def __aexit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         token = self._core.token
         try:  # not through `release`: an interruption on the way there would leave the lock held
             if self._process.is_here():
@@ -666,17 +592,16 @@ class connect:
         name: str = "python",
     ) -> None:
         self._arguments = open_with(endpoints, key)
-        self._timeouts = to_seconds("timeout", timeout), to_seconds(
-            "connect_timeout", connect_timeout
-        )
+        self._timeout = to_seconds("timeout", timeout)
+        self._connect_timeout = to_seconds("connect_timeout", connect_timeout)
         self._options: dict[str, Any] = {"group": group, "session_ttl": session_ttl, "name": name}
         self._store: Optional[Store] = None
 
     async def _open(self) -> Store:
         runner = Runner(*self._arguments, **self._options)
-        self._store = Store(runner, Options(timeout=self._timeouts[0]))
+        self._store = Store(runner, Options(timeout=self._timeout))
         try:
-            await runner.wait(runner.engine.connect(self._timeouts[1]))
+            await runner.wait(runner.engine.connect(self._connect_timeout))
         except BaseException:
             await self._store.close()
             raise
@@ -688,11 +613,6 @@ class connect:
     async def __aenter__(self) -> Store:
         return await self._open()
 
-    async def __aexit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    async def __aexit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         if self._store:
             await self._store.__aexit__(kind, error, trace)

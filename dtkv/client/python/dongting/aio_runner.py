@@ -35,9 +35,7 @@ class Runner(Process):
         self._turn_comes = False
         self._timer: Optional[asyncio.TimerHandle] = None
         self._due = FOREVER  # of the timer
-        self._stopped: Optional[
-            asyncio.Future[None]
-        ] = None  # set when the closing begins, done when it has ended
+        self._stopped: Optional[asyncio.Future[None]] = None  # of the closing, once it has begun
 
     def _soon(self) -> None:
         if not self._turn_comes and not self.ended:

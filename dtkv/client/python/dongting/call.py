@@ -44,15 +44,10 @@ HOPS_AT_ONCE = 4  # from group to group; then a mount point is being changed
 PAUSE_S = (0.002, 0.25)  # before the next attempt
 STALE = 2  # read-mode
 
-PASSING = (
-    NOT_LEADER,
-    NOT_READY,
-    BUSY,
-    TIMEOUT,
-    STOPPING,
-    DISK_FAILED,
-    OUTCOME_UNKNOWN,
-)  # the cluster may recover
+# The cluster may recover from these.
+PASSING = (NOT_LEADER, NOT_READY, BUSY, TIMEOUT, STOPPING, DISK_FAILED, OUTCOME_UNKNOWN)
+# Like the codes from 64 on, these say nothing about an earlier attempt.
+OF_SESSION = (SESSION_UNKNOWN, SESSION_SEQ_STALE, SESSION_WINDOW_FULL)
 
 
 def is_outage(reply: Reply) -> bool:
@@ -77,9 +72,7 @@ class Call:
         self.perhaps = False  # an attempt may have been carried out
         self.full = False  # the last answer was SESSION_WINDOW_FULL
         self.in_flight = False  # an attempt is waiting for its answer
-        self.fields: Optional[
-            Dict[int, Any]
-        ] = None  # protocol options, in place of those of a read
+        self.fields: Optional[Dict[int, Any]] = None  # protocol options, instead of a read's own
         self.refusal = ""  # the message of the last reply that led to a retry
         self.failures = 0
         self.strangers = 0  # nodes that do not know the group
@@ -90,8 +83,9 @@ class Call:
 
     async def run(self) -> Reply:
         """The outcome. A reply of code 77 says that it is not known."""
-        if self.engine.closed:  # a write must not open a session that nobody would close
-            return Reply(CLOSED, 0, None, {})
+        engine = self.engine
+        if engine.closed:  # a write must not open a session that nobody would close
+            return Reply.own(CLOSED)
         try:
             while True:
                 reply = await self._attempt()
@@ -101,17 +95,13 @@ class Call:
                     pause = self._pause() if is_outage(refusal) else None
                 else:
                     pause = self._judge(reply)
-                if (
-                    pause is None
-                    or self.engine.kernel.now + pause >= self.deadline
-                    or self.engine.closed
-                ):
+                if pause is None or engine.kernel.now + pause >= self.deadline or engine.closed:
                     if not self._prolong(reply):
                         return self._outcome(reply)
                     pause = PAUSE_S[1]
                 if pause:
-                    await self.engine.nap(pause)
-                    if self.engine.closed:
+                    await engine.nap(pause)
+                    if engine.closed:
                         return self._outcome(None)
         finally:
             if self.request.owns and self.session:
@@ -129,7 +119,7 @@ class Call:
                 return False
         if not self.overdue:
             outcome = self._outcome(reply)
-            error = error_of(outcome.code, to_text(outcome.extras.get(3) or ""))
+            error = error_of(outcome.code, outcome.message)
             log.warning("still trying to settle or extend a job: %r", error)
         self.overdue = True
         self.deadline = self.engine.kernel.now + max(self.options.timeout, ATTEMPT_S)
@@ -162,33 +152,28 @@ class Call:
             assert self.session
             if number == 0:
                 self.number = None
-                late = (
-                    engine.kernel.now >= self.deadline
-                )  # else the session has ended, and the next one is asked
-                why = (
-                    "too many writes are in flight"
-                    if self.session.is_open()
-                    else "cannot open a session: the request timed out"
-                )
-                return Reply(TIMEOUT if late else BUSY, 0, None, {3: why})
+                if self.session.is_open():
+                    why = "too many writes are in flight"
+                else:
+                    why = "cannot open a session: the request timed out"
+                # If there is time left, the session has ended, and the next one is asked.
+                return Reply.own(TIMEOUT if engine.kernel.now >= self.deadline else BUSY, why)
             pacer, full, self.full = self.session.pacer, self.full, False
             if pacer and not pacer.admits(number, full):
                 if not await pacer.hold(number, self.deadline):
                     self.deadline = engine.kernel.now  # no further attempt
                     return self.session.limit()
                 if engine.closed:
-                    return Reply(CLOSED, 0, None, {})
+                    return Reply.own(CLOSED)
             if self.session.ended.known:  # without a session it would happen each time it arrives
-                return Reply(SESSION_UNKNOWN, 0, None, {})
+                return Reply.own(SESSION_UNKNOWN)
             self.session.owns_keys |= self.request.owns
             options = {1: number, 2: self.session.id, 3: self.session.ack}
         link = await engine.links.choose(self.group, self.deadline)
         self.link = link
         if link is None:
             refused, text = engine.links.trouble()
-            return Reply(
-                CLOSED if engine.closed else DENIED if refused else TIMEOUT, 0, None, {3: text}
-            )
+            return Reply.own(CLOSED if engine.closed else DENIED if refused else TIMEOUT, text)
         left = self.deadline - engine.kernel.now
         sent = engine.kernel.now
         patience = ATTEMPT_S + self.options.wait
@@ -209,7 +194,7 @@ class Call:
             if link.heard <= sent and engine.kernel.now - sent >= patience:
                 engine.links.closed_by(link, "silent")
             if not self.request.numbered:
-                return Reply(OUTCOME_UNKNOWN, 0, None, {3: "no answer from the node"})
+                return Reply.own(OUTCOME_UNKNOWN, "no answer from the node")
         elif self.session and reply.code in (BUSY, SESSION_WINDOW_FULL):
             self.session.note_limit(reply)
         elif self.session and reply.body and self.request.operation != COMMAND:
@@ -229,11 +214,9 @@ class Call:
     def _pause(self, at_once: int = 0) -> float:
         """Before the next attempt: longer each time, but for the first ones that may be made at once."""
         self.failures += 1
-        return (
-            0.0
-            if self.failures <= at_once
-            else backoff(PAUSE_S, self.failures) * random.uniform(0.5, 1.0)
-        )
+        if self.failures <= at_once:
+            return 0.0
+        return backoff(PAUSE_S, self.failures) * random.uniform(0.5, 1.0)
 
     def _judge(self, reply: Optional[Reply]) -> Optional[float]:
         """How long to wait before it is sent again; None: this is the end of it."""
@@ -262,7 +245,7 @@ class Call:
             self.perhaps = not self.request.reads
         elif code not in (NOT_READY, STOPPING, TOO_STALE, BUSY):
             return None
-        self.refusal = to_text(reply.extras.get(3) or "")
+        self.refusal = reply.message
         if code in (NOT_READY, STOPPING, TOO_STALE, DISK_FAILED) and self.link:
             links.leave(self.group, self.link)
         return None if self.perhaps and not self.request.numbered else self._pause()
@@ -274,9 +257,7 @@ class Call:
         leader = leader and links.address_of(node, leader)
         if leader and leader != self.link.address:
             links.prefer(self.group, leader)
-            pause = self._pause(
-                at_once=3
-            )  # two nodes that name each other must not be asked in a tight loop
+            pause = self._pause(at_once=3)  # two nodes that name each other cause no tight loop
         else:
             links.leave(self.group, self.link)
             pause = 0.01 + self._pause()
@@ -317,22 +298,13 @@ class Call:
             late = "no answer within the time limit"
             if self.refusal:  # the deadline may have cut off a retry just after it was sent
                 late += f"; the last reply was: {self.refusal}"
-            reply = Reply(CLOSED if self.engine.closed else TIMEOUT, 0, None, {3: late})
-        cause = (
-            self.engine.links.unreachable_leader(self.group)
-            if reply.code in (NOT_LEADER, TIMEOUT) or is_referral(reply)
-            else ""
-        )
-        if cause:
-            reply = reply._replace(extras={**reply.extras, 3: cause})
-        unsure = not self.request.reads and not is_known(reply.code) and reply.code >= 64
-        if unsure or (
-            self.perhaps
-            and (
-                reply.code >= 64
-                or reply.code in (SESSION_UNKNOWN, SESSION_SEQ_STALE, SESSION_WINDOW_FULL)
-            )
-        ):
-            why = to_text(reply.extras.get(3) or "") or str(error_of(reply.code))
-            return Reply(OUTCOME_UNKNOWN, 0, None, {3: f"{error_of(OUTCOME_UNKNOWN)} ({why})"})
+            reply = Reply.own(CLOSED if self.engine.closed else TIMEOUT, late)
+        code = reply.code
+        if code in (NOT_LEADER, TIMEOUT) or is_referral(reply):
+            if cause := self.engine.links.unreachable_leader(self.group):
+                reply = reply.saying(cause)
+        unsure = not self.request.reads and not is_known(code) and code >= 64
+        if unsure or (self.perhaps and (code >= 64 or code in OF_SESSION)):
+            why = reply.message or str(error_of(code))
+            return Reply.own(OUTCOME_UNKNOWN, f"{error_of(OUTCOME_UNKNOWN)} ({why})")
         return reply

@@ -15,18 +15,9 @@ from typing import (
     TypeVar,
 )
 
-from . import keep_ttl, operations
+from . import codes, keep_ttl, operations
 from .arguments import Duration, to_ms, to_number, to_seconds
 from .call import PASSING, Call, is_outage
-from .codes import (
-    DENIED,
-    NOT_HELD,
-    OUTCOME_UNKNOWN,
-    READ_ONLY,
-    SPANS_GROUPS,
-    TIMEOUT,
-    UNKNOWN_GROUP,
-)
 from .endpoints import to_address
 from .errors import DongtingError, error_of
 from .kernel import Gate, Kernel, Promise
@@ -43,14 +34,10 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-UNDER_WAY = (
-    1000  # requests at a time; others wait here, as a node drops answers that are not read soon
-)
+UNDER_WAY = 1000  # requests at a time; others wait here, as a node drops answers that are read late
 GOODBYE_S = 1.0  # at most, for closing sessions
-OPENING_S = (
-    0.75  # the part of GOODBYE_S that may be spent waiting for a session that is being opened
-)
-UNAVAILABLE = {*PASSING, UNKNOWN_GROUP, READ_ONLY} - {OUTCOME_UNKNOWN}
+OPENING_S = 0.75  # the part of GOODBYE_S that may be spent waiting for a session to open
+UNAVAILABLE = {*PASSING, codes.UNKNOWN_GROUP, codes.READ_ONLY} - {codes.OUTCOME_UNKNOWN}
 ANY_GROUP = -1  # the scope of a wait_lost without a path; other scopes are groups
 
 
@@ -58,14 +45,10 @@ class Options(NamedTuple):
     """How requests are carried out."""
 
     timeout: float = 10.0
-    guards: Tuple[
-        Tuple[bytes, int], ...
-    ] = ()  # locks and their tokens, without which writes are refused
+    guards: Tuple[Tuple[bytes, int], ...] = ()  # locks and their tokens, which writes need
     stale: Optional[float] = None  # reads may show a state so many seconds old, from any node
     min_index: int = 0  # reads wait until the node knows the write of this index
-    wait: float = (
-        0.0  # the node may hold the request for this many seconds without counting as silent
-    )
+    wait: float = 0.0  # the node may hold the request for so long without counting as silent
     persists: Optional[Callable[[], bool]] = None  # while true, an outage restarts the timeout
 
 
@@ -85,9 +68,7 @@ class Engine:
             raise TypeError(f"name must be a str, not {name!r}")
         self.kernel = Kernel(now)
         self.places = Places()
-        self.links = Links(
-            self.kernel, network, [to_address(endpoint) for endpoint in endpoints], group, name
-        )
+        self.links = Links(self.kernel, network, [*map(to_address, endpoints)], group, name)
         self.group = group
         self.session_ttl = to_ms(30.0 if session_ttl is None else session_ttl, "session_ttl") / 1000
         self.closed = False
@@ -180,9 +161,8 @@ class Engine:
 
     async def ask_again(self, operation: int, body: Sequence[Any], group: int, lane: int) -> Reply:
         """The same for what is asked of one group, and does no harm if it happens twice."""
-        return await Call(
-            self, Request(operation, body, lambda _: None, reads=True), Options(), group, lane
-        ).run()
+        request = Request(operation, body, lambda _: None, reads=True)
+        return await Call(self, request, Options(), group, lane).run()
 
     async def acknowledge(self, session: Session) -> bool:
         """Send a session's acknowledgement in an empty write. False: it should be tried again."""
@@ -207,10 +187,8 @@ class Engine:
             return await self._settle(request, options)
         deadline = self.kernel.now + options.timeout
         if not await self._gate.enter(deadline):
-            raise error_of(
-                TIMEOUT,
-                f"the request was not sent in time, because {UNDER_WAY} other requests are in flight",
-            )
+            why = f"because {UNDER_WAY} other requests are in flight"
+            raise error_of(codes.TIMEOUT, f"the request was not sent in time, {why}")
         try:
             if keep_ttl.is_asked(request):
                 request = await self._keep_ttl.adapt(request, deadline)
@@ -227,7 +205,8 @@ class Engine:
         except DongtingError as error:
             refused = error
             if error.code in UNAVAILABLE and any(claim.lost for claim in claims):
-                raise error_of(NOT_HELD, f"the worker has given the job up ({error})") from error
+                why = f"the worker has given the job up ({error})"
+                raise error_of(codes.NOT_HELD, why) from error
             raise
         finally:
             for claim in claims:
@@ -237,7 +216,7 @@ class Engine:
         if options.guards and not request.reads:
             request = operations.guarded(options.guards, request)
         reply = await self.ask(request, options)
-        if reply.code == SPANS_GROUPS and request.apart:
+        if request.apart and reply.code == codes.SPANS_GROUPS:
             parts = [self.kernel.spawn(self._do(part, options)) for part in request.apart()]
             try:
                 return [await part for part in parts]  # type: ignore[return-value]
@@ -252,7 +231,7 @@ class Engine:
         """Wait until a node answers."""
         if not await self.links.choose(self.group, self.kernel.now + timeout):
             refused, text = self.links.trouble()
-            raise error_of(DENIED if refused else TIMEOUT, f"cannot connect: {text}")
+            raise error_of(codes.DENIED if refused else codes.TIMEOUT, f"cannot connect: {text}")
 
     async def close(self) -> None:
         """Return jobs and flush publishers. Then end what is under way, the watches, and the sessions with all they own."""
@@ -275,29 +254,21 @@ class Engine:
             watch.close()
         sessions = [session for session in self._sessions.values() if not session.ended.known]
         for session in sessions:
-            if (
-                not session.id and self.links.ready()
-            ):  # a node may be opening it, and closing it takes its id
+            # A node may be opening it, and closing it takes its id.
+            if not session.id and self.links.ready():
                 await self.kernel.wait(session.ended, began + OPENING_S)
         self.links.give_up()
         left = max(GOODBYE_S - OPENING_S, began + GOODBYE_S - self.kernel.now)
         goodbyes: List[Promise[Any]] = []
+        spawn, ask, ready = self.kernel.spawn, self.links.ask, self.links.ready()
         for session in sessions:
             if session.id:
                 # Only the leader does it, and who leads may have changed.
-                goodbyes += [
-                    self.kernel.spawn(
-                        self.links.ask(link, SESSION_CLOSE, [session.id], session.group, left)
-                    )
-                    for link in self.links.ready()
-                ]
+                body, group = [session.id], session.group
+                goodbyes += [spawn(ask(link, SESSION_CLOSE, body, group, left)) for link in ready]
                 session.end()
         # A ping is answered after the node has received the requests that remove the streams.
-        goodbyes += [
-            self.kernel.spawn(self.links.ask(link, PING, None, 0, left))
-            for link in self.links.ready()
-            if link.has_watched
-        ]
+        goodbyes += [spawn(ask(link, PING, None, 0, left)) for link in ready if link.has_watched]
         for goodbye in goodbyes:
             await goodbye
         self.links.close()

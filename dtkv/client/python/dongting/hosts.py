@@ -14,10 +14,7 @@ from typing import List, Optional
 
 from .kernel import backoff
 
-LOOKUP_PAUSE_S = (
-    0.25,
-    5.0,
-)  # between lookups while the connection does not work; it doubles each time
+LOOKUP_PAUSE_S = (0.25, 5.0)  # between lookups while the connection does not work; it doubles
 PATIENCE_S = (0.5, 5.0)  # for one of several addresses; it doubles with each round through them
 
 
@@ -34,17 +31,14 @@ class Host:
         self.name = ""  # the host name to look up; empty if the endpoint has none
         self.looking = False  # a lookup is running
         self._endpoint = endpoint
-        self._addresses: List[
-            str
-        ] = []  # the address in use comes first; IPv6 addresses are in brackets
+        self._addresses: List[str] = []  # the one in use comes first; IPv6 ones are in brackets
         self._lookups = 0  # since the connection last worked
         self._failures = 0  # likewise
         self._lookup_due = 0.0  # no lookup begins before this time while an address is known
         self._source = self._port = ""
         if endpoint.startswith("tcp://"):
-            source, semicolon, target = endpoint[len("tcp://") :].rpartition(
-                ";"
-            )  # ZeroMQ allows SOURCE;HOST:PORT
+            # ZeroMQ allows SOURCE;HOST:PORT.
+            source, semicolon, target = endpoint[len("tcp://") :].rpartition(";")
             host, _, self._port = target.rpartition(":")
             self._source = source + semicolon
             self.name = "" if _is_ip_address(host.strip("[]")) else host.strip("[]")
@@ -71,11 +65,8 @@ class Host:
 
     def needs_lookup(self, now: float) -> bool:
         """Asked before each attempt to connect."""
-        return (
-            bool(self.name)
-            and not self.looking
-            and (now >= self._lookup_due or not self._addresses)
-        )
+        is_due = now >= self._lookup_due or not self._addresses
+        return bool(self.name) and not self.looking and is_due
 
     def begin_lookup(self) -> bool:
         """Returns whether to ask for IPv6 addresses even if the name has IPv4 addresses."""

@@ -142,9 +142,7 @@ class Kernel:
         self.ready: Deque[Callable[[], None]] = deque()
         self._timers: List[Tuple[float, int, Promise[Any], Any]] = []
         self._count = 0
-        self._sweep_at = (
-            TIMERS_MIN  # with this many timers, those that nobody waits for any more are dropped
-        )
+        self._sweep_at = TIMERS_MIN  # with so many timers, those that nobody waits for are dropped
 
     def spawn(self, coroutine: Coroutine[Any, Any, T]) -> Task[T]:
         task = Task(self, coroutine)

@@ -83,10 +83,8 @@ def _read_key(name: str, text: str) -> bytes:
         )
     for start in range(0, 40, 5):
         digits = [Z85.find(letter) for letter in reversed(text[start : start + 5])]
-        if (
-            -1 in digits
-            or sum(digit * 85**power for power, digit in enumerate(digits)) >= 1 << 32
-        ):
+        word = sum(digit * 85**power for power, digit in enumerate(digits))
+        if -1 in digits or word >= 1 << 32:
             raise ValueError(f"{name} is not a valid key: at least one character is wrong")
     return text.encode()
 
@@ -148,9 +146,5 @@ def parse_key(data: bytes) -> Key:
         raise ValueError("it is only the public half of a key: it has no secret-key")
     if not settings.cluster:
         raise ValueError("it has no cluster-key; add one with: dtctl key trust FILE KEY")
-    return Key(
-        settings.pair["public-key"],
-        settings.pair["secret-key"],
-        settings.cluster,
-        settings.endpoints,
-    )
+    public, secret = settings.pair["public-key"], settings.pair["secret-key"]
+    return Key(public, secret, settings.cluster, settings.endpoints)

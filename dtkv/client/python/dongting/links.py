@@ -28,14 +28,8 @@ LOOK_AGAIN_S = 0.05  # while no node is ready
 PAUSE_S = (0.05, 2.0)  # after a failure, doubled each time up to the second
 FRAME_BYTES_MAX = 8 * 1024 * 1024
 REDIRECT_S = 5.0  # a node's word on who leads explains a failure for this long
-REVOKED = (
-    SESSION_UNKNOWN,
-    DENIED,
-)  # the answers that a revoked key gets on a connection that stays open
-CLIENT_ID, STRICT = (
-    1,
-    4,
-)  # keys of the frame header; STRICT asks a node to refuse what it does not understand
+REVOKED = (SESSION_UNKNOWN, DENIED)  # what a revoked key gets on a connection that stays open
+CLIENT_ID, STRICT = 1, 4  # in the frame header; STRICT: refuse what is not understood
 
 
 class Network(Protocol):
@@ -120,9 +114,8 @@ class Links:
         self._changed: Promise[None] = Promise(kernel)
         self._next_id = 1
         self._redirects: Dict[int, Redirect] = {}  # by group
-        self._pack: Callable[[Any], bytes] = msgpack.Packer(
-            use_bin_type=True
-        ).pack  # a Packer is for one thread only
+        # A Packer is for one thread only.
+        self._pack: Callable[[Any], bytes] = msgpack.Packer(use_bin_type=True).pack
         # After a subtree has moved, its new group recognizes an owner by this id. So it must not come from `random`,
         # which programs seed. Lanes contend for the same locks, so each has an id of its own: this one plus its number.
         self._client_id = (1 << 32) + secrets.randbits(62)
@@ -185,9 +178,8 @@ class Links:
 
     def redirect(self, group: int, node: int, address: str, leads: bool) -> None:
         """A node refused a request and named the leader or a host. Remembered for `unreachable_leader`."""
-        self._redirects[group] = Redirect(
-            node, self._links.get(address) or Link(address), self.kernel.now, leads
-        )
+        link = self._links.get(address) or Link(address)
+        self._redirects[group] = Redirect(node, link, self.kernel.now, leads)
 
     def unreachable_leader(self, group: int) -> str:
         """A message if the group has a leader that this client cannot reach, as through a tunnel to a follower."""
@@ -268,12 +260,9 @@ class Links:
         if link.attempt != attempt or link.state != GREETING or reply is None:
             return
         if reply.code != 0:
-            why = to_text(reply.extras.get(3, "")) or "check that this is a node's client endpoint"
-            self.closed_by(
-                link,
-                f"the handshake failed with code {reply.code}: {why}",
-                refused=reply.code == PROTOCOL_VERSION,
-            )
+            why = reply.message or "check that this is a node's client endpoint"
+            failure = f"the handshake failed with code {reply.code}: {why}"
+            self.closed_by(link, failure, refused=reply.code == PROTOCOL_VERSION)
             return
         link.state = READY
         link.node = reply.body[3]
@@ -290,16 +279,13 @@ class Links:
         """Ask a node where the others of the group are."""
         reply = await self.ask(link, CONFIG_GET, None, self._group, OPEN_S)
         if reply and reply.code == 0:
-            members = {
-                to_text(member.get("service") or "") for member in reply.body.get("members", ())
-            } - {""}
-            for address in members - set(self._links):
+            members = {to_text(each.get("service") or "") for each in reply.body.get("members", ())}
+            for address in members - {"", *self._links}:
                 self._links[address] = Link(address)
             leaders = self._leaders.values()  # of other groups, too
-            for old in [
-                link for link in self._links.values() if link.state == IDLE and not link.given
-            ]:
-                if old.address not in members and old not in leaders:
+            for old in list(self._links.values()):
+                is_wanted = old.given or old.address in members or old in leaders
+                if old.state == IDLE and not is_wanted:
                     del self._links[old.address]
 
     def closed_by(self, link: Link, why: str, refused: bool = False) -> None:
@@ -368,9 +354,7 @@ class Links:
         """Send a request and wait for its answer. None: none came in time (wait_s), or the connection ended."""
         number = self.post(link, operation, body, group, limit_s, options, lane)
         if not number:
-            return Reply(
-                TOO_BIG, 0, None, {3: f"a request may have at most {FRAME_BYTES_MAX} bytes (8 MiB)"}
-            )
+            return Reply.own(TOO_BIG, f"a request may have at most {FRAME_BYTES_MAX} bytes (8 MiB)")
         promise = link.waiting[number] = Promise(self.kernel)
         self.kernel.at(self.kernel.now + (wait_s or limit_s), promise, None)
         try:

@@ -6,23 +6,13 @@ are dropped.
 """
 
 from collections import deque
-from typing import TYPE_CHECKING, Deque, List, NamedTuple, Optional, Set, Tuple
+from functools import partial
+from typing import TYPE_CHECKING, Deque, List, NamedTuple, Optional, Set
 
+from . import operations as do
 from .arguments import to_number
 from .names import Path
-from .operations import (
-    KEYS_ONLY,
-    MOUNTS_ONLY,
-    RECURSIVE,
-    LIST,
-    Node,
-    Page,
-    Range,
-    Request,
-    page,
-    to_path,
-    to_value,
-)
+from .operations import Node, Page, Range, to_path, to_value
 
 if TYPE_CHECKING:
     from .engine import Engine, Options
@@ -72,27 +62,24 @@ class Listing:
         at: Optional[int] = None,
         limit: Optional[int] = None,
     ) -> None:
-        page(
-            path,
+        self._page = partial(
+            do.page,
             recursive=recursive,
             values=values,
             meta=meta,
             within=within,
             reverse=reverse,
             at=at,
-        )  # checks them
+        )
+        self._page(path)  # checks the arguments
         # The shells take nodes from here themselves, after their wait has ended. So a cancelled wait takes none.
         self.nodes: Deque[Node] = deque()
         self._engine = engine
         self._options = options
-        self._recursive, self._values, self._meta = recursive, values, meta
-        self._within, self._reverse, self._at = within, reverse, at
+        self._recursive, self._values = recursive, values
         self._wanted = None if limit is None else to_number("limit", limit)  # still
         self._mounts: Set[bytes] = set()  # one that has gone does no harm
-        self._mounts_as_of: Tuple[bytes, int] = (
-            b"",
-            0,
-        )  # none below this path is missing at this index
+        self._mounts_as_of = (b"", 0)  # none below this path is missing at this index
         self._left = [Position(to_path(path))]  # where to go on; the last comes first
 
     async def fill(self) -> bool:
@@ -105,20 +92,8 @@ class Listing:
             path, after, _ = position
             if self._recursive and not self._values and after is None:
                 await self._find_mounts(path)
-            got = await self._engine.do(
-                page(
-                    path,
-                    recursive=self._recursive,
-                    values=self._values,
-                    meta=self._meta,
-                    after=after,
-                    within=self._within,
-                    reverse=self._reverse,
-                    at=self._at,
-                    limit=self._wanted or 0,
-                ),
-                self._options,
-            )
+            request = self._page(path, after=after, limit=self._wanted or 0)
+            got = await self._engine.do(request, self._options)
             if after is None and self._values:
                 self._mounts_as_of = (path, got.at)  # the nodes of a first page say it themselves
             if self._recursive and self._mounts_as_of != (path, got.at):
@@ -140,16 +115,8 @@ class Listing:
 
     async def _find_mounts(self, path: bytes) -> None:
         """Add the present mount points below a path to those that are known."""
-        reply = await self._engine.do(
-            Request(
-                LIST,
-                [path, MOUNTS_ONLY | RECURSIVE | KEYS_ONLY],
-                lambda reply: reply,
-                places=[path],
-                reads=True,
-            ),
-            self._options,
-        )
+        request = do.raw(do.LIST, [path, do.MOUNTS_ONLY | do.RECURSIVE | do.KEYS_ONLY], reads=True)
+        reply = await self._engine.do(request, self._options)
         self._mounts.update(Position(path).join(to_value(item[0])) for item in reply.body[0])
         self._mounts_as_of = (path, reply.at)
 

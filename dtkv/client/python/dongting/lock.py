@@ -12,43 +12,13 @@ from typing import TYPE_CHECKING, Any, Optional, Tuple
 
 import msgpack
 
-from .arguments import (
-    Duration,
-    to_default_flag,
-    to_flag,
-    to_ms,
-    to_number,
-    to_seconds,
-    warn_of_doubt,
-)
+from . import arguments, codes, operations as do
+from .arguments import Duration, to_default_flag, to_flag, to_ms, to_number, to_seconds
 from .call import Call, is_outage
-from .codes import (
-    DENIED,
-    FENCED,
-    LOCK_BY_OTHER,
-    LOCK_BY_SELF,
-    NOT_FOUND,
-    NOT_LOCK_NODE,
-    SESSION_UNKNOWN,
-    SUCCESS,
-)
 from .errors import DongtingError, Fenced, error_of
 from .kernel import FOREVER, Cancelled, Promise, Task, log
 from .names import Path
-from .operations import (
-    CONVERT,
-    LOCK,
-    LOCK_RENEW,
-    PARENTS,
-    UNLOCK,
-    Reply,
-    Request,
-    Text,
-    refusal,
-    to_path,
-    to_text,
-    to_value,
-)
+from .operations import Reply, Request, Text, refusal, to_path, to_text, to_value
 from .session import Session
 from .watch import Watch
 
@@ -60,6 +30,7 @@ ASK_S = 10.0  # for one request
 LOOK_S = 5.0  # a waiter asks again after so long, should nobody tell it that its turn has come
 RETRY_S = 0.05  # before a lock whose grant came too late is asked for again
 RAN_OUT = "the lease ran out"
+GONE = (codes.NOT_FOUND, codes.NOT_LOCK_NODE, codes.SESSION_UNKNOWN, codes.FENCED)
 
 
 class Lock:
@@ -82,7 +53,7 @@ class Lock:
         """
         shared, permits = to_flag("shared", shared), to_number("permits", permits)
         if shared and permits:
-            warn_of_doubt("a lock ignores `shared` beside `permits`")
+            arguments.warn_of_doubt("a lock ignores `shared` beside `permits`")
         self.path = to_path(path)
         self.token = 0  # of our grant, higher than any before; 0: not held
         self.until = 0.0  # it is held until then for sure
@@ -114,7 +85,7 @@ class Lock:
         request = Request(operation, [self.path, *body], lambda _: None, places=[self.path])
         call = Call(self._engine, request, options, self._engine.group, lane)
         reply = await call.run()
-        if reply.code in (SUCCESS, LOCK_BY_SELF) and lane == self._lane:
+        if reply.code in (codes.SUCCESS, codes.LOCK_BY_SELF) and lane == self._lane:
             self._owner = call.session
         return reply
 
@@ -146,20 +117,19 @@ class Lock:
         last_try = deadline if timeout > 0 else kernel.now + ASK_S
         while True:
             sent, left = kernel.now, deadline - kernel.now
-            wait_ms = (
-                0 if timeout <= 0 else WAIT_FOREVER if left > 1e9 else max(1, round(left * 1000))
-            )
-            limit_s = ASK_S if timeout <= 0 else max(0.1, min(ASK_S, left))
-            reply = await self._ask(
-                LOCK, [self._mode, wait_ms, *self._arguments, PARENTS | CONVERT], lane, limit_s
-            )
-            if reply.code in (SUCCESS, LOCK_BY_SELF):
+            wait_ms, limit_s = 0, ASK_S
+            if timeout > 0:
+                wait_ms = WAIT_FOREVER if left > 1e9 else max(1, round(left * 1000))
+                limit_s = max(0.1, min(ASK_S, left))
+            body = [self._mode, wait_ms, *self._arguments, do.PARENTS | do.CONVERT]
+            reply = await self._ask(do.LOCK, body, lane, limit_s)
+            if reply.code in (codes.SUCCESS, codes.LOCK_BY_SELF):
                 if self._granted(reply, lane, sent):
                     return True
                 if kernel.now >= last_try:
                     return False
                 await kernel.sleep(RETRY_S)
-            elif reply.code != LOCK_BY_OTHER:
+            elif reply.code != codes.LOCK_BY_OTHER:
                 error = refusal(reply, self.path)
                 if not is_outage(reply) or kernel.now >= deadline:
                     raise error
@@ -187,11 +157,9 @@ class Lock:
                     return
                 for change in changes:
                     there = there or change.kind == "put"
-                    if (
-                        change.kind == "remove"
-                        or not there
-                        or (change.value and msgpack.unpackb(change.value)[0] == 1)
-                    ):
+                    if change.kind == "remove" or not there:
+                        return
+                    if change.value and msgpack.unpackb(change.value)[0] == 1:
                         return
         except DongtingError:  # who may lock and not read asks for the lock again
             await kernel.sleep(min(1.0, max(0.0, deadline - kernel.now)))
@@ -226,12 +194,12 @@ class Lock:
             if not self.remaining(kernel.now):
                 return RAN_OUT
             sent = kernel.now
-            reply = await self._ask(LOCK_RENEW, [self.token], lane, self.until - sent)
+            reply = await self._ask(do.LOCK_RENEW, [self.token], lane, self.until - sent)
             if not self.remaining(kernel.now):
                 return RAN_OUT
-            if reply.code == SUCCESS:
+            if reply.code == codes.SUCCESS:
                 self.until = sent + self._lease * 0.99
-            elif reply.code in (NOT_FOUND, NOT_LOCK_NODE, SESSION_UNKNOWN, FENCED):
+            elif reply.code in GONE:
                 return str(error_of(reply.code))
         return "the session has ended"
 
@@ -255,10 +223,8 @@ class Lock:
             self._give_up()
             self.lost.resolve(RAN_OUT)
         if not self.token:
-            raise Fenced(
-                f"{to_text(self.path)}: the lock is not held"
-                + (f": {self.lost.result()}" if self.lost.known else "")
-            )
+            why = f": {self.lost.result()}" if self.lost.known else ""
+            raise Fenced(f"{to_text(self.path)}: the lock is not held{why}")
         if not await kernel.wait(self._give_up(), min(kernel.now + timeout, self.until)):
             log.warning(
                 "the cluster has not confirmed the release of the lock %s; "
@@ -269,11 +235,8 @@ class Lock:
     async def wait_lost(self, timeout: Duration) -> Optional[str]:
         """Wait until it is lost, and say why. None: it was not, in time."""
         kernel, lost = self._engine.kernel, self.lost
-        return (
-            lost.result()
-            if await kernel.wait(lost, kernel.now + to_seconds("timeout", timeout))
-            else None
-        )
+        is_lost = await kernel.wait(lost, kernel.now + to_seconds("timeout", timeout))
+        return lost.result() if is_lost else None
 
     def guard(self) -> Tuple[bytes, int]:
         """For Options.guards: what is written with it is refused once the lock has passed on."""
@@ -288,14 +251,14 @@ class Lock:
 
     async def _unlock(self, token: int, lane: int) -> None:
         while not self._engine.closed and self._engine.has_session(lane):
-            reply = await self._ask(UNLOCK, [token], lane, ASK_S)
-            if reply.code == FENCED and token == 0:  # it was granted meanwhile, or is not there
-                body = [self._mode, 0, *self._arguments, CONVERT]
-                reply = await self._ask(LOCK, body, lane, ASK_S)
-                if reply.code in (SUCCESS, LOCK_BY_SELF):
+            reply = await self._ask(do.UNLOCK, [token], lane, ASK_S)
+            if reply.code == codes.FENCED and token == 0:  # granted meanwhile, or not there
+                body = [self._mode, 0, *self._arguments, do.CONVERT]
+                reply = await self._ask(do.LOCK, body, lane, ASK_S)
+                if reply.code in (codes.SUCCESS, codes.LOCK_BY_SELF):
                     token = reply.body[0]
                     continue
-            if reply.code < 64 or reply.code == DENIED:
+            if reply.code < 64 or reply.code == codes.DENIED:
                 break
             await self._engine.kernel.sleep(1.0)
         self._engine.give_lane(self.path, lane)

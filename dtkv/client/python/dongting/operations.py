@@ -174,9 +174,8 @@ _RESERVED = re.compile(r"\.@(source|(timers|producers)(\.[^.]+)?)\Z")  # inside 
 
 ONLY_CREATED = (0,)  # the good codes of a mkdir whose directory must not exist
 
-WISHED = (
-    1 << 63
-)  # set in session ids that clients choose, and clear in those that the cluster assigns
+# This bit is set in session ids that clients choose, and clear in those that the cluster assigns.
+WISHED = 1 << 63
 
 
 class Reply(NamedTuple):
@@ -187,6 +186,18 @@ class Reply(NamedTuple):
     body: Any
     extras: Dict[int, Any]
     applied: bool = False  # it is part of a transaction that writes, and that has been applied
+
+    @classmethod
+    def own(cls, code: int, message: str = "") -> "Reply":
+        """An outcome that the client has found itself."""
+        return cls(code, 0, None, {3: message} if message else {})
+
+    @property
+    def message(self) -> str:
+        return to_text(self.extras.get(3) or "")
+
+    def saying(self, message: str) -> "Reply":
+        return self._replace(extras={**self.extras, 3: message})
 
 
 def _warn_of_truth_test(what: str) -> bool:
@@ -237,12 +248,8 @@ class Request(Generic[T]):
         self.places = places  # the paths that decide which group it goes to
         self.good = good
         self.reads = reads  # it changes nothing, or nothing more by being sent again
-        self.numbered = (
-            numbered  # False: a write that no session makes happen once, so it is not sent again
-        )
-        self.apart = (
-            apart  # requests whose results make the same list, for paths in different groups
-        )
+        self.numbered = numbered  # False: no session makes it happen once, so it is not sent again
+        self.apart = apart  # requests whose results make the same list, for paths in several groups
         self.owns = owns  # it may create a key that the store's session owns
         self.claims = claims  # of the jobs that it may settle
 
@@ -382,6 +389,10 @@ def _parents(parents: bool) -> int:
     return PARENTS if parents is True else PARENTS * to_default_flag("parents", parents)
 
 
+def _absent_ok(missing_ok: bool) -> int:
+    return ABSENT_OK * to_flag("missing_ok", missing_ok)
+
+
 def to_node(path: Text, node: Sequence[Any]) -> Node:
     value = node[1]
     meta = node[2] if len(node) > 2 and node[2] else ()
@@ -398,6 +409,10 @@ def _index(reply: Reply) -> int:
 
 def _nothing(_reply: Reply) -> None:
     return None
+
+
+def _succeeded(reply: Reply) -> bool:
+    return reply.code == 0
 
 
 # --- reading -------------------------------------------------------------------------------------
@@ -440,9 +455,7 @@ def node(path: Path) -> Request[Node]:
 def exists(path: Path) -> Request[bool]:
     """Return whether a key or a directory exists at this path."""
     key = to_path(path)
-    return Request(
-        GET, [key], lambda reply: reply.code == 0, places=[key], good=(0, NOT_FOUND), reads=True
-    )
+    return Request(GET, [key], _succeeded, places=[key], good=(0, NOT_FOUND), reads=True)
 
 
 def page(
@@ -473,9 +486,8 @@ def page(
         ]
         return Page(nodes, reply.body[1], at or reply.at)
 
-    operation, body = _listing(
-        key, flags | REVERSE * to_flag("reverse", reverse), within, at, limit, after
-    )
+    flags |= REVERSE * to_flag("reverse", reverse)
+    operation, body = _listing(key, flags, within, at, limit, after)
     return Request(operation, body, read, places=[key], reads=True)
 
 
@@ -491,10 +503,8 @@ def count(
     recursive: count the whole subtree, except what is behind mount points.
     within, at: as for `list`.
     """
-    key = to_path(path)
-    operation, body = _listing(
-        key, COUNT_ONLY | RECURSIVE * to_flag("recursive", recursive), within, at
-    )
+    key, flags = to_path(path), COUNT_ONLY | RECURSIVE * to_flag("recursive", recursive)
+    operation, body = _listing(key, flags, within, at)
     return Request(operation, body, lambda reply: int(reply.body[2]), places=[key], reads=True)
 
 
@@ -643,12 +653,8 @@ def put_json(path: Path, value: Any, **named: Any) -> Request[int]:
 def put_next(path: Path, value: Text, *, parents: bool = True) -> Request[str]:
     """Create a key whose name is `path` followed by an increasing sequence number, and return its path."""
     key = to_path(path)
-    return Request(
-        PUT,
-        [key, to_value(value), SEQUENTIAL | _parents(parents)],
-        lambda reply: to_text(reply.body),
-        places=[_parent(key)],
-    )
+    body = [key, to_value(value), SEQUENTIAL | _parents(parents)]
+    return Request(PUT, body, lambda reply: to_text(reply.body), places=[_parent(key)])
 
 
 def swap(path: Path, value: Text, *, parents: bool = True) -> Request[Optional[bytes]]:
@@ -692,35 +698,20 @@ def compare_and_set(
             [compare_and_set(key, None, version=_NO_VERSION)],  # fails in the usual way
         )
         return Request(TRANSACTION, both.body, _matched, places=[key], good=(0, CAS_MISMATCH))
-    wanted = (
-        to_number("version", version)
-        if version is not None
-        else None
-        if expected is None
-        else to_value(expected)
-    )
-    return Request(
-        COMPARE_AND_SET,
-        [
-            key,
-            int(version is not None),
-            wanted,
-            None if value is None else to_value(value),
-            _parents(parents) * (value is not None),
-        ],
-        _matched,
-        places=[key],
-        good=(0, 3, CAS_MISMATCH),
-    )
+    if version is not None:
+        condition: List[Any] = [1, to_number("version", version)]
+    else:
+        condition = [0, None if expected is None else to_value(expected)]
+    new = None if value is None else to_value(value)
+    body = [key, *condition, new, _parents(parents) * (value is not None)]
+    return Request(COMPARE_AND_SET, body, _matched, places=[key], good=(0, 3, CAS_MISMATCH))
 
 
 def increment(path: Path, by: int = 1, *, parents: bool = True) -> Request[int]:
     """Add `by` to a key that holds a decimal number, and return the sum. A missing key counts as 0."""
     key = to_path(path)
-    by = to_number("by", by, -(1 << 63), (1 << 63) - 1)
-    return Request(
-        INCREMENT, [key, by, _parents(parents)], lambda reply: int(reply.body[0]), places=[key]
-    )
+    body = [key, to_number("by", by, -(1 << 63), (1 << 63) - 1), _parents(parents)]
+    return Request(INCREMENT, body, lambda reply: int(reply.body[0]), places=[key])
 
 
 def remove(path: Path, *, recursive: bool = False, missing_ok: bool = False) -> Request[bool]:
@@ -730,17 +721,8 @@ def remove(path: Path, *, recursive: bool = False, missing_ok: bool = False) -> 
     missing_ok: count a missing key as removed. Without this, a missing key fails a transaction.
     """
     key = to_path(path)
-    return Request(
-        REMOVE,
-        [
-            key,
-            RECURSIVE * to_flag("recursive", recursive)
-            | ABSENT_OK * to_flag("missing_ok", missing_ok),
-        ],
-        lambda reply: reply.code == 0,
-        places=[_parent(key)],
-        good=(0, NOT_FOUND),
-    )
+    flags = RECURSIVE * to_flag("recursive", recursive) | _absent_ok(missing_ok)
+    return Request(REMOVE, [key, flags], _succeeded, places=[_parent(key)], good=(0, NOT_FOUND))
 
 
 delete = remove
@@ -752,12 +734,8 @@ def remove_range(path: Path, within: Range, *, missing_ok: bool = False) -> Requ
     missing_ok: treat a missing directory as empty.
     """
     key = to_path(path)
-    return Request(
-        RANGE_REMOVE,
-        [key, *to_ends(within), ABSENT_OK * to_flag("missing_ok", missing_ok)],
-        lambda reply: int(reply.body[2]),
-        places=[key],
-    )
+    body = [key, *to_ends(within), _absent_ok(missing_ok)]
+    return Request(RANGE_REMOVE, body, lambda reply: int(reply.body[2]), places=[key])
 
 
 def mkdir(
@@ -788,23 +766,11 @@ def mkdir(
         if reply.body[0]:
             return reply.at
         found = to_node(key, reply.body[1][0][1])
-        code = (
-            VALUE_EXISTS
-            if not found.is_directory
-            else DIR_EXISTS
-            if found.is_temporary
-            else NOT_TEMP_NODE
-        )
-        raise errors.error_of(code, subject=to_text(key))
+        code = DIR_EXISTS if found.is_temporary else NOT_TEMP_NODE
+        raise errors.error_of(code if found.is_directory else VALUE_EXISTS, subject=to_text(key))
 
-    return Request(
-        TRANSACTION,
-        [[If.absent(key).body], [[MKDIR_TEMP, body]], [[GET, [key]]]],
-        read,
-        places=[key],
-        good=good,
-        owns=owned,
-    )
+    unless_there = [[If.absent(key).body], [[MKDIR_TEMP, body]], [[GET, [key]]]]
+    return Request(TRANSACTION, unless_there, read, places=[key], good=good, owns=owned)
 
 
 def move(source: Path, target: Path, *, parents: bool = True) -> Request[int]:
@@ -837,12 +803,8 @@ def put_many(
         raise TypeError(f"values must be a dict of paths and values, not {type(values).__name__}")
     keys = [to_path(path) for path in values]
     pairs = [[key, to_value(value)] for key, value in zip(keys, values.values())]
-    return Request(
-        BATCH_PUT,
-        [pairs, ATOMIC * to_default_flag("atomic", atomic) | _parents(parents)],
-        _errors(keys),
-        places=keys,
-    )
+    flags = ATOMIC * to_default_flag("atomic", atomic) | _parents(parents)
+    return Request(BATCH_PUT, [pairs, flags], _errors(keys), places=keys)
 
 
 def remove_many(
@@ -854,16 +816,8 @@ def remove_many(
     missing_ok: a key that does not exist is not an error.
     """
     keys = to_paths(paths)
-    return Request(
-        BATCH_REMOVE,
-        [
-            keys,
-            ATOMIC * to_default_flag("atomic", atomic)
-            | ABSENT_OK * to_flag("missing_ok", missing_ok),
-        ],
-        _errors(keys),
-        places=[_parent(key) for key in keys],
-    )
+    flags = ATOMIC * to_default_flag("atomic", atomic) | _absent_ok(missing_ok)
+    return Request(BATCH_REMOVE, [keys, flags], _errors(keys), places=[*map(_parent, keys)])
 
 
 def forget(index: int) -> Request[None]:
@@ -874,9 +828,7 @@ def forget(index: int) -> Request[None]:
 # --- topics --------------------------------------------------------------------------------------
 
 Headers = Union[Mapping[str, Optional[Text]], Iterable[Tuple[Text, Optional[Text]]]]
-Fields = List[
-    Optional[bytes]
-]  # a message as it is sent: value, key, and the names and values of headers
+Fields = List[Optional[bytes]]  # a message as it is sent: value, key, names and values of headers
 
 Messages = Iterable[Union[None, Text, Message]]
 
@@ -991,12 +943,8 @@ def topic_add(
     """
     key = to_path(path)
     settings = _settings(keep, max_bytes, max_messages, until_consumed, refuse_when_full)
-    return Request(
-        TOPIC_SET,
-        [key, adding(exist_ok), settings, _parents(parents)],
-        lambda reply: reply.code == 0,
-        places=[key],
-    )
+    body = [key, adding(exist_ok), settings, _parents(parents)]
+    return Request(TOPIC_SET, body, _succeeded, places=[key])
 
 
 def topic_set(
@@ -1065,7 +1013,7 @@ def publish_many(path: Path, messages: Messages) -> Request[int]:
 
 
 def marking_partitions(key: bytes, count: int) -> Request[bool]:
-    return Request(PARTITIONS_SET, [key, count], lambda reply: reply.code == 0, places=[key])
+    return Request(PARTITIONS_SET, [key, count], _succeeded, places=[key])
 
 
 def topic_source(path: Path, source: Optional[Path]) -> Request[int]:
@@ -1088,9 +1036,8 @@ def position_set(path: Path, consumer: Text, offset: int, *, topic_id: int = 0) 
 def position_remove(path: Path, consumer: Text, *, topic_id: int = 0) -> Request[None]:
     """Remove a consumer of a topic. Raises NotFound if it does not exist. `topic_id` is as for `position_set`."""
     key = consumer_path(path, consumer)
-    return Request(
-        POSITION_SET, [key, None, to_number("topic_id", topic_id)], _nothing, places=[key]
-    )
+    body = [key, None, to_number("topic_id", topic_id)]
+    return Request(POSITION_SET, body, _nothing, places=[key])
 
 
 # --- timers and named producers -------------------------------------------------------------------
@@ -1253,13 +1200,8 @@ def open_session(number: int, ttl: Duration) -> Request[int]:
     The session ends after `ttl` seconds without `keep_session`. Raises SessionExists if a session with that id is
     open. After OutcomeUnknown, that may be the session that the earlier call opened.
     """
-    number = to_number("number", number)
-    return Request(
-        SESSION_OPEN_AS,
-        [WISHED | number, to_ms(ttl)],
-        lambda reply: int(reply.body[0]),
-        numbered=False,
-    )
+    body = [WISHED | to_number("number", number), to_ms(ttl)]
+    return Request(SESSION_OPEN_AS, body, lambda reply: int(reply.body[0]), numbered=False)
 
 
 def keep_session(session: int) -> Request[None]:
@@ -1288,21 +1230,18 @@ def session_info(session: int, *, after: Optional[bytes] = None) -> Request[Sess
 # --- state machines of applications --------------------------------------------------------------
 
 
+def _answer(reply: Reply) -> Tuple[int, bytes]:
+    return reply.body[0], to_value(reply.body[1])
+
+
 def command(number: int, data: Text) -> Request[Tuple[int, bytes]]:
     """Run a command exactly once in a group's custom state machine, and return the reply's number and bytes."""
-    return Request(
-        COMMAND, [number, to_value(data)], lambda reply: (reply.body[0], to_value(reply.body[1]))
-    )
+    return Request(COMMAND, [number, to_value(data)], _answer)
 
 
 def query(number: int, data: Text) -> Request[Tuple[int, bytes]]:
     """Send a read-only query to a group's custom state machine, and return the reply's number and bytes."""
-    return Request(
-        QUERY,
-        [number, to_value(data)],
-        lambda reply: (reply.body[0], to_value(reply.body[1])),
-        reads=True,
-    )
+    return Request(QUERY, [number, to_value(data)], _answer, reads=True)
 
 
 # --- transactions --------------------------------------------------------------------------------
@@ -1388,11 +1327,9 @@ class If:
             _number_of(relation, Relation),
             to_number(what, given) if isinstance(given, int) else to_value(given),
         ]
-        return (
-            cls(8, path, comparison)
-            if within is None
-            else cls(9, path, [*comparison, *to_ends(within)])
-        )
+        if within is None:
+            return cls(8, path, comparison)
+        return cls(9, path, [*comparison, *to_ends(within)])
 
 
 def _as_part(request: Request[Any]) -> Request[Any]:
@@ -1414,6 +1351,12 @@ def _branch(name: str, requests: Iterable[Request[Any]]) -> List[Request[Any]]:
     return [_as_part(each) for each in to_list(name, requests, Request, "do.put(path, value)")]
 
 
+def _item(request: Request[Any]) -> List[Any]:
+    """One transaction in another travels packed, and so does its answer."""
+    nested = request.operation == TRANSACTION
+    return [request.operation, msgpack.packb(request.body) if nested else request.body]
+
+
 def transaction(
     conditions: Iterable[If], then: Iterable[Request[Any]], otherwise: Iterable[Request[Any]] = ()
 ) -> Request[Outcome]:
@@ -1428,34 +1371,19 @@ def transaction(
     reads = all(request.reads for request in both)
 
     def read(reply: Reply) -> Outcome:
-        succeeded, items = (
-            msgpack.unpackb(reply.body) if isinstance(reply.body, bytes) else reply.body
-        )[:2]
-        return Outcome(
-            succeeded,
-            [
-                request.read(Reply(code, reply.at, body, {}, reply.applied or not reads))
-                for request, (code, body) in zip(then if succeeded else otherwise, items)
-            ],
-        )
-
-    # One in another travels packed, and so does its answer.
-    branches = [
-        [
-            [
-                request.operation,
-                msgpack.packb(request.body) if request.operation == TRANSACTION else request.body,
-            ]
-            for request in branch
+        body = msgpack.unpackb(reply.body) if isinstance(reply.body, bytes) else reply.body
+        succeeded, items = body[:2]
+        results = [
+            request.read(Reply(code, reply.at, result, {}, reply.applied or not reads))
+            for request, (code, result) in zip(then if succeeded else otherwise, items)
         ]
-        for branch in (then, otherwise)
-    ]
-    places = [condition.path for condition in conditions] + [
-        place for request in both for place in request.places
-    ]
+        return Outcome(succeeded, results)
+
+    places = [condition.path for condition in conditions]
+    places += [place for request in both for place in request.places]
     return Request(
         TRANSACTION,
-        [[condition.body for condition in conditions], *branches],
+        [[each.body for each in conditions], [*map(_item, then)], [*map(_item, otherwise)]],
         read,
         places=places,
         reads=reads,
@@ -1488,8 +1416,7 @@ def is_referral(reply: Reply) -> bool:
 
 
 def refusal(reply: Reply, path: Text) -> errors.DongtingError:
-    message = to_text(reply.extras.get(3) or "")
-    error = errors.error_of(reply.code, message, to_text(path), reply.extras.get(8) or 0)
+    error = errors.error_of(reply.code, reply.message, to_text(path), reply.extras.get(8) or 0)
     if is_referral(reply):
         return errors.GroupUnavailable(str(error))
     return error
@@ -1499,11 +1426,9 @@ def blamed(request: Request[Any], reply: Reply) -> str:
     """What a refusal is about: the item of a batch or transaction that failed, or the path."""
     if reply.code == errors.SpansGroups.code and reply.body:
         return " and ".join(to_text(path) or "the root" for path, *_ in reply.body)
-    operation, body = (
-        request.body[1:3]
-        if request.operation == GUARDED and request.body
-        else (request.operation, request.body)
-    )
+    operation, body = request.operation, request.body
+    if operation == GUARDED and body:
+        operation, body = body[1:3]
     if not body:
         return ""
     if isinstance(body[0], bytes):

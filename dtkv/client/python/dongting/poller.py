@@ -56,9 +56,8 @@ class Poller:
             ready = list(select.select(list(self._fds), [], [], seconds)[0])
         if pipe[0] in ready:
             ready.remove(pipe[0])
-            if (
-                os.getpid() == self._pid
-            ):  # a green thread in a forked child must not consume the parent's wake-up
+            # A green thread in a forked child must not consume the parent's wake-up.
+            if os.getpid() == self._pid:
                 os.read(pipe[0], 4096)
         return ready
 

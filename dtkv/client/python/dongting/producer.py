@@ -206,10 +206,8 @@ class Producer:
                     request, self._options._replace(timeout=deadline - kernel.now)
                 )
             except DongtingError as error:
-                if (
-                    not isinstance(error, (OutcomeUnknown, SessionUnknown))
-                    or kernel.now + RETRY_S >= deadline
-                ):
+                may_pass = isinstance(error, (OutcomeUnknown, SessionUnknown))
+                if not may_pass or kernel.now + RETRY_S >= deadline:
                     if maybe_sent and not isinstance(error, OutcomeUnknown):
                         raise OutcomeUnknown(f"{OutcomeUnknown.text} ({error})") from error
                     raise

@@ -25,9 +25,7 @@ from .operations import Fields, Headers, Text, publishing, to_fields, to_path, t
 
 BATCH_BYTES = 1 << 20
 QUEUE_BYTES = 2 * BATCH_BYTES  # the request in flight, and the next one
-FIELD_BYTES = (
-    64  # counted for each field besides its length, so that empty messages fill the queue too
-)
+FIELD_BYTES = 64  # counted for each field besides its length, so that empty messages count too
 
 # After these refusals a smaller batch may succeed. Where a publisher stops must not depend on how it packed messages.
 DIVISIBLE = (BATCH_TOO_LARGE, CLIENT_REQ_ERROR, OVER_QUOTA, TOO_BIG, TOPIC_FULL, VALUE_TOO_LONG)
@@ -44,9 +42,7 @@ class Publisher:
         self._options = options
         self._path = to_path(path)
         self._queue: Deque[Tuple[Fields, int]] = deque()  # messages with their sizes
-        self._bytes = (
-            0  # of the queue; threads may race for it, so it is counted again after each request
-        )
+        self._bytes = 0  # of the queue; threads may race for it, so each request counts it again
         self._batch_max = BATCH_BYTES // FIELD_BYTES  # in messages
         self._error: Optional[DongtingError] = None
         self._invalid = ""  # why a message was not accepted; those before it are still sent

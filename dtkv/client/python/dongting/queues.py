@@ -63,9 +63,7 @@ class Claim:
     working: Callable[[], bool] = field(compare=False)  # its worker has not been stopped
     settled: bool = False  # by the application
     lost: bool = False  # in any other way
-    explicit: bool = (
-        False  # a request to settle it was made, so it is never acknowledged implicitly
-    )
+    explicit: bool = False  # a request to settle it was made, so it gets no implicit ack
     no_room: str = ""  # the error, if the store had no room for the job's results
 
     def note(self, error: Optional[BaseException]) -> None:

@@ -8,6 +8,7 @@ from collections import deque
 from datetime import datetime
 from typing import Deque, Literal, Optional, Tuple, Union
 
+from . import operations as do
 from .arguments import to_flag, to_number
 from .call import is_outage
 from .codes import SUCCESS, TOO_STALE, TRIMMED, WRONG_CONSUMER
@@ -15,36 +16,21 @@ from .engine import Engine, Options
 from .errors import Closed, DongtingError
 from .kernel import FOREVER, Task, log
 from .names import Path
-from .operations import (
-    START_END,
-    START_FIRST,
-    START_OFFSET,
-    START_TIME,
-    TOPIC_READ,
-    Reply,
-    Request,
-    Text,
-    refusal,
-    to_consumer,
-    to_message,
-    to_path,
-    to_text,
-    topic_get,
-)
+from .operations import Reply, Text, refusal, to_consumer, to_message, to_path, to_text
 from .topics import Message
 
 Start = Union[Literal["first", "last", "end"], int, datetime]
 
-STARTS = {"first": (START_FIRST, 0), "last": (START_END, 1), "end": (START_END, 0)}
+STARTS = {"first": (do.START_FIRST, 0), "last": (do.START_END, 1), "end": (do.START_END, 0)}
 WAIT_S = 2.0  # in the node, at the end of the topic; a node that hangs is noticed this much later
 RETRY_S = 0.25  # between requests during an outage
 
 
 def to_start(start: Start) -> Tuple[int, int]:
     if isinstance(start, datetime):
-        return START_TIME, max(0, round(start.timestamp() * 1e6) // 1000)
+        return do.START_TIME, max(0, round(start.timestamp() * 1e6) // 1000)
     if not isinstance(start, str):
-        return START_OFFSET, to_number("start", start)
+        return do.START_OFFSET, to_number("start", start)
     if start not in STARTS:
         raise ValueError(
             f'start must be "first", "last", "end", an offset or a datetime, not {start!r}'
@@ -132,9 +118,7 @@ class Reader:
         fetch = self._fetch = self._fetch or self._engine.kernel.spawn(self._ask())
         if not await self._engine.kernel.wait(fetch, deadline):
             return False
-        if (
-            fetch is self._fetch
-        ):  # otherwise another caller has taken the reply, or has closed the reader
+        if fetch is self._fetch:  # otherwise another caller has the reply, or has closed the reader
             self._fetch = None
             self._accept(fetch.result())
         return True
@@ -145,9 +129,9 @@ class Reader:
         if self._stalled:
             await self._engine.nap(RETRY_S)
         if self._offset is not None:
-            start, wait = (START_OFFSET, self._offset), WAIT_S * self._follow
+            start, wait = (do.START_OFFSET, self._offset), WAIT_S * self._follow
         elif self._consumer is not None:
-            lookup = topic_get(self._path)
+            lookup = do.topic_get(self._path)
             reply = await self._engine.ask(lookup, self._options)
             if reply.code != SUCCESS:
                 return reply
@@ -156,11 +140,11 @@ class Reader:
             topic_id = topic_id or topic.id
             if self._consumer in topic.consumers:
                 if topic.consumers[self._consumer].queue:
-                    return Reply(WRONG_CONSUMER, 0, None, {})
-                start = START_OFFSET, topic.consumers[self._consumer].position
+                    return Reply.own(WRONG_CONSUMER)
+                start = do.START_OFFSET, topic.consumers[self._consumer].position
         body = [self._path, *start, None, None, round(wait * 1000), topic_id]
         return await self._engine.ask(
-            Request(TOPIC_READ, body, lambda _: None, places=[self._path], reads=True),
+            do.raw(do.TOPIC_READ, body, reads=True),
             self._options._replace(timeout=self._options.timeout + wait, wait=wait),
         )
 

@@ -73,11 +73,9 @@ class Rotation:
                 patience = kernel.now + PATIENCE_S - self._racing[-1].waited
             self._start_steps()
             due = patience if self._has_head_start() else FOREVER
-            await self._wait(
-                self._progress,
-                min(due, deadline) if deadline > kernel.now else due,
-                self._racing[-1:] if self._has_head_start() else [],
-            )
+            awaited = self._racing[-1:] if self._has_head_start() else []
+            due = min(due, deadline) if deadline > kernel.now else due
+            await self._wait(self._progress, due, awaited)
             take = self._collect_steps()
             if take or self.drained or (kernel.now >= deadline and self._is_empty()):
                 return take

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Deque, Optional, Set
 from .codes import CLOSED, SESSION_UNKNOWN, SESSION_WINDOW_FULL, UNKNOWN_GROUP
 from .errors import error_of
 from .kernel import Promise
-from .operations import SESSION_KEEPALIVE, SESSION_OPEN, Reply, is_referral, to_text
+from .operations import SESSION_KEEPALIVE, SESSION_OPEN, Reply, is_referral
 from .pacer import Pacer
 
 if TYPE_CHECKING:
@@ -37,9 +37,7 @@ class Session:
         self.ended: Promise[None] = Promise(engine.kernel)  # lost or closed, with all it owned
         self.refusal: Optional[Reply] = None  # why it was not opened
         self.owns_keys = False  # a write with owned=True was sent in it
-        self.owns_in: Set[
-            bytes
-        ] = set()  # the directories of those keys, which may move to other groups
+        self.owns_in: Set[bytes] = set()  # the directories of those keys, which may change groups
         self.pacer: Optional[Pacer] = None  # while writes are sent in rounds
         self.ack = 1
         self._next = 1
@@ -108,14 +106,14 @@ class Session:
 
     def note_limit(self, refusal: Reply) -> None:
         """A write got BUSY or SESSION_WINDOW_FULL. The limit that it names also delays the writes behind it."""
-        if refusal.extras.get(3):
+        if refusal.message:
             self._limit, self._limit_end = refusal, self._next
 
     def limit(self) -> Reply:
         """The outcome of a write that was held until its timeout."""
         if self._limit and self.ack < self._limit_end:
             return self._limit
-        return Reply(SESSION_WINDOW_FULL, 0, None, {3: _OWN_LIMIT})
+        return Reply.own(SESSION_WINDOW_FULL, _OWN_LIMIT)
 
     def refused(self, number: int) -> bool:
         """A write got SESSION_WINDOW_FULL. True: it is to wait for its round. False: for a pause."""
@@ -150,18 +148,14 @@ class Session:
         ask = self._engine.ask_again
         reply = await ask(SESSION_OPEN, [round(self.ttl * 1000)], self.group, self.lane)
         if reply.code != 0:
-            self.refusal = reply._replace(
-                extras={
-                    **reply.extras,
-                    3: f"cannot open a session: {to_text(reply.extras.get(3) or '') or error_of(reply.code)}",
-                }
-            )
+            why = reply.message or error_of(reply.code)
+            self.refusal = reply.saying(f"cannot open a session: {why}")
             self.end()
             return
         self.id, ttl_ms = reply.body
         self.ttl = ttl_ms / 1000
         if self._engine.closed:  # the engine has waited for the id only to close the session
-            self.refusal = Reply(CLOSED, 0, None, {})
+            self.refusal = Reply.own(CLOSED)
             self.end()
             return
         self._admit()

@@ -5,16 +5,19 @@ import copy
 import inspect
 import os
 import weakref
+from types import TracebackType
 from typing import (
     Any,
     Callable,
     Dict,
+    Generic,
     Iterable,
     Iterator,
     List,
     Optional,
     Sequence,
     Tuple,
+    Type,
     TypeVar,
     Union,
 )
@@ -37,6 +40,8 @@ from .take import Delivery
 from .watch import Watch as WatchCore
 from .worker import Worker as WorkerCore
 
+C = TypeVar("C")
+S = TypeVar("S")
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Any])
 G = TypeVar("G", bound="Guard")
@@ -45,6 +50,11 @@ V = TypeVar("V", bound="View")
 HURRY_S = 1.0  # the longest that a caller who was interrupted or cancelled waits for the cleanup
 LOCAL = "127.0.0.1:9332"
 Endpoints = Union[None, str, Sequence[str]]
+
+# The arguments of __exit__.
+Kind = Optional[Type[BaseException]]
+Error = Optional[BaseException]
+Trace = Optional[TracebackType]
 
 
 def open_with(endpoints: Endpoints, key_file: Optional[str]) -> Tuple[List[str], Optional[KeyFile]]:
@@ -146,20 +156,22 @@ def _to_guard(guard: GuardLike) -> Tuple[bytes, int]:
     return to_path(guard[0]), to_number("token", guard[1])
 
 
-def release_timeout(options: Options, error: Optional[BaseException]) -> float:
+def release_timeout(options: Options, error: Error) -> float:
     """How long leaving the `with` of a lock or job waits for the cluster. Ctrl-C and cancellations are not kept waiting."""
-    return (
-        options.timeout
-        if error is None or isinstance(error, Exception)
-        else min(options.timeout, HURRY_S)
-    )
+    is_patient = error is None or isinstance(error, Exception)
+    return options.timeout if is_patient else min(options.timeout, HURRY_S)
 
 
-class Position:
-    """Where a watch is."""
+class Handle(Generic[S, C]):
+    """Something that a store has made. `_core` runs in the engine, and calls wait through `_store`."""
 
-    def __init__(self, core: WatchCore) -> None:
+    def __init__(self, store: S, core: C) -> None:
+        self._store = store
         self._core = core
+
+
+class Position(Handle[S, WatchCore]):
+    """Where a watch is."""
 
     @property
     def at(self) -> Optional[int]:
@@ -175,11 +187,8 @@ class Position:
         return self._core.missed_cause
 
 
-class Cursor:
+class Cursor(Handle[S, ReaderCore]):
     """Where a reader is in its topic."""
-
-    def __init__(self, core: ReaderCore) -> None:
-        self._core = core
 
     @property
     def position(self) -> Optional[int]:
@@ -201,11 +210,8 @@ class Cursor:
         self._core.skip()
 
 
-class Progress:
+class Progress(Handle[S, PublisherCore]):
     """How many of a publisher's messages are in the topic."""
-
-    def __init__(self, core: PublisherCore) -> None:
-        self._core = core
 
     @property
     def published(self) -> int:
@@ -223,11 +229,8 @@ class Progress:
         return self._core.last_offset
 
 
-class BaseProducer:
+class BaseProducer(Handle[S, ProducerCore]):
     """How far a named producer has come."""
-
-    def __init__(self, core: ProducerCore) -> None:
-        self._core = core
 
     @property
     def sequence(self) -> int:
@@ -250,11 +253,11 @@ class BaseProducer:
         return self._core.epoch
 
 
-class BasePartitioned:
+class BasePartitioned(Handle[S, Partitions]):
     """The part of a partitioned topic that never waits."""
 
-    def __init__(self, core: Partitions) -> None:
-        self._core = core
+    def __init__(self, store: S, core: Partitions) -> None:
+        super().__init__(store, core)
         self.paths = core.paths  # of the partitions, which are ordinary topics
 
     def path_for(self, key: Text) -> str:
@@ -284,7 +287,7 @@ class BaseJob(Claimed):
     def __repr__(self) -> str:
         return f"<Job {self.offset} of {self._claim.path!r}, attempt {self.attempt}>"
 
-    async def _conclude(self, error: Optional[BaseException], options: Options) -> None:
+    async def _conclude(self, error: Error, options: Options) -> None:
         options = options._replace(timeout=release_timeout(options, error))
         await self._take.conclude(self._claim, error, options)
 
@@ -334,7 +337,7 @@ def check_publishers(engine: Engine) -> None:
 
 
 @contextlib.contextmanager
-def keeping(error: Optional[BaseException]) -> Iterator[None]:
+def keeping(error: Error) -> Iterator[None]:
     """A failure of the cleanup must not replace the exception that leaves a `with` block."""
     try:
         yield
@@ -348,9 +351,7 @@ class View:
 
     def __init__(self, options: Options) -> None:
         self._options = options
-        self._origin: Optional[
-            View
-        ] = None  # which closes the connections when nobody needs it any more
+        self._origin: Optional[View] = None  # it closes the connections when nobody needs it
 
     def using(
         self: V,
@@ -372,9 +373,7 @@ class View:
         if timeout is not None:
             changes["timeout"] = to_seconds("timeout", timeout)
         if stale is not None:
-            changes["stale"] = (
-                to_seconds("stale", stale) or None
-            )  # only a linearizable read is 0 seconds old
+            changes["stale"] = to_seconds("stale", stale) or None  # 0 needs a linearizable read
             if to_seconds("stale", stale) < 0:
                 raise ValueError(f"the argument `stale` must be 0 or more seconds, not {stale}")
         if min_index is not None:

@@ -36,12 +36,8 @@ class Route:
 
     def __init__(self, address: str) -> None:
         self.host = Host(address)
-        self.needs_address = (
-            False  # a connection is wanted, and waits for the lookup of the host name
-        )
-        self.connecting = (
-            False  # the handshake with the host's current address has not succeeded yet
-        )
+        self.needs_address = False  # a connection is wanted, and waits for the host name's lookup
+        self.connecting = False  # no handshake with the host's current address has succeeded yet
         self.key: Optional[Key] = None  # the key with which the last connection was made
         self.cluster_key = 0  # which of the key file's cluster keys the node is expected to have
 
@@ -59,13 +55,9 @@ class Sockets:
         post: may be called from any thread, and has the engine's thread run a callback.
         """
         self.links: Links  # set by the shell, before anything is opened
-        self._context: Any = (
-            None  # a zmq.Context from the first connection on, so a failed `connect` leaves none
-        )
+        self._context: Any = None  # a zmq.Context; made late, so a failed `connect` leaves none
         self._key_file = key_file
-        self._key_failed = (
-            False  # the last handshake failed, so the key file is read again before the next one
-        )
+        self._key_failed = False  # the last handshake failed, so the next one rereads the key file
         self._added, self._removed, self._post = added, removed, post
         self._routes: Dict[str, Route] = {}
         self._pairs: Dict[str, Pair] = {}
@@ -89,11 +81,8 @@ class Sockets:
             self._connect(address, target)
         else:
             route.needs_address = True
-            self.links.expect(
-                address,
-                OPEN_S,
-                f"the name server has not answered the lookup of host {host.name!r}",
-            )
+            why = f"the name server has not answered the lookup of host {host.name!r}"
+            self.links.expect(address, OPEN_S, why)
 
     def _looked_up(self, address: str, found: List[str], why: str) -> None:
         route = self._routes[address]
@@ -114,11 +103,8 @@ class Sockets:
             return False
         for address, route in self._routes.items():
             route.cluster_key = 0
-            if (
-                address in self._pairs
-                and route.key
-                and route.key.public != self._key_file.key.public
-            ):
+            is_outdated = route.key and route.key.public != self._key_file.key.public
+            if address in self._pairs and is_outdated:
                 route.connecting = False  # the address has not failed
                 self.links.lost(address, "the client key has changed")
         self.links.key_changed()
@@ -150,9 +136,7 @@ class Sockets:
         for socket in pair:
             self._added(socket.fd)
         self._monitors.add(pair.monitor.fd)
-        self._fresh = (
-            self._events
-        ) = True  # a descriptor tells nothing before its socket was found empty once
+        self._fresh = self._events = True  # a descriptor is silent until its socket was found empty
         return pair
 
     @staticmethod
@@ -206,9 +190,7 @@ class Sockets:
         events, self._events, self._fresh = self._events, False, False
         found = False
         for address, pair in list(self._pairs.items()):
-            if (
-                self._pairs.get(address) is not pair
-            ):  # news of another connection led to a new key, which ended this one
+            if self._pairs.get(address) is not pair:  # news of another one led to a new key
                 continue
             frames = self._read(pair.dealer.recv)
             changes = self._read(pair.monitor.recv_multipart) if events else ()
@@ -242,9 +224,8 @@ class Sockets:
             event, "mechanism" if value == zmq.PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH else ""
         )
         why, final = refusal(self._key_file is not None, kind, value)
-        if (
-            self._key_file and route.connecting and event != zmq.EVENT_CLOSED
-        ):  # CLOSED: no TCP connection came about
+        # After CLOSED, no TCP connection came about.
+        if self._key_file and route.connecting and event != zmq.EVENT_CLOSED:
             self._choose_next_key(route, self._key_file, refused=final)
             # A refusal is not final while the key is being replaced.
             final = final and route.key == self._key_file.key and not self._key_file.trouble
@@ -257,9 +238,7 @@ class Sockets:
         self.reload_key()
         if route.key != key_file.key:
             route.connecting = False
-        elif (
-            not refused
-        ):  # a node that refuses the client key has already proved that it has the cluster key
+        elif not refused:  # a node that refuses the client key has proved it has the cluster key
             route.cluster_key = (route.cluster_key + 1) % len(key_file.key.cluster)
             route.connecting = route.cluster_key == 0
 

@@ -3,16 +3,8 @@
 import math
 from typing import Callable, NamedTuple, Optional, Set
 
+from . import codes
 from .call import is_outage
-from .codes import (
-    CORRUPT,
-    NOT_HELD,
-    OVER_QUOTA,
-    READ_ONLY,
-    SESSION_UNKNOWN,
-    SESSION_WINDOW_FULL,
-    SUCCESS,
-)
 from .engine import Engine, Options
 from .errors import Closed
 from .kernel import FOREVER, log
@@ -23,7 +15,7 @@ from .take import UNSETTLED, Take
 
 IDLE_S = 60.0  # how long a take waits at the node, unless its lease is shorter
 DRAIN_S = 0.5  # the same with drain: only a new take shows that other workers have finished
-RETRIED = (SESSION_UNKNOWN, SESSION_WINDOW_FULL, CORRUPT, READ_ONLY)
+RETRIED = (codes.SESSION_UNKNOWN, codes.SESSION_WINDOW_FULL, codes.CORRUPT, codes.READ_ONLY)
 LIMITS = {
     "dead_letters": "it has too many dead letters",
     "group_limit": "its group has too many jobs",
@@ -128,12 +120,12 @@ class Source:
 
     async def _check(self, reply: Reply) -> bool:
         """Has the request succeeded? Raises unless the worker can continue."""
-        if reply.code in (SUCCESS, NOT_HELD):
+        if reply.code in (codes.SUCCESS, codes.NOT_HELD):
             self.stalled = self.silent = False
             self.waited = 0.0
-            return reply.code == SUCCESS
+            return reply.code == codes.SUCCESS
         error = refusal(reply, self.path)
-        crowded = reply.code == OVER_QUOTA and self._queue_id  # too many workers wait
+        crowded = reply.code == codes.OVER_QUOTA and self._queue_id  # too many workers wait
         if reply.code not in RETRIED and not is_outage(reply) and not crowded:
             raise error
         if not self.stalled:

@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import weakref
 from contextlib import suppress
-from types import TracebackType
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -17,11 +16,10 @@ from typing import (
     Generic,
     List,
     Optional,
-    Type,
     TypeVar,
 )
 
-from . import clock, conveniences, operations as do, queue_admin
+from . import clock, conveniences, operations as do, queue_admin, shell
 from .sync_mirror import Mirror as Mirror
 from .sync_runner import Interruption, Runner as Runner
 from .arguments import Duration, to_seconds
@@ -36,23 +34,7 @@ from .partitions import Partitions, partitioned_add
 from .producer import Producer as ProducerCore
 from .publisher import Publisher as PublisherCore
 from .reader import Reader as ReaderCore
-from .shell import (
-    BaseJob,
-    BasePartitioned,
-    BaseProducer,
-    BaseWorker,
-    Cursor,
-    Endpoints,
-    Guard,
-    Position,
-    Progress,
-    View,
-    check_publishers,
-    dressed,
-    keeping,
-    open_with,
-    release_timeout,
-)
+from .shell import Endpoints, Error, Kind, Trace, dressed, keeping, open_with, release_timeout
 from .take import Delivery
 from .topic_listing import list_topics, producer_list, timer_list
 from .topics import Message, Published, Topic
@@ -122,7 +104,7 @@ def _locking(
     return dressed(lock, make, 1)
 
 
-class Store(View):
+class Store(shell.View):
     """A connection to a cluster, made by `connect`. Any number of threads may share it."""
 
     def __init__(self, runner: Runner, options: Options) -> None:
@@ -192,17 +174,12 @@ class Store(View):
         """
         self._runner.stop()
         self._finalizer.detach()
-        check_publishers(self._runner.engine)
+        shell.check_publishers(self._runner.engine)
 
     def __enter__(self) -> Store:
         return self
 
-    def __exit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    def __exit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         with keeping(error):
             self.close()
 
@@ -275,12 +252,8 @@ class Store(View):
     lock = _locking(LockCore)
 
 
-class Nodes:
+class Nodes(shell.Handle[Store, Listing]):
     """The iterator that `Store.list` returns. After an error or an interruption it continues where it stopped."""
-
-    def __init__(self, store: Store, core: Listing) -> None:
-        self._store = store
-        self._core = core
 
     def __iter__(self) -> Nodes:
         return self
@@ -292,12 +265,8 @@ class Nodes:
         self._core.close()
 
 
-class Reader(Cursor):
+class Reader(shell.Cursor[Store]):
     """The iterator that `Store.read` returns. After an error or a cancelled wait it continues where it stopped."""
-
-    def __init__(self, store: Store, core: ReaderCore) -> None:
-        super().__init__(core)
-        self._store = store
 
     def next(self, timeout: Duration = FOREVER) -> Optional[Message]:
         """Return the next message, or None if none arrives within `timeout` seconds or the reader has `ended`."""
@@ -324,21 +293,12 @@ class Reader(Cursor):
         self._store._runner.wait(self._core.begin())
         return self
 
-    def __exit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    def __exit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         self.close()
 
 
-class Publisher(Progress):
+class Publisher(shell.Progress[Store]):
     """Sends messages in order. It stops at the first failure, and every later call reports it."""
-
-    def __init__(self, store: Store, core: PublisherCore) -> None:
-        super().__init__(core)
-        self._store = store
 
     def publish(
         self, value: Optional[do.Text], *, key: Optional[do.Text] = None, headers: do.Headers = ()
@@ -365,24 +325,15 @@ class Publisher(Progress):
     def __enter__(self) -> Publisher:
         return self
 
-    def __exit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    def __exit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         self._core.closed = True
         if error is None or isinstance(error, Exception):  # Ctrl-C and cancellations do not wait
             with keeping(error):
                 self.flush()
 
 
-class Producer(BaseProducer):
+class Producer(shell.BaseProducer[Store]):
     """Publishes each message once, even across restarts of the program. Continue from `sequence` or `checkpoint`."""
-
-    def __init__(self, store: Store, core: ProducerCore) -> None:
-        super().__init__(core)
-        self._store = store
 
     def publish(
         self, messages: do.Messages, checkpoint: Optional[do.Text] = None
@@ -396,12 +347,8 @@ class Producer(BaseProducer):
         return self._store._runner.wait(sending, self._core.undo)
 
 
-class Partitioned(BasePartitioned):
+class Partitioned(shell.BasePartitioned[Store]):
     """A partitioned topic. Messages with the same key go to the same partition."""
-
-    def __init__(self, store: Store, core: Partitions) -> None:
-        super().__init__(core)
-        self._store = store
 
     def publish(
         self, value: Optional[do.Text], *, key: Optional[do.Text] = None, headers: do.Headers = ()
@@ -432,7 +379,7 @@ class Partitioned(BasePartitioned):
         return Worker(self._store, self._core.work(consumer, options))
 
 
-class Job(BaseJob):
+class Job(shell.BaseJob):
     """One attempt at a message. Its methods raise NotHeld if the worker has lost it, or if it is settled already.
 
     Unless it is settled by then, leaving `with job:` acknowledges it, or fails it with the exception as reason.
@@ -469,18 +416,13 @@ class Job(BaseJob):
     def __enter__(self) -> Job:
         return self
 
-    def __exit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    def __exit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         if not self.settled:
             with keeping(error):
                 self._store._runner.wait(self._conclude(error, self._store._options))
 
 
-class Worker(BaseWorker):
+class Worker(shell.BaseWorker):
     """The jobs that `Store.work` yields. Leaving a loop over them closes the worker."""
 
     def __init__(self, store: Store, core: WorkerCore) -> None:
@@ -518,12 +460,7 @@ class Worker(BaseWorker):
     def __enter__(self) -> Worker:
         return self
 
-    def __exit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    def __exit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         runner, timeout = self._store._runner, release_timeout(self._store._options, error)
         try:
             with suppress(Closed):
@@ -532,10 +469,9 @@ class Worker(BaseWorker):
             self._abandon()
 
 
-class BaseWatch(Position, Generic[T]):
+class BaseWatch(shell.Position[Store], Generic[T]):
     def __init__(self, store: Store, core: WatchCore) -> None:
-        super().__init__(core)
-        self._store = store
+        super().__init__(store, core)
         self._items: Deque[T] = core.changes
         # Close the watch when nobody can read it any more.
         weakref.finalize(self, store._runner.post_from_any_thread, core.close)
@@ -567,12 +503,7 @@ class BaseWatch(Position, Generic[T]):
             self.close()
             raise
 
-    def __exit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    def __exit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         self.close()
 
 
@@ -584,7 +515,7 @@ class Writes(BaseWatch[Write]):
     """A watch whose items are whole writes."""
 
 
-class Lock(Guard):
+class Lock(shell.Guard):
     """A lock. Two lock objects for one path exclude each other, even within one program."""
 
     def __init__(self, store: Store, core: LockCore) -> None:
@@ -618,12 +549,7 @@ class Lock(Guard):
     def __enter__(self) -> Lock:
         return self._store._runner.wait(self._enter(), self._give_back)
 
-    def __exit__(
-        self,
-        kind: Optional[Type[BaseException]],
-        error: Optional[BaseException],
-        trace: Optional[TracebackType],
-    ) -> None:
+    def __exit__(self, kind: Kind, error: Error, trace: Trace) -> None:
         token = self._core.token
         try:  # not through `release`: an interruption on the way there would leave the lock held
             if self._process.is_here():
@@ -662,9 +588,8 @@ def connect(
     group: the Raft group in which paths start; 0 means the node's first group.
     name: the client's name in the logs of nodes.
     """
-    options, connect_timeout = Options(to_seconds("timeout", timeout)), to_seconds(
-        "connect_timeout", connect_timeout
-    )
+    options = Options(to_seconds("timeout", timeout))
+    connect_timeout = to_seconds("connect_timeout", connect_timeout)
     runner = Runner(*open_with(endpoints, key), group=group, session_ttl=session_ttl, name=name)
     try:
         runner.start()

@@ -69,9 +69,8 @@ class Runner(Process):
         if self.has_forked():
             return
         for task in list(self._tasks):
-            task.fail(
-                OutcomeUnknown(self.why) if self.why else Closed()
-            )  # after a failure nobody knows what was under way
+            # After a failure, nobody knows what was under way.
+            task.fail(OutcomeUnknown(self.why) if self.why else Closed())
         self.engine.kernel.run(clock.now())
         self._sockets.end()
         self._poller.close()
@@ -180,9 +179,7 @@ class Runner(Process):
     def stop_unused(self) -> None:
         """The finalizer of a store. It runs wherever garbage is collected, and the hub of green threads must not wait."""
         greenlet = sys.modules.get("greenlet")
-        if (
-            greenlet is None or greenlet.getcurrent().parent is None
-        ):  # a hub is never a main greenlet
+        if greenlet is None or greenlet.getcurrent().parent is None:  # a main greenlet is no hub
             self.stop()
         elif self.is_here():
             atexit.register(self.stop)

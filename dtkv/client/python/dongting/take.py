@@ -186,7 +186,7 @@ class Take:
     async def extend_job(self, claim: Claim) -> None:
         """Restart the lease and the job timeout at the application's request."""
         over = claim.settled or claim.lost
-        reply = Reply(NOT_HELD, 0, None, {}) if over else await self.extend(self._working)
+        reply = Reply.own(NOT_HELD) if over else await self.extend(self._working)
         if reply.code != SUCCESS:
             raise do.refusal(reply._replace(code=NOT_HELD) if claim.lost else reply, self._path)
         self._restart_timer()

@@ -13,43 +13,13 @@ arriving: it follows every MOVED, keeping its index, until a group accepts it.
 from collections import deque
 from typing import TYPE_CHECKING, Any, Callable, Deque, Dict, List, NamedTuple, Optional, Sequence
 
+from . import codes, operations as do
 from .arguments import to_flag, to_number, warn_of_doubt
-from .codes import (
-    CLIENT_REQ_ERROR,
-    COMPACTED,
-    DENIED,
-    INVALID_KEY,
-    KEY_TOO_LONG,
-    LAGGED,
-    MOVED,
-    TIMEOUT,
-    TOO_MANY_WATCHES,
-    UNKNOWN_GROUP,
-    UNKNOWN_OPERATION,
-)
 from .errors import DongtingError, error_of
 from .kernel import FOREVER, Promise, backoff, log
 from .links import READY, Link
 from .names import Path
-from .operations import (
-    ANEW,
-    CHANGES,
-    CHANGES_MORE,
-    ENDED,
-    STATE,
-    STATE_END,
-    WATCH_ACK,
-    WATCH_ADD,
-    WATCH_OPEN,
-    WATCH_REMOVE,
-    Node,
-    Range,
-    Reply,
-    to_ends,
-    to_node,
-    to_path,
-    to_text,
-)
+from .operations import Node, Range, Reply, to_ends, to_node, to_path, to_text
 from .places import move_pause
 
 if TYPE_CHECKING:
@@ -68,13 +38,14 @@ STATE_HELD = 4 << 20  # bytes of a state that are held back until it is complete
 CHANGE_BYTES = 400  # of memory for a change, without its path and value
 MUTE_BEATS = 3  # answered without a push, although the node was free to send one
 
+# No other node would serve the watch.
 FINAL = (
-    INVALID_KEY,
-    KEY_TOO_LONG,
-    CLIENT_REQ_ERROR,
-    UNKNOWN_OPERATION,
-    DENIED,
-)  # no other node would serve the watch
+    codes.INVALID_KEY,
+    codes.KEY_TOO_LONG,
+    codes.CLIENT_REQ_ERROR,
+    codes.UNKNOWN_OPERATION,
+    codes.DENIED,
+)
 
 
 class Change(NamedTuple):
@@ -169,12 +140,8 @@ class Watch:
         self._state_at = 0  # the index of the last complete state
         self._reached = after  # everything up to this index has come
         self._group = engine.places.route([self._path]) or engine.group
-        self._arriving = (
-            False  # the old group has sent all its changes, and no group has accepted it since
-        )
-        self._origin: Optional[
-            int
-        ] = None  # the group that has promised to continue after `_reached`
+        self._arriving = False  # the old group has sent all changes, and none has accepted it since
+        self._origin: Optional[int] = None  # the group that promised to continue after `_reached`
         self._hops = 0  # from group to group since it was last served
         self._refusals = 0  # nodes in a row whose history does not reach back
         self._limited = 0  # refusals for a limit before it was first served
@@ -194,9 +161,8 @@ class Watch:
     @property
     def at(self) -> Optional[int]:
         """Everything up to this index was taken. None while a state has not been taken completely."""
-        reached = (
-            self._reached
-        )  # first: the engine's thread may be adding changes, and then moves this on
+        # Read this first: the engine's thread may be adding changes, and then moves it on.
+        reached = self._reached
         try:
             first: int = self.changes[0].at
         except IndexError:
@@ -208,7 +174,7 @@ class Watch:
         kernel = self._engine.kernel
         if not await kernel.wait(self._ready, kernel.now + timeout):
             raise error_of(
-                TIMEOUT, f"no node is serving the watch: {self._cause()}", to_text(self._path)
+                codes.TIMEOUT, f"no node is serving the watch: {self._cause()}", to_text(self._path)
             )
         if self._error:
             raise self._error
@@ -255,7 +221,8 @@ class Watch:
         if self._stream and self._stream[3] < self._stream[2]:
             link, stream, came, _ = self._stream
             self._stream[3] = came
-            self._engine.links.post(link, WATCH_ACK, [stream, came], self._group, ANSWER_S, {5: 2})
+            body = [stream, came]
+            self._engine.links.post(link, do.WATCH_ACK, body, self._group, ANSWER_S, {5: 2})
 
     async def _serve(self) -> None:
         """Have one node after the other tell what happens."""
@@ -284,7 +251,7 @@ class Watch:
             else:
                 refused, text = engine.links.trouble()
                 if refused:
-                    self._end(error_of(DENIED, text))
+                    self._end(error_of(codes.DENIED, text))
                 failures += 1
             if failures == WARN_AFTER or (hopped and self._hops == WARN_AFTER_HOPS):
                 log.warning(
@@ -300,8 +267,7 @@ class Watch:
 
     def _is_hop(self, reply: Reply) -> bool:
         """Does a refusal only show the way to the group that now has the subtree?"""
-        referred = reply.code == UNKNOWN_GROUP and 4 in reply.extras
-        return reply.code == MOVED or (referred and self._arriving)
+        return reply.code == codes.MOVED or (do.is_referral(reply) and self._arriving)
 
     def _cause(self) -> str:
         """Why no node serves the watch."""
@@ -310,21 +276,20 @@ class Watch:
     def _refused(self, reply: Reply, link: Link) -> None:
         """A node does not serve it, or no longer: where to go on."""
         links, code = self._engine.links, reply.code
-        self._trouble = str(error_of(code, to_text(reply.extras.get(3) or ""), link.address))
-        if code == UNKNOWN_GROUP and 4 in reply.extras:
+        self._trouble = str(error_of(code, reply.message, link.address))
+        if do.is_referral(reply):
             self._trouble += f" (node {reply.extras.get(2)} at {to_text(reply.extras[4])})"
-        if code == DENIED:
+        if code == codes.DENIED:
             links.network.reload_key()
             if link.state != READY:  # the key was replaced: the new one may have the permission
                 return
         # Each node has its own limits, so all are asked. A watch that was served keeps trying, because its own
         # earlier stream may be what fills the limit.
-        limited = code == TOO_MANY_WATCHES and not self._ready.known
+        limited = code == codes.TOO_MANY_WATCHES and not self._ready.known
         self._limited += limited
         if code in FINAL or (limited and self._limited >= links.count()):
-            message = to_text(reply.extras.get(3) or "")
-            self._end(error_of(code, message, to_text(self._path), reply.extras.get(8) or 0))
-        elif code == MOVED:
+            self._end(do.refusal(reply, self._path))
+        elif code == codes.MOVED:
             mount, group, *complete = reply.body
             self._engine.places.learn(to_path(mount), group)
             self._group = group or self._engine.group
@@ -332,10 +297,10 @@ class Watch:
                 self._arriving, self._origin = True, group or None
             elif self._reached is not None and not self._arriving:
                 self._begin_anew("moved")  # indexes of the old group mean nothing there
-        elif code in (COMPACTED, LAGGED):
+        elif code in (codes.COMPACTED, codes.LAGGED):
             self._refusals += 1
             links.leave(self._group, link)
-            if code == LAGGED and reply.body == [MOVED]:  # a subtree below the path has moved
+            if code == codes.LAGGED and reply.body == [codes.MOVED]:  # a subtree below has moved
                 self._begin_anew("moved")
             elif self._refusals >= links.count():
                 self._begin_anew("history")
@@ -353,7 +318,7 @@ class Watch:
     async def _follow(self, link: Link) -> Optional[Reply]:
         """Take what one node tells. Returns its refusal; None: it is gone or silent."""
         links, inbox = self._engine.links, Inbox(self._engine)
-        number = links.post(link, WATCH_OPEN, [WINDOW], self._group, OPEN_S)
+        number = links.post(link, do.WATCH_OPEN, [WINDOW], self._group, OPEN_S)
         link.streams[number] = inbox.put
         stream = 0
         opened = None
@@ -364,13 +329,8 @@ class Watch:
                 return opened
             stream = opened.body[1]
             link.has_watched = True
-            added = await links.ask(
-                link,
-                WATCH_ADD,
-                [stream, [[1, self._path, self._options(), *self._ends]]],
-                self._group,
-                OPEN_S,
-            )
+            watch = [1, self._path, self._options(), *self._ends]
+            added = await links.ask(link, do.WATCH_ADD, [stream, [watch]], self._group, OPEN_S)
             if added is None or added.code:
                 return added
             code, *more = added.body[0][1:]
@@ -393,7 +353,7 @@ class Watch:
             if beat:
                 beat.cancel()
             if stream and link.state == READY:
-                links.post(link, WATCH_REMOVE, [stream, None], self._group, ANSWER_S)
+                links.post(link, do.WATCH_REMOVE, [stream, None], self._group, ANSWER_S)
             elif opened is None and link.state == READY:
                 self._remove_once_open(link, number, inbox)
 
@@ -404,7 +364,7 @@ class Watch:
         def remove(opened: Optional[Reply]) -> None:
             link.streams.pop(number, None)
             if opened and opened.code == 0:
-                links.post(link, WATCH_REMOVE, [opened.body[1], None], group, ANSWER_S)
+                links.post(link, do.WATCH_REMOVE, [opened.body[1], None], group, ANSWER_S)
 
         if inbox.replies:
             remove(inbox.replies[0])
@@ -430,7 +390,7 @@ class Watch:
             await self._engine.kernel.sleep(BEAT_S)
             taken = self._stream[3] if self._stream else 0
             reply = await self._engine.links.ask(
-                link, WATCH_ACK, [stream, taken], self._group, ANSWER_S, {5: 2, 8: STALE_MS}
+                link, do.WATCH_ACK, [stream, taken], self._group, ANSWER_S, {5: 2, 8: STALE_MS}
             )
             # If the connection had no room for them, no later push shows the gap: the window is full.
             came = self._stream[2] if self._stream else 0
@@ -451,17 +411,17 @@ class Watch:
                 return None  # the connection lost one
             self._stream[2] = seq
             self.notify()
-            if kind == ENDED:
+            if kind == do.ENDED:
                 _, code, resume, *where = items[0]
                 self._reached = resume if self._reached is not None else None
                 return Reply(code, 0, where, {})
-            if kind == ANEW:  # the node has lost changes to the state that it was sending
+            if kind == do.ANEW:  # the node has lost changes to the state that it was sending
                 self._state, held = State(), []
-            elif kind in (CHANGES, CHANGES_MORE, STATE):
+            elif kind in (do.CHANGES, do.CHANGES_MORE, do.STATE):
                 held += [self._change(item) for item in items]
-            if kind == STATE_END:
+            if kind == do.STATE_END:
                 self._end_state(items[0][1])
-            elif kind != CHANGES_MORE:
+            elif kind != do.CHANGES_MORE:
                 self._pass_on(held, push.at)
                 held = []
             if not self.changes:
@@ -499,11 +459,5 @@ class Watch:
         _, at, operation, path, *nodes = item
         node = to_node(path, nodes[0]) if nodes and nodes[0] else None
         previous = to_node(path, nodes[1]) if len(nodes) > 1 and nodes[1] else None
-        return Change(
-            "put" if operation == 1 else "remove",
-            to_text(path),
-            node.value if node else None,
-            at,
-            node,
-            previous,
-        )
+        kind = "put" if operation == 1 else "remove"
+        return Change(kind, to_text(path), node.value if node else None, at, node, previous)
